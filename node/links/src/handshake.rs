@@ -42,7 +42,7 @@ pub async fn dial(
         write(stream, version, &mut noise).await
     };
     timeout(HANDSHAKE_PATIENCE, handshake).await.unwrap_or(Err(LinkError::Silent))?;
-    Ok(Sealer::new(noise.into_transport_mode()?, version))
+    Sealer::new(noise, version)
 }
 
 /// Answers a caller on a fresh connection. Also returns its key, which it has proven to hold.
@@ -65,10 +65,9 @@ pub async fn answer(
         Ok((noise, version))
     };
     let (noise, version) = timeout(HANDSHAKE_PATIENCE, handshake).await.unwrap_or(Err(LinkError::Silent))?;
-    let noise = noise.into_transport_mode()?;
     let caller = noise.get_remote_static().and_then(|key| key.try_into().ok());
     let caller = PublicKey::from_bytes(caller.ok_or(LinkError::Unexpected("the caller has shown no key"))?);
-    Ok((Opener::new(noise, version), caller))
+    Ok((Opener::new(noise, version)?, caller))
 }
 
 fn builder<'k>(version: NoiseVersion, own: &'k SecretKey, psk: &'k [u8; 32]) -> Result<Builder<'k>, LinkError> {

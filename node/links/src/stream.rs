@@ -1,8 +1,13 @@
 //! The stream of packet frames (1.10) in Noise messages.
+//!
+//! `snow` makes the handshake. What follows it is AES-256-GCM with a counter (Noise 5.1, 12.4), which `ring` does in place and
+//! several times as fast. The tests hold it against `snow`'s own transport.
 
 use crate::LinkError;
 use nym_packets::{NoiseHeader, NoiseMessageKind, NoisePattern, NoiseVersion};
-use snow::TransportState;
+use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
+use snow::HandshakeState;
+use zeroize::Zeroizing;
 
 /// Bytes of an authentication tag.
 const TAG: usize = 16;
@@ -18,13 +23,15 @@ pub struct Sealer(End);
 pub struct Opener(End);
 
 struct End {
-    noise: TransportState,
+    key: LessSafeKey,
+    /// Messages so far.
+    counter: u64,
     version: NoiseVersion,
 }
 
 impl Sealer {
-    pub(crate) fn new(noise: TransportState, version: NoiseVersion) -> Self {
-        Self(End { noise, version })
+    pub(crate) fn new(noise: HandshakeState, version: NoiseVersion) -> Result<Self, LinkError> {
+        End::new(noise, version).map(Self)
     }
 
     /// Encrypts `frames`, which are whole ones, and appends the messages to `sealed`.
@@ -34,33 +41,31 @@ impl Sealer {
     /// # Errors
     /// After 2⁶⁴ messages.
     pub fn seal(&mut self, frames: &[u8], sealed: &mut Vec<u8>) -> Result<(), LinkError> {
-        let End { noise, version } = &mut self.0;
-        let is_uniform = *version == NoiseVersion::V1Uniform;
-        let mut padded = [0; UNIFORM];
-        for mut part in frames.chunks(if is_uniform { UNIFORM } else { MOST }) {
-            if is_uniform && part.len() < UNIFORM {
-                padded[..part.len()].copy_from_slice(part);
-                part = &padded;
-            }
-            let len = part.len() + TAG;
+        let version = self.0.version;
+        let is_uniform = version == NoiseVersion::V1Uniform;
+        for part in frames.chunks(if is_uniform { UNIFORM } else { MOST }) {
+            let len = if is_uniform { UNIFORM } else { part.len() };
             let header = NoiseHeader {
-                version: *version,
+                version,
                 pattern: NoisePattern::XkPsk3,
                 kind: NoiseMessageKind::Data,
-                len: u16::try_from(len).expect("parts are short enough"),
+                len: u16::try_from(len + TAG).expect("parts are short enough"),
             };
             sealed.extend(header.to_bytes());
             let start = sealed.len();
+            sealed.extend_from_slice(part);
             sealed.resize(start + len, 0);
-            noise.write_message(part, &mut sealed[start..])?;
+            let nonce = self.0.next_nonce()?;
+            let tag = self.0.key.seal_in_place_separate_tag(nonce, Aad::empty(), &mut sealed[start..]);
+            sealed.extend_from_slice(tag.map_err(|_| snow::Error::Input)?.as_ref());
         }
         Ok(())
     }
 }
 
 impl Opener {
-    pub(crate) fn new(noise: TransportState, version: NoiseVersion) -> Self {
-        Self(End { noise, version })
+    pub(crate) fn new(noise: HandshakeState, version: NoiseVersion) -> Result<Self, LinkError> {
+        End::new(noise, version).map(Self)
     }
 
     /// Decrypts the whole messages at the start of `sealed` and appends their content to `frames`. Returns how many bytes of
@@ -74,9 +79,10 @@ impl Opener {
             let len = self.0.check(&NoiseHeader::from_bytes(header)?)?;
             let Some((message, after)) = after.split_at_checked(len) else { break };
             let start = frames.len();
-            // Ciphers may want room for the tag.
-            frames.resize(start + len, 0);
-            let opened = self.0.noise.read_message(message, &mut frames[start..])?;
+            frames.extend_from_slice(message);
+            let nonce = self.0.next_nonce()?;
+            let opened = self.0.key.open_in_place(nonce, Aad::empty(), &mut frames[start..]);
+            let opened = opened.map_err(|_| snow::Error::Decrypt)?.len();
             frames.truncate(start + opened);
             rest = after;
         }
@@ -85,6 +91,24 @@ impl Opener {
 }
 
 impl End {
+    /// Takes the handshake, so that nothing else encrypts with its key.
+    fn new(mut noise: HandshakeState, version: NoiseVersion) -> Result<Self, LinkError> {
+        if !noise.is_handshake_finished() {
+            return Err(LinkError::Unexpected("the handshake is not finished"));
+        }
+        // The first key is for what the caller sends, and a link goes that way only.
+        let keys = Zeroizing::new(noise.dangerously_get_raw_split());
+        let key = UnboundKey::new(&AES_256_GCM, &keys.0).expect("keys of Noise have 32 bytes");
+        Ok(Self { key: LessSafeKey::new(key), counter: 0, version })
+    }
+
+    fn next_nonce(&mut self) -> Result<Nonce, LinkError> {
+        let mut nonce = [0; 12];
+        nonce[4..].copy_from_slice(&self.counter.to_be_bytes());
+        self.counter = self.counter.checked_add(1).ok_or(LinkError::Unexpected("the link has used all its nonces"))?;
+        Ok(Nonce::assume_unique_for_key(nonce))
+    }
+
     /// The length of a data message.
     fn check(&self, header: &NoiseHeader) -> Result<usize, LinkError> {
         let len = usize::from(header.len);
