@@ -45,7 +45,7 @@ pub struct Config {
     pub http_address: SocketAddr,
     /// For clients' websockets; used by gateways.
     pub clients_address: SocketAddr,
-    /// The file in which a gateway remembers who has registered and paid; without one a restart forgets them.
+    /// The file in which a gateway remembers who has registered and paid, and their messages; without one a restart forgets them.
     pub clients_file: Option<PathBuf>,
     /// How a gateway is paid; without this it takes no tickets.
     pub tickets: Option<Tickets>,

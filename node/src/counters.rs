@@ -29,11 +29,13 @@ pub enum DropReason {
     Unreachable,
     /// Its client has no bandwidth left.
     OutOfBandwidth,
+    /// Its message could not be written to disk, so it is not acknowledged and its sender tries again.
+    NotStored,
 }
 
 impl DropReason {
     /// Every reason.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Malformed,
         Self::OtherRotation,
         Self::Replayed,
@@ -46,6 +48,7 @@ impl DropReason {
         Self::QueueFull,
         Self::Unreachable,
         Self::OutOfBandwidth,
+        Self::NotStored,
     ];
 
     /// Its name for programs: `unknown_next_hop`.

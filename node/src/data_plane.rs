@@ -1,15 +1,17 @@
 //! Carries packets between connections, the router that decides about them, and the queue that keeps them.
 
 use crate::NodeError;
-use crate::counters::{Counters, DropReason};
+use crate::counters::{Counters, DropReason, add};
+use crate::gateway::acks::Arrival;
 use crate::mixing::delay::Delays;
-use crate::mixing::egress::{Egress, Outgoing};
+use crate::mixing::egress::{Egress, Load, Outgoing};
 use crate::mixing::processor::{Processor, Received};
 use crate::packet_keys::PacketKeys;
 use crate::router::{Departure, Router};
 use nym_packets::ForwardRequest;
 use std::sync::Arc;
-use std::time::Instant;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 use tokio::sync::{Mutex, mpsc};
 
 /// Packets that are delayed at a time: 150 MiB of the usual size.
@@ -18,6 +20,8 @@ const MOST_DELAYED: usize = 1 << 16;
 const TO_UNWRAP: usize = 1024;
 /// Packets that are unwrapped together: more cost hardly less each.
 const BATCH: usize = 32;
+/// Between two looks whether all packets have left a node that stops.
+const DRAIN_LOOK: Duration = Duration::from_millis(5);
 
 /// Everything that handles packets.
 pub(crate) struct DataPlane {
@@ -29,6 +33,10 @@ pub(crate) struct DataPlane {
     from_strangers: mpsc::Sender<Arrived>,
     /// The other ends, in this order.
     wrapped: Mutex<[mpsc::Receiver<Arrived>; 2]>,
+    /// Where acks wait until their messages are safe. A gateway without a file has nothing to wait for.
+    arrivals: Option<mpsc::Sender<Arrival>>,
+    /// Packets that have come and have not reached `delays` or `egress` yet.
+    in_progress: AtomicUsize,
 }
 
 type Arrived = (Received, Instant);
@@ -38,15 +46,33 @@ impl DataPlane {
     ///
     /// # Errors
     /// [`NodeError::Thread`].
-    pub(crate) fn new(packet_keys: Arc<PacketKeys>, router: Router, egress: Egress) -> Result<Self, NodeError> {
+    pub(crate) fn new(
+        packet_keys: Arc<PacketKeys>,
+        router: Router,
+        egress: Egress,
+        arrivals: Option<mpsc::Sender<Arrival>>,
+    ) -> Result<Self, NodeError> {
         let egress = Arc::new(egress);
         let sending = egress.clone();
-        let delays = Delays::start(MOST_DELAYED, move |due| sending.send(due)).map_err(NodeError::Thread)?;
+        let delays = Delays::start(MOST_DELAYED, move |due| {
+            sending.send(due);
+        })
+        .map_err(NodeError::Thread)?;
         let (from_nodes, nodes) = mpsc::channel(TO_UNWRAP);
         let (from_strangers, strangers) = mpsc::channel(TO_UNWRAP);
         let processor = Processor::new(packet_keys);
         let wrapped = Mutex::new([nodes, strangers]);
-        Ok(Self { processor, router, egress, delays, from_nodes, from_strangers, wrapped })
+        Ok(Self {
+            processor,
+            router,
+            egress,
+            delays,
+            from_nodes,
+            from_strangers,
+            wrapped,
+            arrivals,
+            in_progress: AtomicUsize::new(0),
+        })
     }
 
     /// Takes packets that somebody has sent, once there is room. Their delays count from `arrived`. Those of listed nodes
@@ -54,6 +80,7 @@ impl DataPlane {
     pub(crate) async fn receive(&self, received: Vec<Received>, arrived: Instant, is_from_node: bool) {
         let queue = if is_from_node { &self.from_nodes } else { &self.from_strangers };
         if let Ok(places) = queue.reserve_many(received.len()).await {
+            self.in_progress.fetch_add(received.len(), Ordering::SeqCst);
             places.zip(received).for_each(|(place, received)| place.send((received, arrived)));
         }
     }
@@ -80,6 +107,10 @@ impl DataPlane {
     }
 
     fn unwrap(&self, (received, arrived): (Vec<Received>, Vec<Instant>)) {
+        let count = received.len();
+        if count == BATCH {
+            self.delays.note_backlog();
+        }
         let rotations: Vec<_> = received.iter().map(|received| received.rotation).collect();
         let found = self.processor.process(received).into_iter().zip(rotations).zip(arrived);
         let (mut now, mut later) = (Vec::new(), Vec::new());
@@ -87,11 +118,44 @@ impl DataPlane {
             match self.router.receive(found, rotation, arrived) {
                 Some(Departure::Now(packet)) => now.push(packet),
                 Some(Departure::At(due, packet)) => later.push((due, packet)),
+                Some(Departure::WhenSafe(arrival)) => now.extend(self.hold(arrival)),
                 None => {}
             }
         }
-        self.egress.send(now);
+        if !now.is_empty() {
+            add(&self.counters().acks, now.len());
+            self.egress.send(now);
+        }
         self.delay(later);
+        self.in_progress.fetch_sub(count, Ordering::SeqCst);
+    }
+
+    /// Holds an ack back, or returns it if it need not wait.
+    fn hold(&self, arrival: Arrival) -> Option<Outgoing> {
+        let Some(arrivals) = &self.arrivals else { return arrival.ack };
+        match arrivals.try_reserve() {
+            Ok(place) => {
+                self.in_progress.fetch_add(1, Ordering::SeqCst);
+                place.send(arrival);
+            }
+            Err(_) => self.counters().drop_packets(DropReason::NotStored, 1),
+        }
+        None
+    }
+
+    /// Sends the acks that have come of so many `arrivals`, each when it is due.
+    pub(crate) fn release_acks(&self, acks: Vec<(Instant, Outgoing)>, arrivals: usize) {
+        add(&self.counters().acks, acks.len());
+        self.delay(acks);
+        self.in_progress.fetch_sub(arrivals, Ordering::SeqCst);
+    }
+
+    /// Returns when every packet that has come is written to its next hop. None leaves before its time.
+    pub(crate) async fn drain(&self) {
+        while self.in_progress.load(Ordering::SeqCst) > 0 || !self.delays.is_empty() {
+            tokio::time::sleep(DRAIN_LOOK).await;
+        }
+        self.egress.close().await;
     }
 
     /// Sends packets when they are due.
@@ -102,9 +166,9 @@ impl DataPlane {
         }
     }
 
-    /// Sends a client's packet to its first hop.
-    pub(crate) fn inject(&self, request: ForwardRequest) {
-        self.egress.send(self.router.inject(request));
+    /// Sends a client's packet to its first hop, and tells how the link there is doing.
+    pub(crate) fn inject(&self, request: ForwardRequest) -> Load {
+        self.egress.send(self.router.inject(request))
     }
 
     pub(crate) fn router(&self) -> &Router {

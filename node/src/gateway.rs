@@ -1,5 +1,6 @@
 //! The clients of a gateway (3), and what they pay with (6).
 
+pub(crate) mod acks;
 pub(crate) mod clients;
 pub(crate) mod connection;
 pub(crate) mod payments;

@@ -74,7 +74,10 @@ type State = axum::extract::State<Arc<Told>>;
 
 /// Answers for ever.
 pub(crate) async fn listen(listener: TcpListener, router: Router) {
-    accept(listener, MOST_CONNECTIONS, |stream, address| serve(stream, address, router.clone())).await;
+    accept(listener, MOST_CONNECTIONS, std::future::pending(), |stream, address| {
+        serve(stream, address, router.clone())
+    })
+    .await;
 }
 
 async fn serve(stream: TcpStream, address: SocketAddr, router: Router) {

@@ -7,7 +7,7 @@
 //! A packet's way through a mixnode: `mixing/ingress` reads it from a connection, `mixing/processor` unwraps it,
 //! `router` decides, `mixing/delay` keeps it, `mixing/egress` sends it, and `data_plane` carries it between them. At a gateway `gateway/clients` keeps the message
 //! for its client, `gateway/session` says what a client may do, and `gateway/connection` carries both.
-//! `gateway/payments` takes their tickets and has the quorum pay for them.
+//! `gateway/acks` holds its ack back until it is safe. `gateway/payments` takes their tickets and has the quorum pay for them.
 //!
 //! ```no_run
 //! use nym_node::{Config, Mode, Node, NodeKeys};
@@ -44,11 +44,17 @@ pub use http::openapi_json;
 pub use keys::NodeKeys;
 pub use node::Node;
 
+/// Seconds since the start of 1970 by the machine's clock.
+pub fn unix_time() -> u64 {
+    std::time::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_secs())
+}
+
 /// What decides in a node, without sockets and clocks, for the simulation (`tests/simulation`) and the bench. It changes as the
 /// node does.
 #[doc(hidden)]
 pub mod machines {
-    pub use crate::gateway::clients::{Attachment, Clients};
+    pub use crate::gateway::acks::Arrival;
+    pub use crate::gateway::clients::{Attachment, Clients, MessageId};
     pub use crate::mixing::delay::DelayQueue;
     pub use crate::mixing::egress::Outgoing;
     pub use crate::mixing::loops::Loops;

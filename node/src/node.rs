@@ -5,10 +5,10 @@ use crate::counters::Counters;
 use crate::data_plane::DataPlane;
 use crate::description::Description;
 use crate::gateway::clients::Clients;
-use crate::gateway::connection;
 use crate::gateway::payments::Payments;
 use crate::gateway::session::Gateway;
 use crate::gateway::store::{Item, Store};
+use crate::gateway::{acks, connection};
 use crate::mixing::egress::Egress;
 use crate::mixing::ingress::Ingress;
 use crate::mixing::loops::{self, Loops};
@@ -24,16 +24,26 @@ use std::net::SocketAddr;
 use std::num::NonZero;
 use std::sync::Arc;
 use std::thread::available_parallelism;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 use tokio::net::TcpListener;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 
 /// Between looks for messages that nobody has fetched.
 const SWEEP: Duration = Duration::from_secs(3600);
+/// Between two removals of delivered messages from disk.
+const CATCH_UP: Duration = Duration::from_secs(1);
+/// Acks that wait until their messages are safe: 35 MiB.
+const MOST_HELD_ACKS: usize = 1 << 16;
+/// How long packets wait at a node that has just started and does not know yet where they may go.
+const LIST_PATIENCE: Duration = Duration::from_secs(3);
+/// How long a node that stops waits for other nodes to hang up,
+const HANG_UP_PATIENCE: Duration = Duration::from_millis(500);
+/// and then for its packets to leave. Usual delays are far shorter, and it takes no packets meanwhile.
+const DRAIN_PATIENCE: Duration = Duration::from_secs(2);
 
-/// A running node. It ends when this is dropped.
-#[derive(Debug)]
+/// A running node. It ends at once when this is dropped, and in good order by [`Node::stop`].
 pub struct Node {
     identity: [u8; 32],
     http_address: SocketAddr,
@@ -41,7 +51,20 @@ pub struct Node {
     next_hops: Arc<NextHops>,
     topology: watch::Receiver<Option<Arc<Topology>>>,
     counters: Arc<Counters>,
+    data_plane: Arc<DataPlane>,
+    store: Store,
+    is_stopping: watch::Sender<bool>,
+    /// Takes packets of other nodes.
+    ingress: JoinSet<()>,
+    /// The other sources of packets: clients and loops.
+    sources: JoinSet<()>,
     tasks: JoinSet<()>,
+}
+
+impl std::fmt::Debug for Node {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Node").field("http_address", &self.http_address).finish_non_exhaustive()
+    }
 }
 
 impl Node {
@@ -83,7 +106,8 @@ impl Node {
             ws_port,
         );
 
-        let (store, clients, tickets) = match config.clients_file.as_deref().filter(|_| config.mode.has_clients()) {
+        let clients_file = config.clients_file.as_deref().filter(|_| config.mode.has_clients());
+        let (store, clients, tickets) = match clients_file {
             Some(path) => Store::open(path)?,
             None => Default::default(),
         };
@@ -97,8 +121,13 @@ impl Node {
         };
         let link_key = config.encrypts_links.then(|| keys.link.clone());
         let egress = Egress::new(link_key, next_hops.clone(), counters.clone());
-        let data_plane = Arc::new(DataPlane::new(packet_keys.clone(), router, egress)?);
-        let mut tasks = JoinSet::new();
+        let (arrivals, held) = clients_file.map(|_| mpsc::channel(MOST_HELD_ACKS)).unzip();
+        let data_plane = Arc::new(DataPlane::new(packet_keys.clone(), router, egress, arrivals)?);
+        let [mut ingress, mut sources, mut tasks] = std::array::from_fn(|_| JoinSet::new());
+        if let Some(held) = held {
+            tasks.spawn(acks::release(held, clients.clone(), store.clone(), data_plane.clone()));
+            tasks.spawn(catch_up(store.clone()));
+        }
         let (standing, seen) = watch::channel(None);
         if let Some(following) = following {
             tasks.spawn(following);
@@ -109,12 +138,15 @@ impl Node {
         }
         tasks.spawn(packet_keys::write_down(packet_keys));
         for _ in 0..available_parallelism().map_or(1, NonZero::get) {
-            tasks.spawn(data_plane.clone().work());
+            tasks.spawn(work(data_plane.clone(), config.local));
         }
         if let Some(average) = Duration::from_secs(60).checked_div(config.loops_per_minute) {
-            tasks.spawn(loops::send(data_plane.clone(), average));
+            sources.spawn(loops::send(data_plane.clone(), average));
         }
-        tasks.spawn(Ingress::new(keys.link, next_hops.clone(), data_plane.clone()).listen(packets));
+        let is_stopping = watch::Sender::new(false);
+        ingress.spawn(
+            Ingress::new(keys.link, next_hops.clone(), data_plane.clone(), is_stopping.subscribe()).listen(packets),
+        );
         if let Some((listener, _)) = clients_listener {
             tasks.spawn(sweep(clients.clone(), store.clone()));
             let enforces_tickets = config.tickets.as_ref().is_some_and(|tickets| tickets.enforce_zk_nyms);
@@ -130,8 +162,15 @@ impl Node {
                 tasks.spawn(payments.clone().follow());
                 tasks.spawn(payments.clone().collect());
             }
-            let gateway = Arc::new(Gateway { identity: keys.identity, clients, store, payments, enforces_tickets });
-            tasks.spawn(connection::listen(listener, gateway, data_plane));
+            let gateway = Arc::new(Gateway {
+                identity: keys.identity,
+                clients,
+                store: store.clone(),
+                payments,
+                enforces_tickets,
+                registrations: Gateway::registration_limit(),
+            });
+            sources.spawn(connection::listen(listener, gateway, data_plane.clone()));
         }
         let told = http::Told {
             description,
@@ -142,7 +181,20 @@ impl Node {
             mixing: Default::default(),
         };
         tasks.spawn(http::listen(requests, http::router(told)));
-        Ok(Self { identity, http_address, mixnet_address, next_hops, topology, counters, tasks })
+        Ok(Self {
+            identity,
+            http_address,
+            mixnet_address,
+            next_hops,
+            topology,
+            counters,
+            data_plane,
+            store,
+            is_stopping,
+            ingress,
+            sources,
+            tasks,
+        })
     }
 
     /// The public key that it is bonded with, and that clients find it by.
@@ -177,7 +229,41 @@ impl Node {
 
     /// Returns only if a part of the node ends, which none should.
     pub async fn ended(&mut self) {
-        self.tasks.join_next().await;
+        tokio::select! {
+            _ = self.ingress.join_next() => {}
+            Some(_) = self.sources.join_next() => {}
+            _ = self.tasks.join_next() => {}
+        }
+    }
+
+    /// Takes no more packets, sends on those that it has when they are due, and ends. It waits for packets 2.5 s at most.
+    pub async fn stop(mut self) {
+        self.is_stopping.send_replace(true);
+        // Published nodes do not hang up.
+        let _ = timeout(HANG_UP_PATIENCE, self.ingress.join_next()).await;
+        self.ingress.shutdown().await;
+        self.sources.shutdown().await;
+        if timeout(DRAIN_PATIENCE, self.data_plane.drain()).await.is_err() {
+            tracing::info!("packets that have not left within {DRAIN_PATIENCE:?} are dropped");
+        }
+        self.store.catch_up().await;
+        self.tasks.shutdown().await;
+    }
+}
+
+/// Unwraps packets. Those that others have kept during a restart come at once, maybe before the list of next hops.
+async fn work(data_plane: Arc<DataPlane>, is_local: bool) {
+    if !is_local {
+        // Without a list they are dropped and counted.
+        let _ = timeout(LIST_PATIENCE, data_plane.router().next_hops.listed()).await;
+    }
+    data_plane.work().await;
+}
+
+async fn catch_up(store: Store) {
+    loop {
+        tokio::time::sleep(CATCH_UP).await;
+        store.catch_up().await;
     }
 }
 
@@ -194,7 +280,7 @@ async fn sweep(clients: Arc<Clients>, store: Store) {
     loop {
         tokio::time::sleep(SWEEP).await;
         clients.forget_old(Instant::now());
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
+        let now = crate::unix_time();
         store.write(clients.forget_absent(now).into_iter().map(Item::Client).collect()).await;
     }
 }

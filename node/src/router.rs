@@ -2,6 +2,7 @@
 
 use crate::config::Mode;
 use crate::counters::{Counters, DropReason, add};
+use crate::gateway::acks::Arrival;
 use crate::gateway::clients::Clients;
 use crate::mixing::egress::Outgoing;
 use crate::mixing::loops::Loops;
@@ -36,6 +37,8 @@ pub enum Departure {
     Now(Outgoing),
     /// Not before its time.
     At(Instant, Outgoing),
+    /// The ack, once its message is safe.
+    WhenSafe(Arrival),
 }
 
 impl Router {
@@ -60,23 +63,22 @@ impl Router {
             }
             Ok(Wish::Deliver { client, message, ack }) => {
                 add(&self.counters.final_received, 1);
-                let delivered = if client == self.loops.identity() {
+                if client == self.loops.identity() {
                     self.loops.receive(&message);
-                    Ok(())
-                } else if self.mode.has_clients() {
-                    self.clients.deliver(client, message, arrived)
-                } else {
+                    return self.check(ack?, rotation).map(Departure::Now);
+                }
+                if !self.mode.has_clients() {
                     return self.drop(DropReason::NoClients);
-                };
+                }
+                let delivered = self.clients.deliver(client, message, arrived);
                 if let Err(reason) = delivered {
                     self.counters.drop_packets(reason, 1);
                 }
                 // Whoever sends to nobody shall not find out by the ack.
                 // But a message that found no room is to be sent once more.
-                let ack = ack.filter(|_| delivered != Err(DropReason::MailboxFull))?;
-                let ack = self.check(ack, rotation)?;
-                add(&self.counters.acks, 1);
-                Some(Departure::Now(ack))
+                let ack = ack.filter(|_| delivered != Err(DropReason::MailboxFull));
+                let ack = ack.and_then(|ack| self.check(ack, rotation));
+                Some(Departure::WhenSafe(Arrival { at: arrived, message: delivered.ok(), ack }))
             }
             Err(reason) => self.drop(reason),
         }

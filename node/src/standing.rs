@@ -6,7 +6,7 @@ use nym_api_requests::directory::{NodeRole, RefreshRequest};
 use nym_api_requests::{ClientError, ErrorCode, NymApiClient};
 use nym_mixnet_contract::types::NymNodeDetails;
 use std::fmt;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 use tokio::sync::watch;
 
 /// Between two looks whether an epoch has begun, which is a short question.
@@ -122,7 +122,7 @@ impl fmt::Display for Standing {
 ///
 /// This is also the one way to learn whether the node's HTTP port is open to others, and whether its clock is right.
 pub async fn be_asked(api: &NymApiClient, identity: &SigningKey) -> Option<Result<(), String>> {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
+    let now = crate::unix_time();
     let request = RefreshRequest::sign(identity, now.cast_signed());
     match api.refresh_description(&request).await {
         Err(ClientError::Server(error)) if error.code == Some(ErrorCode::TooSoon) => None,

@@ -8,7 +8,6 @@ mod limits;
 mod memory;
 mod openapi;
 mod output;
-mod places;
 mod progress;
 mod refusals;
 mod server;

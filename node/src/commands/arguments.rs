@@ -9,7 +9,7 @@ use url::Url;
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// What it does with packets; may be given more than once
+    /// What it does with packets; may be given more than once [default: auto]
     #[arg(long, visible_alias = "modes", env = "NYMNODE_MODE", value_enum, value_delimiter = ',')]
     mode: Vec<ModeName>,
     /// The addresses that others reach it at, the one for packets first [default: this machine's, if it is a public one]
@@ -95,8 +95,8 @@ enum ModeName {
     EntryGateway,
     /// Both: the network says in each epoch what it is used for
     Auto,
-    /// There are no exits yet
-    #[value(alias = "exit", hide = true)]
+    /// A gateway that is also to be an exit; it declares no exit services as long as it has none
+    #[value(alias = "exit")]
     ExitGateway,
     /// There are no exits yet
     #[value(hide = true)]

@@ -103,6 +103,7 @@ impl Run {
             () = node.ended() => bail!("a part of the node has ended; its log says why"),
         }
         tracing::info!("stopping");
+        node.stop().await;
         Ok(())
     }
 }

@@ -99,7 +99,7 @@ pub(super) struct Debugging {
 
 impl Default for Modes {
     fn default() -> Self {
-        Self { mixnode: true, entry: false, exit: false }
+        Self { mixnode: true, entry: true, exit: false }
     }
 }
 
@@ -167,10 +167,14 @@ impl Settings {
     /// What the node is told. `data` is the folder of its keys and clients.
     pub(super) fn config(self, data: &Path) -> anyhow::Result<Config> {
         let Self { modes, host, mixnet, http, gateway_tasks, debug } = self;
+        if modes.exit && modes.entry {
+            // Whoever chose it as an exit would get no answer.
+            tracing::warn!("this release has no exit services: the node works as a gateway and declares none");
+        }
         let mode = match modes {
-            Modes { exit: true, .. } => {
+            Modes { exit: true, entry: false, .. } => {
                 bail!(
-                    "this release has no exits: choose mixnode, entry-gateway, or both (modes in config.toml, or --mode)"
+                    "this release has no exit services: choose auto, mixnode or a gateway (modes in config.toml, or --mode)"
                 )
             }
             Modes { mixnode: true, entry: true, .. } => Mode::Auto,

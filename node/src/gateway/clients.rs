@@ -1,27 +1,15 @@
 //! Who has registered, what they may send, and what has arrived for them.
-//!
-//! What arrives goes into the client's mailbox, whether it is there or not; its session fetches it from there. So nothing
-//! falls between a session that ends and the next one.
+
+mod mailbox;
+
+pub use mailbox::{Attachment, MessageId};
 
 use super::store::Record;
-use crate::DropReason;
+use mailbox::{Mailbox, Totals};
 use nym_packets::{Identity, SessionKey};
 use parking_lot::Mutex;
-use std::collections::{HashMap, VecDeque};
-use std::sync::Arc;
-use std::time::{Duration, Instant};
-use tokio::sync::Notify;
+use std::collections::HashMap;
 
-/// Bytes that are kept for a client: 2500 messages of the usual size.
-const MOST_BYTES: usize = 4 << 20;
-/// Bytes that are kept for all clients.
-const MOST_BYTES_IN_ALL: usize = 512 << 20;
-/// What a message takes beside its content, which may be empty.
-const OVERHEAD: usize = 96;
-/// Bytes that a session takes at once: what it has taken is lost with it.
-const PORTION: usize = 64 << 10;
-/// How long they are kept (3.10).
-const RETENTION: Duration = Duration::from_secs(24 * 3600);
 /// Clients at a time.
 const MOST_CLIENTS: usize = 1 << 18;
 /// What a claim gives, in bytes (3.9).
@@ -41,8 +29,7 @@ pub struct Clients(Mutex<State>);
 #[derive(Debug, Default)]
 struct State {
     clients: HashMap<[u8; 32], Client>,
-    /// Bytes in all mailboxes.
-    bytes: usize,
+    totals: Totals,
 }
 
 #[derive(Debug)]
@@ -53,10 +40,7 @@ struct Client {
     bandwidth: Bandwidth,
     /// Bytes that it has sent since its bandwidth was last stored.
     unstored: i64,
-    mailbox: VecDeque<Message>,
-    bytes: usize,
-    /// Its latest session.
-    session: Attachment,
+    mailbox: Mailbox,
 }
 
 /// Bytes that a client may send until the end of a day, which is counted from the start of 1970.
@@ -74,30 +58,13 @@ pub(crate) struct Charged {
     pub(crate) is_to_store: bool,
 }
 
-#[derive(Debug)]
-struct Message {
-    arrived: Instant,
-    content: Vec<u8>,
-}
-
-/// A session's right to a mailbox, until the next session has it.
-#[derive(Clone, Debug, Default)]
-pub struct Attachment(Arc<Notify>);
-
-impl Attachment {
-    /// Returns when there may be something in the mailbox, or another session has it.
-    pub(crate) async fn called(&self) {
-        self.0.notified().await;
-    }
-}
-
 impl Clients {
     /// The clients that a gateway had before it was restarted.
     pub(crate) fn restore(stored: Vec<([u8; 32], Record)>) -> Self {
         let clients = stored.into_iter().map(|(client, Record { key, authenticated, bandwidth })| {
             (client, Client { authenticated, bandwidth, ..Client::new(SessionKey::from_bytes(key)) })
         });
-        Self(Mutex::new(State { clients: clients.collect(), bytes: 0 }))
+        Self(Mutex::new(State { clients: clients.collect(), totals: Totals::default() }))
     }
 
     /// What is to be stored of a client, nothing if it is forgotten.
@@ -139,79 +106,14 @@ impl Clients {
         is_newer.unwrap_or(false)
     }
 
-    /// Gives a client's mailbox to a new session and calls the earlier one, which finds that it has none any more.
-    pub fn attach(&self, client: Identity) -> Attachment {
-        let attachment = Attachment::default();
-        self.with(client, |client| {
-            let earlier = std::mem::replace(&mut client.session, attachment.clone());
-            earlier.0.notify_one();
-            attachment.0.notify_one();
-        });
-        attachment
-    }
-
-    /// Takes the next messages out of a client's mailbox, `None` if it belongs to another session.
-    pub fn take(&self, client: Identity, attachment: &Attachment) -> Option<Vec<Vec<u8>>> {
-        let mut state = self.0.lock();
-        let client = state.clients.get_mut(&client.to_bytes())?;
-        if !Arc::ptr_eq(&client.session.0, &attachment.0) {
-            return None;
-        }
-        let (mut messages, mut taken) = (Vec::new(), 0);
-        while taken < PORTION
-            && let Some(message) = client.mailbox.pop_front()
-        {
-            taken += message.content.len() + OVERHEAD;
-            messages.push(message.content);
-        }
-        client.bytes -= taken;
-        if !client.mailbox.is_empty() {
-            client.session.0.notify_one();
-        }
-        state.bytes -= taken;
-        Some(messages)
-    }
-
-    /// Puts a message into a client's mailbox and calls its session.
-    pub(crate) fn deliver(&self, client: [u8; 32], content: Vec<u8>, now: Instant) -> Result<(), DropReason> {
-        let state = &mut *self.0.lock();
-        let client = state.clients.get_mut(&client).ok_or(DropReason::UnknownClient)?;
-        let len = content.len() + OVERHEAD;
-        // Half of the room is for those who are there, and whoever has much leaves some for others.
-        let is_there = Arc::strong_count(&client.session.0) > 1;
-        let most = if is_there { MOST_BYTES_IN_ALL } else { MOST_BYTES_IN_ALL / 2 };
-        if client.bytes + len > MOST_BYTES.min(most.saturating_sub(state.bytes) / 16) {
-            return Err(DropReason::MailboxFull);
-        }
-        client.mailbox.push_back(Message { arrived: now, content });
-        (client.bytes, state.bytes) = (client.bytes + len, state.bytes + len);
-        client.session.0.notify_one();
-        Ok(())
-    }
-
-    /// Drops messages that nobody has fetched in time.
-    pub(crate) fn forget_old(&self, now: Instant) {
-        let state = &mut *self.0.lock();
-        for client in state.clients.values_mut() {
-            while let Some(message) = client.mailbox.front()
-                && now.saturating_duration_since(message.arrived) > RETENTION
-            {
-                let len = message.content.len() + OVERHEAD;
-                (client.bytes, state.bytes) = (client.bytes - len, state.bytes - len);
-                client.mailbox.pop_front();
-            }
-        }
-    }
-
     /// Forgets clients that were away for long, at `now` in seconds since the start of 1970, and returns them.
     pub(crate) fn forget_absent(&self, now: u64) -> Vec<[u8; 32]> {
         let state = &mut *self.0.lock();
-        let is_absent = |client: &mut Client| {
-            Arc::strong_count(&client.session.0) == 1 && client.authenticated.saturating_add(ABSENCE) < now
-        };
+        let is_absent =
+            |client: &mut Client| !client.mailbox.is_attached() && client.authenticated.saturating_add(ABSENCE) < now;
         let absent = state.clients.extract_if(|_, client| is_absent(client));
         let forgotten = absent.map(|(identity, client)| {
-            state.bytes -= client.bytes;
+            client.mailbox.discard(identity, &mut state.totals);
             identity
         });
         forgotten.collect()
@@ -272,8 +174,8 @@ impl Clients {
     /// Deletes all that is known of a client.
     pub(crate) fn forget(&self, client: Identity) {
         let mut state = self.0.lock();
-        if let Some(client) = state.clients.remove(&client.to_bytes()) {
-            state.bytes -= client.bytes;
+        if let Some(forgotten) = state.clients.remove(&client.to_bytes()) {
+            forgotten.mailbox.discard(client.to_bytes(), &mut state.totals);
         }
     }
 
@@ -284,15 +186,7 @@ impl Clients {
 
 impl Client {
     fn new(key: SessionKey) -> Self {
-        Self {
-            key,
-            authenticated: 0,
-            bandwidth: Bandwidth::default(),
-            unstored: 0,
-            mailbox: VecDeque::new(),
-            bytes: 0,
-            session: Attachment::default(),
-        }
+        Self { key, authenticated: 0, bandwidth: Bandwidth::default(), unstored: 0, mailbox: Mailbox::default() }
     }
 }
 
@@ -325,48 +219,10 @@ mod tests {
         Identity::from_bytes(SigningKey::from_bytes(&[seed; 32]).verifying_key().to_bytes()).unwrap()
     }
 
-    fn registered(seed: u8) -> (Clients, Identity) {
+    pub(super) fn registered(seed: u8) -> (Clients, Identity) {
         let clients = Clients::default();
         assert!(clients.register(client(seed), SessionKey::from_bytes([seed; 32]), 0));
         (clients, client(seed))
-    }
-
-    #[tokio::test]
-    async fn messages_wait_for_the_latest_session() {
-        let (clients, alice) = registered(1);
-        let now = Instant::now();
-        let deliver = |content: u8| clients.deliver(alice.to_bytes(), vec![content], now).unwrap();
-        deliver(1);
-        let first = clients.attach(alice);
-        first.called().await;
-        assert_eq!(clients.take(alice, &first), Some(vec![vec![1]]));
-        deliver(2);
-        first.called().await;
-        let second = clients.attach(alice);
-        first.called().await;
-        assert_eq!(clients.take(alice, &first), None);
-        second.called().await;
-        assert_eq!(clients.take(alice, &second), Some(vec![vec![2]]));
-        assert_eq!(clients.take(alice, &second), Some(vec![]));
-        assert_eq!(clients.0.lock().bytes, 0);
-        assert_eq!(clients.deliver(client(2).to_bytes(), vec![], now), Err(DropReason::UnknownClient));
-    }
-
-    #[test]
-    fn mailboxes_are_bounded_in_bytes_and_time() {
-        let (clients, alice) = registered(1);
-        let now = Instant::now();
-        let deliver = |at| clients.deliver(alice.to_bytes(), vec![0; MOST_BYTES / 4 - OVERHEAD], at);
-        for _ in 0..4 {
-            assert_eq!(deliver(now), Ok(()));
-        }
-        assert_eq!(deliver(now), Err(DropReason::MailboxFull));
-        clients.forget_old(now + RETENTION);
-        assert_eq!(deliver(now), Err(DropReason::MailboxFull));
-        clients.forget_old(now + RETENTION + Duration::from_secs(1));
-        assert_eq!((deliver(now), clients.0.lock().bytes), (Ok(()), MOST_BYTES / 4));
-        clients.forget(alice);
-        assert_eq!((deliver(now), clients.0.lock().bytes), (Err(DropReason::UnknownClient), 0));
     }
 
     #[test]

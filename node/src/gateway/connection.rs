@@ -1,13 +1,14 @@
 //! Clients' websockets (3.1).
 
 use super::session::{Gateway, Incoming, Reaction, Session};
-use crate::accept::accept;
+use crate::accept::{accept, peer};
 use crate::data_plane::DataPlane;
+use crate::mixing::egress::Load;
 use futures::{SinkExt, StreamExt};
 use nym_node_requests::GatewayMessage;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -18,6 +19,10 @@ use tokio_tungstenite::{WebSocketStream, accept_async_with_config};
 const MOST_CONNECTIONS: usize = 8192;
 /// Longest message of a client: the largest packet takes 33 KiB, a ticket as numbers in JSON less than this.
 const LONGEST_MESSAGE: usize = 128 << 10;
+/// Bytes that are read at once. Every connection has so many, also an idle one.
+const READ_BUFFER: usize = 8 << 10;
+/// How long a client is not read after its packet has met a congested link. It slows a flood, not the usual 55 packets a second.
+const BACKPRESSURE: Duration = Duration::from_millis(5);
 const UPGRADE_PATIENCE: Duration = Duration::from_millis(1500);
 /// For each message until the client is there.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -28,18 +33,22 @@ const WRITE_PATIENCE: Duration = Duration::from_secs(30);
 
 /// Has clients for ever.
 pub(crate) async fn listen(listener: TcpListener, gateway: Arc<Gateway>, data_plane: Arc<DataPlane>) {
-    accept(listener, MOST_CONNECTIONS, |stream, address| serve(stream, address, gateway.clone(), data_plane.clone()))
-        .await;
+    accept(listener, MOST_CONNECTIONS, std::future::pending(), |stream, address| {
+        serve(stream, address, gateway.clone(), data_plane.clone())
+    })
+    .await;
 }
 
 async fn serve(stream: TcpStream, address: SocketAddr, gateway: Arc<Gateway>, data_plane: Arc<DataPlane>) {
-    let config =
-        WebSocketConfig::default().max_message_size(Some(LONGEST_MESSAGE)).max_frame_size(Some(LONGEST_MESSAGE));
+    let config = WebSocketConfig::default()
+        .read_buffer_size(READ_BUFFER)
+        .max_message_size(Some(LONGEST_MESSAGE))
+        .max_frame_size(Some(LONGEST_MESSAGE));
     let Ok(Ok(socket)) = timeout(UPGRADE_PATIENCE, accept_async_with_config(stream, Some(config))).await else {
         tracing::debug!(%address, "a connection became no websocket");
         return;
     };
-    let session = Session::new(gateway.clone());
+    let session = Session::new(gateway.clone(), peer(address.ip()));
     let mut connection = Connection { socket, session, gateway, data_plane, payment: None };
     match connection.converse().await {
         Ok(()) => tracing::debug!(%address, "a client's connection is closed"),
@@ -82,8 +91,10 @@ impl Connection {
                     break;
                 },
                 () = self.session.called() => {
-                    let Some(frames) = self.session.take_messages(&mut rand::thread_rng()) else { break };
-                    self.write(frames.into_iter().map(|frame| Message::Binary(frame.into()))).await?;
+                    let Some((frames, count)) = self.session.take_messages(&mut rand::thread_rng()) else { break };
+                    // The protocol has no receipts, but every websocket echoes a ping once it has read that far (RFC 6455, 5.5.2).
+                    let ping = (!frames.is_empty()).then(|| Message::Ping(count.to_be_bytes().to_vec().into()));
+                    self.write(frames.into_iter().map(|frame| Message::Binary(frame.into())).chain(ping)).await?;
                 }
             }
         }
@@ -95,10 +106,16 @@ impl Connection {
         let incoming = match &message {
             Message::Text(text) => Incoming::Text(text),
             Message::Binary(frame) => Incoming::Binary(frame),
+            Message::Pong(echo) => {
+                if let Ok(count) = echo[..].try_into() {
+                    self.session.confirm(u64::from_be_bytes(count));
+                }
+                return Ok(true);
+            }
             Message::Close(_) => return Ok(false),
             _ => return Ok(true),
         };
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
+        let now = crate::unix_time();
         let reaction = self.session.receive(&incoming, now, &mut rand::thread_rng());
         self.react(reaction).await
     }
@@ -112,8 +129,10 @@ impl Connection {
             let message = "the gateway cannot store anything: try another".to_owned();
             (answers, ends) = (vec![GatewayMessage::Error { message }], true);
         }
-        if let Some(request) = forward {
-            self.data_plane.inject(request);
+        if let Some(request) = forward
+            && self.data_plane.inject(request) == Load::Congested
+        {
+            tokio::time::sleep(BACKPRESSURE).await;
         }
         if let (Some((client, payment)), Some(payments)) = (payment, self.gateway.payments.clone()) {
             if self.payment.is_some() {

@@ -5,6 +5,7 @@ use super::payments::Payments;
 use super::store::{Item, Store};
 use crate::DropReason;
 use ed25519_dalek::SigningKey;
+use nym_admission::{Peer, RateLimit};
 use nym_node_requests::{
     Authentication, ClientMessage, EncryptedRequest, EncryptedResponse, GatewayMessage, GatewayRegistration,
     HandshakePayload, PROTOCOL, REGISTERED, Sealed, TypedError,
@@ -12,6 +13,11 @@ use nym_node_requests::{
 use nym_packets::{ForwardRequest, Identity, SessionKey};
 use rand::{CryptoRng, RngCore};
 use std::sync::Arc;
+
+/// New clients of one address at once: many may share it, and programs without storage are new at each start.
+const REGISTRATION_BURST: u32 = 200;
+/// Seconds between further ones. In the 30 days for which clients are remembered, an address fills a thirtieth of the places.
+const REGISTRATION_INTERVAL: u32 = 300;
 
 /// What all sessions of a gateway share.
 pub(crate) struct Gateway {
@@ -22,9 +28,15 @@ pub(crate) struct Gateway {
     pub(crate) payments: Option<Arc<Payments>>,
     /// Whether bandwidth is given for tickets only.
     pub(crate) enforces_tickets: bool,
+    pub(crate) registrations: RateLimit,
 }
 
 impl Gateway {
+    /// How often an address may register a new client.
+    pub(crate) fn registration_limit() -> RateLimit {
+        RateLimit::new(REGISTRATION_BURST, REGISTRATION_INTERVAL)
+    }
+
     /// Stores what has changed of a client; false if that has failed.
     pub(crate) async fn store(&self, client: Identity) -> bool {
         self.store.write(vec![Item::Client(client.to_bytes())]).await
@@ -34,6 +46,7 @@ impl Gateway {
 /// One connection's conversation.
 pub(crate) struct Session {
     gateway: Arc<Gateway>,
+    peer: Peer,
     stage: Stage,
 }
 
@@ -77,8 +90,8 @@ pub(crate) struct Reaction {
 }
 
 impl Session {
-    pub(crate) fn new(gateway: Arc<Gateway>) -> Self {
-        Self { gateway, stage: Stage::Unknown }
+    pub(crate) fn new(gateway: Arc<Gateway>, peer: Peer) -> Self {
+        Self { gateway, peer, stage: Stage::Unknown }
     }
 
     /// Whether the client has shown who it is and is there.
@@ -94,11 +107,19 @@ impl Session {
         }
     }
 
-    /// Takes the client's messages as frames to send, `None` if another session has taken over.
-    pub(crate) fn take_messages(&self, rng: &mut (impl RngCore + CryptoRng)) -> Option<Vec<Vec<u8>>> {
-        let Stage::Active(member, attachment) = &self.stage else { return Some(Vec::new()) };
-        let messages = self.gateway.clients.take(member.client, attachment)?;
-        Some(messages.into_iter().map(|message| member.key.seal_push(&message, rng)).collect())
+    /// The client's next messages as frames to send, and the count that [`Self::confirm`]s them. `None` if another session has
+    /// taken over.
+    pub(crate) fn take_messages(&self, rng: &mut (impl RngCore + CryptoRng)) -> Option<(Vec<Vec<u8>>, u64)> {
+        let Stage::Active(member, attachment) = &self.stage else { return Some((Vec::new(), 0)) };
+        let (messages, count) = self.gateway.clients.take(member.client, attachment)?;
+        Some((messages.into_iter().map(|message| member.key.seal_push(&message, rng)).collect(), count))
+    }
+
+    /// The client has read the first `count` messages of this session.
+    pub(crate) fn confirm(&self, count: u64) {
+        if let Stage::Active(member, attachment) = &self.stage {
+            self.gateway.clients.confirm(member.client, attachment, count);
+        }
     }
 
     /// Takes what the client says at `now`, in seconds since the start of 1970.
@@ -150,18 +171,34 @@ impl Session {
                 Err(error) => Reaction::failed_handshake(error.to_string()),
             },
             Stage::Registering(registration) => match registration.finish(&payload.data) {
-                Ok((client, key)) if self.gateway.clients.register(client, key.clone(), now) => {
+                Ok((client, key)) => {
+                    if let Err(message) = self.admit(client, &key, now) {
+                        return Reaction::failed_handshake(message);
+                    }
                     self.stage = Stage::Registered(Member { client, key });
                     let registered = GatewayMessage::Register { protocol_version, status: true, upgrade_mode: false };
                     let answers = vec![answer(REGISTERED.to_vec()), registered];
                     Reaction { changed: Some(client), answers, ..Reaction::default() }
                 }
-                Ok(_) => Reaction::failed_handshake("this gateway has no room for new clients: try another".to_owned()),
                 Err(error) => Reaction::failed_handshake(error.to_string()),
             },
             Stage::Registered(_) | Stage::Active(..) => {
                 Reaction::refusal("this connection is registered already".to_owned())
             }
+        }
+    }
+
+    /// Gives a client a place, or says why not.
+    fn admit(&self, client: Identity, key: &SessionKey, now: u64) -> Result<(), String> {
+        let Gateway { clients, registrations, .. } = &*self.gateway;
+        if clients.key(client).is_none() {
+            registrations.take(self.peer, now).map_err(|wait| {
+                format!("too many new clients have come from this address: wait {wait} s, or try another gateway")
+            })?;
+        }
+        match clients.register(client, key.clone(), now) {
+            true => Ok(()),
+            false => Err("this gateway has no room for new clients: try another".to_owned()),
         }
     }
 
@@ -298,6 +335,7 @@ mod tests {
             store: Store::default(),
             payments: None,
             enforces_tickets: false,
+            registrations: Gateway::registration_limit(),
         })
     }
 
@@ -310,7 +348,7 @@ mod tests {
     }
 
     fn register(gateway: &Arc<Gateway>, client: &SigningKey) -> (Session, SessionKey) {
-        let mut session = Session::new(gateway.clone());
+        let mut session = Session::new(gateway.clone(), Peer::Proxy);
         let (registration, hello) = ClientRegistration::begin(client, gateway.identity.verifying_key(), &mut OsRng);
         let [GatewayMessage::HandshakePayload(answer)] = &handshake(&mut session, hello).answers[..] else {
             panic!("an answer")
@@ -331,17 +369,17 @@ mod tests {
         let address = client.verifying_key().to_bytes();
         gateway.clients.deliver(address, b"hello".to_vec(), Instant::now()).unwrap();
         assert!(!first.is_active());
-        assert_eq!(first.take_messages(&mut OsRng), Some(vec![]));
+        assert_eq!(first.take_messages(&mut OsRng), Some((vec![], 0)));
 
-        let mut second = Session::new(gateway);
+        let mut second = Session::new(gateway, Peer::Proxy);
         let request = Authentication::new(&client, &key, NOW, &mut OsRng);
         let authenticate = ClientMessage::AuthenticateV2(Box::new(request));
         let answers = say(&mut second, &authenticate).answers;
         assert!(matches!(answers[..], [GatewayMessage::Authenticate { bandwidth_remaining: 0, status: true, .. }]));
-        let frames = second.take_messages(&mut OsRng).unwrap();
+        let (frames, _) = second.take_messages(&mut OsRng).unwrap();
         assert_eq!(key.open_push(&frames[0]).unwrap(), b"hello");
 
-        let mut replayed = Session::new(second.gateway.clone());
+        let mut replayed = Session::new(second.gateway.clone(), Peer::Proxy);
         let refused = say(&mut replayed, &authenticate);
         assert!(refused.ends && matches!(refused.answers[..], [GatewayMessage::Error { .. }]));
         assert!(second.take_messages(&mut OsRng).is_some());
@@ -371,7 +409,7 @@ mod tests {
 
     #[test]
     fn strangers_get_a_reason() {
-        let mut session = Session::new(gateway());
+        let mut session = Session::new(gateway(), Peer::Proxy);
         for incoming in [
             Incoming::Binary(&[1, 2, 3]),
             Incoming::Text("hello"),

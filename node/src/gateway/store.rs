@@ -1,14 +1,16 @@
-//! What a gateway knows after a restart: its clients' keys and bandwidth, when they last authenticated, and the tickets that they
-//! have paid with.
+//! What a gateway knows after a restart: its clients' keys and bandwidth, when they last authenticated, the tickets that they
+//! have paid with, and the messages that wait for them.
 
-use super::clients::{Bandwidth, Clients};
+use super::clients::{Bandwidth, Clients, MessageId};
 use super::tickets::Tickets;
-use crate::NodeError;
+use crate::{NodeError, unix_time};
 use nym_ecash::SerialNumber;
 use redb::backends::FileBackend;
 use redb::{Database, DatabaseError, ReadableDatabase, ReadableTable, TableDefinition};
-use std::path::Path;
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
 
 /// By identity: the session key, then the time of the last authentication, 8 bytes.
@@ -17,6 +19,12 @@ const CLIENTS: TableDefinition<'_, &[u8; 32], &[u8; Record::LEN]> = TableDefinit
 const BANDWIDTH: TableDefinition<'_, &[u8; 32], (i64, u64)> = TableDefinition::new("bandwidth");
 /// By serial number: the ticket in bincode.
 const TICKETS: TableDefinition<'_, &SerialNumber, &[u8]> = TableDefinition::new("tickets");
+/// By number: the client, when the message expires in seconds since the start of 1970, and its content.
+const MESSAGES: TableDefinition<'_, u64, (&[u8; 32], u64, &[u8])> = TableDefinition::new("messages");
+/// The shortest time between a write that has failed and the next attempt.
+const REST: Duration = Duration::from_secs(1);
+/// Items of failed writes that are remembered for the next one. Nobody was told that they are stored.
+const MOST_UNWRITTEN: usize = 1 << 18;
 /// Bytes of the file that are kept in memory.
 const CACHE: usize = 16 << 20;
 /// Changes that are written together.
@@ -32,10 +40,11 @@ pub(crate) struct Record {
 }
 
 /// Something that is stored as it stands at that moment, or removed if it is not there any more.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Item {
     Client([u8; 32]),
     Ticket(SerialNumber),
+    Message(MessageId),
 }
 
 /// A file that changes go into, one flush for all that come at the same time. The default keeps nothing.
@@ -48,6 +57,16 @@ struct Change {
     written: oneshot::Sender<()>,
 }
 
+/// The thread that writes.
+struct Writer {
+    memory: Memory,
+    path: PathBuf,
+    /// `None` after a failure: redb takes no more writes until its file is opened again.
+    database: Option<Database>,
+    retry_at: Instant,
+    unwritten: HashSet<Item>,
+}
+
 /// Where items are looked up.
 struct Memory {
     clients: Arc<Clients>,
@@ -58,25 +77,33 @@ impl Store {
     /// Opens the file, or makes one that only its owner may read, and returns what is in it.
     pub(crate) fn open(path: &Path) -> Result<(Self, Arc<Clients>, Arc<Tickets>), NodeError> {
         let failed = |reason: String| NodeError::Clients { path: path.to_owned(), reason };
-        let file = nym_keyfiles::owner_only().read(true).write(true).create(true).truncate(false).open(path);
-        let database = file
-            .map_err(DatabaseError::from)
-            .and_then(|file| Database::builder().set_cache_size(CACHE).create_with_backend(FileBackend::new(file)?));
-        let database = database.map_err(|error| match error {
+        let database = open(path).map_err(|error| match error {
             DatabaseError::DatabaseAlreadyOpen => failed("another node uses it".to_owned()),
             error => failed(error.to_string()),
         })?;
         let memory = Memory::read(&database).map_err(|error| failed(error.to_string()))?;
         let (clients, tickets) = (memory.clients.clone(), memory.tickets.clone());
         let (changes, receiver) = mpsc::channel(BATCH);
+        let writer = Writer {
+            memory,
+            path: path.to_owned(),
+            database: Some(database),
+            retry_at: Instant::now(),
+            unwritten: HashSet::new(),
+        };
         // Not a task: it waits for the disk. It ends when the last sender is dropped.
-        std::thread::spawn(move || memory.write_all(&database, receiver));
+        std::thread::spawn(move || writer.run(receiver));
         Ok((Self(Some(changes)), clients, tickets))
     }
 
     /// Stores what has changed. False if that has failed.
     pub(crate) async fn write(&self, items: Vec<Item>) -> bool {
         self.change(items, || {}).await
+    }
+
+    /// Removes messages that are in no mailbox any more, and makes up for writes that have failed.
+    pub(crate) async fn catch_up(&self) {
+        self.write(Vec::new()).await;
     }
 
     /// Changes several items at once: the file has them as they were before `begin`, or as they are after it.
@@ -90,6 +117,70 @@ impl Store {
     }
 }
 
+fn open(path: &Path) -> Result<Database, DatabaseError> {
+    let file = nym_keyfiles::owner_only().read(true).write(true).create(true).truncate(false).open(path)?;
+    Database::builder().set_cache_size(CACHE).create_with_backend(FileBackend::new(file)?)
+}
+
+impl Writer {
+    fn run(mut self, mut changes: mpsc::Receiver<Change>) {
+        let mut batch = Vec::new();
+        while changes.blocking_recv_many(&mut batch, BATCH) > 0 {
+            let (mut items, mut waiting) = (Vec::new(), Vec::new());
+            for Change { begin, items: changed, written } in batch.drain(..) {
+                begin();
+                items.extend(changed);
+                waiting.push(written);
+            }
+            items.extend(self.memory.clients.take_obsolete().into_iter().map(Item::Message));
+            if self.write(items) {
+                for written in waiting {
+                    // Whoever has asked may be gone.
+                    let _ = written.send(());
+                }
+            }
+        }
+    }
+
+    /// Writes these items and those that failed before. False if they are not on disk.
+    fn write(&mut self, items: Vec<Item>) -> bool {
+        let began = Instant::now();
+        if began >= self.retry_at {
+            let all: HashSet<_> = self.unwritten.iter().chain(&items).copied().collect();
+            let Err(error) = self.commit(&all) else {
+                self.unwritten = HashSet::new();
+                return true;
+            };
+            tracing::error!(
+                %error,
+                path = %self.path.display(),
+                "the gateway cannot write: is the disk full? Until there is room it takes no clients or tickets, and \
+                 acknowledges no messages for clients that are away"
+            );
+            // Opening reads the whole file, and acks wait meanwhile: that shall take a tenth of the time at most.
+            let is_retry = !self.unwritten.is_empty();
+            self.retry_at = Instant::now() + if is_retry { REST.max(10 * began.elapsed()) } else { REST };
+        }
+        let room = MOST_UNWRITTEN.saturating_sub(self.unwritten.len());
+        self.unwritten.extend(items.into_iter().take(room));
+        false
+    }
+
+    fn commit(&mut self, items: &HashSet<Item>) -> Result<(), redb::Error> {
+        if items.is_empty() {
+            return Ok(());
+        }
+        let has_failed = self.database.is_none();
+        let database = self.database.take().map_or_else(|| open(&self.path), Ok)?;
+        self.memory.write(&database, items)?;
+        self.database = Some(database);
+        if has_failed {
+            tracing::info!(path = %self.path.display(), "the gateway can write again");
+        }
+        Ok(())
+    }
+}
+
 impl Memory {
     fn read(database: &Database) -> Result<Self, redb::Error> {
         let transaction = database.begin_write()?;
@@ -97,6 +188,7 @@ impl Memory {
         transaction.open_table(CLIENTS)?;
         transaction.open_table(BANDWIDTH)?;
         transaction.open_table(TICKETS)?;
+        transaction.open_table(MESSAGES)?;
         transaction.commit()?;
         let transaction = database.begin_read()?;
         let bandwidth = transaction.open_table(BANDWIDTH)?;
@@ -112,39 +204,36 @@ impl Memory {
             let ticket = bincode::deserialize(ticket.value());
             Ok((*serial.value(), ticket.map_err(|error| redb::Error::Corrupted(format!("a ticket: {error}")))?))
         });
+        let clients = Clients::restore(clients.collect::<Result<_, redb::Error>>()?);
+        let (now, unix_now) = (Instant::now(), unix_time());
+        for entry in transaction.open_table(MESSAGES)?.iter()? {
+            let (number, message) = entry?;
+            let (client, expires, content) = message.value();
+            let left = Duration::from_secs(expires.saturating_sub(unix_now));
+            clients.restore_message(MessageId { client: *client, number: number.value() }, left, content.to_vec(), now);
+        }
         Ok(Self {
-            clients: Arc::new(Clients::restore(clients.collect::<Result<_, redb::Error>>()?)),
+            clients: Arc::new(clients),
             tickets: Arc::new(Tickets::restore(tickets.collect::<Result<_, redb::Error>>()?)),
         })
     }
 
-    fn write_all(&self, database: &Database, mut changes: mpsc::Receiver<Change>) {
-        let mut batch = Vec::new();
-        while changes.blocking_recv_many(&mut batch, BATCH) > 0 {
-            let (mut items, mut waiting) = (Vec::new(), Vec::new());
-            for Change { begin, items: changed, written } in batch.drain(..) {
-                begin();
-                items.extend(changed);
-                waiting.push(written);
-            }
-            match self.write(database, &items) {
-                Ok(()) => waiting.into_iter().for_each(|written| {
-                    // Whoever has asked may be gone.
-                    let _ = written.send(());
-                }),
-                Err(error) => tracing::error!(%error, "clients are not stored: is the disk full?"),
-            }
-        }
-    }
-
-    fn write(&self, database: &Database, items: &[Item]) -> Result<(), redb::Error> {
+    fn write(&self, database: &Database, items: &HashSet<Item>) -> Result<(), redb::Error> {
+        let (now, unix_now) = (Instant::now(), unix_time());
         let transaction = database.begin_write()?;
         {
             let mut clients = transaction.open_table(CLIENTS)?;
             let mut bandwidth = transaction.open_table(BANDWIDTH)?;
             let mut tickets = transaction.open_table(TICKETS)?;
+            let mut messages = transaction.open_table(MESSAGES)?;
             for item in items {
                 match item {
+                    Item::Message(id) => match self.clients.message_to_store(*id, now) {
+                        Some((left, content)) => {
+                            messages.insert(id.number, (&id.client, unix_now + left.as_secs(), content.as_slice()))?;
+                        }
+                        None => drop(messages.remove(id.number)?),
+                    },
                     Item::Client(client) => match self.clients.record(*client) {
                         Some(record) => {
                             clients.insert(client, &record.to_bytes())?;

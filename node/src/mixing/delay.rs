@@ -9,6 +9,9 @@ use std::time::{Duration, Instant};
 
 /// Between two times at which packets leave, when many are due: they leave together then, which costs less.
 const TICK: Duration = Duration::from_micros(100);
+/// The same while packets queue up to be unwrapped. Each tick costs a wake-up and a write for every link, and a node that is
+/// behind needs that time more than precision.
+const BACKLOG_TICK: Duration = Duration::from_millis(2);
 
 /// Packets that wait, and a thread that sends them on: the runtime's own timers are as coarse as a millisecond. It ends when
 /// this is dropped.
@@ -21,6 +24,10 @@ struct Shared<T> {
 
 struct Waiting<T> {
     queue: DelayQueue<T>,
+    /// Packets have left the queue and may not be handed over yet.
+    is_sending: bool,
+    /// Whether a backlog was noted since the last tick.
+    has_backlog: bool,
     has_ended: bool,
 }
 
@@ -30,7 +37,12 @@ impl<T: Send + 'static> Delays<T> {
     /// # Errors
     /// The system gives no thread.
     pub(crate) fn start(most: usize, send: impl Fn(Vec<T>) + Send + 'static) -> io::Result<Self> {
-        let waiting = Mutex::new(Waiting { queue: DelayQueue::new(most), has_ended: false });
+        let waiting = Mutex::new(Waiting {
+            queue: DelayQueue::new(most),
+            is_sending: false,
+            has_backlog: false,
+            has_ended: false,
+        });
         let shared = Arc::new(Shared { waiting, changed: Condvar::new() });
         let released = shared.clone();
         thread::Builder::new().name("delays".to_owned()).spawn(move || released.release(send))?;
@@ -50,6 +62,17 @@ impl<T: Send + 'static> Delays<T> {
         }
         refused
     }
+
+    /// Makes the next tick a long one.
+    pub(crate) fn note_backlog(&self) {
+        self.0.waiting.lock().has_backlog = true;
+    }
+
+    /// Whether all packets are handed over.
+    pub(crate) fn is_empty(&self) -> bool {
+        let waiting = self.0.waiting.lock();
+        !waiting.is_sending && waiting.queue.next_due().is_none()
+    }
 }
 
 impl<T> Drop for Delays<T> {
@@ -65,10 +88,12 @@ impl<T> Shared<T> {
         while !waiting.has_ended {
             let now = Instant::now();
             let due: Vec<_> = std::iter::from_fn(|| waiting.queue.pop_due(now)).collect();
-            if !due.is_empty() {
+            waiting.is_sending = !due.is_empty();
+            if waiting.is_sending {
+                let tick = if std::mem::take(&mut waiting.has_backlog) { BACKLOG_TICK } else { TICK };
                 MutexGuard::unlocked(&mut waiting, || {
                     send(due);
-                    thread::sleep(TICK);
+                    thread::sleep(tick);
                 });
             } else if let Some(next) = waiting.queue.next_due() {
                 self.changed.wait_until(&mut waiting, next);

@@ -26,7 +26,7 @@ const QUEUED_BYTES: usize = QUEUE * 2417;
 /// Next hops at a time.
 const MOST_NEXT_HOPS: usize = 4096;
 /// Packets that are written at once.
-const BATCH: usize = 32;
+const BATCH: usize = 64;
 const CONNECT_PATIENCE: Duration = Duration::from_millis(1500);
 /// For a batch. A next hop that takes longer is as good as gone.
 const WRITE_PATIENCE: Duration = Duration::from_secs(10);
@@ -35,6 +35,10 @@ const IDLE: Duration = Duration::from_secs(300);
 /// Between attempts to connect; doubled with every failure.
 const FIRST_REST: Duration = Duration::from_millis(250);
 const LONGEST_REST: Duration = Duration::from_secs(30);
+/// How long packets wait for a next hop that has closed its connection, so that a restart loses none,
+const RESTART_PATIENCE: Duration = Duration::from_secs(5);
+/// and the time between two attempts meanwhile.
+const RESTART_REST: Duration = Duration::from_millis(100);
 
 type Bytes = Vec<u8>;
 
@@ -45,6 +49,14 @@ pub struct Outgoing {
     pub next: OutgoingPacket,
     /// The rotation that it was made for.
     pub rotation: KeyRotation,
+}
+
+/// How full the queue of a link is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Load {
+    Light,
+    /// By more than half: whoever can wait should.
+    Congested,
 }
 
 /// The connections to other nodes. When it is dropped, they end.
@@ -76,8 +88,9 @@ impl Egress {
         Self { links: Mutex::default(), context, runtime: Handle::current() }
     }
 
-    /// Puts each packet into the queue of its next hop, or drops it if there is no room.
-    pub(crate) fn send(&self, packets: impl IntoIterator<Item = Outgoing>) {
+    /// Puts each packet into the queue of its next hop, or drops it if there is no room. Tells of the fullest queue.
+    pub(crate) fn send(&self, packets: impl IntoIterator<Item = Outgoing>) -> Load {
+        let mut load = Load::Light;
         let mut links = self.links.lock();
         links.forget_ended();
         for Outgoing { next, rotation } in packets {
@@ -85,29 +98,42 @@ impl Egress {
             let sent = frame
                 .map_err(|_| DropReason::Malformed)
                 .and_then(|frame| links.send(next.next_hop.socket_addr(), frame, self));
-            if let Err(reason) = sent {
+            load = load.max(sent.unwrap_or_else(|reason| {
                 self.context.counters.drop_packets(reason, 1);
-            }
+                Load::Congested
+            }));
         }
+        load
+    }
+
+    /// Writes what is queued and closes all connections.
+    pub(crate) async fn close(&self) {
+        let Links { queues, mut tasks } = std::mem::take(&mut *self.links.lock());
+        drop(queues);
+        while tasks.join_next().await.is_some() {}
     }
 }
 
 impl Links {
-    fn send(&mut self, address: SocketAddr, frame: Bytes, egress: &Egress) -> Result<(), DropReason> {
+    fn send(&mut self, address: SocketAddr, frame: Bytes, egress: &Egress) -> Result<Load, DropReason> {
+        let len = frame.len();
+        // Bytes in a queue if all packets are like this one. A small one takes the place of a usual one.
+        let taken = |queue: &mpsc::Sender<Bytes>| (QUEUE - queue.capacity()) * len.max(QUEUED_BYTES / QUEUE);
         let frame = match self.queues.get(&address) {
             None if self.queues.len() >= MOST_NEXT_HOPS => return Err(DropReason::Unreachable),
             None => frame,
-            Some(queue) if (QUEUE - queue.capacity()) * frame.len() > QUEUED_BYTES => {
+            Some(queue) if taken(queue) > QUEUED_BYTES => {
                 return Err(DropReason::QueueFull);
             }
             Some(queue) => match queue.try_send(frame) {
-                Ok(()) => return Ok(()),
+                Ok(()) if taken(queue) > QUEUED_BYTES / 2 => return Ok(Load::Congested),
+                Ok(()) => return Ok(Load::Light),
                 Err(TrySendError::Full(_)) => return Err(DropReason::QueueFull),
                 // The link has just ended for want of packets.
                 Err(TrySendError::Closed(frame)) => frame,
             },
         };
-        self.open(address, egress).try_send(frame).map_err(|_| DropReason::QueueFull)
+        self.open(address, egress).try_send(frame).map(|()| Load::Light).map_err(|_| DropReason::QueueFull)
     }
 
     fn open(&mut self, address: SocketAddr, egress: &Egress) -> &mpsc::Sender<Bytes> {
@@ -150,18 +176,25 @@ impl Link {
     /// Sends what comes, on as many connections as it takes, until nothing comes any more.
     async fn serve(mut self) {
         let (mut rest, mut retry_at, mut failures) = (FIRST_REST, Instant::now(), 0);
+        let mut expected_until = Instant::now();
         while let Some(first) = self.next().await {
             // What comes too late helps nobody: its sender has sent it once more.
             if Instant::now() < retry_at {
                 self.context.counters.drop_packets(DropReason::Unreachable, 1);
                 continue;
             }
-            match self.connect(failures).await {
+            let mut connected = self.connect(failures).await;
+            while connected.is_err() && Instant::now() < expected_until && !self.queue.is_closed() {
+                tokio::time::sleep(RESTART_REST).await;
+                connected = self.connect(failures).await;
+            }
+            match connected {
                 Ok(connection) => {
                     rest = FIRST_REST;
                     if let Err(error) = self.write(connection, first).await {
                         tracing::debug!(address = %self.address, %error, "a connection to another node ended");
                     }
+                    expected_until = Instant::now() + RESTART_PATIENCE;
                 }
                 Err(error) => {
                     tracing::debug!(address = %self.address, %error, "another node does not answer");

@@ -9,11 +9,12 @@ use nym_node_links::{LinkError, Opener, answer};
 use nym_packets::{Frame, PacketError, SecretKey};
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
 /// Connections at a time.
@@ -33,15 +34,21 @@ pub(crate) struct Ingress {
     next_hops: Arc<NextHops>,
     data_plane: Arc<DataPlane>,
     strangers: Semaphore,
+    is_stopping: watch::Receiver<bool>,
 }
 
 impl Ingress {
     /// `key` is the one that the node announces.
-    pub(crate) fn new(key: SecretKey, next_hops: Arc<NextHops>, data_plane: Arc<DataPlane>) -> Self {
-        Self { key, next_hops, data_plane, strangers: Semaphore::new(MOST_STRANGERS) }
+    pub(crate) fn new(
+        key: SecretKey,
+        next_hops: Arc<NextHops>,
+        data_plane: Arc<DataPlane>,
+        is_stopping: watch::Receiver<bool>,
+    ) -> Self {
+        Self { key, next_hops, data_plane, strangers: Semaphore::new(MOST_STRANGERS), is_stopping }
     }
 
-    /// Takes packets for ever.
+    /// Takes packets until the node stops and its callers have hung up.
     pub(crate) async fn listen(self, listener: TcpListener) {
         let ingress = Arc::new(self);
         let serve = |stream, address| {
@@ -52,7 +59,12 @@ impl Ingress {
                 }
             }
         };
-        accept(listener, MOST_CONNECTIONS, serve).await;
+        accept(listener, MOST_CONNECTIONS, ingress.stopping(), serve).await;
+    }
+
+    async fn stopping(&self) {
+        // Without a sender the node is gone.
+        let _ = self.is_stopping.clone().wait_for(|is_stopping| *is_stopping).await;
     }
 
     async fn serve(&self, mut stream: TcpStream, address: SocketAddr) -> Result<(), LinkError> {
@@ -87,9 +99,19 @@ impl Ingress {
         is_from_node: bool,
     ) -> Result<(), LinkError> {
         let (mut bytes, mut opened) = (Vec::new(), Vec::new());
+        let (mut stopping, mut is_half_closed) = (pin!(self.stopping()), false);
         loop {
             bytes.reserve(CHUNK);
-            if timeout(IDLE, stream.read_buf(&mut bytes)).await.unwrap_or(Ok(0))? == 0 {
+            let read = tokio::select! {
+                read = timeout(IDLE, stream.read_buf(&mut bytes)) => read.unwrap_or(Ok(0))?,
+                () = &mut stopping, if !is_half_closed => {
+                    // The caller hangs up when it sees this, and what it has written until then is still read.
+                    stream.shutdown().await?;
+                    is_half_closed = true;
+                    continue;
+                }
+            };
+            if read == 0 {
                 return Ok(());
             }
             let arrived = Instant::now();

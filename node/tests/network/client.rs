@@ -12,11 +12,12 @@ use nym_packets::{
     SessionKey, Version, open, seal,
 };
 use rand::rngs::OsRng;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio_tungstenite::tungstenite::Message as Frame;
-use tokio_tungstenite::{WebSocketStream, client_async};
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
 const SIZE: PacketSize = PacketSize::Regular;
 /// That of the directory's epoch.
@@ -28,8 +29,8 @@ pub struct Client {
     encryption: SecretKey,
     ack_key: AckKey,
     session_key: SessionKey,
-    route: Vec<Hop>,
-    gateway: SocketAddr,
+    pub route: Vec<Hop>,
+    pub gateway: SocketAddr,
     reassembler: Reassembler,
     /// Gateways refuse a second authentication of the same second.
     last_authentication: u64,
@@ -38,7 +39,7 @@ pub struct Client {
 /// A client that is there.
 pub struct Connection {
     socket: Socket,
-    client: Client,
+    pub client: Client,
 }
 
 /// What a gateway delivers.
@@ -48,23 +49,29 @@ pub enum Delivery {
     Message(Vec<u8>),
 }
 
-struct Socket(WebSocketStream<TcpStream>);
+/// A websocket to a gateway.
+pub struct Socket(WebSocketStream<TcpStream>);
 
 impl Client {
     /// Registers with the first gateway and drops the connection, as published clients do.
     pub async fn register(nodes: &[SkimmedNode]) -> Self {
+        Self::register_from(Ipv4Addr::LOCALHOST, nodes).await.unwrap()
+    }
+
+    /// The same from an address of this machine, or the gateway's reason for refusing.
+    pub async fn register_from(own: Ipv4Addr, nodes: &[SkimmedNode]) -> Result<Self, String> {
         let rng = &mut OsRng;
         let (gateway, address) = gateway(nodes);
-        let mut socket = Socket::connect(address).await;
+        let mut socket = Socket::connect(own, address).await;
 
         let identity = SigningKey::from_bytes(SecretKey::generate(rng).as_bytes());
         let gateway_identity = VerifyingKey::from_bytes(&gateway.ed25519_identity_pubkey).unwrap();
         let (registration, hello) = ClientRegistration::begin(&identity, gateway_identity, rng);
-        let answer = socket.handshake(hello).await;
+        let answer = socket.handshake(hello).await?;
         let (session_key, proof) = registration.finish(&answer, rng).unwrap();
-        assert_eq!(socket.handshake(proof).await, REGISTERED);
+        assert_eq!(socket.handshake(proof).await?, REGISTERED);
         assert!(matches!(socket.control().await, GatewayMessage::Register { status: true, .. }));
-        Self {
+        Ok(Self {
             identity,
             encryption: SecretKey::generate(rng),
             ack_key: AckKey::generate(rng),
@@ -73,7 +80,7 @@ impl Client {
             gateway: address,
             reassembler: Reassembler::default(),
             last_authentication: 0,
-        }
+        })
     }
 
     /// Takes note of nodes that listen elsewhere than before.
@@ -85,25 +92,41 @@ impl Client {
     pub async fn connect(mut self) -> Connection {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
         self.last_authentication = now.max(self.last_authentication + 1);
-        let request = Authentication::new(&self.identity, &self.session_key, self.last_authentication, &mut OsRng);
-        let mut socket = Socket::connect(self.gateway).await;
-        socket.say(&ClientMessage::AuthenticateV2(Box::new(request))).await;
-        assert!(matches!(socket.control().await, GatewayMessage::Authenticate { status: true, .. }));
+        let (socket, answer) = self.authenticate(self.last_authentication).await;
+        assert!(matches!(answer, GatewayMessage::Authenticate { status: true, .. }), "{answer:?}");
         let mut connection = Connection { socket, client: self };
         connection.socket.say(&ClientMessage::ClaimFreeTestnetBandwidth).await;
         connection
     }
 
+    /// Authenticates as if it was `now`, in seconds since the start of 1970.
+    pub async fn authenticate(&self, now: u64) -> (Socket, GatewayMessage) {
+        let request = Authentication::new(&self.identity, &self.session_key, now, &mut OsRng);
+        let mut socket = Socket::connect(Ipv4Addr::LOCALHOST, self.gateway).await;
+        socket.say(&ClientMessage::AuthenticateV2(Box::new(request))).await;
+        let answer = socket.control().await;
+        (socket, answer)
+    }
+
     /// A message to the client itself: one packet, and what its ack will say.
     pub fn packet(&self, text: &[u8]) -> (FragmentId, OutgoingPacket) {
+        self.packet_for(self, text)
+    }
+
+    /// The same to another client.
+    pub fn packet_for(&self, recipient: &Self, text: &[u8]) -> (FragmentId, OutgoingPacket) {
         let rng = &mut OsRng;
-        let own = Identity::from_bytes(self.identity.verifying_key().to_bytes()).unwrap();
-        let plan = HeaderPlan { route: &self.route, destination: Destination::from(own), version: Version::default() };
         let message = Message::Plain(text.to_vec()).to_bytes();
         let fragment = Fragments::new(&message, SIZE, rng).unwrap().next().unwrap();
-        let mut plaintext = self.ack_key.seal(Acknowledged::Fragment(fragment.id), &plan, rng).unwrap();
-        plaintext.extend(seal(&fragment.bytes, &self.encryption.public_key(), rng));
-        (fragment.id, ReplyBlock::new(&plan, rng).unwrap().into_packet(&plaintext, SIZE).unwrap())
+        let mut plaintext = self.ack_key.seal(Acknowledged::Fragment(fragment.id), &self.plan(), rng).unwrap();
+        plaintext.extend(seal(&fragment.bytes, &recipient.encryption.public_key(), rng));
+        (fragment.id, ReplyBlock::new(&recipient.plan(), rng).unwrap().into_packet(&plaintext, SIZE).unwrap())
+    }
+
+    /// The way to this client.
+    pub fn plan(&self) -> HeaderPlan<'_> {
+        let own = Identity::from_bytes(self.identity.verifying_key().to_bytes()).unwrap();
+        HeaderPlan { route: &self.route, destination: Destination::from(own), version: Version::default() }
     }
 }
 
@@ -138,7 +161,8 @@ impl Connection {
             let Opened::Fragment(fragment) = open(&delivered, &self.client.encryption, |_| None).unwrap() else {
                 panic!("nobody sends cover")
             };
-            let message = self.client.reassembler.insert(&fragment, Duration::ZERO).unwrap().unwrap();
+            // What was not confirmed on an earlier connection comes again.
+            let Some(message) = self.client.reassembler.insert(&fragment, Duration::ZERO).unwrap() else { continue };
             let Message::Plain(text) = Message::from_bytes(&message).unwrap() else { panic!("a plain message") };
             return Delivery::Message(text);
         }
@@ -153,21 +177,48 @@ impl Connection {
         }
     }
 
+    /// Confirms all that has come, and returns how many messages and acks that were, duplicates among them.
+    pub async fn settle(&mut self) -> usize {
+        let mut pushed = 0;
+        // The gateway answers in order, so after a further round it has the pongs of the one before.
+        for _ in 0..3 {
+            self.socket.0.send(Frame::Ping(Vec::new().into())).await.unwrap();
+            loop {
+                match self.socket.frame().await {
+                    Frame::Pong(_) => break,
+                    frame => pushed += usize::from(frame.is_binary()),
+                }
+            }
+        }
+        pushed
+    }
+
     /// Drops the connection as it is.
     pub fn disconnect(self) -> Client {
         self.client
     }
 
     /// Returns once the gateway has closed.
-    pub async fn closed(mut self) {
-        while let Some(Ok(_)) = self.socket.0.next().await {}
+    pub async fn closed(self) {
+        self.socket.closed().await;
     }
 }
 
 impl Socket {
-    async fn connect(gateway: SocketAddr) -> Self {
-        let stream = TcpStream::connect(gateway).await.unwrap();
-        Self(client_async(format!("ws://{gateway}/"), stream).await.unwrap().0)
+    pub async fn connect(own: Ipv4Addr, gateway: SocketAddr) -> Self {
+        let socket = TcpSocket::new_v4().unwrap();
+        if own != Ipv4Addr::LOCALHOST {
+            socket.bind((own, 0).into()).unwrap();
+        }
+        let stream = socket.connect(gateway).await.unwrap();
+        stream.set_nodelay(true).unwrap();
+        let config = WebSocketConfig::default().read_buffer_size(4096);
+        Self(client_async_with_config(format!("ws://{gateway}/"), stream, Some(config)).await.unwrap().0)
+    }
+
+    /// Returns once the gateway has closed.
+    pub async fn closed(mut self) {
+        while let Some(Ok(_)) = self.0.next().await {}
     }
 
     async fn say(&mut self, message: &ClientMessage) {
@@ -186,10 +237,11 @@ impl Socket {
         }
     }
 
-    async fn handshake(&mut self, data: Vec<u8>) -> Vec<u8> {
+    async fn handshake(&mut self, data: Vec<u8>) -> Result<Vec<u8>, String> {
         self.say(&ClientMessage::HandshakePayload(HandshakePayload { protocol_version: PROTOCOL, data })).await;
         match self.control().await {
-            GatewayMessage::HandshakePayload(payload) => payload.data,
+            GatewayMessage::HandshakePayload(payload) => Ok(payload.data),
+            GatewayMessage::HandshakeError { message } | GatewayMessage::Error { message } => Err(message),
             other => panic!("{other:?}"),
         }
     }

@@ -3,6 +3,7 @@
 
 mod client;
 mod directory;
+mod faults;
 mod links;
 mod operator;
 mod process;

@@ -2,7 +2,7 @@
 
 use crate::process::Process;
 use nym_node::{About, Config, Mode, Node, NodeKeys, Shown};
-use nym_node_requests::NodeDescription;
+use nym_node_requests::{NodeDescription, Roles};
 use rand::rngs::OsRng;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -49,16 +49,16 @@ fn a_new_node_says_how_to_bond_it() {
     let details: Value = serde_json::from_str(&ok(&folder, &["node-details"])).unwrap();
     let identity: Vec<u8> = serde_json::from_value(information["identity_key"].clone()).unwrap();
     assert_eq!(details["ed25519_identity_key"], bs58::encode(identity).into_string());
-    assert_eq!(details["current_modes"], json!({ "mixnode": true, "entry": false, "exit": false }));
+    assert_eq!(details["current_modes"], json!({ "mixnode": true, "entry": true, "exit": false }));
     // What is given once is kept, what is given later only on demand.
-    assert!(!ok(&folder, &[&NEW[..], &["--mode", "auto"]].concat()).contains("nym-cli"));
+    assert!(!ok(&folder, &[&NEW[..], &["--mode", "mixnode"]].concat()).contains("nym-cli"));
     let modes = |folder: &Path| {
         let details: Value = serde_json::from_str(&ok(folder, &["node-details"])).unwrap();
         details["current_modes"]["entry"].clone()
     };
-    assert_eq!(modes(&folder), false);
-    ok(&folder, &[&NEW[..], &["--mode", "auto", "--write-changes"]].concat());
     assert_eq!(modes(&folder), true);
+    ok(&folder, &[&NEW[..], &["--mode", "mixnode", "--write-changes"]].concat());
+    assert_eq!(modes(&folder), false);
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn mistakes_are_named() {
     assert!(refused(folder, &[&NEW[..], &["--location", "Poland"]].concat()).contains("two letters"));
 
     ok(folder, &NEW);
-    assert!(refused(folder, &["run", "--mode", "exit-gateway", "--local"]).contains("no exits"));
+    assert!(refused(folder, &["run", "--mode", "exit-providers-only", "--local"]).contains("no exit services"));
     let file = folder.join("config/config.toml");
     let settings = std::fs::read_to_string(&file).unwrap();
     std::fs::write(&file, settings.replace("public_ips", "public_ip")).unwrap();
@@ -190,4 +190,12 @@ async fn every_published_route_answers_in_its_form() {
         let used = names(&std::fs::read_to_string(format!("{}/../deploy/{file}", env!("CARGO_MANIFEST_DIR"))).unwrap());
         assert!(used.len() > 4 && used.is_subset(&names(&metrics)), "{file} names {used:?}; a node exports {metrics}");
     }
+}
+
+#[tokio::test]
+async fn an_exit_gateway_declares_no_service_that_it_lacks() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = Process::start_as(folder.path(), "exit-gateway").await;
+    let roles: Roles = crate::directory::ask(node.http_address, "roles").await;
+    assert_eq!(roles, Roles { gateway_enabled: true, ..Roles::default() });
 }

@@ -1,42 +1,111 @@
 //! `nym-node run`.
 
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use nym_node::Mode;
 use serde_json::Value;
-use std::net::SocketAddr;
-use std::path::Path;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
+use tokio::sync::watch;
 
 /// A node that is killed when this is dropped.
 pub struct Process {
     pub http_address: SocketAddr,
+    folder: PathBuf,
+    mode: &'static str,
     child: Child,
+    log: watch::Receiver<String>,
 }
 
 impl Process {
     /// Starts a node and waits until it serves.
     pub async fn start(folder: &Path, mode: Mode) -> Self {
-        let mode = if mode == Mode::Mixnode { "mixnode" } else { "entry-gateway" };
-        let addresses = ["--mixnet-bind-address", "--http-bind-address", "--entry-bind-address"];
-        let mut child = Command::new(env!("CARGO_BIN_EXE_nym-node"))
-            .args(["run", "--local", "--public-ips", "127.0.0.1", "--until-stdin-ends", "--mode", mode])
-            .args(addresses.into_iter().flat_map(|name| [name, "127.0.0.1:0"]))
-            .arg("--folder")
+        Self::start_as(folder, if mode == Mode::Mixnode { "mixnode" } else { "entry-gateway" }).await
+    }
+
+    /// The same with the value of `--mode`.
+    pub async fn start_as(folder: &Path, mode: &'static str) -> Self {
+        // At a loopback address of its own nobody takes its ports while it restarts.
+        let ip = Ipv4Addr::new(127, rand::random::<u8>().clamp(1, 254), rand::random(), rand::random());
+        Self::start_at(&ip.to_string(), folder, mode).await
+    }
+
+    async fn start_at(ip: &str, folder: &Path, mode: &'static str) -> Self {
+        let ports = [("mixnet", 21789), ("http", 28080), ("entry", 29000)];
+        let mut child = Command::new("sh")
+            // A write beyond the limit of `set_disk_full` shall fail, and not end the process.
+            .args(["-c", r#"trap '' XFSZ; exec "$0" "$@""#, env!("CARGO_BIN_EXE_nym-node")])
+            .args(["run", "--local", "--public-ips", ip, "--until-stdin-ends", "--mode", mode])
+            .args(ports.map(|(name, port)| format!("--{name}-bind-address={ip}:{port}")))
+            .args(["--http-access-token", "test", "--folder"])
             .arg(folder)
+            .env("RUST_LOG", "info")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
             .kill_on_drop(true)
             .spawn()
             .unwrap();
-        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let line = lines.next_line().await.unwrap().expect("the node says where it listens");
+        let (written, log) = watch::channel(String::new());
+        let mut errors = BufReader::new(child.stderr.take().unwrap()).lines();
+        let logging = tokio::spawn(async move {
+            while let Ok(Some(line)) = errors.next_line().await {
+                written.send_modify(|log| log.extend([&line, "\n"]));
+            }
+        });
+        let Some(line) = BufReader::new(child.stdout.take().unwrap()).lines().next_line().await.unwrap() else {
+            logging.await.unwrap();
+            panic!("the node has not started: {}", *log.borrow());
+        };
         let addresses: Value = serde_json::from_str(&line).unwrap();
-        Self { http_address: addresses["http"].as_str().unwrap().parse().unwrap(), child }
+        let http_address = addresses["http"].as_str().unwrap().parse().unwrap();
+        Self { http_address, folder: folder.to_owned(), mode, child, log }
     }
 
     /// Kills it at once.
     pub async fn kill(mut self) {
         self.child.kill().await.unwrap();
+    }
+
+    /// Ends it with a signal and starts it again where it was.
+    pub async fn restart(&mut self, signal: Signal) {
+        // Waiting would close it, which also ends the node.
+        let _stdin = self.child.stdin.take();
+        kill(Pid::from_raw(self.id().cast_signed()), signal).unwrap();
+        assert_eq!(self.child.wait().await.unwrap().success(), signal == Signal::SIGTERM);
+        *self = Self::start_at(&self.http_address.ip().to_string(), &self.folder, self.mode).await;
+    }
+
+    /// Has the system refuse all its writes to files, or take them again. Unlike a small file system this needs no privileges.
+    pub async fn set_disk_full(&self, is_full: bool) {
+        let limit = if is_full { "--fsize=0:" } else { "--fsize=unlimited:" };
+        let status = Command::new("prlimit").args([limit, "--pid", &self.id().to_string()]).status().await;
+        assert!(status.expect("prlimit of util-linux is installed").success());
+    }
+
+    /// Returns once its log has these words.
+    pub async fn logs(&mut self, words: &str) {
+        self.log.wait_for(|log| log.contains(words)).await.unwrap();
+    }
+
+    /// The value of a metric, named with its labels.
+    pub async fn metric(&self, name: &str) -> u64 {
+        let request = reqwest::Client::new().get(format!("http://{}/api/v1/metrics/prometheus", self.http_address));
+        let text = request.bearer_auth("test").send().await.unwrap().text().await.unwrap();
+        text.lines().find_map(|line| line.strip_prefix(name)).unwrap().trim().parse().unwrap()
+    }
+
+    /// The most memory that it has had, in millions of bytes.
+    pub fn peak_megabytes(&self) -> u64 {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.id())).unwrap();
+        let kibibytes = status.split_whitespace().skip_while(|word| *word != "VmHWM:").nth(1).unwrap();
+        kibibytes.parse::<u64>().unwrap() * 1024 / 1_000_000
+    }
+
+    fn id(&self) -> u32 {
+        self.child.id().unwrap()
     }
 }

@@ -7,8 +7,8 @@ use axum::body::{Body, Bytes, HttpBody};
 use axum::response::Response;
 use hyper::body::{Frame, SizeHint};
 
-use super::places::{Peer, Places, Taken};
 use crate::workers::Busy;
+use nym_admission::{Peer, Places, Taken};
 
 /// Answers up to this length are bounded by the number of connections.
 const SHORT: usize = 64 << 10;

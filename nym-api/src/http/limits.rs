@@ -15,12 +15,12 @@ use nym_api_requests::error::{CONSUMED_HEADER, ERROR_CODE_HEADER};
 use nym_api_requests::{Consumed, ErrorCode};
 
 use super::answer::Answers;
-use super::places::{Peer, Places, Taken};
 use super::refusals::refuse;
 use super::{MAX_BODY, longest_body};
 use crate::error::ApiError;
 use crate::metrics::Metrics;
 use crate::workers::Busy;
+use nym_admission::{Peer, Places, Taken};
 
 /// Requests about tickets handled at the same time.
 const TICKETS: usize = 256;

@@ -13,11 +13,11 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-use super::places::{Peer, Places};
 use super::progress::{PATIENCE, Progress};
 use crate::config::AddressRange;
 use crate::metrics::Metrics;
 use crate::shutdown::Shutdown;
+use nym_admission::{Peer, Places};
 
 /// Connections at a time, unless the process may not open so many files; more wait in the system's queue.
 const CONNECTIONS: usize = 2048;

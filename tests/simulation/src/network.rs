@@ -5,7 +5,7 @@ use crate::plain::{self, Header, Plain, address};
 use crate::report::Tally;
 use crate::topology::topology;
 use nym_node::machines::{
-    Attachment, Clients, DelayQueue, Departure, Loops, NextHops, Outgoing, PacketKeys, Router, Wish,
+    Arrival, Attachment, Clients, DelayQueue, Departure, Loops, NextHops, Outgoing, PacketKeys, Router, Wish,
 };
 use nym_node::{Counters, DropReason, Mode};
 use nym_packets::{ForwardRequest, Identity, PublicKey, Recipient, SessionKey};
@@ -388,13 +388,16 @@ impl Network {
             _ => {}
         }
         match node.router.receive(found, rotation, self.origin + self.now) {
-            Some(Departure::Now(packet)) => self.send(number, packet),
+            // Gateways of the simulation have no disk to wait for.
+            Some(Departure::Now(packet) | Departure::WhenSafe(Arrival { ack: Some(packet), .. })) => {
+                self.send(number, packet)
+            }
             Some(Departure::At(due, packet)) => {
                 let due = if let Fault::Delays(more) = node.fault { due + more } else { due };
                 node.delayed.push(due, packet);
                 self.agenda.at(due - self.origin, Event::Due(number));
             }
-            None => {}
+            Some(Departure::WhenSafe(_)) | None => {}
         }
         if let Some(client) = client {
             self.fetch(client);
@@ -408,7 +411,8 @@ impl Network {
         let Some(attachment) = &client.attachment else { return };
         let reaches_client = self.now + client.distance + gateway.distance;
         loop {
-            let messages = gateway.router.clients.take(client.identity, attachment).unwrap_or_default();
+            let (messages, count) = gateway.router.clients.take(client.identity, attachment).unwrap_or_default();
+            gateway.router.clients.confirm(client.identity, attachment, count);
             if messages.is_empty() {
                 return;
             }

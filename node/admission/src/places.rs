@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 /// Who takes places.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Peer {
+pub enum Peer {
     /// A reverse proxy, which speaks for many.
     Proxy,
     /// Everybody at an address; of IPv6 everybody in a network of 64 bits, which is what one customer gets.
@@ -18,7 +18,7 @@ pub(super) enum Peer {
 
 impl Peer {
     /// Who is at an address that is no proxy's.
-    pub(super) fn at(address: IpAddr) -> Self {
+    pub fn at(address: IpAddr) -> Self {
         Self::At(match address.to_canonical() {
             IpAddr::V6(address) => IpAddr::V6((address.to_bits() & !u128::from(u64::MAX)).into()),
             address => address,
@@ -28,7 +28,7 @@ impl Peer {
 
 /// A number of places. Clones share them.
 #[derive(Clone, Debug)]
-pub(super) struct Places {
+pub struct Places {
     shared: Arc<Shared>,
 }
 
@@ -46,19 +46,20 @@ struct Held {
 
 /// Places that are held until this is dropped.
 #[derive(Debug)]
-pub(super) struct Taken {
+pub struct Taken {
     places: Places,
     peer: Peer,
     count: usize,
 }
 
 impl Places {
-    pub(super) fn new(total: usize) -> Self {
+    /// So many places, all free.
+    pub fn new(total: usize) -> Self {
         Self { shared: Arc::new(Shared { total, held: Mutex::default() }) }
     }
 
     /// Takes places at once; `None` if so many are not free, or the peer has its share.
-    pub(super) fn take(&self, peer: Peer, count: usize) -> Option<Taken> {
+    pub fn take(&self, peer: Peer, count: usize) -> Option<Taken> {
         let mut held = self.shared.held.lock();
         let free = self.shared.total.saturating_sub(held.all);
         if count > free {

@@ -1,0 +1,122 @@
+//! Clients that are slow, silent, too loud, too many, or wrong about the time.
+
+use super::{GATEWAY, Mixnet, Traffic, in_time, until};
+use crate::client::{Client, Socket};
+use crate::round_trip;
+use futures::StreamExt;
+use nym_node::{DropReason, unix_time};
+use nym_node_requests::GatewayMessage;
+use nym_packets::{AckKey, Acknowledged, Frame, FrameVersion, HeaderPlan, KeyRotation, PacketSize, ReplyBlock};
+use rand::rngs::OsRng;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+#[tokio::test]
+async fn a_slow_client_fills_its_own_mailbox_only() {
+    let mixnet = Mixnet::start(3, 1).await;
+    let mut slow = Client::register(&mixnet.directory.nodes).await.connect().await;
+    // 19 MB, straight to its gateway.
+    let plan = HeaderPlan { route: &slow.client.route[GATEWAY..], ..slow.client.plan() };
+    let mut plaintext = AckKey::generate(&mut OsRng).seal(Acknowledged::Cover, &plan, &mut OsRng).unwrap();
+    plaintext.resize(32_000, 1);
+    let mut link = TcpStream::connect(plan.route[0].address.socket_addr()).await.unwrap();
+    for _ in 0..600 {
+        let packet =
+            ReplyBlock::new(&plan, &mut OsRng).unwrap().into_packet(&plaintext, PacketSize::Extended32).unwrap();
+        let frame = Frame { rotation: KeyRotation::Unknown, packet: &packet.packet };
+        link.write_all(&frame.to_bytes(FrameVersion::V8).unwrap()).await.unwrap();
+    }
+    until(async || mixnet.dropped(GATEWAY, DropReason::MailboxFull).await > 0).await;
+    in_time(round_trip(Client::register(&mixnet.directory.nodes).await)).await;
+
+    // It has read nothing, so all that found room is still there.
+    slow = slow.disconnect().connect().await;
+    in_time(async {
+        let mut pushed = 0;
+        while pushed < 500 {
+            pushed += slow.settle().await;
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn silent_callers_are_sent_away() {
+    let mixnet = Mixnet::start(3, 1).await;
+    let client = Client::register(&mixnet.directory.nodes).await;
+    let websocket = Socket::connect(Ipv4Addr::LOCALHOST, client.gateway).await;
+    let mut streams = Vec::new();
+    for port in [client.gateway, client.route[0].address.socket_addr(), mixnet.nodes[0].http_address] {
+        streams.push(TcpStream::connect(port).await.unwrap());
+    }
+    in_time(round_trip(client)).await;
+    in_time(websocket.closed()).await;
+    for mut stream in streams {
+        // A reset is an end, too.
+        let _ = in_time(stream.read_to_end(&mut Vec::new())).await;
+    }
+}
+
+#[tokio::test]
+async fn a_flooding_client_stops_nobody() {
+    let mixnet = Mixnet::start(3, 1).await;
+    let mut flooder = Client::register(&mixnet.directory.nodes).await.connect().await;
+    let mut traffic = Traffic::between(&mixnet, [GATEWAY; 2], Duration::from_secs(1)).await;
+    let (_, packet) = flooder.client.packet(b"again and again");
+    let flood = tokio::spawn(async move {
+        loop {
+            for _ in 0..500 {
+                flooder.forward(packet.clone()).await;
+            }
+            flooder.settle().await;
+        }
+    });
+    until(async || mixnet.dropped(0, DropReason::Replayed).await > 4000).await;
+    traffic.send(0..20).await;
+    traffic.receive(20).await;
+    assert!(!flood.is_finished());
+    assert_eq!(mixnet.dropped(GATEWAY, DropReason::QueueFull).await, 0);
+}
+
+#[tokio::test]
+async fn one_address_cannot_register_clients_without_end() {
+    let mixnet = Mixnet::start(3, 1).await;
+    let register = |last| Client::register_from(Ipv4Addr::new(127, 0, 0, last), &mixnet.directory.nodes);
+    let results: Vec<_> = futures::stream::iter([2; 205]).map(register).buffered(8).collect().await;
+    let refusals: Vec<_> = results.into_iter().filter_map(Result::err).collect();
+    assert_eq!(refusals.len(), 5);
+    assert!(refusals[0].contains("too many new clients have come from this address: wait"), "{refusals:?}");
+    in_time(round_trip(register(3).await.unwrap())).await;
+}
+
+#[tokio::test]
+async fn a_client_whose_clock_is_ten_minutes_off_is_told_to_set_it() {
+    let mixnet = Mixnet::start(3, 1).await;
+    let client = Client::register(&mixnet.directory.nodes).await;
+    for time in [unix_time() - 600, unix_time() + 600] {
+        let (_, answer) = client.authenticate(time).await;
+        let GatewayMessage::Error { message } = answer else { panic!("{answer:?}") };
+        assert!(message.contains("s away from the gateway's time: set the clock"), "{message}");
+    }
+    // The request from the future does not lock it out.
+    in_time(round_trip(client)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "a load test that needs 6000 file descriptors: scripts/test --all"]
+#[allow(clippy::print_stdout, reason = "the figure is for docs/proof.md")]
+async fn five_thousand_idle_clients_take_less_than_300_megabytes() {
+    let mixnet = Mixnet::start(3, 1).await;
+    let connect = async |_| Client::register(&mixnet.directory.nodes).await.connect().await;
+    let mut idle: Vec<_> = futures::stream::iter(0..5000).map(connect).buffer_unordered(32).collect().await;
+    in_time(round_trip(Client::register(&mixnet.directory.nodes).await)).await;
+    for connection in &mut idle {
+        // Each is still served.
+        connection.settle().await;
+    }
+    let megabytes = mixnet.nodes[GATEWAY].peak_megabytes();
+    println!("a gateway with 5000 idle clients: {megabytes} MB");
+    assert!(megabytes < 300);
+}

@@ -1,0 +1,107 @@
+//! Mixnodes that are killed, restarted, or bad.
+
+use super::{Mixnet, Traffic, in_time, until};
+use crate::client::Client;
+use nix::sys::signal::Signal;
+use nym_node::DropReason;
+use std::net::SocketAddr;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+
+/// Each further wait is twice as long, and a message may need many attempts here.
+const ACK_WAIT: Duration = Duration::from_millis(10);
+
+#[tokio::test]
+async fn messages_find_their_way_around_a_killed_mix() {
+    let mut mixnet = Mixnet::start(6, 1).await;
+    let mut traffic = Traffic::between(&mixnet, [6, 6], ACK_WAIT).await;
+    traffic.send(0..20).await;
+    traffic.receive(1).await;
+    // Of the first layer, so that the gateway, which now is the node 5, has packets for it.
+    mixnet.nodes.remove(0).kill().await;
+    traffic.send(20..60).await;
+    traffic.receive(60).await;
+    until(async || mixnet.dropped(5, DropReason::Unreachable).await > 0).await;
+}
+
+#[tokio::test]
+async fn a_mix_that_is_restarted_in_good_order_loses_no_packet() {
+    let mut mixnet = Mixnet::start(3, 1).await;
+    // This client sends nothing twice.
+    let mut connection = Client::register(&mixnet.directory.nodes).await.connect().await;
+    connection.client.route[1].delay = Duration::from_millis(300);
+    connection.send(b"delayed at the signal").await;
+    until(async || mixnet.nodes[1].metric("nym_node_mixnet_ingress_forward_packets_received").await > 0).await;
+    let port = connection.client.route[1].address.socket_addr();
+    let restarted = std::cell::Cell::new(false);
+    tokio::join!(
+        async {
+            mixnet.nodes[1].restart(Signal::SIGTERM).await;
+            restarted.set(true);
+        },
+        async {
+            until(async || restarted.get() || TcpStream::connect(port).await.is_err()).await;
+            connection.send(b"sent while the port is closed").await;
+        }
+    );
+    for _ in 0..2 {
+        in_time(connection.receive_message()).await;
+    }
+}
+
+#[tokio::test]
+async fn messages_arrive_although_a_node_of_each_layer_drops_everything() {
+    with_a_bad_node_in_each_layer(None).await;
+}
+
+#[tokio::test]
+async fn messages_arrive_once_although_a_node_of_each_layer_delays_everything() {
+    with_a_bad_node_in_each_layer(Some(Duration::from_millis(500))).await;
+}
+
+async fn with_a_bad_node_in_each_layer(delay: Option<Duration>) {
+    let mut mixnet = Mixnet::start(12, 1).await;
+    let mut were_used = Vec::new();
+    for node in &mut mixnet.directory.listed[..3] {
+        let real = SocketAddr::new(node.basic.ip_addresses[0], node.basic.mix_port);
+        let listener = TcpListener::bind((real.ip(), 0)).await.unwrap();
+        node.basic.mix_port = listener.local_addr().unwrap().port();
+        let (used, was_used) = watch::channel(false);
+        were_used.push(was_used);
+        tokio::spawn(async move {
+            while let Ok((caller, _)) = listener.accept().await {
+                tokio::spawn(obstruct(caller, real, delay, used.clone()));
+            }
+        });
+    }
+    mixnet.directory.publish();
+    let (mut traffic, mut sent) = (Traffic::between(&mixnet, [12, 12], ACK_WAIT).await, 0);
+    // One more round after each has done its harm, in which late copies arrive.
+    let mut is_last = false;
+    while !is_last {
+        is_last = were_used.iter().all(|was_used| *was_used.borrow());
+        traffic.send(sent..sent + 10).await;
+        sent += 10;
+        traffic.receive(sent).await;
+    }
+}
+
+/// Stands before a node's port and passes on what comes after `delay`, or never.
+async fn obstruct(
+    mut caller: TcpStream,
+    node: SocketAddr,
+    delay: Option<Duration>,
+    used: watch::Sender<bool>,
+) -> std::io::Result<()> {
+    let (mut node, mut bytes) = (TcpStream::connect(node).await?, vec![0; 1 << 20]);
+    while let read @ 1.. = caller.read(&mut bytes).await? {
+        if let Some(delay) = delay {
+            tokio::time::sleep(delay).await;
+            node.write_all(&bytes[..read]).await?;
+        }
+        used.send_replace(true);
+    }
+    Ok(())
+}
