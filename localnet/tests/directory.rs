@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
 use localnet::Setup;
-use nym_api_requests::directory::{ListStatus, NodeRole, RefreshRequest};
+use nym_api_requests::directory::{ListStatus, NodeRole, PortCheckRequest, RefreshRequest};
 use nym_api_requests::{ClientError, ErrorCode};
 
 fn code(error: &ClientError) -> Option<ErrorCode> {
@@ -41,5 +41,6 @@ async fn clients_find_everything_that_they_need_to_send_packets() {
     assert_eq!(code(&api.refresh_description(&request).await.unwrap_err()), Some(ErrorCode::UnknownNode));
     request.node_identity = nodes[0].description.host_information.keys.ed25519;
     assert_eq!(code(&api.refresh_description(&request).await.unwrap_err()), Some(ErrorCode::NodeSignature));
+    assert_eq!(code(&api.check_ports(&PortCheckRequest(request)).await.unwrap_err()), Some(ErrorCode::NodeSignature));
     network.discard().await.unwrap();
 }

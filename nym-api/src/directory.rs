@@ -6,6 +6,7 @@
 
 mod asking;
 mod document;
+mod ports;
 mod records;
 mod registry;
 mod snapshot;
@@ -16,10 +17,10 @@ use std::time::{Duration, Instant};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use nym_api_requests::ErrorCode;
-use nym_api_requests::directory::RefreshRequest;
+use nym_api_requests::directory::{CheckedPort, PortCheckRequest, RefreshRequest};
 use nym_network::{Network, variable};
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::mixnet::contract::types::{NodeId, NymNode};
+use nyxd_client::mixnet::contract::types::{NodeId, NymNode, NymNodeBond};
 use nyxd_client::{ClientError, Ledger, parse_address};
 use parking_lot::{Mutex, RwLock};
 
@@ -30,6 +31,7 @@ use crate::metrics::Metrics;
 use crate::shutdown::Shutdown;
 use asking::Asker;
 pub(crate) use document::Document;
+use ports::PortChecks;
 use records::Records;
 use registry::Registry;
 use snapshot::Facts;
@@ -56,6 +58,7 @@ pub(crate) struct Directory {
     mixnet: Option<Mixnet<Arc<dyn Ledger>>>,
     details: Option<Document>,
     asker: Asker,
+    port_checks: PortChecks,
     registry: Mutex<Option<(Arc<Registry>, Instant)>>,
     records: Mutex<Records>,
     snapshot: RwLock<Option<Arc<Snapshot>>>,
@@ -85,6 +88,7 @@ impl Directory {
             mixnet: address.map(|address| Mixnet::new(ledger, address)),
             details: network.map(snapshot::network_details),
             asker: Asker::new(allow_illegal_ips, network.and_then(|network| network.exit_policy.clone())),
+            port_checks: PortChecks::default(),
             registry: Mutex::default(),
             records: Mutex::default(),
             snapshot: RwLock::default(),
@@ -132,21 +136,7 @@ impl Directory {
         let refused = |code, message: &str| Err(ApiError::refused(code, message));
         let registry = self.registry.lock().clone();
         let Some((registry, _)) = registry else { return self.snapshot().map(|_| ()) };
-        let identity = bs58::encode(request.node_identity).into_string();
-        let Some(bond) = registry.bonds().find(|bond| bond.node.identity_key == identity) else {
-            return refused(ErrorCode::UnknownNode, "no node is bonded with this identity");
-        };
-        if !request.is_signed() {
-            return refused(ErrorCode::NodeSignature, "the node has not signed this");
-        }
-        // Nodes go by their machines' clocks, whatever the chain's says.
-        let age = Clock::system().now().await.saturating_sub(request.request_timestamp);
-        if !(0..=REQUEST_VALIDITY).contains(&age) {
-            return refused(
-                ErrorCode::DateOutOfRange,
-                "the request is older than 30 s or of the future: check the clock",
-            );
-        }
+        let bond = requester(&registry, request, request.is_signed()).await?;
         if !self.records.lock().may_request(bond.node_id, Instant::now(), REQUEST_REST) {
             return refused(ErrorCode::TooSoon, "this node was asked at its own request less than 60 s ago");
         }
@@ -158,6 +148,24 @@ impl Directory {
         }
         self.publish().await;
         Ok(())
+    }
+
+    /// Tries a node's ports from here, as it wishes.
+    ///
+    /// # Errors
+    /// For nodes that are not bonded or have announced nothing, and requests that others have signed.
+    pub(crate) async fn check_ports(&self, request: &PortCheckRequest) -> ApiResult<Vec<CheckedPort>> {
+        let snapshot = self.snapshot()?;
+        let node_id = requester(&snapshot.facts.registry, &request.0, request.is_signed()).await?.node_id;
+        let description = snapshot.facts.described.get(&node_id);
+        let Some(announced) = description.and_then(|description| description.said.verified(&request.0.node_identity))
+        else {
+            return Err(ApiError::refused(
+                ErrorCode::NodeSilent,
+                "this node has not told its ports yet: is its HTTP port open?",
+            ));
+        };
+        Ok(self.port_checks.check(node_id, announced, Instant::now()).await)
     }
 
     async fn follow_contract(&self, mixnet: &Mixnet<Arc<dyn Ledger>>, look: Duration) {
@@ -250,4 +258,26 @@ impl Directory {
             format!("this network has no mixnet contract, so it has no nodes: set {name}"),
         )
     }
+}
+
+/// The bond of the node that has signed a request a moment ago.
+async fn requester<'r>(
+    registry: &'r Registry,
+    request: &RefreshRequest,
+    is_signed: bool,
+) -> ApiResult<&'r NymNodeBond> {
+    let refused = |code, message: &str| Err(ApiError::refused(code, message));
+    let identity = bs58::encode(request.node_identity).into_string();
+    let Some(bond) = registry.bonds().find(|bond| bond.node.identity_key == identity) else {
+        return refused(ErrorCode::UnknownNode, "no node is bonded with this identity");
+    };
+    if !is_signed {
+        return refused(ErrorCode::NodeSignature, "the node has not signed this");
+    }
+    // Nodes go by their machines' clocks, whatever the chain's says.
+    let age = Clock::system().now().await.saturating_sub(request.request_timestamp);
+    if !(0..=REQUEST_VALIDITY).contains(&age) {
+        return refused(ErrorCode::DateOutOfRange, "the request is older than 30 s or of the future: check the clock");
+    }
+    Ok(bond)
 }

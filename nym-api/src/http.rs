@@ -91,6 +91,7 @@ fn api() -> OpenApiRouter<Roles> {
         .routes(routes!(directory::rewarded_set))
         .routes(routes!(directory::annotation))
         .routes(routes!(directory::performance))
+        .routes(routes!(directory::check_ports))
         .routes(routes!(directory::refresh_described));
     let lists = OpenApiRouter::default()
         .routes(routes!(directory::skimmed))

@@ -4,11 +4,19 @@ use super::Instance;
 use super::identity::{data, identity};
 use super::run::is_public;
 use super::settings::{Settings, USUAL_HTTP_PORT};
+use anyhow::Context;
+use ed25519_dalek::SigningKey;
 use nym_api_requests::NymApiClient;
+use nym_api_requests::directory::{CheckedPort, PortCheckRequest, PortPurpose};
 use nym_node::standing::{Standing, be_asked};
+use nym_node::{COMPATIBLE_RELEASE, unix_time};
+use nym_topology::ChainSource;
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::{Config, QueryClient};
+use semver::Version;
 use std::net::{IpAddr, SocketAddr};
 use std::process::ExitCode;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
@@ -43,10 +51,10 @@ pub(super) async fn check_up(instance: &Instance) -> anyhow::Result<ExitCode> {
     let (settings, key) = (instance.settings()?, identity(&data(instance)?)?);
     let name = bs58::encode(key.verifying_key()).into_string();
     let mut checks = Checks::default();
-    let version = env!("CARGO_PKG_VERSION");
-    checks.good("version", format!("nym-node {version}, compatible with release {}", nym_node::COMPATIBLE_RELEASE));
+    if let Err(error) = check_version(&settings, &mut checks).await {
+        checks.doubtful("version", format!("{}; the network's is not known: {error}", own_version()));
+    }
     check_addresses(&settings, &mut checks).await;
-    check_ports(&settings, &mut checks).await;
     let mut is_answered = false;
     for url in &settings.mixnet.nym_api_urls {
         let api = NymApiClient::new(url.clone())?;
@@ -63,7 +71,11 @@ pub(super) async fn check_up(instance: &Instance) -> anyhow::Result<ExitCode> {
             Some(Err(reason)) => checks.bad("reachable", format!("{url} could not ask this node: {reason}")),
             None => checks.good("reachable", format!("{url} asked this node less than a minute ago")),
         }
-        check_bond(&api, &settings, &name, &mut checks).await;
+        if let Some(node_id) = check_bond(&api, &settings, &name, &mut checks).await
+            && let Err(error) = check_stake(&settings, node_id, &mut checks).await
+        {
+            checks.doubtful("stake", format!("not known: {error}"));
+        }
         match Standing::ask(&api, name.clone()).await {
             Ok(standing) if standing.is_listed() => checks.good("listed", standing),
             Ok(standing) => checks.bad("listed", standing),
@@ -72,15 +84,56 @@ pub(super) async fn check_up(instance: &Instance) -> anyhow::Result<ExitCode> {
         // The others say the same, sooner or later.
         break;
     }
+    if let Err(error) = check_ports_from_outside(&settings, &key, &mut checks).await {
+        checks.doubtful("ports", format!("not tried from outside: {error}"));
+        check_ports_from_here(&settings, &mut checks).await;
+    }
     if !is_answered {
         checks.bad("nym-api", "none answers, so nobody says whether this node is listed: see mixnet.nym_api_urls");
     }
     Ok(if checks.failed { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
 
+fn own_version() -> String {
+    format!("nym-node {}, compatible with release {COMPATIBLE_RELEASE}", env!("CARGO_PKG_VERSION"))
+}
+
+/// The mixnet contract, at the first endpoint of the chain.
+fn contract(settings: &Settings) -> anyhow::Result<Mixnet> {
+    let named = settings.mixnet.nyxd_urls.first().zip(settings.mixnet.mixnet_contract_address.as_ref());
+    let (url, address) = named.context("set mixnet.nyxd_urls and mixnet.mixnet_contract_address")?;
+    let address = ChainSource::new(Vec::new(), address)?.contract;
+    Ok(Mixnet::new(QueryClient::connect(Config::new(url.clone()))?, address))
+}
+
+async fn check_version(settings: &Settings, checks: &mut Checks) -> anyhow::Result<()> {
+    let current = contract(settings)?.current_node_version().await?.context("the contract names none")?;
+    let current = Version::parse(&current.version_information.semver)?;
+    let found = format!("{}; the network asks for {current}", own_version());
+    if Version::parse(COMPATIBLE_RELEASE)? < current {
+        checks.doubtful("version", format!("{found}: update, for a node that is behind loses score"));
+    } else {
+        checks.good("version", found);
+    }
+    Ok(())
+}
+
+async fn check_stake(settings: &Settings, node_id: u32, checks: &mut Checks) -> anyhow::Result<()> {
+    let saturation = contract(settings)?.stake_saturation(node_id).await?.uncapped_saturation;
+    let percent = 100.0 * saturation.context("the node has just left")?.to_string().parse::<f64>()?;
+    let found = format!("{percent:.2} % of the saturation point");
+    if percent < 1.0 {
+        checks.doubtful("stake", format!("{found}: roles are drawn by stake, so pledge more or find delegators"));
+    } else if percent > 100.0 {
+        checks.doubtful("stake", format!("{found}: what is beyond it earns nothing"));
+    } else {
+        checks.good("stake", found);
+    }
+    Ok(())
+}
+
 fn check_clock(url: &str, theirs: Option<i64>, checks: &mut Checks) {
-    let ours =
-        SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs().cast_signed());
+    let ours = unix_time().cast_signed();
     match theirs.map(|theirs| ours - theirs) {
         Some(ahead) if ahead.abs() > CLOCK_TOLERANCE => {
             checks.bad("clock", format!("{} s away from that of {url}: set up time synchronisation", ahead.abs()));
@@ -113,7 +166,38 @@ async fn check_addresses(settings: &Settings, checks: &mut Checks) {
     }
 }
 
-async fn check_ports(settings: &Settings, checks: &mut Checks) {
+/// Through the first nym-api that does it; published ones do not.
+async fn check_ports_from_outside(settings: &Settings, key: &SigningKey, checks: &mut Checks) -> anyhow::Result<()> {
+    let mut refusal = anyhow::anyhow!("no nym-api is named");
+    for url in &settings.mixnet.nym_api_urls {
+        let request = PortCheckRequest::sign(key, unix_time().cast_signed());
+        match NymApiClient::new(url.clone())?.check_ports(&request).await {
+            Ok(ports) => {
+                ports.into_iter().for_each(|port| report_port(url.as_str(), port, checks));
+                return Ok(());
+            }
+            Err(error) => refusal = error.into(),
+        }
+    }
+    Err(refusal)
+}
+
+fn report_port(url: &str, CheckedPort { purpose, address, failure }: CheckedPort, checks: &mut Checks) {
+    let name = match purpose {
+        PortPurpose::Packets => "packets",
+        PortPurpose::Clients => "clients",
+    };
+    let Some(failure) = failure else { return checks.good(name, format!("{url} reaches {address}")) };
+    let found =
+        format!("{url} does not reach {address}: {failure}; open it in firewall and router, and ask again in 30 s");
+    if address.is_ipv6() {
+        checks.doubtful(name, format!("{found} (or the nym-api has no IPv6)"));
+    } else {
+        checks.bad(name, found);
+    }
+}
+
+async fn check_ports_from_here(settings: &Settings, checks: &mut Checks) {
     let Some(ip) = settings.host.public_ips.first() else { return };
     let announced = |announced: u16, bound: SocketAddr| if announced == 0 { bound.port() } else { announced };
     let (mixnet, gateway) = (&settings.mixnet, &settings.gateway_tasks);
@@ -138,13 +222,14 @@ async fn check_ports(settings: &Settings, checks: &mut Checks) {
     }
 }
 
-async fn check_bond(api: &NymApiClient, settings: &Settings, identity: &str, checks: &mut Checks) {
-    let Ok(nodes) = api.bonded_nodes().await else { return };
+/// Returns the node's number, if it is bonded.
+async fn check_bond(api: &NymApiClient, settings: &Settings, identity: &str, checks: &mut Checks) -> Option<u32> {
+    let nodes = api.bonded_nodes().await.ok()?;
     let Some(bond) =
         nodes.into_iter().map(|node| node.bond_information).find(|bond| bond.node.identity_key == identity)
     else {
-        return checks
-            .bad("bond", format!("no node has identity {identity}: nym-node bonding-information says what to do"));
+        checks.bad("bond", format!("no node has identity {identity}: nym-node bonding-information says what to do"));
+        return None;
     };
     let port = bond.node.custom_http_port.unwrap_or(USUAL_HTTP_PORT);
     let own = settings.http.bind_address.port();
@@ -165,4 +250,5 @@ async fn check_bond(api: &NymApiClient, settings: &Settings, identity: &str, che
             ),
         );
     }
+    Some(node_id)
 }

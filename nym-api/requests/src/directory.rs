@@ -29,7 +29,7 @@ pub use described::*;
 pub use nym_node_requests::{
     AnnouncedPorts, AuxiliaryDetails, BuildInformation, HostInformation, NoiseKey, Websockets, Wireguard,
 };
-pub use refresh::RefreshRequest;
+pub use refresh::{CheckedPort, PortCheckRequest, PortPurpose, RefreshRequest};
 
 /// `/v1/epoch/key-rotation-info`: which packet keys are in use, and until when.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

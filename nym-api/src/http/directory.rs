@@ -10,8 +10,8 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use nym_api_requests::ErrorCode;
 use nym_api_requests::directory::{
-    AnnotationResponse, AnnouncedNode, DescribedNode, KeyRotationInfo, NodeList, Paged, PerformanceResponse,
-    RefreshRequest, RewardedSet, SemiSkimmedNode, SkimmedNode,
+    AnnotationResponse, AnnouncedNode, CheckedPort, DescribedNode, KeyRotationInfo, NodeList, Paged,
+    PerformanceResponse, PortCheckRequest, RefreshRequest, RewardedSet, SemiSkimmedNode, SkimmedNode,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -208,6 +208,16 @@ pub(super) async fn refresh_described(
     Json(request): Json<RefreshRequest>,
 ) -> ApiResult<Json<()>> {
     roles.directory.refresh(&request).await.map(Json)
+}
+
+/// Tries to connect to the announced ports of the node that has signed this.
+#[utoipa::path(post, path = "/check-ports", tag = "nodes", request_body = PortCheckRequest,
+    responses((status = 200, body = Vec<CheckedPort>), Refusal, BodyRefusal))]
+pub(super) async fn check_ports(
+    State(roles): State<Roles>,
+    Json(request): Json<PortCheckRequest>,
+) -> ApiResult<Json<Vec<CheckedPort>>> {
+    roles.directory.check_ports(&request).await.map(Json)
 }
 
 /// Every node that describes itself.

@@ -4,8 +4,8 @@ use nym_mixnet_contract::types::NymNodeDetails;
 use serde::de::DeserializeOwned;
 
 use super::{
-    AnnouncedNode, DescribedNode, KeyRotationInfo, NodeList, Paged, RefreshRequest, RewardedSet, SemiSkimmedNode,
-    SkimmedNode,
+    AnnouncedNode, CheckedPort, DescribedNode, KeyRotationInfo, NodeList, Paged, PortCheckRequest, RefreshRequest,
+    RewardedSet, SemiSkimmedNode, SkimmedNode,
 };
 use crate::{ClientError, NymApiClient};
 
@@ -94,6 +94,14 @@ impl NymApiClient {
     /// [`ClientError`].
     pub async fn refresh_description(&self, request: &RefreshRequest) -> Result<(), ClientError> {
         self.post("v1/nym-nodes/refresh-described", request).await
+    }
+
+    /// Has the ports tried that a node has announced.
+    ///
+    /// # Errors
+    /// [`ClientError`]; published APIs do not do this.
+    pub async fn check_ports(&self, request: &PortCheckRequest) -> Result<Vec<CheckedPort>, ClientError> {
+        self.post("v1/nym-nodes/check-ports", request).await
     }
 
     /// All pages of a list as one. Pages of two epochs make none.

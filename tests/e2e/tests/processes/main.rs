@@ -12,6 +12,7 @@ mod ceremonies;
 mod deposits;
 mod faults;
 mod hostile;
+mod node_doctor;
 mod operators;
 mod readme;
 mod tickets;

@@ -1,0 +1,56 @@
+//! `nym-node doctor` on a node with faults.
+
+use std::net::TcpListener;
+
+use localnet::{Process, Setup, beside, command, free_port};
+use tokio::net::TcpSocket;
+
+use crate::network::eventually;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_doctor_names_a_closed_port_an_old_version_and_little_stake() {
+    let network = localnet::mixing(Setup { signers: 1, nodes: Some(5), ..Setup::default() }).await.unwrap();
+    network.mixnet_of(network.accounts.admin("mixnet")).update_current_node_version("9.0.0").await.unwrap();
+    let [env, folder] = [network.env_file(), network.path("patient")].map(|path| path.display().to_string());
+    // The node announces ports of a router, which takes connections at one of them only.
+    let (open, closed) = (TcpListener::bind("127.0.0.1:0").unwrap(), TcpSocket::new_v4().unwrap());
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let (http, clients, packets) = (free_port().unwrap(), open.local_addr().unwrap(), closed.local_addr().unwrap());
+    let options = format!(
+        "--local --public-ips 127.0.0.1 --http-bind-address 127.0.0.1:{http} --mixnet-bind-address 127.0.0.1:0 \
+         --entry-bind-address 127.0.0.1:0 --mixnet-announce-port {} --announce-ws-port {}",
+        packets.port(),
+        clients.port()
+    );
+    let run: Vec<_> = ["-c", &env, "run", "--folder", &folder].into_iter().chain(options.split(' ')).collect();
+    assert!(command("nym-node").unwrap().args(&run).arg("--init-only").status().unwrap().success());
+    let node = Process::start(&beside("nym-node").unwrap(), &run, &network.path("patient.log")).unwrap();
+    eventually("the node's port", async || std::net::TcpStream::connect(("127.0.0.1", http)).is_ok()).await;
+    let bonded = command("nym-cli")
+        .unwrap()
+        .args(["-c", &env])
+        .args(
+            format!("mixnet operators nymnode bond --host 127.0.0.1 --http-api-port {http} --amount 100nym").split(' '),
+        )
+        .args(["--private-key", &format!("{folder}/data/ed25519_identity")])
+        .env("MNEMONIC", network.accounts.users[0].mnemonic.to_string())
+        .output()
+        .unwrap();
+    assert!(bonded.status.success(), "{bonded:?}");
+    let api = network.signers[0].api();
+    eventually("the node's description", async || api.described_nodes().await.unwrap().len() == 6).await;
+
+    let output = command("nym-node").unwrap().args(["doctor", "--folder", &folder]).output().unwrap();
+    let said = String::from_utf8(output.stdout).unwrap();
+    for (verdict, detail) in [
+        ("FAILED   packets", format!("does not reach {packets}: connection refused").as_str()),
+        ("ok       clients", &format!("reaches {clients}")),
+        ("warning  version", "the network asks for 9.0.0: update"),
+        ("warning  stake", "pledge more"),
+    ] {
+        assert!(said.lines().any(|line| line.starts_with(verdict) && line.contains(detail)), "{said}");
+    }
+    assert!(!output.status.success());
+    node.kill().await;
+    network.discard().await.unwrap();
+}
