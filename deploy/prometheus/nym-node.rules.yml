@@ -43,3 +43,9 @@ groups:
         annotations:
           summary: "node {{ $labels.instance }} cannot pass on one packet in ten"
           what_to_do: "see whether a firewall stops outgoing connections, and whether mixnet.nym_api_urls answer"
+      - alert: MessagesNotStored
+        expr: increase(nym_node_packets_dropped{reason="not_stored"}[5m]) > 0
+        labels: { severity: notice }
+        annotations:
+          summary: "gateway {{ $labels.instance }} cannot store its clients' messages"
+          what_to_do: "make room on the disk of /var/lib/nym-node; the node goes on by itself"

@@ -14,8 +14,10 @@ use serde_json::json;
 use std::fs::{File, TryLockError, create_dir_all};
 use std::io::IsTerminal;
 use std::net::{IpAddr, Ipv4Addr, UdpSocket};
+use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
 use tokio::io::AsyncReadExt;
+use tokio::signal::unix::{SignalKind, signal};
 
 #[derive(Debug, Args)]
 pub(super) struct Run {
@@ -87,6 +89,11 @@ impl Run {
 
         let tickets = tickets(&settings, env_file.as_deref(), mnemonic.as_ref(), &data)?;
         let mut node = Node::start(Config { tickets, ..settings.config(&data)? }, keys).await?;
+        // From here on a signal is a stop in good order.
+        let (mut interrupted, mut terminated) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        if let Err(error) = notify_systemd() {
+            tracing::warn!(%error, "systemd is not told that the node serves");
+        }
         let identity = bs58::encode(node.identity()).into_string();
         if is_text {
             println!("node {identity} describes itself at http://{}/", node.http_address());
@@ -98,7 +105,8 @@ impl Run {
             );
         }
         tokio::select! {
-            signalled = wait_for_a_signal() => signalled?,
+            _ = interrupted.recv() => {}
+            _ = terminated.recv() => {}
             () = end_of_stdin(), if self.until_stdin_ends => {}
             () = node.ended() => bail!("a part of the node has ended; its log says why"),
         }
@@ -176,13 +184,10 @@ pub(super) fn is_public(ip: IpAddr) -> bool {
     }
 }
 
-async fn wait_for_a_signal() -> std::io::Result<()> {
-    use tokio::signal::unix::{SignalKind, signal};
-    let mut terminated = signal(SignalKind::terminate())?;
-    tokio::select! {
-        interrupted = tokio::signal::ctrl_c() => interrupted,
-        _ = terminated.recv() => Ok(()),
-    }
+/// Says that the node serves, if systemd has started it (`sd_notify(3)`).
+fn notify_systemd() -> std::io::Result<()> {
+    let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return Ok(()) };
+    UnixDatagram::unbound()?.send_to(b"READY=1", socket).map(drop)
 }
 
 async fn end_of_stdin() {

@@ -167,6 +167,11 @@ async fn what_is_no_packet_is_dropped_and_nothing_breaks() {
     stream.write_all(&[frame(&packet.packet), frame(&packet.packet)].concat()).await.unwrap();
     network.dropped(0, DropReason::Replayed).await;
 
+    // Half a frame ends with its connection.
+    stream.write_all(&frame(&packet.packet)[..1000]).await.unwrap();
+    stream.shutdown().await.unwrap();
+    assert!(matches!(stream.read(&mut [0]).await, Ok(0) | Err(_)));
+
     // Nobody knows what follows a header of another protocol.
     let mut other = TcpStream::connect(mix).await.unwrap();
     other.write_all(b"GET / HTTP/1.1\r\n\r\n").await.unwrap();

@@ -199,3 +199,14 @@ async fn an_exit_gateway_declares_no_service_that_it_lacks() {
     let roles: Roles = crate::directory::ask(node.http_address, "roles").await;
     assert_eq!(roles, Roles { gateway_enabled: true, ..Roles::default() });
 }
+
+#[tokio::test]
+async fn systemd_is_told_when_the_node_serves() {
+    let folder = tempfile::tempdir().unwrap();
+    let systemd = std::os::unix::net::UnixDatagram::bind(folder.path().join("systemd")).unwrap();
+    systemd.set_nonblocking(true).unwrap();
+    let _node = Process::start(folder.path(), Mode::Mixnode).await;
+    let mut told = [0; 7];
+    systemd.recv(&mut told).unwrap();
+    assert_eq!(&told, b"READY=1");
+}

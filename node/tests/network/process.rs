@@ -42,6 +42,7 @@ impl Process {
             .args(ports.map(|(name, port)| format!("--{name}-bind-address={ip}:{port}")))
             .args(["--http-access-token", "test", "--folder"])
             .arg(folder)
+            .env("NOTIFY_SOCKET", folder.join("systemd"))
             .env("RUST_LOG", "info")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
