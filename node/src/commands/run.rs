@@ -16,7 +16,6 @@ use std::io::IsTerminal;
 use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
-use tokio::io::AsyncReadExt;
 use tokio::signal::unix::{SignalKind, signal};
 
 #[derive(Debug, Args)]
@@ -191,7 +190,8 @@ fn notify_systemd() -> std::io::Result<()> {
 }
 
 async fn end_of_stdin() {
-    let mut bytes = [0; 256];
-    let mut stdin = tokio::io::stdin();
-    while !matches!(stdin.read(&mut bytes).await, Ok(0) | Err(_)) {}
+    let (sender, ended) = tokio::sync::oneshot::channel();
+    // A thread that nobody waits for: a task that reads would hold up the end of the runtime after a signal.
+    std::thread::spawn(move || sender.send(std::io::copy(&mut std::io::stdin(), &mut std::io::sink())));
+    let _ = ended.await;
 }
