@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use url::Url;
 
-use crate::{ChainDetails, DenomDetails, NetworkError};
+use crate::{ChainDetails, DenomDetails, KnownNetwork, NetworkError};
 
 /// Name, chain, endpoints and contracts of a network. The JSON members are public interface: none may be added.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,6 +58,18 @@ pub struct NymContracts {
     pub coconut_dkg_contract_address: Option<String>,
 }
 
+/// Methods that replace one contract's address each.
+macro_rules! contract_setters {
+    ($($method:ident: $member:ident,)*) => {$(
+        #[doc = concat!("Replaces `", stringify!($member), "`.")]
+        #[must_use]
+        pub fn $method<S: Into<String>>(mut self, address: Option<S>) -> Self {
+            self.contracts.$member = address.map(Into::into);
+            self
+        }
+    )*};
+}
+
 impl NymNetworkDetails {
     /// A network of this name on a Nyx chain, without endpoints or contracts.
     pub fn new(network_name: impl Into<String>) -> Self {
@@ -70,6 +82,28 @@ impl NymNetworkDetails {
             nym_api_urls: None,
             nym_vpn_api_urls: None,
         }
+    }
+
+    /// The same without a name.
+    pub fn new_empty() -> Self {
+        Self::new("")
+    }
+
+    /// The live network. It is not a `Default`: nobody gets there without naming it.
+    pub fn new_mainnet() -> Self {
+        KnownNetwork::Mainnet.network().details
+    }
+
+    /// Replaces the name.
+    #[must_use]
+    pub fn with_network_name(self, network_name: String) -> Self {
+        Self { network_name, ..self }
+    }
+
+    /// Replaces the address prefix and both denoms.
+    #[must_use]
+    pub fn with_chain_details(self, chain_details: ChainDetails) -> Self {
+        Self { chain_details, ..self }
     }
 
     /// Replaces the endpoints by this one.
@@ -112,6 +146,16 @@ impl NymNetworkDetails {
     pub fn with_contracts(mut self, contracts: NymContracts) -> Self {
         self.contracts = contracts;
         self
+    }
+
+    contract_setters! {
+        with_mixnet_contract: mixnet_contract_address,
+        with_vesting_contract: vesting_contract_address,
+        with_performance_contract: performance_contract_address,
+        with_ecash_contract: ecash_contract_address,
+        with_group_contract: group_contract_address,
+        with_multisig_contract: multisig_contract_address,
+        with_coconut_dkg_contract: coconut_dkg_contract_address,
     }
 
     /// Replaces the list of nym-apis.

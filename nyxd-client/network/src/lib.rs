@@ -23,6 +23,7 @@ mod chain;
 mod choice;
 mod details;
 mod env_file;
+mod environment;
 mod error;
 mod known;
 mod network;
