@@ -46,6 +46,8 @@ pub struct Follower {
     /// The epoch of the last list, where there is no chain.
     listed: Option<u32>,
     read: Option<Instant>,
+    /// Until the next look.
+    pause: Duration,
 }
 
 impl Default for Settings {
@@ -78,8 +80,19 @@ impl Follower {
             Chain::new(source, settings.request_timeout).map(|chain| (chain, contract))
         });
         let (chain, descriptions) = (chain.transpose()?, Descriptions::default());
-        let mut follower =
-            Self { apis, chain, asker, settings, known: None, is_fresh: false, descriptions, listed: None, read: None };
+        let pause = settings.look;
+        let mut follower = Self {
+            apis,
+            chain,
+            asker,
+            settings,
+            known: None,
+            is_fresh: false,
+            descriptions,
+            listed: None,
+            read: None,
+            pause,
+        };
         follower.remember();
         Ok(follower)
     }
@@ -109,7 +122,11 @@ impl Follower {
 
     /// Goes on reading for ever, in each epoch and whenever somebody `wants` it, and hands out what is new.
     pub async fn follow(mut self, wants: impl Fn() -> bool + Send, mut tell: impl FnMut(Arc<Topology>) + Send) {
-        let (mut trusted, mut pause) = (None, self.settings.look);
+        let mut trusted = None;
+        // Whoever has just read the network has nothing to ask yet.
+        if self.read.is_some() {
+            tokio::time::sleep(self.pause).await;
+        }
         loop {
             let has_news = wants() || self.has_news().await;
             if has_news || self.read.is_none_or(|read| read.elapsed() > self.settings.refresh) {
@@ -119,14 +136,12 @@ impl Follower {
                         if trusted.replace(confirmation) != Some(confirmation) {
                             tracing::info!(nodes = topology.nodes.len(), status = %topology.status, "the network is known");
                         }
-                        // Local networks have short epochs.
-                        pause = self.settings.look.min(topology.rotation.epoch_duration / 4).max(SHORTEST_LOOK);
                         tell(topology);
                     }
                     Err(error) => tracing::warn!(%error, "the network cannot be followed at the moment"),
                 }
             }
-            tokio::time::sleep(pause).await;
+            tokio::time::sleep(self.pause).await;
         }
     }
 
@@ -174,6 +189,8 @@ impl Follower {
             }
         };
         self.read = Some(Instant::now());
+        // Local networks have short epochs.
+        self.pause = self.settings.look.min(topology.rotation.epoch_duration / 4).max(SHORTEST_LOOK);
         Ok(Arc::new(topology))
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use futures::future::try_join_all;
 use nym_mixnet_contract::types::{EpochId, NodeId, Role};
 use serde::Serialize;
 
@@ -69,12 +70,12 @@ impl<L: Ledger> Mixnet<L> {
         Err(ClientError::answer("the rewarded set", "the epoch is changing: ask again in a moment"))
     }
 
-    /// One answer per role; `None` when they belong to different epochs.
+    /// One answer per role, all asked for at once; `None` when they belong to different epochs.
     async fn consistent_rewarded_set(&self) -> Result<Option<RewardedSet>, ClientError> {
-        let epoch_id = self.rewarded_set_metadata().await?.metadata.epoch_id;
+        let assignments = try_join_all(Role::IN_ORDER_OF_ASSIGNMENT.map(|role| self.role_assignment(role))).await?;
+        let epoch_id = assignments[0].epoch_id;
         let mut set = RewardedSet { epoch_id, ..RewardedSet::default() };
-        for role in Role::IN_ORDER_OF_ASSIGNMENT {
-            let assignment = self.role_assignment(role).await?;
+        for (role, assignment) in Role::IN_ORDER_OF_ASSIGNMENT.into_iter().zip(assignments) {
             if assignment.epoch_id != epoch_id {
                 return Ok(None);
             }
