@@ -59,16 +59,24 @@ pub enum LocalnetError {
     /// The network's description could not be written.
     #[error(transparent)]
     Network(#[from] nym_network::NetworkError),
-    /// A signer did not start.
+    /// A signer or the process of a node did not start.
     #[error("{name} does not start: {reason}")]
-    Signer {
-        /// The signer.
+    Start {
+        /// Which one.
         name: String,
         /// Why.
         reason: String,
     },
+    /// `localnet client` finds no network.
+    #[error("no localnet answers at {signer} ({reason}): start one, or name yours with --env-file or --signer")]
+    NotRunning {
+        /// Who was asked.
+        signer: String,
+        /// What came of it.
+        reason: String,
+    },
     /// A program is missing or cannot be run.
-    #[error("cannot run {}: {source}; build it (cargo build --release --bins), or name it with --nym-api", .file.display())]
+    #[error("cannot run {}: {source}; build it (cargo build --release --bins), or name the signers' program with --nym-api", .file.display())]
     Program {
         /// The program.
         file: PathBuf,

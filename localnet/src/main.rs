@@ -2,13 +2,27 @@
 
 use std::{io::IsTerminal, process::ExitCode};
 
-use clap::Parser;
-use localnet::Options;
+use clap::{Parser, Subcommand};
+use localnet::{Options, Prompt};
 
 /// What is said unless `RUST_LOG` is set. Signers warn of nodes at private addresses, where all of a localnet's are; whether they
 /// know the nodes is a step of the walk, before which the nodes would say that they are not listed; so is the user who spends a
 /// ticket twice.
 const LOG: &str = "warn,nym_api::directory=error,nym_api::spending=error,nym_node::standing=error";
+
+#[derive(Parser)]
+#[command(name = "localnet", version, about, args_conflicts_with_subcommands = true)]
+struct Cli {
+    #[command(flatten)]
+    options: Options,
+    #[command(subcommand)]
+    command: Option<Command>,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    Client(Prompt),
+}
 
 #[tokio::main]
 async fn main() -> ExitCode {
@@ -17,8 +31,12 @@ async fn main() -> ExitCode {
         .with_writer(std::io::stderr)
         .with_ansi(std::io::stderr().is_terminal())
         .init();
-    let options = Options::parse();
-    match localnet::run(&options, Box::pin(stop())).await {
+    let Cli { options, command } = Cli::parse();
+    let result = match command {
+        Some(Command::Client(prompt)) => prompt.run().await,
+        None => localnet::run(&options, Box::pin(stop())).await,
+    };
+    match result {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) => {

@@ -15,7 +15,6 @@ use futures::{
     future::{LocalBoxFuture, join_all, try_join_all},
 };
 use nym_network::{ApiUrl, NymContracts, NymNetworkDetails};
-use nym_node::Node;
 use nyxd_client::{
     Ledger, QueryClient, QuorumContracts, SigningClient,
     dkg::{Dkg, contract::types::KeyGeneration},
@@ -32,7 +31,9 @@ use crate::{
     custodian,
     deploy::{self, Contracts},
     error::LocalnetError,
-    funds, nodes,
+    funds,
+    node::Node,
+    nodes,
     provider::Provider,
     setup::Setup,
     signer::{self, Signer},
@@ -57,7 +58,7 @@ pub struct Network {
     pub quorum: QuorumContracts<QueryClient>,
     /// The quorum's members; any of them can be stopped and started again.
     pub signers: Vec<Signer>,
-    /// The nodes, in the order of their operators. They run in this process and go by the machine's clock, as published
+    /// The nodes, in the order of their operators. They go by the machine's clock, as published
     /// clients do, also where the chain's clock is moved.
     pub nodes: Vec<Node>,
     pub(crate) setup: Setup,
@@ -129,6 +130,7 @@ impl Network {
     pub(crate) async fn fill(&mut self) -> Result<(), LocalnetError> {
         self.steps.run("fund accounts", funds::fund(self)).await?;
         deploy::contracts(self).await?;
+        self.description()?.write_env_file(&self.env_file())?;
         if !self.accounts.operators.is_empty() {
             self.nodes = self.steps.run("nodes", nodes::start(self)).await?;
             self.steps.run("reward pool", funds::fund_pool(self)).await?;
@@ -136,7 +138,7 @@ impl Network {
             self.steps.run("delegate", nodes::delegate(self)).await?;
             self.steps.run("vesting account", custodian::delegate(self)).await?;
         }
-        Ok(self.description()?.write_env_file(&self.env_file())?)
+        Ok(())
     }
 
     /// Starts all signers that do not run and waits until they answer.
@@ -291,8 +293,9 @@ impl Network {
         self.signers.first().map_or(NO_NYM_API, |signer| signer.url().as_str())
     }
 
-    /// Stops the signers, then the chain.
+    /// Stops the nodes and the signers, then the chain.
     pub async fn stop(mut self) {
+        join_all(self.nodes.drain(..).map(Node::stop)).await;
         join_all(self.signers.iter_mut().map(Signer::stop)).await;
     }
 

@@ -1,50 +1,25 @@
 //! Nodes that run, bonded and delegated to.
 
-use std::{fs, net::Ipv4Addr, path::Path, time::Duration};
+use std::{fs, net::Ipv4Addr, path::Path};
 
 use ed25519_dalek::{Signer, SigningKey};
 use futures::{StreamExt, TryStreamExt, stream};
 use nym_keyfiles::{ED25519, write_private};
 use nym_mixnet_contract::types::NodeConfigUpdate;
-use nym_node::{About, Config, Mode, Node, NodeKeys, Shown, Tickets};
-use nym_topology::Sources;
 use nyxd_client::mixnet::Bonding;
 use sha2::{Digest, Sha256};
 
-use crate::{accounts::Account, chain::coin, error::LocalnetError, network::Network, parameters, steps::Outcome};
+use crate::{
+    accounts::Account, chain::coin, error::LocalnetError, network::Network, node::Node, parameters, steps::Outcome,
+};
 
-/// Transactions of different accounts that are under way at one time.
+/// Starts of nodes, and transactions of different accounts, that are under way at one time.
 const AT_ONCE: usize = 16;
-/// Between two looks of a node at the chain, whose epochs may be short.
-const NODES_LOOK: Duration = Duration::from_millis(500);
 
-/// Starts every operator's node in this process, on ports that the system chooses. Each can mix and have clients: its role on
-/// the chain says what it is used for. Its operator's account is paid for
-/// tickets. Clients are remembered where the chain is. Packets may go to any address of this machine,
-/// so that the nodes need no list of one another: they run before any signer does.
+/// Starts every operator's node.
 pub async fn start(network: &Network) -> Result<(Vec<Node>, Outcome), LocalnetError> {
-    let (operators, setup) = (&network.accounts.operators, &network.setup);
-    let folder = setup.home.as_ref().map(|home| home.join("nodes"));
-    if let Some(folder) = &folder {
-        fs::create_dir_all(folder).map_err(|source| LocalnetError::Write { file: folder.clone(), source })?;
-    }
-    let sources = Sources::of(&network.details()?)?;
-    // The more there are, the less each may ask of the one machine.
-    let look = Duration::from_millis(u64::try_from(operators.len().pow(2)).unwrap_or(u64::MAX)).max(NODES_LOOK);
-    let mut nodes = Vec::new();
-    for operator in operators {
-        let clients_file = folder.as_ref().map(|folder| folder.join(format!("{}.clients.redb", operator.role)));
-        let tickets = (!setup.no_quorum).then(|| Tickets {
-            quorum: network.quorum_of(operator),
-            enforce_zk_nyms: setup.enforce_zk_nyms,
-            chain_time: true,
-            accept_payments_without_coin_index_proof: setup.compat_payments_without_coin_index_proof,
-        });
-        let Sources { nym_apis, chain } = sources.clone();
-        let about = About { shown: Shown { system: true, hardware: true, crypto: true }, ..About::default() };
-        let config = Config { clients_file, tickets, about, nym_apis, chain, look, ..Config::local(Mode::Auto) };
-        nodes.push(Node::start(config, NodeKeys::of(identity_key(operator))).await?);
-    }
+    let start = |operator| Node::start(network, operator, identity_key(operator));
+    let nodes: Vec<_> = stream::iter(&network.accounts.operators).map(start).buffered(AT_ONCE).try_collect().await?;
     let detail =
         nodes.first().map(|node| format!("{} nodes, the first at http://{}/", nodes.len(), node.http_address()));
     Ok((nodes, Outcome::held(detail.unwrap_or_else(|| "none".into()))))

@@ -17,6 +17,8 @@ use crate::error::LocalnetError;
 
 /// How long it may take to write what it has to write once it was told to end.
 const STOP_PATIENCE: Duration = Duration::from_secs(15);
+/// Lines of a log that an error quotes.
+const QUOTED_LINES: usize = 3;
 /// Variables that are handed on. Those of our programs stay here: a program goes by what it is told, and nothing else.
 const ENVIRONMENT: [&str; 6] = ["HOME", "NYXLET_LOG", "PATH", "RUST_BACKTRACE", "RUST_LOG", "TMPDIR"];
 
@@ -54,6 +56,18 @@ impl Process {
             sender.send_replace(Some(how));
         });
         Ok(Self { pid, log: log.to_owned(), _input: input, ended, watcher })
+    }
+
+    /// Starts a `nym-api` or `nym-node`, given as program and arguments, so that it ends with this process, however that ends.
+    pub(crate) fn start_service(command: &[String], log: &Path) -> Result<Self, LocalnetError> {
+        let arguments: Vec<&str> = command[1..].iter().map(String::as_str).chain(["--until-stdin-ends"]).collect();
+        Self::start(command[0].as_ref(), &arguments, log)
+    }
+
+    /// What to tell of one that should serve and does not.
+    pub(crate) fn failure(&self) -> String {
+        let how = self.ended().unwrap_or_else(|| "does not answer".to_owned());
+        format!("it {how}; its log {} ends with: {}", self.log.display(), self.last_lines(QUOTED_LINES).join(" / "))
     }
 
     /// Number of the process.

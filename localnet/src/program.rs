@@ -6,6 +6,7 @@ mod messages;
 mod quorum;
 mod report;
 mod screen;
+mod traffic;
 mod walk;
 
 use std::{path::PathBuf, time::Duration};
@@ -21,6 +22,8 @@ use crate::{
     setup::{Setup, parse_duration},
     steps::Steps,
 };
+pub(crate) use messages::client_of;
+pub(crate) use screen::write_out;
 use screen::{Screen, View};
 
 /// Epochs turned at once, so that there is something to see: the first assigns roles, the second rewards them.
@@ -152,6 +155,7 @@ async fn walk_then_turn(
             user.mnemonic,
             network.env_file().display()
         ));
+        screen.line(&format!("try: localnet client --env-file {}", network.env_file().display()));
     }
     if options.once {
         return Ok(());
@@ -230,7 +234,7 @@ async fn turn_for_ever(network: &Network, pace: Duration, screen: &mut Screen) -
     let mut held = mixnet.rewarded_set().await?.roles();
     loop {
         let current = mixnet.current_interval().await?;
-        screen.show(&View {
+        let view = View {
             quorum: quorum::standing(network).await?,
             height: network.queries().height().await?,
             epoch: current.interval.current_epoch_absolute_id(),
@@ -238,8 +242,8 @@ async fn turn_for_ever(network: &Network, pace: Duration, screen: &mut Screen) -
             roles: &held,
             rewards: &rewards,
             rpc: network.chain.rpc_url(),
-        });
-        wait_for_epoch_end(network, pace).await?;
+        };
+        screen.watch(&view, &network.nodes, wait_for_epoch_end(network, pace)).await?;
         // A turn that failed is taken up again: the state of the epoch is on the chain.
         match walk::turn_epoch(&mut crank, network).await {
             Ok((turn, outcome)) => {

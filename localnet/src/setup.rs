@@ -44,12 +44,16 @@ pub struct Setup {
     #[arg(long, value_name = "PORT", default_value_t = 8000)]
     pub signer_port: u16,
 
-    /// Run every signer as a `nym-api` process of its own, which can be stopped, killed and watched like on a machine of
-    /// its own, instead of all in this process.
-    #[arg(long, conflicts_with = "no_quorum")]
+    /// Run every signer and every node as a process of its own (`nym-api`, `nym-node`), which can be stopped, killed and
+    /// watched like on a machine of its own, instead of all in this process.
+    #[arg(long)]
     pub processes: bool,
 
-    /// The program that `--processes` starts [default: nym-api beside this program].
+    /// With `--processes`: only the signers get processes. For hundreds of nodes.
+    #[arg(long, requires = "processes")]
+    pub nodes_in_process: bool,
+
+    /// The program that `--processes` starts for signers [default: nym-api beside this program].
     #[arg(long, value_name = "FILE", requires = "processes")]
     pub nym_api: Option<PathBuf>,
 

@@ -28,10 +28,6 @@ const SIGNERS_LOOK: Duration = Duration::from_millis(500);
 const START_PATIENCE: Duration = Duration::from_secs(60);
 /// The pause between two questions whether it answers.
 const LOOK: Duration = Duration::from_millis(50);
-/// Lines of a log that an error quotes.
-const QUOTED_LINES: usize = 3;
-/// Has it end with this process, however that ends: its input is a pipe from here.
-const ENDS_WITH_US: &str = "--until-stdin-ends";
 
 /// A signer with a home of its own. It can be stopped and started again.
 pub struct Signer {
@@ -128,12 +124,8 @@ impl Signer {
         let deadline = Instant::now() + START_PATIENCE;
         while self.api.signer_status().await.is_err() {
             let log = self.log();
-            let reason = if let (Some(how), Some(process)) = (self.ended(), self.process()) {
-                format!(
-                    "it {how}; its log {} ends with: {}",
-                    log.display(),
-                    process.last_lines(QUOTED_LINES).join(" / ")
-                )
+            let reason = if let (Some(_), Some(process)) = (self.ended(), self.process()) {
+                process.failure()
             } else if Instant::now() > deadline {
                 format!("it does not answer after {} s; see its log {}", START_PATIENCE.as_secs(), log.display())
             } else {
@@ -154,8 +146,7 @@ impl Signer {
             return Ok(());
         }
         self.running = Some(if let Some(command) = self.command() {
-            let arguments: Vec<&str> = command[1..].iter().map(String::as_str).chain([ENDS_WITH_US]).collect();
-            Running::Process(Process::start(command[0].as_ref(), &arguments, &self.log())?)
+            Running::Process(Process::start_service(&command, &self.log())?)
         } else {
             let config = Config::load(&self.home.join(CONFIG)).map_err(|error| failed(&self.account, &error))?;
             let network = nym_network::Network::read_env_file(&self.env_file)?;
@@ -228,7 +219,7 @@ impl Signer {
 }
 
 fn failed(account: &Account, reason: &impl ToString) -> LocalnetError {
-    LocalnetError::Signer { name: account.role.clone(), reason: reason.to_string() }
+    LocalnetError::Start { name: account.role.clone(), reason: reason.to_string() }
 }
 
 fn config(account: &Account, address: SocketAddr, url: &Url, home: &Path, setup: &Setup) -> Config {

@@ -3,6 +3,7 @@
 
 use std::{
     fs,
+    io::Write,
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
     time::{Duration, Instant},
@@ -108,7 +109,7 @@ fn the_walk_holds_from_the_chain_to_paid_providers() {
 }
 
 #[test]
-fn the_walk_holds_with_signers_in_processes_that_end_with_it() {
+fn the_walk_holds_with_signers_and_nodes_in_processes_that_end_with_it() {
     // Without a folder of its own, nothing would be left of the signers' logs.
     let home = tempfile::tempdir().unwrap();
     let (output, report) = localnet(&["--processes", "--home", home.path().to_str().unwrap()]);
@@ -123,13 +124,16 @@ fn the_walk_holds_with_signers_in_processes_that_end_with_it() {
         let log = fs::read_to_string(signer["log"].as_str().unwrap()).unwrap();
         assert!(log.contains("nym-api serves") && log.contains("stopping"), "{log}");
     }
+    assert_eq!(numbers(&report["nodes"], "pid").len(), 9);
+    have_stopped(&report["nodes"]);
 }
 
 #[test]
 fn a_killed_signer_stops_nobody_and_is_named() {
     let files = tempfile::tempdir().unwrap();
     let home = files.path().join("home");
-    let arguments = ["--nodes", "5", "--processes", "--phase", "20s", "--home", home.to_str().unwrap()];
+    let arguments =
+        ["--nodes", "5", "--processes", "--nodes-in-process", "--phase", "20s", "--home", home.to_str().unwrap()];
     let output = fs::File::create(files.path().join("output")).unwrap();
     let mut localnet = command(files.path(), &arguments).stdout(output).spawn().unwrap();
     let signers = wait_for(&mut localnet, || read(&home.join("signers.json")));
@@ -162,20 +166,74 @@ fn signers_end_with_a_localnet_that_is_killed() {
     let signers = wait_for(&mut localnet, || read(&home.join("signers.json")));
     localnet.kill().unwrap();
     localnet.wait().unwrap();
-    let (pids, started) = (numbers(&signers, "pid"), Instant::now());
+    have_stopped(&signers);
+}
+
+/// Waits until the processes of a report have ended, and sees that they did so in order.
+fn have_stopped(services: &Value) {
+    let (pids, started) = (numbers(services, "pid"), Instant::now());
     while pids.iter().any(|pid| is_running(*pid)) {
-        assert!(started.elapsed() < Duration::from_secs(60), "signers outlive their localnet");
+        assert!(started.elapsed() < Duration::from_secs(60), "processes outlive their localnet");
         std::thread::sleep(Duration::from_millis(100));
     }
-    for signer in signers.as_array().unwrap() {
-        let log = fs::read_to_string(signer["log"].as_str().unwrap()).unwrap();
+    for service in services.as_array().unwrap() {
+        let log = fs::read_to_string(service["log"].as_str().unwrap()).unwrap();
         assert!(log.contains("stopping"), "{log}");
     }
 }
 
+/// A localnet that a failed test does not leave behind.
+struct KilledOnDrop(Child);
+
+impl Drop for KilledOnDrop {
+    fn drop(&mut self) {
+        let _ = self.0.kill().and_then(|()| self.0.wait());
+    }
+}
+
+/// `localnet client` with lines from a pipe: whether all went well, and what it has printed.
+fn prompt(arguments: &[&str], lines: &str) -> (bool, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_localnet"));
+    command.arg("client").args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut client = command.spawn().unwrap();
+    client.stdin.take().unwrap().write_all(lines.as_bytes()).unwrap();
+    let output = client.wait_with_output().unwrap();
+    (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+#[test]
+fn a_person_sends_by_hand_kills_a_node_and_sees_the_drops() {
+    let files = tempfile::tempdir().unwrap();
+    let (home, output) = (files.path().join("home"), files.path().join("output"));
+    let arguments = ["--nodes", "5", "--epoch", "3s", "--processes", "--home", home.to_str().unwrap()];
+    let localnet = command(files.path(), &arguments).stdout(fs::File::create(&output).unwrap()).spawn();
+    let mut localnet = KilledOnDrop(localnet.unwrap());
+    let mut report = wait_for(&mut localnet.0, || read(&files.path().join("report.json")));
+
+    let signer = ["--signer", report["endpoints"]["nym_api"].as_str().unwrap()];
+    let (held, said) = prompt(&signer, "send me who is there?\nreply 1 nobody\x1b\nwait 2\n");
+    let expected = "message 1 (can be answered): \"who is there?\"\nmessage 2: \"nobody\\u{1b}\"\n";
+    assert!(held && said.contains(expected), "{said}");
+    let (held, said) = prompt(&["--env-file", report["env_file"].as_str().unwrap()], "send nobody hello\n");
+    assert!(!held && said.contains("'nobody' is no address"), "{said}");
+    let (held, said) = prompt(&["--signer", "http://127.0.0.1:1/"], "");
+    assert!(!held && said.contains("no localnet answers"), "{said}");
+
+    // The loops of the others go on, and some of them lead through the one that is gone.
+    let victim = report["nodes"].as_array_mut().unwrap().pop().unwrap();
+    send("KILL", victim["pid"].as_u64().unwrap());
+    let shows_it = |line: &str| {
+        line.contains("packets/s (silent nodes: 1)") && !line.contains(" 0 packets/s") && line.contains(" unreachable")
+    };
+    wait_for(&mut localnet.0, || fs::read_to_string(&output).unwrap().lines().any(shows_it).then_some(()));
+    drop(localnet);
+    have_stopped(&report["nodes"]);
+}
+
 #[test]
 fn a_signer_program_that_is_missing_is_named_and_nothing_is_left_running() {
-    let (output, report) = localnet(&["--nodes", "5", "--processes", "--nym-api", "no/such/program"]);
+    let (output, report) =
+        localnet(&["--nodes", "5", "--processes", "--nodes-in-process", "--nym-api", "no/such/program"]);
     assert_eq!(output.status.code(), Some(1));
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(error.contains("cannot run no/such/program") && error.contains("--nym-api"), "{error}");

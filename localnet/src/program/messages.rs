@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use nym_node::Node;
+use futures::future::join_all;
 use nym_sdk::{
-    DebugConfig,
+    DebugConfig, NymNetworkDetails,
     config::Topology,
     mixnet::{AnonymousSenderTag, MixnetClient, MixnetClientBuilder, MixnetMessageSender, ReconstructedMessage},
 };
@@ -16,6 +16,7 @@ use crate::{
     crank::Turn,
     error::LocalnetError,
     network::{LOOK, Network, until},
+    node::Node,
     steps::Outcome,
 };
 
@@ -64,9 +65,12 @@ impl Conversation {
         let mut sent = 0;
         let changed = async {
             let epoch = turn.await?.ended_epoch + 1;
-            let knows = |node: &Node| node.topology().is_some_and(|known| known.status.epoch == epoch);
-            let all_know = || asking.network_status().epoch == epoch && network.nodes.iter().all(knows);
-            until(Instant::now() + PATIENCE, async || Ok(all_know())).await
+            let rotation = Some(network.mixnet.key_rotation_state().await?.rotation_id(epoch));
+            let all_know = async || {
+                let announced = join_all(network.nodes.iter().map(Node::key_rotation)).await;
+                Ok(asking.network_status().epoch >= epoch && announced.iter().all(|announced| *announced >= rotation))
+            };
+            until(Instant::now() + PATIENCE, all_know).await
         };
         let mut changed = std::pin::pin!(changed);
         let is_changed = loop {
@@ -107,9 +111,14 @@ async fn connect(network: &Network) -> Result<MixnetClient, LocalnetError> {
 
 /// A client that notices at once when the chain's clock jumps to the next epoch.
 pub fn client(network: &Network) -> Result<MixnetClientBuilder, LocalnetError> {
+    Ok(client_of(network.details()?))
+}
+
+/// The same for a localnet in another process.
+pub fn client_of(network: NymNetworkDetails) -> MixnetClientBuilder {
     let topology = Topology { topology_refresh_rate: Duration::from_secs(1), ..Topology::default() };
     let config = DebugConfig { topology, ..DebugConfig::default() };
-    Ok(MixnetClientBuilder::new_ephemeral().network_details(network.details()?).debug_config(config))
+    MixnetClientBuilder::new_ephemeral().network_details(network).debug_config(config)
 }
 
 pub async fn next(client: &mut MixnetClient) -> Option<ReconstructedMessage> {

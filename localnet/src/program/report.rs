@@ -11,7 +11,7 @@ use nym_keyfiles::write_private;
 use nyxd_client::AccountId;
 use serde::Serialize;
 
-use crate::{error::LocalnetError, network::Network, signer::Signer, steps::Step};
+use crate::{error::LocalnetError, network::Network, node::Node, process::Process, signer::Signer, steps::Step};
 
 /// Who and where the signers are, for whoever cannot wait for the walk's end.
 const SIGNERS_FILE: &str = "signers.json";
@@ -33,6 +33,8 @@ struct Report<'a> {
     mnemonics: BTreeMap<&'a str, String>,
     /// The quorum's signers.
     signers: Vec<SignerReport<'a>>,
+    /// The nodes.
+    nodes: Vec<NodeReport<'a>>,
     /// Seed of the role selection.
     seed: u64,
     /// All that was done and checked.
@@ -73,6 +75,23 @@ struct SignerReport<'a> {
     command: Option<Vec<String>>,
 }
 
+/// A node.
+#[derive(Serialize)]
+struct NodeReport<'a> {
+    /// Its operator's role among the accounts, for instance `node-1`.
+    name: &'a str,
+    /// Base URL of its API.
+    url: String,
+    /// Base58 of its ed25519 identity.
+    identity: String,
+    /// The process that it runs in: its own with `--processes`, else the localnet's.
+    pid: u32,
+    /// What it writes, with `--processes`.
+    log: Option<&'a Path>,
+    /// Program and arguments that start it, with `--processes`.
+    command: Option<&'a [String]>,
+}
+
 /// Finds out before the walk whether the report can be written, and removes an old one, which nobody shall take for it.
 pub fn prepare(file: &Path) -> Result<(), LocalnetError> {
     let failed = |source| LocalnetError::Write { file: file.into(), source };
@@ -101,6 +120,7 @@ pub fn write(network: &Network, walked_through: bool, file: &Path) -> Result<(),
         addresses: accounts().map(|(role, account)| (role, &account.address)).collect(),
         mnemonics: accounts().map(|(role, account)| (role, account.mnemonic.to_string())).collect(),
         signers: signers(network),
+        nodes: network.nodes.iter().map(node).collect(),
         seed: network.seed,
         steps: network.steps(),
         ok: walked_through && network.steps.check().is_ok(),
@@ -129,6 +149,17 @@ fn signer(signer: &Signer) -> Option<SignerReport<'_>> {
         log: signer.process().map(|process| process.log().to_owned()),
         command: signer.command(),
     })
+}
+
+fn node(node: &Node) -> NodeReport<'_> {
+    NodeReport {
+        name: node.name(),
+        url: format!("http://{}/", node.http_address()),
+        identity: bs58::encode(node.identity()).into_string(),
+        pid: node.process().map_or_else(std::process::id, Process::pid),
+        log: node.process().map(Process::log),
+        command: node.command(),
+    }
 }
 
 /// Writes JSON by renaming, so that whoever waits for the file never reads half of it, for its owner alone: it holds mnemonics.

@@ -1,24 +1,33 @@
-//! What a person sees: a table that is drawn anew after every epoch on a terminal, plain lines in a pipe.
+//! What a person sees: a table that is drawn anew every second on a terminal, a line for each epoch in a pipe.
 
 use std::{
     collections::BTreeMap,
     io::{self, IsTerminal, Write},
+    time::{Duration, Instant},
 };
 
 use comfy_table::{CellAlignment, Table, presets::NOTHING};
 use cosmwasm_std::Decimal;
+use futures::future::join_all;
 use nym_mixnet_contract::types::{NodeId, NymNodeDetails, Role};
 
-use super::quorum::Standing;
-use crate::{crank::Roles, steps::Step};
+use super::{
+    quorum::Standing,
+    traffic::{Meter, Traffic},
+};
+use crate::{crank::Roles, node::Node, steps::Step};
 
-/// Rows of the table; a set of hundreds does not fit on a screen.
-const ROWS: usize = 30;
+/// What is drawn fits the smallest usual terminal, with a line for the cursor: what wraps or scrolls could not be erased.
+const COLUMNS: usize = 80;
+const LINES: usize = 23;
+/// Between two drawings.
+const REDRAW: Duration = Duration::from_secs(1);
 
 /// Standard output, as a screen or as lines.
 pub struct Screen {
     terminal: bool,
     drawn_lines: usize,
+    meter: Meter,
 }
 
 /// What the table shows.
@@ -42,7 +51,7 @@ pub struct View<'a> {
 impl Screen {
     /// Standard output as it is.
     pub fn new() -> Self {
-        Self { terminal: io::stdout().is_terminal(), drawn_lines: 0 }
+        Self { terminal: io::stdout().is_terminal(), drawn_lines: 0, meter: Meter::new(Instant::now()) }
     }
 
     /// A line of text.
@@ -51,12 +60,25 @@ impl Screen {
         write_out(&format!("{text}\n"));
     }
 
-    /// The state of the network: the table on a terminal, one line in a pipe.
-    pub fn show(&mut self, view: &View<'_>) {
+    /// Shows the state of the network and the traffic of its nodes until `end` has its result.
+    pub async fn watch<T>(&mut self, view: &View<'_>, nodes: &[Node], end: impl Future<Output = T>) -> T {
+        let mut end = std::pin::pin!(end);
+        loop {
+            let traffic = self.meter.read(join_all(nodes.iter().map(Node::packets)).await, Instant::now());
+            self.show(view, &traffic);
+            tokio::select! {
+                result = &mut end => return result,
+                () = tokio::time::sleep(REDRAW), if self.terminal => {}
+            }
+        }
+    }
+
+    /// The table on a terminal, one line in a pipe.
+    fn show(&mut self, view: &View<'_>, traffic: &Traffic) {
         if !self.terminal {
             let total: Decimal = view.rewards.values().fold(Decimal::zero(), |sum, reward| sum + *reward);
             self.line(&format!(
-                "epoch {} at height {}: {} nodes, {} with a role, last rewards {} NYM{}",
+                "epoch {} at height {}: {} nodes, {} with a role, last rewards {} NYM; {traffic}{}",
                 view.epoch,
                 view.height,
                 view.nodes.len(),
@@ -66,7 +88,7 @@ impl Screen {
             ));
             return;
         }
-        let text = table(view);
+        let text = table(view, traffic);
         let lines = text.lines().count();
         let erase = if self.drawn_lines > 0 { format!("\x1b[{}A\x1b[J", self.drawn_lines) } else { String::new() };
         write_out(&format!("{erase}{text}\n"));
@@ -86,7 +108,9 @@ pub fn print_step(step: &Step) {
     write_out(&format!("{mark:>6}  {:<24} {:>7.2} s  {}\n", step.name, step.seconds, step.detail));
 }
 
-fn table(view: &View<'_>) -> String {
+fn table(view: &View<'_>, traffic: &Traffic) -> String {
+    let chain = format!("epoch {} · height {} · RPC {} · stop with Ctrl-C", view.epoch, view.height, view.rpc);
+    let footer = [Some(traffic.to_string()), view.quorum.map(standing), Some(chain)];
     let mut table = Table::new();
     table.load_preset(NOTHING).set_header(["node", "owner", "role", "stake, NYM", "last reward, NYM"]);
     for column in [0, 3, 4] {
@@ -94,7 +118,7 @@ fn table(view: &View<'_>) -> String {
             column.set_cell_alignment(CellAlignment::Right);
         }
     }
-    for node in view.nodes.iter().take(ROWS) {
+    for node in view.nodes {
         let node_id = node.bond_information.node_id;
         let stake = node.rewarding_details.operator + node.rewarding_details.delegates;
         table.add_row([
@@ -105,13 +129,29 @@ fn table(view: &View<'_>) -> String {
             view.rewards.get(&node_id).map_or_else(|| "-".to_owned(), |reward| in_nym(*reward)),
         ]);
     }
-    let hidden = view.nodes.len().saturating_sub(ROWS);
-    let more = if hidden > 0 { format!("… and {hidden} more nodes\n") } else { String::new() };
-    let quorum = view.quorum.map(|quorum| format!("{}\n", standing(quorum))).unwrap_or_default();
-    format!(
-        "{table}\n{more}{quorum}epoch {} · height {} · RPC {} · stop with Ctrl-C",
-        view.epoch, view.height, view.rpc
-    )
+    fitted(&table.to_string(), footer.into_iter().flatten())
+}
+
+/// The whole footer, wrapped, below as many rows of the table as there is room for.
+fn fitted(table: &str, footer: impl IntoIterator<Item = String>) -> String {
+    let footer: Vec<_> = footer.into_iter().flat_map(|text| wrapped(&text)).collect();
+    let mut lines: Vec<_> = table.lines().map(str::to_owned).collect();
+    if lines.len() + footer.len() > LINES {
+        let hidden = lines.split_off(LINES.saturating_sub(footer.len() + 1)).len();
+        lines.push(format!("… and {hidden} more nodes"));
+    }
+    [lines, footer].concat().join("\n")
+}
+
+fn wrapped(text: &str) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + word.chars().count() < COLUMNS => line.extend([" ", word]),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines
 }
 
 /// The two ends of an address tell it apart, and leave room on a terminal of 80 columns.
@@ -158,7 +198,7 @@ fn in_nym(amount: Decimal) -> String {
 }
 
 /// A closed pipe is no reason to stop the network.
-fn write_out(text: &str) {
+pub fn write_out(text: &str) {
     let mut out = io::stdout().lock();
     let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
 }
@@ -166,6 +206,16 @@ fn write_out(text: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn hundreds_of_nodes_and_every_drop_reason_fit_a_terminal() {
+        let reasons = nym_node::DropReason::ALL.map(|reason| format!("1000000 {}", reason.name()));
+        let text = fitted(&"a node\n".repeat(241), [reasons.join(", ")]);
+        assert_eq!(text.lines().count(), LINES);
+        assert!(text.lines().all(|line| line.chars().count() <= COLUMNS), "{text}");
+        assert!(text.replace('\n', " ").ends_with(&reasons.join(", ")), "{text}");
+        assert!(text.contains(&format!("and {} more", 241 - text.matches("a node").count())), "{text}");
+    }
 
     #[test]
     fn amounts_are_shown_in_nym() {

@@ -45,11 +45,15 @@ pub(super) fn tickets(
     let account = Signer::from_mnemonic(&words(data)?, 0, chain.prefix())
         .with_context(|| format!("{} names no account", data.join(MNEMONIC_FILE).display()))?;
     tracing::info!(account = %account.address(), "tickets are paid to this account; it needs some coins for fees");
+    let debug = settings.debug;
+    if !debug.testnet && (debug.chain_time || debug.accept_payments_without_coin_index_proof) {
+        bail!("debug.chain_time and debug.accept_payments_without_coin_index_proof are for test networks: remove them");
+    }
     Ok(Some(Tickets {
         quorum: QuorumContracts::of(&network, SigningClient::new(chain, account))?,
         enforce_zk_nyms,
-        chain_time: false,
-        accept_payments_without_coin_index_proof: false,
+        chain_time: debug.chain_time,
+        accept_payments_without_coin_index_proof: debug.accept_payments_without_coin_index_proof,
     }))
 }
 

@@ -95,6 +95,12 @@ pub(super) struct GatewayTasks {
 pub(super) struct Debugging {
     /// It belongs to a test network: packets may go to any address that is not of the public internet.
     pub(super) testnet: bool,
+    /// Tickets go by the time of the chain's blocks, whose clock may be moved. Only with `testnet`.
+    pub(super) chain_time: bool,
+    /// Take tickets as clients up to 1.21 make them, which can be forged and are never paid. Only with `testnet`.
+    pub(super) accept_payments_without_coin_index_proof: bool,
+    /// Between two looks whether an epoch has begun; 0 for the usual 30 s.
+    pub(super) epoch_check_interval_ms: u64,
 }
 
 impl Default for Modes {
@@ -202,7 +208,10 @@ impl Settings {
             nym_apis: mixnet.nym_api_urls,
             chain,
             topology_file: Some(data.join("topology.json")),
-            look: LOOK,
+            look: match debug.epoch_check_interval_ms {
+                0 => LOOK,
+                milliseconds => Duration::from_millis(milliseconds),
+            },
             encrypts_links: !mixnet.debug.unsafe_disable_noise,
             loops_per_minute: mixnet.loops_per_minute,
             local: debug.testnet,

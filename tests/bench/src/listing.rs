@@ -22,7 +22,8 @@ const PATIENCE: Duration = Duration::from_secs(120);
 pub async fn measure(options: &Options) -> Result<Row> {
     let (contracts, nym_api) = (options.contracts.clone(), Some(options.programs.join("nym-api")));
     let nodes = Some(u32::try_from(NODES)?);
-    let setup = Setup { nodes, signers: 1, processes: true, nym_api, contracts, ..Setup::default() };
+    let setup =
+        Setup { nodes, signers: 1, processes: true, nodes_in_process: true, nym_api, contracts, ..Setup::default() };
     let network = Network::start(setup).await?;
     let signer = &network.signers[0];
     let api = NymApiClient::new(signer.url().clone())?;

@@ -54,7 +54,11 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
 /// A network whose walk is over.
 async fn start(options: &Options, signers: u16) -> Result<Network> {
     let (contracts, nym_api) = (options.contracts.clone(), Some(options.programs.join("nym-api")));
-    Ok(localnet::walked(Setup { signers, processes: true, nym_api, contracts, ..Setup::default() }, false).await?)
+    Ok(localnet::walked(
+        Setup { signers, processes: true, nodes_in_process: true, nym_api, contracts, ..Setup::default() },
+        false,
+    )
+    .await?)
 }
 
 /// The most memory that a signer's process has had, in millions of bytes.

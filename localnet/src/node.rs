@@ -1,0 +1,246 @@
+//! One node: in this process, or a `nym-node` process of its own.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use ed25519_dalek::SigningKey;
+use nym_keyfiles::{ED25519, write_private};
+use nym_node::{About, Config, DropReason, Mode, NodeKeys, Shown, Tickets};
+use nym_topology::Sources;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use crate::{
+    accounts::Account,
+    error::LocalnetError,
+    network::{Network, until},
+    process::{Process, beside},
+};
+
+/// Between two looks of a node at the chain, whose epochs may be short, in milliseconds.
+const SHORTEST_LOOK: u64 = 500;
+/// How long a program may take until it says where it listens.
+const START_PATIENCE: Duration = Duration::from_secs(120);
+/// For an answer of its HTTP API.
+const ANSWER_PATIENCE: Duration = Duration::from_secs(5);
+/// Opens the metrics of a process. No secret: nodes listen on loopback, and their keys come from public words.
+const ACCESS_TOKEN: &str = "localnet";
+
+/// A running node that can mix and have clients: its role on the chain says what it is used for. It ends when it is dropped.
+///
+/// Its operator's account is paid for tickets. Packets may go to any address of this machine, so that nodes need no list of
+/// one another: they run before any signer does.
+pub struct Node {
+    name: String,
+    identity: [u8; 32],
+    addresses: Addresses,
+    http: reqwest::Client,
+    running: Running,
+}
+
+enum Running {
+    Here(nym_node::Node),
+    Process { process: Process, command: Vec<String> },
+}
+
+/// Where a node listens, as the program prints it at its start.
+#[derive(Deserialize)]
+struct Addresses {
+    http: SocketAddr,
+    mixnet: SocketAddr,
+}
+
+/// What a node has counted since its start.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PacketCounts {
+    /// Packets that it has sent to nodes.
+    pub sent: u64,
+    /// Packets that went no further, by the name of the reason.
+    pub dropped: BTreeMap<String, u64>,
+}
+
+impl Node {
+    /// Starts an operator's node on ports that the system chooses, and waits until it answers.
+    pub(crate) async fn start(network: &Network, operator: &Account, key: SigningKey) -> Result<Self, LocalnetError> {
+        let (name, identity) = (operator.role.clone(), key.verifying_key().to_bytes());
+        let home = network.path("nodes").join(&name);
+        let (running, addresses) = if network.setup.processes && !network.setup.nodes_in_process {
+            start_process(network, operator, &key, &home).await?
+        } else {
+            start_here(network, operator, key, &home).await?
+        };
+        let http = reqwest::Client::builder().no_proxy().timeout(ANSWER_PATIENCE).build();
+        let http = http.expect("these settings need nothing of the system");
+        let node = Self { name, identity, addresses, http, running };
+        if node.process().is_some() {
+            // Whoever starts it again by hand finds it where the chain and its clients expect it.
+            let clients = node.number("gateway/client-interfaces/mixnet-websockets", "/ws_port").await;
+            let ports = [node.mixnet_address().port(), node.http_address().port(), clients.unwrap_or(0)];
+            write_config(network, &home, ports)?;
+        }
+        Ok(node)
+    }
+
+    /// Its operator's role among the accounts, for instance `node-1`.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// The public key that it is bonded with.
+    pub fn identity(&self) -> [u8; 32] {
+        self.identity
+    }
+
+    /// Where it describes itself.
+    pub fn http_address(&self) -> SocketAddr {
+        self.addresses.http
+    }
+
+    /// Where it takes packets.
+    pub fn mixnet_address(&self) -> SocketAddr {
+        self.addresses.mixnet
+    }
+
+    /// The node itself, if it runs in this process.
+    pub fn in_process(&self) -> Option<&nym_node::Node> {
+        if let Running::Here(node) = &self.running { Some(node) } else { None }
+    }
+
+    /// Its process, if it has one of its own.
+    pub fn process(&self) -> Option<&Process> {
+        if let Running::Process { process, .. } = &self.running { Some(process) } else { None }
+    }
+
+    /// Program and arguments, as somebody would type them to start it again; `None` in this process.
+    pub fn command(&self) -> Option<&[String]> {
+        if let Running::Process { command, .. } = &self.running { Some(command) } else { None }
+    }
+
+    /// The key rotation whose packet key it announces as the current one; `None` if it does not answer.
+    pub async fn key_rotation(&self) -> Option<u32> {
+        self.number("host-information", "/data/keys/primary_x25519_sphinx_key/rotation_id").await
+    }
+
+    /// What it has counted; `None` if it does not answer.
+    pub async fn packets(&self) -> Option<PacketCounts> {
+        let Some(node) = self.in_process() else { return PacketCounts::parse(&self.get("metrics/prometheus").await?) };
+        let dropped = DropReason::ALL.map(|reason| (reason.name(), node.counters().dropped(reason)));
+        Some(PacketCounts { sent: node.counters().sent(), dropped: dropped.into() })
+    }
+
+    /// Ends it; a process writes what it has to write.
+    pub async fn stop(self) {
+        if let Running::Process { process, .. } = self.running {
+            process.stop().await;
+        }
+    }
+
+    /// The number at a JSON pointer in the answer of a route.
+    async fn number<T: TryFrom<u64>>(&self, route: &str, pointer: &str) -> Option<T> {
+        let answer: Value = serde_json::from_str(&self.get(route).await?).ok()?;
+        answer.pointer(pointer)?.as_u64()?.try_into().ok()
+    }
+
+    async fn get(&self, route: &str) -> Option<String> {
+        let request = self.http.get(format!("http://{}/api/v1/{route}", self.http_address()));
+        request.bearer_auth(ACCESS_TOKEN).send().await.ok()?.error_for_status().ok()?.text().await.ok()
+    }
+}
+
+impl PacketCounts {
+    /// Reads a node's metrics for Prometheus.
+    fn parse(metrics: &str) -> Option<Self> {
+        let after = |prefix: &'static str| metrics.lines().filter_map(move |line| line.strip_prefix(prefix));
+        let sent = after("nym_node_mixnet_egress_forward_packets_sent ").next()?.parse().ok()?;
+        let dropped = after("nym_node_packets_dropped{reason=\"").map(|rest| {
+            let (reason, count) = rest.split_once("\"} ")?;
+            Some((reason.to_owned(), count.parse().ok()?))
+        });
+        Some(Self { sent, dropped: dropped.collect::<Option<_>>()? })
+    }
+}
+
+async fn start_here(
+    network: &Network,
+    operator: &Account,
+    key: SigningKey,
+    home: &Path,
+) -> Result<(Running, Addresses), LocalnetError> {
+    let (setup, data) = (&network.setup, home.join("data"));
+    fs::create_dir_all(&data).map_err(|source| LocalnetError::Write { file: data.clone(), source })?;
+    // Clients are remembered where the chain is, in the file that a process would have.
+    let clients_file = setup.home.is_some().then(|| data.join("clients.redb"));
+    let tickets = (!setup.no_quorum).then(|| Tickets {
+        quorum: network.quorum_of(operator),
+        enforce_zk_nyms: setup.enforce_zk_nyms,
+        chain_time: true,
+        accept_payments_without_coin_index_proof: setup.compat_payments_without_coin_index_proof,
+    });
+    let Sources { nym_apis, chain } = Sources::of(&network.details()?)?;
+    let about = About { shown: Shown { system: true, hardware: true, crypto: true }, ..About::default() };
+    let look = look(network);
+    let config = Config { clients_file, tickets, about, nym_apis, chain, look, ..Config::local(Mode::Auto) };
+    let node = nym_node::Node::start(config, NodeKeys::of(key)).await?;
+    let addresses = Addresses { http: node.http_address(), mixnet: node.mixnet_address() };
+    Ok((Running::Here(node), addresses))
+}
+
+async fn start_process(
+    network: &Network,
+    operator: &Account,
+    key: &SigningKey,
+    home: &Path,
+) -> Result<(Running, Addresses), LocalnetError> {
+    write_private(&home.join("data/ed25519_identity"), ED25519.private_pem(key.as_bytes()).as_bytes())?;
+    write_private(&home.join("data/cosmos_mnemonic"), operator.mnemonic.to_string().as_bytes())?;
+    write_config(network, home, [0; 3])?;
+    let [program, env_file, folder] =
+        [beside("nym-node")?, network.env_file(), home.into()].map(|path: PathBuf| path.display().to_string());
+    let command = [&program, "--config-env-file", &env_file, "run", "--folder", &folder].map(str::to_owned).to_vec();
+
+    let log = home.join("nym-node.log");
+    let written = || fs::read_to_string(&log).unwrap_or_default();
+    let of_earlier_runs = written().lines().count();
+    let addresses = || written().lines().skip(of_earlier_runs).find_map(|line| serde_json::from_str(line).ok());
+    let process = Process::start_service(&command, &log)?;
+    until(Instant::now() + START_PATIENCE, async || Ok(process.ended().is_some() || Option::is_some(&addresses())))
+        .await?;
+    match addresses() {
+        Some(addresses) => Ok((Running::Process { process, command }, addresses)),
+        None => Err(LocalnetError::Start { name: operator.role.clone(), reason: process.failure() }),
+    }
+}
+
+/// Tells a process what [`start_here`] tells a node.
+fn write_config(network: &Network, home: &Path, [mixnet, http, clients]: [u16; 3]) -> Result<(), LocalnetError> {
+    let nym_apis = json!(Sources::of(&network.details()?)?.nym_apis);
+    let (enforces, look) = (network.setup.enforce_zk_nyms, look(network).as_millis());
+    let is_lenient = network.setup.compat_payments_without_coin_index_proof;
+    let text = format!(
+        "modes.mixnode = true\n\
+         modes.entry = true\n\
+         host.public_ips = ['127.0.0.1']\n\
+         mixnet.bind_address = '127.0.0.1:{mixnet}'\n\
+         mixnet.nym_api_urls = {nym_apis}\n\
+         http.bind_address = '127.0.0.1:{http}'\n\
+         http.access_token = '{ACCESS_TOKEN}'\n\
+         gateway_tasks.ws_bind_address = '127.0.0.1:{clients}'\n\
+         gateway_tasks.enforce_zk_nyms = {enforces}\n\
+         debug.testnet = true\n\
+         debug.chain_time = true\n\
+         debug.epoch_check_interval_ms = {look}\n\
+         debug.accept_payments_without_coin_index_proof = {is_lenient}\n"
+    );
+    Ok(write_private(&home.join("config/config.toml"), text.as_bytes())?)
+}
+
+/// The more nodes there are, the less each may ask of the one machine.
+fn look(network: &Network) -> Duration {
+    Duration::from_millis(u64::from(network.setup.node_count()).pow(2).max(SHORTEST_LOOK))
+}
