@@ -49,7 +49,7 @@ pub use error::LocalnetError;
 pub use network::Network;
 pub use node::{Node, PacketCounts};
 pub use process::{Process, beside, command};
-pub use program::{Options, mixing, run, walked};
+pub use program::{Options, mixing, next_epoch, run, walked};
 pub use prompt::Prompt;
 pub use provider::{Provider, Refused};
 pub use setup::{NodePerformance, Parameters, Performance, Setup};

@@ -132,6 +132,14 @@ pub fn mixing(setup: Setup) -> LocalBoxFuture<'static, Result<Network, LocalnetE
     .boxed_local()
 }
 
+/// Moves the chain's clock to the end of the epoch, and returns when the next one has begun.
+///
+/// # Errors
+/// When the chain does not answer.
+pub fn next_epoch(network: &Network) -> LocalBoxFuture<'_, Result<(), LocalnetError>> {
+    async move { turn(&mut crank(network), network).await.map(drop) }.boxed_local()
+}
+
 async fn walk_then_turn(
     options: &Options,
     network: &mut Network,

@@ -1,6 +1,9 @@
 //! What nodes and clients believe of the network when those whom they ask lie, lag behind or are away.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+#[path = "topology/traffic.rs"]
+mod traffic;
+
 use std::{
     path::Path,
     sync::{Arc, Mutex},
