@@ -208,5 +208,6 @@ async fn published_client(program: &str) {
         .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/mixnet-client"))
         .kill_on_drop(true)
         .status();
-    assert!(client.await.unwrap().success());
+    let ended = tokio::time::timeout(std::time::Duration::from_secs(300), client).await;
+    assert!(ended.expect("the client waits for ever").unwrap().success());
 }
