@@ -38,6 +38,9 @@ pub enum Error {
     /// No gateway takes clients.
     #[error("the network has no gateway for clients: wait for one with `with_wait_for_gateway(true)`")]
     NoGatewayAvailable,
+    /// TLS is forced, and no gateway that may be used announces a host name and a port for it.
+    #[error("no gateway that this client may use offers TLS: request one that does, or leave out `force_tls`")]
+    NoTlsGateway,
     /// A gateway that the network does not have, or not any more.
     #[error("the network lists no gateway {0}: its clients cannot be reached until it is back")]
     UnknownGateway(NodeIdentity),
@@ -99,6 +102,9 @@ pub enum Error {
     /// A file cannot be read or written.
     #[error(transparent)]
     File(#[from] FileError),
+    /// For programs that return this error and use `?` on their own input and output.
+    #[error(transparent)]
+    IoError(#[from] std::io::Error),
     /// A file holds something else than it should.
     #[error("{} cannot be read ({reason}): remove it, and the client registers anew, maybe with another address", path.display())]
     Registration {

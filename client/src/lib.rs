@@ -29,10 +29,13 @@
 //! ```
 
 pub mod bandwidth;
+pub mod client_pool;
 pub mod config;
 mod error;
 pub mod mixnet;
 
 pub use config::DebugConfig;
 pub use error::{Error, Result};
-pub use nym_network::{ChainDetails, DenomDetails, NymContracts, NymNetworkDetails, ValidatorDetails};
+pub use nym_network::{
+    ChainDetails, DenomDetails, DenomDetails as DenomDetailsOwned, NymContracts, NymNetworkDetails, ValidatorDetails,
+};

@@ -16,6 +16,7 @@ mod gateway;
 mod inbox;
 mod keys;
 mod messages;
+mod registrations;
 mod sender;
 mod storage;
 pub mod stream;

@@ -19,7 +19,7 @@ mod wasm;
 pub use accounts::Account;
 pub use connection::QueryClient;
 pub use gas::{GasPolicy, Margin};
-pub use http::{HttpClient, innermost};
+pub use http::{HttpClient, innermost, system_trust};
 pub use messages::{Instantiation, bank_send, execute_contract};
 pub use pending::PendingTransaction;
 pub use signing::{Gas, SigningClient};

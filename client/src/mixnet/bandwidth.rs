@@ -36,10 +36,14 @@ enum Stage {
     Asked,
 }
 
-/// Goes to the gateway and gets bandwidth before packets flow, so that whoever connects hears what is wrong. A client that
-/// was there before can receive without any.
-pub(super) async fn enter(account: &mut Account, wallet: Option<&Arc<Wallet>>, is_first: bool) -> Result<Connection> {
-    let mut connection = account.connect().await?;
+/// Gets bandwidth before packets flow, so that whoever connects hears what is wrong. A client that was there before can
+/// receive without any.
+pub(super) async fn top_up(
+    account: &Account,
+    mut connection: Connection,
+    wallet: Option<&Arc<Wallet>>,
+    is_first: bool,
+) -> Result<Connection> {
     while connection.bandwidth < LOW {
         let request = match wallet {
             None => ClientMessage::ClaimFreeTestnetBandwidth,
@@ -70,7 +74,7 @@ pub(super) async fn enter(account: &mut Account, wallet: Option<&Arc<Wallet>>, i
 }
 
 impl Bandwidth {
-    /// After [`enter`], which has left it with so many bytes.
+    /// After [`top_up`], which has left it with so many bytes.
     pub(super) fn new(key: SessionKey, wallet: Option<Arc<Wallet>>, available: i64) -> Self {
         let rest = if available < LOW { RETRY } else { Duration::ZERO };
         Self { key, wallet, stage: Stage::Idle, rest: Instant::now() + rest }

@@ -1,19 +1,20 @@
 //! From settings to a connected client.
 
-use super::bandwidth::enter;
+use super::bandwidth::top_up;
 use super::client::MixnetClient;
-use super::directory::{Directory, Listing};
+use super::directory::{Directory, Gateway, Listing};
 use super::driver::Driver;
 use super::engine::Engine;
-use super::gateway::Account;
+use super::gateway::{Account, Connection};
 use super::inbox::{Counter, Inbox};
-use super::storage::{Ephemeral, MixnetClientStorage, OnDiskPersistent, StoragePaths, Store};
+use super::registrations::{GatewayChoice, Registrations};
+use super::storage::{Claim, Ephemeral, MixnetClientStorage, OnDiskPersistent, StoragePaths};
 use super::wallet::Wallet;
 use super::{ClientKeys, MixnetClientSender, NodeIdentity};
 use crate::bandwidth::{BandwidthAcquireClient, BandwidthImporter, Credentials, TicketType};
 use crate::{DebugConfig, Error, Result};
 use nym_ecash::SecretKeyUser;
-use nym_network::{NetworkChoice, NetworkError, NymNetworkDetails};
+use nym_network::{Network, NetworkError, NymNetworkDetails};
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
 use std::sync::Arc;
@@ -32,6 +33,7 @@ pub struct MixnetClientBuilder<S = Ephemeral> {
     storage: S,
     network: Option<NymNetworkDetails>,
     gateway: Option<String>,
+    choice: GatewayChoice,
     config: DebugConfig,
     waits: bool,
     pays: bool,
@@ -44,6 +46,7 @@ pub struct DisconnectedMixnetClient<S = Ephemeral> {
     storage: S,
     network: NymNetworkDetails,
     gateway: Option<NodeIdentity>,
+    choice: GatewayChoice,
     config: DebugConfig,
     waits: bool,
     /// The ticketbooks of a client that pays.
@@ -81,8 +84,13 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
 
     /// Keeps what the client needs somewhere else.
     pub fn set_storage<T: MixnetClientStorage>(self, storage: T) -> MixnetClientBuilder<T> {
-        let Self { network, gateway, config, waits, pays, stream_idle_timeout, .. } = self;
-        MixnetClientBuilder { storage, network, gateway, config, waits, pays, stream_idle_timeout }
+        let Self { network, gateway, choice, config, waits, pays, stream_idle_timeout, .. } = self;
+        MixnetClientBuilder { storage, network, gateway, choice, config, waits, pays, stream_idle_timeout }
+    }
+
+    /// The same for files.
+    pub fn set_default_storage(self, storage: OnDiskPersistent) -> MixnetClientBuilder<OnDiskPersistent> {
+        self.set_storage(storage)
     }
 
     /// The network to connect to. Without this it is the environment's.
@@ -92,10 +100,27 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
         self
     }
 
-    /// The gateway to use, by its identity in base58. Without this it is the one that was used before, or a random one.
+    /// The gateway to use, by its identity in base58. Without this it is the one that was used before, or the first of some
+    /// random ones that takes the client. A stored client stays registered with those that it has used, and can go back to them.
     #[must_use]
     pub fn request_gateway(mut self, identity: String) -> Self {
         self.gateway = Some(identity);
+        self
+    }
+
+    /// Whether the client goes to another gateway if the requested one, or the one of its last run, fails at the start: first to
+    /// those that it is registered with. **Its address changes then**, and stays the new one. The published SDK does not have this.
+    #[must_use]
+    pub fn with_gateway_fallback(mut self, may_move: bool) -> Self {
+        self.choice.may_move = may_move;
+        self
+    }
+
+    /// Whether the gateway is reached by `wss://` only: at its host name, with a certificate that the system trusts. For networks
+    /// that let nothing else through; packets and deliveries are encrypted either way.
+    #[must_use]
+    pub fn force_tls(mut self, force_tls: bool) -> Self {
+        self.choice.force_tls = force_tls;
         self
     }
 
@@ -146,7 +171,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// # Errors
     /// [`Error::NoNetwork`], incomplete environments, a gateway that is no key.
     pub fn build(self) -> Result<DisconnectedMixnetClient<S>> {
-        let Self { storage, network, gateway, config, waits, pays, stream_idle_timeout } = self;
+        let Self { storage, network, gateway, choice, config, waits, pays, stream_idle_timeout } = self;
         let gateway = gateway.map(|gateway| {
             let unreadable =
                 |_| Error::new_unsupported(format!("{gateway:?} is no gateway: give its identity in base58"));
@@ -156,6 +181,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
         Ok(DisconnectedMixnetClient {
             network,
             gateway: gateway.transpose()?,
+            choice,
             config,
             waits,
             credentials: pays.then(|| Credentials::new(storage.credential_database())),
@@ -207,33 +233,90 @@ impl<S: MixnetClientStorage> DisconnectedMixnetClient<S> {
     /// # Errors
     /// Every step has a deadline, and an error that names it.
     pub async fn connect_to_mixnet(self) -> Result<MixnetClient> {
-        let store: Arc<dyn Store> = Arc::new(self.storage);
-        let keys = store.load_or_create_keys()?;
-        let registration = store.load_registration()?;
-        let wanted = self.gateway.or(registration.as_ref().map(|known| known.gateway));
+        // Boxed: it would otherwise take its room on the stack of a program without optimisation, once for each call in the text.
+        Box::pin(self.connect()).await
+    }
 
-        let topology = self.config.topology;
-        let mut directory = Directory::new(&self.network, topology, store.topology_file())?;
-        let patience = if self.waits { topology.max_startup_gateway_waiting_period } else { Duration::ZERO };
-        let (listing, gateway) = find_gateway(&mut directory, wanted, patience).await?;
-
-        let patience = self.config.gateway_connection.gateway_response_timeout;
-        let mut account = Account::new(keys.identity_keypair(), gateway, registration, store, patience);
-        let wallet = self
-            .credentials
-            .map(|credentials| Arc::new(Wallet::new(credentials, account.gateway.identity.to_bytes(), self.network)));
-        let connection = enter(&mut account, wallet.as_ref(), true).await?;
-        let mut client = start(keys, account, wallet, connection, directory, listing, self.config)?;
+    async fn connect(self) -> Result<MixnetClient> {
+        let claim = self.storage.claim()?;
+        let (keys, known) = (self.storage.load_or_create_keys()?, self.storage.registrations()?);
+        let (topology, started) = (self.config.topology, Instant::now());
+        let mut directory = Directory::new(&self.network, topology, self.storage.topology_file())?;
+        let (listing, entry) = loop {
+            match self.find_gateway(&mut directory, &keys, &known).await {
+                Err(error) if self.waits && started.elapsed() < topology.max_startup_gateway_waiting_period => {
+                    tracing::info!(%error, "waiting for the network");
+                    sleep(RETRY).await;
+                }
+                found => break found?,
+            }
+        };
+        let Entry { account, mut connection } = entry;
+        let gateway = account.gateway.identity;
+        if known.active != Some(gateway) {
+            self.storage.change_registrations(&|known| known.active = Some(gateway))?;
+        }
+        // Only now that the gateway is chosen: a ticket is made out to one, and a row of bad ones shall not get one each.
+        let wallet =
+            self.credentials.map(|credentials| Arc::new(Wallet::new(credentials, gateway.to_bytes(), self.network)));
+        if wallet.is_some() {
+            connection = top_up(&account, connection, wallet.as_ref(), true).await?;
+        }
+        let mut client = start(keys, Entry { account, connection }, wallet, claim, directory, listing, self.config)?;
         client.stream_idle_timeout = self.stream_idle_timeout.unwrap_or(client.stream_idle_timeout);
         Ok(client)
     }
+
+    /// The network's nodes, and the first gateway that takes the client. The error is that of the first choice.
+    async fn find_gateway(
+        &self,
+        directory: &mut Directory,
+        keys: &ClientKeys,
+        known: &Registrations,
+    ) -> Result<(Listing, Entry)> {
+        let (listing, mut failure) = (directory.read().await?, None);
+        for gateway in known.candidates(&listing, self.gateway, self.choice)? {
+            let identity = gateway.identity;
+            match self.enter(gateway, keys, known).await {
+                Ok(entry) => return Ok((listing, entry)),
+                Err(error) => {
+                    tracing::info!(gateway = %identity, %error, "a gateway does not take the client");
+                    failure.get_or_insert(error);
+                }
+            }
+        }
+        Err(failure.unwrap_or(Error::NoGatewayAvailable))
+    }
+
+    async fn enter(&self, gateway: Gateway, keys: &ClientKeys, known: &Registrations) -> Result<Entry> {
+        let (key, patience) = (known.key(gateway.identity), self.config.gateway_connection.gateway_response_timeout);
+        let mut account = Account::new(
+            keys.identity_keypair(),
+            gateway,
+            key,
+            Arc::new(self.storage.clone()),
+            patience,
+            self.choice.force_tls,
+        );
+        let mut connection = account.connect().await?;
+        if self.credentials.is_none() {
+            connection = top_up(&account, connection, None, true).await?;
+        }
+        Ok(Entry { account, connection })
+    }
+}
+
+/// A client that a gateway has taken.
+struct Entry {
+    account: Account,
+    connection: Connection,
 }
 
 fn start(
     keys: ClientKeys,
-    account: Account,
+    Entry { account, connection }: Entry,
     wallet: Option<Arc<Wallet>>,
-    connection: super::gateway::Connection,
+    claim: Option<Claim>,
     directory: Directory,
     listing: Listing,
     config: DebugConfig,
@@ -241,7 +324,12 @@ fn start(
     let identity = keys.identity_keypair();
     let (started, rng) = (Instant::now(), ChaCha20Rng::from_entropy());
     let gateway = account.gateway.identity;
-    let engine = Engine::new(keys, gateway, listing.topology.clone(), config, rng, Duration::ZERO)?;
+    let mut engine = Engine::new(keys, gateway, listing.topology.clone(), config, rng, Duration::ZERO)?;
+    if let Some(claim) = &claim
+        && let Some((replies, away)) = claim.take_replies()?
+    {
+        engine.restore_replies(&replies, away, Duration::ZERO);
+    }
     let address = engine.address();
 
     let (sender, requests) = MixnetClientSender::new();
@@ -259,6 +347,8 @@ fn start(
         counter: Counter::default(),
         unacknowledged: count,
         started,
+        claim,
+        leaving: sender.leaving.clone(),
     };
     let mut tasks = JoinSet::new();
     tasks.spawn(driver.run(connection));
@@ -266,30 +356,8 @@ fn start(
     Ok(MixnetClient::new(address, identity, sender, inbox, unacknowledged, known, tasks))
 }
 
-/// The network's nodes and the gateway to use, as soon as they are there.
-async fn find_gateway(
-    directory: &mut Directory,
-    wanted: Option<NodeIdentity>,
-    patience: Duration,
-) -> Result<(Listing, super::directory::Gateway)> {
-    let started = Instant::now();
-    loop {
-        let found = directory.read().await.and_then(|listing| {
-            let gateway = listing.choose(wanted)?.clone();
-            Ok((listing, gateway))
-        });
-        match found {
-            Err(error) if started.elapsed() < patience => tracing::info!(%error, "waiting for the network"),
-            found => return found,
-        }
-        sleep(RETRY).await;
-    }
-}
-
 fn network_of_environment() -> Result<NymNetworkDetails> {
-    let text = |value: std::ffi::OsString| value.into_string().ok();
-    let environment = std::env::vars_os().filter_map(|(name, value)| Some((text(name)?, text(value)?)));
-    match NetworkChoice::default().resolve(&environment.collect()) {
+    match Network::from_process_env() {
         Ok(network) => Ok(network.details),
         Err(NetworkError::NotChosen) => Err(Error::NoNetwork),
         Err(error) => Err(error.into()),

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// How long [`MixnetClient::disconnect`] waits for what was sent last to arrive.
+/// How long [`MixnetClient::disconnect`] waits for what was sent last to arrive, and then for the gateway.
 const FAREWELL: Duration = Duration::from_secs(5);
 
 const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
@@ -60,6 +60,11 @@ impl MixnetClient {
     ) -> Self {
         let (streams, stream_idle_timeout) = (None, STREAM_IDLE_TIMEOUT);
         Self { address, identity, sender, inbox, streams, stream_idle_timeout, unacknowledged, listings, tasks }
+    }
+
+    /// False once it has given up on its gateway.
+    pub(crate) fn is_running(&self) -> bool {
+        self.unacknowledged.has_changed().is_ok()
     }
 
     /// Where others reach this client.
@@ -140,6 +145,9 @@ impl MixnetClient {
     pub async fn disconnect(mut self) {
         // Late or lost, the client ends all the same.
         let _ = timeout(FAREWELL, self.unacknowledged.wait_for(|count| *count == 0)).await;
+        self.sender.leaving.notify_one();
+        let driver_ends = self.unacknowledged.wait_for(|_| false);
+        let _ = timeout(FAREWELL, driver_ends).await;
         self.tasks.shutdown().await;
     }
 }

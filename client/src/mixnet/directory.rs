@@ -38,6 +38,8 @@ pub(super) struct Gateway {
     pub(super) identity: NodeIdentity,
     /// Of its websockets.
     pub(super) addresses: Vec<SocketAddr>,
+    /// Host name and port for `wss://`.
+    pub(super) tls: Option<(String, u16)>,
 }
 
 impl Directory {
@@ -78,21 +80,16 @@ impl Directory {
 impl Listing {
     fn new(network: &nym_topology::Topology, settings: &config::Topology) -> Result<Self> {
         let topology = Topology::new(network, settings)?;
-        let mut gateways: Vec<_> = network.nodes.iter().filter(|node| Gateway::new(node).is_some()).collect();
+        let mut gateways: Vec<_> =
+            network.nodes.iter().filter(|node| node.packet_key.is_some() && Gateway::new(node).is_some()).collect();
         let working = working(&mut gateways, settings.minimum_gateway_performance);
         let gateways = gateways.into_iter().filter_map(Gateway::new).collect();
         Ok(Self { topology, gateways, working, status: network.status })
     }
 
-    /// The gateway that is asked for, or a random one.
-    ///
-    /// # Errors
-    /// There is none.
-    pub(super) fn choose(&self, wanted: Option<NodeIdentity>) -> Result<&Gateway> {
-        match wanted {
-            Some(wanted) => self.gateway(wanted).ok_or(Error::UnknownGateway(wanted)),
-            None => self.gateways[..self.working].choose(&mut rand::thread_rng()).ok_or(Error::NoGatewayAvailable),
-        }
+    /// The gateways that are said to work, in random order.
+    pub(super) fn random_gateways(&self) -> impl Iterator<Item = &Gateway> {
+        self.gateways[..self.working].choose_multiple(&mut rand::thread_rng(), self.working)
     }
 
     pub(super) fn gateway(&self, wanted: NodeIdentity) -> Option<&Gateway> {
@@ -102,9 +99,10 @@ impl Listing {
 
 impl Gateway {
     fn new(node: &Node) -> Option<Self> {
-        let port = node.entry.as_ref()?.ws_port;
+        let entry = node.entry.as_ref()?;
+        let (port, tls) = (entry.ws_port, entry.hostname.clone().zip(entry.wss_port));
         let addresses: Vec<_> = node.ip_addresses.iter().map(|ip| SocketAddr::new(*ip, port)).collect();
         let identity = NodeIdentity::from_bytes(&node.identity).ok()?;
-        (!addresses.is_empty()).then_some(Self { identity, addresses })
+        (!addresses.is_empty()).then_some(Self { identity, addresses, tls })
     }
 }

@@ -1,22 +1,23 @@
 //! Carries frames between the engine and the gateway, and looks for the gateway when it has gone away.
 
-use super::bandwidth::{Bandwidth, enter};
+use super::bandwidth::{Bandwidth, top_up};
 use super::directory::Listing;
 use super::engine::Engine;
 use super::gateway::{Account, Connection, Socket};
 use super::inbox::{Counter, Deliveries};
 use super::sender::Request;
+use super::storage::Claim;
 use super::wallet::Wallet;
 use crate::{Error, Result};
-use futures::stream::SplitSink;
-use futures::{SinkExt, StreamExt};
+use futures::stream::{SplitSink, SplitStream};
+use futures::{FutureExt, SinkExt, StreamExt};
 use nym_node_requests::GatewayMessage;
 use nym_packets::{ForwardForm, SessionKey};
 use rand::rngs::OsRng;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_tungstenite::tungstenite::{Bytes, Message as Frame};
@@ -50,17 +51,21 @@ pub(super) struct Driver {
     pub(super) unacknowledged: watch::Sender<usize>,
     /// The engine's time zero.
     pub(super) started: Instant,
+    /// On the storage.
+    pub(super) claim: Option<Claim>,
+    /// Notified when the client disconnects.
+    pub(super) leaving: Arc<Notify>,
 }
 
 impl Driver {
-    /// Works until the gateway stays away.
+    /// Works until the client disconnects or the gateway stays away.
     pub(super) async fn run(mut self, mut connection: Connection) {
-        loop {
-            let reason = self.converse(connection).await;
+        while let Some(reason) = self.converse(connection).await {
             tracing::warn!(reason, "the connection to the gateway is lost");
             connection = match self.reconnect().await {
-                Ok(connection) => connection,
-                Err(error) => {
+                None => return,
+                Some(Ok(connection)) => connection,
+                Some(Err(error)) => {
                     tracing::error!(%error, "the client ends: its gateway has not come back for {SEARCH:?}");
                     return;
                 }
@@ -68,13 +73,14 @@ impl Driver {
         }
     }
 
-    /// Looks for the gateway, and takes messages meanwhile.
-    async fn reconnect(&mut self) -> Result<Connection> {
-        let Self { engine, account, wallet, listings, requests, unacknowledged, started, .. } = self;
+    /// Looks for the gateway, and takes messages meanwhile. `None` if the client disconnects.
+    async fn reconnect(&mut self) -> Option<Result<Connection>> {
+        let Self { engine, account, wallet, listings, requests, unacknowledged, started, leaving, .. } = self;
         let mut search = pin!(search(account, wallet.as_ref(), listings));
         loop {
             tokio::select! {
-                found = &mut search => return found,
+                found = &mut search => return Some(found),
+                () = leaving.notified() => return None,
                 Some(request) = requests.recv(), if has_room(engine) => {
                     queue(request, engine, unacknowledged, started.elapsed());
                 }
@@ -82,8 +88,8 @@ impl Driver {
         }
     }
 
-    /// Returns why the connection is over.
-    async fn converse(&mut self, connection: Connection) -> String {
+    /// Returns why the connection is over; `None` if the client disconnects.
+    async fn converse(&mut self, connection: Connection) -> Option<String> {
         let Connection { socket, key, bandwidth, early } = connection;
         for frame in early {
             self.deliver(&key, &frame);
@@ -106,27 +112,31 @@ impl Driver {
                     match frame {
                         Some(Ok(Frame::Binary(frame))) => self.deliver(&key, &frame),
                         Some(Ok(Frame::Text(text))) => match GatewayMessage::from_json(&text) {
-                            Ok(GatewayMessage::Error { message }) => return message,
+                            Ok(GatewayMessage::Error { message }) => return Some(message),
                             Ok(message) => bandwidth.take(&message).await,
                             Err(error) => tracing::debug!(%error, "the gateway says something unknown"),
                         },
-                        Some(Ok(Frame::Close(_))) | None => return "the gateway has closed it".to_owned(),
+                        Some(Ok(Frame::Close(_))) | None => return Some("the gateway has closed it".to_owned()),
                         Some(Ok(_)) => {}
-                        Some(Err(error)) => return error.to_string(),
+                        Some(Err(error)) => return Some(error.to_string()),
                     }
                 }
                 room = frames.reserve(), if is_due => {
-                    let Ok(room) = room else { return "nothing can be written".to_owned() };
+                    let Ok(room) = room else { return Some("nothing can be written".to_owned()) };
                     if let Some(packet) = self.engine.next_packet(self.started.elapsed()) {
                         room.send(Frame::Binary(key.seal_request(&packet, ForwardForm::V2, &mut OsRng).into()));
                         unanswered.get_or_insert_with(Instant::now);
                     }
                 }
                 room = frames.reserve(), if bandwidth.is_ready() => {
-                    let Ok(room) = room else { return "nothing can be written".to_owned() };
+                    let Ok(room) = room else { return Some("nothing can be written".to_owned()) };
                     if let Some(request) = bandwidth.request() {
                         room.send(Frame::Text(request.to_json().into()));
                     }
+                }
+                () = self.leaving.notified() => {
+                    confirm_deliveries(&frames, &mut incoming).await;
+                    return None;
                 }
                 () = bandwidth.paying() => {}
                 () = sleep_until(self.started + next), if !is_due => {}
@@ -145,7 +155,7 @@ impl Driver {
                     unanswered = frames.try_send(Frame::Ping(Bytes::new())).ok().map(|()| heard);
                 }
                 () = sleep_until(unanswered.unwrap_or(heard) + SILENCE), if unanswered.is_some() => {
-                    return format!("the gateway has not answered for {SILENCE:?}");
+                    return Some(format!("the gateway has not answered for {SILENCE:?}"));
                 }
             }
         }
@@ -165,6 +175,28 @@ impl Driver {
     }
 }
 
+/// Here and not in `disconnect`, which programs need not call.
+impl Drop for Driver {
+    fn drop(&mut self) {
+        if let Some(claim) = &self.claim
+            && let Err(error) = claim.store_replies(&self.engine.save_replies(self.started.elapsed()))
+        {
+            tracing::warn!(%error, "reply blocks are not kept for the next start");
+        }
+    }
+}
+
+/// Our gateways follow deliveries with a ping, and deliver again in the next session unless it is answered. This answers the one
+/// that may be on its way, but none behind a further delivery, which nobody would read.
+async fn confirm_deliveries(frames: &mpsc::Sender<Frame>, incoming: &mut SplitStream<Socket>) {
+    // The pong to this ends the wait where no ping is on its way.
+    if frames.send(Frame::Ping(Bytes::new())).await.is_ok() {
+        while let Some(Ok(Frame::Text(_))) = incoming.next().await {}
+        // A pong that is due is written at the next attempt to read.
+        incoming.next().now_or_never();
+    }
+}
+
 async fn search(
     account: &mut Account,
     wallet: Option<&Arc<Wallet>>,
@@ -177,7 +209,11 @@ async fn search(
         if let Some(gateway) = listings.borrow().gateway(account.gateway.identity) {
             account.gateway.clone_from(gateway);
         }
-        match enter(account, wallet, false).await {
+        let entering = async {
+            let connection = account.connect().await?;
+            top_up(account, connection, wallet, false).await
+        };
+        match entering.await {
             Ok(connection) => return Ok(connection),
             Err(error) if lost.elapsed() > SEARCH => return Err(error),
             Err(error) => tracing::info!(%error, "the gateway is not back yet"),

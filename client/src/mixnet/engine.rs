@@ -13,10 +13,12 @@ mod given;
 mod held;
 mod lanes;
 mod poisson;
+mod saved;
 mod unacknowledged;
 
 pub use format::{Arrived, Content, PacketFormat, Sphinx};
 pub(super) use poisson::exponential;
+pub use saved::SavedReplies;
 
 use super::topology::Topology;
 use super::{AnonymousSenderTag, ClientKeys, InputMessage, NodeIdentity, ReconstructedMessage, TransmissionLane};

@@ -2,7 +2,7 @@
 
 use super::directory::Gateway;
 use super::ed25519::KeyPair;
-use super::storage::{Registration, Store};
+use super::storage::Store;
 use crate::{Error, Result};
 use futures::{SinkExt, StreamExt};
 use nym_node_requests::{
@@ -11,14 +11,14 @@ use nym_node_requests::{
 use nym_packets::SessionKey;
 use rand::rngs::OsRng;
 use std::borrow::BorrowMut;
-use std::net::SocketAddr;
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{self, Bytes, Message as Frame};
-use tokio_tungstenite::{WebSocketStream, client_async_with_config};
+use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async_tls_with_config};
 
 /// Longest message of a gateway: the content of the largest packet takes 33 KiB.
 const LONGEST_MESSAGE: usize = 128 << 10;
@@ -30,7 +30,8 @@ const REGISTERING: &str = "registering with the gateway";
 const AUTHENTICATING: &str = "authenticating at the gateway";
 const ASKING: &str = "asking the gateway for bandwidth";
 
-pub(super) type Socket = WebSocketStream<TcpStream>;
+/// Boxed: the state of TLS is large, and many futures would hold a copy of its size.
+pub(super) type Socket = Box<WebSocketStream<MaybeTlsStream<TcpStream>>>;
 
 /// A client at its gateway.
 #[derive(Debug)]
@@ -41,6 +42,7 @@ pub(super) struct Account {
     store: Arc<dyn Store>,
     /// For each step.
     patience: Duration,
+    force_tls: bool,
     /// Or registration, in seconds since the start of 1970. Gateways refuse an authentication of the same second.
     last_authentication: u64,
 }
@@ -67,18 +69,18 @@ impl Account {
     pub(super) fn new(
         identity: Arc<KeyPair>,
         gateway: Gateway,
-        registration: Option<Registration>,
+        key: Option<SessionKey>,
         store: Arc<dyn Store>,
         patience: Duration,
+        force_tls: bool,
     ) -> Self {
-        let key = registration.filter(|known| known.gateway == gateway.identity).map(|known| known.key);
-        Self { gateway, identity, key, store, patience, last_authentication: 0 }
+        Self { gateway, identity, key, store, patience, force_tls, last_authentication: 0 }
     }
 
     /// Goes to the gateway. A client that it does not know, or not any more, registers first.
     ///
     /// # Errors
-    /// [`Error::Deadline`] and [`Error::Gateway`], which name the step, [`Error::GatewayRefused`], failures of the store.
+    /// [`Error::Deadline`] and [`Error::Gateway`], which name the step, [`Error::GatewayRefused`].
     pub(super) async fn connect(&mut self) -> Result<Connection> {
         if let Some(key) = self.key.clone() {
             match self.authenticate(key).await {
@@ -88,7 +90,10 @@ impl Account {
         }
         let connection = within(REGISTERING, self.patience, self.register()).await?;
         let key = connection.key.clone();
-        self.store.store_registration(&Registration { gateway: self.gateway.identity, key: key.clone() })?;
+        // The address does not depend on this key: without it the client registers once more. A full disk shall not end it.
+        if let Err(error) = self.store.change_registrations(&|known| known.insert(self.gateway.identity, &key)) {
+            tracing::warn!(%error, "the registration is not kept for the next start");
+        }
         // A new client stays, which saves the three round trips of another connection. One that was here before is told only
         // when it authenticates what bandwidth it still has, and gets its messages from then on.
         match self.key.replace(key.clone()) {
@@ -158,8 +163,14 @@ impl Account {
 
     async fn open(&self, stage: &'static str) -> Result<Conversation> {
         let mut result = Err(Error::NoGatewayAvailable);
-        for address in &self.gateway.addresses {
-            result = within(CONNECTING, CONNECT_PATIENCE, open(*address)).await;
+        let addresses = if self.force_tls {
+            let (host, port) = self.gateway.tls.as_ref().ok_or(Error::NoTlsGateway)?;
+            vec![format!("{host}:{port}")]
+        } else {
+            self.gateway.addresses.iter().map(ToString::to_string).collect()
+        };
+        for address in addresses {
+            result = within(CONNECTING, CONNECT_PATIENCE, open(address, self.force_tls)).await;
             if result.is_ok() {
                 break;
             }
@@ -168,18 +179,22 @@ impl Account {
     }
 }
 
-async fn open(address: SocketAddr) -> Result<Socket> {
+/// A websocket at a host and port.
+async fn open(address: String, with_tls: bool) -> Result<Socket> {
+    let failed = |error: &dyn Display| Error::Gateway { stage: CONNECTING, reason: format!("{address}: {error}") };
+    let (scheme, connector) = if with_tls {
+        ("wss", Connector::Rustls(Arc::new(nyxd_client::system_trust().map_err(|error| failed(&error))?)))
+    } else {
+        ("ws", Connector::Plain)
+    };
     let config =
         WebSocketConfig::default().max_message_size(Some(LONGEST_MESSAGE)).max_frame_size(Some(LONGEST_MESSAGE));
     let opening = async {
-        let stream = TcpStream::connect(address).await?;
+        let stream = TcpStream::connect(&address).await?;
         stream.set_nodelay(true)?;
-        client_async_with_config(format!("ws://{address}/"), stream, Some(config)).await
+        client_async_tls_with_config(format!("{scheme}://{address}/"), stream, Some(config), Some(connector)).await
     };
-    match opening.await {
-        Ok((socket, _)) => Ok(socket),
-        Err(error) => Err(Error::Gateway { stage: CONNECTING, reason: format!("{address}: {error}") }),
-    }
+    Box::pin(opening).await.map(|(socket, _)| Box::new(socket)).map_err(|error| failed(&error))
 }
 
 impl<S: BorrowMut<Socket>> Conversation<S> {

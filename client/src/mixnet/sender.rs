@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::mpsc::{OwnedPermit, error::SendError};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::timeout;
 
 /// How long a message waits for room behind others, or for the gateway to come back.
@@ -70,6 +70,8 @@ pub struct MixnetClientSender {
     requests: mpsc::Sender<Request>,
     /// The client has streams, which are all that it sends.
     streams: Arc<AtomicBool>,
+    /// Tells the driver that the client disconnects.
+    pub(super) leaving: Arc<Notify>,
 }
 
 /// A message for the driver.
@@ -84,7 +86,7 @@ impl MixnetClientSender {
     pub(super) fn new() -> (Self, mpsc::Receiver<Request>) {
         // The engine has the queues; this is the door.
         let (requests, receiver) = mpsc::channel(1);
-        (Self { requests, streams: Arc::default() }, receiver)
+        (Self { requests, streams: Arc::default(), leaving: Arc::default() }, receiver)
     }
 
     /// Refuses messages from now on, also those of other senders of the client.

@@ -1,19 +1,20 @@
-//! What a client keeps between two starts: its keys, and what it has agreed on with its gateway.
+//! What a client keeps between two starts: its keys, what it has agreed on with gateways, and what answers need.
 
+use super::engine::SavedReplies;
+use super::registrations::Registrations;
 use super::{ClientKeys, NodeIdentity, ed25519, x25519};
 use crate::{Error, Result};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use nym_keyfiles::{
-    ED25519, KeyFileError, X25519, create_private, failed, owner_only, read, write_private, write_public,
-};
-use nym_packets::{AckKey, SecretKey, SessionKey};
+use nym_keyfiles::{ED25519, KeyFileError, X25519, failed, owner_only, read, write_private, write_public};
+use nym_packets::{AckKey, SecretKey};
 use rand::rngs::OsRng;
-use serde::{Deserialize, Serialize};
 use std::fmt::Debug;
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use zeroize::{Zeroize, Zeroizing};
+use std::time::{Duration, SystemTime};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use zeroize::Zeroizing;
 
 const ACK_TAG: &str = "AES-128-CTR ACKNOWLEDGEMENTS KEY";
 
@@ -31,6 +32,8 @@ pub struct OnDiskPersistent {
     paths: StoragePaths,
     /// Locked as long as a clone of this is there.
     _lock: Arc<File>,
+    /// Clones share the lock, so it does not keep them apart.
+    one_client: Arc<Semaphore>,
 }
 
 /// The files of a client.
@@ -48,7 +51,9 @@ pub struct StoragePaths {
     pub ack_key: PathBuf,
     /// The ticketbooks, in the form of `nym-cli ecash`.
     pub credential_database_path: PathBuf,
-    /// The gateway and the key that was agreed on with it. A file of the same name with `.lock` behind it stands beside it.
+    /// Reply blocks and the keys of answers, from the end of one run to the start of the next.
+    pub reply_surb_database_path: PathBuf,
+    /// The gateways and the keys that were agreed on with them. A file of the same name with `.lock` behind it stands beside it.
     pub gateway_registrations: PathBuf,
 }
 
@@ -69,6 +74,7 @@ impl StoragePaths {
             public_encryption: folder.join("public_encryption.pem"),
             ack_key: folder.join("ack_key.pem"),
             credential_database_path: folder.join("credentials_database.db"),
+            reply_surb_database_path: folder.join("replies.bin"),
             gateway_registrations: folder.join("gateway_registration.json"),
         })
     }
@@ -87,10 +93,25 @@ impl StoragePaths {
         }
         let lock = owner_only().create(true).truncate(false).write(true).open(&path).map_err(failed("open", &path))?;
         match lock.try_lock() {
-            Ok(()) => Ok(OnDiskPersistent { paths: self.clone(), _lock: Arc::new(lock) }),
+            Ok(()) => Ok(OnDiskPersistent {
+                paths: self.clone(),
+                _lock: Arc::new(lock),
+                one_client: Arc::new(Semaphore::new(1)),
+            }),
             Err(TryLockError::WouldBlock) => Err(Error::StorageInUse(path.with_extension(""))),
             Err(TryLockError::Error(error)) => Err(failed("lock", &path)(error).into()),
         }
+    }
+}
+
+impl OnDiskPersistent {
+    /// The gateways that the client is registered with, the latest first.
+    /// [`request_gateway`](super::MixnetClientBuilder::request_gateway) chooses among them, or adds one.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn registered_gateways(&self) -> Result<Vec<NodeIdentity>> {
+        Ok(self.registrations()?.gateways().collect())
     }
 }
 
@@ -101,10 +122,15 @@ pub trait Store: Debug + Send + Sync + 'static {
     fn load_or_create_keys(&self) -> Result<ClientKeys>;
 
     /// What was stored last.
-    fn load_registration(&self) -> Result<Option<Registration>>;
+    fn registrations(&self) -> Result<Registrations>;
 
-    /// Replaces what was stored.
-    fn store_registration(&self, registration: &Registration) -> Result<()>;
+    /// Changes what is stored.
+    fn change_registrations(&self, change: &dyn Fn(&mut Registrations)) -> Result<()>;
+
+    /// Keeps other clients away from the clones of this storage for as long as the result lives.
+    fn claim(&self) -> Result<Option<Claim>> {
+        Ok(None)
+    }
 
     /// Where what is known of the network is kept.
     fn topology_file(&self) -> Option<PathBuf> {
@@ -115,12 +141,33 @@ pub trait Store: Debug + Send + Sync + 'static {
     fn credential_database(&self) -> Option<PathBuf>;
 }
 
-/// The key of a client at its gateway.
+/// The files, in the hands of the one client that runs with them.
 #[doc(hidden)]
-#[derive(Clone, Debug)]
-pub struct Registration {
-    pub(super) gateway: NodeIdentity,
-    pub(super) key: SessionKey,
+pub struct Claim {
+    storage: OnDiskPersistent,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl Claim {
+    /// What the last run has saved, and how long ago. The file is removed first, so that no reply block is used again after a
+    /// crash.
+    pub(super) fn take_replies(&self) -> Result<Option<(SavedReplies, Duration)>> {
+        let path = &self.storage.paths.reply_surb_database_path;
+        let Some(bytes) = read(path)? else { return Ok(None) };
+        fs::remove_file(path).map_err(failed("remove", path))?;
+        match bincode::deserialize::<(SystemTime, SavedReplies)>(&bytes) {
+            Ok((saved_at, replies)) => Ok(Some((replies, saved_at.elapsed().unwrap_or_default()))),
+            Err(error) => {
+                tracing::warn!(file = %path.display(), %error, "the reply blocks of the last run are lost");
+                Ok(None)
+            }
+        }
+    }
+
+    pub(super) fn store_replies(&self, replies: &SavedReplies) -> Result<()> {
+        let bytes = Zeroizing::new(bincode::serialize(&(SystemTime::now(), replies)).map_err(std::io::Error::other)?);
+        Ok(write_private(&self.storage.paths.reply_surb_database_path, &bytes)?)
+    }
 }
 
 impl MixnetClientStorage for Ephemeral {}
@@ -130,11 +177,11 @@ impl Store for Ephemeral {
         Ok(ClientKeys::generate_new(&mut OsRng))
     }
 
-    fn load_registration(&self) -> Result<Option<Registration>> {
-        Ok(None)
+    fn registrations(&self) -> Result<Registrations> {
+        Ok(Registrations::default())
     }
 
-    fn store_registration(&self, _: &Registration) -> Result<()> {
+    fn change_registrations(&self, _: &dyn Fn(&mut Registrations)) -> Result<()> {
         Ok(())
     }
 
@@ -149,43 +196,44 @@ impl Store for OnDiskPersistent {
     fn load_or_create_keys(&self) -> Result<ClientKeys> {
         let (paths, fresh) = (&self.paths, ClientKeys::generate_new(&mut OsRng));
 
+        // Each file is written whole or not at all: half a key, left by a full disk, would block the folder for good.
         let path = &paths.private_identity;
         if !path.exists() {
             let key = Zeroizing::new(fresh.identity_keypair().private_key().to_bytes());
-            create_private(path, ED25519.private_pem(&key).as_bytes())?;
+            write_private(path, ED25519.private_pem(&key).as_bytes())?;
         }
         let identity = ed25519::KeyPair::from_private(&*ED25519.read_private(path)?);
-        write_public(&paths.public_identity, ED25519.public_pem(&identity.public_key().to_bytes()).as_bytes())?;
+        keep_public(&paths.public_identity, ED25519.public_pem(&identity.public_key().to_bytes()).as_bytes())?;
 
         let path = &paths.private_encryption;
         if !path.exists() {
             let key = Zeroizing::new(fresh.encryption_keypair().private_key().to_bytes());
-            create_private(path, X25519.private_pem(&key).as_bytes())?;
+            write_private(path, X25519.private_pem(&key).as_bytes())?;
         }
         let encryption = x25519::KeyPair::from_private(SecretKey::from_bytes(*X25519.read_private(path)?));
-        write_public(&paths.public_encryption, X25519.public_pem(&encryption.public_key().to_bytes()).as_bytes())?;
+        keep_public(&paths.public_encryption, X25519.public_pem(&encryption.public_key().to_bytes()).as_bytes())?;
 
         Ok(ClientKeys::new(identity, encryption, load_or_create_ack_key(&paths.ack_key, &fresh.ack_key())?))
     }
 
-    fn load_registration(&self) -> Result<Option<Registration>> {
+    fn registrations(&self) -> Result<Registrations> {
         let path = &self.paths.gateway_registrations;
-        let Some(text) = read(path)? else { return Ok(None) };
-        let stored: StoredRegistration = serde_json::from_slice(&text)
-            .map_err(|error| Error::Registration { path: path.clone(), reason: error.to_string() })?;
-        let gateway = stored.gateway.parse::<NodeIdentity>();
-        let gateway =
-            gateway.map_err(|_| Error::Registration { path: path.clone(), reason: "no gateway".to_owned() })?;
-        Ok(Some(Registration { gateway, key: SessionKey::from_bytes(stored.session_key) }))
+        let Some(text) = read(path)? else { return Ok(Registrations::default()) };
+        serde_json::from_slice(&text)
+            .map_err(|error| Error::Registration { path: path.clone(), reason: error.to_string() })
     }
 
-    fn store_registration(&self, registration: &Registration) -> Result<()> {
-        let stored = StoredRegistration {
-            gateway: registration.gateway.to_base58_string(),
-            session_key: *registration.key.as_bytes(),
-        };
-        let text = Zeroizing::new(serde_json::to_vec(&stored).expect("a text and bytes are JSON"));
+    fn change_registrations(&self, change: &dyn Fn(&mut Registrations)) -> Result<()> {
+        let mut registrations = self.registrations()?;
+        change(&mut registrations);
+        let text = Zeroizing::new(serde_json::to_vec(&registrations).expect("keys are JSON"));
         Ok(write_private(&self.paths.gateway_registrations, &text)?)
+    }
+
+    fn claim(&self) -> Result<Option<Claim>> {
+        let in_use = |_| Error::StorageInUse(self.paths.gateway_registrations.clone());
+        let _permit = self.one_client.clone().try_acquire_owned().map_err(in_use)?;
+        Ok(Some(Claim { storage: self.clone(), _permit }))
     }
 
     fn topology_file(&self) -> Option<PathBuf> {
@@ -197,22 +245,17 @@ impl Store for OnDiskPersistent {
     }
 }
 
-/// The file of a registration.
-#[derive(Serialize, Deserialize)]
-struct StoredRegistration {
-    gateway: String,
-    session_key: [u8; 32],
-}
-
-impl Drop for StoredRegistration {
-    fn drop(&mut self) {
-        self.session_key.zeroize();
+/// Leaves a file alone that is as it should be: a client that has its files starts on a full disk, too.
+fn keep_public(path: &Path, content: &[u8]) -> Result<()> {
+    if read(path)?.is_none_or(|known| *known != content) {
+        write_public(path, content)?;
     }
+    Ok(())
 }
 
 fn load_or_create_ack_key(path: &Path, fresh: &AckKey) -> Result<AckKey> {
     let Some(text) = read(path)? else {
-        create_private(path, ack_key_text(fresh).as_bytes())?;
+        write_private(path, ack_key_text(fresh).as_bytes())?;
         return Ok(fresh.clone());
     };
     let kind = "ack".to_owned();

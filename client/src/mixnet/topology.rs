@@ -18,7 +18,7 @@ use std::time::Duration;
 pub struct Topology {
     layers: [Vec<Relay>; 3],
     gateways: HashMap<Identity, Relay>,
-    rotation: KeyRotation,
+    rotation_id: u32,
     epoch: Duration,
 }
 
@@ -61,14 +61,18 @@ impl Topology {
             gateways: gateways
                 .filter_map(|node| Some((Identity::from_bytes(node.identity).ok()?, Relay::new(node)?)))
                 .collect(),
-            rotation: KeyRotation::from_id(network.rotation.progress.current_key_rotation_id),
+            rotation_id: network.rotation.progress.current_key_rotation_id,
             epoch: network.rotation.epoch_duration,
         })
     }
 
     /// The rotation that the nodes' keys are of.
     pub fn rotation(&self) -> KeyRotation {
-        self.rotation
+        KeyRotation::from_id(self.rotation_id)
+    }
+
+    pub(super) fn rotation_id(&self) -> u32 {
+        self.rotation_id
     }
 
     /// How long an epoch lasts: so long do nodes keep a key that is not in use any more.

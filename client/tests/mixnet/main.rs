@@ -6,3 +6,4 @@
 mod directory;
 mod engine;
 mod network;
+mod tls;

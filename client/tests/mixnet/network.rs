@@ -3,6 +3,7 @@
 use crate::directory::Directory;
 use futures::StreamExt;
 use nym_node::{Config, Mode, Node, NodeKeys};
+use nym_sdk::client_pool::ClientPool;
 use nym_sdk::config::{CoverTraffic, Topology, Traffic};
 use nym_sdk::mixnet::{
     ApiUrl, IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetClientSender, MixnetClientStorage,
@@ -17,14 +18,14 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
-struct Network {
+pub struct Network {
     /// Three mixnodes, then gateways.
     nodes: Vec<Node>,
-    directory: Directory,
+    pub directory: Directory,
 }
 
 impl Network {
-    async fn start(gateways: usize) -> Self {
+    pub async fn start(gateways: usize) -> Self {
         let mut nodes = Vec::new();
         for mode in [Mode::Mixnode; 3].into_iter().chain(std::iter::repeat_n(Mode::EntryGateway, gateways)) {
             nodes.push(Node::start(Config::local(mode), NodeKeys::generate(&mut OsRng)).await.unwrap());
@@ -39,7 +40,10 @@ impl Network {
         Self { nodes, directory }
     }
 
-    async fn connect<S: MixnetClientStorage>(&self, builder: MixnetClientBuilder<S>) -> Result<MixnetClient, Error> {
+    pub async fn connect<S: MixnetClientStorage>(
+        &self,
+        builder: MixnetClientBuilder<S>,
+    ) -> Result<MixnetClient, Error> {
         builder.network_details(details(&self.directory.url)).build()?.connect_to_mixnet().await
     }
 }
@@ -49,7 +53,7 @@ fn details(nym_api: &str) -> NymNetworkDetails {
 }
 
 /// Packets leave at once, and only if there is something to say.
-fn quiet() -> MixnetClientBuilder {
+pub fn quiet() -> MixnetClientBuilder {
     MixnetClientBuilder::new_ephemeral().debug_config(DebugConfig {
         traffic: Traffic { disable_main_poisson_packet_distribution: true, ..Traffic::default() },
         cover_traffic: CoverTraffic { disable_loop_cover_traffic_stream: true, ..CoverTraffic::default() },
@@ -107,7 +111,10 @@ async fn a_stored_client_has_one_address_and_one_user() {
     let folder = tempfile::tempdir().unwrap();
     let paths = StoragePaths::new_from_dir(folder.path().join("client")).unwrap();
     let stored = || MixnetClientBuilder::<OnDiskPersistent>::new_with_default_storage(paths.clone());
-    let client = network.connect(stored().await.unwrap()).await.unwrap();
+    let builder = stored().await.unwrap();
+    let client = network.connect(builder.clone()).await.unwrap();
+    let twin = network.connect(builder).await.unwrap_err();
+    assert!(matches!(twin, Error::StorageInUse(_)), "{twin}");
     let address = *client.nym_address();
     let second = stored().await.unwrap_err();
     assert!(matches!(second, Error::StorageInUse(_)), "{second}");
@@ -217,4 +224,100 @@ async fn who_cannot_connect_is_told_why() {
     assert!(matches!(error, Error::NoNymAPIUrl), "{error}");
     let error = MixnetClientBuilder::new().network_details(details(&url)).request_gateway("here".into()).build();
     assert!(error.unwrap_err().to_string().contains("is no gateway"));
+}
+
+async fn storage(folder: &Path) -> OnDiskPersistent {
+    StoragePaths::new_from_dir(folder).unwrap().initialise_default_persistent_storage().await.unwrap()
+}
+
+#[tokio::test]
+async fn a_client_has_several_gateways_and_moves_only_if_it_may() {
+    let mut network = Network::start(3).await;
+    let folder = tempfile::tempdir().unwrap();
+    let storage = storage(folder.path()).await;
+    let stored = || quiet().set_storage(storage.clone());
+    let [first, second, third] = [3, 4, 5].map(|place| bs58::encode(network.nodes[place].identity()).into_string());
+    let visit = async |network: &Network, builder: MixnetClientBuilder<OnDiskPersistent>| {
+        let client = network.connect(builder).await.unwrap();
+        let address = *client.nym_address();
+        client.disconnect().await;
+        address
+    };
+    let at_second = visit(&network, stored().request_gateway(second.clone())).await;
+    let at_third = visit(&network, stored().request_gateway(third.clone())).await;
+    assert_eq!(visit(&network, stored()).await, at_third);
+    let registered = storage.registered_gateways().unwrap();
+    assert_eq!(Vec::from_iter(registered.iter().map(ToString::to_string)), [third, second]);
+    let other = network.connect(quiet().request_gateway(first.clone())).await.unwrap();
+    other.send_plain_message(at_second, "to the old address").await.unwrap();
+
+    // The directory goes on listing what is stopped.
+    network.nodes.pop();
+    let error = network.connect(stored()).await.unwrap_err();
+    assert!(matches!(error, Error::Gateway { .. }), "{error}");
+    let mut moved = network.connect(stored().with_gateway_fallback(true)).await.unwrap();
+    assert_eq!(*moved.nym_address(), at_second);
+    assert_eq!(moved.next().await.unwrap().message, b"to the old address");
+
+    // New clients have no address to lose. Two of three begin with a gateway that is gone.
+    network.nodes.pop();
+    for _ in 0..10 {
+        assert_eq!(network.connect(quiet()).await.unwrap().nym_address().gateway().to_string(), first);
+    }
+}
+
+#[tokio::test]
+async fn a_pool_is_filled_again_until_it_is_disconnected() {
+    let network = Network::start(2).await;
+    let gateway = bs58::encode(network.nodes[4].identity()).into_string().parse().unwrap();
+    let pool = ClientPool::with_builder(2, quiet().network_details(details(&network.directory.url)));
+    assert!(pool.get_mixnet_client().await.is_none());
+    let shared = pool.clone();
+    let filling = tokio::spawn(async move { shared.start_with_specified_gateway(gateway).await });
+    let mut taken: Vec<MixnetClient> = Vec::new();
+    for _ in 0..4 {
+        while pool.get_client_count().await < 2 {
+            assert!(!filling.is_finished());
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        assert_eq!(pool.get_client_count().await, 2);
+        let client = pool.get_mixnet_client().await.unwrap();
+        assert_eq!(client.nym_address().gateway(), gateway);
+        assert!(taken.iter().all(|other| other.nym_address() != client.nym_address()));
+        taken.push(client);
+    }
+    pool.disconnect_pool().await;
+    filling.await.unwrap().unwrap();
+    assert!(pool.get_mixnet_client().await.is_none());
+    taken[0].send_plain_message(*taken[3].nym_address(), "we go on").await.unwrap();
+    assert_eq!(taken[3].next().await.unwrap().message, b"we go on");
+}
+
+#[tokio::test]
+async fn a_conversation_outlives_restarts_on_both_sides() {
+    let network = Network::start(1).await;
+    let folder = tempfile::tempdir().unwrap();
+    let start =
+        async |name| network.connect(quiet().set_storage(storage(&folder.path().join(name)).await)).await.unwrap();
+    let next = async |client: &mut MixnetClient| {
+        tokio::time::timeout(Duration::from_secs(120), client.next()).await.unwrap().unwrap()
+    };
+    let (alice, mut bob) = (start("alice").await, start("bob").await);
+    alice.send_plain_message(*bob.nym_address(), "take your time").await.unwrap();
+    let tag = next(&mut bob).await.sender_tag.unwrap();
+    tokio::join!(alice.disconnect(), bob.disconnect());
+    let file = StoragePaths::new_from_dir(folder.path().join("bob")).unwrap().reply_surb_database_path;
+    assert!(file.exists());
+
+    let (mut alice, mut bob) = (start("alice").await, start("bob").await);
+    assert!(!file.exists(), "after a crash the same reply blocks would be used again");
+    // More than the ten reply blocks of the question carry.
+    bob.send_reply(tag, [7; 50_000]).await.unwrap();
+    assert!(next(&mut alice).await.message == [7; 50_000]);
+    alice.send_plain_message(*bob.nym_address(), "somebody new").await.unwrap();
+    assert_ne!(next(&mut bob).await.sender_tag.unwrap(), tag);
+
+    bob.disconnect().await;
+    std::fs::write(&file, [0xff; 100]).unwrap();
+    assert!(matches!(start("bob").await.send_reply(tag, "lost").await, Err(Error::UnknownSender(_))));
 }

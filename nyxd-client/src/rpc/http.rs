@@ -34,9 +34,12 @@ impl HttpClient {
     }
 }
 
-/// Trusts whom the system trusts: a company's node has a certificate of the company's own authority. Only here, because reading them
+/// Trusts whom the system trusts: a company's node has a certificate of the company's own authority. Only where TLS is used: reading them
 /// takes tens of milliseconds, and programs make clients by the dozen.
-fn system_trust() -> Result<ClientConfig, Error> {
+///
+/// # Errors
+/// A system without certificates.
+pub fn system_trust() -> Result<ClientConfig, Error> {
     let mut trusted = RootCertStore::empty();
     let found = rustls_native_certs::load_native_certs();
     if trusted.add_parsable_certificates(found.certs).0 == 0 {

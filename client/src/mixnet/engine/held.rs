@@ -189,6 +189,15 @@ impl Held {
         self.senders.iter().filter(|(_, sender)| sender.answered).map(|(tag, _)| *tag).collect()
     }
 
+    /// Gives up all blocks, and returns those that are good until the keys change next.
+    pub(super) fn take_lasting(&mut self, now: Duration) -> impl Iterator<Item = (SenderTag, HeldBlock)> + use<> {
+        let keys = self.keys;
+        let Self { senders, .. } = std::mem::replace(self, Self::new(self.settings, keys.rotation, keys.epoch, now));
+        let all =
+            senders.into_iter().flat_map(|(tag, sender)| sender.blocks.into_iter().map(move |block| (tag, block)));
+        all.filter(move |(_, block)| block.rotation == keys.rotation && keys.open(block, now))
+    }
+
     /// When to look for silent senders next.
     pub(super) fn next_inspection(&self) -> Option<Duration> {
         (self.waiting > 0).then_some(self.inspection)

@@ -10,6 +10,7 @@ mod user;
 
 mod ceremonies;
 mod deposits;
+mod developers;
 mod faults;
 mod hostile;
 mod node_doctor;

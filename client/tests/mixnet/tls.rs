@@ -1,0 +1,70 @@
+//! A gateway behind a proxy that speaks TLS.
+
+use crate::network::{Network, quiet};
+use futures::StreamExt;
+use nym_sdk::Error;
+use nym_sdk::mixnet::MixnetMessageSender;
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+use tokio::net::{TcpListener, TcpStream};
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
+
+/// The folder with the proxy's key and certificate.
+const FOLDER: &str = "NYM_TEST_CERTIFICATES";
+
+/// Whom a process trusts is said by its environment, so the test starts itself once more.
+#[tokio::test]
+async fn a_client_that_wants_tls_takes_nothing_less() {
+    if let Some(folder) = std::env::var_os(FOLDER) {
+        return with_certificate(folder.as_ref()).await;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let request = "req -x509 -newkey ed25519 -nodes -keyout key.pem -out certificate.pem -subj /CN=localhost \
+                   -addext subjectAltName=DNS:localhost -addext basicConstraints=critical,CA:FALSE";
+    let made = Command::new("openssl").args(request.split(' ')).current_dir(&folder).output().expect("install openssl");
+    assert!(made.status.success(), "{made:?}");
+    let mut again = Command::new(std::env::current_exe().unwrap());
+    again.arg("tls::").env(FOLDER, folder.path()).env("SSL_CERT_FILE", folder.path().join("certificate.pem"));
+    let said = String::from_utf8(again.output().unwrap().stdout).unwrap();
+    assert!(said.contains("ok. 1 passed"), "{said}");
+}
+
+async fn with_certificate(folder: &Path) {
+    let mut network = Network::start(1).await;
+    let error = network.connect(quiet().force_tls(true)).await.unwrap_err();
+    assert!(matches!(error, Error::NoTlsGateway), "{error}");
+
+    let port = proxy(folder, network.directory.nodes[3].entry.as_ref().unwrap().ws_port).await;
+    let mut connect_to = async |hostname: &str| {
+        let entry = network.directory.listed[3].basic.entry.as_mut().unwrap();
+        (entry.hostname, entry.wss_port) = (Some(hostname.to_owned()), Some(port));
+        network.directory.publish();
+        network.connect(quiet().force_tls(true)).await
+    };
+    let error = connect_to("127.0.0.1").await.unwrap_err();
+    assert!(error.to_string().contains("certificate"), "{error}");
+    let mut client = connect_to("localhost").await.unwrap();
+    client.send_plain_message(*client.nym_address(), "inside").await.unwrap();
+    assert_eq!(client.next().await.unwrap().message, b"inside");
+}
+
+/// Returns its port.
+async fn proxy(folder: &Path, gateway: u16) -> u16 {
+    let certificate = CertificateDer::from_pem_file(folder.join("certificate.pem")).unwrap();
+    let key = PrivateKeyDer::from_pem_file(folder.join("key.pem")).unwrap();
+    let config = ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate], key).unwrap();
+    let (acceptor, listener) = (TlsAcceptor::from(Arc::new(config)), TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let port = listener.local_addr().unwrap().port();
+    tokio::spawn(async move {
+        loop {
+            if let Ok(mut outside) = acceptor.accept(listener.accept().await.unwrap().0).await {
+                let mut inside = TcpStream::connect(("127.0.0.1", gateway)).await.unwrap();
+                let _ = tokio::io::copy_bidirectional(&mut outside, &mut inside).await;
+            }
+        }
+    });
+    port
+}

@@ -1,0 +1,47 @@
+//! The examples of `nym-sdk` as programs on a whole network. `cargo test --workspace` builds them.
+
+use std::{path::Path, time::Duration};
+
+use localnet::{Setup, beside};
+use nym_network::variable::CONFIGURED;
+use tokio::{process::Command, time::timeout};
+
+const README: &str = include_str!("../../../../README.md");
+const SIMPLE: &str = include_str!("../../../../client/examples/simple.rs");
+/// As on a full disk, files can be made, and no byte can be written to them.
+const FULL_DISK: &str = "trap '' XFSZ; ulimit -f 0;";
+
+/// Runs an example after some commands of the shell. Returns its output, or its log if it fails.
+async fn example(before: &str, name: &str, arguments: &[&Path]) -> Result<String, String> {
+    let mut shell = Command::new("sh");
+    shell.args(["-c", &format!("{before} exec \"$0\" \"$@\"")]).arg(beside("examples").unwrap().join(name));
+    let running = shell.args(arguments).env_remove(CONFIGURED).kill_on_drop(true).output();
+    let output = timeout(Duration::from_secs(180), running).await.unwrap().unwrap();
+    let [said, log] = [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap());
+    if output.status.success() { Ok(said) } else { Err(log) }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_examples_run_as_the_readme_says_and_survive_a_full_disk() {
+    let network = localnet::mixing(Setup { signers: 1, nodes: Some(5), ..Setup::default() }).await.unwrap();
+    let (env_file, folder) = (network.env_file(), network.path("client"));
+
+    assert!(README.contains(&format!("```rust\n{SIMPLE}```")), "the README shows another program");
+    let said = example("", "simple", &[&env_file]).await.unwrap();
+    assert!(README.contains(&format!("localnet.env\n{said}```")), "{said}");
+    assert_eq!(example("", "client_pool", &[&env_file]).await.unwrap(), "the stream says: welcome\n");
+    // A misspelt file does not lead to the live network.
+    for name in ["simple", "client_pool"] {
+        let log = example("", name, &[Path::new("missing.env")]).await.unwrap_err();
+        assert!(log.contains("missing.env") && log.contains("no network is named"), "{log}");
+    }
+
+    let stored = async |disk| example(disk, "builder_with_storage", &[&env_file, &folder]).await;
+    let log = stored(FULL_DISK).await.unwrap_err();
+    assert!(log.contains("cannot write") && log.contains("private_identity.pem"), "{log}");
+    // That has left nothing in the way, and a client that has its files needs no room.
+    let address = stored("").await.unwrap();
+    assert_eq!(stored(FULL_DISK).await.unwrap(), address);
+    assert_eq!(stored("").await.unwrap(), address);
+    network.discard().await.unwrap();
+}
