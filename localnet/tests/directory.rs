@@ -1,12 +1,22 @@
 //! What clients and nodes read at their start, from signers that have asked real nodes.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-use localnet::Setup;
+use std::time::Duration;
+
+use localnet::{Setup, Signer};
 use nym_api_requests::directory::{ListStatus, NodeRole, PortCheckRequest, RefreshRequest};
-use nym_api_requests::{ClientError, ErrorCode};
+use nym_api_requests::status::{AccountSummary, ChainStatus, Health, SignersStatus, Supply};
+use nym_api_requests::{ClientError, ErrorCode, SignedMessage};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 fn code(error: &ClientError) -> Option<ErrorCode> {
     error.server().and_then(|error| error.code)
+}
+
+async fn get<T: DeserializeOwned>(signer: &Signer, route: &str) -> T {
+    let answer = reqwest::get(signer.url().join(route).unwrap()).await.unwrap();
+    answer.error_for_status().unwrap().json().await.unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -42,5 +52,89 @@ async fn clients_find_everything_that_they_need_to_send_packets() {
     request.node_identity = nodes[0].description.host_information.keys.ed25519;
     assert_eq!(code(&api.refresh_description(&request).await.unwrap_err()), Some(ErrorCode::NodeSignature));
     assert_eq!(code(&api.check_ports(&PortCheckRequest(request)).await.unwrap_err()), Some(ErrorCode::NodeSignature));
+    network.discard().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_signer_that_starts_without_the_chain_lists_the_nodes_of_before_with_their_age() {
+    let mut network = localnet::mixing(Setup { signers: 1, nodes: Some(5), ..Setup::default() }).await.unwrap();
+    let signer = &mut network.signers[0];
+    let before = signer.api().nodes().await.unwrap();
+    signer.stop().await;
+    let file = signer.home.join("data/.cache/directory.json");
+    let saved: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+    let nowhere = format!("http://127.0.0.1:{}", localnet::free_port().unwrap());
+    let cut_off = |config: &mut nym_api::Config| {
+        config.base.local_validator = Some(nowhere.parse().unwrap());
+        config.ecash_signer.enabled = false;
+    };
+    signer.configure(cut_off).unwrap();
+    signer.start().await.unwrap();
+    let after = signer.api().nodes().await.unwrap();
+    let keys =
+        |node: &nym_api_requests::directory::SemiSkimmedNode| (node.basic.node_id, node.basic.x25519_sphinx_pubkey);
+    assert!(after.nodes.data.len() == 5 && after.nodes.data.iter().map(keys).eq(before.nodes.data.iter().map(keys)));
+    assert_eq!(saved["refreshed_at"], after.metadata.refreshed_at.unix_timestamp());
+    assert_eq!(get::<Health>(signer, "v1/api-status/health").await.chain_status, ChainStatus::Unknown);
+
+    // What is damaged, of another network or too old is not served, and keeps no signer from starting.
+    for (member, value) in [("registry", Value::Null), ("contract", "n1other".into()), ("saved_at", 0.into())] {
+        signer.stop().await;
+        let mut changed = saved.clone();
+        changed[member] = value;
+        std::fs::write(&file, changed.to_string()).unwrap();
+        signer.start().await.unwrap();
+        assert_eq!(code(&signer.api().nodes().await.unwrap_err()), Some(ErrorCode::DirectoryIncomplete), "{member}");
+    }
+    network.discard().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn explorers_are_told_what_the_chain_says_and_which_signers_work() {
+    let mut network = localnet::mixing(Setup { signers: 2, nodes: Some(5), ..Setup::default() }).await.unwrap();
+    network.make_keys().await.unwrap();
+    network.signers[1].stop().await;
+    let signer = &network.signers[0];
+
+    let survey = async || get::<SignedMessage<SignersStatus>>(signer, "v1/network/signers/status").await;
+    let sees_itself = async {
+        while !survey()
+            .await
+            .body
+            .results
+            .iter()
+            .any(|found| found.local_chain_working && found.credential_issuance_available)
+        {
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(120), sees_itself).await.unwrap();
+    let survey = survey().await;
+    assert!(survey.is_signed_by(&signer.identity()));
+    let overview = survey.body.overview;
+    assert_eq!(
+        (overview.total_signers, overview.unreachable_signers, overview.threshold_available),
+        (2, 1, Some(false))
+    );
+
+    let supply: Supply = get(signer, "v1/circulating-supply").await;
+    let pool = network.mixnet.rewarding_params().await.unwrap().interval.reward_pool.to_uint_floor();
+    assert_eq!(supply.total_supply, network.queries().supply_of("unym").await.unwrap());
+    assert_eq!((supply.mixmining_reserve.amount, supply.vesting_tokens.amount.u128()), (pool, 500_000_000));
+    assert_eq!(supply.circulating_supply.amount + pool + supply.vesting_tokens.amount, supply.total_supply.amount);
+
+    let custodian = &network.accounts.custodian.address;
+    let account: AccountSummary = get(signer, &format!("v1/unstable/account/{custodian}")).await;
+    assert_eq!(account.balance, network.queries().balance(custodian, "unym").await.unwrap());
+    assert!(account.total_delegations.amount.u128() == 400_000_000 && account.delegations[0].proxy.is_some());
+    let parts = account.balance.amount + account.total_delegations.amount + account.claimable_rewards.amount;
+    assert_eq!(account.total_value.amount, parts);
+
+    let contracts: Value = get(signer, "v1/network/nym-contracts").await;
+    let version = network.mixnet.contract_version().await.unwrap();
+    assert_eq!(contracts["nym-mixnet-contract"]["details"]["contract"], version.contract);
+    for unknown in ["v1/unstable/account/n1nobody", "v1/nym-nodes/stake-saturation/6"] {
+        assert_eq!(reqwest::get(signer.url().join(unknown).unwrap()).await.unwrap().status(), 404, "{unknown}");
+    }
     network.discard().await.unwrap();
 }

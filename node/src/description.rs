@@ -136,17 +136,5 @@ impl Description {
 
 /// The build's own circumstances are not recorded: equal sources give equal programs.
 fn build_information() -> BuildInformation {
-    let unknown = || "unknown".to_owned();
-    BuildInformation {
-        binary_name: env!("CARGO_PKG_NAME").to_owned(),
-        build_timestamp: unknown(),
-        build_version: COMPATIBLE_RELEASE.to_owned(),
-        commit_sha: unknown(),
-        commit_timestamp: unknown(),
-        commit_branch: unknown(),
-        rustc_version: unknown(),
-        rustc_channel: unknown(),
-        cargo_profile: unknown(),
-        cargo_triple: unknown(),
-    }
+    BuildInformation::new(env!("CARGO_PKG_NAME"), COMPATIBLE_RELEASE)
 }

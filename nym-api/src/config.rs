@@ -307,6 +307,11 @@ impl Config {
     pub(crate) fn generations_file(&self) -> PathBuf {
         self.base.storage_paths.persistent_cache_directory.join("key_generations.json")
     }
+
+    /// Where the directory of nodes is kept between runs.
+    pub(crate) fn directory_file(&self) -> PathBuf {
+        self.base.storage_paths.persistent_cache_directory.join("directory.json")
+    }
 }
 
 /// Where an instance lives unless told otherwise: `$HOME/.nym/nym-api/<id>`.

@@ -6,12 +6,16 @@
 
 mod asking;
 mod document;
+mod lists;
 mod ports;
 mod records;
 mod registry;
+mod saved;
 mod snapshot;
 
+use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
 use futures::StreamExt as _;
@@ -31,9 +35,11 @@ use crate::metrics::Metrics;
 use crate::shutdown::Shutdown;
 use asking::Asker;
 pub(crate) use document::Document;
+pub(crate) use lists::{Ability, Form, Selection};
 use ports::PortChecks;
 use records::Records;
-use registry::Registry;
+pub(crate) use registry::Registry;
+use saved::Saved;
 use snapshot::Facts;
 pub(crate) use snapshot::Snapshot;
 
@@ -59,14 +65,18 @@ pub(crate) struct Directory {
     details: Option<Document>,
     asker: Asker,
     port_checks: PortChecks,
+    file: PathBuf,
+    /// What the contract says, and when it is read again at the latest.
     registry: Mutex<Option<(Arc<Registry>, Instant)>>,
+    /// When the chain last confirmed it, in Unix seconds.
+    confirmed_at: AtomicI64,
     records: Mutex<Records>,
     snapshot: RwLock<Option<Arc<Snapshot>>>,
     publishing: Mutex<()>,
 }
 
 impl Directory {
-    /// A directory that knows nothing yet. Without a network, or in one that has no mixnet contract, it never will.
+    /// A directory that knows what was saved in `file`. Without a network or a mixnet contract it never knows anything.
     ///
     /// # Errors
     /// [`ClientError::Address`] when the contract's address is none.
@@ -76,13 +86,17 @@ impl Directory {
         network: Option<&Network>,
         ledger: Arc<dyn Ledger>,
         allow_illegal_ips: bool,
+        file: PathBuf,
     ) -> Result<Self, ClientError> {
         if allow_illegal_ips {
             tracing::warn!("nodes are listed at addresses that are not of the public internet: for test networks only");
         }
         let address = network.and_then(|network| network.details.contracts.mixnet_contract_address.as_deref());
         let address = address.map(|address| parse_address(address, ledger.prefix())).transpose()?;
-        Ok(Self {
+        let saved = address.as_ref().and_then(|address| Saved::restore(&file, address.as_ref()));
+        let directory = Self {
+            file,
+            confirmed_at: AtomicI64::default(),
             context,
             metrics,
             mixnet: address.map(|address| Mixnet::new(ledger, address)),
@@ -93,7 +107,14 @@ impl Directory {
             records: Mutex::default(),
             snapshot: RwLock::default(),
             publishing: Mutex::default(),
-        })
+        };
+        if let Some((registry, records, refreshed_at)) = saved {
+            *directory.registry.lock() = Some((Arc::new(registry), Instant::now()));
+            *directory.records.lock() = records;
+            directory.confirmed_at.store(refreshed_at, Ordering::Relaxed);
+            directory.publish();
+        }
+        Ok(directory)
     }
 
     /// What there is to serve.
@@ -110,6 +131,14 @@ impl Directory {
         })
     }
 
+    /// The mixnet contract.
+    ///
+    /// # Errors
+    /// In networks without one.
+    pub(crate) fn mixnet(&self) -> ApiResult<&Mixnet<Arc<dyn Ledger>>> {
+        self.mixnet.as_ref().ok_or_else(|| self.no_mixnet())
+    }
+
     /// Chain, endpoints and contracts of the network.
     ///
     /// # Errors
@@ -124,7 +153,7 @@ impl Directory {
         tokio::select! {
             () = self.follow_contract(mixnet, look) => {}
             () = self.ask_nodes() => {}
-            () = shutdown.triggered() => {}
+            () = self.keep_saved(mixnet.address().as_ref(), look, &shutdown) => {}
         }
     }
 
@@ -146,7 +175,7 @@ impl Directory {
         if let Some(reason) = failure {
             return refused(ErrorCode::NodeSilent, &reason);
         }
-        self.publish().await;
+        self.publish();
         Ok(())
     }
 
@@ -177,7 +206,7 @@ impl Directory {
                 _ => {}
             }
             was_silent = read.is_err();
-            self.publish().await;
+            self.publish();
             tokio::time::sleep(look).await;
         }
     }
@@ -185,16 +214,18 @@ impl Directory {
     /// Reads the contract if there is something new.
     async fn read_contract(&self, mixnet: &Mixnet<Arc<dyn Ledger>>) -> Result<(), ClientError> {
         let known = self.registry.lock().clone();
-        if let Some((registry, read_at)) = known
-            && read_at.elapsed() < REREAD
+        if let Some((registry, due)) = known
+            && Instant::now() < due
             && !registry.is_outdated(mixnet).await?
         {
+            self.confirmed_at.store(self.context.now().await, Ordering::Relaxed);
             return Ok(());
         }
         // When an epoch begins meanwhile, the next look finds that out.
         if let Some(registry) = Registry::read(mixnet).await? {
+            self.confirmed_at.store(self.context.now().await, Ordering::Relaxed);
             self.records.lock().follow(registry.bonds(), Instant::now());
-            *self.registry.lock() = Some((Arc::new(registry), Instant::now()));
+            *self.registry.lock() = Some((Arc::new(registry), Instant::now() + REREAD));
         }
         Ok(())
     }
@@ -207,7 +238,7 @@ impl Directory {
             asked.extend(due.into_iter().map(|(node_id, node)| self.ask(node_id, node)));
             tokio::select! {
                 Some(()) = asked.next() => if asked.is_empty() {
-                    self.publish().await;
+                    self.publish();
                 },
                 () = tokio::time::sleep(TURN) => {}
             }
@@ -223,19 +254,29 @@ impl Directory {
         self.records.lock().note(node_id, &node, answer, Instant::now(), registry.describe_every());
     }
 
-    /// Replaces the snapshot if there is something new: so its tags stay good for those who ask again.
-    async fn publish(&self) {
-        if self.news().is_none() {
-            return;
+    /// Saves each new snapshot, one every `look` at most, and the last one at the end.
+    async fn keep_saved(&self, contract: &str, look: Duration, shutdown: &Shutdown) {
+        let mut saved = self.snapshot().ok();
+        let mut goes_on = true;
+        while goes_on {
+            goes_on = shutdown.sleep(look).await;
+            let Ok(served) = self.snapshot() else { continue };
+            if saved.replace(served.clone()).is_none_or(|before| !Arc::ptr_eq(&before, &served)) {
+                let content = Saved::new(contract, &served, &self.records.lock());
+                content.write(self.file.clone()).await;
+            }
         }
-        let now = self.context.now().await;
+    }
+
+    /// Replaces the snapshot if there is something new: so its tags stay good for those who ask again.
+    fn publish(&self) {
         // One after another: nothing that is older may come later.
         let _turn = self.publishing.lock();
         let Some(facts) = self.news() else { return };
         let count = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
         self.metrics.bonded_nodes.set(count(facts.registry.nodes.len()));
         self.metrics.described_nodes.set(count(facts.described.len()));
-        let snapshot = Arc::new(Snapshot::new(facts, now));
+        let snapshot = Arc::new(Snapshot::new(facts, self.confirmed_at.load(Ordering::Relaxed)));
         *self.snapshot.write() = Some(snapshot);
     }
 
@@ -251,7 +292,7 @@ impl Directory {
         served.is_none_or(|served| served.facts != facts).then_some(facts)
     }
 
-    fn no_mixnet(&self) -> ApiError {
+    pub(crate) fn no_mixnet(&self) -> ApiError {
         let name = variable::MIXNET_CONTRACT_ADDRESS;
         ApiError::refused(
             ErrorCode::NoMixnet,

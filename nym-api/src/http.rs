@@ -5,19 +5,22 @@ mod decoded;
 mod directory;
 mod ecash;
 mod limits;
+mod lists;
 mod memory;
 mod openapi;
 mod output;
 mod progress;
 mod refusals;
 mod server;
+mod status;
+mod wanted;
 
-use axum::Router;
 use axum::extract::DefaultBodyLimit;
 use axum::http::Method;
 use axum::middleware;
 use axum::response::Redirect;
 use axum::routing::get;
+use axum::{Extension, Router};
 use tower_http::cors::{Any, CorsLayer};
 use utoipa::OpenApi;
 use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouterExt};
@@ -26,6 +29,7 @@ use utoipa_swagger_ui::SwaggerUi;
 
 use crate::metrics::Metrics;
 use crate::service::Roles;
+use crate::status::Status;
 
 pub(crate) use server::{Access, listen, serve};
 
@@ -40,7 +44,7 @@ fn longest_body(route: &str) -> usize {
 }
 
 /// All routes; `/metrics` among them unless it has an address of its own.
-pub(crate) fn router(roles: Roles, metrics: Metrics, with_metrics: bool) -> Router {
+pub(crate) fn router(roles: Roles, status: Status, metrics: Metrics, with_metrics: bool) -> Router {
     let (api, document) = api().with_state(roles).split_for_parts();
     let metrics_route = if with_metrics { metrics_router(metrics.clone()) } else { Router::new() };
     let cors = CorsLayer::new().allow_origin(Any).allow_methods([Method::GET, Method::POST]).allow_headers(Any);
@@ -48,7 +52,7 @@ pub(crate) fn router(roles: Roles, metrics: Metrics, with_metrics: bool) -> Rout
         .route("/", get(async || Redirect::to("/swagger")))
         .merge(SwaggerUi::new("/swagger").url("/api-docs/openapi.json", document))
         .merge(metrics_route)
-        .merge(api)
+        .merge(api.layer(Extension(std::sync::Arc::new(status))))
         .layer(DefaultBodyLimit::max(MAX_BODY))
         .layer(middleware::from_fn_with_state(limits::Limits::new(metrics), limits::bound))
         .layer(cors)
@@ -88,26 +92,24 @@ fn api() -> OpenApiRouter<Roles> {
         .routes(routes!(directory::bonded))
         .routes(routes!(directory::described_v1))
         .routes(routes!(directory::announced))
+        .routes(routes!(directory::noise))
+        .routes(routes!(directory::stake_saturation))
         .routes(routes!(directory::rewarded_set))
         .routes(routes!(directory::annotation))
         .routes(routes!(directory::performance))
         .routes(routes!(directory::check_ports))
         .routes(routes!(directory::refresh_described));
-    let lists = OpenApiRouter::default()
-        .routes(routes!(directory::skimmed))
-        .routes(routes!(directory::semi_skimmed))
-        .routes(routes!(directory::mixnodes))
-        .routes(routes!(directory::active_mixnodes))
-        .routes(routes!(directory::entry_gateways))
-        .routes(routes!(directory::exit_gateways));
+    let nodes_v2 =
+        OpenApiRouter::default().routes(routes!(directory::described)).routes(routes!(directory::annotation_v2));
     OpenApiRouter::with_openapi(openapi::ApiDocument::openapi())
         .nest("/v1/ecash", ecash)
         .nest("/v1/epoch", epoch)
         .nest("/v1/network", OpenApiRouter::default().routes(routes!(directory::network_details)))
         .nest("/v1/nym-nodes", nodes)
-        .nest("/v2/nym-nodes", OpenApiRouter::default().routes(routes!(directory::described)))
+        .nest("/v2/nym-nodes", nodes_v2)
         .nest("/v1/unstable/nym-nodes", OpenApiRouter::default().routes(routes!(directory::by_addresses)))
-        .nest("/v2/unstable/nym-nodes", lists)
+        .merge(lists::routes())
+        .merge(status::routes())
 }
 
 /// What Prometheus reads.

@@ -14,6 +14,7 @@
 //! | `proposals` | payments, blacklistings and forfeits: proposed, voted on, executed |
 //! | [`memory`] | which deposits and tickets are used, also those of earlier signers |
 //! | `directory` | which nodes there are, and what clients need to know of them |
+//! | `status` | what explorers and probes ask: health, the chain, the other signers, supply, accounts |
 //! | `http` | routes, limits, and how refusals are said |
 //! | [`dkg`] | this signer's part in key generations |
 //! | [`keys`] | key generations: secrets of this process meet what the chain lists |
@@ -59,6 +60,7 @@ pub mod service;
 pub mod shutdown;
 mod signatures;
 pub mod spending;
+mod status;
 pub mod storage;
 mod vitals;
 mod workers;

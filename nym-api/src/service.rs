@@ -28,6 +28,7 @@ use crate::metrics::Metrics;
 use crate::node;
 use crate::shutdown::Shutdown;
 use crate::spending::SpentTickets;
+use crate::status::Status;
 use crate::storage::{Storage, StorageError};
 use crate::vitals::Vitals;
 pub(crate) use roles::Roles;
@@ -171,14 +172,23 @@ impl Service {
         }
         let context = Arc::new(Context::new(identity, generations, clock, config.ecash_signer.enabled)?);
         let allow_illegal_ips = config.describe_cache.debug.allow_illegal_ips;
-        let directory = Directory::new(context.clone(), metrics.clone(), network, ledger, allow_illegal_ips)?;
+        let directory = Directory::new(
+            context.clone(),
+            metrics.clone(),
+            network,
+            ledger,
+            allow_illegal_ips,
+            config.directory_file(),
+        )?;
         let roles = Roles::open(&context, &chain, &storage, &metrics, settings, directory).await?;
         let base = &config.base;
         let access =
             Access { proxies: base.reverse_proxies.clone(), metrics: metrics.clone(), shutdown: shutdown.clone() };
         let (listener, address) = listen("base.bind_address", base.bind_address)?;
         let own = base.metrics_address.map(|address| listen("base.metrics_address", address)).transpose()?;
-        let router = http::router(roles.clone(), metrics.clone(), own.is_none());
+        let chain_node = network.map(|network| node::connect(&config, network).map(|node| (network.clone(), node)));
+        let status = Status::new(context.clone(), roles.directory.clone(), chain_node.transpose()?);
+        let router = http::router(roles.clone(), status, metrics.clone(), own.is_none());
         let mut servers = vec![tokio::spawn(http::serve(listener, router, access.clone()))];
         let mut metrics_address = address;
         if let Some((listener, address)) = own {

@@ -104,6 +104,25 @@ pub struct BuildInformation {
     pub cargo_triple: String,
 }
 
+impl BuildInformation {
+    /// Of a program that behaves as this published release does. Our builds record no time or commit.
+    pub fn new(binary_name: &str, release: &str) -> Self {
+        let unknown = || "unknown".to_owned();
+        Self {
+            binary_name: binary_name.to_owned(),
+            build_timestamp: unknown(),
+            build_version: release.to_owned(),
+            commit_sha: unknown(),
+            commit_timestamp: unknown(),
+            commit_branch: unknown(),
+            rustc_version: unknown(),
+            rustc_channel: unknown(),
+            cargo_profile: unknown(),
+            cargo_triple: unknown(),
+        }
+    }
+}
+
 /// `/roles`: what a node does with packets, whatever the epoch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]

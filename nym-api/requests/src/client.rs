@@ -332,7 +332,7 @@ impl NymApiClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn signer_status(&self) -> Result<SignedMessage<SignerStatusBody>> {
-        self.get("v1/ecash/signer-status", &[]).await
+        self.status("v1/ecash/signer-status").await
     }
 
     pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str, query: &[(&'static str, String)]) -> Result<T> {
@@ -379,7 +379,7 @@ fn header<'a>(response: &'a Response, name: &str) -> Option<&'a str> {
     response.headers().get(name)?.to_str().ok()
 }
 
-fn decode<T: DeserializeOwned>(url: String, bytes: &[u8]) -> Result<T> {
+pub(crate) fn decode<T: DeserializeOwned>(url: String, bytes: &[u8]) -> Result<T> {
     serde_json::from_slice(bytes).map_err(|error| ClientError::Decode { url, reason: error.to_string() })
 }
 

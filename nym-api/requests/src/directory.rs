@@ -7,6 +7,7 @@ mod annotation;
 mod announced;
 mod client;
 mod described;
+mod other_forms;
 mod refresh;
 
 use std::net::IpAddr;
@@ -29,6 +30,7 @@ pub use described::*;
 pub use nym_node_requests::{
     AnnouncedPorts, AuxiliaryDetails, BuildInformation, HostInformation, NoiseKey, Websockets, Wireguard,
 };
+pub use other_forms::*;
 pub use refresh::{CheckedPort, PortCheckRequest, PortPurpose, RefreshRequest};
 
 /// `/v1/epoch/key-rotation-info`: which packet keys are in use, and until when.

@@ -91,6 +91,8 @@ codes! {
     NoMixnet = "no-mixnet",
     /// No such node is bonded.
     UnknownNode = "unknown-node",
+    /// The text is no address of this chain.
+    UnknownAccount = "unknown-account",
     /// A request in the name of a node that is not signed by it.
     NodeSignature = "wrong-node-signature",
     /// A node's request comes too soon after its last one.

@@ -29,6 +29,7 @@ pub mod payee;
 pub mod provider;
 pub mod quorum;
 pub mod signed;
+pub mod status;
 
 pub use client::{ClientError, NymApiClient};
 pub use clock::Clock;

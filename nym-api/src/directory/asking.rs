@@ -8,8 +8,8 @@ use nym_api_requests::directory::{
 use nym_node_requests::{HostInformation, Roles, SignedDescription};
 use nym_topology::{Asker as Nodes, AskingError};
 use nyxd_client::mixnet::contract::types::NymNode;
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use url::Url;
 
 /// Longest exit policy. It has hundreds of rules, and none of them is kept.
@@ -23,7 +23,7 @@ const COUNTRIES: &str = "AD AE AF AG AI AL AM AO AQ AR AS AT AU AW AX AZ BA BB B
     PN PR PS PT PW PY QA RE RO RS RU RW SA SB SC SD SE SG SH SI SJ SK SL SM SN SO SR SS ST SV SX SY SZ TC TD TF \
     TG TH TJ TK TL TM TN TO TR TT TV TW TZ UA UG UM US UY UZ VA VC VE VG VI VN VU WF WS YE YT ZA ZM ZW";
 /// What a node says of itself.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Description {
     /// Signed by the bonded identity.
     pub(crate) host: HostInformation,
@@ -125,7 +125,6 @@ pub(super) mod tests {
 
     /// What a node with this identity and packet key says.
     pub(in super::super) fn description(identity: [u8; 32], public_key: [u8; 32], roles: Roles) -> Description {
-        let unknown = String::new;
         let host = HostInformation {
             ip_address: vec![[203, 0, 113, identity[0]].into()],
             hostname: None,
@@ -142,18 +141,7 @@ pub(super) mod tests {
             host,
             answered_from: None,
             roles,
-            build: BuildInformation {
-                binary_name: "nym-node".into(),
-                build_timestamp: unknown(),
-                build_version: "1.31.0".into(),
-                commit_sha: unknown(),
-                commit_timestamp: unknown(),
-                commit_branch: unknown(),
-                rustc_version: unknown(),
-                rustc_channel: unknown(),
-                cargo_profile: unknown(),
-                cargo_triple: unknown(),
-            },
+            build: BuildInformation::new("nym-node", "1.31.0"),
             details: AuxiliaryDetails::default(),
             websockets: Websockets { ws_port: 9000, wss_port: None },
             network_requester: None,

@@ -15,7 +15,7 @@ const FIRST_REST: Duration = Duration::from_secs(5);
 const LONGEST_REST: Duration = Duration::from_secs(30 * 60);
 /// For so long the last description of a silent node counts. Who delivers packets is for a monitor to say, and one day
 /// without answers may as well be this service's fault.
-const KEPT: Duration = Duration::from_secs(24 * 3600);
+pub(super) const KEPT: Duration = Duration::from_secs(24 * 3600);
 
 /// All bonded nodes.
 #[derive(Debug, Default)]
@@ -24,6 +24,7 @@ pub(crate) struct Records(BTreeMap<NodeId, Record>);
 #[derive(Debug)]
 struct Record {
     node: NymNode,
+    /// Its last description, and until when that counts.
     said: Option<(Arc<Description>, Instant)>,
     /// Questions without an answer since then.
     failures: u32,
@@ -40,8 +41,11 @@ impl Records {
             let fresh = Record { node: bond.node.clone(), said: None, failures: 0, due: now, requested: None };
             let record = match before.remove(&bond.node_id) {
                 Some(record) if record.node == bond.node => record,
-                Some(record) => Record { said: record.said, requested: record.requested, ..fresh },
-                None => fresh,
+                Some(record) if record.node.identity_key == bond.node.identity_key => {
+                    Record { said: record.said, requested: record.requested, ..fresh }
+                }
+                // What a replaced identity has signed counts no more: it may have been stolen.
+                _ => fresh,
             };
             self.0.insert(bond.node_id, record);
         }
@@ -86,7 +90,7 @@ impl Records {
         let Some(record) = self.0.get_mut(&node_id).filter(|record| record.node == *asked) else { return };
         match answer {
             Ok(description) => {
-                record.said = Some((Arc::new(description), now));
+                record.said = Some((Arc::new(description), now + KEPT));
                 record.failures = 0;
                 record.due = now + every;
             }
@@ -101,7 +105,21 @@ impl Records {
     /// What nodes say of themselves.
     pub(crate) fn described(&self, now: Instant) -> BTreeMap<NodeId, Arc<Description>> {
         let said = self.0.iter().filter_map(|(node_id, record)| Some((*node_id, record.said.as_ref()?)));
-        said.filter(|(_, (_, at))| now < *at + KEPT).map(|(node_id, (said, _))| (node_id, said.clone())).collect()
+        said.filter(|(_, (_, until))| now < *until).map(|(node_id, (said, _))| (node_id, said.clone())).collect()
+    }
+
+    /// For how long a node's description counts unless it answers again.
+    pub(crate) fn validity(&self, node_id: NodeId, now: Instant) -> Duration {
+        let said = self.0.get(&node_id).and_then(|record| record.said.as_ref());
+        said.map_or(Duration::ZERO, |(_, until)| until.saturating_duration_since(now))
+    }
+
+    /// Takes what nodes said before a restart, and until when it counts; the others were silent. All are asked next.
+    pub(crate) fn restore(&mut self, mut said: BTreeMap<NodeId, (Arc<Description>, Instant)>) {
+        for (node_id, record) in &mut self.0 {
+            record.said = said.remove(node_id);
+            record.failures = u32::from(record.said.is_none());
+        }
     }
 }
 
@@ -169,6 +187,11 @@ mod tests {
         records.note(1, &one.node, said(), now, EVERY);
         records.note(2, &two.node, said(), now, EVERY);
         assert_eq!((due(&records, now), records.described(now).len()), (vec![1], 1));
+
+        let mut rekeyed = moved;
+        rekeyed.node.identity_key = "another".into();
+        records.follow([&rekeyed].into_iter(), now);
+        assert!(records.described(now).is_empty(), "the former identity speaks for it no more");
     }
 
     #[test]

@@ -7,8 +7,11 @@ use futures::TryStreamExt as _;
 use nym_api_requests::directory::RewardedSet;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::msg::{PagedNymNodeBondsResponse, QueryMsg};
-use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState, NymNodeBond, NymNodeDetails, RewardingParams};
+use nyxd_client::mixnet::contract::types::{
+    Interval, KeyRotationState, NodeId, NymNodeBond, NymNodeDetails, RewardingParams,
+};
 use nyxd_client::{ClientError, Ledger};
+use serde::{Deserialize, Serialize};
 
 /// Nodes are asked four times in an epoch, so that a packet key which is announced in the last epoch of the one before it is
 /// known in time, but …
@@ -19,7 +22,7 @@ const MOST_OFTEN: Duration = Duration::from_secs(10);
 const LEAST_OFTEN: Duration = Duration::from_secs(15 * 60);
 
 /// Nodes, roles and epoch, all of the same epoch.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Registry {
     pub(crate) interval: Interval,
     pub(crate) key_rotation: KeyRotationState,
@@ -72,6 +75,12 @@ impl Registry {
     /// Who is bonded.
     pub(crate) fn bonds(&self) -> impl DoubleEndedIterator<Item = &NymNodeBond> {
         self.nodes.iter().map(|node| &node.bond_information)
+    }
+
+    /// A bonded node.
+    pub(crate) fn node(&self, node_id: NodeId) -> Option<&NymNodeDetails> {
+        let place = self.nodes.binary_search_by_key(&node_id, |node| node.bond_information.node_id);
+        self.nodes.get(place.ok()?)
     }
 
     /// How often nodes are asked for their description.

@@ -5,20 +5,22 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use nym_api_requests::directory::{
-    AnnouncedNode, ConfigScore, DescribedNode, DetailedPerformance, EntryDetails, HostInformation, KeyRotationInfo,
-    ListMetadata, ListStatus, NodeAnnotation, NodeDescription, NodeList, NodeRole, Paged, RoutingScore,
-    SemiSkimmedNode, SkimmedNode, SupportedRoles,
+    AnnouncedNode, BondType, ConfigScore, DescribedNode, DetailedPerformance, EntryDetails, HostInformation,
+    KeyRotationInfo, ListMetadata, NodeAnnotation, NodeDescription, NodeList, NodeRole, NoiseDetails, Paged,
+    RoutingScore, SemiSkimmedNode, SemiSkimmedNodeV3, SkimmedNode, StakeSaturation, SupportedRoles,
 };
+use nym_api_requests::encoding::to_bincode;
 use nym_contracts_common::Percent;
 use nym_network::Network;
 use nym_node_requests::{HostKeys, USUAL_MIX_PORT};
 use nym_topology::packet_key;
 use nyxd_client::mixnet::contract::types::NodeId;
-use serde_json::{Value, json};
+use serde_json::json;
 use time::OffsetDateTime;
 
-use super::Document;
 use super::asking::Description;
+use super::document::{Document, Encoded};
+use super::lists::Lists;
 use super::registry::Registry;
 
 /// What every node delivers of what it is given. Nothing measures that yet, so whoever describes itself counts as perfect:
@@ -46,14 +48,12 @@ pub(crate) struct Snapshot {
     pub(crate) described_v1: Document,
     /// What nodes have signed.
     pub(crate) announced: Document,
-    pub(crate) skimmed: Document,
+    pub(crate) skimmed: Lists,
     pub(crate) semi_skimmed: Document,
-    pub(crate) mixnodes: Document,
-    pub(crate) active_mixnodes: Document,
-    pub(crate) entry_gateways: Document,
-    pub(crate) exit_gateways: Document,
-    /// For those who have the lists of this epoch.
-    pub(crate) no_updates: Document,
+    pub(crate) semi_skimmed_v3: Document,
+    pub(crate) noise: Document,
+    /// Unix seconds at which the chain was known to say so.
+    pub(super) refreshed_at: i64,
     addresses: BTreeMap<IpAddr, NodeId>,
 }
 
@@ -82,12 +82,15 @@ impl Snapshot {
             })
             .filter(|node| !node.basic.ip_addresses.is_empty())
             .collect();
-        // The list holds everything that it announces: clients ask on until they have it.
-        let list = |status: Option<ListStatus>, is_wanted: fn(&SkimmedNode) -> bool| {
-            let wanted = nodes.iter().map(|node| &node.basic).filter(|node| is_wanted(node)).collect();
-            Document::new(&NodeList { metadata: ListMetadata { status, ..metadata }, nodes: Paged::whole(wanted) })
-        };
-        let fresh = Some(ListStatus::Fresh(registry.interval));
+        let with_releases = nodes.iter().map(|node| SemiSkimmedNodeV3 {
+            basic: node.basic.clone(),
+            noise_key: node.x25519_noise_versioned_key,
+            build_version: described[&node.basic.node_id].build.build_version.clone(),
+            lp: None,
+        });
+        let noise = nodes.iter().filter_map(|SemiSkimmedNode { basic, x25519_noise_versioned_key: key }| {
+            key.map(|key| NoiseDetails { key, mixnet_port: basic.mix_port, ip_addresses: basic.ip_addresses.clone() })
+        });
         let described_nodes = described.iter().map(|(node_id, said)| describe(*node_id, said, refreshed_at));
         let described_nodes = Paged::whole(described_nodes.collect());
         let announced = described.iter().map(|(node_id, said)| AnnouncedNode {
@@ -108,23 +111,31 @@ impl Snapshot {
             rewarded_set: Document::new(&registry.rewarded_set),
             bonded: Document::new(&Paged::whole(registry.nodes.iter().collect())),
             described: Document::new(&described_nodes),
-            described_v1: Document::json_only(&without_later_members(&described_nodes)),
+            described_v1: without_later_members(&described_nodes),
             announced: Document::json_only(&Paged::whole(announced.collect())),
-            skimmed: list(None, |_| true),
-            mixnodes: list(fresh, |node| node.supported_roles.mixnode),
-            active_mixnodes: list(fresh, |node| node.supported_roles.mixnode && node.role != NodeRole::Inactive),
-            entry_gateways: list(fresh, |node| node.supported_roles.entry),
-            exit_gateways: list(fresh, |node| node.supported_roles.exit_nr && node.supported_roles.exit_ipr),
-            no_updates: list(Some(ListStatus::NoUpdates), |_| false),
+            skimmed: Lists::new(nodes.iter().map(|node| node.basic.clone()).collect(), metadata, registry.interval),
+            semi_skimmed_v3: Document::new(&NodeList { metadata, nodes: Paged::whole(with_releases.collect()) }),
+            noise: Document::new(&Paged::whole(noise.collect())),
+            refreshed_at: now,
             addresses: addresses.collect(),
             semi_skimmed: Document::new(&NodeList { metadata, nodes: Paged::whole(nodes) }),
             facts,
         }
     }
 
-    /// Whether an epoch, counted within its interval as clients do here, is the current one.
-    pub(crate) fn is_current(&self, epoch_id: u32) -> bool {
-        self.facts.registry.interval.current_epoch_id() == epoch_id
+    /// What the mixnet contract says.
+    pub(crate) fn registry(&self) -> &Registry {
+        &self.facts.registry
+    }
+
+    /// How near a node is to the stake beyond which it earns no more; `None` if it is not bonded.
+    pub(crate) fn stake_saturation(&self, node_id: NodeId) -> Option<StakeSaturation> {
+        let (stake, params) = (&self.registry().node(node_id)?.rewarding_details, &self.registry().rewarding_params);
+        Some(StakeSaturation {
+            saturation: stake.bond_saturation(params).ok()?,
+            uncapped_saturation: stake.uncapped_saturation(params).ok()?,
+            as_at: self.refreshed_at,
+        })
     }
 
     /// What is thought of a node; `None` if it is not listed.
@@ -188,7 +199,7 @@ fn describe(node_id: NodeId, said: &Description, last_polled: OffsetDateTime) ->
     let HostInformation { ip_address, hostname, keys } = said.host.clone();
     DescribedNode {
         node_id,
-        contract_node_type: "nym_node".to_owned(),
+        contract_node_type: BondType::NymNode,
         description: NodeDescription {
             last_polled,
             host_information: HostInformation { ip_address, hostname, keys: keys.into() },
@@ -205,14 +216,22 @@ fn describe(node_id: NodeId, said: &Description, last_polled: OffsetDateTime) ->
     }
 }
 
-/// `/v1/nym-nodes/described`.
-fn without_later_members(nodes: &Paged<DescribedNode>) -> Value {
-    let mut nodes = json!(nodes);
-    let described = nodes["data"].as_array_mut().into_iter().flatten();
+/// `/v1/nym-nodes/described`: without the last member of each description.
+fn without_later_members(nodes: &Paged<DescribedNode>) -> Document {
+    let mut json = json!(nodes);
+    let described = json["data"].as_array_mut().into_iter().flatten();
     for description in described.filter_map(|node| node["description"].as_object_mut()) {
         description.remove("lewes_protocol");
     }
-    nodes
+    // In bincode that member, which is always null, is a node's last byte.
+    let bincode = to_bincode(&(nodes.pagination, nodes.data.len())).and_then(|head| {
+        nodes.data.iter().try_fold(head, |mut bytes, node| {
+            bytes.extend(to_bincode(node)?);
+            bytes.pop();
+            Ok(bytes)
+        })
+    });
+    Document { bincode: bincode.ok().map(Encoded::new), ..Document::json_only(&json) }
 }
 
 #[cfg(test)]
@@ -225,8 +244,10 @@ mod tests {
     use nym_api_requests::encoding::from_bincode;
     use nym_node_requests::Roles;
     use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState};
+    use serde_json::Value;
 
     use super::super::asking::tests::description;
+    use super::super::{Ability, Form, Selection};
     use super::*;
 
     /// Node 1 mixes, 2 does so and has no role, 3 has clients, 4 can do both; 5 has a role and does not describe itself.
@@ -257,8 +278,8 @@ mod tests {
     }
 
     fn read(document: &Document) -> (NodeList<SkimmedNode>, Vec<u32>) {
-        let list: NodeList<SkimmedNode> = serde_json::from_slice(&document.json).unwrap();
-        assert_eq!(from_bincode::<NodeList<SkimmedNode>>(document.bincode.as_ref().unwrap()).unwrap(), list);
+        let list: NodeList<SkimmedNode> = serde_json::from_slice(&document.json.bytes).unwrap();
+        assert_eq!(from_bincode::<NodeList<SkimmedNode>>(&document.bincode.as_ref().unwrap().bytes).unwrap(), list);
         // Clients ask on until they have as many as are announced.
         assert_eq!(
             (list.nodes.pagination.total, list.nodes.pagination.size),
@@ -271,7 +292,8 @@ mod tests {
     #[test]
     fn lists_hold_what_they_announce_and_agree_about_the_epoch() {
         let snapshot = Snapshot::new(facts(), 300);
-        let (all, ids) = read(&snapshot.skimmed);
+        let list = |selection| read(&snapshot.skimmed.get(Form::V2, selection, None));
+        let (all, ids) = list(Selection::All(Ability::Any));
         assert_eq!(ids, [1, 2, 3, 4]);
         assert_eq!(
             all.nodes.data.iter().map(|node| node.role).collect::<Vec<_>>(),
@@ -283,23 +305,25 @@ mod tests {
             ]
         );
         assert!(all.nodes.data.iter().all(|node| node.performance == Percent::hundred()));
-        let (mixnodes, ids) = read(&snapshot.active_mixnodes);
+        let (mixnodes, ids) = list(Selection::Active(Ability::Mix));
         assert_eq!(ids, [1, 4]);
-        let (gateways, ids) = read(&snapshot.entry_gateways);
+        let (gateways, ids) = list(Selection::All(Ability::Entry));
         assert_eq!(ids, [3, 4]);
         assert_eq!(mixnodes.metadata, gateways.metadata);
         assert_eq!((all.metadata.status, all.metadata.absolute_epoch_id, all.metadata.rotation_id), (None, 4, 2));
-        assert_eq!(read(&snapshot.mixnodes).1, [1, 2, 4]);
-        assert!(read(&snapshot.exit_gateways).1.is_empty() && read(&snapshot.no_updates).1.is_empty());
-        assert!(snapshot.is_current(1) && !snapshot.is_current(4), "epochs are counted within the interval there");
+        assert_eq!(list(Selection::All(Ability::Mix)).1, [1, 2, 4]);
+        assert!(list(Selection::All(Ability::Exit)).1.is_empty());
+        assert_eq!(list(Selection::Active(Ability::Any)).1, [1, 3, 4]);
+        let since = |epoch| read(&snapshot.skimmed.get(Form::V2, Selection::All(Ability::Entry), Some(epoch))).1;
+        assert_eq!((since(1), since(4)), (vec![], vec![3, 4]), "epochs are counted within the interval there");
 
-        let set: RewardedSet = serde_json::from_slice(&snapshot.rewarded_set.json).unwrap();
-        let rotation: KeyRotationInfo = serde_json::from_slice(&snapshot.key_rotation.json).unwrap();
+        let set: RewardedSet = serde_json::from_slice(&snapshot.rewarded_set.json.bytes).unwrap();
+        let rotation: KeyRotationInfo = serde_json::from_slice(&snapshot.key_rotation.json.bytes).unwrap();
         assert_eq!((set.epoch_id, rotation.current_absolute_epoch_id), (4, 4));
         assert_eq!(snapshot.node_at("::ffff:203.0.113.3".parse().unwrap()), Some(3));
-        let described: Value = serde_json::from_slice(&snapshot.described_v1.json).unwrap();
+        let described: Value = serde_json::from_slice(&snapshot.described_v1.json.bytes).unwrap();
         assert!(described["data"][3]["description"].get("lewes_protocol").is_none());
-        let described: Paged<DescribedNode> = serde_json::from_slice(&snapshot.described.json).unwrap();
+        let described: Paged<DescribedNode> = serde_json::from_slice(&snapshot.described.json.bytes).unwrap();
         assert_eq!(described.data.len(), 4);
 
         let annotation = serde_json::to_string(&snapshot.annotation(4)).unwrap();

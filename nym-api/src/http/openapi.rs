@@ -20,6 +20,9 @@ pub(super) enum Refusal {
     /// The request cannot be answered; the text says why.
     #[response(status = 400)]
     Refused(String),
+    /// There is no such node, account or contract.
+    #[response(status = 404)]
+    Unknown(String),
     /// The database or the chain failed: try again, or ask another signer.
     #[response(status = 500)]
     Failed(String),

@@ -20,14 +20,21 @@ pub(super) enum Output {
 }
 
 impl Output {
+    pub(super) fn content_type(self) -> &'static str {
+        match self {
+            Self::Json => "application/json",
+            Self::Yaml => "application/yaml",
+            Self::Bincode => "application/bincode",
+        }
+    }
+
     pub(super) fn write<T: Serialize>(self, value: &T) -> Response {
-        let (content_type, bytes) = match self {
-            Self::Json => ("application/json", serde_json::to_vec(value).map_err(|error| error.to_string())),
-            Self::Yaml => ("application/yaml", serde_json::to_vec(value).map_err(|error| error.to_string())),
-            Self::Bincode => ("application/bincode", to_bincode(value)),
+        let bytes = match self {
+            Self::Json | Self::Yaml => serde_json::to_vec(value).map_err(|error| error.to_string()),
+            Self::Bincode => to_bincode(value),
         };
         match bytes {
-            Ok(bytes) => ([(header::CONTENT_TYPE, content_type)], bytes).into_response(),
+            Ok(bytes) => ([(header::CONTENT_TYPE, self.content_type())], bytes).into_response(),
             Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error).into_response(),
         }
     }

@@ -18,7 +18,7 @@ fn status(code: ErrorCode) -> StatusCode {
     match code {
         ErrorCode::Gone => StatusCode::GONE,
         ErrorCode::ChainUnavailable | ErrorCode::StorageFailed => StatusCode::INTERNAL_SERVER_ERROR,
-        ErrorCode::NoMixnet | ErrorCode::UnknownNode => StatusCode::NOT_FOUND,
+        ErrorCode::NoMixnet | ErrorCode::UnknownNode | ErrorCode::UnknownAccount => StatusCode::NOT_FOUND,
         ErrorCode::NodeSignature => StatusCode::UNAUTHORIZED,
         ErrorCode::TooSoon => StatusCode::TOO_MANY_REQUESTS,
         ErrorCode::NodeSilent => StatusCode::UNPROCESSABLE_ENTITY,

@@ -17,13 +17,13 @@ use nym_mixnet_contract::{
         PendingIntervalEventData, RewardingParams, Role, UnbondedNymNode,
     },
 };
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::Mixnet;
 use crate::{AccountId, ClientError, Ledger, contract::AdminAnswer, parse_address};
 
 /// Name and version of a contract, as migrations compare them.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContractVersion {
     /// Name of the contract's crate.
     pub contract: String,

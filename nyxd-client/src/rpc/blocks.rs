@@ -17,6 +17,14 @@ impl QueryClient {
         }
     }
 
+    /// Name, release and latest state of the node's application.
+    ///
+    /// # Errors
+    /// When the node does not answer.
+    pub async fn application(&self) -> Result<tendermint::abci::response::Info, ClientError> {
+        self.within("abci_info", self.rpc().abci_info()).await
+    }
+
     /// The time of a block, of the latest if there is no height.
     ///
     /// # Errors

@@ -19,7 +19,7 @@ const REQUESTS: usize = 20_000;
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// The list of all nodes, as nodes and clients read it.
-pub async fn measure(options: &Options) -> Result<Row> {
+pub async fn measure(options: &Options) -> Result<[Row; 2]> {
     let (contracts, nym_api) = (options.contracts.clone(), Some(options.programs.join("nym-api")));
     let nodes = Some(u32::try_from(NODES)?);
     let setup =
@@ -33,8 +33,12 @@ pub async fn measure(options: &Options) -> Result<Row> {
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     let pid = signer.pid().context("the signer has ended")?;
-    let load =
+    let mut load =
         load::Signer::new(signer.url().as_str(), pid).read("v2/unstable/nym-nodes/skimmed", REQUESTS, 16).await?;
     network.discard().await?;
-    Ok(Row::new("lists of 240 nodes, HTTP", load.per_core(), "/s/core", Goal::Above(20_000.0)))
+    load.answers.sort_by(f64::total_cmp);
+    Ok([
+        Row::new("lists of 240 nodes, HTTP, compressed", load.per_core(), "/s/core", Goal::Above(20_000.0)),
+        Row::new("one of them, 16 at a time, p99", load.answers[REQUESTS * 99 / 100], "ms", Goal::Below(5.0)),
+    ])
 }

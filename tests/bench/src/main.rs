@@ -55,7 +55,7 @@ async fn main() -> Result<ExitCode> {
         Group::Quorum => quorum::measure(&options).await?,
         Group::Mixnet => {
             let mut rows = mixnet::measure(&options.programs).await?;
-            rows.push(listing::measure(&options).await?);
+            rows.extend(listing::measure(&options).await?);
             rows
         }
     };

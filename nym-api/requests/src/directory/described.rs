@@ -16,10 +16,23 @@ use crate::encoding::key_base58;
 pub struct DescribedNode {
     /// Its number on the chain.
     pub node_id: u32,
-    /// How it is bonded: `nym_node`; earlier networks had others.
-    pub contract_node_type: String,
+    /// How it is bonded.
+    pub contract_node_type: BondType,
     /// What it says.
     pub description: NodeDescription,
+}
+
+/// How a node is bonded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum BondType {
+    /// As a mixnode, in earlier networks.
+    LegacyMixnode,
+    /// As a gateway, in earlier networks.
+    LegacyGateway,
+    /// As a node that takes any role.
+    NymNode,
 }
 
 /// What a node says of itself.

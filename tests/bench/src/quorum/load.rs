@@ -13,13 +13,13 @@ pub struct Signer {
 }
 
 /// What answering requests took.
-pub struct Load {
-    /// The answers, in the order of the requests.
-    pub answers: Vec<String>,
+pub struct Load<Answer = String> {
+    /// What was kept of each answer.
+    pub answers: Vec<Answer>,
     processor_seconds: f64,
 }
 
-impl Load {
+impl<Answer> Load<Answer> {
     /// Requests per second of the process's own processor time.
     #[allow(clippy::cast_precision_loss, reason = "a few thousand requests")]
     pub fn per_core(&self) -> f64 {
@@ -33,7 +33,7 @@ impl Signer {
         Self { url: url.to_owned(), pid, http: reqwest::Client::new() }
     }
 
-    /// Posts all bodies, so many at a time; every answer must be a success.
+    /// Posts all bodies, so many at a time; every answer must be a success. They are kept in the order of the bodies.
     pub async fn load(&self, route: &str, bodies: &[Vec<u8>], at_a_time: usize) -> Result<Load> {
         let url = format!("{}v1/ecash/{route}", self.url);
         let (processor, started) = (self.processor_seconds()?, Instant::now());
@@ -59,16 +59,16 @@ impl Signer {
         Ok(Load { answers, processor_seconds })
     }
 
-    /// Reads the same so many times; every answer must be a success.
-    pub async fn read(&self, route: &str, times: usize, at_a_time: usize) -> Result<Load> {
+    /// Reads the same so many times, compressed; every answer must be a success. With the milliseconds that each took.
+    pub async fn read(&self, route: &str, times: usize, at_a_time: usize) -> Result<Load<f64>> {
         let (url, processor) = (format!("{}{route}", self.url), self.processor_seconds()?);
         let answers = futures::stream::iter(0..times)
             .map(|_| async {
-                let answer = self.http.get(&url).send().await?.error_for_status()?;
-                // Only how many there were counts, not what they said.
-                answer.bytes().await.map(|_| String::new())
+                let asked = Instant::now();
+                let answer = self.http.get(&url).header("accept-encoding", "gzip").send().await?.error_for_status()?;
+                answer.bytes().await.map(|_| asked.elapsed().as_secs_f64() * 1e3)
             })
-            .buffered(at_a_time)
+            .buffer_unordered(at_a_time)
             .try_collect()
             .await?;
         Ok(Load { answers, processor_seconds: self.processor_seconds()? - processor })

@@ -16,7 +16,9 @@ use nym_validator_client::{
     DirectSigningHttpRpcNyxdClient, QueryHttpRpcNyxdClient,
     nyxd::{
         AccountId, Coin, Config, CosmWasmClient, CosmWasmCoin,
-        contract_traits::{MixnetQueryClient, MixnetSigningClient, PagedMixnetQueryClient, mixnet_query_client::MixnetQueryClientExt},
+        contract_traits::{
+            MixnetQueryClient, MixnetSigningClient, PagedMixnetQueryClient, mixnet_query_client::MixnetQueryClientExt,
+        },
     },
 };
 use serde::{Serialize, de::DeserializeOwned};
@@ -80,10 +82,8 @@ async fn contract_information(localnet: &Localnet, user: &DirectSigningHttpRpcNy
     ensure!(!history.is_empty());
     let cw2 = user.try_get_cw2_contract_version(&contract).await.context("no cw2 version")?;
     ensure!(cw2.contract == "crate:nym-mixnet-contract", "cw2 says {cw2:?}");
-    let build: ContractBuildInformation = user
-        .try_get_contract_build_information(&contract)
-        .await
-        .context("no build information")?;
+    let build: ContractBuildInformation =
+        user.try_get_contract_build_information(&contract).await.context("no build information")?;
     ensure!(build.contract_name == "nym-mixnet-contract");
     let state = user.query_all_contract_state(&contract).await?;
     ensure!(state.iter().any(|model| model.key == b"contract_info"));
@@ -239,7 +239,8 @@ async fn bonding_and_delegating(localnet: &Localnet, user: &DirectSigningHttpRpc
     let wrong = MessageSignature::from([1_u8; 64].as_slice());
     let refused = user.bond_nymnode(node.clone(), costs.clone(), wrong, pledge.clone().into(), None).await;
     ensure!(refused.is_err(), "a wrong signature bonded a node");
-    user.bond_nymnode(node.clone(), costs.clone(), MessageSignature::from(signature.as_slice()), pledge.into(), None).await?;
+    user.bond_nymnode(node.clone(), costs.clone(), MessageSignature::from(signature.as_slice()), pledge.into(), None)
+        .await?;
 
     let owned = user.get_owned_nymnode(&user.address()).await?.details.context("the node is not there")?;
     let node_id = owned.bond_information.node_id;
@@ -248,7 +249,11 @@ async fn bonding_and_delegating(localnet: &Localnet, user: &DirectSigningHttpRpc
     ensure!(user.get_signing_nonce(&user.address()).await? == nonce + 1);
 
     user.update_nymnode_config(
-        NodeConfigUpdate { host: Some("203.0.113.78".to_owned()), custom_http_port: None, restore_default_http_port: true },
+        NodeConfigUpdate {
+            host: Some("203.0.113.78".to_owned()),
+            custom_http_port: None,
+            restore_default_http_port: true,
+        },
         None,
     )
     .await?;
@@ -306,11 +311,7 @@ fn client(localnet: &Localnet, role: &str) -> Result<DirectSigningHttpRpcNyxdCli
     details.contracts.vesting_contract_address = contracts.get("vesting").cloned();
     let config = Config::try_from_nym_network_details(&details)?;
     let mnemonic = localnet.report.mnemonics[role].parse()?;
-    Ok(DirectSigningHttpRpcNyxdClient::connect_with_mnemonic(
-        config,
-        localnet.report.endpoints.rpc.as_str(),
-        mnemonic,
-    )?)
+    Ok(DirectSigningHttpRpcNyxdClient::connect_with_mnemonic(config, localnet.report.endpoints.rpc.as_str(), mnemonic)?)
 }
 
 async fn balance(user: &DirectSigningHttpRpcNyxdClient, address: &AccountId) -> Result<u128> {

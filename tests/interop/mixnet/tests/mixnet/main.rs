@@ -2,6 +2,7 @@
 //! ours. One network serves all parts.
 
 mod conversations;
+mod explorers;
 mod nodes;
 mod nym_api;
 mod tickets;
@@ -13,6 +14,7 @@ use interop_quorum::Network;
 async fn published_clients_live_on_our_mixnet() -> Result<()> {
     let network = Network::start()?;
     nym_api::answers_are_read(&network).await.context("routes of nym-api")?;
+    explorers::answers_are_read(&network).await.context("routes for explorers")?;
     nodes::answers_are_read(&network).await.context("routes of nodes")?;
     conversations::between_published_clients_and_ours(&network).await.context("conversations")?;
     tickets::are_bought_and_spent(&network).await.context("tickets")

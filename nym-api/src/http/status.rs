@@ -1,0 +1,138 @@
+//! Routes for explorers, exchanges and health probes (`docs/protocol/nym-api.md` §2.2 to §2.5, §2.8).
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::Path;
+use axum::response::Response;
+use nym_api_requests::SignedMessage;
+use nym_api_requests::directory::BuildInformation;
+use nym_api_requests::status::{
+    AccountSummary, BlocksStatus, ChainStatusResponse, DetailedSignersStatus, Health, SignerInformation, SignersStatus,
+    Supply,
+};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+use super::ecash::OutputQuery;
+use super::openapi::Refusal;
+use super::wanted::Wanted;
+use crate::error::ApiResult;
+use crate::service::Roles;
+use crate::status::{COMPATIBLE_RELEASE, Status};
+
+pub(super) fn routes() -> OpenApiRouter<Roles> {
+    OpenApiRouter::default()
+        .routes(routes!(health))
+        .routes(routes!(build_information))
+        .routes(routes!(signer_information))
+        .routes(routes!(chain_status))
+        .routes(routes!(blocks_status))
+        .routes(routes!(signers))
+        .routes(routes!(signers_detailed))
+        .routes(routes!(contracts))
+        .routes(routes!(contracts_detailed))
+        .routes(routes!(config_score_details))
+        .routes(routes!(supply))
+        .routes(routes!(circulating_supply))
+        .routes(routes!(total_supply))
+        .routes(routes!(account))
+}
+
+/// Whether this API and its node of the chain work.
+#[utoipa::path(get, path = "/v1/api-status/health", tag = "status", params(OutputQuery),
+    responses((status = 200, body = Health), Refusal))]
+async fn health(status: Extension<Arc<Status>>, wanted: Wanted) -> Response {
+    wanted.output.write(&status.health().await)
+}
+
+/// The published release that this API behaves as.
+#[utoipa::path(get, path = "/v1/api-status/build-information", tag = "status", params(OutputQuery),
+    responses((status = 200, body = BuildInformation), Refusal))]
+async fn build_information(wanted: Wanted) -> Response {
+    wanted.output.write(&BuildInformation::new("nym-api", &COMPATIBLE_RELEASE.to_string()))
+}
+
+/// Who this signer is.
+#[utoipa::path(get, path = "/v1/api-status/signer-information", tag = "status", params(OutputQuery),
+    responses((status = 200, body = SignerInformation), Refusal))]
+async fn signer_information(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.output.write(&status.signer_information()?))
+}
+
+/// The latest block.
+#[utoipa::path(get, path = "/v1/network/chain-status", tag = "status", params(OutputQuery),
+    responses((status = 200, body = ChainStatusResponse), Refusal))]
+async fn chain_status(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.output.write(&status.chain().await?))
+}
+
+/// The latest block and the time, signed.
+#[utoipa::path(get, path = "/v1/network/chain-blocks-status", tag = "status", params(OutputQuery),
+    responses((status = 200, body = SignedMessage<BlocksStatus>), Refusal))]
+async fn blocks_status(status: Extension<Arc<Status>>, wanted: Wanted) -> Response {
+    wanted.output.write(&status.blocks().await)
+}
+
+/// Which signers work.
+#[utoipa::path(get, path = "/v1/network/signers/status", tag = "status", params(OutputQuery),
+    responses((status = 200, body = SignedMessage<SignersStatus>), Refusal))]
+async fn signers(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.output.write(&status.signers().await?.summary))
+}
+
+/// What each signer has answered.
+#[utoipa::path(get, path = "/v1/network/signers/status-detailed", tag = "status", params(OutputQuery),
+    responses((status = 200, body = SignedMessage<DetailedSignersStatus>), Refusal))]
+async fn signers_detailed(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.output.write(&status.signers().await?.detailed))
+}
+
+/// Addresses and versions of the contracts.
+#[utoipa::path(get, path = "/v1/network/nym-contracts", tag = "status", params(OutputQuery),
+    responses((status = 200, body = Value), Refusal))]
+async fn contracts(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.output.write(&status.contracts().await?.versions))
+}
+
+/// Addresses of the contracts, and how they were built.
+#[utoipa::path(get, path = "/v1/network/nym-contracts-detailed", tag = "status", params(OutputQuery),
+    responses((status = 200, body = Value), Refusal))]
+async fn contracts_detailed(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.output.write(&status.contracts().await?.builds))
+}
+
+/// Releases of the node, and what lagging behind them costs.
+#[utoipa::path(get, path = "/v1/status/config-score-details", tag = "status", params(OutputQuery),
+    responses((status = 200, body = Value), Refusal))]
+async fn config_score_details(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.output.write(&*status.releases().await?))
+}
+
+/// Where the tokens are, in base units.
+#[utoipa::path(get, path = "/v1/circulating-supply", tag = "status", params(OutputQuery),
+    responses((status = 200, body = Supply), Refusal))]
+async fn supply(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.output.write(&*status.supply().await?))
+}
+
+/// Tokens in circulation, in display units.
+#[utoipa::path(get, path = "/v1/circulating-supply/circulating-supply-value", tag = "status", params(OutputQuery),
+    responses((status = 200, body = f64), Refusal))]
+async fn circulating_supply(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.output.write(&status.in_display_units(&status.supply().await?.circulating_supply)?))
+}
+
+/// All tokens, in display units.
+#[utoipa::path(get, path = "/v1/circulating-supply/total-supply-value", tag = "status", params(OutputQuery),
+    responses((status = 200, body = f64), Refusal))]
+async fn total_supply(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.output.write(&status.in_display_units(&status.supply().await?.total_supply)?))
+}
+
+/// What an account has, has delegated and has earned.
+#[utoipa::path(get, path = "/v1/unstable/account/{address}", tag = "status", params(("address" = String, Path), OutputQuery),
+    responses((status = 200, body = AccountSummary), Refusal))]
+async fn account(status: Extension<Arc<Status>>, Path(address): Path<String>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.output.write(&status.account(&address).await?))
+}

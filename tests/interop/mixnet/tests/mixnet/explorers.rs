@@ -1,0 +1,87 @@
+//! What explorers, exchanges and checks of signers ask our nym-api, read with the published types.
+
+use anyhow::{Context, Result, ensure};
+use interop_quorum::Network;
+use nym_api_requests::{
+    models::{self, ChainBlocksStatusResponse, DetailedSignersStatusResponse, SignersStatusResponse},
+    nym_nodes::{CachedNodesResponse, PaginatedCachedNodesResponseV1, SkimmedNodeV1},
+    pagination::PaginatedResponse,
+};
+use nym_http_api_client::{ApiClient, Client};
+use nym_validator_client::client::NymApiClientExt;
+use serde::de::DeserializeOwned;
+
+struct Reader {
+    api: Client,
+    output: &'static str,
+}
+
+/// In JSON and in bincode.
+pub async fn answers_are_read(network: &Network) -> Result<()> {
+    for output in ["json", "bincode"] {
+        let reader = Reader { api: network.nym_api()?, output };
+        reader.lists().await?;
+        reader.figures().await?;
+        reader.signed_answers().await?;
+    }
+    Ok(())
+}
+
+impl Reader {
+    async fn lists(&self) -> Result<()> {
+        for list in
+            ["", "/active", "/mixnodes/all", "/mixnodes/active", "/entry-gateways/all", "/entry-gateways/active"]
+        {
+            let read: PaginatedCachedNodesResponseV1<SkimmedNodeV1> =
+                self.get(&format!("/v1/unstable/nym-nodes/skimmed{list}")).await?;
+            ensure!(!read.nodes.data.is_empty() && read.nodes.data.len() == read.nodes.pagination.total, "{list}");
+        }
+        for list in ["mixnodes", "gateways"] {
+            let read: CachedNodesResponse<SkimmedNodeV1> =
+                self.get(&format!("/v1/unstable/nym-nodes/{list}/skimmed")).await?;
+            ensure!(!read.nodes.is_empty(), "{list}");
+        }
+        let nodes = self.api.get_expanded_nodes_v3(self.output == "bincode").await?.nodes.data.len();
+        let first: PaginatedResponse<models::NymNodeDescriptionV1> = self.get("/v1/nym-nodes/described").await?;
+        let second: PaginatedResponse<models::NymNodeDescriptionV2> = self.get("/v2/nym-nodes/described").await?;
+        let noise: PaginatedResponse<models::NoiseDetails> = self.get("/v1/nym-nodes/noise").await?;
+        ensure!(nodes > 0 && [first.data.len(), second.data.len(), noise.data.len()] == [nodes; 3]);
+        ensure!(self.get::<models::LegacyMixnodesResponse>("/v1/legacy/mixnodes").await?.count == 0);
+        ensure!(self.get::<models::LegacyGatewaysResponse>("/v1/legacy/gateways").await?.count == 0);
+        Ok(())
+    }
+
+    async fn figures(&self) -> Result<()> {
+        ensure!(self.get::<models::AnnotationResponseV2>("/v2/nym-nodes/annotation/1").await?.annotation.is_some());
+        let stake: models::StakeSaturationResponse = self.get("/v1/nym-nodes/stake-saturation/1").await?;
+        ensure!(!stake.saturation.is_zero());
+        let supply: models::CirculatingSupplyResponse = self.get("/v1/circulating-supply").await?;
+        ensure!(supply.circulating_supply.amount < supply.total_supply.amount);
+        let releases: models::ConfigScoreDataResponse = self.get("/v1/status/config-score-details").await?;
+        ensure!(!releases.version_history.is_empty());
+        let health: models::ApiHealthResponse = self.get("/v1/api-status/health").await?;
+        ensure!(matches!(health.chain_status, models::ChainStatus::Synced));
+        let build: models::BinaryBuildInformationOwned = self.get("/v1/api-status/build-information").await?;
+        ensure!(build.binary_name == "nym-api");
+        let chain: models::ChainStatusResponse = self.get("/v1/network/chain-status").await?;
+        ensure!(chain.status.abci.last_block_height > 0);
+        Ok(())
+    }
+
+    async fn signed_answers(&self) -> Result<()> {
+        let signer: models::SignerInformationResponse = self.get("/v1/api-status/signer-information").await?;
+        let identity = signer.identity.parse()?;
+        let blocks: ChainBlocksStatusResponse = self.get("/v1/network/chain-blocks-status").await?;
+        ensure!(blocks.verify_signature(&identity) && blocks.body.latest_cached_block.is_some());
+        let signers: SignersStatusResponse = self.get("/v1/network/signers/status").await?;
+        ensure!(signers.verify_signature(&identity) && signers.body.overview.threshold_available == Some(true));
+        let signers: DetailedSignersStatusResponse = self.get("/v1/network/signers/status-detailed").await?;
+        ensure!(signers.verify_signature(&identity) && signers.body.details.len() == 4);
+        Ok(())
+    }
+
+    async fn get<T: DeserializeOwned>(&self, route: &str) -> Result<T> {
+        let query = [("output", self.output)];
+        self.api.get_response(route, &query).await.with_context(|| format!("{route} as {}", self.output))
+    }
+}
