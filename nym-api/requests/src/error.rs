@@ -99,6 +99,8 @@ codes! {
     TooSoon = "too-soon",
     /// The node does not say what it should; the text tells what is wrong.
     NodeSilent = "node-silent",
+    /// This API does not hold that report of a monitor. Ask another one.
+    UnknownReport = "unknown-report",
     /// The route no longer exists.
     Gone = "gone",
 }

@@ -28,6 +28,7 @@ pub mod memory;
 pub mod payee;
 pub mod provider;
 pub mod quorum;
+pub mod scores;
 pub mod signed;
 pub mod status;
 
