@@ -21,6 +21,7 @@ const MOST_UNSTORED: i64 = 8_000_000;
 const SECONDS_PER_DAY: u64 = 24 * 3600;
 /// Clients that have not authenticated for so long are forgotten.
 const ABSENCE: u64 = 30 * SECONDS_PER_DAY;
+const SHORT_ABSENCE: u64 = 3 * SECONDS_PER_DAY;
 
 /// All clients of a gateway.
 #[derive(Debug, Default)]
@@ -109,8 +110,12 @@ impl Clients {
     /// Forgets clients that were away for long, at `now` in seconds since the start of 1970, and returns them.
     pub(crate) fn forget_absent(&self, now: u64) -> Vec<[u8; 32]> {
         let state = &mut *self.0.lock();
-        let is_absent =
-            |client: &mut Client| !client.mailbox.is_attached() && client.authenticated.saturating_add(ABSENCE) < now;
+        // Most clients never come back. In a crowd those go early that have no bandwidth to lose.
+        let is_crowded = state.clients.len() > MOST_CLIENTS / 2;
+        let is_absent = |client: &mut Client| {
+            let absence = if is_crowded && client.bandwidth.at(now).available == 0 { SHORT_ABSENCE } else { ABSENCE };
+            !client.mailbox.is_attached() && client.authenticated.saturating_add(absence) < now
+        };
         let absent = state.clients.extract_if(|_, client| is_absent(client));
         let forgotten = absent.map(|(identity, client)| {
             client.mailbox.discard(identity, &mut state.totals);
@@ -215,7 +220,7 @@ mod tests {
     use super::*;
     use ed25519_dalek::SigningKey;
 
-    fn client(seed: u8) -> Identity {
+    pub(super) fn client(seed: u8) -> Identity {
         Identity::from_bytes(SigningKey::from_bytes(&[seed; 32]).verifying_key().to_bytes()).unwrap()
     }
 

@@ -123,8 +123,10 @@ impl Connection {
     /// False if the conversation is over.
     async fn react(&mut self, reaction: Reaction) -> Result<bool, Error> {
         let Reaction { changed, mut answers, forward, payment, dropped, mut ends } = reaction;
+        // Packets go on while the disk is full: what they have used is written later.
         if let Some(client) = changed
             && !self.gateway.store(client).await
+            && forward.is_none()
         {
             let message = "the gateway cannot store anything: try another".to_owned();
             (answers, ends) = (vec![GatewayMessage::Error { message }], true);

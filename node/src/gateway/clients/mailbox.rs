@@ -3,7 +3,7 @@
 //! A message goes into its client's mailbox whether the client is there or not, and stays until the client has confirmed it.
 //! So nothing is lost with a connection: the next session begins with the first message that is not confirmed.
 
-use super::{Clients, State};
+use super::{Client, Clients, State};
 use crate::DropReason;
 use nym_packets::Identity;
 use std::collections::VecDeque;
@@ -17,6 +17,8 @@ const MOST_BYTES: usize = 4 << 20;
 const MOST_BYTES_ATTACHED: usize = 16 << 20;
 /// Bytes that are kept for all clients.
 const MOST_BYTES_IN_ALL: usize = 512 << 20;
+/// A mailbox of up to so many bytes gets room that larger ones cannot take.
+const SMALL: usize = 64 << 10;
 /// What a message takes beside its content, which may be empty.
 const OVERHEAD: usize = 96;
 /// Bytes that a session takes at once.
@@ -104,22 +106,21 @@ impl Clients {
 
     /// Puts a message into a client's mailbox and calls its session.
     pub(crate) fn deliver(&self, client: [u8; 32], content: Vec<u8>, now: Instant) -> Result<MessageId, DropReason> {
-        let delivered = self.with_mailbox(client, |mailbox, totals| {
-            // Half of the room is for those who are there, and whoever has much leaves some for others.
-            let (own, all) = match mailbox.is_attached() {
-                true => (MOST_BYTES_ATTACHED, MOST_BYTES_IN_ALL),
-                false => (MOST_BYTES, MOST_BYTES_IN_ALL / 2),
-            };
-            let number = totals.next_number;
-            let message = Message { number, expires: now + RETENTION, content, is_stored: false };
-            if mailbox.bytes + message.size() > own.min(all.saturating_sub(totals.bytes) / 16) {
-                return Err(DropReason::MailboxFull);
-            }
-            totals.next_number += 1;
-            mailbox.push(message, totals);
-            Ok(MessageId { client, number })
-        });
-        delivered.unwrap_or(Err(DropReason::UnknownClient))
+        let State { clients, totals } = &mut *self.0.lock();
+        let Client { mailbox, bandwidth, .. } = clients.get_mut(&client).ok_or(DropReason::UnknownClient)?;
+        let number = totals.next_number;
+        let message = Message { number, expires: now + RETENTION, content, is_stored: false };
+        // Identities are free. So whoever has much leaves some for others, and the last of the room is for those who have paid.
+        let free = |eighths: usize| (MOST_BYTES_IN_ALL / 8 * eighths).saturating_sub(totals.bytes);
+        let large =
+            if mailbox.is_attached() { MOST_BYTES_ATTACHED.min(free(5) / 16) } else { MOST_BYTES.min(free(4) / 16) };
+        let small = SMALL.min(free(if bandwidth.available > 0 { 8 } else { 7 }));
+        if mailbox.bytes + message.size() > large.max(small) {
+            return Err(DropReason::MailboxFull);
+        }
+        totals.next_number += 1;
+        mailbox.push(message, totals);
+        Ok(MessageId { client, number })
     }
 
     /// Drops messages that nobody has fetched in time.
@@ -237,7 +238,7 @@ impl Message {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::super::tests::registered;
+    use super::super::tests::{client, registered};
     use super::*;
 
     #[tokio::test]
@@ -281,6 +282,19 @@ mod tests {
         assert_eq!(fill(), 16);
         clients.forget(alice);
         assert_eq!((deliver(), clients.0.lock().totals.bytes), (Err(DropReason::UnknownClient), 0));
+    }
+
+    #[test]
+    fn all_identities_of_one_address_leave_room_for_others() {
+        let ((clients, alice), now) = (registered(0), Instant::now());
+        for hoarder in (1..=u8::MAX).map(client) {
+            clients.register(hoarder, nym_packets::SessionKey::from_bytes([1; 32]), 0);
+            let _session = clients.attach(hoarder);
+            for length in [32_000, 1600, 0] {
+                while clients.deliver(hoarder.to_bytes(), vec![0; length], now).is_ok() {}
+            }
+        }
+        assert!((0..30).all(|_| clients.deliver(alice.to_bytes(), vec![0; 1600], now).is_ok()));
     }
 
     #[test]
