@@ -17,6 +17,8 @@ use tokio::time::sleep;
 const AT_ONCE: usize = 8;
 /// After a client has failed to connect, and between looks for clients that have ended.
 const PAUSE: Duration = Duration::from_secs(2);
+/// After failures in a row. Each attempt may register a new client, and gateways take only so many of one address.
+const LONGEST_REST: Duration = Duration::from_secs(300);
 
 /// A reserve of ephemeral clients, each with an address of its own. Clones share it.
 ///
@@ -88,7 +90,7 @@ impl ClientPool {
 
     async fn fill(&self, builder: MixnetClientBuilder) -> anyhow::Result<()> {
         let _filling = self.0.filling.lock().await;
-        let mut connecting = JoinSet::new();
+        let (mut connecting, mut rest) = (JoinSet::new(), PAUSE);
         while let Some(ready) = self.with_ready(|ready| ready.len()) {
             for _ in connecting.len()..self.0.reserve.saturating_sub(ready).min(AT_ONCE) {
                 let client = builder.clone().build()?;
@@ -96,7 +98,7 @@ impl ClientPool {
                     let connected = client.connect_to_mixnet().await;
                     if let Err(error) = &connected {
                         tracing::warn!(%error, "a client for the pool does not connect");
-                        sleep(PAUSE).await;
+                        sleep(rest).await;
                     }
                     connected.ok()
                 });
@@ -104,6 +106,7 @@ impl ClientPool {
             tokio::select! {
                 Some(client) = connecting.join_next() => {
                     let client = client?;
+                    rest = if client.is_some() { PAUSE } else { (2 * rest).min(LONGEST_REST) };
                     self.with_ready(|ready| ready.extend(client));
                 }
                 () = self.0.changed.notified() => {}

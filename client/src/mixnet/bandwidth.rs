@@ -44,6 +44,20 @@ pub(super) async fn top_up(
     wallet: Option<&Arc<Wallet>>,
     is_first: bool,
 ) -> Result<Connection> {
+    match ask(account, &mut connection, wallet, is_first).await {
+        // The gateway has forgotten what it delivered meanwhile: that has to reach the application, which then tries again.
+        Err(error) if !connection.early.is_empty() => tracing::warn!(%error, "messages have come, and no bandwidth"),
+        asked => asked?,
+    }
+    Ok(connection)
+}
+
+async fn ask(
+    account: &Account,
+    connection: &mut Connection,
+    wallet: Option<&Arc<Wallet>>,
+    is_first: bool,
+) -> Result<()> {
     while connection.bandwidth < LOW {
         let request = match wallet {
             None => ClientMessage::ClaimFreeTestnetBandwidth,
@@ -56,7 +70,7 @@ pub(super) async fn top_up(
                 Err(error) => return Err(error),
             },
         };
-        let answer = account.ask(&mut connection, &request).await;
+        let answer = account.ask(connection, &request).await;
         match (&answer, wallet) {
             (Ok(GatewayMessage::Bandwidth { available_total, .. }), _) => connection.bandwidth = *available_total,
             (Ok(GatewayMessage::TypedError { error: TypedError::TicketReplay }), Some(_)) => {}
@@ -70,7 +84,7 @@ pub(super) async fn top_up(
             None => break,
         }
     }
-    Ok(connection)
+    Ok(())
 }
 
 impl Bandwidth {

@@ -23,7 +23,7 @@ pub use saved::SavedReplies;
 use super::topology::Topology;
 use super::{AnonymousSenderTag, ClientKeys, InputMessage, NodeIdentity, ReconstructedMessage, TransmissionLane};
 use crate::{DebugConfig, Error, Result};
-use given::Given;
+use given::{Correspondent, Given};
 use held::Held;
 use lanes::{Lanes, Way};
 use nym_packets::{
@@ -32,6 +32,7 @@ use nym_packets::{
 };
 use poisson::Stream;
 use rand_chacha::ChaCha20Rng;
+use std::sync::Arc;
 use std::time::Duration;
 use unacknowledged::{Target, Terms, Unacknowledged};
 
@@ -55,6 +56,9 @@ pub struct Engine<F = Sphinx> {
     earlier_topology: Option<Topology>,
     rng: ChaCha20Rng,
     reassembler: Reassembler,
+    /// Parts that came by reply blocks never meet those sent to the address: whether they fit together would tell that both
+    /// lead to one client.
+    answers: Reassembler,
     unacknowledged: Unacknowledged,
     lanes: Lanes,
     given: Given,
@@ -114,6 +118,7 @@ impl<F: PacketFormat> Engine<F> {
             earlier_topology: None,
             rng,
             reassembler: Reassembler::default(),
+            answers: Reassembler::default(),
             unacknowledged: Unacknowledged::default(),
             lanes: Lanes::default(),
             given: Given::new(config.reply_surbs.maximum_reply_key_age),
@@ -154,9 +159,9 @@ impl<F: PacketFormat> Engine<F> {
             }
             InputMessage::Anonymous { recipient, data, reply_surbs, lane, max_retransmissions } => {
                 self.topology.check_gateway(recipient.gateway())?;
-                let sender = self.given.tag(recipient.into(), &mut self.rng);
-                let reply_blocks = self.reply_blocks(reply_surbs, now)?;
-                let message = Message::Repliable { sender, content: Repliable::Data(data), reply_blocks };
+                let to = self.given.correspondent(recipient.into(), &mut self.rng);
+                let reply_blocks = self.reply_blocks(&to, reply_surbs, now)?;
+                let message = Message::Repliable { sender: to.tag, content: Repliable::Data(data), reply_blocks };
                 self.post(&message, recipient.into(), lane, max_retransmissions)
             }
             InputMessage::Reply { recipient_tag, data, lane, max_retransmissions } => {
@@ -178,7 +183,13 @@ impl<F: PacketFormat> Engine<F> {
     /// # Errors
     /// Bytes that nobody who follows the protocol sends. They change nothing.
     pub fn receive(&mut self, delivered: &[u8], now: Duration) -> Result<Option<ReconstructedMessage>> {
-        let part = match self.format.open(delivered, |digest| self.given.take_key(digest))? {
+        let mut from = None;
+        let arrived = self.format.open(delivered, |digest| {
+            let (key, to) = self.given.take_key(digest)?;
+            from = Some(to);
+            Some(key)
+        });
+        let part = match arrived? {
             Some(Arrived::Part(part)) => part,
             Some(Arrived::Ack(id)) => {
                 self.unacknowledged.remove(id);
@@ -186,13 +197,17 @@ impl<F: PacketFormat> Engine<F> {
             }
             None => return Ok(None),
         };
-        let Some(message) = self.reassembler.insert(&part, now)? else { return Ok(None) };
+        let reassembler = if from.is_some() { &mut self.answers } else { &mut self.reassembler };
+        let Some(message) = reassembler.insert(&part, now)? else { return Ok(None) };
         Ok(match Message::from_bytes(&message)? {
             Message::Plain(message) | Message::Reply(Reply::Data(message)) => {
                 Some(ReconstructedMessage { message, sender_tag: None })
             }
             Message::Reply(Reply::ReplyBlockRequest { recipient, amount }) => {
-                self.give_more(*recipient, amount, now);
+                // Only by a reply block of its own: an answer to a request at this address would tie the tag to it.
+                if let Some(from) = from.filter(|from| from.recipient == *recipient) {
+                    self.give_more(&from, amount, now);
+                }
                 None
             }
             Message::Repliable { sender, content, reply_blocks } => {
@@ -274,7 +289,7 @@ impl<F: PacketFormat> Engine<F> {
     }
 
     /// New reply blocks that lead to this client.
-    fn reply_blocks(&mut self, amount: u32, now: Duration) -> Result<ReplyBlocks> {
+    fn reply_blocks(&mut self, to: &Arc<Correspondent>, amount: u32, now: Duration) -> Result<ReplyBlocks> {
         if amount == 0 {
             return Ok(ReplyBlocks::default());
         }
@@ -286,23 +301,20 @@ impl<F: PacketFormat> Engine<F> {
         let routes = routes.collect::<Result<Vec<_>>>()?;
         let blocks = self.format.reply_blocks(&routes, &mut self.rng)?;
         let keyed =
-            blocks.into_iter().map(|block| KeyedReplyBlock { key: self.given.new_key(now, &mut self.rng), block });
+            blocks.into_iter().map(|block| KeyedReplyBlock { key: self.given.new_key(to, now, &mut self.rng), block });
         Ok(ReplyBlocks::new(self.topology.rotation(), keyed.collect())?)
     }
 
     /// Answers somebody who has no reply blocks left.
-    fn give_more(&mut self, recipient: Recipient, amount: u32, now: Duration) {
-        let Some(sender) = self.given.known_tag(&recipient) else {
-            tracing::debug!(%recipient, "somebody who was never written to asks for reply blocks");
-            return;
-        };
+    fn give_more(&mut self, to: &Arc<Correspondent>, amount: u32, now: Duration) {
+        let recipient = to.recipient;
         let lane = TransmissionLane::AdditionalReplySurbs;
         let mut left = amount.min(self.config.reply_surbs.maximum_allowed_reply_surb_request_size);
         while left > 0 && self.lanes.len(lane) < MOST_WAITING_REPLY_BLOCKS {
             let amount = left.min(REPLY_BLOCKS_PER_MESSAGE);
             left -= amount;
-            let posted = self.reply_blocks(amount, now).and_then(|reply_blocks| {
-                let message = Message::Repliable { sender, content: Repliable::MoreReplyBlocks, reply_blocks };
+            let posted = self.reply_blocks(to, amount, now).and_then(|reply_blocks| {
+                let message = Message::Repliable { sender: to.tag, content: Repliable::MoreReplyBlocks, reply_blocks };
                 self.post(&message, recipient, lane, None)
             });
             if let Err(error) = posted {

@@ -22,6 +22,8 @@ use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async
 
 /// Longest message of a gateway: the content of the largest packet takes 33 KiB.
 const LONGEST_MESSAGE: usize = 128 << 10;
+/// Bytes that a gateway may deliver before it answers: twice the largest mailbox.
+const MOST_EARLY: usize = 32 << 20;
 /// For a connection to one of a gateway's addresses.
 const CONNECT_PATIENCE: Duration = Duration::from_secs(10);
 
@@ -213,6 +215,8 @@ impl<S: BorrowMut<Socket>> Conversation<S> {
 
     /// The next control message. What is delivered before it is kept.
     async fn answer(&mut self) -> Result<GatewayMessage> {
+        let size = |frame: &Bytes| frame.len() + size_of::<Bytes>();
+        let mut early: usize = self.early.iter().map(size).sum();
         loop {
             match self.socket.borrow_mut().next().await {
                 Some(Ok(Frame::Text(text))) => match GatewayMessage::from_json(&text) {
@@ -222,7 +226,11 @@ impl<S: BorrowMut<Socket>> Conversation<S> {
                     Ok(message) => return Ok(message),
                     Err(_) => return Err(self.unexpected()),
                 },
-                Some(Ok(Frame::Binary(frame))) => self.early.push(frame),
+                Some(Ok(Frame::Binary(_))) if early > MOST_EARLY => return Err(self.unexpected()),
+                Some(Ok(Frame::Binary(frame))) => {
+                    early += size(&frame);
+                    self.early.push(frame);
+                }
                 Some(Ok(Frame::Close(_))) | None => return Err(self.failed(&tungstenite::Error::ConnectionClosed)),
                 Some(Ok(_)) => {}
                 Some(Err(error)) => return Err(self.failed(&error)),

@@ -37,6 +37,12 @@ pub(super) struct GatewayChoice {
 }
 
 impl Registrations {
+    /// Also the single registration that earlier releases have stored: the client keeps its address.
+    pub(super) fn read(json: &[u8]) -> serde_json::Result<Self> {
+        let single = |only: Registration| Self { active: Some(only.gateway), gateways: vec![only] };
+        serde_json::from_slice(json).map(single).or_else(|_| serde_json::from_slice(json))
+    }
+
     pub(super) fn gateways(&self) -> impl Iterator<Item = NodeIdentity> {
         self.gateways.iter().map(|known| known.gateway)
     }

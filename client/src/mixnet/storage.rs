@@ -219,7 +219,7 @@ impl Store for OnDiskPersistent {
     fn registrations(&self) -> Result<Registrations> {
         let path = &self.paths.gateway_registrations;
         let Some(text) = read(path)? else { return Ok(Registrations::default()) };
-        serde_json::from_slice(&text)
+        Registrations::read(&text)
             .map_err(|error| Error::Registration { path: path.clone(), reason: error.to_string() })
     }
 

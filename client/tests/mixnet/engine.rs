@@ -317,3 +317,17 @@ fn garbage_changes_nothing() {
     world.run(Duration::from_secs(60));
     assert_eq!(world.take_received(BOB).pop().unwrap().message, b"hello");
 }
+
+#[test]
+fn asking_a_suspect_for_reply_blocks_does_not_unmask_it() {
+    let mut world = World::new(0.0, quiet());
+    let [alice, bob] = [ALICE, BOB].map(|client| world.clients[client].engine.address());
+    world.send(ALICE, InputMessage::new_anonymous(bob, vec![], 10, LANE, None));
+    world.run(Duration::MAX);
+    let request = nym_packets::Reply::ReplyBlockRequest { recipient: Box::new(bob.into()), amount: 1 };
+    let request = nym_packets::Message::Reply(request).to_bytes();
+    let part = Fragments::new(&request, PacketSize::Regular, &mut world.rng).unwrap().next().unwrap();
+    let sealed = seal(&part.bytes, &nym_packets::Recipient::from(alice).encryption, &mut world.rng);
+    world.clients[ALICE].engine.receive(&sealed, world.now).unwrap();
+    assert_eq!(world.clients[ALICE].engine.unacknowledged(), 0);
+}

@@ -311,11 +311,11 @@ async fn a_conversation_outlives_restarts_on_both_sides() {
 
     let (mut alice, mut bob) = (start("alice").await, start("bob").await);
     assert!(!file.exists(), "after a crash the same reply blocks would be used again");
+    alice.send_plain_message(*bob.nym_address(), "somebody new").await.unwrap();
+    assert_ne!(next(&mut bob).await.sender_tag.unwrap(), tag);
     // More than the ten reply blocks of the question carry.
     bob.send_reply(tag, [7; 50_000]).await.unwrap();
     assert!(next(&mut alice).await.message == [7; 50_000]);
-    alice.send_plain_message(*bob.nym_address(), "somebody new").await.unwrap();
-    assert_ne!(next(&mut bob).await.sender_tag.unwrap(), tag);
 
     bob.disconnect().await;
     std::fs::write(&file, [0xff; 100]).unwrap();

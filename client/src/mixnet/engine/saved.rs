@@ -1,18 +1,21 @@
 //! What lets conversations go on after a restart: the keys of answers that may still come, and the reply blocks of others.
 
+use super::given::Correspondent;
 use super::{Engine, PacketFormat};
 use nym_packets::{Message, Recipient, Repliable, ReplyBlocks, ReplyKey, SenderTag};
 use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::Duration;
 use zeroize::Zeroize;
 
 /// It must be restored once at most: a reply block that is used twice is dropped as a replay, and links both packets.
 #[derive(Serialize, Deserialize)]
 pub struct SavedReplies {
-    /// With how much longer each is good, the oldest first.
-    keys: Vec<([u8; ReplyKey::LEN], Duration)>,
-    /// What each recipient knew the client by.
-    tags: Vec<(Vec<u8>, [u8; SenderTag::LEN])>,
+    /// With the tag that each was given under and how much longer it is good, the oldest first.
+    keys: Vec<([u8; ReplyKey::LEN], [u8; SenderTag::LEN], Duration)>,
+    /// Who knew the client by each tag.
+    recipients: HashMap<[u8; SenderTag::LEN], Vec<u8>>,
     /// The key rotation that the blocks are for.
     rotation_id: u32,
     /// Each as a message that brings it.
@@ -27,8 +30,12 @@ impl<F: PacketFormat> Engine<F> {
             Some(Message::Repliable { sender, content: Repliable::MoreReplyBlocks, reply_blocks }.to_bytes())
         });
         SavedReplies {
-            keys: self.given.unused_keys(now).map(|(key, left)| (*key.as_bytes(), left)).collect(),
-            tags: self.given.tags().map(|(recipient, tag)| (recipient.to_bytes().to_vec(), tag.0)).collect(),
+            keys: self.given.unused_keys(now).map(|((key, to), left)| (*key.as_bytes(), to.tag.0, left)).collect(),
+            recipients: self
+                .given
+                .unused_keys(now)
+                .map(|((_, to), _)| (to.tag.0, to.recipient.to_bytes().to_vec()))
+                .collect(),
             rotation_id: self.topology.rotation_id(),
             blocks: blocks.collect(),
         }
@@ -36,11 +43,18 @@ impl<F: PacketFormat> Engine<F> {
 
     /// For a client that has just started, and was `away` so long. What has expired meanwhile is left out.
     pub fn restore_replies(&mut self, saved: &SavedReplies, away: Duration, now: Duration) {
-        for (key, left) in saved.keys.iter().filter(|(_, left)| *left > away) {
-            self.given.remember_key(ReplyKey::from_bytes(*key), now.saturating_add(*left - away));
+        let correspondents = saved.recipients.iter().filter_map(|(tag, recipient)| {
+            Some((
+                tag,
+                Arc::new(Correspondent { recipient: Recipient::from_bytes(recipient).ok()?, tag: SenderTag(*tag) }),
+            ))
+        });
+        let correspondents: HashMap<_, _> = correspondents.collect();
+        for (key, tag, left) in &saved.keys {
+            if let (Some(to), Some(left)) = (correspondents.get(tag), left.checked_sub(away)) {
+                self.given.remember_key(ReplyKey::from_bytes(*key), to.clone(), now.saturating_add(left));
+            }
         }
-        let tags = saved.tags.iter().filter_map(|(to, tag)| Some((Recipient::from_bytes(to).ok()?, SenderTag(*tag))));
-        self.given.earlier_tags = tags.collect();
         if saved.rotation_id == self.topology.rotation_id() {
             for bytes in &saved.blocks {
                 if let Ok(Message::Repliable { sender, reply_blocks, .. }) = Message::from_bytes(bytes) {
@@ -53,7 +67,7 @@ impl<F: PacketFormat> Engine<F> {
 
 impl Drop for SavedReplies {
     fn drop(&mut self) {
-        self.keys.iter_mut().for_each(|(key, _)| key.zeroize());
+        self.keys.iter_mut().for_each(|(key, ..)| key.zeroize());
         self.blocks.zeroize();
     }
 }
