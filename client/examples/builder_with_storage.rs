@@ -1,4 +1,5 @@
 //! A client that has the same address at every run, and writes to itself: `builder_with_storage ENV_FILE FOLDER`.
+#![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::{Context, Result, bail};
 use nym_network_defaults::{NymNetworkDetails, setup_env};

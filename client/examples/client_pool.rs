@@ -1,4 +1,5 @@
 //! Two clients from a pool, and a stream between them: `client_pool ENV_FILE`.
+#![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::{Context, Result};
 use nym_sdk::client_pool::ClientPool;

@@ -1,4 +1,5 @@
 //! A message through the mixnet, and an answer to its unknown sender: `simple ENV_FILE`.
+#![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::{Context, Result};
 use futures::StreamExt;

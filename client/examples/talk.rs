@@ -9,6 +9,7 @@
 //! NETWORK is the JSON description that a nym-api gives at `v1/network/details`. The first line of output is the client's
 //! address, the second one comes when everything has arrived. With `--at-once` packets leave as soon as they are made:
 //! faster, and visible.
+#![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::{Context, Result, bail, ensure};
 use futures::StreamExt;

@@ -16,6 +16,7 @@ mod gateway;
 mod inbox;
 mod keys;
 mod messages;
+pub mod probe;
 mod registrations;
 mod sender;
 mod storage;

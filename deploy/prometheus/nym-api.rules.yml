@@ -113,6 +113,71 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses connections of an address that has half of them"
           what_to_do: "if it is your reverse proxy, name it in base.reverse_proxies; otherwise block it"
+  - name: epochs
+    rules:
+      - alert: EpochLate
+        expr: max(nym_api_epoch_overdue_seconds) > 600
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "the epoch should have ended more than ten minutes ago"
+          what_to_do: "any rewarder can turn it: nym-api doctor and their logs say why none does"
+      - alert: EpochTurnedWrongly
+        expr: count by (rewarder) (nym_api_epoch_findings{verdict="wrong"} > 0)
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.rewarder }} has paid or chosen wrongly"
+          what_to_do: "the log names the epoch, nym-api epoch --verify shows it to anybody; have the group's admin remove that member"
+      - alert: EpochInDoubt
+        expr: count by (rewarder, verdict) (nym_api_epoch_findings{verdict=~"unproven|doubtful"} > 0)
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: "an epoch of {{ $labels.rewarder }} is {{ $labels.verdict }}"
+          what_to_do: "compare /v1/epochs/N/audit of several members; unless that member is down, ask it why"
+      - alert: EpochsNotAudited
+        expr: nym_api_epoch_audits_missing > 0
+        for: 20m
+        labels: { severity: notice }
+        annotations:
+          summary: "{{ $labels.instance }} cannot audit epochs"
+          what_to_do: "its node of the chain has to index transactions"
+      - alert: RewarderFails
+        expr: increase(nym_api_epoch_failures_total[2h]) > 2
+        for: 5m
+        labels: { severity: notice }
+        annotations:
+          summary: "{{ $labels.instance }} fails to turn epochs"
+          what_to_do: "check its balance, its disk and its node; the others take its turns meanwhile"
+      - alert: MonitorSilent
+        expr: nym_api_monitor_enabled == 1 and increase(nym_api_monitor_reports_total[3h]) == 0
+        for: 2h
+        labels: { severity: notice }
+        annotations:
+          summary: "{{ $labels.instance }} signs no reports that count"
+          what_to_do: "nym-api doctor says why; most often outgoing connections are blocked"
+      - alert: MonitorNamed
+        expr: nym_api_monitors_named{kind!="deviation"} > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} holds something against a monitor"
+          what_to_do: "/v1/scores/findings names it; compare with other members before it is removed"
+      - alert: FewMonitors
+        expr: nym_api_monitors_voting < 3 and nym_api_monitor_enabled == 1
+        for: 2h
+        labels: { severity: page }
+        annotations:
+          summary: "fewer than three monitors count at {{ $labels.instance }}"
+          what_to_do: "one member can decide scores now: ask the others to run with --enable-monitor"
+      - alert: ValidatorsUnpaid
+        expr: nym_api_validator_rewards_unpaid > 0 or increase(nym_api_validator_rewards_failures_total[10m]) > 0
+        for: 30m
+        labels: { severity: notice }
+        annotations:
+          summary: "{{ $labels.instance }} does not pay validators and signers"
+          what_to_do: "its log and nym-api doctor say why; what is owed is paid later"
   - name: chain
     rules:
       - alert: ChainHalted

@@ -5,6 +5,71 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - series: 'nym_api_epoch_overdue_seconds{instance="one"}'
+        values: "0+60x40"
+      - series: 'nym_api_epoch_findings{instance="one", rewarder="n1cheat", verdict="wrong"}'
+        values: "_x10 1x30"
+      - series: 'nym_api_epoch_findings{instance="one", rewarder="n1silent", verdict="unproven"}'
+        values: "1x40"
+      - series: 'nym_api_epoch_findings{instance="one", rewarder="n1honest", verdict="unchecked"}'
+        values: "1x40"
+      - series: 'nym_api_epoch_audits_missing{instance="one"}'
+        values: "1x40"
+      - series: 'nym_api_epoch_failures_total{instance="one"}'
+        values: "0x10 1+1x30"
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: EpochLate
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: EpochLate
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: "the epoch should have ended more than ten minutes ago"
+              what_to_do: "any rewarder can turn it: nym-api doctor and their logs say why none does"
+      - eval_time: 9m
+        alertname: EpochTurnedWrongly
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: EpochTurnedWrongly
+        exp_alerts:
+          - exp_labels: { severity: page, rewarder: n1cheat }
+            exp_annotations:
+              summary: "n1cheat has paid or chosen wrongly"
+              what_to_do: "the log names the epoch, nym-api epoch --verify shows it to anybody; have the group's admin remove that member"
+      - eval_time: 9m
+        alertname: EpochInDoubt
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: EpochInDoubt
+        exp_alerts:
+          - exp_labels: { severity: page, rewarder: n1silent, verdict: unproven }
+            exp_annotations:
+              summary: "an epoch of n1silent is unproven"
+              what_to_do: "compare /v1/epochs/N/audit of several members; unless that member is down, ask it why"
+      - eval_time: 9m
+        alertname: EpochsNotAudited
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: EpochsNotAudited
+        exp_alerts:
+          - exp_labels: { severity: notice, instance: one }
+            exp_annotations:
+              summary: "one cannot audit epochs"
+              what_to_do: "its node of the chain has to index transactions"
+      - eval_time: 9m
+        alertname: RewarderFails
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: RewarderFails
+        exp_alerts:
+          - exp_labels: { severity: notice, instance: one }
+            exp_annotations:
+              summary: "one fails to turn epochs"
+              what_to_do: "check its balance, its disk and its node; the others take its turns meanwhile"
+  - interval: 1m
+    input_series:
       - series: 'up{job="nym-api", instance="one"}'
         values: "1x20"
       - series: 'up{job="nym-api", instance="two"}'
@@ -147,3 +212,44 @@ tests:
       - eval_time: 40m
         alertname: AccusationsPileUp
         exp_alerts: []
+  - interval: 1m
+    input_series:
+      - { series: 'nym_api_monitor_enabled{instance="ill"}', values: "1x200" }
+      - { series: 'nym_api_monitor_enabled{instance="well"}', values: "1x200" }
+      - { series: 'nym_api_monitor_reports_total{instance="ill"}', values: "0x200" }
+      - { series: 'nym_api_monitor_reports_total{instance="well"}', values: "0+1x200" }
+      - { series: 'nym_api_monitors_named{instance="ill"}', values: "1x200" }
+      - { series: 'nym_api_monitors_named{instance="well"}', values: "0x200" }
+      - { series: 'nym_api_monitors_voting{instance="ill"}', values: "2x200" }
+      - { series: 'nym_api_monitors_voting{instance="well"}', values: "3x200" }
+      - { series: 'nym_api_validator_rewards_unpaid{instance="ill"}', values: "1x200" }
+      - { series: 'nym_api_validator_rewards_unpaid{instance="well"}', values: "0x200" }
+    alert_rule_test:
+      - eval_time: 3h
+        alertname: MonitorSilent
+        exp_alerts:
+          - exp_labels: { severity: notice, instance: ill }
+            exp_annotations:
+              summary: "ill signs no reports that count"
+              what_to_do: "nym-api doctor says why; most often outgoing connections are blocked"
+      - eval_time: 3h
+        alertname: MonitorNamed
+        exp_alerts:
+          - exp_labels: { severity: page, instance: ill }
+            exp_annotations:
+              summary: "ill holds something against a monitor"
+              what_to_do: "/v1/scores/findings names it; compare with other members before it is removed"
+      - eval_time: 3h
+        alertname: FewMonitors
+        exp_alerts:
+          - exp_labels: { severity: page, instance: ill }
+            exp_annotations:
+              summary: "fewer than three monitors count at ill"
+              what_to_do: "one member can decide scores now: ask the others to run with --enable-monitor"
+      - eval_time: 3h
+        alertname: ValidatorsUnpaid
+        exp_alerts:
+          - exp_labels: { severity: notice, instance: ill }
+            exp_annotations:
+              summary: "ill does not pay validators and signers"
+              what_to_do: "its log and nym-api doctor say why; what is owed is paid later"

@@ -49,3 +49,10 @@ groups:
         annotations:
           summary: "gateway {{ $labels.instance }} cannot store its clients' messages"
           what_to_do: "make room on the disk of /var/lib/nym-node; the node goes on by itself"
+      - alert: LoopsVanish
+        expr: increase(nym_node_loops_lost_unexplained[15m]) > 0
+        for: 30m
+        labels: { severity: notice }
+        annotations:
+          summary: "node {{ $labels.instance }} loses more of its own packets than its links explain"
+          what_to_do: "somebody may block what comes to it; if /scores of a nym-api shows no other bad node, ask your provider"

@@ -17,9 +17,10 @@ use crate::{
 const SALT: &[u8] = b"localnet";
 
 /// Contracts and the files that they are built into.
-pub const FILES: [(&str, &str); 6] = [
+pub const FILES: [(&str, &str); 7] = [
     ("mixnet", "mixnet_contract.wasm"),
     ("vesting", "vesting_contract.wasm"),
+    ("monitors", "network_monitors.wasm"),
     ("group", "cw4_group.wasm"),
     ("multisig", "cw3_flex_multisig.wasm"),
     ("ecash", "nym_ecash.wasm"),
@@ -61,6 +62,7 @@ pub async fn contracts(network: &Network) -> Result<(), LocalnetError> {
         deploy(network, "mixnet", &message).await?;
         let message = json!({"mixnet_contract_address": contracts["mixnet"], "mix_denom": DENOM});
         deploy(network, "vesting", &message).await?;
+        deploy(network, "monitors", &json!({"orchestrator_address": accounts.admin("monitors").address})).await?;
     }
     deploy(network, "group", &json!({"admin": accounts.admin("group").address, "members": []})).await?;
     let message = json!({

@@ -6,6 +6,9 @@ use std::{io, path::PathBuf};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LocalnetError {
+    /// A node that cannot be made to lose packets.
+    #[error("node {0} is not bonded, or does not run in this process: only such nodes can be made to lose packets")]
+    NotHere(u32),
     /// A contract's wasm is missing.
     #[error("{} is missing: run scripts/contracts first, or name the folder of the built contracts with --contracts", .file.display())]
     MissingContract {
@@ -123,6 +126,9 @@ pub enum LocalnetError {
     /// Somebody stopped it before the walk was over.
     #[error("stopped before every step was done")]
     Interrupted,
+    /// An epoch cannot be turned or checked.
+    #[error(transparent)]
+    Transition(#[from] nym_epochs::EpochError),
     /// The epoch is in a state that this localnet does not expect.
     #[error("the epoch cannot be turned: {0}")]
     Epoch(String),

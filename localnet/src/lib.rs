@@ -1,10 +1,9 @@
 //! A whole Nym network on one machine, in one process: a chain, the contracts on it at addresses
-//! that never change, running nodes that are bonded and delegated to, a quorum of signers, and a crank that turns epochs so that nodes
+//! that never change, running nodes that are bonded and delegated to, and a quorum of signers that turns epochs so that nodes
 //! earn. Every step is read back from the chain.
 //!
 //! It is not a test double: the chain executes the contract wasm, every step is a signed
-//! transaction, and what it starts behaves as a network of many machines does, but for the
-//! monitor, whose measurements are given on the command line until one is built.
+//! transaction, and what it starts behaves as a network of many machines does.
 //!
 //! Tests and benches start a [`Network`]; the program is one with a walk, a report and a screen:
 //!
@@ -26,11 +25,11 @@
 
 mod accounts;
 mod chain;
-mod crank;
 mod custodian;
 mod deploy;
 mod error;
 mod funds;
+mod monitors;
 mod network;
 mod node;
 mod nodes;
@@ -46,13 +45,14 @@ mod user;
 
 pub use accounts::{Account, Accounts};
 pub use error::LocalnetError;
+pub use monitors::NodeLoss;
 pub use network::Network;
 pub use node::{Node, PacketCounts};
 pub use process::{Process, beside, command};
-pub use program::{Options, mixing, next_epoch, run, walked};
+pub use program::{Options, appoint_rewarders, mixing, next_epoch, run, walked};
 pub use prompt::Prompt;
 pub use provider::{Provider, Refused};
-pub use setup::{NodePerformance, Parameters, Performance, Setup};
+pub use setup::{Parameters, Setup};
 pub use signer::{Signer, free_port};
 pub use steps::{Outcome, Step};
 pub use user::User;

@@ -22,6 +22,7 @@ use nyxd_client::{
     group::Group,
     mixnet::Mixnet,
     multisig::Multisig,
+    network_monitors::NetworkMonitors,
 };
 use tokio::time::Instant;
 
@@ -64,8 +65,6 @@ pub struct Network {
     pub(crate) setup: Setup,
     pub(crate) contracts: Contracts,
     pub(crate) steps: Steps,
-    /// Of the role selection.
-    pub(crate) seed: u64,
     folder: PathBuf,
     // Signers end before the chain.
     pub(crate) chain: Chain,
@@ -122,8 +121,7 @@ impl Network {
         let nodes = Vec::new();
         let mixnet = Mixnet::new(chain.queries().clone(), contracts["mixnet"].clone());
         let quorum = quorum(&contracts, chain.queries().clone());
-        let seed = setup.seed.unwrap_or_else(rand::random);
-        Ok(Self { accounts, mixnet, quorum, signers, nodes, setup, contracts, steps, seed, folder, chain })
+        Ok(Self { accounts, mixnet, quorum, signers, nodes, setup, contracts, steps, folder, chain })
     }
 
     /// All steps up to nodes that are bonded and delegated to.
@@ -135,6 +133,9 @@ impl Network {
             self.nodes = self.steps.run("nodes", nodes::start(self)).await?;
             self.steps.run("reward pool", funds::fund_pool(self)).await?;
             self.steps.run("bond", nodes::bond(self)).await?;
+            for lossy in &self.setup.lose {
+                self.loss(lossy.node_id).await?.set(lossy.percent, lossy.percent);
+            }
             self.steps.run("delegate", nodes::delegate(self)).await?;
             self.steps.run("vesting account", custodian::delegate(self)).await?;
         }
@@ -263,6 +264,19 @@ impl Network {
         quorum(&self.contracts, self.client(account))
     }
 
+    /// The network-monitors contract in the name of its administrator, who is its first orchestrator as well.
+    pub fn monitors_admin(&self) -> NetworkMonitors<SigningClient> {
+        NetworkMonitors::new(self.client(self.accounts.admin("monitors")), self.contracts["monitors"].clone())
+    }
+
+    /// Moves the chain's clock forward to a time in Unix seconds; on another's node, waits for it.
+    ///
+    /// # Errors
+    /// When the chain does not answer.
+    pub async fn warp_to(&self, time: i64) -> Result<(), LocalnetError> {
+        self.chain.warp_to(time).await
+    }
+
     /// The key generations in the name of their administrator.
     pub fn dkg_admin(&self) -> Dkg<SigningClient> {
         self.quorum_of(self.accounts.admin("dkg")).dkg
@@ -321,10 +335,12 @@ impl Network {
 
     fn description(&self) -> Result<nym_network::Network, LocalnetError> {
         let address = |contract: &str| Some(self.contracts[contract].to_string());
+        let of_nodes = |contract| if self.accounts.operators.is_empty() { None } else { address(contract) };
         let of_quorum = |contract| if self.setup.no_quorum { None } else { address(contract) };
         let network = nym_network::Network::local(self.chain.rpc_url(), self.nym_api())?.with_contracts(NymContracts {
-            mixnet_contract_address: if self.accounts.operators.is_empty() { None } else { address("mixnet") },
-            vesting_contract_address: if self.accounts.operators.is_empty() { None } else { address("vesting") },
+            mixnet_contract_address: of_nodes("mixnet"),
+            vesting_contract_address: of_nodes("vesting"),
+            network_monitors_contract_address: of_nodes("monitors"),
             group_contract_address: address("group"),
             multisig_contract_address: address("multisig"),
             ecash_contract_address: of_quorum("ecash"),
@@ -376,7 +392,7 @@ fn folder(setup: &Setup) -> Result<PathBuf, LocalnetError> {
     if setup.reset && folder.exists() {
         // Only what a localnet made: a wrong --home must not cost anybody a folder.
         let signers = (1..=setup.signer_count()).map(|number| format!("signer-{number}"));
-        for made in ["chain", "keys", "nodes", "ticketbooks"].map(String::from).into_iter().chain(signers) {
+        for made in ["chain", "epochs", "keys", "nodes", "ticketbooks"].map(String::from).into_iter().chain(signers) {
             let path = folder.join(made);
             if path.exists() {
                 fs::remove_dir_all(&path).map_err(|source| LocalnetError::Write { file: path.clone(), source })?;

@@ -183,7 +183,8 @@ async fn start_here(
         accept_payments_without_coin_index_proof: setup.compat_payments_without_coin_index_proof,
     });
     let Sources { nym_apis, chain } = Sources::of(&network.details()?)?;
-    let about = About { shown: Shown { system: true, hardware: true, crypto: true }, ..About::default() };
+    let about =
+        About { accepted_terms: true, shown: Shown { system: true, hardware: true, crypto: true }, ..About::default() };
     let look = look(network);
     let config = Config { clients_file, tickets, about, nym_apis, chain, look, ..Config::local(Mode::Auto) };
     let node = nym_node::Node::start(config, NodeKeys::of(key)).await?;
@@ -225,6 +226,7 @@ fn write_config(network: &Network, home: &Path, [mixnet, http, clients]: [u16; 3
     let text = format!(
         "modes.mixnode = true\n\
          modes.entry = true\n\
+         host.accepted_operator_terms_and_conditions = true\n\
          host.public_ips = ['127.0.0.1']\n\
          mixnet.bind_address = '127.0.0.1:{mixnet}'\n\
          mixnet.nym_api_urls = {nym_apis}\n\

@@ -81,6 +81,13 @@ async fn bond_one(network: &Network, operator: &Account, index: usize, keys: &Pa
     Ok(())
 }
 
+impl Account {
+    /// The identity key of this operator's node.
+    pub fn node_identity(&self) -> SigningKey {
+        identity_key(self)
+    }
+}
+
 /// The identity key of an operator's node: `SHA-256("nym-localnet identity" ‖ 0 ‖ words)` is its seed.
 fn identity_key(operator: &Account) -> SigningKey {
     let mut hash = Sha256::new();

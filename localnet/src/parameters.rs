@@ -77,7 +77,7 @@ pub fn mixnet(
             interval_pool_emission: percent("0.02"),
             rewarded_set_params: set,
         },
-        current_nym_node_version: env!("CARGO_PKG_VERSION").to_owned(),
+        current_nym_node_version: nym_node::COMPATIBLE_RELEASE.to_owned(),
         version_score_weights: Default::default(),
         version_score_params: Default::default(),
         profit_margin: Default::default(),

@@ -2,9 +2,11 @@
 
 mod bandwidth;
 mod directory;
+mod epochs;
 mod messages;
 mod quorum;
 mod report;
+mod scores;
 mod screen;
 mod traffic;
 mod walk;
@@ -15,13 +17,13 @@ use clap::Parser;
 use futures::{FutureExt as _, future::LocalBoxFuture};
 
 use crate::{
-    crank::{Crank, Performances, Turn},
     error::LocalnetError,
     network::Network,
     parameters,
     setup::{Setup, parse_duration},
     steps::Steps,
 };
+pub use epochs::{appoint_rewarders, next_epoch};
 pub(crate) use messages::client_of;
 pub(crate) use screen::write_out;
 use screen::{Screen, View};
@@ -113,7 +115,7 @@ pub fn walked(setup: Setup, leaving: bool) -> LocalBoxFuture<'static, Result<Net
 }
 
 /// A network that carries packets: its nodes have roles, and its signers list them. There are keys where clients have to pay;
-/// otherwise they go by the bandwidth that is free.
+/// otherwise they go by the bandwidth that is free. The roles stay until [`next_epoch`].
 ///
 /// # Errors
 /// As [`Network::start`].
@@ -121,7 +123,7 @@ pub fn mixing(setup: Setup) -> LocalBoxFuture<'static, Result<Network, LocalnetE
     async move {
         let mut network = Network::deploy(setup).await?;
         network.start_signers().await?;
-        turn(&mut crank(&network), &network).await?;
+        next_epoch(&network).await?;
         network.steps.run("directory", directory::complete(&network)).await?;
         if network.setup.enforce_zk_nyms {
             network.make_keys().await?;
@@ -130,14 +132,6 @@ pub fn mixing(setup: Setup) -> LocalBoxFuture<'static, Result<Network, LocalnetE
         Ok(network)
     }
     .boxed_local()
-}
-
-/// Moves the chain's clock to the end of the epoch, and returns when the next one has begun.
-///
-/// # Errors
-/// When the chain does not answer.
-pub fn next_epoch(network: &Network) -> LocalBoxFuture<'_, Result<(), LocalnetError>> {
-    async move { turn(&mut crank(network), network).await.map(drop) }.boxed_local()
 }
 
 async fn walk_then_turn(
@@ -155,7 +149,7 @@ async fn walk_then_turn(
         report::write(network, result.is_ok(), file)?;
     }
     result?;
-    screen.line(&format!("role selection seed {}; env file {}", network.seed, network.env_file().display()));
+    screen.line(&format!("env file {}", network.env_file().display()));
     if !options.once {
         let user = &network.accounts.users[0];
         screen.line(&format!(
@@ -180,24 +174,33 @@ async fn walk(network: &mut Network, leaving: bool) -> Result<(), LocalnetError>
         network.start_signers().await?;
         report::write_signers(network)?;
     }
-    let mut crank = crank(network);
+    // Who withdraws and leaves counts to the unit, so no epoch may end in between. In real time the signers would not wait.
+    appoint_rewarders(network, !network.signers.is_empty() && (network.setup.warp || !leaving)).await?;
     for _ in 0..FIRST_EPOCHS {
-        turn(&mut crank, network).await?;
+        next_epoch(network).await?;
     }
     let has_signers = !network.signers.is_empty();
     // Whether the quorum has its keys from an earlier run on the same home.
     let mut goes_on = false;
+    let mut example = None;
     if has_signers {
         network.steps.run("directory", directory::complete(network)).await?;
         goes_on = network.quorum.dkg.key_generations().await?.in_service.is_some();
+        // Signers measure as soon as they have keys.
+        if leaving && network.setup.warp && !network.setup.no_monitors {
+            example = scores::Example::choose(network, goes_on).await?;
+        }
         network.make_keys().await?;
+        if let Some(example) = &example {
+            network.steps.run("measure", example.measure(network)).await?;
+        }
         // Before anybody leaves: five nodes are just enough for a message.
         if !network.accounts.operators.is_empty() {
             let mut conversation = network.steps.run("send", messages::send(network)).await?;
             network.steps.run("reply", conversation.reply()).await?;
             network.steps.run("pay", bandwidth::pay(network, goes_on)).await?;
             if leaving && keys_change_next(network).await? {
-                let change = conversation.change_keys(network, turn(&mut crank, network));
+                let change = conversation.change_keys(network, next_epoch(network));
                 network.steps.run("packet keys", change).await?;
             }
             conversation.end().await;
@@ -206,11 +209,14 @@ async fn walk(network: &mut Network, leaving: bool) -> Result<(), LocalnetError>
     if leaving {
         network.steps.run("withdraw rewards", walk::withdraw(network)).await?;
         let leaving = network.steps.run("leave", walk::leave(network)).await?;
-        let turn = turn(&mut crank, network).await?;
+        let turn = next_epoch(network).await?;
         network.steps.run("left", walk::left(network, &leaving, &turn)).await?;
         if has_signers {
             network.steps.run("delisted", directory::complete(network)).await?;
         }
+    }
+    if let Some(example) = &example {
+        network.steps.run("explain", example.explain(network)).await?;
     }
     if has_signers {
         quorum::walk(network, goes_on).await?;
@@ -223,43 +229,30 @@ async fn keys_change_next(network: &Network) -> Result<bool, LocalnetError> {
     Ok(network.mixnet.key_rotation_state().await?.next_rotation_start(epoch) == epoch + 1)
 }
 
-fn crank(network: &Network) -> Crank {
-    let (named, default) = network.setup.performances();
-    let transactions = network.mixnet_of(&network.accounts.rewarder);
-    Crank::new(transactions, Performances { named, default }, network.seed)
-}
-
-async fn turn(crank: &mut Crank, network: &Network) -> Result<Turn, LocalnetError> {
-    let interval = network.mixnet.current_interval().await?.interval;
-    network.chain.warp_to(interval.epoch_end_unix()).await?;
-    let name = format!("epoch {}", interval.current_epoch_absolute_id());
-    network.steps.run(&name, walk::turn_epoch(crank, network)).await
-}
-
 async fn turn_for_ever(network: &Network, pace: Duration, screen: &mut Screen) -> Result<(), LocalnetError> {
-    let (mixnet, mut crank) = (&network.mixnet, crank(network));
+    let mixnet = &network.mixnet;
     let mut rewards = Default::default();
-    let mut held = mixnet.rewarded_set().await?.roles();
     loop {
         let current = mixnet.current_interval().await?;
+        let (epoch, held) = (current.interval.current_epoch_absolute_id(), mixnet.rewarded_set().await?.roles());
         let view = View {
             quorum: quorum::standing(network).await?,
             height: network.queries().height().await?,
-            epoch: current.interval.current_epoch_absolute_id(),
+            epoch,
             nodes: &walk::nodes(mixnet).await?,
             roles: &held,
             rewards: &rewards,
             rpc: network.chain.rpc_url(),
         };
-        screen.watch(&view, &network.nodes, wait_for_epoch_end(network, pace)).await?;
+        let ended = wait_for_epoch_end(network, current.interval.epoch_end_unix(), pace);
+        screen.watch(&view, &network.nodes, ended).await?;
         // A turn that failed is taken up again: the state of the epoch is on the chain.
-        match walk::turn_epoch(&mut crank, network).await {
+        match epochs::turned(network, epoch).await {
             Ok((turn, outcome)) => {
                 if let Some(broken) = outcome.broken_detail() {
-                    screen.line(&format!("FAILED  epoch {}: {broken}", turn.ended_epoch));
+                    screen.line(&format!("FAILED  epoch {epoch}: {broken}"));
                 }
-                rewards = walk::last_rewards(&turn, current.interval.epochs_in_interval());
-                held = turn.roles;
+                rewards = epochs::rewards(&turn);
             }
             Err(error) => {
                 screen.line(&format!("FAILED  {error}; trying again"));
@@ -269,19 +262,17 @@ async fn turn_for_ever(network: &Network, pace: Duration, screen: &mut Screen) -
     }
 }
 
-async fn wait_for_epoch_end(network: &Network, pace: Duration) -> Result<(), LocalnetError> {
+async fn wait_for_epoch_end(network: &Network, end: i64, pace: Duration) -> Result<(), LocalnetError> {
     if network.setup.warp {
         tokio::time::sleep(pace).await;
-        let end = network.mixnet.current_interval().await?.interval.epoch_end_unix();
         return network.chain.warp_to(end).await;
     }
     loop {
         // The chain's clock goes on by itself, once a second.
-        let current = network.mixnet.current_interval().await?;
-        if current.is_current_epoch_over {
+        let left = end.saturating_sub_unsigned(network.queries().latest_block().await?.time);
+        if left <= 0 {
             return Ok(());
         }
-        let left = current.interval.epoch_end_unix() - i64::try_from(current.current_blocktime).unwrap_or(i64::MAX);
         tokio::time::sleep(Duration::from_secs(left.clamp(1, 5).unsigned_abs())).await;
     }
 }

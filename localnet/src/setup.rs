@@ -1,15 +1,14 @@
 //! What a network is made of.
 
-use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, str::FromStr, time::Duration};
+use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
 use clap::{Args, Parser, ValueEnum};
-use cosmwasm_std::Decimal;
-use nym_contracts_common::Percent;
 use url::Url;
 
-use crate::program::Options;
+use crate::{monitors::NodeLoss, program::Options};
 
-/// What a network is made of. [`Setup::default`] is what the program does without options, at ports that are free.
+/// What a network is made of. [`Setup::default`] is what the program does without options, at ports that are free
+/// and without monitors.
 #[derive(Clone, Debug, Args)]
 pub struct Setup {
     /// How many nodes to bond: 9, or 240 with `--params mainnet`. At least 5.
@@ -40,6 +39,14 @@ pub struct Setup {
     #[arg(long, conflicts_with = "signers")]
     pub no_quorum: bool,
 
+    /// Let nobody measure the nodes: all of them count as perfect.
+    #[arg(long)]
+    pub no_monitors: bool,
+
+    /// Make nodes lose a share of their packets, for instance 3=0.3,4=1, and see their scores at /scores of any signer.
+    #[arg(long, value_name = "NODE=SHARE", value_delimiter = ',')]
+    pub lose: Vec<NodeLoss>,
+
     /// Port of the first signer's API; the others follow it. Port 0 picks free ones.
     #[arg(long, value_name = "PORT", default_value_t = 8000)]
     pub signer_port: u16,
@@ -69,18 +76,6 @@ pub struct Setup {
     /// Let gateways give bandwidth for tickets only. Without this they take tickets and give it for nothing as well.
     #[arg(long, conflicts_with = "no_quorum")]
     pub enforce_zk_nyms: bool,
-
-    /// Measured performance of single nodes, for instance 1=0.9,4=0 (node id = 0..1). There is no monitor yet.
-    #[arg(long, value_name = "ID=VALUE", value_delimiter = ',')]
-    pub performance: Vec<NodePerformance>,
-
-    /// Performance of every node that `--performance` does not name.
-    #[arg(long, value_name = "VALUE", default_value = "1")]
-    pub default_performance: Performance,
-
-    /// Seed of the role selection; a random one is chosen and printed when it is not given.
-    #[arg(long, value_name = "NUMBER")]
-    pub seed: Option<u64>,
 
     /// Address of the chain's RPC; port 0 picks a free one.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:26657")]
@@ -129,49 +124,11 @@ pub enum Parameters {
     Mainnet,
 }
 
-/// A node's measured performance, 0 to 1.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Performance(pub Percent);
-
-impl FromStr for Performance {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        Decimal::from_str(text)
-            .ok()
-            .and_then(|value| Percent::new(value).ok())
-            .map(Self)
-            .ok_or_else(|| format!("'{text}' is no performance: write a number from 0 to 1, for instance 0.95"))
-    }
-}
-
-/// `ID=VALUE` of `--performance`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NodePerformance {
-    /// The node's id on the chain.
-    pub node_id: u32,
-    /// Its performance.
-    pub performance: Performance,
-}
-
-impl FromStr for NodePerformance {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (id, value) =
-            text.split_once('=').ok_or_else(|| format!("'{text}' is not of the form ID=VALUE, for instance 3=0.9"))?;
-        Ok(Self {
-            node_id: id.parse().map_err(|_| format!("'{id}' is no node id: ids are whole numbers from 1"))?,
-            performance: value.parse()?,
-        })
-    }
-}
-
 impl Default for Setup {
     fn default() -> Self {
         let contracts = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/contracts");
         let free_ports = ["--rpc", "127.0.0.1:0", "--signer-port", "0"];
-        Options::parse_from(["localnet", "--contracts", contracts].into_iter().chain(free_ports)).setup
+        Options::parse_from(["localnet", "--no-monitors", "--contracts", contracts].into_iter().chain(free_ports)).setup
     }
 }
 
@@ -199,12 +156,6 @@ impl Setup {
     pub fn key_validity(&self) -> u32 {
         let real_epoch = if self.warp { 1 } else { self.epoch_length().as_secs().max(1) };
         self.key_validity.unwrap_or(u32::try_from(3600 / real_epoch).unwrap_or(u32::MAX).max(24))
-    }
-
-    /// Performance by node id; the default goes for all others.
-    pub fn performances(&self) -> (BTreeMap<u32, Percent>, Percent) {
-        let named = self.performance.iter().map(|entry| (entry.node_id, entry.performance.0)).collect();
-        (named, self.default_performance.0)
     }
 }
 
@@ -238,15 +189,6 @@ mod tests {
         assert_eq!(parse_duration("2h"), Ok(Duration::from_secs(7200)));
         for wrong in ["", "s", "0s", "10x", "-1s", "99999999999999999999s", "1ü"] {
             assert!(parse_duration(wrong).is_err(), "{wrong} was taken");
-        }
-    }
-
-    #[test]
-    fn performances_are_numbers_between_zero_and_one() {
-        let entry: NodePerformance = "3=0.9".parse().expect("a good entry");
-        assert_eq!(entry.node_id, 3);
-        for wrong in ["3", "x=1", "3=1.1", "3=-1", "3=", "=1"] {
-            assert!(wrong.parse::<NodePerformance>().is_err(), "{wrong} was taken");
         }
     }
 }

@@ -7,9 +7,10 @@ use std::{
     time::Duration,
 };
 
-use ed25519_dalek::VerifyingKey;
+use ed25519_dalek::{SigningKey, VerifyingKey};
 use nym_api::{Config, Handle, Secret, Service, identity};
 use nym_api_requests::NymApiClient;
+use nym_api_requests::scores::{MonitorId, Report, ReportBody};
 use tokio::time::Instant;
 use url::Url;
 
@@ -37,7 +38,7 @@ pub struct Signer {
     pub home: PathBuf,
     url: Url,
     api: NymApiClient,
-    identity: VerifyingKey,
+    identity: SigningKey,
     /// What the program is told about the network.
     env_file: PathBuf,
     /// The program that runs it; without one it runs in this process.
@@ -74,7 +75,7 @@ pub fn prepare(
             home,
             api: NymApiClient::new(url.clone())?,
             url,
-            identity: identity.verifying_key(),
+            identity,
             env_file: env_file.to_owned(),
             program: program.clone(),
             running: None,
@@ -101,7 +102,19 @@ impl Signer {
 
     /// The key that signs its lists of spent tickets.
     pub fn identity(&self) -> VerifyingKey {
-        self.identity
+        self.identity.verifying_key()
+    }
+
+    /// Signs a report that it has never measured, and offers it from its next start on. Returns the file.
+    ///
+    /// # Errors
+    /// When nobody could read such a report, or it cannot be written.
+    pub fn invent_report(&self, body: ReportBody) -> Result<PathBuf, LocalnetError> {
+        let body = ReportBody { monitor: MonitorId(self.identity().to_bytes()), ..body };
+        let report = Report::sign(body, &self.identity).map_err(|error| failed(&self.account, &error))?;
+        let file = self.home.join("data/scores/reports").join(report.entry().file_name());
+        nym_keyfiles::write_public(&file, &report.to_bytes())?;
+        Ok(file)
     }
 
     /// Changes its configuration, by which it goes from its next start on.
@@ -228,10 +241,13 @@ fn config(account: &Account, address: SocketAddr, url: &Url, home: &Path, setup:
     config.base.mnemonic = Some(Secret::new(account.mnemonic.to_string()));
     // The localnet moves the chain's clock.
     config.base.chain_time = true;
+    config.network_monitor = crate::monitors::config(setup);
     // Nodes are on this machine.
     config.describe_cache.debug.allow_illegal_ips = true;
     config.ecash_signer.enabled = true;
     config.ecash_signer.announce_address = Some(url.clone());
+    config.rewarding.enabled = setup.node_count() > 0;
+    config.rewarding.debug.epoch_polling_rate = SIGNERS_LOOK;
     let debug = &mut config.ecash_signer.debug;
     debug.dkg_contract_polling_rate = SIGNERS_LOOK;
     debug.quorum_polling_rate = SIGNERS_LOOK;

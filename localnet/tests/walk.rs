@@ -24,7 +24,7 @@ fn contracts() -> PathBuf {
 fn command(files: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_localnet"));
     command
-        .args(["--rpc", "127.0.0.1:0", "--signer-port", "0", "--seed", "1", "--contracts"])
+        .args(["--rpc", "127.0.0.1:0", "--signer-port", "0", "--contracts"])
         .arg(contracts())
         .arg("--env-file")
         .arg(files.join("localnet.env"))
@@ -46,11 +46,12 @@ fn read(file: &Path) -> Option<Value> {
 }
 
 /// Every step of a walk with a quorum, in order.
-const WALK: [&str; 34] = [
+const WALK: [&str; 37] = [
     "chain",
     "fund accounts",
     "mixnet contract",
     "vesting contract",
+    "monitors contract",
     "group contract",
     "multisig contract",
     "ecash contract",
@@ -65,6 +66,7 @@ const WALK: [&str; 34] = [
     "epoch 1",
     "directory",
     "ceremony",
+    "measure",
     "send",
     "reply",
     "pay",
@@ -75,6 +77,7 @@ const WALK: [&str; 34] = [
     "epoch 3",
     "left",
     "delisted",
+    "explain",
     "issue ticketbook",
     "spend",
     "double spend",
@@ -100,6 +103,7 @@ fn the_walk_holds_from_the_chain_to_paid_providers() {
         assert!(address.as_str().unwrap().starts_with("n1"), "{name}");
     }
     assert_eq!(report["mnemonics"]["node-9"].as_str().unwrap().split(' ').count(), 24);
+    assert!(text.contains("loses 30 % of its packets"), "{text}");
     // A pipe gets lines, one a step, and no control characters of a screen.
     assert!(!text.contains('\u{1b}'));
     assert_eq!(text.lines().filter(|line| line.trim_start().starts_with("ok ")).count(), WALK.len());

@@ -7,6 +7,7 @@ mod arguments;
 mod doctor;
 mod identity;
 mod ignored;
+mod maintenance;
 mod payment;
 mod run;
 mod settings;
@@ -50,6 +51,14 @@ enum Command {
     Sign(Sign),
     /// Check clock, addresses, ports, bond, and whether the network lists this node
     Doctor(Instance),
+    /// Tell the monitors that this node will be away from now on, so that it costs no score; twice in seven days
+    Maintenance {
+        #[command(flatten)]
+        instance: Instance,
+        /// For how long
+        #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u8).range(1..=30))]
+        minutes: u8,
+    },
     /// The OpenAPI document of the HTTP interface
     Openapi,
     /// What this program was built from
@@ -92,6 +101,9 @@ impl Cli {
             Command::NodeDetails(instance) => println!("{:#}", node_details(&instance)?),
             Command::Sign(sign) => println!("{:#}", sign.run()?),
             Command::Doctor(instance) => return doctor::check_up(&instance).await,
+            Command::Maintenance { instance, minutes } => {
+                maintenance::announce(&instance, env_file.as_deref(), minutes).await?;
+            }
             Command::Openapi => println!("{}", nym_node::openapi_json()),
             Command::BuildInfo { output } => {
                 let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));

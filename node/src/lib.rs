@@ -42,6 +42,7 @@ pub use description::COMPATIBLE_RELEASE;
 pub use error::NodeError;
 pub use http::openapi_json;
 pub use keys::NodeKeys;
+pub use mixing::loss::Loss;
 pub use node::Node;
 
 /// Seconds since the start of 1970 by the machine's clock.

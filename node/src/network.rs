@@ -9,11 +9,15 @@ use ed25519_dalek::SigningKey;
 use futures::future::join_all;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::KeyRotationInfo;
-use nym_topology::{Follower, Settings, Sources, Topology};
+use nym_topology::{Agents, Follower, Settings, Sources, Topology};
 use rand::rngs::OsRng;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::watch;
+
+/// Looks at the chain after which the agents of monitors are read again.
+const AGENTS_EVERY: u32 = 4;
 
 /// What a node does with what it hears of the network.
 pub(crate) struct Network {
@@ -32,7 +36,9 @@ impl Network {
         let sources = Sources { nym_apis: config.nym_apis.clone(), chain: config.chain.clone() };
         let apis: Vec<_> = sources.nym_apis.iter().cloned().map(NymApiClient::new).collect::<Result<_, _>>()?;
         let (look, file, local) = (config.look, config.topology_file.clone(), config.local);
-        let follower = Follower::new(sources, Settings { look, file, local, ..Settings::default() })?;
+        let settings = Settings { look, file, local, ..Settings::default() };
+        let agents = config.chain.as_ref().map_or(Ok(None), |chain| Agents::new(chain, &settings))?;
+        let follower = Follower::new(sources, settings)?;
         match follower.rotation().await {
             Ok(rotation) => drop(self.keep_keys(&rotation)?),
             Err(error) if self.packet_keys.all().is_empty() => return Err(error.into()),
@@ -51,8 +57,18 @@ impl Network {
                     }
                 }
             };
-            tokio::join!(follow, apply);
+            tokio::join!(follow, apply, self.follow_agents(agents, AGENTS_EVERY * look));
         })
+    }
+
+    async fn follow_agents(&self, agents: Option<Agents>, pause: Duration) {
+        while let Some(agents) = &agents {
+            match agents.read().await {
+                Ok(agents) => self.next_hops.replace_agents(&agents),
+                Err(error) => tracing::debug!(%error, "the agents of monitors stay as they were"),
+            }
+            tokio::time::sleep(pause).await;
+        }
     }
 
     /// Returns whether there are new packet keys.
@@ -101,7 +117,6 @@ mod tests {
 
     use super::*;
     use nym_mixnet_contract::types::{Interval, KeyRotationState};
-    use std::time::Duration;
 
     #[test]
     fn keys_overlap_by_an_epoch_on_both_sides() {

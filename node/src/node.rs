@@ -12,6 +12,7 @@ use crate::gateway::{acks, connection};
 use crate::mixing::egress::Egress;
 use crate::mixing::ingress::Ingress;
 use crate::mixing::loops::{self, Loops};
+use crate::mixing::loss::Loss;
 use crate::mixing::next_hops::NextHops;
 use crate::network::Network;
 use crate::packet_keys::{self, EVERY_ROTATION};
@@ -48,6 +49,7 @@ pub struct Node {
     identity: [u8; 32],
     http_address: SocketAddr,
     mixnet_address: SocketAddr,
+    loss: Arc<Loss>,
     next_hops: Arc<NextHops>,
     topology: watch::Receiver<Option<Arc<Topology>>>,
     counters: Arc<Counters>,
@@ -144,9 +146,9 @@ impl Node {
             sources.spawn(loops::send(data_plane.clone(), average));
         }
         let is_stopping = watch::Sender::new(false);
-        ingress.spawn(
-            Ingress::new(keys.link, next_hops.clone(), data_plane.clone(), is_stopping.subscribe()).listen(packets),
-        );
+        let port = Ingress::new(keys.link, next_hops.clone(), data_plane.clone(), is_stopping.subscribe());
+        let loss = port.loss.clone();
+        ingress.spawn(port.listen(packets));
         if let Some((listener, _)) = clients_listener {
             tasks.spawn(sweep(clients.clone(), store.clone()));
             let enforces_tickets = config.tickets.as_ref().is_some_and(|tickets| tickets.enforce_zk_nyms);
@@ -185,6 +187,7 @@ impl Node {
             identity,
             http_address,
             mixnet_address,
+            loss,
             next_hops,
             topology,
             counters,
@@ -220,6 +223,11 @@ impl Node {
     /// Returns once the node knows the network's nodes. It does not get to know them without a nym-api or the chain.
     pub async fn knows_network(&self) {
         self.next_hops.listed().await;
+    }
+
+    /// What makes it lose packets, in a test network.
+    pub fn loss(&self) -> &Loss {
+        &self.loss
     }
 
     /// What it has counted.

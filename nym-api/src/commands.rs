@@ -3,6 +3,8 @@
 
 #![allow(clippy::print_stdout, reason = "this is what the commands are for")]
 
+mod epochs;
+mod score;
 mod settings;
 mod upkeep;
 
@@ -19,6 +21,7 @@ use nym_api::config::{Config, ConfigError, Secret, default_folder};
 use nym_api::dkg::doctor::{CheckResult, Checkup, check_up};
 use nym_api::dkg::{Reader, Store, status};
 use nym_api::{Service, identity, instance, node, openapi_json};
+use nym_api_requests::scores::MonitorId;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
 use nyxd_client::Signer;
 use settings::Settings;
@@ -63,6 +66,12 @@ enum Command {
         #[command(subcommand)]
         command: DkgCommand,
     },
+    /// Recompute a node's score from the monitors' signed reports; needs no account
+    Score(score::Score),
+    /// What each node was paid for an epoch, beside what its score gives; needs no account
+    Rewards(epochs::Rewards),
+    /// Repeat the rewards of an epoch and the choice of roles at its end; needs no account
+    Epoch(epochs::Epoch),
     /// Copy everything that this signer is to a new folder; it may be running
     Backup {
         #[command(flatten)]
@@ -196,6 +205,9 @@ impl Cli {
             Command::Dkg { command: DkgCommand::Status { instance, watch, json } } => {
                 dkg_status(&instance, env_file, watch, json).await
             }
+            Command::Score(score) => score.run(&epochs::published(env_file).await?).await,
+            Command::Rewards(rewards) => rewards.run(env_file).await,
+            Command::Epoch(epoch) => epoch.run(env_file).await,
             Command::Backup { instance, backup } => upkeep::backup(&instance, &backup).await,
             Command::Restore { instance, backup } => upkeep::restore(&instance, &backup).await,
             Command::Identity { command } => command.run(env_file).await,
@@ -215,7 +227,8 @@ impl Init {
         if path.exists() {
             return Err(ConfigError::Exists { path }.into());
         }
-        let mut config = Config::in_folder(&self.instance.id, &self.instance.folder());
+        // With relative paths it would be another signer in every working directory.
+        let mut config = Config::in_folder(&self.instance.id, &std::path::absolute(self.instance.folder())?);
         config.base.metrics_address = Some(METRICS_ADDRESS);
         self.settings.apply(&mut config);
         config.ecash_signer.enabled = self.enable_zk_nym;
@@ -284,11 +297,19 @@ async fn doctor(instance: &Instance, env_file: Option<PathBuf>) -> anyhow::Resul
         chain_time: config.base.chain_time,
     };
     let http = nym_api_requests::client::http_client(Duration::from_secs(10))?;
-    let mut checks = vec![
-        node::check(&queries, second.as_ref()).await,
-        identity::check(&queries, &checkup.dkg_contract, &account, &key).await,
-    ];
-    checks.extend(check_up(&queries, &http, &checkup).await);
+    let mut checks = vec![node::check(&queries, second.as_ref()).await];
+    // Who only pays shall not be advised to join the quorum.
+    if config.ecash_signer.enabled || !config.validator_rewarder.enabled {
+        checks.push(identity::check(&queries, &checkup.dkg_contract, &account, &key).await);
+        checks.extend(check_up(&queries, &http, &checkup).await);
+    }
+    if config.network_monitor.enabled {
+        checks.push(score::check(&config, &queries, &network, MonitorId(key.to_bytes())).await);
+    }
+    checks.extend(nym_api::epochs::check(&queries, &network, &account, config.rewarding.enabled).await);
+    if config.validator_rewarder.enabled {
+        checks.push(nym_api::validator_rewarder::check(&config, &queries, &account).await);
+    }
     checks.iter().for_each(|check| println!("{check}"));
     let bad = checks.iter().any(|check| check.result == CheckResult::Bad);
     Ok(if bad { ExitCode::FAILURE } else { ExitCode::SUCCESS })

@@ -7,6 +7,9 @@ mod addresses;
 mod directory;
 mod durations;
 mod ecash;
+mod monitor;
+mod rewarding;
+mod validator_rewarder;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -20,7 +23,10 @@ use zeroize::Zeroizing;
 pub use addresses::AddressRange;
 pub use directory::{DescribeCache, DescribeCacheDebug};
 pub use ecash::{EcashDebug, EcashPaths, EcashSigner};
+pub use monitor::{MonitorDebug, NetworkMonitor};
 pub use nym_keyfiles::Secret;
+pub use rewarding::{Rewarding, RewardingDebug};
+pub use validator_rewarder::ValidatorRewarding;
 
 /// Names of earlier releases, with those that replaced them.
 const EARLIER: [(&str, &str); 3] =
@@ -69,14 +75,16 @@ pub struct Config {
     /// Identity and addresses.
     pub base: Base,
     /// In-process network monitor.
-    pub network_monitor: Switch,
+    pub network_monitor: NetworkMonitor,
     /// Where nodes' performance and the ecash state are stored.
     pub node_status_api: NodeStatusApi,
     /// What nodes say of themselves.
     #[serde(alias = "topology_cacher")]
     pub describe_cache: DescribeCache,
     /// Epoch operations.
-    pub rewarding: Switch,
+    pub rewarding: Rewarding,
+    /// Payments to validators and signers.
+    pub validator_rewarder: ValidatorRewarding,
     /// The ecash signer and dealer.
     #[serde(alias = "coconut_signer")]
     pub ecash_signer: EcashSigner,
@@ -128,14 +136,6 @@ pub struct BasePaths {
     pub private_identity_key_file: PathBuf,
     /// ed25519 identity, public.
     pub public_identity_key_file: PathBuf,
-}
-
-/// A role that is on or off.
-#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Switch {
-    /// Whether this process plays the role.
-    pub enabled: bool,
 }
 
 /// The database.
@@ -203,10 +203,11 @@ impl Config {
                 },
                 ..Base::default()
             },
-            network_monitor: Switch::default(),
+            network_monitor: NetworkMonitor::default(),
             node_status_api: NodeStatusApi { storage_paths: DatabasePath { database_path: data.join("db.sqlite") } },
             describe_cache: DescribeCache::default(),
-            rewarding: Switch::default(),
+            rewarding: Rewarding::default(),
+            validator_rewarder: ValidatorRewarding::default(),
             ecash_signer: EcashSigner {
                 enabled: false,
                 announce_address: None,
@@ -256,12 +257,19 @@ impl Config {
         Ok(write_private(path, Zeroizing::new(text).as_bytes())?)
     }
 
+    /// Where sheets and audits of epochs are kept: beside the database.
+    pub fn epochs_folder(&self) -> PathBuf {
+        self.node_status_api.storage_paths.database_path.with_file_name("epochs")
+    }
+
     /// Whether a service can run with it.
     ///
     /// # Errors
     /// [`ConfigError::Invalid`] saying what to set.
     pub fn check(&self) -> Result<(), ConfigError> {
-        if self.ecash_signer.enabled && self.base.mnemonic.is_none() {
+        if (self.ecash_signer.enabled || self.rewarding.enabled || self.validator_rewarder.enabled)
+            && self.base.mnemonic.is_none()
+        {
             let advice = "set base.mnemonic, or NYMAPI_MNEMONIC_ARG where no file shall hold its words";
             return Err(ConfigError::Invalid(format!("a signer needs an account: {advice}")));
         }
@@ -274,15 +282,14 @@ impl Config {
     /// [`ConfigError::Invalid`] saying what to set.
     pub fn check_settings(&self) -> Result<(), ConfigError> {
         let invalid = |reason: &str| Err(ConfigError::Invalid(reason.into()));
-        if self.network_monitor.enabled || self.rewarding.enabled {
-            return invalid(
-                "this release has neither network monitor nor epoch operations: set network_monitor.enabled and \
-                 rewarding.enabled to false",
-            );
-        }
         let signer = &self.ecash_signer;
         if signer.enabled && signer.announce_address.is_none() {
             return invalid("a signer must be reachable: set ecash_signer.announce_address to its public URL");
+        }
+        if self.network_monitor.enabled && !signer.enabled {
+            return invalid(
+                "only the reports of signers count: set ecash_signer.enabled, or network_monitor.enabled to false",
+            );
         }
         if self.base.metrics_address == Some(self.base.bind_address) && self.base.bind_address.port() != 0 {
             return invalid(
@@ -295,7 +302,17 @@ impl Config {
         if signer.debug.verification_batch == 0 {
             return invalid("ecash_signer.debug.verification_batch must be at least 1");
         }
-        Ok(())
+        self.validator_rewarder.fault().map_or(Ok(()), invalid)
+    }
+
+    /// The validator rewarder's journal, beside the database. It is in no backup: an old one would pay again what was paid since.
+    pub fn validator_rewards_file(&self) -> PathBuf {
+        self.node_status_api.storage_paths.database_path.with_file_name("validator_rewards.json")
+    }
+
+    /// Folder of the monitors' reports and of the history of scores, beside the database.
+    pub fn scores_folder(&self) -> PathBuf {
+        self.node_status_api.storage_paths.database_path.with_file_name("scores")
     }
 
     /// Folder of the records of key generations: the configured file's name without its ending.

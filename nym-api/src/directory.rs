@@ -11,6 +11,7 @@ mod ports;
 mod records;
 mod registry;
 mod saved;
+mod scored;
 mod snapshot;
 
 use std::path::PathBuf;
@@ -22,6 +23,7 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use nym_api_requests::ErrorCode;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, RefreshRequest};
+use nym_api_requests::scores::Scores;
 use nym_network::{Network, variable};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, NymNodeBond};
@@ -34,6 +36,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::metrics::Metrics;
 use crate::shutdown::Shutdown;
 use asking::Asker;
+pub(crate) use asking::Description;
 pub(crate) use document::Document;
 pub(crate) use lists::{Ability, Form, Selection};
 use ports::PortChecks;
@@ -71,6 +74,7 @@ pub(crate) struct Directory {
     /// When the chain last confirmed it, in Unix seconds.
     confirmed_at: AtomicI64,
     records: Mutex<Records>,
+    scores: RwLock<Arc<Scores>>,
     snapshot: RwLock<Option<Arc<Snapshot>>>,
     publishing: Mutex<()>,
 }
@@ -105,6 +109,7 @@ impl Directory {
             port_checks: PortChecks::default(),
             registry: Mutex::default(),
             records: Mutex::default(),
+            scores: RwLock::default(),
             snapshot: RwLock::default(),
             publishing: Mutex::default(),
         };
@@ -288,7 +293,7 @@ impl Directory {
         if served.is_none() && !records.are_complete() {
             return None;
         }
-        let facts = Facts { registry, described: records.described(Instant::now()) };
+        let facts = Facts { registry, described: records.described(Instant::now()), scores: self.scores() };
         served.is_none_or(|served| served.facts != facts).then_some(facts)
     }
 

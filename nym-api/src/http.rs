@@ -4,13 +4,16 @@ mod answer;
 mod decoded;
 mod directory;
 mod ecash;
+mod epochs;
 mod limits;
 mod lists;
 mod memory;
 mod openapi;
 mod output;
+mod pages;
 mod progress;
 mod refusals;
+mod scores;
 mod server;
 mod status;
 mod wanted;
@@ -45,7 +48,8 @@ fn longest_body(route: &str) -> usize {
 
 /// All routes; `/metrics` among them unless it has an address of its own.
 pub(crate) fn router(roles: Roles, status: Status, metrics: Metrics, with_metrics: bool) -> Router {
-    let (api, document) = api().with_state(roles).split_for_parts();
+    let pages = Router::new().route("/scores", get(pages::all)).route("/scores/{node_id}", get(pages::one));
+    let (api, document) = api().merge(pages.into()).with_state(roles).split_for_parts();
     let metrics_route = if with_metrics { metrics_router(metrics.clone()) } else { Router::new() };
     let cors = CorsLayer::new().allow_origin(Any).allow_methods([Method::GET, Method::POST]).allow_headers(Any);
     Router::new()
@@ -102,8 +106,11 @@ fn api() -> OpenApiRouter<Roles> {
     let nodes_v2 =
         OpenApiRouter::default().routes(routes!(directory::described)).routes(routes!(directory::annotation_v2));
     OpenApiRouter::with_openapi(openapi::ApiDocument::openapi())
+        .merge(scores::routes())
         .nest("/v1/ecash", ecash)
         .nest("/v1/epoch", epoch)
+        .routes(routes!(epochs::validator_rewards))
+        .nest("/v1/epochs", OpenApiRouter::default().routes(routes!(epochs::audit)).routes(routes!(epochs::sheet)))
         .nest("/v1/network", OpenApiRouter::default().routes(routes!(directory::network_details)))
         .nest("/v1/nym-nodes", nodes)
         .nest("/v2/nym-nodes", nodes_v2)

@@ -1,8 +1,8 @@
 //! The quorum service: signs ticketbooks, verifies tickets, finds double spenders, runs key generations.
 //!
 //! What it is: one signer of a network's quorum as a library with a thin `main`. [`Service::start`] opens the database
-//! and keys, serves HTTP (OpenAPI at `/swagger`), follows the chain and takes part in key generations. What it is not: it
-//! neither measures nodes nor turns epochs. Source: `docs/protocol/nym-api.md`, `docs/protocol/spent-tickets.md`.
+//! and keys, serves HTTP (OpenAPI at `/swagger`), follows the chain, takes part in key generations and, if told to,
+//! measures nodes and turns epochs. Source: `docs/protocol/nym-api.md`, `docs/protocol/spent-tickets.md`.
 //!
 //! | Module | What it is |
 //! |---|---|
@@ -16,7 +16,10 @@
 //! | `directory` | which nodes there are, and what clients need to know of them |
 //! | `status` | what explorers and probes ask: health, the chain, the other signers, supply, accounts |
 //! | `http` | routes, limits, and how refusals are said |
+//! | `monitor`, `scores` | measuring nodes; the signed reports of all members, and the scores that follow |
 //! | [`dkg`] | this signer's part in key generations |
+//! | [`epochs`] | turning epochs, and auditing how others have |
+//! | [`validator_rewarder`] | paying for signed blocks and issued ticketbooks |
 //! | [`keys`] | key generations: secrets of this process meet what the chain lists |
 //! | [`chain`], [`node`] | the quorum's contracts as this service reads them; whose node answers |
 //! | [`storage`] | SQLite with one writer that commits in groups |
@@ -44,6 +47,7 @@ pub mod config;
 mod context;
 mod directory;
 pub mod dkg;
+pub mod epochs;
 mod error;
 mod http;
 pub mod identity;
@@ -54,14 +58,17 @@ pub mod keys;
 mod maintenance;
 pub mod memory;
 pub mod metrics;
+mod monitor;
 pub mod node;
 mod proposals;
+mod scores;
 pub mod service;
 pub mod shutdown;
 mod signatures;
 pub mod spending;
 mod status;
 pub mod storage;
+pub mod validator_rewarder;
 mod vitals;
 mod workers;
 

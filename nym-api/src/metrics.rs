@@ -1,7 +1,8 @@
 //! Counters and gauges for Prometheus, served at `/metrics`.
 
 use prometheus::{
-    Encoder, Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, Opts, Registry, TextEncoder,
+    Encoder, Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry,
+    TextEncoder,
 };
 
 /// All of them; clones share the values. Every service of a process has its own registry.
@@ -10,6 +11,8 @@ pub struct Metrics {
     registry: Registry,
     /// Epoch of the keys in service; −1 before the first.
     pub epoch: IntGauge,
+    /// Of the rewarder.
+    pub epochs: EpochMetrics,
     /// Ticketbooks signed, by type.
     pub issued: IntCounterVec,
     /// Answers that were repeated to the same request.
@@ -38,6 +41,10 @@ pub struct Metrics {
     pub bonded_nodes: IntGauge,
     /// Those of them that are listed, since they say where they are.
     pub described_nodes: IntGauge,
+    /// Of monitor and scoreboard.
+    pub scores: Scores,
+    /// Of the validator rewarder.
+    pub validator_rewards: ValidatorRewards,
     /// Seconds per request, by route and status.
     pub requests: HistogramVec,
     /// Open connections.
@@ -48,6 +55,42 @@ pub struct Metrics {
     pub node_disagreements: IntCounter,
     /// What is looked at once in a while.
     pub vitals: Vitals,
+}
+
+/// What is measured, and by whom.
+#[derive(Clone, Debug)]
+pub struct Scores {
+    /// Nodes that have a score.
+    pub nodes: IntGauge,
+    /// Monitors whose reports count.
+    pub voters: IntGauge,
+    /// Monitors that something is held against, by kind.
+    pub findings: IntGaugeVec,
+    /// 1 if this process measures.
+    pub monitor_enabled: IntGauge,
+    /// Its reports that are not void.
+    pub reports: IntCounter,
+    /// Its loops.
+    pub loops_sent: IntCounter,
+    /// Those that came back.
+    pub loops_returned: IntCounter,
+}
+
+impl Scores {
+    fn new(registry: &Registry) -> Self {
+        let gauge = |name: &str, help: &str| register(registry, IntGauge::new(format!("nym_api_{name}"), help));
+        let counter = |name: &str, help: &str| register(registry, IntCounter::new(format!("nym_api_{name}"), help));
+        let findings = Opts::new("nym_api_monitors_named", "monitors that something is held against");
+        Self {
+            nodes: gauge("nodes_scored", "nodes that have a score"),
+            voters: gauge("monitors_voting", "monitors whose reports count"),
+            findings: register(registry, IntGaugeVec::new(findings, &["kind"])),
+            monitor_enabled: gauge("monitor_enabled", "1 if this process measures nodes"),
+            reports: counter("monitor_reports_total", "reports signed that are not void"),
+            loops_sent: counter("monitor_loops_sent_total", "loops sent through the mixnet"),
+            loops_returned: counter("monitor_loops_returned_total", "loops that came back"),
+        }
+    }
 }
 
 /// What an operator should hear of before it stops the signer.
@@ -90,6 +133,62 @@ impl Vitals {
     }
 }
 
+/// What validators and signers are paid.
+#[derive(Clone, Debug)]
+pub struct ValidatorRewards {
+    /// Base units.
+    pub paid: IntCounter,
+    /// Payments that are owed.
+    pub unpaid: IntGauge,
+    /// Attempts that failed.
+    pub failures: IntCounter,
+}
+
+impl ValidatorRewards {
+    fn new(registry: &Registry) -> Self {
+        let opts = |name: &str, help: &str| Opts::new(format!("nym_api_validator_rewards_{name}"), help);
+        Self {
+            paid: register(registry, IntCounter::with_opts(opts("paid_total", "base units paid"))),
+            unpaid: register(registry, IntGauge::with_opts(opts("unpaid", "payments that are owed"))),
+            failures: register(registry, IntCounter::with_opts(opts("failures_total", "attempts that failed"))),
+        }
+    }
+}
+
+/// How the mixnet's epochs are turned.
+#[derive(Clone, Debug)]
+pub struct EpochMetrics {
+    /// The current epoch, counted since the network began.
+    pub current: IntGauge,
+    /// Seconds since it should have ended.
+    pub overdue: IntGauge,
+    /// Gas of this member's transitions.
+    pub gas: IntCounter,
+    /// Its attempts that failed.
+    pub failures: IntCounter,
+    /// Of the last 24 epochs, those that it could not audit.
+    pub unaudited: IntGauge,
+    /// What it found in the others, by rewarder and verdict.
+    pub findings: IntGaugeVec,
+}
+
+impl EpochMetrics {
+    fn new(registry: &Registry) -> Self {
+        let opts = |name: &str, help: &str| Opts::new(format!("nym_api_epoch_{name}"), help);
+        let gauge = |name, help| register(registry, IntGauge::with_opts(opts(name, help)));
+        let counter = |name, help| register(registry, IntCounter::with_opts(opts(name, help)));
+        let findings = opts("findings", "of the audits of the last 24 epochs");
+        Self {
+            current: gauge("current", "the mixnet's epoch, counted since the network began"),
+            overdue: gauge("overdue_seconds", "since the current epoch should have ended"),
+            gas: counter("gas_total", "used by this member to turn epochs"),
+            failures: counter("failures_total", "attempts of this member that failed"),
+            unaudited: gauge("audits_missing", "of the last 24 epochs"),
+            findings: register(registry, IntGaugeVec::new(findings, &["rewarder", "verdict"])),
+        }
+    }
+}
+
 impl Metrics {
     /// All at zero.
     pub fn new() -> Self {
@@ -103,6 +202,7 @@ impl Metrics {
                 &registry,
                 IntGauge::new("nym_api_keys_in_service_epoch", "epoch of the keys in service, -1 before the first"),
             ),
+            epochs: EpochMetrics::new(&registry),
             issued: counters("ticketbooks_issued_total", "ticketbooks signed", "type"),
             repeated_signatures: counter("signatures_repeated_total", "answers repeated to the same request"),
             blacklisted_requests: counter("blacklisted_requests_total", "requests under blacklisted keys"),
@@ -132,6 +232,8 @@ impl Metrics {
                 &registry,
                 IntGauge::new("nym_api_nodes_described", "bonded nodes that are listed"),
             ),
+            scores: Scores::new(&registry),
+            validator_rewards: ValidatorRewards::new(&registry),
             requests: register(
                 &registry,
                 HistogramVec::new(

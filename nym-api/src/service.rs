@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
+use nym_epochs::mixnet_of;
 use nym_network::Network;
-use nyxd_client::{ClientError, Ledger, QuorumContracts};
+use nyxd_client::network_monitors::NetworkMonitors;
+use nyxd_client::{ClientError, Ledger, QuorumContracts, parse_address};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
@@ -20,16 +22,19 @@ use crate::config::{Config, ConfigError};
 use crate::context::Context;
 use crate::directory::Directory;
 use crate::dkg::CeremonyError;
+use crate::epochs::Rewarder;
 use crate::http::{self, Access};
 use crate::identity::{self, IdentityError};
 use crate::keys::{Generations, KeyError, KeyFollower};
 use crate::memory::Memory;
 use crate::metrics::Metrics;
+use crate::monitor::Monitor;
 use crate::node;
 use crate::shutdown::Shutdown;
 use crate::spending::SpentTickets;
 use crate::status::Status;
 use crate::storage::{Storage, StorageError};
+use crate::validator_rewarder::{RewarderError, ValidatorRewarder};
 use crate::vitals::Vitals;
 pub(crate) use roles::Roles;
 
@@ -65,6 +70,9 @@ pub enum ServiceError {
     /// Records of key generations.
     #[error(transparent)]
     Ceremony(#[from] CeremonyError),
+    /// What is owed to validators and signers.
+    #[error(transparent)]
+    Rewarder(#[from] RewarderError),
     /// The address is taken or not this machine's.
     #[error("cannot serve HTTP at {address}: {source}; choose another {setting}")]
     Bind {
@@ -120,6 +128,28 @@ impl Service {
                     return Err(ServiceError::Silence(error));
                 }
                 tracing::warn!(%error, "the chain does not answer; serving with the keys of before");
+            }
+            if let Some(address) = &network.details.contracts.network_monitors_contract_address {
+                let contract = NetworkMonitors::new(ledger.clone(), parse_address(address, ledger.prefix())?);
+                let (stress, pause) = (handle.roles.stress.clone(), config.network_monitor.debug.exchange_rate);
+                handle.tasks.push(tokio::spawn(stress.run(contract, pause, handle.shutdown.clone())));
+            }
+            if config.validator_rewarder.enabled {
+                let rewarder =
+                    ValidatorRewarder::open(&config, network, handle.roles.context.clone(), &handle.metrics)?;
+                handle.tasks.push(tokio::spawn(rewarder.run(handle.shutdown.clone())));
+            }
+            if config.rewarding.enabled {
+                let history = node::connect(&config, network)?;
+                let rewarder = Arc::new(Rewarder {
+                    mixnet: mixnet_of(network, ledger.clone())?,
+                    dkg: QuorumContracts::of(network, history.clone())?.dkg,
+                    history,
+                    roles: handle.roles.clone(),
+                    metrics: handle.metrics.epochs.clone(),
+                    look: config.rewarding.debug.epoch_polling_rate,
+                });
+                handle.tasks.push(tokio::spawn(rewarder.run(handle.shutdown.clone())));
             }
             if config.ecash_signer.enabled && ledger.sender().is_some() {
                 let ceremonies = ceremonies::start(&config, network, ledger, &handle, is_silent).await?;
@@ -180,7 +210,7 @@ impl Service {
             allow_illegal_ips,
             config.directory_file(),
         )?;
-        let roles = Roles::open(&context, &chain, &storage, &metrics, settings, directory).await?;
+        let roles = Roles::open(&context, &chain, &storage, &metrics, &config, directory).await?;
         let base = &config.base;
         let access =
             Access { proxies: base.reverse_proxies.clone(), metrics: metrics.clone(), shutdown: shutdown.clone() };
@@ -196,6 +226,13 @@ impl Service {
             metrics_address = address;
         }
         let mut tasks = roles.spawn(&storage, settings, &shutdown);
+        if let Some(network) = network {
+            let (look, monitor) = (settings.quorum_polling_rate, &config.network_monitor);
+            tasks.push(tokio::spawn(roles.scores.clone().run(look, monitor.debug.exchange_rate, shutdown.clone())));
+            if monitor.enabled {
+                tasks.push(tokio::spawn(Monitor::new(&roles, &metrics, monitor, network).run(look, shutdown.clone())));
+            }
+        }
         let vitals = Vitals {
             chain,
             storage: storage.clone(),

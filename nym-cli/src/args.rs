@@ -23,7 +23,8 @@ use crate::{CliError, Format, SecretSource, Session, mixnet::NodeName, output::O
 
 const AFTER_HELP: &str = "\
 Exit codes: 0 done, 2 wrong arguments, 3 network unknown or incomplete, 4 mnemonic or key unusable, 5 node does not
-answer, 6 refused (nothing paid), 7 failed in its block (fee paid), 8 outcome unknown, 9 unusable input, 10 not found.";
+answer, 6 refused (nothing paid), 7 failed in its block (fee paid), 8 outcome unknown, 9 unusable input, 10 not found,
+11 does not recompute.";
 
 /// Accounts, nodes, delegations and contracts of a Nym network.
 #[derive(Debug, Parser)]

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use nym_epochs::EpochError;
 use nym_keyfiles::FileError;
 use nym_network::NetworkError;
 use nym_ticketbooks::TicketbookError;
@@ -31,6 +32,8 @@ pub enum ExitCode {
     Input,
     /// 10: what was asked for is not there.
     NotFound,
+    /// 11: what was recomputed differs from what was said or paid.
+    Difference,
 }
 
 impl ExitCode {
@@ -46,6 +49,7 @@ impl ExitCode {
             Self::Unknown => 8,
             Self::Input => 9,
             Self::NotFound => 10,
+            Self::Difference => 11,
         }
     }
 }
@@ -62,6 +66,12 @@ pub enum CliError {
     /// Ticketbooks: buying, keeping, spending.
     #[error(transparent)]
     Ticketbook(#[from] TicketbookError),
+    /// Scores or an epoch cannot be checked.
+    #[error(transparent)]
+    Epoch(#[from] EpochError),
+    /// They were checked, and do not hold.
+    #[error("there is a difference:\n{0}")]
+    Difference(String),
     /// A contract's address is not known.
     #[error("the network {network:?} has no {contract} contract: set {variable} in its env file{}", flag.map(|flag| format!(" or pass {flag}")).unwrap_or_default())]
     NoContract {
@@ -162,7 +172,12 @@ impl CliError {
     pub fn exit_code(&self) -> ExitCode {
         match self {
             Self::Network(_) | Self::NoContract { .. } => ExitCode::Network,
-            Self::Client(error) => exit_code_of(error),
+            Self::Client(error) | Self::Epoch(EpochError::Chain(error)) => exit_code_of(error),
+            Self::Epoch(EpochError::NotRecorded(_) | EpochError::NotOver { .. } | EpochError::UnknownNode(_)) => {
+                ExitCode::NotFound
+            }
+            Self::Epoch(_) => ExitCode::Node,
+            Self::Difference(_) => ExitCode::Difference,
             Self::Ticketbook(error) => ticketbook_exit_code_of(error),
             Self::NoMnemonic | Self::Mnemonic { .. } | Self::ClientSecret { .. } | Self::KeyFile { .. } => {
                 ExitCode::Secret

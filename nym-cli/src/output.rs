@@ -54,6 +54,11 @@ impl Output {
         Self { text, ..self }
     }
 
+    /// The result of a check: a failure with the same text, unless it holds.
+    pub(crate) fn if_it_holds(self, holds: bool) -> Result<Self, CliError> {
+        if holds { Ok(self) } else { Err(CliError::Difference(self.text)) }
+    }
+
     pub(crate) fn print(self, format: Format) -> String {
         match format {
             Format::Text => self.text,

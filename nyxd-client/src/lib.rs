@@ -33,6 +33,7 @@ pub mod group;
 mod ledger;
 pub mod mixnet;
 pub mod multisig;
+pub mod network_monitors;
 mod paging;
 mod quorum;
 mod rpc;

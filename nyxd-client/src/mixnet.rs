@@ -7,6 +7,7 @@ mod bonding;
 mod lists;
 mod queries;
 mod rewarded_set;
+mod rewarders;
 mod transactions;
 
 pub use bonding::{Bonding, UnsignedBonding, check_host, cost_params};

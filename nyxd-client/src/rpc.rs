@@ -14,6 +14,7 @@ mod pending;
 mod sequence;
 mod signing;
 mod transactions;
+mod validators;
 mod wasm;
 
 pub use accounts::Account;
@@ -24,4 +25,5 @@ pub use messages::{Instantiation, bank_send, execute_contract};
 pub use pending::PendingTransaction;
 pub use signing::{Gas, SigningClient};
 pub use transactions::{Transaction, TransactionEvent};
+pub use validators::{ConsensusAddress, Precommits};
 pub use wasm::{Code, ContractHistoryEntry, ContractInfo, RawEntry};

@@ -105,6 +105,16 @@ impl Asker {
         Err(failure)
     }
 
+    /// What a node's clock shows: the `Date` of an answer.
+    pub async fn date(&self, node: &NymNode) -> Option<String> {
+        for base in places(node, self.is_local) {
+            if let Ok(answer) = self.http.get(format!("{base}api/v1/roles")).send().await {
+                return answer.headers().get("date")?.to_str().ok().map(str::to_owned);
+            }
+        }
+        None
+    }
+
     /// All that a node signs, and what it says there. Published nodes sign addresses and keys only.
     ///
     /// # Errors
@@ -208,7 +218,8 @@ fn places(node: &NymNode, is_local: bool) -> Vec<Url> {
     places.iter().filter_map(|place| place.parse().ok()).collect()
 }
 
-fn is_allowed(address: IpAddr, is_local: bool) -> bool {
+/// Whether nodes may be at an address: one of the public internet, or a private one in a network that `is_local`.
+pub fn is_allowed(address: IpAddr, is_local: bool) -> bool {
     let address = address.to_canonical();
     let is_nowhere = match address {
         // This network, protocol assignments, benchmarks, reserved.

@@ -62,7 +62,7 @@ impl Chain {
         self.agreed(&|mixnet| Box::pin(async move { read_registry(&mixnet).await })).await
     }
 
-    async fn agreed<T: PartialEq>(
+    pub(crate) async fn agreed<T: PartialEq>(
         &self,
         read: &(dyn Fn(Mixnet) -> BoxFuture<'static, Read<T>> + Sync),
     ) -> Result<(T, Confirmation), TopologyError> {

@@ -18,6 +18,7 @@
 //! # }
 //! ```
 
+mod agents;
 mod asking;
 mod chain;
 mod descriptions;
@@ -27,7 +28,8 @@ mod known;
 mod sources;
 mod topology;
 
-pub use asking::{Asker, AskingError, Found, is_private};
+pub use agents::Agents;
+pub use asking::{Asker, AskingError, Found, is_allowed, is_private};
 pub use error::TopologyError;
 pub use follower::{Follower, Settings};
 pub use sources::{ChainSource, Sources};

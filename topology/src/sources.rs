@@ -21,16 +21,19 @@ pub struct ChainSource {
     pub endpoints: Vec<Url>,
     /// The mixnet contract.
     pub contract: AccountId,
+    /// The network-monitors contract, if there is one.
+    pub monitors: Option<AccountId>,
 }
 
 impl ChainSource {
-    /// The registry at this address.
+    /// The contracts at these addresses.
     ///
     /// # Errors
-    /// When it is none.
-    pub fn new(endpoints: Vec<Url>, contract: &str) -> Result<Self, TopologyError> {
+    /// When one is none.
+    pub fn new(endpoints: Vec<Url>, contract: &str, monitors: Option<&str>) -> Result<Self, TopologyError> {
         let prefix = contract.rsplit_once('1').map_or("", |(prefix, _)| prefix);
-        Ok(Self { endpoints, contract: parse_address(contract, prefix)? })
+        let monitors = monitors.map(|monitors| parse_address(monitors, prefix)).transpose()?;
+        Ok(Self { endpoints, contract: parse_address(contract, prefix)?, monitors })
     }
 }
 
@@ -45,7 +48,8 @@ impl Sources {
             distinct(listed.chain(details.endpoints.iter().filter_map(|endpoint| endpoint.api_url.as_ref())));
         let endpoints = distinct(details.endpoints.iter().map(|endpoint| &endpoint.nyxd_url));
         let contract = details.contracts.mixnet_contract_address.as_ref().filter(|_| !endpoints.is_empty());
-        let chain = contract.map(|contract| ChainSource::new(endpoints, contract)).transpose()?;
+        let monitors = details.contracts.network_monitors_contract_address.as_deref();
+        let chain = contract.map(|contract| ChainSource::new(endpoints, contract, monitors)).transpose()?;
         if nym_apis.is_empty() && chain.is_none() {
             return Err(TopologyError::NoSource);
         }

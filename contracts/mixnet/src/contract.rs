@@ -14,7 +14,7 @@ use crate::types::{
 use crate::vesting::Party;
 use crate::{
     admin, delegations, epochs, funds, handover, intervals, key_rotation, nodes, params, payments, pledges, queries,
-    removals, rewards, roles, settings, undo, versions, vesting,
+    removals, rewarders, rewards, roles, settings, undo, versions, vesting,
 };
 #[cfg(feature = "entry-points")]
 use cosmwasm_std::entry_point;
@@ -167,6 +167,10 @@ const fn takes_funds(msg: &ExecuteMsg) -> bool {
 #[inline(never)]
 fn execute_addition(deps: DepsMut, env: &Env, info: MessageInfo, msg: ExecuteMsg) -> Result<Response, ContractError> {
     match msg {
+        ExecuteMsg::TakeEpochTransition { epoch, sheet } => {
+            rewarders::take_epoch_transition(deps, env, &info, epoch, sheet)
+        }
+        ExecuteMsg::UpdateRewarders(update) => rewarders::update_rewarders(deps, &info, &update),
         ExecuteMsg::WithdrawUnpaid { owner } => payments::withdraw_unpaid(deps, &info, owner.as_deref()),
         ExecuteMsg::ReturnDelegations { node_id, limit } => removals::return_delegations(deps, env, node_id, limit),
         ExecuteMsg::RemoveNymNode { node_id } => removals::remove_nym_node(deps, env, &info, node_id),

@@ -1,44 +1,48 @@
 //! The transition from one epoch to the next (`docs/protocol/mixnet-contract.md` §8.2–§8.4):
-//! rewards, queued requests, roles. One account performs all of it.
+//! rewards, queued requests, roles. One account at a time performs it.
 
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::queue::ensure_epoch_in_progress;
 use crate::state::{
-    ACTIVE_BUCKET, CUMULATIVE_EPOCH_WORK, EPOCH_STATUS, INTERVAL, PENDING_POOL_CHANGE, REWARDING_PARAMS,
+    ACTIVE_BUCKET, CUMULATIVE_EPOCH_WORK, EPOCH_STATUS, HOLDER, INTERVAL, PENDING_POOL_CHANGE, REWARDING_PARAMS,
     ROLES_METADATA, STATE,
 };
-use crate::types::{EpochState, EpochStatus, Interval, PendingPoolChange, RewardedSetMetadata, Role};
-use crate::{execution, intervals, queue};
+use crate::types::{EpochId, EpochState, EpochStatus, Interval, PendingPoolChange, RewardedSetMetadata, Role};
+use crate::{execution, intervals, queue, rewarders};
 use cosmwasm_std::{Addr, Decimal, DepsMut, Env, Event, MessageInfo, Response, Storage};
 
 /// Begins the transition.
 #[inline(never)]
 pub(crate) fn begin_epoch_transition(deps: DepsMut, env: &Env, info: &MessageInfo) -> Result<Response, ContractError> {
-    if info.sender != STATE.load(deps.storage)?.rewarding_validator_address {
-        return Err(ContractError::Unauthorized);
-    }
+    ensure_sole_rewarder(deps.storage, &info.sender)?;
     let interval = INTERVAL.load(deps.storage)?;
     ensure_epoch_over(&interval, env)?;
     ensure_epoch_in_progress(deps.storage)?;
 
-    let epoch = interval.current_epoch_absolute_id();
-    let active = ACTIVE_BUCKET.load(deps.storage)?;
-    let next_set = RewardedSetMetadata::empty(epoch.saturating_add(1));
-    ROLES_METADATA.save(deps.storage, active.other().storage_byte(), &next_set)?;
-    CUMULATIVE_EPOCH_WORK.save(deps.storage, &Decimal::zero())?;
+    let mut response = Response::new();
+    let state = begin(deps.storage, interval.current_epoch_absolute_id(), &mut response)?;
+    EPOCH_STATUS.save(deps.storage, &EpochStatus { being_advanced_by: info.sender.clone(), state })?;
+    Ok(response)
+}
 
-    let final_node_id = ROLES_METADATA.load(deps.storage, active.storage_byte())?.highest_rewarded_id();
-    let state = if final_node_id == 0 {
-        EpochState::ReconcilingEvents
-    } else {
-        EpochState::Rewarding { last_rewarded: 0, final_node_id }
-    };
-    let status = EpochStatus { being_advanced_by: info.sender.clone(), state };
-    EPOCH_STATUS.save(deps.storage, &status)?;
-    Ok(Response::new().add_event(
-        Event::new(events::BEGINNING_EPOCH_TRANSITION).add_attribute(attributes::CURRENT_EPOCH, epoch.to_string()),
-    ))
+/// Prepares the transition out of `epoch`, reports that in `response`, and returns its first state.
+pub(crate) fn begin(
+    storage: &mut dyn Storage,
+    epoch: EpochId,
+    response: &mut Response,
+) -> Result<EpochState, ContractError> {
+    let active = ACTIVE_BUCKET.load(storage)?;
+    let next_set = RewardedSetMetadata::empty(epoch.saturating_add(1));
+    ROLES_METADATA.save(storage, active.other().storage_byte(), &next_set)?;
+    CUMULATIVE_EPOCH_WORK.save(storage, &Decimal::zero())?;
+    let event = Event::new(events::BEGINNING_EPOCH_TRANSITION);
+    response.events.push(event.add_attribute(attributes::CURRENT_EPOCH, epoch.to_string()));
+
+    Ok(match ROLES_METADATA.load(storage, active.storage_byte())?.highest_rewarded_id() {
+        0 => EpochState::ReconcilingEvents,
+        final_node_id => EpochState::Rewarding { last_rewarded: 0, final_node_id },
+    })
 }
 
 /// Executes queued requests, at most `limit` of them.
@@ -118,13 +122,23 @@ pub(crate) fn ensure_advancing_epoch(
     if *sender == status.being_advanced_by {
         return Ok(status);
     }
-    if *sender != STATE.load(storage)?.rewarding_validator_address {
-        return Err(ContractError::Unauthorized);
-    }
-    if !INTERVAL.load(storage)?.is_transition_late(env.block.time.seconds()) {
+    ensure_sole_rewarder(storage, sender)?;
+    // What follows a holder's record is taken for its doing, so nobody steps in without a record.
+    if HOLDER.exists(storage) || !INTERVAL.load(storage)?.is_transition_late(env.block.time.seconds()) {
         return Err(ContractError::RewardingValidatorMismatch { current: status.being_advanced_by });
     }
     status.being_advanced_by = sender.clone();
     EPOCH_STATUS.save(storage, &status)?;
     Ok(status)
+}
+
+/// The sender is the rewarding validator, and no group has taken its place.
+fn ensure_sole_rewarder(storage: &dyn Storage, sender: &Addr) -> Result<(), ContractError> {
+    if rewarders::settings(storage)?.group.is_some() {
+        return Err(ContractError::GroupTurnsEpochs);
+    }
+    if *sender != STATE.load(storage)?.rewarding_validator_address {
+        return Err(ContractError::Unauthorized);
+    }
+    Ok(())
 }

@@ -23,6 +23,22 @@ pub enum ContractError {
     Unauthorized,
     #[error("{current} is turning this epoch: it has to finish, or be late by the length of an epoch or an hour")]
     RewardingValidatorMismatch { current: Addr },
+    #[error("only a rewarder may do this: 'get_epoch_transition' lists them")]
+    NoRewarder,
+    #[error("a group turns the epochs: its members send 'take_epoch_transition'")]
+    GroupTurnsEpochs,
+    #[error("it is the sender's turn from {from} on (seconds since 1970)")]
+    OutOfTurn { from: u64 },
+    #[error("the current epoch is {current}")]
+    OtherEpoch { current: EpochId },
+    #[error("the hash of a sheet has 64 hex digits in lower case")]
+    MalformedSheetHash,
+    #[error("stagger and term last from 1 to 3600 seconds")]
+    WaitOutOfRange,
+    #[error("the next reward is that of node {node_id}, with the work factor {work}")]
+    OtherRewardDue { node_id: NodeId, work: Decimal },
+    #[error("node {node_id} has a role already")]
+    SecondRole { node_id: NodeId },
     #[error("cannot migrate: {0}")]
     FailedMigration(#[from] MigrationError),
 

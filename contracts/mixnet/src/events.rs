@@ -42,6 +42,14 @@ pub const FAILED_PAYMENT: &str = "v2_failed_payment";
 pub const WITHDRAW_UNPAID: &str = "v2_withdraw_unpaid";
 /// The transition to the next epoch began.
 pub const BEGINNING_EPOCH_TRANSITION: &str = "v2_beginning_epoch_transition";
+/// The admin said who the rewarders are.
+pub const REWARDERS_UPDATE: &str = "v2_rewarders_update";
+/// A step of the transition out of an epoch. The number is part of the name, so that one look into a node's index, for this
+/// name with the contract's address, finds them all and nothing that another contract has made up.
+#[must_use]
+pub fn epoch_record(epoch: crate::types::EpochId) -> String {
+    format!("v2_epoch_record_{epoch}")
+}
 /// A node was rewarded, or not and why.
 pub const NODE_REWARDING: &str = "v2_node_rewarding";
 /// Queued requests are about to be executed.
@@ -97,6 +105,10 @@ pub mod attributes {
     pub const UPDATED_COST_PARAMS: &str = "updated_mixnode_cost_params";
     /// A node's `total_unit_reward`.
     pub const UNIT_REWARD: &str = "unit_reward";
+    /// [`crate::types::Rewarders`] as JSON.
+    pub const REWARDERS: &str = "rewarders";
+    /// [`crate::types::EpochRecord`] as JSON.
+    pub const RECORD: &str = "record";
     /// Number of the epoch that ends.
     pub const CURRENT_EPOCH: &str = "current_epoch";
     /// Number of the epoch that begins.

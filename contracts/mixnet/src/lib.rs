@@ -43,6 +43,7 @@ mod pledges;
 mod queries;
 mod queue;
 mod removals;
+mod rewarders;
 mod roles;
 mod settings;
 mod undo;

@@ -4,6 +4,7 @@ mod execute;
 mod query;
 mod responses;
 mod tracking;
+mod tree;
 
 pub use execute::{
     DelegatorOnBehalf, ExecuteMsg, InstantiateMsg, LegacyGatewayConfig, LegacyMixNodeConfig, MigrateMsg, OnBehalf,

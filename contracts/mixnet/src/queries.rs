@@ -135,6 +135,9 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
         | QueryMsg::GetUnpaid { .. }
         | QueryMsg::GetUnpaidPaged { .. }
         | QueryMsg::GetUnpaidVested { .. }
+        | QueryMsg::GetRewarders {}
+        | QueryMsg::GetEpochTransition {}
+        | QueryMsg::GetWorkFactors {}
         | QueryMsg::GetOfferedAdmin {}) => payments::answer_addition(deps, env, &addition),
         legacy => return legacy::answer(deps, legacy),
     };

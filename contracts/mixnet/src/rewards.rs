@@ -1,9 +1,11 @@
 //! Rewards: how much a node earns, who gets it, and how it is paid out.
 
 mod account;
+mod due;
 mod formula;
 mod messages;
 
+pub(crate) use due::{note_work_due, work_due};
 pub use formula::{
     ArithmeticError, RewardDistribution, WorkFactors, decimal, epoch_reward_budget, stake_saturation_point,
     work_factors,

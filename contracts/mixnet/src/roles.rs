@@ -4,9 +4,12 @@
 use crate::epochs::{advance_epoch, ensure_advancing_epoch};
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::state::{ACTIVE_BUCKET, EPOCH_STATUS, REWARDING_PARAMS, ROLES, ROLES_METADATA};
+use crate::rewarders::record;
+use crate::state::{
+    ACTIVE_BUCKET, EPOCH_STATUS, HOLDER, INTERVAL, LAST_TURNED_AT, REWARDING_PARAMS, ROLES, ROLES_METADATA, bonds,
+};
 use crate::types::{
-    EpochState, EpochStatus, NodeId, RewardedSetMetadata, Role, RoleAssignment, RoleBucket, RoleMetadata,
+    EpochRecord, EpochState, EpochStatus, NodeId, RewardedSetMetadata, Role, RoleAssignment, RoleBucket, RoleMetadata,
 };
 use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
 
@@ -39,11 +42,18 @@ pub(crate) fn assign_roles(
     }
     let num_nodes = ensure_role_count(deps.storage, role, &nodes)?;
     save(deps.storage, role, &nodes, num_nodes)?;
-    let response = Response::new().add_event(
+    let mut response = Response::new().add_event(
         Event::new(events::ROLE_ASSIGNMENT)
             .add_attribute(attributes::ROLE, role.to_string())
             .add_attribute(attributes::NODE_COUNT, num_nodes.to_string()),
     );
+    if HOLDER.exists(deps.storage) {
+        response.events.push(check_and_record(deps.storage, RoleAssignment { role, nodes })?);
+        if role.next().is_none() {
+            HOLDER.remove(deps.storage);
+            LAST_TURNED_AT.save(deps.storage, &env.block.time.seconds())?;
+        }
+    }
 
     if let Some(next) = role.next() {
         let state = EpochState::RoleAssignment { next };
@@ -53,6 +63,27 @@ pub(crate) fn assign_roles(
     let filled = ACTIVE_BUCKET.load(deps.storage)?.other();
     ACTIVE_BUCKET.save(deps.storage, &filled)?;
     Ok(response.add_events(advance_epoch(deps.storage, status)?))
+}
+
+/// A holder gives roles to bonded nodes only, and one to each.
+#[inline(never)]
+fn check_and_record(storage: &dyn Storage, assignment: RoleAssignment) -> Result<Event, ContractError> {
+    let (bucket, bonds) = (ACTIVE_BUCKET.load(storage)?.other().storage_byte(), bonds());
+    let mut placed = Vec::new();
+    for earlier in Role::IN_ORDER_OF_ASSIGNMENT.into_iter().take_while(|role| *role != assignment.role) {
+        placed.extend(ROLES.load(storage, (bucket, earlier.storage_byte()))?);
+    }
+    for &node_id in &assignment.nodes {
+        if !bonds.has(storage, node_id) {
+            return Err(ContractError::NymNodeBondNotFound { node_id });
+        }
+        if placed.contains(&node_id) {
+            return Err(ContractError::SecondRole { node_id });
+        }
+        placed.push(node_id);
+    }
+    let sizes = REWARDING_PARAMS.load(storage)?.rewarded_set;
+    Ok(record(INTERVAL.load(storage)?.current_epoch_absolute_id(), &EpochRecord::Assigned { assignment, sizes })?)
 }
 
 fn ensure_role_count(storage: &dyn Storage, role: Role, nodes: &[NodeId]) -> Result<u32, ContractError> {

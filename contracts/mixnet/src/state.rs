@@ -2,10 +2,10 @@
 //! (`docs/protocol/mixnet-contract.md` §6). Names and encodings must not change.
 
 use crate::types::{
-    ContractState, Delegation, DelegationKey, EpochEventId, EpochStatus, HistoricalNymNodeVersion, Interval,
+    ContractState, Delegation, DelegationKey, EpochEventId, EpochStatus, HistoricalNymNodeVersion, Holder, Interval,
     IntervalEventId, KeyRotationState, NextIntervalConfig, NodeId, NodeRewarding, Nonce, NymNodeBond, Payment,
     PendingEpochEventData, PendingIntervalEventData, PendingNodeChanges, PendingPoolChange, RewardedSetMetadata,
-    RewardingParams, RoleBucket, UnbondedNymNode,
+    Rewarders, RewardingParams, RoleBucket, UnbondedNymNode, WorkFactor,
 };
 use cosmwasm_std::{Addr, Coin, Decimal, Empty};
 use cw_controllers::Admin;
@@ -20,6 +20,14 @@ pub const STATE: Item<ContractState> = Item::new("state");
 
 /// The state of the epoch.
 pub const EPOCH_STATUS: Item<EpochStatus> = Item::new("ces");
+/// Who may turn epochs; absent until the admin says so.
+pub const REWARDERS: Item<Rewarders> = Item::new("rewarders");
+/// Who has taken the transition that is under way.
+pub const HOLDER: Item<Holder> = Item::new("holder");
+/// When the last transition with a holder ended, in Unix seconds.
+pub const LAST_TURNED_AT: Item<u64> = Item::new("last_turned_at");
+/// The node that is to be rewarded next and its work, by the node that was rewarded last.
+pub const WORK_DUE: Map<NodeId, (NodeId, WorkFactor)> = Map::new("due");
 /// The current interval and epoch. Read raw by the performance contract.
 pub const INTERVAL: Item<Interval> = Item::new("ci");
 /// Last number given in the epoch queue.

@@ -11,6 +11,7 @@ mod pending;
 mod reward;
 mod role;
 mod settings;
+mod transition;
 mod version;
 
 pub use delegation::{Delegation, DelegationKey, delegation_key};
@@ -39,6 +40,7 @@ pub use settings::{
     DelegationsParams, OperatingCostRange, OperatorsParams, OperatorsParamsUpdate, OutdatedVersionWeights,
     ProfitMarginRange, Range, VersionScoreFormulaParams,
 };
+pub use transition::{Earned, EpochRecord, EpochTransition, Holder, Rewarders, Turn};
 pub use version::{HistoricalNymNodeVersion, HistoricalNymNodeVersionEntry, TotalVersionDifference};
 
 use cosmwasm_std::Decimal;

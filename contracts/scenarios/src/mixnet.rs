@@ -14,6 +14,7 @@ mod nodes;
 mod payments;
 mod refusals;
 mod removals;
+mod rewarders;
 mod storage;
 mod vectors;
 
@@ -48,6 +49,10 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         epochs::key_rotation,
         epochs::catching_up,
         epochs::takeover,
+        rewarders::members_take_turns,
+        rewarders::a_rewarder_that_crawls_is_relieved,
+        rewarders::rewards_and_roles_are_checked,
+        rewarders::an_absurd_set_holds_no_epoch,
         admin::admin_and_validator,
         admin::handover_in_two_steps,
         admin::settings,

@@ -7,11 +7,11 @@ use std::{
 
 use futures::TryStreamExt;
 use nym_api_requests::directory::{NodeRole, SupportedRoles};
+use nym_epochs::Offers;
 use nym_mixnet_contract::types::{NodeId, NymNodeBond};
 use tokio::time::Instant;
 
 use crate::{
-    crank::Abilities,
     error::LocalnetError,
     network::{LOOK, Network},
     steps::Outcome,
@@ -38,20 +38,20 @@ pub async fn complete(network: &Network) -> Result<((), Outcome), LocalnetError>
 
 /// What nodes are able to do: this network's own can mix and have clients, whether or not anybody has asked them yet; of others
 /// the first signer that answers knows it, or nobody.
-pub async fn abilities(network: &Network) -> Result<Abilities, LocalnetError> {
+pub async fn offers(network: &Network) -> Result<Offers, LocalnetError> {
     let own = SupportedRoles { mixnode: true, entry: true, exit_nr: false, exit_ipr: false };
     let operators: BTreeSet<&str> =
         network.accounts.operators.iter().map(|operator| operator.address.as_ref()).collect();
     let bonds: Vec<_> = network.mixnet.nodes().try_collect().await?;
     let is_own = |bond: &&NymNodeBond| operators.contains(bond.owner.as_str());
-    let mut abilities: Abilities = bonds.iter().filter(is_own).map(|bond| (bond.node_id, own)).collect();
+    let mut offers: Offers = bonds.iter().filter(is_own).map(|bond| (bond.node_id, own)).collect();
     for signer in network.signers.iter().filter(|signer| signer.is_running()) {
         if let Ok(list) = signer.api().skimmed_nodes().await {
-            abilities.extend(list.nodes.data.iter().map(|node| (node.node_id, node.supported_roles)));
+            offers.extend(list.nodes.data.iter().map(|node| (node.node_id, node.supported_roles)));
             break;
         }
     }
-    Ok(abilities)
+    Ok(offers)
 }
 
 async fn roles(network: &Network) -> Result<BTreeMap<NodeId, NodeRole>, LocalnetError> {

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use nym_epochs::Transition;
 use nym_sdk::{
     DebugConfig, NymNetworkDetails,
     config::Topology,
@@ -13,7 +14,6 @@ use tokio::time::{Instant, timeout};
 
 use super::bandwidth::paying;
 use crate::{
-    crank::Turn,
     error::LocalnetError,
     network::{LOOK, Network, until},
     node::Node,
@@ -58,13 +58,13 @@ impl Conversation {
     pub async fn change_keys(
         &mut self,
         network: &Network,
-        turn: impl Future<Output = Result<Turn, LocalnetError>>,
+        turn: impl Future<Output = Result<Transition, LocalnetError>>,
     ) -> Result<((), Outcome), LocalnetError> {
         let recipient = *self.asked.nym_address();
         let (asking, asked) = (&self.asking, &mut self.asked);
         let mut sent = 0;
         let changed = async {
-            let epoch = turn.await?.ended_epoch + 1;
+            let epoch = turn.await?.epoch + 1;
             let rotation = Some(network.mixnet.key_rotation_state().await?.rotation_id(epoch));
             let all_know = async || {
                 let announced = join_all(network.nodes.iter().map(Node::key_rotation)).await;

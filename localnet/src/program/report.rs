@@ -35,8 +35,6 @@ struct Report<'a> {
     signers: Vec<SignerReport<'a>>,
     /// The nodes.
     nodes: Vec<NodeReport<'a>>,
-    /// Seed of the role selection.
-    seed: u64,
     /// All that was done and checked.
     steps: Vec<Step>,
     /// True if every step held.
@@ -121,7 +119,6 @@ pub fn write(network: &Network, walked_through: bool, file: &Path) -> Result<(),
         mnemonics: accounts().map(|(role, account)| (role, account.mnemonic.to_string())).collect(),
         signers: signers(network),
         nodes: network.nodes.iter().map(node).collect(),
-        seed: network.seed,
         steps: network.steps(),
         ok: walked_through && network.steps.check().is_ok(),
     };

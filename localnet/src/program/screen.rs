@@ -12,10 +12,11 @@ use futures::future::join_all;
 use nym_mixnet_contract::types::{NodeId, NymNodeDetails, Role};
 
 use super::{
+    epochs::Roles,
     quorum::Standing,
     traffic::{Meter, Traffic},
 };
-use crate::{crank::Roles, node::Node, steps::Step};
+use crate::{node::Node, steps::Step};
 
 /// What is drawn fits the smallest usual terminal, with a line for the cursor: what wraps or scrolls could not be erased.
 const COLUMNS: usize = 80;

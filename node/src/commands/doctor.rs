@@ -2,7 +2,7 @@
 
 use super::Instance;
 use super::identity::{data, identity};
-use super::run::is_public;
+use super::run::{NO_TERMS, is_public};
 use super::settings::{Settings, USUAL_HTTP_PORT};
 use anyhow::Context;
 use ed25519_dalek::SigningKey;
@@ -22,6 +22,8 @@ use tokio::time::timeout;
 
 /// Nodes' requests are refused when clocks differ by more.
 const CLOCK_TOLERANCE: i64 = 30;
+/// In hundredths. Below it a node has less than half the chance of a role.
+const GOOD_SCORE: u8 = 97;
 /// For a connection to this machine.
 const PATIENCE: Duration = Duration::from_secs(3);
 
@@ -71,10 +73,11 @@ pub(super) async fn check_up(instance: &Instance) -> anyhow::Result<ExitCode> {
             Some(Err(reason)) => checks.bad("reachable", format!("{url} could not ask this node: {reason}")),
             None => checks.good("reachable", format!("{url} asked this node less than a minute ago")),
         }
-        if let Some(node_id) = check_bond(&api, &settings, &name, &mut checks).await
-            && let Err(error) = check_stake(&settings, node_id, &mut checks).await
-        {
-            checks.doubtful("stake", format!("not known: {error}"));
+        if let Some(node_id) = check_bond(&api, &settings, &name, &mut checks).await {
+            if let Err(error) = check_stake(&settings, node_id, &mut checks).await {
+                checks.doubtful("stake", format!("not known: {error}"));
+            }
+            check_score(&api, &settings, node_id, &mut checks).await;
         }
         match Standing::ask(&api, name.clone()).await {
             Ok(standing) if standing.is_listed() => checks.good("listed", standing),
@@ -94,6 +97,19 @@ pub(super) async fn check_up(instance: &Instance) -> anyhow::Result<ExitCode> {
     Ok(if checks.failed { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
 
+async fn check_score(api: &NymApiClient, settings: &Settings, node_id: u32, checks: &mut Checks) {
+    match api.score(node_id).await.map(|said| (said.score, said.configuration)) {
+        Err(error) => checks.doubtful("score", format!("not known: {error}")),
+        Ok((None, _)) if !settings.host.accepted_operator_terms_and_conditions => checks.bad("score", NO_TERMS),
+        Ok((None, _)) => checks.good("score", "not measured yet: that takes an epoch"),
+        Ok((_, Some(configuration))) if configuration.no_terms => checks.bad("score", NO_TERMS),
+        Ok((Some(score), _)) if score.get() >= GOOD_SCORE => checks.good("score", score),
+        Ok((Some(score), _)) => {
+            checks.doubtful("score", format!("{score}: `nym-cli mixnet query score {node_id}` says why"))
+        }
+    }
+}
+
 fn own_version() -> String {
     format!("nym-node {}, compatible with release {COMPATIBLE_RELEASE}", env!("CARGO_PKG_VERSION"))
 }
@@ -102,7 +118,7 @@ fn own_version() -> String {
 fn contract(settings: &Settings) -> anyhow::Result<Mixnet> {
     let named = settings.mixnet.nyxd_urls.first().zip(settings.mixnet.mixnet_contract_address.as_ref());
     let (url, address) = named.context("set mixnet.nyxd_urls and mixnet.mixnet_contract_address")?;
-    let address = ChainSource::new(Vec::new(), address)?.contract;
+    let address = ChainSource::new(Vec::new(), address, None)?.contract;
     Ok(Mixnet::new(QueryClient::connect(Config::new(url.clone()))?, address))
 }
 

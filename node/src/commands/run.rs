@@ -18,6 +18,10 @@ use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
 use tokio::signal::unix::{SignalKind, signal};
 
+/// What an operator is told who has not accepted the terms.
+pub(super) const NO_TERMS: &str = "this node's score is 0 and it earns nothing until it runs with \
+    --accept-operator-terms-and-conditions; --write-changes remembers that";
+
 #[derive(Debug, Args)]
 pub(super) struct Run {
     #[command(flatten)]
@@ -75,12 +79,17 @@ impl Run {
             std::fs::write(file, format!("{information:#}\n"))
                 .with_context(|| format!("cannot write {}", file.display()))?;
         }
-        let is_text = self.output.map_or_else(|| std::io::stdout().is_terminal(), |output| output == Output::Text);
+        let is_text = self
+            .output
+            .map_or_else(|| self.init_only || std::io::stdout().is_terminal(), |output| output == Output::Text);
         if is_text {
             println!("the node's folder is {}", folder.display());
             if is_new {
                 println!("{}", bonding_command(&settings, &data, env_file.as_deref())?);
             }
+        }
+        if !settings.host.accepted_operator_terms_and_conditions {
+            tracing::warn!("{NO_TERMS}");
         }
         if self.init_only {
             return Ok(());
@@ -143,6 +152,7 @@ fn complete(settings: &mut Settings, env_file: Option<&Path>) -> anyhow::Result<
             mixnet.nyxd_urls = network.endpoints.into_iter().map(|endpoint| endpoint.nyxd_url).collect();
         }
         mixnet.mixnet_contract_address = network.contracts.mixnet_contract_address;
+        mixnet.network_monitors_contract_address = network.contracts.network_monitors_contract_address;
     }
     ensure!(
         is_local || !settings.mixnet.nym_api_urls.is_empty(),
@@ -173,14 +183,7 @@ fn own_address() -> Option<Ipv4Addr> {
 }
 
 pub(super) fn is_public(ip: IpAddr) -> bool {
-    match ip.to_canonical() {
-        IpAddr::V4(ip) => {
-            let is_shared = matches!(ip.octets(), [100, 64..=127, ..]);
-            let is_nowhere = ip.is_unspecified() || ip.is_multicast() || ip.is_broadcast();
-            !(ip.is_loopback() || ip.is_private() || ip.is_link_local() || is_shared || is_nowhere)
-        }
-        IpAddr::V6(ip) => ip.segments()[0] & 0xe000 == 0x2000,
-    }
+    nym_topology::is_allowed(ip, false)
 }
 
 /// Says that the node serves, if systemd has started it (`sd_notify(3)`).

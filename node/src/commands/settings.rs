@@ -58,6 +58,9 @@ pub(super) struct Mixnet {
     /// The registry of nodes on the chain; published nodes have it in the program.
     #[serde(with = "empty_is_none")]
     pub(super) mixnet_contract_address: Option<String>,
+    /// Lists the monitors that test packets are forwarded to.
+    #[serde(with = "empty_is_none")]
+    pub(super) network_monitors_contract_address: Option<String>,
     /// Packets that the node sends to itself; 0 for none.
     pub(super) loops_per_minute: u32,
     pub(super) debug: MixnetDebugging,
@@ -117,6 +120,7 @@ impl Default for Mixnet {
             nym_api_urls: Vec::new(),
             nyxd_urls: Vec::new(),
             mixnet_contract_address: None,
+            network_monitors_contract_address: None,
             loops_per_minute: 60,
             debug: MixnetDebugging::default(),
         }
@@ -195,7 +199,8 @@ impl Settings {
         };
         let port = |port: u16| (port != 0).then_some(port);
         let contract = mixnet.mixnet_contract_address.filter(|_| !mixnet.nyxd_urls.is_empty());
-        let chain = contract.map(|contract| ChainSource::new(mixnet.nyxd_urls, &contract)).transpose()?;
+        let monitors = mixnet.network_monitors_contract_address.as_deref();
+        let chain = contract.map(|contract| ChainSource::new(mixnet.nyxd_urls, &contract, monitors)).transpose()?;
         Ok(Config {
             mode,
             public_ips: host.public_ips,

@@ -1,5 +1,6 @@
 //! Reading packets from connections (2.1, 2.2). Whoever connects only writes.
 
+use super::loss::Loss;
 use super::next_hops::NextHops;
 use super::processor::Received;
 use crate::DropReason;
@@ -30,6 +31,7 @@ const IDLE: Duration = Duration::from_secs(600);
 
 /// Where packets come in.
 pub(crate) struct Ingress {
+    pub(crate) loss: Arc<Loss>,
     key: SecretKey,
     next_hops: Arc<NextHops>,
     data_plane: Arc<DataPlane>,
@@ -45,7 +47,14 @@ impl Ingress {
         data_plane: Arc<DataPlane>,
         is_stopping: watch::Receiver<bool>,
     ) -> Self {
-        Self { key, next_hops, data_plane, strangers: Semaphore::new(MOST_STRANGERS), is_stopping }
+        Self {
+            loss: Arc::default(),
+            key,
+            next_hops,
+            data_plane,
+            strangers: Semaphore::new(MOST_STRANGERS),
+            is_stopping,
+        }
     }
 
     /// Takes packets until the node stops and its callers have hung up.
@@ -123,7 +132,8 @@ impl Ingress {
                 }
                 None => &mut bytes,
             };
-            let (received, rest) = split(frames);
+            let (mut received, rest) = split(frames);
+            self.loss.apply(&mut received, is_from_node);
             self.data_plane.receive(received, arrived, is_from_node).await;
             let rest = rest.inspect_err(|_| self.count_malformed())?;
             frames.drain(..frames.len() - rest);

@@ -2,9 +2,11 @@
 //! encrypts there (2.2).
 
 use super::loops::Ring;
+use nym_api_requests::directory::NoiseKey;
 use nym_node_links::LinkKey;
 use nym_packets::{NoiseVersion, PublicKey};
 use nym_topology::Node;
+use parking_lot::RwLock;
 use std::collections::{HashMap, HashSet};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -17,6 +19,8 @@ pub struct NextHops {
     /// Any address that is not of the public internet will do.
     local: bool,
     listed: watch::Sender<Listed>,
+    /// Of monitors from outside. One that names a node's address changes nothing about that node.
+    agents: RwLock<HashMap<SocketAddr, LinkKey>>,
     /// A packet was for a node that is not listed, or such a node has called.
     missed: AtomicBool,
 }
@@ -36,12 +40,14 @@ struct Listed {
 impl NextHops {
     /// No listed nodes yet.
     pub fn new(local: bool) -> Self {
-        Self { local, listed: watch::Sender::default(), missed: AtomicBool::new(false) }
+        Self { local, listed: watch::Sender::default(), agents: RwLock::default(), missed: AtomicBool::new(false) }
     }
 
     /// Whether packets may go there.
     pub(crate) fn contains(&self, address: SocketAddr) -> bool {
-        let found = self.local && is_local(address.ip()) || self.listed.borrow().keys.contains_key(&canonical(address));
+        let found = self.local && is_local(address.ip())
+            || self.listed.borrow().keys.contains_key(&canonical(address))
+            || self.agents.read().contains_key(&canonical(address));
         if !found {
             self.missed.store(true, Ordering::Relaxed);
         }
@@ -59,6 +65,11 @@ impl NextHops {
         self.listed.send_replace(Listed::new(rotation_id, nodes));
     }
 
+    /// Takes a new list of agents.
+    pub(crate) fn replace_agents(&self, agents: &[(SocketAddr, NoiseKey)]) {
+        *self.agents.write() = agents.iter().map(|(address, key)| (canonical(*address), link_key(*key))).collect();
+    }
+
     /// The ways through the network.
     pub(crate) fn ring(&self) -> Arc<Ring> {
         self.listed.borrow().ring.clone()
@@ -66,12 +77,14 @@ impl NextHops {
 
     /// The keys for links to an address; none if they are plain TCP. One of them is that of the node which answers there.
     pub(crate) fn link_keys(&self, address: SocketAddr) -> Vec<LinkKey> {
-        self.listed.borrow().keys.get(&canonical(address)).cloned().unwrap_or_default()
+        let of_nodes = self.listed.borrow().keys.get(&canonical(address)).cloned();
+        of_nodes.unwrap_or_else(|| self.agents.read().get(&canonical(address)).copied().into_iter().collect())
     }
 
-    /// Whether a listed node calls with this key.
+    /// Whether a listed node or agent calls with this key.
     pub(crate) fn knows_caller(&self, key: &PublicKey) -> bool {
-        let found = self.listed.borrow().callers.contains(key);
+        let found =
+            self.listed.borrow().callers.contains(key) || self.agents.read().values().any(|agent| agent.key == *key);
         if !found {
             self.missed.store(true, Ordering::Relaxed);
         }
@@ -102,10 +115,7 @@ impl Listed {
     fn new(rotation_id: u32, nodes: &[Node]) -> Self {
         let mut listed = Self { ring: Arc::new(Ring::new(rotation_id, nodes)), ..Self::default() };
         for node in nodes {
-            let key = node.noise_key.map(|key| LinkKey {
-                version: NoiseVersion::announced(key.supported_version),
-                key: PublicKey::from_bytes(key.x25519_pubkey),
-            });
+            let key = node.noise_key.map(link_key);
             listed.callers.extend(key.map(|key| key.key));
             for ip in node.ip_addresses.iter().map(IpAddr::to_canonical) {
                 listed.keys.entry(SocketAddr::new(ip, node.mix_port)).or_default().extend(key);
@@ -114,6 +124,10 @@ impl Listed {
         }
         listed
     }
+}
+
+fn link_key(key: NoiseKey) -> LinkKey {
+    LinkKey { version: NoiseVersion::announced(key.supported_version), key: PublicKey::from_bytes(key.x25519_pubkey) }
 }
 
 fn canonical(address: SocketAddr) -> SocketAddr {
@@ -132,7 +146,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
     use super::*;
-    use nym_api_requests::directory::{NodeRole, NoiseKey, SemiSkimmedNode, SkimmedNode, SupportedRoles};
+    use nym_api_requests::directory::{NodeRole, SemiSkimmedNode, SkimmedNode, SupportedRoles};
 
     fn node(ip: &str, noise_key: Option<u8>) -> Node {
         let basic = SkimmedNode {
@@ -183,6 +197,18 @@ mod tests {
         assert!(!next_hops.contains(SocketAddr::new(at("203.0.113.9").ip(), 22)));
         next_hops.replace_list(1, &[]);
         assert!(!next_hops.contains(at("203.0.113.9")));
+    }
+
+    #[test]
+    fn agents_get_packets_while_they_are_listed_and_displace_no_node() {
+        let (next_hops, key) = (NextHops::new(false), NoiseKey { supported_version: 1, x25519_pubkey: [7; 32] });
+        let (agent, plain) = (at("203.0.113.8"), at("203.0.113.9"));
+        next_hops.replace_agents(&[(agent, key), (plain, key)]);
+        next_hops.replace_list(1, &[node("203.0.113.9", None)]);
+        assert!(next_hops.contains(agent) && next_hops.knows_caller(&link_key(key).key));
+        assert_eq!([agent, plain].map(|address| next_hops.link_keys(address)), [vec![link_key(key)], vec![]]);
+        next_hops.replace_agents(&[]);
+        assert!(!next_hops.contains(agent));
     }
 
     #[test]

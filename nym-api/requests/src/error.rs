@@ -87,6 +87,8 @@ codes! {
     Timeout = "timeout",
     /// This API does not know the network's nodes yet. Try again in a few seconds.
     DirectoryIncomplete = "directory-incomplete",
+    /// This API has no such sheet or audit of an epoch.
+    NotArchived = "not-archived",
     /// The network has no mixnet contract, and so no nodes.
     NoMixnet = "no-mixnet",
     /// No such node is bonded.
@@ -95,6 +97,8 @@ codes! {
     UnknownAccount = "unknown-account",
     /// A request in the name of a node that is not signed by it.
     NodeSignature = "wrong-node-signature",
+    /// Results that no orchestrator of the network-monitors contract has signed.
+    UnknownMonitor = "unknown-monitor",
     /// A node's request comes too soon after its last one.
     TooSoon = "too-soon",
     /// The node does not say what it should; the text tells what is wrong.

@@ -10,6 +10,7 @@ mod history;
 mod maintenance;
 mod measurement;
 mod report;
+mod stress;
 #[cfg(test)]
 mod tests;
 mod traffic;
@@ -21,13 +22,13 @@ use std::sync::Arc;
 use nym_contracts_common::Percent;
 use serde::{Deserialize, Serialize};
 
-pub use client::Audit;
 pub use control::{Finding, Misconduct, is_void};
 pub use explanation::{Explanation, Observation, View};
 pub use history::{DayPerformance, DayUptime, HistoricalPerformance, History};
 pub use maintenance::{Maintenance, MaintenanceError};
 pub use measurement::{Configuration, Count, Fault, Hundredths, Measurement};
 pub use report::{MonitorId, Monitors, Report, ReportBody, ReportEntry, ReportError, ReportHash};
+pub use stress::{KnownMonitor, StressBatch, StressResult};
 pub use traffic::{Confidence, Loop, Traffic};
 
 /// Epochs whose reports make a score.
@@ -104,7 +105,7 @@ impl Scores {
         }
         // First the mean over time, then the median over monitors: so each monitor has one vote, also one that reports for
         // epochs in which the others have not (yet).
-        let votes: Vec<_> = counted.values().map(|reports| tallies(reports)).collect();
+        let votes: Vec<_> = counted.values().map(tallies).collect();
         let measured: BTreeSet<u32> = votes.iter().flat_map(BTreeMap::keys).copied().collect();
         let score = |node_id| {
             let of_node: Vec<_> = votes.iter().filter_map(|vote| vote.get(&node_id)).collect();

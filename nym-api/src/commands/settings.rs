@@ -19,6 +19,12 @@ pub(super) struct Settings {
     /// Words of the account. Others on this machine can see arguments: prefer the variable, or the file
     #[arg(long, env = super::MNEMONIC, hide_env_values = true, value_name = "WORDS")]
     mnemonic: Option<Secret>,
+    /// Measure the network's nodes and sign reports
+    #[arg(short = 'm', long, env = "NYMAPI_ENABLE_MONITOR_ARG", num_args = 0..=1, default_missing_value = "true")]
+    enable_monitor: Option<bool>,
+    /// Turn epochs with the other rewarders, and audit them
+    #[arg(short = 'r', long, env = "NYMAPI_ENABLE_REWARDING_ARG", num_args = 0..=1, default_missing_value = "true")]
+    enable_rewarding: Option<bool>,
     /// Where others reach this signer
     #[arg(long, env = "NYMAPI_ANNOUNCE_ADDRESS_ARG", value_name = "URL")]
     announce_address: Option<Url>,
@@ -41,6 +47,7 @@ pub(super) struct Settings {
 
 impl Settings {
     pub(super) fn apply(self, config: &mut Config) {
+        config.rewarding.enabled = self.enable_rewarding.unwrap_or(config.rewarding.enabled);
         let base = &mut config.base;
         if let Some(url) = self.nyxd_validator {
             (base.local_validator, base.local_validator_is_presumed) = (Some(url), false);
@@ -53,6 +60,7 @@ impl Settings {
         base.mnemonic = self.mnemonic.or(base.mnemonic.take());
         base.utility_routes_bearer = self.utility_routes_bearer.or(base.utility_routes_bearer.take());
         base.chain_time |= self.chain_time;
+        config.network_monitor.enabled = self.enable_monitor.unwrap_or(config.network_monitor.enabled);
         let signer = &mut config.ecash_signer;
         signer.announce_address =
             self.announce_address.or(self.announce_address_nym).or(signer.announce_address.take());

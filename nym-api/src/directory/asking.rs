@@ -1,5 +1,6 @@
 //! Everything that a node says of itself (`docs/protocol/nym-api.md` §4.2).
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use nym_api_requests::directory::{
@@ -41,10 +42,18 @@ pub(crate) struct Description {
     pub(crate) wireguard: Option<Wireguard>,
 }
 
+impl Description {
+    /// An address belongs to those who answer there, and has been `taken` by them. What others say of it does not count.
+    pub(super) fn own_addresses(&self, taken: &BTreeSet<IpAddr>) -> impl Iterator<Item = IpAddr> {
+        let is_own = move |ip: IpAddr| self.answered_from == Some(ip) || !taken.contains(&ip);
+        self.host.ip_address.iter().copied().filter(move |ip| is_own(ip.to_canonical()))
+    }
+}
+
 /// Asks nodes.
 #[derive(Debug)]
 pub(crate) struct Asker {
-    nodes: Nodes,
+    pub(super) nodes: Nodes,
     exit_policy: Option<String>,
 }
 

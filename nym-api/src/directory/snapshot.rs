@@ -5,11 +5,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use nym_api_requests::directory::{
-    AnnouncedNode, BondType, ConfigScore, DescribedNode, DetailedPerformance, EntryDetails, HostInformation,
-    KeyRotationInfo, ListMetadata, NodeAnnotation, NodeDescription, NodeList, NodeRole, NoiseDetails, Paged,
-    RoutingScore, SemiSkimmedNode, SemiSkimmedNodeV3, SkimmedNode, StakeSaturation, SupportedRoles,
+    AnnouncedNode, BondType, DescribedNode, EntryDetails, HostInformation, KeyRotationInfo, ListMetadata,
+    NodeAnnotation, NodeDescription, NodeList, NodeRole, NoiseDetails, Paged, SemiSkimmedNode, SemiSkimmedNodeV3,
+    SkimmedNode, StakeSaturation, SupportedRoles,
 };
 use nym_api_requests::encoding::to_bincode;
+use nym_api_requests::scores::Scores;
 use nym_contracts_common::Percent;
 use nym_network::Network;
 use nym_node_requests::{HostKeys, USUAL_MIX_PORT};
@@ -22,16 +23,14 @@ use super::asking::Description;
 use super::document::{Document, Encoded};
 use super::lists::Lists;
 use super::registry::Registry;
-
-/// What every node delivers of what it is given. Nothing measures that yet, so whoever describes itself counts as perfect:
-/// clients leave out nodes below a half, and could send nothing otherwise.
-const PERFORMANCE: Percent = Percent::hundred();
+use super::scored::detailed_performance;
 
 /// What a snapshot is made of.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Facts {
     pub(crate) registry: Arc<Registry>,
     pub(crate) described: BTreeMap<NodeId, Arc<Description>>,
+    pub(crate) scores: Arc<Scores>,
 }
 
 /// The answers, by route. It never changes.
@@ -55,12 +54,14 @@ pub(crate) struct Snapshot {
     /// Unix seconds at which the chain was known to say so.
     pub(super) refreshed_at: i64,
     addresses: BTreeMap<IpAddr, NodeId>,
+    /// Where nodes have answered.
+    pub(super) taken: BTreeSet<IpAddr>,
 }
 
 impl Snapshot {
     /// What is served of these facts from `now` on, in Unix seconds.
     pub(crate) fn new(facts: Facts, now: i64) -> Self {
-        let Facts { registry, described } = &facts;
+        let Facts { registry, described, scores } = &facts;
         let refreshed_at = OffsetDateTime::from_unix_timestamp(now).unwrap_or(OffsetDateTime::UNIX_EPOCH);
         let rotation = KeyRotationInfo::new(&registry.interval, registry.key_rotation);
         let metadata = ListMetadata {
@@ -69,15 +70,14 @@ impl Snapshot {
             rotation_id: rotation.progress.current_key_rotation_id,
             refreshed_at,
         };
-        // An address belongs to those who answer there. What others say of it does not count.
         let taken: BTreeSet<IpAddr> = described.values().filter_map(|said| said.answered_from).collect();
         let nodes: Vec<SemiSkimmedNode> = described
             .iter()
             .map(|(node_id, said)| {
                 let role = registry.rewarded_set.role(*node_id);
-                let mut node = semi_skimmed(*node_id, said, role, metadata.rotation_id);
-                let is_its = |ip: &IpAddr| said.answered_from == Some(*ip) || !taken.contains(ip);
-                node.basic.ip_addresses.retain(|ip| is_its(&ip.to_canonical()));
+                let mut node =
+                    semi_skimmed(*node_id, said, role, metadata.rotation_id, scores.listing(*node_id).percent());
+                node.basic.ip_addresses = said.own_addresses(&taken).collect();
                 node
             })
             .filter(|node| !node.basic.ip_addresses.is_empty())
@@ -97,7 +97,7 @@ impl Snapshot {
             node_id: *node_id,
             said: said.said.clone(),
             answered_from: said.answered_from,
-            performance: PERFORMANCE,
+            performance: scores.listing(*node_id).percent(),
         });
         let addresses = nodes.iter().flat_map(|node| {
             let addresses = node.basic.ip_addresses.iter();
@@ -119,6 +119,7 @@ impl Snapshot {
             refreshed_at: now,
             addresses: addresses.collect(),
             semi_skimmed: Document::new(&NodeList { metadata, nodes: Paged::whole(nodes) }),
+            taken,
             facts,
         }
     }
@@ -138,24 +139,19 @@ impl Snapshot {
         })
     }
 
+    /// The roles that nodes offer to fill.
+    pub(crate) fn offers(&self) -> nym_epochs::Offers {
+        let listed = self.facts.described.iter().filter(|(_, said)| self.address_of(said).is_some());
+        listed.map(|(node_id, said)| (*node_id, SupportedRoles::new(said.roles))).collect()
+    }
+
     /// What is thought of a node; `None` if it is not listed.
     pub(crate) fn annotation(&self, node_id: NodeId) -> Option<NodeAnnotation> {
         let said = self.facts.described.get(&node_id)?;
         Some(NodeAnnotation {
-            last_24h_performance: PERFORMANCE,
+            last_24h_performance: self.facts.scores.listing(node_id).percent(),
             current_role: self.facts.registry.rewarded_set.role(node_id).assigned(),
-            // Perfect, as long as nothing is measured and no releases are compared.
-            detailed_performance: DetailedPerformance {
-                performance_score: 1.0,
-                routing_score: RoutingScore { score: 1.0 },
-                config_score: ConfigScore {
-                    score: 1.0,
-                    versions_behind: None,
-                    self_described_api_available: true,
-                    accepted_terms_and_conditions: said.details.accepted_operator_terms_and_conditions,
-                    runs_nym_node_binary: said.build.binary_name == "nym-node",
-                },
-            },
+            detailed_performance: detailed_performance(&self.facts.scores, node_id, said),
         })
     }
 
@@ -170,7 +166,13 @@ pub(super) fn network_details(network: &Network) -> Document {
     Document::json_only(&json!({ "connected_nyxd": network.nyxd_url(), "network": network.details }))
 }
 
-fn semi_skimmed(node_id: NodeId, said: &Description, role: NodeRole, rotation: u32) -> SemiSkimmedNode {
+fn semi_skimmed(
+    node_id: NodeId,
+    said: &Description,
+    role: NodeRole,
+    rotation: u32,
+    performance: Percent,
+) -> SemiSkimmedNode {
     let (host, websockets, supported_roles) = (&said.host, &said.websockets, SupportedRoles::new(said.roles));
     let entry =
         EntryDetails { hostname: host.hostname.clone(), ws_port: websockets.ws_port, wss_port: websockets.wss_port };
@@ -184,7 +186,7 @@ fn semi_skimmed(node_id: NodeId, said: &Description, role: NodeRole, rotation: u
             role,
             supported_roles,
             entry: supported_roles.entry.then_some(entry),
-            performance: PERFORMANCE,
+            performance,
         },
         x25519_noise_versioned_key: host.keys.x25519_versioned_noise,
     }
@@ -274,7 +276,7 @@ mod tests {
         let can = |mixnode_enabled, gateway_enabled| Roles { mixnode_enabled, gateway_enabled, ..Roles::default() };
         let described = [(1, can(true, false)), (2, can(true, false)), (3, can(false, true)), (4, can(true, true))];
         let described = described.map(|(id, roles)| (id.into(), Arc::new(description([id; 32], [7; 32], roles))));
-        Facts { registry: Arc::new(registry), described: described.into() }
+        Facts { registry: Arc::new(registry), described: described.into(), scores: Arc::default() }
     }
 
     fn read(document: &Document) -> (NodeList<SkimmedNode>, Vec<u32>) {
@@ -334,6 +336,22 @@ mod tests {
         );
         assert_eq!(annotation, form);
         assert_eq!(snapshot.annotation(5), None);
+    }
+
+    #[test]
+    fn who_names_anothers_address_is_neither_tested_there_nor_chosen() {
+        let mut facts = facts();
+        let [victim, own] = [1, 2].map(|last| IpAddr::from([203, 0, 113, last]));
+        for (node_id, answered_from, named) in
+            [(1, victim, vec![victim]), (2, own, vec![victim]), (3, own, vec![victim, own])]
+        {
+            let said = Arc::make_mut(facts.described.get_mut(&node_id).unwrap());
+            (said.answered_from, said.host.ip_address) = (Some(answered_from), named);
+        }
+        let snapshot = Snapshot::new(facts, 0);
+        let tested = [1, 2, 3].map(|node_id| snapshot.address_of(snapshot.description(node_id).unwrap()));
+        assert_eq!(tested, [Some(victim), None, Some(own)]);
+        assert!(snapshot.offers().into_keys().eq([1, 3, 4]));
     }
 
     #[test]

@@ -8,8 +8,9 @@ use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use nym_api_requests::ErrorCode;
 use nym_api_requests::directory::{
-    AnnotationResponse, AnnotationResponseV2, AnnouncedNode, CheckedPort, DescribedNode, KeyRotationInfo, NoiseDetails,
-    Paged, PerformanceResponse, PortCheckRequest, RefreshRequest, RewardedSet, StakeSaturation,
+    AnnotationResponse, AnnotationResponseV2, AnnouncedNode, CheckedPort, DescribedNode, KeyRotationInfo,
+    NodeAnnotationV2, NoiseDetails, Paged, PerformanceResponse, PortCheckRequest, RefreshRequest, RewardedSet,
+    StakeSaturation,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -118,7 +119,8 @@ pub(super) async fn annotation_v2(
     Path(node_id): Path<u32>,
     wanted: Wanted,
 ) -> ApiResult<Response> {
-    let annotation = roles.directory.snapshot()?.annotation(node_id).map(Into::into);
+    let stress = roles.stress.of(node_id).map(|stress| stress.to_f64());
+    let annotation = roles.directory.snapshot()?.annotation(node_id).map(|first| NodeAnnotationV2::new(first, stress));
     Ok(wanted.output.write(&AnnotationResponseV2 { node_id, annotation }))
 }
 

@@ -17,9 +17,10 @@ impl IntoResponse for ApiError {
 fn status(code: ErrorCode) -> StatusCode {
     match code {
         ErrorCode::Gone => StatusCode::GONE,
+        ErrorCode::UnknownReport | ErrorCode::NotArchived => StatusCode::NOT_FOUND,
         ErrorCode::ChainUnavailable | ErrorCode::StorageFailed => StatusCode::INTERNAL_SERVER_ERROR,
         ErrorCode::NoMixnet | ErrorCode::UnknownNode | ErrorCode::UnknownAccount => StatusCode::NOT_FOUND,
-        ErrorCode::NodeSignature => StatusCode::UNAUTHORIZED,
+        ErrorCode::NodeSignature | ErrorCode::UnknownMonitor => StatusCode::UNAUTHORIZED,
         ErrorCode::TooSoon => StatusCode::TOO_MANY_REQUESTS,
         ErrorCode::NodeSilent => StatusCode::UNPROCESSABLE_ENTITY,
         ErrorCode::Busy

@@ -1,13 +1,15 @@
 //! What a nym-api does, role by role, each with the parts that it needs.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use nym_ecash::CoinIndexProof;
 use nym_ecash::verifier::{PaymentVerifier, Rules};
+use nym_epochs::Archive;
 use tokio::task::JoinHandle;
 
 use crate::chain::QuorumChain;
-use crate::config::EcashDebug;
+use crate::config::{Config, EcashDebug};
 use crate::context::Context;
 use crate::directory::Directory;
 use crate::error::ApiResult;
@@ -17,6 +19,7 @@ use crate::maintenance::Cleaner;
 use crate::memory::{self, Memory};
 use crate::metrics::Metrics;
 use crate::proposals::Proposals;
+use crate::scores::{Scoreboard, StressTests};
 use crate::shutdown::Shutdown;
 use crate::signatures::{self, Signatures};
 use crate::spending::{Batches, Limits, Payees, Spending, SpentTickets};
@@ -34,8 +37,13 @@ pub(crate) struct Roles {
     pub(crate) payees: Arc<Payees>,
     pub(crate) spent_tickets: Arc<SpentTickets>,
     pub(crate) spending: Arc<Spending>,
+    pub(crate) epochs: Archive,
     pub(crate) proposals: Arc<Proposals>,
     pub(crate) directory: Arc<Directory>,
+    pub(crate) scores: Arc<Scoreboard>,
+    pub(crate) stress: Arc<StressTests>,
+    /// The file of what the validator rewarder owes and has paid.
+    pub(crate) validator_rewards: Arc<Path>,
     pub(crate) workers: Workers,
 }
 
@@ -62,9 +70,10 @@ impl Roles {
         chain: &QuorumChain,
         storage: &Storage,
         metrics: &Metrics,
-        settings: &EcashDebug,
+        config: &Config,
         directory: Directory,
     ) -> Result<Self> {
+        let settings = &config.ecash_signer.debug;
         let coin_index_proof = coin_index_proof(settings);
         let workers = Workers::new(settings.workers);
         let keys = KeyFollower::new(context.clone(), chain.clone(), storage.clone(), metrics.clone());
@@ -130,6 +139,8 @@ impl Roles {
             metrics: metrics.clone(),
             coin_index_proof,
         });
+        let directory = Arc::new(directory);
+        let scores = Arc::new(Scoreboard::open(context.clone(), directory.clone(), metrics, &config.scores_folder()));
         Ok(Self {
             context: context.clone(),
             keys,
@@ -139,8 +150,12 @@ impl Roles {
             payees,
             spent_tickets,
             spending,
+            epochs: Archive::at(config.epochs_folder()),
             proposals,
-            directory: Arc::new(directory),
+            directory,
+            scores,
+            stress: Arc::new(StressTests::open(&config.scores_folder())),
+            validator_rewards: config.validator_rewards_file().into(),
             workers,
         })
     }

@@ -76,7 +76,7 @@ pub(super) async fn read(network: Network, node: QueryClient) -> ApiResult<Contr
         ("nym-cw3-multisig-contract", addresses.multisig_contract_address),
         ("nym-ecash-contract", addresses.ecash_contract_address),
         ("nym-performance-contract", addresses.performance_contract_address),
-        ("nym-network-monitors-contract", None),
+        ("nym-network-monitors-contract", addresses.network_monitors_contract_address),
         ("nym-node-families-contract", None),
     ] {
         contracts.versions.insert(name, stored(&node, address.clone(), VERSION_KEY).await?);

@@ -1,4 +1,5 @@
 use clap::Subcommand;
+use nym_epochs::Published;
 
 use super::Ran;
 use crate::{
@@ -35,7 +36,28 @@ pub(super) enum Command {
     /// Parameters of rewarding
     RewardingParams,
     /// The current interval and epoch
-    Epoch,
+    Epoch {
+        /// Instead, repeat the rewards and the choice of roles at the end of this epoch
+        #[arg(long, value_name = "NUMBER")]
+        verify: Option<u32>,
+    },
+    /// A node's score, recomputed from the monitors' signed reports
+    Score {
+        /// Its number, its identity key, or the account that has bonded it; one's own if none is named
+        node: Option<String>,
+        /// An epoch that is over, with what was paid for it [default: now]
+        #[arg(long, value_name = "NUMBER")]
+        epoch: Option<u32>,
+    },
+    /// What each node was paid for an epoch, beside what its score gives
+    Rewards {
+        /// The epoch, counted since the network began
+        #[arg(long, value_name = "NUMBER")]
+        epoch: u32,
+        /// Fail unless every reward follows from the signed reports
+        #[arg(long)]
+        recompute: bool,
+    },
     /// The nodes that have a role in this epoch
     RewardedSet,
     /// Requests that wait for the end of the epoch or the interval
@@ -65,22 +87,26 @@ impl Command {
             Self::Nodes { identity_key: Some(identity) }
             | Self::Mixnodes { identity_key: Some(identity) }
             | Self::Gateways { identity_key: Some(identity) } => node(session, NodeName::Identity(identity)).await,
-            Self::Node { node: given } => {
-                let name = match given {
-                    None => NodeName::Owner(session.address_or_own(None)?),
-                    Some(given) => match (given.parse(), mixnet.ledger().address(&given)) {
-                        (Ok(number), _) => NodeName::Id(number),
-                        (_, Ok(owner)) => NodeName::Owner(owner),
-                        _ => NodeName::Identity(given),
-                    },
-                };
-                node(session, name).await
+            Self::Node { node: given } => node(session, name_of(session, given)?).await,
+            Self::Score { node, epoch } => {
+                let node_id = name_of(session, node)?.resolve(&mixnet).await?;
+                let explained = published(session).await?.explain(node_id, epoch).await?;
+                Output::of(&explained)?.if_it_holds(explained.differences.is_empty())
+            }
+            Self::Rewards { epoch, recompute } => {
+                let audit = published(session).await?.audit(epoch).await?;
+                let text = format!("{}{audit}", audit.reward_table());
+                Output::json(&audit)?.with_text(text).if_it_holds(!recompute || audit.holds())
+            }
+            Self::Epoch { verify: Some(epoch) } => {
+                let audit = published(session).await?.audit(epoch).await?;
+                Output::of(&audit)?.if_it_holds(audit.holds())
             }
             Self::RewardingParams => {
                 let params = query::rewarding_params(&mixnet).await?;
                 Output::json(&params).map(|output| output.with_text(query::rewarding_params_table(&params)))
             }
-            Self::Epoch => Output::of(&query::epoch(&mixnet).await?),
+            Self::Epoch { verify: None } => Output::of(&query::epoch(&mixnet).await?),
             Self::RewardedSet => {
                 let set = mixnet.rewarded_set().await?;
                 Output::json(&set).map(|output| output.with_text(query::rewarded_set_text(&set)))
@@ -99,6 +125,19 @@ impl Command {
             }
         }
     }
+}
+
+async fn published(session: &Session) -> Result<Published, CliError> {
+    Ok(Published::find(&session.network()?, session.queries()?).await?)
+}
+
+fn name_of(session: &Session, given: Option<String>) -> Result<NodeName, CliError> {
+    let Some(given) = given else { return Ok(NodeName::Owner(session.address_or_own(None)?)) };
+    Ok(match (given.parse(), session.queries()?.address(&given)) {
+        (Ok(number), _) => NodeName::Id(number),
+        (_, Ok(owner)) => NodeName::Owner(owner),
+        _ => NodeName::Identity(given),
+    })
 }
 
 async fn nodes(session: &Session, kind: NodeKind) -> Ran {

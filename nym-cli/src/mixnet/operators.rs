@@ -234,7 +234,7 @@ pub async fn claim_rewards(transactions: &Mixnet<SigningClient>) -> Result<Claim
 /// Says it before a fee is paid for nothing.
 pub(super) async fn nothing_to_claim(mixnet: &Mixnet<SigningClient>) -> CliError {
     let when = epoch_end(mixnet).await;
-    CliError::Refused(format!("there is nothing to claim: nodes that have a role earn {when}"))
+    CliError::Refused(format!("there is nothing to claim: nodes that have a role and a score above 0 earn {when}"))
 }
 
 /// An amount of the mix denom for people.

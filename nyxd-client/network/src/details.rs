@@ -52,6 +52,8 @@ pub struct NymContracts {
     pub vesting_contract_address: Option<String>,
     #[serde(default)]
     pub performance_contract_address: Option<String>,
+    #[serde(default)]
+    pub network_monitors_contract_address: Option<String>,
     pub ecash_contract_address: Option<String>,
     pub group_contract_address: Option<String>,
     pub multisig_contract_address: Option<String>,
@@ -152,6 +154,7 @@ impl NymNetworkDetails {
         with_mixnet_contract: mixnet_contract_address,
         with_vesting_contract: vesting_contract_address,
         with_performance_contract: performance_contract_address,
+        with_network_monitors_contract: network_monitors_contract_address,
         with_ecash_contract: ecash_contract_address,
         with_group_contract: group_contract_address,
         with_multisig_contract: multisig_contract_address,
@@ -208,7 +211,8 @@ mod tests {
         r#""stake_denom":{"base":"unyx","display":"nyx","display_exponent":6}},"#,
         r#""endpoints":[{"nyxd_url":"http://127.0.0.1:26657/","websocket_url":null,"api_url":"http://127.0.0.1:8000/"}],"#,
         r#""contracts":{"mixnet_contract_address":"n1mix","vesting_contract_address":null,"#,
-        r#""performance_contract_address":null,"ecash_contract_address":null,"group_contract_address":null,"#,
+        r#""performance_contract_address":null,"network_monitors_contract_address":null,"#,
+        r#""ecash_contract_address":null,"group_contract_address":null,"#,
         r#""multisig_contract_address":null,"coconut_dkg_contract_address":null},"nym_vpn_api_url":null,"#,
         r#""nym_api_urls":[{"url":"http://127.0.0.1:8000/","front_hosts":null}],"nym_vpn_api_urls":null}"#,
     );

@@ -1,6 +1,13 @@
 //! Blocks.
 
-use tendermint::{Time, block::Height};
+use std::ops::RangeInclusive;
+
+use cosmrs::{
+    Any,
+    proto::{cosmos::tx::v1beta1::Tx, traits::Message as _},
+};
+use sha2::{Digest as _, Sha256};
+use tendermint::{Hash, Time, block::Height};
 use tendermint_rpc::{client::Client, endpoint::block};
 
 use crate::{Block, ClientError, QueryClient};
@@ -15,6 +22,39 @@ impl QueryClient {
             Some(height) => self.within("block", self.rpc().block(read_height(height)?)).await,
             None => self.within("block", self.rpc().latest_block()).await,
         }
+    }
+
+    /// The transaction with these messages and this memo that has taken effect in one of these blocks. It reads the blocks
+    /// themselves, so `None` is certain: a node's index may lag, or be switched off.
+    ///
+    /// # Errors
+    /// When the node lacks a block, or does not say what came of such a transaction.
+    pub async fn find_sent(
+        &self,
+        messages: &[Any],
+        memo: &str,
+        blocks: RangeInclusive<u64>,
+    ) -> Result<Option<Hash>, ClientError> {
+        let is_it = |raw: &[u8]| {
+            Tx::decode(raw)
+                .ok()
+                .and_then(|tx| tx.body)
+                .is_some_and(|body| body.memo == memo && body.messages == messages)
+        };
+        for height in blocks {
+            for (index, raw) in self.block(Some(height)).await?.block.data.iter().enumerate() {
+                if !is_it(raw) {
+                    continue;
+                }
+                let results = self.within("block_results", self.rpc().block_results(read_height(height)?)).await?;
+                let result = results.txs_results.unwrap_or_default().into_iter().nth(index);
+                if result.ok_or_else(|| ClientError::answer("block_results", "a transaction is missing"))?.code.is_ok()
+                {
+                    return Ok(Some(Hash::Sha256(Sha256::digest(raw).into())));
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// Name, release and latest state of the node's application.

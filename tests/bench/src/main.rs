@@ -2,11 +2,13 @@
 #![allow(clippy::print_stdout, reason = "the table is what this program is for")]
 
 mod chain;
+mod epochs;
 mod listing;
 mod load;
 mod mixnet;
 mod node;
 mod peer;
+mod process;
 mod quorum;
 mod row;
 
@@ -43,6 +45,8 @@ enum Group {
     Chain,
     /// Ceremonies, and what a signer does.
     Quorum,
+    /// Turning an epoch.
+    Epochs,
     /// Packets, nodes, and lists of nodes.
     Mixnet,
 }
@@ -53,6 +57,7 @@ async fn main() -> Result<ExitCode> {
     let rows = match options.group {
         Group::Chain => chain::measure(&options).await?,
         Group::Quorum => quorum::measure(&options).await?,
+        Group::Epochs => epochs::measure(&options).await?,
         Group::Mixnet => {
             let mut rows = mixnet::measure(&options.programs).await?;
             rows.extend(listing::measure(&options).await?);

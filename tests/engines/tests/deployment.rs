@@ -30,6 +30,8 @@ fn metrics_in(text: &str) -> BTreeSet<String> {
 fn exported() -> BTreeSet<String> {
     let metrics = Metrics::new();
     metrics.issued.with_label_values(&["1"]).inc();
+    metrics.epochs.findings.with_label_values(&["n1", "wrong"]).inc();
+    metrics.scores.findings.with_label_values(&["late"]).inc();
     metrics.tickets.with_label_values(&["accepted"]).inc();
     metrics.proposals.with_label_values(&["blacklist"]).inc();
     metrics.votes.with_label_values(&["yes"]).inc();
@@ -40,7 +42,7 @@ fn exported() -> BTreeSet<String> {
 #[test]
 fn every_metric_of_dashboard_and_alerts_is_one_that_a_signer_exports() {
     let exported = exported();
-    for file in ["grafana/quorum.json", "prometheus/nym-api.rules.yml"] {
+    for file in ["grafana/epochs.json", "grafana/quorum.json", "prometheus/nym-api.rules.yml"] {
         let used = metrics_in(&read(file));
         assert!(used.len() >= 4, "{file} uses {used:?}");
         let unknown: Vec<_> = used.difference(&exported).collect();

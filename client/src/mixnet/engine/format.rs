@@ -75,8 +75,8 @@ pub enum Arrived {
 /// The packets of the network.
 #[derive(Debug)]
 pub struct Sphinx {
-    pub(super) keys: ClientKeys,
-    pub(super) address: Recipient,
+    pub(in crate::mixnet) keys: ClientKeys,
+    pub(in crate::mixnet) address: Recipient,
 }
 
 impl Sphinx {

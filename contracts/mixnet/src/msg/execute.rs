@@ -1,9 +1,10 @@
 //! Messages that change the contract.
 
 use crate::types::{
-    ActiveSetUpdate, ContractStateParamsUpdate, Gateway, InitialRewardingParams, IntervalRewardingParamsUpdate,
-    MixNode, NodeConfigUpdate, NodeCostParams, NodeId, NodeRewardingParameters, NymNode, OperatingCostRange,
-    OutdatedVersionWeights, ProfitMarginRange, QueuedRequest, RoleAssignment, VersionScoreFormulaParams,
+    ActiveSetUpdate, ContractStateParamsUpdate, EpochId, Gateway, InitialRewardingParams,
+    IntervalRewardingParamsUpdate, MixNode, NodeConfigUpdate, NodeCostParams, NodeId, NodeRewardingParameters, NymNode,
+    OperatingCostRange, OutdatedVersionWeights, ProfitMarginRange, QueuedRequest, Rewarders, RoleAssignment,
+    VersionScoreFormulaParams,
 };
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::Coin;
@@ -72,6 +73,7 @@ pub struct MigrateMsg {
 /// Unless said otherwise the sender acts for the node that it owns, and requests that wait for the
 /// end of an epoch or interval are taken only while an epoch is in progress.
 #[cw_serde]
+#[serde(remote = "ExecuteMsg")]
 pub enum ExecuteMsg {
     /// Bond a node with the attached coin as the pledge.
     BondNymNode {
@@ -146,6 +148,15 @@ pub enum ExecuteMsg {
         /// The role and its nodes.
         assignment: RoleAssignment,
     },
+    /// Begin the transition, or take it over. Only a rewarder whose turn has come. Not in the reference.
+    TakeEpochTransition {
+        /// The epoch that ends, counted since the contract began.
+        epoch: EpochId,
+        /// SHA-256 of the epoch sheet that the sender will go by, in hex.
+        sheet: String,
+    },
+    /// Say who turns the epochs. Admin only. Not in the reference.
+    UpdateRewarders(Rewarders),
 
     /// Pay what could not be paid when it was due. Anybody may ask for it: contracts that own something may know no such
     /// message. Not in the reference, as the eight below.

@@ -7,8 +7,8 @@
 
 use super::responses::*;
 use crate::types::{
-    ContractState, ContractStateParams, DelegationKey, EpochEventId, EpochStatus, IntervalEventId, KeyRotationState,
-    NodeId, Nonce, Performance, RewardingParams, Role, WorkFactor,
+    ContractState, ContractStateParams, DelegationKey, EpochEventId, EpochStatus, EpochTransition, IntervalEventId,
+    KeyRotationState, NodeId, Nonce, Performance, Rewarders, RewardingParams, Role, WorkFactor,
 };
 use cosmwasm_schema::{QueryResponses, cw_serde};
 use cw_controllers::AdminResponse;
@@ -21,6 +21,7 @@ use nym_contracts_common::{ContractBuildInformation, IdentityKey};
 /// that is null.
 #[cw_serde]
 #[derive(QueryResponses)]
+#[serde(remote = "QueryMsg")]
 pub enum QueryMsg {
     /// Who administers the contract.
     #[returns(AdminResponse)]
@@ -313,6 +314,15 @@ pub enum QueryMsg {
     /// Who was asked to become the admin and has not accepted yet.
     #[returns(AdminResponse)]
     GetOfferedAdmin {},
+    /// Who may turn epochs.
+    #[returns(Rewarders)]
+    GetRewarders {},
+    /// Who turns the epoch, since when, how far it has come, and who may follow.
+    #[returns(EpochTransition)]
+    GetEpochTransition {},
+    /// The nodes of the rewarded set by ascending number, each with the work factor of its role.
+    #[returns(Vec<(NodeId, WorkFactor)>)]
+    GetWorkFactors {},
 
     /// Mixnodes: none.
     #[returns(PagedMixnodeBondsResponse)]

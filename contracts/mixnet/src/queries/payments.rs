@@ -4,6 +4,7 @@ use super::{after, limit_of};
 use crate::constants::pages;
 use crate::msg::{PagedUnpaidResponse, QueryMsg, SolvencyResponse, UnpaidResponse};
 use crate::state::{OWED, PENDING_POOL_CHANGE, REWARDING_PARAMS, STATE, UNPAID, UNPAID_VESTED};
+use crate::{rewarders, rewards};
 use cosmwasm_std::{Binary, Coin, Decimal, Deps, Env, Order, StdError, StdResult, to_json_binary};
 use cw_controllers::AdminResponse;
 use nym_contracts_common::handover::OFFERED_ADMIN;
@@ -39,6 +40,11 @@ pub(super) fn answer_addition(deps: Deps, env: &Env, question: &QueryMsg) -> Std
         QueryMsg::GetOfferedAdmin {} => {
             let admin = OFFERED_ADMIN.may_load(deps.storage)?.map(String::from);
             to_json_binary(&AdminResponse { admin })
+        }
+        QueryMsg::GetRewarders {} => to_json_binary(&rewarders::settings(deps.storage)?),
+        QueryMsg::GetEpochTransition {} => to_json_binary(&rewarders::transition(deps, env)?),
+        QueryMsg::GetWorkFactors {} => {
+            to_json_binary(&rewards::work_due(deps.storage, &REWARDING_PARAMS.load(deps.storage)?, 0)?)
         }
         _ => Err(StdError::generic_err("this question has no answer")),
     }

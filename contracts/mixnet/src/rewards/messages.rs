@@ -1,5 +1,6 @@
 //! The messages that reward a node and pay rewards out.
 
+use super::due;
 use super::formula::{ArithmeticError, RewardDistribution};
 use crate::delegations;
 use crate::epochs::ensure_advancing_epoch;
@@ -7,10 +8,14 @@ use crate::error::ContractError;
 use crate::events::{self, attributes, no_reward};
 use crate::nodes::{bond_of, ensure_bonded};
 use crate::payments::{owe, pay};
+use crate::rewarders::record;
 use crate::state::{
     CUMULATIVE_EPOCH_WORK, EPOCH_STATUS, INTERVAL, PENDING_POOL_CHANGE, REWARDING, REWARDING_PARAMS, STATE, delegations,
 };
-use crate::types::{EpochState, Interval, Matter, NodeId, NodeRewarding, NodeRewardingParameters, Payment, WorkFactor};
+use crate::types::{
+    Earned, EpochRecord, EpochState, Interval, Matter, NodeId, NodeRewarding, NodeRewardingParameters, Payment,
+    WorkFactor,
+};
 use crate::vesting::Party;
 use cosmwasm_std::{Coin, Decimal, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
 
@@ -25,52 +30,63 @@ pub(crate) fn reward_node(
 ) -> Result<Response, ContractError> {
     ensure_advancing_epoch(deps.storage, env, &info.sender)?;
     let interval = INTERVAL.load(deps.storage)?;
-    note_progress(deps.storage, &interval, node_id)?;
+    let previous = note_progress(deps.storage, &interval, node_id)?;
+    let is_due = due::settle(deps.storage, previous, (node_id, params.work_factor))?;
+    let earned = reward(deps.storage, &interval, node_id, params, is_due)?;
 
     let epoch = interval.current_epoch_absolute_id();
     let event = Event::new(events::NODE_REWARDING).add_attribute(attributes::INTERVAL_DETAILS, epoch.to_string());
-    let nothing = |event: Event, reason: &str| {
-        Ok(Response::new().add_event(
-            event
-                .add_attribute(attributes::NODE_ID, node_id.to_string())
-                .add_attribute(attributes::NO_REWARD_REASON, reason),
-        ))
-    };
+    let response = Response::new().add_event(match &earned {
+        Ok(earned) => event
+            .add_attribute(attributes::PRIOR_DELEGATES, earned.before.delegates.to_string())
+            .add_attribute(attributes::PRIOR_UNIT_REWARD, earned.before.total_unit_reward.to_string())
+            .add_attribute(attributes::NODE_ID, node_id.to_string())
+            .add_attribute(attributes::OPERATOR_REWARD, earned.operator.to_string())
+            .add_attribute(attributes::DELEGATES_REWARD, earned.delegates.to_string()),
+        Err(reason) => event
+            .add_attribute(attributes::NODE_ID, node_id.to_string())
+            .add_attribute(attributes::NO_REWARD_REASON, *reason),
+    });
+    if !is_due {
+        return Ok(response);
+    }
+    Ok(response.add_event(record(epoch, &EpochRecord::Rewarded { node_id, given: params, earned: earned.ok() })?))
+}
 
-    let Some(mut node) = REWARDING.may_load(deps.storage, node_id)?.filter(|node| !node.operator.is_zero()) else {
-        return nothing(event, no_reward::BOND_NOT_FOUND);
+/// What a node earns, or why it earns nothing. Work that `is_due` sums to at most the whole, and need not be counted.
+#[inline(never)]
+fn reward(
+    storage: &mut dyn Storage,
+    interval: &Interval,
+    node_id: NodeId,
+    params: NodeRewardingParameters,
+    is_due: bool,
+) -> Result<Result<Earned, &'static str>, ContractError> {
+    let epoch = interval.current_epoch_absolute_id();
+    let Some(mut node) = REWARDING.may_load(storage, node_id)?.filter(|node| !node.operator.is_zero()) else {
+        return Ok(Err(no_reward::BOND_NOT_FOUND));
     };
     if node.last_rewarded_epoch == epoch {
         // Numbers ascend, so this node was bonded in this epoch after its number had got a role.
         // It earns from the next epoch on; were this an error, no epoch would come any more.
-        return nothing(event, no_reward::BONDED_THIS_EPOCH);
+        return Ok(Err(no_reward::BONDED_THIS_EPOCH));
     }
-    let prior = (node.delegates, node.total_unit_reward);
     let earned = if params.performance.is_zero() || params.work_factor.is_zero() {
         Err(no_reward::ZERO_PERFORMANCE_OR_WORK)
     } else {
-        note_work(deps.storage, params.work_factor)?;
+        if !is_due {
+            note_work(storage, params.work_factor)?;
+        }
         // With numbers as they occur this cannot happen. Were it an error, no epoch would come any more.
-        earn(deps.storage, &interval, &mut node, params)?.map_err(|_| no_reward::OUT_OF_RANGE)
+        earn(storage, interval, &mut node, params)?.map_err(|_| no_reward::OUT_OF_RANGE)
     };
     node.last_rewarded_epoch = epoch;
-    REWARDING.save(deps.storage, node_id, &node)?;
-    let earned = match earned {
-        Ok(earned) => earned,
-        Err(reason) => return nothing(event, reason),
-    };
-    Ok(Response::new().add_event(
-        event
-            .add_attribute(attributes::PRIOR_DELEGATES, prior.0.to_string())
-            .add_attribute(attributes::PRIOR_UNIT_REWARD, prior.1.to_string())
-            .add_attribute(attributes::NODE_ID, node_id.to_string())
-            .add_attribute(attributes::OPERATOR_REWARD, earned.operator.to_string())
-            .add_attribute(attributes::DELEGATES_REWARD, earned.delegates.to_string()),
-    ))
+    REWARDING.save(storage, node_id, &node)?;
+    Ok(earned)
 }
 
-/// Moves the state of the epoch on to this node, or past the last one.
-fn note_progress(storage: &mut dyn Storage, interval: &Interval, node_id: NodeId) -> Result<(), ContractError> {
+/// Moves the state of the epoch on to this node, or past the last one. Returns the node that was rewarded before.
+fn note_progress(storage: &mut dyn Storage, interval: &Interval, node_id: NodeId) -> Result<NodeId, ContractError> {
     let mut status = EPOCH_STATUS.load(storage)?;
     let EpochState::Rewarding { last_rewarded, final_node_id } = status.state else {
         return Err(ContractError::UnexpectedNonRewardingEpochState { state: status.state });
@@ -89,7 +105,7 @@ fn note_progress(storage: &mut dyn Storage, interval: &Interval, node_id: NodeId
         EpochState::Rewarding { last_rewarded: node_id, final_node_id }
     };
     EPOCH_STATUS.save(storage, &status)?;
-    Ok(())
+    Ok(last_rewarded)
 }
 
 /// Adds a node's work to that of the epoch, which is at most the whole.
@@ -111,17 +127,17 @@ fn earn(
     interval: &Interval,
     node: &mut NodeRewarding,
     NodeRewardingParameters { performance, work_factor }: NodeRewardingParameters,
-) -> StdResult<Result<RewardDistribution, ArithmeticError>> {
+) -> StdResult<Result<Earned, ArithmeticError>> {
     let (params, limits) = (REWARDING_PARAMS.load(storage)?, STATE.load(storage)?.params.operators_params);
+    let before = limits.applied_to(node.clone());
     let compute = || -> Result<_, ArithmeticError> {
         let mut after = node.clone();
         let reward = node.epoch_reward(&params, performance, work_factor)?;
-        let distribution =
-            limits.applied_to(node.clone()).divide(reward, performance, interval.epochs_in_interval())?;
+        let distribution = before.divide(reward, performance, interval.epochs_in_interval())?;
         after.earn(distribution, interval.current_epoch_absolute_id())?;
         Ok((after, reward, distribution))
     };
-    let (after, reward, distribution) = match compute() {
+    let (after, reward, RewardDistribution { operator, delegates }) = match compute() {
         Ok(computed) => computed,
         Err(error) => return Ok(Err(error)),
     };
@@ -130,7 +146,7 @@ fn earn(
     change.removed = change.removed.saturating_add(reward);
     PENDING_POOL_CHANGE.save(storage, &change)?;
     owe(storage, reward)?;
-    Ok(Ok(distribution))
+    Ok(Ok(Earned { before, operator, delegates }))
 }
 
 /// Pays out the operator's reward.

@@ -124,7 +124,7 @@ impl<'e> World<'e> {
                 let owner = self.actors[node as usize % self.actors.len()].to_string();
                 return own(self, MixnetMsg::WithdrawUnpaid { owner: Some(owner) }, &[]);
             }
-            _ if amount % 4 == 0 => {
+            _ if amount.is_multiple_of(4) => {
                 let admin = self.vesting.mixnet.admin.clone();
                 let _ = self.vesting.mixnet.execute(&admin, &MixnetMsg::RemoveNymNode { node_id: node }, &[]);
                 return;

@@ -121,13 +121,20 @@ pub struct StressTestingScore {
     pub was_reachable: bool,
 }
 
-impl From<NodeAnnotation> for NodeAnnotationV2 {
-    fn from(NodeAnnotation { current_role, detailed_performance: parts, .. }: NodeAnnotation) -> Self {
+impl NodeAnnotationV2 {
+    /// The first form, and what the node delivers under load.
+    pub fn new(
+        NodeAnnotation { current_role, detailed_performance: parts, .. }: NodeAnnotation,
+        stress: Option<f64>,
+    ) -> Self {
         let detailed_performance = DetailedPerformanceV2 {
             performance_score: parts.performance_score,
             routing_score: parts.routing_score,
             config_score: parts.config_score,
-            stress_testing_score: StressTestingScore { score: 0.0, was_reachable: false },
+            stress_testing_score: StressTestingScore {
+                score: stress.unwrap_or(0.0),
+                was_reachable: stress > Some(0.0),
+            },
         };
         Self { current_role, detailed_performance }
     }

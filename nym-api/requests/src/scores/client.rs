@@ -1,28 +1,17 @@
-//! The typed client's questions about scores, and the audit that believes none of the answers.
+//! The typed client's questions about scores.
 
-use std::fmt;
 use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use nyxd_client::Ledger;
 use nyxd_client::dkg::Dkg;
 use reqwest::Method;
-use serde::Serialize;
 
-use super::{Explanation, Finding, Maintenance, Monitors, Report, ReportEntry, ReportHash, ScoreList, Scores};
+use super::{Explanation, Finding, Maintenance, Monitors, Report, ReportEntry, ReportHash, ScoreList};
 use crate::{ClientError, KeyGeneration, KeyGenerationError, NymApiClient, SignedMessage};
 
 /// Reports that are fetched at the same time.
 const AT_ONCE: usize = 8;
-
-/// A score, recomputed and compared.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Audit {
-    /// What follows from the signed reports.
-    pub explanation: Explanation,
-    /// Where the API says something else; empty if all is well.
-    pub differences: Vec<String>,
-}
 
 impl Monitors {
     /// The signers whose keys the chain still accepts: who has left the quorum lately has signed reports of earlier epochs.
@@ -101,36 +90,5 @@ impl NymApiClient {
     /// [`ClientError`].
     pub async fn announce_maintenance(&self, maintenance: &SignedMessage<Maintenance>) -> Result<(), ClientError> {
         self.post("v1/scores/maintenance", maintenance).await
-    }
-
-    /// Recomputes a node's score from the signed reports: of an earlier epoch, or of now, which is compared with the API's.
-    ///
-    /// # Errors
-    /// As [`Self::report`].
-    pub async fn audit(&self, node_id: u32, epoch: Option<u32>, monitors: &Monitors) -> Result<Audit, ClientError> {
-        let (epoch, hashes, said) = if let Some(epoch) = epoch {
-            (epoch, self.report_index(epoch).await?.iter().map(|entry| entry.hash).collect(), None)
-        } else {
-            let said = self.score(node_id).await?;
-            (said.epoch, said.reports, Some(said.listed))
-        };
-        let explanation = Scores::compute(epoch, &self.reports(&hashes, monitors).await?).explain(node_id);
-        let difference = said.filter(|said| *said != explanation.listed);
-        Ok(Audit {
-            explanation,
-            differences: difference.iter().map(|said| format!("{} says {said}", self.base())).collect(),
-        })
-    }
-}
-
-impl fmt::Display for Audit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{}recomputed from {} reports that members of the quorum have signed",
-            self.explanation,
-            self.explanation.reports.len()
-        )?;
-        self.differences.iter().try_for_each(|difference| write!(f, "\nDIFFERENCE: {difference}"))
     }
 }

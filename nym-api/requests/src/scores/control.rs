@@ -55,10 +55,12 @@ impl Misconduct {
 
 /// The control: whether a monitor has to blame its own line. It has to when no node works, or when more than half of those fail
 /// that worked in its `earlier` reports of the window. A real outage of that size counts once those have left the window.
-pub fn is_void(nodes: &[Measurement], earlier: &[Arc<Report>]) -> bool {
+/// Only nodes with a role count in that half: others cost next to nothing, and could be switched off by the hundred.
+pub fn is_void(nodes: &[Measurement], earlier: &[Arc<Report>], has_role: impl Fn(u32) -> bool) -> bool {
     let works = |value: Hundredths| value.get() >= WORKING;
     let before = tallies(earlier.iter().filter(|report| !report.void));
-    let worked = nodes.iter().filter(|now| before.get(&now.node).is_some_and(|tally| works(tally.mean())));
+    let worked =
+        nodes.iter().filter(|now| has_role(now.node) && before.get(&now.node).is_some_and(|tally| works(tally.mean())));
     let (still, failed): (Vec<_>, Vec<_>) = worked.filter_map(Measurement::value).partition(|value| works(*value));
     failed.len() > still.len() || !nodes.iter().filter_map(Measurement::value).any(works)
 }

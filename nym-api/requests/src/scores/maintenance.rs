@@ -39,7 +39,8 @@ impl Maintenance {
     /// The longest.
     pub const MOST_MINUTES: u8 = 30;
 
-    /// Adds it to those that are `granted`, and forgets those of more than a week ago. The same one again changes nothing.
+    /// Adds it to those `granted` to its node, under whatever identity, and forgets those of more than a week ago.
+    /// One that ends within the longest time of the one before only lengthens that.
     ///
     /// # Errors
     /// [`MaintenanceError`].
@@ -51,7 +52,13 @@ impl Maintenance {
             Err(MaintenanceError::Length)
         } else if !(now - CLOCKS..=now + CLOCKS).contains(&self.from) {
             Err(MaintenanceError::Time)
-        } else if granted.iter().filter(|earlier| earlier.maintenance_of == self.maintenance_of).count() >= PER_WEEK {
+        } else if let Some(running) = granted.last_mut()
+            && let Ok(minutes @ ..=Self::MOST_MINUTES) =
+                u8::try_from((self.from - running.from) / 60 + i64::from(self.minutes))
+        {
+            running.minutes = running.minutes.max(minutes);
+            Ok(())
+        } else if granted.len() >= PER_WEEK {
             Err(MaintenanceError::TooOften)
         } else {
             granted.push(self);

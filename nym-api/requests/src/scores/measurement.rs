@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Traffic;
 
+/// A stress test weighs one part in so many.
+const STRESS_ONE_IN: u64 = 5;
+
 /// A line of a report. What is missing or usual is not written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -27,6 +30,9 @@ pub struct Measurement {
     /// The loops that passed it among other packets.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub traffic: Option<Traffic>,
+    /// What monitors from outside have found under load, if this one goes by them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stress: Option<Hundredths>,
     /// How it is set up, if it said so.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub configuration: Option<Configuration>,
@@ -52,7 +58,7 @@ pub enum Fault {
     Description,
     #[error("its description is not signed by the bonded identity")]
     Identity,
-    #[error("its host, or an address that it announces, is not of the public internet")]
+    #[error("its host, or an address that it announces, is another node's or not of the public internet")]
     Address,
     #[error("it announces no packet key for this key rotation")]
     PacketKey,
@@ -91,14 +97,17 @@ pub struct Configuration {
 pub struct Hundredths(u8);
 
 impl Measurement {
-    /// The lower of what test packets and loops show; `None` if it was not measured.
+    /// The lower of what test packets and loops show; `None` if it was not measured. A stress test only ever lowers it:
+    /// a node that is down gains nothing by one that it has passed earlier.
     pub fn value(&self) -> Option<Hundredths> {
         let direct = match self.fault {
             Some(Fault::Maintenance | Fault::Inconclusive) => None,
             Some(_) => Some(Hundredths::ZERO),
             None => self.direct.map(|Count(back, sent)| Hundredths::ratio(back.into(), sent.into())),
         };
-        direct.into_iter().chain(self.traffic.and_then(|traffic| traffic.shortfall())).min()
+        let own = direct.into_iter().chain(self.traffic.and_then(|traffic| traffic.shortfall())).min()?;
+        let stress = self.stress.unwrap_or(own).min(own);
+        Some(Hundredths::ratio((STRESS_ONE_IN - 1) * u64::from(own.0) + u64::from(stress.0), 100 * STRESS_ONE_IN))
     }
 
     /// In words, all that is amiss.
@@ -110,8 +119,10 @@ impl Measurement {
         let traffic = self.traffic.filter(|traffic| traffic.shortfall().is_some());
         let traffic = traffic
             .map(|Traffic { own, peers, .. }| format!("{own} loops came back through it, {peers} through its peers"));
+        let stress = self.stress.filter(|stress| *stress < Hundredths::ONE);
+        let stress = stress.map(|stress| format!("under load it delivered {stress}, which weighs a fifth"));
         let clock = self.clock.map(|seconds| format!("its clock differs by {seconds:+} s (costs nothing)"));
-        [self.fault.map(|fault| fault.to_string()), direct, traffic, clock].into_iter().flatten().collect()
+        [self.fault.map(|fault| fault.to_string()), direct, traffic, stress, clock].into_iter().flatten().collect()
     }
 
     /// Whether no more came back than was sent.
@@ -135,8 +146,7 @@ impl Configuration {
         let (no_terms, other_binary) = (!accepted_terms, binary != "nym-node");
         let judged = behind.filter(|_| !no_terms && !other_binary);
         let exact = judged.map_or(0.0, |behind| version_score(&params.version_score_formula_params, behind));
-        let score = (0..=100).map(Hundredths).rfind(|score| score.to_f64() <= exact).unwrap_or(Hundredths::ZERO);
-        Self { score, behind, no_terms, other_binary }
+        Self { score: Hundredths::floor(exact), behind, no_terms, other_binary }
     }
 }
 
@@ -150,6 +160,11 @@ impl Hundredths {
     pub fn ratio(part: u64, whole: u64) -> Self {
         let hundredths = part.saturating_mul(100).checked_div(whole).unwrap_or(0);
         u8::try_from(hundredths).map_or(Self::ONE, Self).min(Self::ONE)
+    }
+
+    /// A share, rounded down and brought between 0 and 1.
+    pub fn floor(share: f64) -> Self {
+        (0..=100).map(Self).rfind(|floor| floor.to_f64() <= share).unwrap_or(Self::ZERO)
     }
 
     /// From 0 to 100.
@@ -172,7 +187,7 @@ impl Hundredths {
     }
 
     /// The middle value; of two middle ones the higher, so that half of the monitors cannot dock a node.
-    pub(super) fn median(values: impl Iterator<Item = Self>) -> Option<Self> {
+    pub fn median(values: impl Iterator<Item = Self>) -> Option<Self> {
         let mut values: Vec<_> = values.collect();
         values.sort();
         values.get(values.len() / 2).copied()

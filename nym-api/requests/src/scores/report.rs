@@ -125,6 +125,13 @@ impl Report {
     }
 }
 
+impl ReportEntry {
+    /// What nym-apis call its file.
+    pub fn file_name(&self) -> String {
+        format!("{}-{}-{}.json", self.epoch, self.monitor, self.hash)
+    }
+}
+
 impl Deref for Report {
     type Target = ReportBody;
 

@@ -131,8 +131,9 @@ fn a_monitor_whose_line_is_down_docks_nobody() {
         (0..20).map(|node| if node < count { gives(node, 50) } else { fails(node, Fault::HttpPort) }).collect()
     };
     let before = [report(1, 1, &working(6))];
-    assert_eq!([6, 3, 2].map(|count| is_void(&working(count), &before)), [false, false, true]);
-    assert_eq!([1, 0].map(|count| is_void(&working(count), &[])), [false, true]);
+    assert_eq!([6, 3, 2].map(|count| is_void(&working(count), &before, |_| true)), [false, false, true]);
+    assert_eq!([1, 0].map(|count| is_void(&working(count), &[], |_| true)), [false, true]);
+    assert!(!is_void(&working(2), &before, |node| node < 2), "cheap bonds that go dark void nothing");
     let void = signed(1, ReportBody { void: true, ..body(1, 2, &working(0)) });
     assert_eq!(Scores::compute(2, &[before[0].clone(), void]).listing(5), Hundredths::ONE);
 }
@@ -187,10 +188,11 @@ fn maintenance_is_short_seldom_and_bears_clocks_a_minute_apart() {
     let at = |from, minutes| Maintenance { maintenance_of: [1; 32], from, minutes };
     assert_eq!(at(0, 31).grant(granted, 0), Err(MaintenanceError::Length));
     assert_eq!(at(i64::MIN, 30).grant(granted, 0), Err(MaintenanceError::Time));
-    for (from, now) in [(60, 0), (60, 1), (day - 60, day)] {
+    for (from, now) in [(60, 0), (60, 1), (62, 2), (day - 60, day)] {
         at(from, 30).grant(granted, now).unwrap();
     }
     assert_eq!([-100, 0, 1860, 2000].map(|time| granted[0].covers(time)), [false, true, true, false]);
-    assert_eq!(at(6 * day, 1).grant(granted, 6 * day), Err(MaintenanceError::TooOften));
+    let renamed = Maintenance { maintenance_of: [2; 32], ..at(6 * day, 1) };
+    assert_eq!(renamed.grant(granted, 6 * day), Err(MaintenanceError::TooOften));
     at(7 * day + 60, 1).grant(granted, 7 * day + 60).unwrap();
 }

@@ -42,24 +42,19 @@ impl Node {
         Ok(Self { addresses: serde_json::from_str(&line)?, child, _folder: folder })
     }
 
-    /// User and system time so far; the kernel counts in hundredths.
+    /// User and system time so far.
     pub fn processor_seconds(&self) -> Result<f64> {
-        let stat = self.read("stat")?;
-        // After the name in brackets: state is field 0, user time 11, system time 12.
-        let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
-        let ticks = |field: usize| -> Result<f64> { Ok(fields.get(field).context("a short stat file")?.parse()?) };
-        Ok((ticks(11)? + ticks(12)?) / 100.0)
+        crate::process::processor_seconds(self.pid()?)
     }
 
     /// Its memory in millions of bytes.
     pub fn megabytes(&self) -> Result<f64> {
-        let statm = self.read("statm")?;
+        let statm = fs::read_to_string(format!("/proc/{}/statm", self.pid()?))?;
         let pages: f64 = statm.split_whitespace().nth(1).context("a short statm file")?.parse()?;
         Ok(pages * 4096.0 / 1e6)
     }
 
-    fn read(&self, file: &str) -> Result<String> {
-        let id = self.child.id().context("the node has ended")?;
-        Ok(fs::read_to_string(format!("/proc/{id}/{file}"))?)
+    fn pid(&self) -> Result<u32> {
+        self.child.id().context("the node has ended")
     }
 }

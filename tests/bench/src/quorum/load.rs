@@ -1,8 +1,10 @@
 //! Requests to one signer, and what its process spends on them.
 
-use std::{fs, time::Instant};
+use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use crate::process;
+
+use anyhow::{Result, ensure};
 use futures::{StreamExt, TryStreamExt};
 
 /// A signer's process.
@@ -36,7 +38,7 @@ impl Signer {
     /// Posts all bodies, so many at a time; every answer must be a success. They are kept in the order of the bodies.
     pub async fn load(&self, route: &str, bodies: &[Vec<u8>], at_a_time: usize) -> Result<Load> {
         let url = format!("{}v1/ecash/{route}", self.url);
-        let (processor, started) = (self.processor_seconds()?, Instant::now());
+        let (processor, started) = (process::processor_seconds(self.pid)?, Instant::now());
         let answers: Vec<String> = futures::stream::iter(bodies)
             .map(|body| {
                 let request = self.http.post(&url).header("content-type", "application/json").body(body.clone());
@@ -50,7 +52,7 @@ impl Signer {
             .buffered(at_a_time)
             .try_collect()
             .await?;
-        let processor_seconds = self.processor_seconds()? - processor;
+        let processor_seconds = process::processor_seconds(self.pid)? - processor;
         let wall = started.elapsed().as_secs_f64();
         eprint(&format!(
             "{route}: {} in {wall:.1} s, {processor_seconds:.1} s of the signer's processor time",
@@ -61,7 +63,7 @@ impl Signer {
 
     /// Reads the same so many times, compressed; every answer must be a success. With the milliseconds that each took.
     pub async fn read(&self, route: &str, times: usize, at_a_time: usize) -> Result<Load<f64>> {
-        let (url, processor) = (format!("{}{route}", self.url), self.processor_seconds()?);
+        let (url, processor) = (format!("{}{route}", self.url), process::processor_seconds(self.pid)?);
         let answers = futures::stream::iter(0..times)
             .map(|_| async {
                 let asked = Instant::now();
@@ -71,17 +73,7 @@ impl Signer {
             .buffer_unordered(at_a_time)
             .try_collect()
             .await?;
-        Ok(Load { answers, processor_seconds: self.processor_seconds()? - processor })
-    }
-
-    /// User and system time so far; the kernel counts in hundredths.
-    fn processor_seconds(&self) -> Result<f64> {
-        let stat = fs::read_to_string(format!("/proc/{}/stat", self.pid)).context("the signer has ended")?;
-        // After the name in brackets: state is field 0, user time 11, system time 12.
-        let rest = stat.rsplit(')').next().unwrap_or_default();
-        let fields: Vec<&str> = rest.split_whitespace().collect();
-        let ticks = |field: usize| -> Result<f64> { Ok(fields.get(field).context("a short stat file")?.parse()?) };
-        Ok((ticks(11)? + ticks(12)?) / 100.0)
+        Ok(Load { answers, processor_seconds: process::processor_seconds(self.pid)? - processor })
     }
 }
 

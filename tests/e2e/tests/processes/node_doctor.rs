@@ -46,6 +46,7 @@ async fn the_doctor_names_a_closed_port_an_old_version_and_little_stake() {
         ("FAILED   packets", format!("does not reach {packets}: connection refused").as_str()),
         ("ok       clients", &format!("reaches {clients}")),
         ("warning  version", "the network asks for 9.0.0: update"),
+        ("FAILED   score", "--accept-operator-terms-and-conditions"),
         ("warning  stake", "pledge more"),
     ] {
         assert!(said.lines().any(|line| line.starts_with(verdict) && line.contains(detail)), "{said}");

@@ -75,6 +75,8 @@ async fn an_operator_walks_through_the_readme() {
         "pledge   500000 nym",
         "1000 nym are delegated to node 10 at the end of the epoch",
         "claimed ",
+        "node 10 in epoch ",
+        "all 9 rewards and the roles of the next epoch recompute",
         "your delegation to node 10 comes back at the end of the epoch",
         "node 10 leaves at the end of the epoch",
     ] {

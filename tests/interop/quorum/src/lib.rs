@@ -36,6 +36,7 @@ impl Network {
         let contract = |name: &str| report.contracts.get(name);
         let details = NymNetworkDetails::new_mainnet()
             .with_mixnet_contract(contract("mixnet"))
+            .with_network_monitors_contract(contract("monitors"))
             .with_ecash_contract(contract("ecash"))
             .with_group_contract(contract("group"))
             .with_multisig_contract(contract("multisig"))

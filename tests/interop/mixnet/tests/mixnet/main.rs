@@ -5,6 +5,7 @@ mod conversations;
 mod explorers;
 mod nodes;
 mod nym_api;
+mod scores;
 mod tickets;
 
 use anyhow::{Context, Result};
@@ -15,6 +16,8 @@ async fn published_clients_live_on_our_mixnet() -> Result<()> {
     let network = Network::start()?;
     nym_api::answers_are_read(&network).await.context("routes of nym-api")?;
     explorers::answers_are_read(&network).await.context("routes for explorers")?;
+    scores::are_read(&network).await.context("scores")?;
+    scores::are_submitted(&network).await.context("a monitor from outside")?;
     nodes::answers_are_read(&network).await.context("routes of nodes")?;
     conversations::between_published_clients_and_ours(&network).await.context("conversations")?;
     tickets::are_bought_and_spent(&network).await.context("tickets")

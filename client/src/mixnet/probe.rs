@@ -1,0 +1,161 @@
+//! A client that sends single packets to itself over routes that its caller chooses, and repeats none: what monitors measure with.
+//!
+//! The packets are those of any client, made by the same code, with the same delays and an ack.
+
+use super::bandwidth::top_up;
+use super::directory::Gateway;
+use super::engine::{Arrived, Content, PacketFormat, Sphinx, exponential};
+use super::gateway::{Account, Connection};
+use super::wallet::Wallet;
+use super::{ClientKeys, Ephemeral, NodeIdentity, NymNetworkDetails};
+use crate::bandwidth::Credentials;
+use crate::{DebugConfig, Error, Result};
+use futures::{SinkExt, StreamExt};
+use nym_packets::{
+    ForwardForm, ForwardRequest, FragmentId, Hop, KeyRotation, OutgoingPacket, PacketSize, PublicKey, Recipient, SetId,
+};
+use rand::rngs::OsRng;
+use rand::{RngCore, SeedableRng};
+use rand_chacha::ChaCha20Rng;
+use std::collections::HashMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::timeout;
+use tokio_tungstenite::tungstenite::Message as Frame;
+
+/// For each step with the gateway.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// Bytes with which [`Probe::MOST_PACKETS`] can be sent.
+const BANDWIDTH: i64 = 8_000_000;
+
+/// A node on a route: where it takes packets, and its packet key.
+pub type Waypoint = (SocketAddr, [u8; 32]);
+
+/// A client of one gateway. Keep it between measurements: gateways limit registrations, and bandwidth stays with it.
+#[derive(Debug)]
+pub struct Probe {
+    account: Account,
+    format: Sphinx,
+    wallet: Option<Arc<Wallet>>,
+}
+
+/// What probes pay with where gateways give nothing for free. Clones share the store.
+#[derive(Clone, Debug)]
+pub struct Tickets(Credentials, NymNetworkDetails);
+
+/// A probe that is connected.
+pub struct Session<'p> {
+    format: &'p Sphinx,
+    connection: Connection,
+    /// The numbers of packets that are not back, by their content, which nobody else can guess.
+    awaited: HashMap<Vec<u8>, usize>,
+    made: usize,
+}
+
+impl Tickets {
+    /// The ticketbooks in a client's store.
+    pub fn new(store: PathBuf, network: NymNetworkDetails) -> Self {
+        Self(Credentials::new(Some(store)), network)
+    }
+}
+
+impl Probe {
+    /// What a session may send through its gateway.
+    pub const MOST_PACKETS: usize = 2000;
+
+    /// A client with new keys.
+    pub fn new(gateway: NodeIdentity, tickets: Option<Tickets>) -> Self {
+        let keys = ClientKeys::generate_new(&mut OsRng);
+        let (identity, encryption) = (keys.identity_keypair(), keys.encryption_keypair().public_key().0);
+        let address = Recipient { identity: identity.public_key().0, encryption, gateway: gateway.0 };
+        let wallet = tickets.map(|Tickets(store, network)| Arc::new(Wallet::new(store, gateway.to_bytes(), network)));
+        let gateway = Gateway { identity: gateway, addresses: Vec::new(), tls: None };
+        let account = Account::new(identity, gateway, None, Arc::new(Ephemeral), PATIENCE, false);
+        Self { account, format: Sphinx { keys, address }, wallet }
+    }
+
+    /// Connects to the gateway's websocket in order to receive, which costs nothing.
+    ///
+    /// # Errors
+    /// Those of registration and authentication.
+    pub async fn listen(&mut self, websocket: SocketAddr) -> Result<Session<'_>> {
+        self.account.gateway.addresses = vec![websocket];
+        Ok(Session::new(&self.format, self.account.connect().await?))
+    }
+
+    /// The same with bandwidth for sending: for nothing if the gateway gives it, or else for a ticket.
+    ///
+    /// # Errors
+    /// As [`Self::listen`], and when there is no bandwidth to be had.
+    pub async fn enter(&mut self, websocket: SocketAddr) -> Result<Session<'_>> {
+        self.account.gateway.addresses = vec![websocket];
+        let connection = self.account.connect().await?;
+        let connection = match top_up(&self.account, connection, None, true).await {
+            Err(Error::GatewayRefused(_)) if self.wallet.is_some() => {
+                let connection = self.account.connect().await?;
+                top_up(&self.account, connection, self.wallet.as_ref(), true).await?
+            }
+            entered => entered?,
+        };
+        if connection.bandwidth < BANDWIDTH {
+            return Err(Error::GatewayRefused("it gives too little bandwidth".to_owned()));
+        }
+        Ok(Session::new(&self.format, connection))
+    }
+}
+
+impl<'p> Session<'p> {
+    fn new(format: &'p Sphinx, connection: Connection) -> Self {
+        Self { format, connection, awaited: HashMap::new(), made: 0 }
+    }
+
+    /// The next packet; they are numbered from 0. Both routes end at the probe's gateway.
+    ///
+    /// # Errors
+    /// Routes that no packet can take.
+    pub fn packet(&mut self, route: &[Waypoint], ack_route: &[Waypoint]) -> Result<OutgoingPacket> {
+        let (rng, average) = (&mut ChaCha20Rng::from_entropy(), DebugConfig::default().traffic.average_packet_delay);
+        let mut hop = |&(address, key): &Waypoint| Hop {
+            address: address.into(),
+            key: PublicKey::from_bytes(key).into(),
+            delay: exponential(average, rng),
+        };
+        let [route, ack_route] = [route, ack_route].map(|route| route.iter().map(&mut hop).collect::<Vec<_>>());
+        let mut part = vec![0; PacketSize::Regular.fragment_len()?];
+        rng.fill_bytes(&mut part);
+        let content = Content::Part(FragmentId { set: SetId::random(rng), index: 1 }, &part);
+        let packet = self.format.packet(content, &ack_route, &route, &self.format.address, rng)?;
+        self.awaited.insert(part, self.made);
+        self.made += 1;
+        Ok(packet)
+    }
+
+    /// Hands a packet to the gateway. False if the connection is over.
+    pub async fn send(&mut self, packet: OutgoingPacket, rotation: KeyRotation) -> bool {
+        let frame = self.connection.key.seal_request(&ForwardRequest { rotation, packet }, ForwardForm::V2, &mut OsRng);
+        matches!(timeout(PATIENCE, self.connection.socket.send(Frame::Binary(frame.into()))).await, Ok(Ok(())))
+    }
+
+    /// Waits until one more packet is back unchanged. False if the connection is over. It may be cancelled.
+    pub async fn receive(&mut self) -> bool {
+        while let Some(Ok(frame)) = self.connection.socket.next().await {
+            if let Frame::Binary(frame) = frame
+                && let Ok(delivered) = self.connection.key.open_push(&frame)
+                && let Ok(Some(Arrived::Part(part))) = self.format.open(&delivered, |_| None)
+                && self.awaited.remove(&part).is_some()
+            {
+                return true;
+            }
+            // A gateway that floods must not keep the caller from its deadline.
+            tokio::task::yield_now().await;
+        }
+        false
+    }
+
+    /// The numbers of the packets that are not back.
+    pub fn missing(&self) -> impl ExactSizeIterator<Item = usize> {
+        self.awaited.values().copied()
+    }
+}

@@ -1,0 +1,145 @@
+//! Epochs: the signers turn them, and the localnet checks each as anybody could.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use cosmwasm_std::{Addr, Decimal};
+use nym_api_requests::scores::Scores;
+use nym_epochs::{
+    Archive, Driver, EpochError, Evidence, Mixnet, Observer, Offers, Sheet, Step, Transition, Verdict, audit,
+};
+use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Rewarders, Role};
+use tokio::time::Instant;
+
+use super::directory;
+use crate::{chain::DENOM, error::LocalnetError, network::Network, steps::Outcome};
+
+/// Seconds that a signer waits for the one before it, and that it has for a transition: a localnet's epochs are short.
+const STAGGER: u64 = 2;
+const TERM: u64 = 15;
+/// How long an epoch may take to turn.
+const PATIENCE: Duration = Duration::from_secs(120);
+/// The pause between two looks whether it has.
+const LOOK: Duration = Duration::from_millis(50);
+
+/// Who has which role.
+pub type Roles = BTreeMap<NodeId, Role>;
+
+/// Hands the epochs to the signers, which turn each as soon as its time is over; or to the account `rewarder`, in whose name
+/// this process runs the same driver, and only when [`next_epoch`] is called.
+///
+/// # Errors
+/// When the chain does not answer.
+pub async fn appoint_rewarders(network: &Network, signers: bool) -> Result<(), LocalnetError> {
+    if signers {
+        network.admit_signers().await?;
+        // A node that a signer has not heard of gets no role from it.
+        directory::complete(network).await?;
+    }
+    let group = signers.then(|| Addr::unchecked(network.quorum.group.address().as_ref()));
+    let rewarders = Rewarders { group, stagger_secs: STAGGER, term_secs: TERM };
+    network.mixnet_of(network.accounts.admin("mixnet")).update_rewarders(rewarders).await?;
+    Ok(())
+}
+
+/// Lets the current epoch end, as a step of the walk.
+///
+/// # Errors
+/// When nobody turns it.
+pub async fn next_epoch(network: &Network) -> Result<Transition, LocalnetError> {
+    let interval = network.mixnet.current_interval().await?.interval;
+    network.chain.warp_to(interval.epoch_end_unix()).await?;
+    let epoch = interval.current_epoch_absolute_id();
+    network.steps.run(&format!("epoch {epoch}"), turned(network, epoch)).await
+}
+
+/// Waits until an epoch whose time is over has been turned, and recomputes its rewards and roles.
+pub async fn turned(network: &Network, epoch: EpochId) -> Result<(Transition, Outcome), LocalnetError> {
+    let (transition, audit) = if network.mixnet.rewarders().await?.group.is_some() {
+        (recorded(network, epoch, None).await?, network.published().await?.audit(epoch).await?)
+    } else {
+        let own =
+            Arc::new(Own { offers: directory::offers(network).await?, archive: Archive::at(network.path("epochs")) });
+        let mixnet =
+            Mixnet::new(Arc::new(network.client(&network.accounts.rewarder)), network.mixnet.address().clone());
+        let driver = Driver::new(mixnet.clone(), Arc::new(network.queries().clone()), own.clone(), own.archive.clone());
+        let transition = recorded(network, epoch, Some(driver)).await?;
+        let audit = audit(&transition, &mixnet, network.queries(), own.as_ref(), None).await?;
+        (transition, audit)
+    };
+    // A signer that was killed takes its sheet along.
+    let is_excused = |account: &str| {
+        network.signers.iter().any(|signer| signer.account.address.as_ref() == account && !signer.is_running())
+    };
+    let wrong = audit.findings.iter().filter(|finding| match finding.verdict {
+        Verdict::Unchecked => false,
+        Verdict::Unproven => !is_excused(&finding.rewarder),
+        Verdict::Wrong | Verdict::Doubtful => true,
+    });
+    let wrong: Vec<_> = wrong.map(ToString::to_string).collect();
+    let name = |account: &String| {
+        let mut known = network.accounts.signers.iter().chain([&network.accounts.rewarder]);
+        known.find(|known| known.address.as_ref() == account).map_or(account, |known| &known.role).clone()
+    };
+    let detail = format!(
+        "turned by {}: {} nodes rewarded with {}{DENOM}, {} roles assigned",
+        audit.rewarders.iter().map(name).collect::<Vec<_>>().join(", then "),
+        audit.rewards.len(),
+        rewards(&transition).values().sum::<Decimal>().to_uint_floor(),
+        transition.roles().iter().map(|assignment| assignment.nodes.len()).sum::<usize>(),
+    );
+    Ok((transition, Outcome::of(&wrong, detail)))
+}
+
+/// How much each node has earned, in base units.
+pub fn rewards(transition: &Transition) -> BTreeMap<NodeId, Decimal> {
+    transition.rewards().map(|reward| (reward.node_id, reward.total())).collect()
+}
+
+async fn recorded(network: &Network, epoch: EpochId, mut driver: Option<Driver>) -> Result<Transition, LocalnetError> {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let facts = network.mixnet.epoch_transition().await?;
+        if facts.epoch > epoch {
+            match Transition::read(network.queries(), network.mixnet.address(), epoch).await {
+                // A node's index lags behind its state.
+                Err(EpochError::NotRecorded(_)) if Instant::now() < deadline => {}
+                read => return Ok(read?),
+            }
+        } else if Instant::now() > deadline {
+            return Err(LocalnetError::Epoch(format!("epoch {epoch} is still {}: does any signer run?", facts.state)));
+        } else if let Some(driver) = &mut driver
+            && !matches!(driver.step().await?, Step::Waiting)
+        {
+            continue;
+        }
+        tokio::time::sleep(LOOK).await;
+    }
+}
+
+/// What the account `rewarder` knows. It has no reports, so nobody is measured.
+struct Own {
+    offers: Offers,
+    archive: Archive,
+}
+
+impl Observer for Own {
+    fn scores(&self, epoch: EpochId) -> Scores {
+        Scores::compute(epoch, &[])
+    }
+
+    fn offers(&self) -> Offers {
+        self.offers.clone()
+    }
+}
+
+#[async_trait]
+impl Evidence for Own {
+    async fn sheet(&self, epoch: EpochId, holder: &Holder) -> Option<Sheet> {
+        self.archive.sheet(epoch, &holder.sheet)
+    }
+
+    async fn recompute(&self, epoch: EpochId, _: &Sheet) -> Result<Scores, String> {
+        Ok(self.scores(epoch))
+    }
+}

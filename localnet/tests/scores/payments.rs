@@ -1,0 +1,73 @@
+//! Signers are paid for what they have issued, once, wherever the payer stops. Blocks need validators: `tests/engines/validators`.
+
+use cosmwasm_std::coin;
+use localnet::{Network, Setup};
+use nym_api::validator_rewarder::{Journal, Payment, PaymentState};
+use nym_ecash::TicketType;
+use std::time::Duration;
+
+use super::{eventually, get};
+
+const DAY: u64 = 86_400;
+/// More than the payer has at first.
+const BUDGET: u64 = 300_000_000_000;
+
+async fn pass_blocks(network: &Network, count: u64) {
+    for _ in 0..count {
+        let now = network.queries().latest_block().await.unwrap().time;
+        network.warp_to(i64::try_from(now + 2).unwrap()).await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn issuers_are_paid_once_through_poverty_and_crashes() {
+    let mut network = Network::start(Setup { signers: 3, nodes: Some(0), ..Setup::default() }).await.unwrap();
+    let today = network.queries().latest_block().await.unwrap().time / DAY + 1;
+    network.warp_to(i64::try_from(today * DAY + DAY / 2).unwrap()).await.unwrap();
+    let payer = network.signer(1);
+    payer.stop().await;
+    payer
+        .configure(|config| {
+            let role = &mut config.validator_rewarder;
+            (role.enabled, role.polling_rate) = (true, Duration::from_millis(100));
+            (role.ticketbook_issuance_daily_budget, role.minimum_daily_ticketbooks) = (BUDGET, 1);
+        })
+        .unwrap();
+    payer.start().await.unwrap();
+    let (file, from) = (payer.home.join("data/validator_rewards.json"), payer.account.address.clone());
+    network.await_keys(0).await.unwrap();
+    // The third signer issues nothing and never answers.
+    network.signer(3).stop().await;
+    eventually("the rewarder has begun", async || file.exists()).await;
+    network.user(&network.accounts.users[0], "buyer").await.unwrap().buy(TicketType::V1MixnetEntry).await.unwrap();
+
+    let earner = network.signers[1].account.address.clone();
+    let balance = async |network: &Network| network.queries().balance(&earner, "unym").await.unwrap().amount.u128();
+    let open = || Journal::read(&file).unwrap().payments.into_iter().find(Payment::is_open);
+    network.warp_to(i64::try_from((today + 7) * DAY + DAY / 2).unwrap()).await.unwrap();
+    eventually("a payment is owed", async || open().is_some()).await;
+    let (owed, before, first_block) =
+        (open().unwrap(), balance(&network).await, network.queries().height().await.unwrap());
+    assert_eq!((&owed.state, owed.amounts.len(), owed.left_out.len()), (&PaymentState::Due, 2, 1), "{owed:?}");
+
+    // It has died after writing down its intent: first before the transaction was sent, then after it.
+    for _ in 0..2 {
+        network.signer(1).stop().await;
+        let money = vec![coin(BUDGET.into(), "unym")];
+        let last_block =
+            network.client(&network.accounts.master).send(&from, money, &owed.memo).await.unwrap().height + 3;
+        let mut journal = Journal::read(&file).unwrap();
+        journal.payments.last_mut().unwrap().state = PaymentState::Sent { from: from.clone(), first_block, last_block };
+        journal.write(&file).unwrap();
+        network.signer(1).start().await.unwrap();
+        pass_blocks(&network, 4).await;
+        eventually("it is paid", async || open().is_none()).await;
+        assert_eq!(balance(&network).await - before, u128::from(BUDGET / 3));
+    }
+    assert!(get(&network, "v1/validator-rewards").await.contains(r#""paid":{"transaction":"#));
+
+    network.signer(1).stop().await;
+    std::fs::write(&file, "{").unwrap();
+    assert!(network.signer(1).start().await.unwrap_err().to_string().contains("is damaged"));
+    network.discard().await.unwrap();
+}

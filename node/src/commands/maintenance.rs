@@ -1,0 +1,31 @@
+//! `nym-node maintenance`: tells every monitor that the node will be away (`docs/scores.md`).
+
+use super::Instance;
+use super::identity::{data, identity};
+use anyhow::{Context, ensure};
+use futures::future::join_all;
+use nym_api_requests::scores::Maintenance;
+use nym_api_requests::{KeyGeneration, NymApiClient, SignedMessage};
+use nym_network::Network;
+use nyxd_client::{Config, QueryClient, QuorumContracts, machine_time};
+use std::path::Path;
+
+/// Fails unless at least half of the members grant it: then the others cannot lower the median.
+pub(super) async fn announce(instance: &Instance, env_file: Option<&Path>, minutes: u8) -> anyhow::Result<()> {
+    let key = identity(&data(instance)?)?;
+    let network =
+        Network::read_env_file(env_file.context("the chain tells who measures: name it with --config-env-file")?)?;
+    let dkg = QuorumContracts::of(&network, QueryClient::connect(Config::from_network(&network)?)?)?.dkg;
+    let generation = dkg.in_service().await?.context("this network has no quorum yet, so nobody measures")?;
+    let members = KeyGeneration::read(&dkg, &generation).await?.signers;
+
+    let maintenance = Maintenance { maintenance_of: key.verifying_key().to_bytes(), from: machine_time(), minutes };
+    let signed = SignedMessage::sign(maintenance, &key);
+    let tell = async |api| NymApiClient::new(api)?.announce_maintenance(&signed).await;
+    let answers = join_all(members.iter().map(|member| tell(member.api.clone()))).await;
+    answers.iter().filter_map(|answer| answer.as_ref().err()).for_each(|error| println!("{error}"));
+    let (granted, all) = (answers.iter().flatten().count(), members.len());
+    ensure!(2 * granted >= all, "only {granted} of {all} members grant maintenance: being away now may cost score");
+    println!("{granted} of {all} members do not measure this node for {minutes} minutes from now");
+    Ok(())
+}

@@ -1,0 +1,126 @@
+//! Sheets and audits on disk: a folder for each epoch.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use nym_keyfiles::{FileError, write_private};
+use nym_mixnet_contract::types::{EpochId, NodeId};
+use parking_lot::Mutex;
+
+use crate::{Audit, Paid, Sheet};
+
+/// The file of an epoch's audit.
+const AUDIT: &str = "audit";
+
+/// A rewarder's own sheets, its copies of the others', and what it found of each epoch.
+#[derive(Clone, Debug)]
+pub struct Archive {
+    folder: PathBuf,
+    /// What was paid in the latest epochs that somebody has asked about.
+    paid: Arc<Mutex<BTreeMap<EpochId, Rewards>>>,
+}
+
+type Rewards = Arc<BTreeMap<NodeId, Paid>>;
+
+impl Archive {
+    /// Epochs that are kept: 30 days of hours, as the monitors' reports.
+    pub const EPOCHS: u32 = 720;
+    /// Epochs of which [`Self::paid`] answers from memory.
+    pub const RECENT: usize = 24;
+
+    /// The archive in this folder, which is made when something is written.
+    pub fn at(folder: PathBuf) -> Self {
+        Self { folder, paid: Arc::default() }
+    }
+
+    /// The sheet with this hash; `None` if it is missing or damaged.
+    pub fn sheet(&self, epoch: EpochId, hash: &str) -> Option<Sheet> {
+        Sheet::from_bytes(&self.sheet_bytes(epoch, hash)?, hash)
+    }
+
+    /// The same unchecked, for those who check it themselves.
+    pub fn sheet_bytes(&self, epoch: EpochId, hash: &str) -> Option<Vec<u8>> {
+        // It comes from outside and becomes part of a path.
+        hash.bytes().all(|digit| digit.is_ascii_hexdigit()).then(|| fs::read(self.file(epoch, hash)).ok())?
+    }
+
+    /// Keeps a sheet of the transition out of `epoch`.
+    ///
+    /// # Errors
+    /// When it cannot be written.
+    pub fn keep_sheet(&self, epoch: EpochId, sheet: &Sheet) -> Result<(), FileError> {
+        self.write(epoch, &sheet.hash(), &sheet.to_bytes())
+    }
+
+    /// The audit of an epoch; `None` if it is missing or damaged.
+    pub fn audit(&self, epoch: EpochId) -> Option<Audit> {
+        serde_json::from_slice(&self.audit_bytes(epoch)?).ok()
+    }
+
+    /// The same as JSON.
+    pub fn audit_bytes(&self, epoch: EpochId) -> Option<Vec<u8>> {
+        fs::read(self.file(epoch, AUDIT)).ok()
+    }
+
+    /// What the nodes got for an epoch that was audited.
+    pub fn paid(&self, epoch: EpochId) -> Option<Rewards> {
+        let mut known = self.paid.lock();
+        if let Some(paid) = known.get(&epoch) {
+            return Some(paid.clone());
+        }
+        let paid: Rewards = Arc::new(self.audit(epoch)?.rewards.into_iter().map(|paid| (paid.node_id, paid)).collect());
+        known.insert(epoch, paid.clone());
+        if known.len() > Self::RECENT {
+            known.pop_first();
+        }
+        Some(paid)
+    }
+
+    /// Keeps an audit instead of an earlier one of its epoch.
+    ///
+    /// # Errors
+    /// When it cannot be written.
+    pub fn keep_audit(&self, audit: &Audit) -> Result<(), FileError> {
+        self.write(audit.epoch, AUDIT, &serde_json::to_vec(audit).expect("an audit has a JSON form"))
+    }
+
+    /// Whatever is written pushes out what is too old.
+    fn write(&self, epoch: EpochId, name: &str, bytes: &[u8]) -> Result<(), FileError> {
+        for entry in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
+            let kept = entry.file_name().to_str().and_then(|name| name.parse::<EpochId>().ok());
+            if kept.is_some_and(|kept| epoch.saturating_sub(kept) >= Self::EPOCHS)
+                && let Err(error) = fs::remove_dir_all(entry.path())
+            {
+                tracing::warn!(%error, folder = %entry.path().display(), "an old epoch cannot be removed");
+            }
+        }
+        write_private(&self.file(epoch, name), bytes)
+    }
+
+    fn file(&self, epoch: EpochId, name: &str) -> PathBuf {
+        self.folder.join(epoch.to_string()).join(format!("{name}.json"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+    use super::*;
+
+    #[test]
+    fn sheets_are_found_by_their_hash_until_they_are_too_old() {
+        let folder = tempfile::tempdir().unwrap();
+        let archive = Archive::at(folder.path().join("epochs"));
+        let sheet = |epoch| Sheet { epoch, height: 1, reports: Vec::new(), nodes: [].into() };
+        let epochs = [0, 1, Archive::EPOCHS];
+        epochs.iter().for_each(|epoch| archive.keep_sheet(*epoch, &sheet(*epoch)).unwrap());
+        assert_eq!(epochs.map(|epoch| archive.sheet(epoch, &sheet(epoch).hash()).is_some()), [false, true, true]);
+        let hash = sheet(1).hash();
+        assert_eq!(archive.sheet_bytes(1, &format!("../1/{hash}")), None);
+        fs::write(archive.file(1, &hash), sheet(2).to_bytes()).unwrap();
+        assert_eq!(archive.sheet(1, &hash), None);
+    }
+}

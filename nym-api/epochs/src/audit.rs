@@ -1,0 +1,219 @@
+//! Repeats a transition, and names who has done otherwise (`docs/protocol/epochs.md` §6).
+
+mod result;
+
+use async_trait::async_trait;
+use cosmwasm_std::Decimal;
+use nym_api_requests::scores::Scores;
+use nym_mixnet_contract::rewards::{ArithmeticError, RewardDistribution};
+use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Performance};
+
+use crate::{EpochError, History, Mixnet, Observer, Reward, Sheet, Term, Transition};
+
+pub use result::{Audit, Finding, Paid, Verdict};
+
+/// Blocks by which a sheet may be older than its term. An older one could name a state that nobody has any more.
+const OLDEST_SHEET: u64 = 1000;
+/// No driver's is older. Who names an earlier state answers for it if that is pruned.
+const USUAL_SHEET: u64 = 60;
+/// By how much a score may differ from a member's own: more than one epoch of 24 makes, whose reports may still be under way.
+const SCORE_TOLERANCE: Decimal = Decimal::percent(5);
+/// Of so many nodes, one may have answered one member and not the other.
+const ONE_IN: usize = 10;
+/// Cases that a finding spells out.
+const CASES: usize = 5;
+
+/// Where an auditor gets what is not on the chain. Hashes on the chain vouch for all of it, so any source will do.
+#[async_trait]
+pub trait Evidence: Send + Sync {
+    /// The sheet that a holder has committed to.
+    async fn sheet(&self, epoch: EpochId, holder: &Holder) -> Option<Sheet>;
+
+    /// The scores that follow from exactly the reports of a sheet, or why they cannot be had.
+    async fn recompute(&self, epoch: EpochId, sheet: &Sheet) -> Result<Scores, String>;
+}
+
+/// Checks every reward and every role of a transition. A member of the quorum passes its `own` view of the nodes as well: only
+/// that shows what a sheet has left out.
+///
+/// # Errors
+/// When the chain does not answer. What is wrong with the transition is no error but a [`Finding`].
+pub async fn audit(
+    transition: &Transition,
+    mixnet: &Mixnet,
+    history: &dyn History,
+    evidence: &dyn Evidence,
+    own: Option<&dyn Observer>,
+) -> Result<Audit, EpochError> {
+    let epoch = transition.epoch;
+    let mut audit = Audit { epoch, ..Audit::default() };
+    for term in &transition.terms {
+        audit.rewarders.push(term.holder.rewarder.to_string());
+        audit.sheets.push(term.holder.sheet.clone());
+        if term.rewards.is_empty() && term.roles.is_empty() {
+            continue;
+        }
+        let mut check = Check { term, audit: &mut audit };
+        let sheet = evidence.sheet(epoch, &term.holder).await;
+        let scores = match &sheet {
+            Some(sheet) => evidence.recompute(epoch, sheet).await,
+            None => Err(format!("nobody serves its sheet {}", term.holder.sheet)),
+        };
+        let scores = scores.map_err(|reason| check.find(Verdict::Unproven, [reason])).ok();
+        check.rewards(sheet.as_ref(), scores.as_ref())?;
+        let Some(sheet) = &sheet else { continue };
+        if let Some(scores) = &scores {
+            check.scores(sheet, scores);
+        }
+        check.stakes(sheet, mixnet, history).await?;
+        check.roles(sheet, mixnet, history).await?;
+        if let Some(own) = own {
+            check.omissions(sheet, own);
+        }
+    }
+    Ok(audit)
+}
+
+/// Checks what one node got in a term, and nothing else.
+pub(crate) fn audit_reward(
+    mut term: Term,
+    node_id: NodeId,
+    sheet: &Sheet,
+    scores: &Scores,
+) -> Result<Audit, ArithmeticError> {
+    term.rewards.retain(|reward| reward.node_id == node_id);
+    let mut audit = Audit { epoch: scores.epoch(), ..Audit::default() };
+    Check { term: &term, audit: &mut audit }.rewards(Some(sheet), Some(scores))?;
+    Ok(audit)
+}
+
+/// The checks of one term.
+struct Check<'a> {
+    term: &'a Term,
+    audit: &'a mut Audit,
+}
+
+impl Check<'_> {
+    /// Each node got what the formula gives for its score: by the reports, or by the sheet where they are missing.
+    fn rewards(&mut self, sheet: Option<&Sheet>, scores: Option<&Scores>) -> Result<(), ArithmeticError> {
+        let mut wrong = Vec::new();
+        for reward in &self.term.rewards {
+            let (node_id, performance) = (reward.node_id, reward.given.performance);
+            let score = match (sheet, scores) {
+                (Some(sheet), Some(scores)) if sheet.nodes.contains_key(&node_id) => scores.paying(node_id),
+                (Some(sheet), _) => sheet.paying(node_id),
+                (None, _) => performance,
+            };
+            let due = self.due(reward, score)?;
+            let (operator, delegates) =
+                reward.earned.as_ref().map(|got| (got.operator, got.delegates)).unwrap_or_default();
+            if performance != score {
+                wrong.push(format!(
+                    "node {node_id} was paid for {}, and its score is {}",
+                    performance.value(),
+                    score.value()
+                ));
+            } else if due.is_some_and(|due| due != RewardDistribution { operator, delegates }) {
+                wrong.push(format!("node {node_id} got another amount than the formula gives"));
+            }
+            let recomputed = due.map(|due| due.operator.saturating_add(due.delegates));
+            self.audit.rewards.push(Paid { node_id, performance, operator, delegates, recomputed });
+        }
+        self.find(Verdict::Wrong, wrong);
+        Ok(())
+    }
+
+    /// `None` for a node that got nothing: its stake is not on record.
+    fn due(&self, reward: &Reward, score: Performance) -> Result<Option<RewardDistribution>, ArithmeticError> {
+        let Some(earned) = &reward.earned else { return Ok(None) };
+        let whole = earned.before.epoch_reward(&self.term.params, score, reward.given.work_factor)?;
+        earned.before.divide(whole, score, self.term.epochs_in_interval).map(Some)
+    }
+
+    /// The sheet's scores follow from the reports that it names.
+    fn scores(&mut self, sheet: &Sheet, scores: &Scores) {
+        let wrong = differing(sheet, scores, Decimal::zero());
+        self.find(
+            Verdict::Wrong,
+            wrong.map(|node_id| format!("the score of node {node_id} does not follow from its reports")),
+        );
+    }
+
+    /// The sheet has all nodes, with the stake that they had.
+    async fn stakes(&mut self, sheet: &Sheet, mixnet: &Mixnet, history: &dyn History) -> Result<(), EpochError> {
+        let (taken, height, epoch) = (self.term.holder.height, sheet.height, self.audit.epoch);
+        let untimely = [format!("its sheet is not of the end of this epoch, but of block {height}")];
+        if sheet.epoch != epoch || !(taken.saturating_sub(OLDEST_SHEET).max(1)..=taken).contains(&height) {
+            self.find(Verdict::Wrong, untimely);
+            return Ok(());
+        }
+        match history.stakes(mixnet.address(), height).await {
+            Ok(stakes) if stakes.epoch != epoch => self.find(Verdict::Wrong, untimely),
+            Ok(stakes) => {
+                let said = |node_id| sheet.nodes.get(node_id).map(|row| &row.saturation);
+                let invented = sheet.nodes.keys().filter(|node_id| !stakes.saturation.contains_key(node_id));
+                let other = stakes.saturation.keys().filter(|node_id| said(*node_id) != stakes.saturation.get(node_id));
+                let case = |node_id| format!("the stake of node {node_id} is not that of block {height}");
+                self.find(Verdict::Wrong, other.chain(invented).map(case));
+            }
+            Err(EpochError::Chain(error)) if error.chain_failure().is_some() => {
+                let verdict = if taken - height > USUAL_SHEET { Verdict::Unproven } else { Verdict::Unchecked };
+                self.find(verdict, [format!("the chain's node no longer has the stakes of block {height}")]);
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    /// The roles are those that sheet and seed give.
+    async fn roles(&mut self, sheet: &Sheet, mixnet: &Mixnet, history: &dyn History) -> Result<(), EpochError> {
+        let Some((height, sizes)) = &self.term.assigned else { return Ok(()) };
+        let drawn = sheet.roles(mixnet, history, &self.term.holder, sizes, *height).await?;
+        let wrong = self.term.roles.iter().zip(&drawn).filter(|(given, drawn)| given != drawn);
+        self.find(
+            Verdict::Wrong,
+            wrong.map(|(given, _)| format!("the role {} went to other nodes than were drawn", given.role)),
+        );
+        Ok(())
+    }
+
+    /// A sheet can be true in all that it says, and leave out reports or what nodes offer. Nobody can prove that its writer knew
+    /// of them.
+    fn omissions(&mut self, sheet: &Sheet, own: &dyn Observer) {
+        let scores = own.scores_for(sheet, &self.term.holder);
+        let left_out = scores.reports().iter().filter(|report| !sheet.reports.contains(report)).count();
+        if left_out > 0 {
+            let case = |node_id| format!("node {node_id} has another score with {left_out} reports that it left out");
+            self.find(Verdict::Doubtful, differing(sheet, &scores, SCORE_TOLERANCE).map(case));
+        }
+        let mut offers = own.offers();
+        let tolerated = offers.len().div_ceil(ONE_IN);
+        offers.retain(|node_id, offer| sheet.nodes.get(node_id).is_some_and(|row| row.offers != Some(*offer)));
+        if offers.len() > tolerated {
+            self.find(
+                Verdict::Doubtful,
+                offers.keys().map(|node_id| format!("node {node_id} offers other roles than it says")),
+            );
+        }
+    }
+
+    /// One finding for all these cases, if there are any.
+    fn find(&mut self, verdict: Verdict, cases: impl IntoIterator<Item = String>) {
+        let mut cases = cases.into_iter().fuse();
+        let mut told: Vec<String> = cases.by_ref().take(CASES).collect();
+        told.extend(Some(cases.count()).filter(|more| *more > 0).map(|more| format!("and {more} more")));
+        if !told.is_empty() {
+            let rewarder = self.term.holder.rewarder.to_string();
+            self.audit.findings.push(Finding { rewarder, verdict, detail: told.join("; ") });
+        }
+    }
+}
+
+/// The nodes of which a sheet has other scores.
+fn differing(sheet: &Sheet, scores: &Scores, tolerance: Decimal) -> impl Iterator<Item = NodeId> {
+    let differs = move |one: Performance, other: Performance| one.value().abs_diff(other.value()) > tolerance;
+    sheet.nodes.iter().filter_map(move |(&node_id, row)| {
+        (differs(row.paying, scores.paying(node_id)) || differs(row.choosing, scores.choosing(node_id)))
+            .then_some(node_id)
+    })
+}

@@ -1,0 +1,65 @@
+//! What is asked of the chain's past. A [`Ledger`] knows the present only.
+
+use std::collections::BTreeMap;
+
+use async_trait::async_trait;
+use cosmwasm_std::Decimal;
+use futures::TryStreamExt as _;
+use nym_mixnet_contract::types::{EpochId, NodeId};
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::{AccountId, ClientError, Ledger, QueryClient, Transaction};
+
+use crate::EpochError;
+
+/// Blocks, transactions and states that have passed.
+#[async_trait]
+pub trait History: Send + Sync {
+    /// The hash of a block.
+    async fn block_hash(&self, height: u64) -> Result<Vec<u8>, ClientError>;
+
+    /// The transactions in which a contract has emitted an event of this kind, in the order of the chain.
+    async fn transactions(&self, contract: &AccountId, kind: &str) -> Result<Vec<Transaction>, ClientError>;
+
+    /// The stakes in a mixnet contract after a block. A node refuses where it has pruned that state.
+    async fn stakes(&self, contract: &AccountId, height: u64) -> Result<Stakes, EpochError>;
+}
+
+/// The stake of all bonded nodes at one height.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Stakes {
+    /// The epoch that was current.
+    pub epoch: EpochId,
+    /// Each node's share of the saturation point, at most 1.
+    pub saturation: BTreeMap<NodeId, Decimal>,
+}
+
+impl Stakes {
+    /// Reads them with several questions, so the ledger should stand at one height.
+    ///
+    /// # Errors
+    /// When the chain does not answer.
+    pub async fn read(mixnet: &Mixnet<impl Ledger>) -> Result<Self, EpochError> {
+        let epoch = mixnet.current_interval().await?.interval.current_epoch_absolute_id();
+        let params = mixnet.rewarding_params().await?;
+        let (mut nodes, mut saturation) = (mixnet.nodes_detailed(), BTreeMap::new());
+        while let Some(node) = nodes.try_next().await? {
+            saturation.insert(node.bond_information.node_id, node.rewarding_details.bond_saturation(&params)?);
+        }
+        Ok(Self { epoch, saturation })
+    }
+}
+
+#[async_trait]
+impl History for QueryClient {
+    async fn block_hash(&self, height: u64) -> Result<Vec<u8>, ClientError> {
+        Ok(self.block(Some(height)).await?.block_id.hash.as_bytes().to_vec())
+    }
+
+    async fn transactions(&self, contract: &AccountId, kind: &str) -> Result<Vec<Transaction>, ClientError> {
+        self.search_transactions(&format!("{kind}._contract_address='{contract}'")).try_collect().await
+    }
+
+    async fn stakes(&self, contract: &AccountId, height: u64) -> Result<Stakes, EpochError> {
+        Stakes::read(&Mixnet::new(self.at(height)?, contract.clone())).await
+    }
+}

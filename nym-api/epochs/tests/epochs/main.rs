@@ -1,0 +1,8 @@
+//! Drivers and audits on the real contracts.
+#![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+mod chain;
+mod faults;
+mod hostile;
+mod vectors;
+mod world;

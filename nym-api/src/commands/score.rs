@@ -1,0 +1,65 @@
+//! `nym-api score`: recomputes a node's score, without an account or a configuration.
+
+use std::process::ExitCode;
+
+use anyhow::Context as _;
+use clap::Args;
+use nym_api::dkg::doctor::{Check, CheckResult};
+use nym_api::{Config, node};
+use nym_api_requests::NymApiClient;
+use nym_api_requests::scores::{MonitorId, Monitors};
+use nym_epochs::Published;
+use nym_network::Network;
+use nyxd_client::QueryClient;
+use nyxd_client::dkg::Dkg;
+
+#[derive(Debug, Args)]
+pub(super) struct Score {
+    /// The node's number
+    #[arg(long, value_name = "NODE")]
+    explain: u32,
+    /// A past epoch, counted since the network began [default: now]
+    #[arg(long)]
+    epoch: Option<u32>,
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
+}
+
+impl Score {
+    pub(super) async fn run(self, published: &Published) -> anyhow::Result<ExitCode> {
+        let audit = published.explain(self.explain, self.epoch).await?;
+        println!("{}", if self.json { serde_json::to_string(&audit)? } else { audit.to_string() });
+        Ok(if audit.differences.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    }
+}
+
+/// For `doctor`: whether the running monitor publishes reports that count. Key generations do not depend on it.
+pub(super) async fn check(config: &Config, queries: &QueryClient, network: &Network, own: MonitorId) -> Check {
+    let examine = async {
+        let api = NymApiClient::new(config.ecash_signer.announce_address.clone().context("it announces no address")?)?;
+        let epoch = api.scores().await?.epoch;
+        let last = api.report_index(epoch).await?.into_iter().rfind(|entry| entry.monitor == own);
+        let last = last.filter(|last| epoch.saturating_sub(last.epoch) <= 2);
+        let last =
+            last.context("no report of the last two epochs: it measures once it has a share of the keys in service")?;
+        let report = api.report(last.hash, &monitors(queries, network).await?).await?;
+        anyhow::ensure!(!report.void, "its last report is void: allow outgoing connections to all ports");
+        if let Some(found) = api.findings().await?.iter().find(|found| found.monitor == own) {
+            anyhow::bail!("it {}", found.misconduct);
+        }
+        let loops = report.confidence.loops;
+        anyhow::ensure!(loops.1 > 0, "it sends no loops: where gateways want tickets, set network_monitor.ticketbooks");
+        Ok(format!("epoch {}: {} nodes, {loops} loops came back", report.epoch, report.nodes.len()))
+    };
+    match examine.await {
+        Ok(detail) => Check { name: "monitor", result: CheckResult::Good, detail },
+        Err(error) => Check { name: "monitor", result: CheckResult::Doubtful, detail: error.to_string() },
+    }
+}
+
+async fn monitors(queries: &QueryClient, network: &Network) -> anyhow::Result<Monitors> {
+    let mixnet = network.details.contracts.mixnet_contract_address.as_deref();
+    let mixnet = mixnet.context("this network has no nodes: set MIXNET_CONTRACT_ADDRESS")?;
+    Ok(Monitors::read(&Dkg::new(queries.clone(), node::dkg_contract(network)?), mixnet).await?)
+}

@@ -1,0 +1,55 @@
+//! What the monitor is told.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::durations;
+
+/// Measuring nodes.
+#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NetworkMonitor {
+    /// Whether this process measures. It collects the others' reports and serves scores in any case.
+    pub enabled: bool,
+    /// A client's store with ticketbooks for entry gateways. While it is empty, loops start only at gateways that give
+    /// bandwidth for nothing.
+    pub ticketbooks: PathBuf,
+    /// Whether its reports take up the stress tests of monitors from outside, which can then cost a node a fifth of its score.
+    pub use_stress_testing_data: bool,
+    /// Times and amounts.
+    pub debug: MonitorDebug,
+}
+
+/// Times and amounts of [`NetworkMonitor`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct MonitorDebug {
+    /// Measurements are spread over what is left of the epoch, and over this at most.
+    #[serde(with = "durations")]
+    pub longest_round: Duration,
+    /// Before a node that has failed is tried again.
+    #[serde(with = "durations")]
+    pub retry_pause: Duration,
+    /// After which a packet is lost.
+    #[serde(with = "durations")]
+    pub packet_patience: Duration,
+    /// Loops through each active mixnode in an epoch, on average.
+    pub loops_per_node: u16,
+    /// Between two questions to the other members for their reports.
+    #[serde(with = "durations")]
+    pub exchange_rate: Duration,
+}
+
+impl Default for MonitorDebug {
+    fn default() -> Self {
+        Self {
+            longest_round: Duration::from_secs(3600),
+            retry_pause: Duration::from_secs(60),
+            packet_patience: Duration::from_secs(5),
+            loops_per_node: 100,
+            exchange_rate: Duration::from_secs(30),
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! The rewarder: it turns the epochs whose turn is its own, and audits them all (`docs/protocol/epochs.md`).
+//!
+//! The rules are those of [`nym_epochs`]. Here they get this member's scores and directory, its peers, a pace and metrics.
+
+mod doctor;
+mod watch;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use futures::StreamExt as _;
+use nym_api_requests::scores::Scores;
+use nym_epochs::{Driver, Evidence, Mixnet, Observer, Offers, Sheet, Step, fetch_sheet, monitors_of};
+use nyxd_client::QueryClient;
+use nyxd_client::dkg::Dkg;
+use nyxd_client::mixnet::contract::types::{EpochId, Holder};
+
+use crate::metrics::EpochMetrics;
+use crate::service::Roles;
+use crate::shutdown::Shutdown;
+pub use doctor::check;
+
+/// After failures in a row a member rests for at most so many looks: a transaction that fails in its block costs a fee.
+const LONGEST_REST: u32 = 10;
+/// How long a member that has just started waits for its directory before it acts without one.
+const DIRECTORY_PATIENCE: Duration = Duration::from_secs(300);
+/// For all reports of one sheet.
+const REPORTS_PATIENCE: Duration = Duration::from_secs(30);
+
+/// One member of the rewarders.
+#[derive(Debug)]
+pub(crate) struct Rewarder {
+    pub(crate) mixnet: Mixnet,
+    /// The past is asked of the first node alone. If that lies, this member chooses wrongly, and the others name it.
+    pub(crate) history: QueryClient,
+    pub(crate) dkg: Dkg,
+    pub(crate) roles: Roles,
+    pub(crate) metrics: EpochMetrics,
+    /// Between two looks at the chain.
+    pub(crate) look: Duration,
+}
+
+impl Rewarder {
+    /// Until the end. No audit, however slow its sources are, keeps the driver waiting.
+    pub(crate) async fn run(self: Arc<Self>, shutdown: Shutdown) {
+        tokio::select! {
+            () = self.drive() => {}
+            () = self.watch() => {}
+            () = shutdown.triggered() => {}
+        }
+    }
+
+    async fn drive(self: &Arc<Self>) {
+        let directory = async {
+            while self.roles.directory.snapshot().is_err() {
+                tokio::time::sleep(self.look).await;
+            }
+        };
+        if tokio::time::timeout(DIRECTORY_PATIENCE, directory).await.is_err() {
+            tracing::warn!("not all nodes were asked yet; this member turns epochs only if no other does");
+        }
+        let history = Arc::new(self.history.clone());
+        let mut driver = Driver::new(self.mixnet.clone(), history, self.clone(), self.roles.epochs.clone());
+        let mut failures = 0_u32;
+        loop {
+            let step = driver.step().await;
+            failures = if step.is_ok() { 0 } else { failures.saturating_add(1) };
+            match step {
+                Ok(Step::Sent(sent)) => self.metrics.gas.inc_by(sent.gas_used),
+                Ok(Step::Again) => {}
+                Ok(Step::Waiting) => tokio::time::sleep(self.look).await,
+                Err(error) => {
+                    self.metrics.failures.inc();
+                    if failures.is_power_of_two() {
+                        tracing::warn!(%error, failures, "this member cannot turn epochs; trying again");
+                    }
+                    tokio::time::sleep(self.look * failures.min(LONGEST_REST)).await;
+                }
+            }
+        }
+    }
+}
+
+impl Observer for Rewarder {
+    fn scores(&self, epoch: EpochId) -> Scores {
+        self.roles.scores.for_epoch(epoch)
+    }
+
+    fn scores_for(&self, sheet: &Sheet, holder: &Holder) -> Scores {
+        self.roles.scores.known_at(sheet.epoch, &sheet.reports, i64::try_from(holder.since).unwrap_or(i64::MAX))
+    }
+
+    fn offers(&self) -> Offers {
+        self.roles.directory.snapshot().map(|snapshot| snapshot.offers()).unwrap_or_default()
+    }
+}
+
+#[async_trait]
+impl Evidence for Rewarder {
+    /// A copy is kept and served, so that its writer cannot take it back.
+    async fn sheet(&self, epoch: EpochId, holder: &Holder) -> Option<Sheet> {
+        let Roles { epochs: archive, context, .. } = &self.roles;
+        if let Some(sheet) = archive.sheet(epoch, &holder.sheet) {
+            return Some(sheet);
+        }
+        let generation = context.generations.in_service()?;
+        let others = generation.public.signers.iter().filter(|signer| !context.is_this(signer));
+        let peers: Vec<_> = others.map(|signer| context.peer(&signer.api)).collect();
+        let sheet = fetch_sheet(&peers, epoch, &holder.sheet).await?;
+        if let Err(error) = archive.keep_sheet(epoch, &sheet) {
+            tracing::warn!(%error, "another member's sheet cannot be kept");
+        }
+        Some(sheet)
+    }
+
+    async fn recompute(&self, epoch: EpochId, sheet: &Sheet) -> Result<Scores, String> {
+        let (board, mut failure) = (&self.roles.scores, String::new());
+        let mut candidates = monitors_of(sheet, board.monitors(), &self.dkg, &self.mixnet);
+        while let Some(monitors) = candidates.next().await {
+            // A sheet that names many reports and serves them slowly must not keep later epochs from being audited.
+            let scores = tokio::time::timeout(REPORTS_PATIENCE, board.recompute(epoch, &sheet.reports, &monitors));
+            match scores.await.map_err(|_| "the reports that its sheet names do not arrive in time")? {
+                Ok(scores) => return Ok(scores),
+                Err(error) => failure = error.to_string(),
+            }
+        }
+        Err(failure)
+    }
+}

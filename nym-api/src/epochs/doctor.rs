@@ -1,0 +1,57 @@
+//! Whether a member can do its part in turning epochs.
+
+use std::sync::Arc;
+
+use nym_epochs::{EpochError, History as _, Transition, mixnet_of};
+use nym_network::Network;
+use nyxd_client::{AccountId, QueryClient};
+
+use crate::dkg::{Check, CheckResult};
+
+/// Seconds after its end at which an epoch is late, as the alert has it.
+const LATE: u64 = 600;
+
+/// Whether the account is a rewarder just if the role `is_enabled`, whether epochs are on time, and whether the node of the
+/// chain knows the past. `None` in a network without nodes.
+pub async fn check(chain: &QueryClient, network: &Network, account: &AccountId, is_enabled: bool) -> Option<Check> {
+    network.details.contracts.mixnet_contract_address.as_ref()?;
+    let failed = if is_enabled { CheckResult::Bad } else { CheckResult::Doubtful };
+    let found = examine(chain, network, account, is_enabled).await;
+    let (result, detail) = found.unwrap_or_else(|error| (failed, error.to_string()));
+    Some(Check { name: "epochs", result, detail })
+}
+
+async fn examine(
+    chain: &QueryClient,
+    network: &Network,
+    account: &AccountId,
+    is_enabled: bool,
+) -> Result<(CheckResult, String), EpochError> {
+    let mixnet = mixnet_of(network, Arc::new(chain.clone()))?;
+    let facts = mixnet.epoch_transition().await?;
+    let doubt = |detail: String| Ok((CheckResult::Doubtful, detail));
+    match (facts.turns.iter().any(|turn| turn.rewarder.as_str() == account.as_ref()), is_enabled) {
+        (false, false) => return Ok((CheckResult::Good, "others turn them".into())),
+        (true, false) => return doubt(format!("{account} is a rewarder and misses its turns: set rewarding.enabled")),
+        (false, true) => {
+            return doubt(format!(
+                "{account} only audits: it has no vote in the group that 'update_rewarders' has named"
+            ));
+        }
+        (true, true) => {}
+    }
+    chain.stakes(mixnet.address(), facts.height).await?;
+    let late = facts.now.saturating_sub(facts.epoch_end);
+    if late > LATE {
+        return doubt(format!(
+            "epoch {} should have ended {late} s ago and is {}: see the log",
+            facts.epoch, facts.state
+        ));
+    }
+    if let Some(last) = facts.epoch.checked_sub(1)
+        && let Err(error) = Transition::read(chain, mixnet.address(), last).await
+    {
+        return doubt(error.to_string());
+    }
+    Ok((CheckResult::Good, format!("one of {} rewarders; epoch {} is on time", facts.turns.len(), facts.epoch)))
+}

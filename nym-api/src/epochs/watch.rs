@@ -1,0 +1,89 @@
+//! Whether epochs are on time, and whether they were turned as they should.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use nym_epochs::{EpochError, Finding, Transition, Verdict, audit};
+use nyxd_client::mixnet::contract::types::EpochId;
+
+use super::Rewarder;
+
+/// Epochs that a member looks back: it audits those that it has missed, and its metrics show what it found in them.
+const WATCHED: u32 = 24;
+/// The rest between two attempts at an audit doubles so many times.
+const DOUBLINGS: u32 = 8;
+
+/// How far the audit of an epoch has come.
+#[derive(Default)]
+struct Progress {
+    findings: Option<Vec<Finding>>,
+    attempts: u32,
+    rests_until: Option<Instant>,
+}
+
+impl Progress {
+    /// A sheet that was missing may turn up: its writer may have been down.
+    fn is_due(&self) -> bool {
+        let is_open = |findings: &Vec<Finding>| findings.iter().any(|finding| finding.verdict == Verdict::Unproven);
+        self.findings.as_ref().is_none_or(is_open) && self.rests_until.is_none_or(|end| end <= Instant::now())
+    }
+}
+
+impl Rewarder {
+    /// One audit at each look, the latest epoch first.
+    pub(super) async fn watch(&self) {
+        let mut watched = BTreeMap::<EpochId, Progress>::new();
+        loop {
+            tokio::time::sleep(self.look).await;
+            // The driver tells of a chain that is silent.
+            let Ok(facts) = self.mixnet.epoch_transition().await else { continue };
+            self.metrics.current.set(facts.epoch.into());
+            self.metrics.overdue.set(i64::try_from(facts.now.saturating_sub(facts.epoch_end)).unwrap_or(i64::MAX));
+
+            let epochs = facts.epoch.saturating_sub(WATCHED)..facts.epoch;
+            let known = watched.keys().next_back().copied();
+            watched.retain(|epoch, _| epochs.contains(epoch));
+            for epoch in epochs {
+                let kept = || self.roles.epochs.audit(epoch).map(|audit| audit.findings);
+                watched.entry(epoch).or_insert_with(|| Progress { findings: kept(), ..Progress::default() });
+            }
+            let mut is_changed = known != facts.epoch.checked_sub(1);
+            if let Some((&epoch, progress)) = watched.iter_mut().rev().find(|(_, progress)| progress.is_due()) {
+                // A node's index lags behind its state, so the first failure means nothing.
+                if let (Err(error), 1) = (self.audit(epoch, progress).await, progress.attempts) {
+                    tracing::warn!(epoch, %error, "an epoch cannot be audited yet");
+                }
+                progress.attempts += 1;
+                progress.rests_until = Some(Instant::now() + self.look * (1 << progress.attempts.min(DOUBLINGS)));
+                is_changed = true;
+            }
+            if is_changed {
+                self.show(&watched);
+            }
+        }
+    }
+
+    async fn audit(&self, epoch: EpochId, progress: &mut Progress) -> Result<(), EpochError> {
+        let transition = Transition::read(&self.history, self.mixnet.address(), epoch).await?;
+        let audit = audit(&transition, &self.mixnet, &self.history, self, Some(self)).await?;
+        let told = progress.findings.replace(audit.findings.clone()).unwrap_or_default();
+        for Finding { rewarder, verdict, detail } in audit.findings.iter().filter(|finding| !told.contains(finding)) {
+            match verdict {
+                Verdict::Wrong => tracing::error!(epoch, rewarder, detail, "a member has turned an epoch wrongly"),
+                Verdict::Doubtful => tracing::warn!(epoch, rewarder, detail, "a member has seen the nodes otherwise"),
+                Verdict::Unproven | Verdict::Unchecked => {
+                    tracing::info!(epoch, rewarder, detail, "an audit is incomplete")
+                }
+            }
+        }
+        Ok(self.roles.epochs.keep_audit(&audit)?)
+    }
+
+    fn show(&self, watched: &BTreeMap<EpochId, Progress>) {
+        self.metrics.unaudited.set(watched.values().map(|progress| i64::from(progress.findings.is_none())).sum());
+        self.metrics.findings.reset();
+        for finding in watched.values().flat_map(|progress| progress.findings.iter().flatten()) {
+            self.metrics.findings.with_label_values(&[finding.rewarder.as_str(), finding.verdict.name()]).inc();
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! The monitor: measures every bonded node in every epoch, and signs a report (`docs/protocol/scores.md`).
+//!
+//! A round has two parts that run side by side: [`direct`] tests of each node at a moment that nobody knows, and [`loops`] among
+//! the network's packets all the time. The monitor only calls out: it needs no open port.
+
+mod direct;
+mod loops;
+mod probes;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::TryStreamExt as _;
+use nym_api_requests::scores::{Confidence, MonitorId, Report, ReportBody, ReportError, Traffic, is_void};
+use nym_keyfiles::FileError;
+use nym_network::Network;
+use nym_sdk::mixnet::probe::Tickets;
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::mixnet::contract::types::{ConfigScoreParams, HistoricalNymNodeVersion};
+use nyxd_client::{ClientError, Ledger};
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep};
+
+use crate::config::{MonitorDebug, NetworkMonitor};
+use crate::context::Context;
+use crate::directory::{Directory, Snapshot};
+use crate::metrics::{self, Metrics};
+use crate::scores::{Scoreboard, StressTests};
+use crate::service::Roles;
+use crate::shutdown::Shutdown;
+use probes::Probes;
+
+/// Measures nodes.
+pub(crate) struct Monitor {
+    identity: MonitorId,
+    context: Arc<Context>,
+    directory: Arc<Directory>,
+    scores: Arc<Scoreboard>,
+    stress: Option<Arc<StressTests>>,
+    metrics: metrics::Scores,
+    settings: MonitorDebug,
+    /// The clients of tests, and those of loops, which have bandwidth.
+    listeners: Probes,
+    senders: Probes,
+    /// How long the tests of the last round took.
+    tests_took: Mutex<Duration>,
+}
+
+/// The measurements of one epoch, while they are made.
+struct Round<'m> {
+    monitor: &'m Monitor,
+    snapshot: &'m Snapshot,
+    rotation: u32,
+    params: ConfigScoreParams,
+    releases: Vec<HistoricalNymNodeVersion>,
+    /// The monitor's own reports of the window, the oldest first.
+    earlier: Vec<Arc<Report>>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum RoundError {
+    #[error(transparent)]
+    Chain(#[from] ClientError),
+    #[error(transparent)]
+    Disk(#[from] FileError),
+    #[error("the others would refuse the report: {0}")]
+    Report(#[from] ReportError),
+}
+
+impl Monitor {
+    pub(crate) fn new(roles: &Roles, metrics: &Metrics, config: &NetworkMonitor, network: &Network) -> Self {
+        let has_tickets = !config.ticketbooks.as_os_str().is_empty();
+        Self {
+            identity: MonitorId(roles.context.identity.verifying_key().to_bytes()),
+            context: roles.context.clone(),
+            directory: roles.directory.clone(),
+            scores: roles.scores.clone(),
+            stress: config.use_stress_testing_data.then(|| roles.stress.clone()),
+            metrics: metrics.scores.clone(),
+            settings: config.debug.clone(),
+            tests_took: Mutex::default(),
+            listeners: Probes::new(None),
+            senders: Probes::new(
+                has_tickets.then(|| Tickets::new(config.ticketbooks.clone(), network.details.clone())),
+            ),
+        }
+    }
+
+    /// Looks every `look` whether an epoch lacks its report, until the end.
+    pub(crate) async fn run(self, look: Duration, shutdown: Shutdown) {
+        let Ok(mixnet) = self.directory.mixnet() else { return };
+        self.metrics.monitor_enabled.set(1);
+        let rounds = async {
+            loop {
+                sleep(look).await;
+                let Ok(snapshot) = self.directory.snapshot() else { continue };
+                let is_due = !self.has_reported(snapshot.registry().interval.current_epoch_absolute_id());
+                if is_due
+                    && self.scores.monitors().contains(self.identity)
+                    && let Err(error) = self.round(mixnet, &snapshot).await
+                {
+                    tracing::warn!(%error, "a round of measurements has no report");
+                    sleep(self.settings.retry_pause).await;
+                }
+            }
+        };
+        tokio::select! {
+            () = rounds => {}
+            () = shutdown.triggered() => {}
+        }
+    }
+
+    async fn round(&self, mixnet: &Mixnet<Arc<dyn Ledger>>, snapshot: &Snapshot) -> Result<(), RoundError> {
+        let registry = snapshot.registry();
+        let begun_in = registry.interval.current_epoch_absolute_id();
+        // After a restore the others have reports that this monitor must not sign again.
+        self.scores.exchange().await;
+        let round = Round {
+            monitor: self,
+            snapshot,
+            rotation: registry.key_rotation.rotation_id(begun_in),
+            params: mixnet.state_params().await?.config_score_params,
+            releases: mixnet.node_version_history().map_ok(|entry| entry.version_information).try_collect().await?,
+            earlier: self
+                .scores
+                .reports(begun_in)
+                .into_iter()
+                .filter(|report| report.monitor == self.identity)
+                .collect(),
+        };
+        [&self.listeners, &self.senders].into_iter().for_each(|probes| probes.retain(registry));
+        // The report shall reach the others before the epoch is paid.
+        let left = u64::try_from(registry.interval.epoch_end_unix() - self.context.now().await).unwrap_or(0);
+        let span = Duration::from_secs(left).min(self.settings.longest_round).mul_f64(0.97);
+        let tests = async {
+            let needed = (4 * self.settings.retry_pause).max(self.tests_took.lock().mul_f64(1.25));
+            sleep(span.saturating_sub(needed).mul_f64(rand::random())).await;
+            let (began, nodes) = (Instant::now(), round.test_all().await);
+            *self.tests_took.lock() = began.elapsed();
+            nodes
+        };
+        let (mut nodes, loops) = tokio::join!(tests, round.send_loops(span));
+
+        let now = mixnet.current_interval().await?.interval.current_epoch_absolute_id();
+        // Epochs that catch up are shorter than a round.
+        let epoch = begun_in.max(now.saturating_sub(1));
+        if registry.key_rotation.rotation_id(now) != round.rotation || self.has_reported(epoch) {
+            tracing::info!(
+                epoch,
+                "a round is dropped: the packet keys have changed meanwhile, or the epoch has its report"
+            );
+            return Ok(());
+        }
+        let (traffic, confidence) = (Traffic::attribute(&loops), Confidence::of(&loops));
+        for node in &mut nodes {
+            node.traffic = traffic.get(&node.node).copied();
+            node.stress = self.stress.as_ref().and_then(|stress| stress.of(node.node));
+        }
+        let has_role = |node_id| registry.rewarded_set.role(node_id).assigned().is_some();
+        let (void, previous) =
+            (is_void(&nodes, &round.earlier, has_role), self.scores.last_of(self.identity).map(|last| last.hash));
+        if void {
+            tracing::warn!(epoch, "most nodes fail at once, so this report is void: check this machine's connection");
+        }
+        let (mixnet, monitor) = (mixnet.address().to_string(), self.identity);
+        let body = ReportBody { mixnet, epoch, monitor, previous, void, confidence, nodes };
+        self.scores.keep(Arc::new(Report::sign(body, &self.context.identity)?)).await?;
+        self.metrics.reports.inc_by((!void).into());
+        self.metrics.loops_sent.inc_by(confidence.loops.1.into());
+        self.metrics.loops_returned.inc_by(confidence.loops.0.into());
+        Ok(())
+    }
+
+    fn has_reported(&self, epoch: u32) -> bool {
+        self.scores.last_of(self.identity).is_some_and(|last| last.epoch >= epoch)
+    }
+}

@@ -1,0 +1,270 @@
+//! The scoreboard: the reports of all monitors, and the scores that follow from them (`docs/protocol/scores.md`).
+//!
+//! Every nym-api has one, also if it does not measure. The arithmetic is [`nym_api_requests::scores`].
+
+mod archive;
+mod exchange;
+mod kept;
+mod stress;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ed25519_dalek::VerifyingKey;
+use nym_api_requests::scores::{
+    Finding, Hundredths, Maintenance, MaintenanceError, Misconduct, MonitorId, Monitors, Report, ReportEntry,
+    ReportHash, Scores, WINDOW,
+};
+use nym_api_requests::{ErrorCode, SignedMessage};
+use nym_keyfiles::FileError;
+use nyxd_client::machine_time;
+use parking_lot::Mutex;
+
+use crate::context::Context;
+use crate::directory::Directory;
+use crate::error::{ApiError, ApiResult};
+use crate::metrics::{self, Metrics};
+use crate::shutdown::Shutdown;
+use archive::{Archive, MOST_VERSIONS};
+use kept::Kept;
+pub(crate) use stress::StressTests;
+
+/// Days of which the last scores are kept.
+const DAYS: usize = 30;
+/// Seconds in which a report reaches every member that works.
+const SPREAD: i64 = 300;
+
+/// Score and delivery, by date and node.
+type Days = BTreeMap<String, BTreeMap<u32, [Hundredths; 2]>>;
+/// By monitor and kind.
+type Witnessed = BTreeMap<(MonitorId, &'static str), (Misconduct, u32)>;
+
+/// Reports and scores.
+#[derive(Debug)]
+pub(crate) struct Scoreboard {
+    context: Arc<Context>,
+    directory: Arc<Directory>,
+    metrics: metrics::Scores,
+    archive: Arc<Archive>,
+    days: Kept<Days>,
+    /// By node.
+    maintenance: Kept<BTreeMap<u32, Vec<Maintenance>>>,
+    /// For each member, the last epoch in which all that it offered was fetched.
+    complete: Mutex<BTreeMap<MonitorId, u32>>,
+    /// What no report shows and this service has seen itself, the latest of each kind, with the epoch in which it did.
+    witnessed: Mutex<Witnessed>,
+}
+
+/// No member hands out a report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("no member of the quorum has a valid report {0}")]
+pub(crate) struct MissingReport(pub(crate) ReportHash);
+
+impl Scoreboard {
+    /// Restores what is in `folder`, and tells the directory. Damaged files are named in the log and left out.
+    pub(crate) fn open(context: Arc<Context>, directory: Arc<Directory>, metrics: &Metrics, folder: &Path) -> Self {
+        let board = Self {
+            context,
+            directory,
+            metrics: metrics.scores.clone(),
+            archive: Arc::new(Archive::open(folder.join("reports"))),
+            days: Kept::open(folder.join("days.json")),
+            maintenance: Kept::open(folder.join("maintenance.json")),
+            complete: Mutex::default(),
+            witnessed: Mutex::default(),
+        };
+        let newest = board.index(u32::MAX).last().map_or(0, |entry| entry.epoch);
+        board.directory.set_scores(Arc::new(board.for_epoch(newest)));
+        board
+    }
+
+    /// Keeps the scores up to date every `look`, and asks the other members every `exchange_rate`, until the end.
+    pub(crate) async fn run(self: Arc<Self>, look: Duration, exchange_rate: Duration, shutdown: Shutdown) {
+        let exchange =
+            async { while shutdown.sleep(if self.exchange().await { exchange_rate } else { look }).await {} };
+        let refresh = async {
+            let mut known = Vec::new();
+            while shutdown.sleep(look).await {
+                self.refresh(&mut known).await;
+            }
+        };
+        tokio::select! {
+            () = exchange => {}
+            () = refresh => {}
+        }
+    }
+
+    /// The scores of an epoch, from the reports that are here now.
+    pub(crate) fn for_epoch(&self, epoch: u32) -> Scores {
+        Scores::compute(epoch, &self.reports(epoch))
+    }
+
+    /// The scores of an epoch from the reports that somebody else has used.
+    ///
+    /// # Errors
+    /// [`MissingReport`].
+    pub(crate) async fn recompute(
+        &self,
+        epoch: u32,
+        hashes: &[ReportHash],
+        monitors: &Monitors,
+    ) -> Result<Scores, MissingReport> {
+        let mut reports = Vec::<Arc<Report>>::new();
+        for hash in hashes {
+            let report = match self.archive.report(*hash).filter(|report| monitors.check(report).is_ok()) {
+                Some(report) => report,
+                None => self.fetch(*hash, epoch, monitors).await.ok_or(MissingReport(*hash))?,
+            };
+            // No window has more, and a list without end would fill the memory.
+            if reports.iter().filter(|other| other.monitor == report.monitor).count() >= MOST_VERSIONS * WINDOW as usize
+            {
+                return Err(MissingReport(*hash));
+            }
+            reports.push(report);
+            tokio::task::yield_now().await;
+        }
+        Ok(Scores::compute(epoch, &reports))
+    }
+
+    /// The scores that somebody who has `used` some reports at a time, in Unix seconds, should have had. A report that came later
+    /// says nothing against it: its monitor may have waited for that moment.
+    pub(crate) fn known_at(&self, epoch: u32, used: &[ReportHash], time: i64) -> Scores {
+        let mut reports = self.reports(epoch);
+        reports.retain(|report| used.contains(&report.hash()) || self.archive.had_at(report.hash(), time - SPREAD));
+        Scores::compute(epoch, &reports)
+    }
+
+    /// The reports that count in an epoch, the oldest first.
+    pub(crate) fn index(&self, epoch: u32) -> Vec<ReportEntry> {
+        self.archive.index(epoch, &self.monitors())
+    }
+
+    /// The same with their content.
+    pub(crate) fn reports(&self, epoch: u32) -> Vec<Arc<Report>> {
+        let monitors = self.monitors();
+        let reports = self.index(epoch).into_iter().filter_map(|entry| self.archive.report(entry.hash));
+        reports.filter(|report| monitors.check(report).is_ok()).collect()
+    }
+
+    /// The file of a report.
+    pub(crate) async fn file(&self, hash: ReportHash) -> Option<Vec<u8>> {
+        tokio::fs::read(self.archive.file(hash)?).await.ok()
+    }
+
+    /// A monitor's last report.
+    pub(crate) fn last_of(&self, monitor: MonitorId) -> Option<ReportEntry> {
+        self.archive.last_of(monitor)
+    }
+
+    /// Takes a report. Nobody sees it before it is on disk: a monitor that forgot its own would contradict itself.
+    ///
+    /// # Errors
+    /// Of the disk.
+    pub(crate) async fn keep(&self, report: Arc<Report>) -> Result<(), FileError> {
+        let archive = self.archive.clone();
+        kept::blocking(move || archive.insert(report)).await
+    }
+
+    /// The signers in service, by the identities that they have now: whoever changes its identity gets no second vote.
+    pub(crate) fn monitors(&self) -> Monitors {
+        let mixnet = self.directory.mixnet().map_or("", |mixnet| mixnet.address().as_ref());
+        Monitors::of(self.context.generations.in_service().iter().map(|generation| &generation.public), mixnet)
+    }
+
+    /// All that is held against monitors.
+    pub(crate) fn findings(&self) -> Vec<Finding> {
+        let mut findings = self.directory.scores().findings().to_vec();
+        findings.extend(
+            self.witnessed.lock().iter().map(|(&(monitor, _), &(misconduct, _))| Finding { monitor, misconduct }),
+        );
+        findings
+    }
+
+    /// A node's last score and delivery of each day, the oldest first.
+    pub(crate) fn days(&self, node_id: u32) -> Vec<(String, [Hundredths; 2])> {
+        self.days.get().iter().filter_map(|(date, nodes)| Some((date.clone(), *nodes.get(&node_id)?))).collect()
+    }
+
+    /// Grants a node's maintenance.
+    ///
+    /// # Errors
+    /// For nodes that are not bonded, what others have signed, and what [`Maintenance::grant`] refuses.
+    pub(crate) async fn announce(&self, signed: &SignedMessage<Maintenance>) -> ApiResult<()> {
+        let identity = bs58::encode(signed.body.maintenance_of).into_string();
+        let snapshot = self.directory.snapshot()?;
+        let Some(bond) = snapshot.registry().bonds().find(|bond| bond.node.identity_key == identity) else {
+            return Err(ApiError::refused(ErrorCode::UnknownNode, "no node is bonded with this identity"));
+        };
+        if !VerifyingKey::from_bytes(&signed.body.maintenance_of).is_ok_and(|key| signed.is_signed_by(&key)) {
+            return Err(ApiError::refused(ErrorCode::NodeSignature, "the node has not signed this"));
+        }
+        let granted = self.maintenance.change(|granted| {
+            granted.retain(|node_id, _| snapshot.registry().node(*node_id).is_some());
+            // Nodes go by their machines' clocks, whatever the chain's says.
+            signed.body.grant(granted.entry(bond.node_id).or_default(), machine_time())
+        });
+        granted.await.map_err(|error| {
+            let code = match error {
+                MaintenanceError::Length => ErrorCode::Malformed,
+                MaintenanceError::Time => ErrorCode::DateOutOfRange,
+                MaintenanceError::TooOften => ErrorCode::TooSoon,
+            };
+            ApiError::refused(code, error.to_string())
+        })
+    }
+
+    /// Whether a node may be away now.
+    pub(crate) fn is_in_maintenance(&self, node_id: u32) -> bool {
+        self.maintenance.get().get(&node_id).into_iter().flatten().any(|granted| granted.covers(machine_time()))
+    }
+
+    /// The epoch that the directory is in.
+    fn epoch(&self) -> Option<u32> {
+        Some(self.directory.snapshot().ok()?.registry().interval.current_epoch_absolute_id())
+    }
+
+    /// Computes the scores anew if the epoch has changed, or the reports are no longer the `known` ones.
+    async fn refresh(&self, known: &mut Vec<ReportEntry>) {
+        let Some(epoch) = self.epoch() else { return };
+        let (index, before) = (self.index(epoch), self.directory.scores());
+        if before.epoch() != epoch || index != *known {
+            *known = index;
+            let scores = Arc::new(self.for_epoch(epoch));
+            for Finding { monitor, misconduct } in
+                scores.findings().iter().filter(|found| !before.findings().contains(found))
+            {
+                tracing::warn!(%monitor, "a monitor {misconduct}");
+            }
+            self.note_day(&scores).await;
+            self.directory.set_scores(scores);
+            self.witnessed.lock().retain(|_, (_, seen)| epoch.saturating_sub(*seen) < WINDOW);
+            let archive = self.archive.clone();
+            kept::blocking(move || archive.prune(epoch)).await;
+        }
+        let (scores, findings) = (self.directory.scores(), self.findings());
+        let count = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
+        self.metrics.nodes.set(count(scores.nodes().len()));
+        self.metrics.voters.set(count(scores.voters()));
+        for kind in Misconduct::KINDS {
+            let named = findings.iter().filter(|found| found.misconduct.kind() == kind).count();
+            self.metrics.findings.with_label_values(&[kind]).set(count(named));
+        }
+    }
+
+    async fn note_day(&self, scores: &Scores) {
+        if !scores.nodes().is_empty()
+            && let Ok(today) = self.context.today().await
+        {
+            let nodes = scores.nodes().iter().map(|(node_id, node)| (*node_id, [node.score, node.delivery])).collect();
+            let note = |days: &mut Days| {
+                days.insert(today.to_string(), nodes);
+                while days.len() > DAYS {
+                    days.pop_first();
+                }
+            };
+            self.days.change(note).await;
+        }
+    }
+}

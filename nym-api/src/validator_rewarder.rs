@@ -1,0 +1,150 @@
+//! Pays validators for signing blocks and signers for issuing ticketbooks (`docs/protocol/validator-rewards.md`).
+//!
+//! `blocks` and `issuance` work out what is due and write it into the journal; `paying` pays what stands there, once.
+
+mod blocks;
+mod issuance;
+mod journal;
+mod paying;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use nym_keyfiles::FileError;
+use nym_network::Network;
+use nyxd_client::dkg::Dkg;
+use nyxd_client::{AccountId, ClientError, QueryClient, Signer, SigningClient};
+
+use crate::config::{Config, Secret, ValidatorRewarding};
+use crate::context::Context;
+use crate::dkg::{Check, CheckResult};
+use crate::metrics::{Metrics, ValidatorRewards};
+use crate::node;
+use crate::shutdown::Shutdown;
+pub use journal::{Journal, Payment, PaymentState};
+
+/// In seconds.
+const DAY: u64 = 86_400;
+/// Days for which the account should hold the budget.
+const DAYS_AHEAD: u128 = 7;
+
+/// Why nothing can be worked out or paid at the moment.
+#[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages say it")]
+pub enum RewarderError {
+    #[error(transparent)]
+    Chain(#[from] ClientError),
+    #[error(transparent)]
+    File(#[from] FileError),
+    #[error("the chain names no validators; on nyxlet, set block_signing_daily_budget = 0: {0}")]
+    Staking(ClientError),
+    #[error("{0} is damaged: move it away to begin anew from now on; nothing is paid twice then")]
+    Damaged(PathBuf),
+    #[error("{account} lacks {missing} base units for a payment and its own reserve: send it more, and it pays")]
+    Poor { account: AccountId, missing: u128 },
+}
+
+/// The role.
+pub(crate) struct ValidatorRewarder {
+    client: SigningClient,
+    dkg: Dkg,
+    context: Arc<Context>,
+    settings: ValidatorRewarding,
+    /// Base units that stay in the account: the other roles pay their fees from it.
+    reserve: u128,
+    file: PathBuf,
+    /// As it is on disk.
+    journal: Journal,
+    /// The hour of the chain in which signers were last asked.
+    asked_in: u64,
+    metrics: ValidatorRewards,
+}
+
+impl ValidatorRewarder {
+    pub(crate) fn open(
+        config: &Config,
+        network: &Network,
+        context: Arc<Context>,
+        metrics: &Metrics,
+    ) -> Result<Self, RewarderError> {
+        let (queries, file) = (node::connect(config, network)?, config.validator_rewards_file());
+        let signer =
+            Signer::from_mnemonic(config.base.mnemonic.as_ref().map_or("", Secret::expose), 0, queries.prefix())?;
+        Ok(Self {
+            dkg: Dkg::new(queries.clone(), node::dkg_contract(network)?),
+            client: SigningClient::new(queries, signer),
+            context,
+            settings: config.validator_rewarder.clone(),
+            reserve: config.ecash_signer.debug.minimum_balance.into(),
+            journal: Journal::read(&file)?,
+            file,
+            asked_in: 0,
+            metrics: metrics.validator_rewards.clone(),
+        })
+    }
+
+    /// Until the end, which may come anywhere. A part that fails keeps no other from its work.
+    pub(crate) async fn run(mut self, shutdown: Shutdown) {
+        let mode = if self.settings.monitor_only { "only works out what is due" } else { "PAYS" };
+        let (account, daily_budget) = (self.client.address(), self.settings.daily_budget());
+        tracing::info!(%account, daily_budget, "the validator rewarder {mode}, after each whole period and day");
+        let work = async {
+            loop {
+                let parts = [
+                    ("blocks", self.count_blocks().await),
+                    ("issuance", self.check_issuance().await),
+                    ("paying", self.pay().await),
+                ];
+                for (part, result) in parts {
+                    if let Err(error) = result {
+                        self.metrics.failures.inc();
+                        tracing::warn!(part, %error, "the validator rewarder tries again");
+                    }
+                }
+                self.metrics.unpaid.set(self.journal.payments.iter().map(|payment| i64::from(payment.is_open())).sum());
+                tokio::time::sleep(self.settings.polling_rate).await;
+            }
+        };
+        tokio::select! {
+            () = work => {}
+            () = shutdown.triggered() => {}
+        }
+    }
+
+    /// Changes the journal on disk and here, or nowhere.
+    fn record(&mut self, change: impl FnOnce(&mut Journal)) -> Result<(), RewarderError> {
+        let mut changed = self.journal.clone();
+        change(&mut changed);
+        if changed != self.journal {
+            changed.write(&self.file)?;
+            self.journal = changed;
+        }
+        Ok(())
+    }
+
+    /// What a new payment begins as.
+    fn first_state(&self) -> PaymentState {
+        if self.settings.monitor_only { PaymentState::MonitorOnly } else { PaymentState::Due }
+    }
+}
+
+/// For `doctor`: whether the node has what the role needs, and the account enough for what is owed and for a week.
+pub async fn check(config: &Config, chain: &QueryClient, account: &AccountId) -> Check {
+    let examine = async {
+        let (settings, journal) = (&config.validator_rewarder, Journal::read(&config.validator_rewards_file())?);
+        if settings.block_signing_daily_budget > 0 {
+            chain.validator_operators().await.map_err(RewarderError::Staking)?;
+        }
+        if let Some(tally) = &journal.blocks {
+            chain.precommits(tally.next_height).await?;
+        }
+        let owed: u128 = journal.payments.iter().filter(|payment| payment.is_open()).map(Payment::total).sum();
+        let (balance, ahead) = (chain.balance(account, chain.mix_denom()).await?, DAYS_AHEAD * settings.daily_budget());
+        let suffices = settings.monitor_only || balance.amount.u128() >= owed + ahead;
+        let mode = if settings.monitor_only { "only monitors" } else { "pays" };
+        let detail = format!("{mode}; {account} holds {balance}, owes {owed} and needs {ahead} for a week");
+        Ok::<_, RewarderError>((if suffices { CheckResult::Good } else { CheckResult::Doubtful }, detail))
+    };
+    let (result, detail) = examine.await.unwrap_or_else(|error| (CheckResult::Bad, error.to_string()));
+    Check { name: "validators", result, detail }
+}
