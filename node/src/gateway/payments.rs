@@ -59,8 +59,10 @@ pub(crate) struct Payments {
     provider: ProviderClient,
     verifier: PaymentVerifier,
     clock: Clock,
-    /// Those in service first, and when they were read.
-    keys: Mutex<(Arc<Vec<KeyGeneration>>, Option<Instant>)>,
+    /// Those in service first.
+    keys: Mutex<Arc<Vec<KeyGeneration>>>,
+    /// When the last reading of them began. Locked meanwhile: who relies on that reading has to wait for its result.
+    keys_read: tokio::sync::Mutex<Option<Instant>>,
     spent: tokio::sync::Mutex<SpentTickets>,
     waiting: Semaphore,
     /// Half of the processors: the others are for packets.
@@ -98,6 +100,7 @@ impl Payments {
             verifier: PaymentVerifier::new(rules),
             clock,
             keys: Mutex::default(),
+            keys_read: tokio::sync::Mutex::default(),
             spent: tokio::sync::Mutex::default(),
             waiting: Semaphore::new(MOST_WAITING),
             workers: Arc::new(Semaphore::new(processors.div_ceil(2))),
@@ -334,21 +337,19 @@ impl Payments {
     }
 
     fn generations(&self) -> Arc<Vec<KeyGeneration>> {
-        self.keys.lock().0.clone()
+        self.keys.lock().clone()
     }
 
     /// Reads the quorum's keys, unless that was done within `age`.
     async fn learn_keys(&self, age: Duration) {
-        {
-            let (generations, read) = &mut *self.keys.lock();
-            let age = if generations.is_empty() { FRESH } else { age };
-            if read.is_some_and(|read| read.elapsed() < age) {
-                return;
-            }
-            *read = Some(Instant::now());
+        let (asked, age) = (Instant::now(), if self.generations().is_empty() { FRESH } else { age });
+        let mut read = self.keys_read.lock().await;
+        if read.is_some_and(|read| asked.saturating_duration_since(read) < age) {
+            return;
         }
+        *read = Some(Instant::now());
         match self.provider.key_generations().await {
-            Ok(generations) => self.keys.lock().0 = Arc::new(generations),
+            Ok(generations) => *self.keys.lock() = Arc::new(generations),
             Err(error) => tracing::debug!(%error, "the quorum's keys are not known"),
         }
     }
