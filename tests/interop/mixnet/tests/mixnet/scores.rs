@@ -23,7 +23,7 @@ pub async fn are_read(network: &Network) -> Result<()> {
         Ok(is_measured && days().await?.last().map(|day| day.performance) == now)
     })
     .await?;
-    let date = [("date", days().await?[0].date.clone())];
+    let date = [("date", days().await?[0].date.to_string())];
     let day: models::NodeDatePerformanceResponse =
         api.get_response("/v1/nym-nodes/historical-performance/1", &date).await?;
     let uptime: models::UptimeHistoryResponse = api.get_response("/v1/nym-nodes/uptime-history/1", NO_PARAMS).await?;
