@@ -27,7 +27,23 @@ impl Network {
     /// proof of their ticket indices.
     pub fn start() -> Result<Self> {
         let compat = "--compat-payments-without-coin-index-proof";
-        Ok(Self { localnet: Localnet::with(&["--signers", "4", "--signer-port", "0", "--epoch", "10s", compat])? })
+        Ok(Self {
+            localnet: Localnet::with(&[
+                "--signers",
+                "4",
+                "--signer-port",
+                "0",
+                "--epoch",
+                "10s",
+                "--no-monitors",
+                compat,
+            ])?,
+        })
+    }
+
+    /// One whose signers measure the nodes. On two cores that leaves no time for six clients.
+    pub fn measured() -> Result<Self> {
+        Ok(Self { localnet: Localnet::with(&["--signers", "2", "--nodes", "5", "--signer-port", "0"])? })
     }
 
     /// The published client of the chain for one of the localnet's accounts.

@@ -1,5 +1,5 @@
 //! `nym-sdk`, `nym-api-requests`, `nym-node-requests` and `@nymproject/nym-client-wasm-node`, unmodified, on a mixnet of
-//! ours. One network serves all parts.
+//! ours.
 
 mod conversations;
 mod explorers;
@@ -13,11 +13,14 @@ use interop_quorum::Network;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn published_clients_live_on_our_mixnet() -> Result<()> {
+    let network = Network::measured()?;
+    scores::are_read(&network).await.context("scores")?;
+    scores::are_submitted(&network).await.context("a monitor from outside")?;
+    drop(network);
+
     let network = Network::start()?;
     nym_api::answers_are_read(&network).await.context("routes of nym-api")?;
     explorers::answers_are_read(&network).await.context("routes for explorers")?;
-    scores::are_read(&network).await.context("scores")?;
-    scores::are_submitted(&network).await.context("a monitor from outside")?;
     nodes::answers_are_read(&network).await.context("routes of nodes")?;
     conversations::between_published_clients_and_ours(&network).await.context("conversations")?;
     tickets::are_bought_and_spent(&network).await.context("tickets")

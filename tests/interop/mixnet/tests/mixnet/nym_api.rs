@@ -45,7 +45,7 @@ async fn nodes_are_found(api: &Client) -> Result<()> {
     let known = api.nodes_by_addresses(addresses.clone()).await.context("nodes by addresses")?;
     ensure!(known.existence.get(&addresses[0]).is_some_and(Option::is_some));
     let performance = api.get_current_node_performance(node.node_id).await.context("performance")?;
-    ensure!(performance.performance > Some(0.5), "{:?}", performance.performance);
+    ensure!(performance.performance == Some(1.0), "{:?}", performance.performance);
     ensure!(api.get_node_annotation(node.node_id).await.context("annotation")?.annotation.is_some());
     Ok(())
 }
