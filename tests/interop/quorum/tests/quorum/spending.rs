@@ -131,6 +131,8 @@ pub async fn double_spenders_are_found(network: &Network, folder: &Path) -> Resu
     get_ticket_book(&issuance, &nyxd, &store, None).await?;
     let public_key = issuance.ecash_pubkey_bs58();
     store.close().await;
+    // Connections that close at the same time may leave SQLite's log behind, with the ticketbook in it.
+    let _ = fs::copy(files[0].with_extension("db-wal"), files[1].with_extension("db-wal"));
     fs::copy(&files[0], &files[1])?;
 
     let mut payments = Vec::new();
