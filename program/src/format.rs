@@ -1,0 +1,50 @@
+//! Results on standard output and errors on standard error, for people or for programs.
+
+use std::{error::Error, fmt::Display, io::Write, process::ExitCode};
+
+use clap::ValueEnum;
+use serde_json::{Value, json};
+
+use crate::Exit;
+
+/// How results and errors are printed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+pub enum Format {
+    /// For people.
+    #[default]
+    Text,
+    /// For programs.
+    Json,
+}
+
+impl Format {
+    /// Prints a result in one of its two forms. A reader that has gone away, as in `… | head -1`, is no failure.
+    pub fn print(self, text: impl Display, json: &Value) {
+        let _closed = match self {
+            Self::Text => writeln!(std::io::stdout().lock(), "{text}"),
+            Self::Json => writeln!(std::io::stdout().lock(), "{json}"),
+        };
+    }
+
+    /// Prints an error with its causes, and returns what `main` ends with.
+    pub fn fail(self, error: &dyn Error, exit: Exit) -> ExitCode {
+        let _closed = writeln!(std::io::stderr().lock(), "{}", self.report(&sentence(error), exit, None));
+        exit.into()
+    }
+
+    /// An error as it is printed. `chain` is a chain's own account of a refusal, which only programs get.
+    pub fn report(self, sentence: &str, exit: Exit, chain: Option<Value>) -> String {
+        match self {
+            Self::Text => format!("error: {sentence}"),
+            Self::Json => json!({"error": sentence, "exit_code": exit.number(), "chain": chain}).to_string(),
+        }
+    }
+}
+
+/// An error with those of its causes that it does not repeat itself.
+pub fn sentence(error: &dyn Error) -> String {
+    std::iter::successors(error.source(), |&cause| cause.source()).fold(error.to_string(), |words, cause| {
+        let cause = cause.to_string();
+        if words.contains(&cause) { words } else { format!("{words}: {cause}") }
+    })
+}

@@ -1,0 +1,34 @@
+//! What all programs do alike (`docs/programs.md`): `--output`, `--log`, errors and their exit codes, completions, stopping.
+//!
+//! ```no_run
+//! use nym_program::{Common, Exit};
+//!
+//! /// Counts the bytes of a file.
+//! #[derive(clap::Parser)]
+//! struct Cli {
+//!     file: std::path::PathBuf,
+//!     #[command(flatten)]
+//!     common: Common,
+//! }
+//!
+//! fn main() -> std::process::ExitCode {
+//!     let Cli { file, common } = nym_program::parse();
+//!     common.start_log("warn");
+//!     match std::fs::read(file) {
+//!         Ok(bytes) => common.output.print(bytes.len(), &serde_json::json!({"bytes": bytes.len()})),
+//!         Err(error) => return common.output.fail(&error, Exit::Input),
+//!     }
+//!     std::process::ExitCode::SUCCESS
+//! }
+//! ```
+
+mod arguments;
+mod exit;
+mod format;
+mod log;
+mod stop;
+
+pub use arguments::{Common, GLOBAL_OPTIONS, command, parse, parse_from};
+pub use exit::Exit;
+pub use format::{Format, sentence};
+pub use stop::{end_of_stdin, stop_signal};

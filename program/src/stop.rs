@@ -1,0 +1,29 @@
+//! What tells a service to stop in good order.
+
+/// Ctrl-C, or a request to end. They are caught from this call on, which needs a runtime, and not only once somebody waits.
+///
+/// # Errors
+/// When the system takes no handler.
+pub fn stop_signal() -> std::io::Result<impl Future<Output = ()> + Send> {
+    #[cfg(unix)]
+    let (mut interrupted, mut terminated) = {
+        use tokio::signal::unix::{SignalKind, signal};
+        (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?)
+    };
+    #[cfg(windows)]
+    let (mut interrupted, mut terminated) = (tokio::signal::windows::ctrl_c()?, tokio::signal::windows::ctrl_close()?);
+    Ok(async move {
+        tokio::select! {
+            _ = interrupted.recv() => {}
+            _ = terminated.recv() => {}
+        }
+    })
+}
+
+/// The end of standard input: whoever has started this process with a pipe is gone, even if they were killed.
+pub async fn end_of_stdin() {
+    let (sender, ended) = tokio::sync::oneshot::channel();
+    // A thread that nobody waits for: a task that reads would hold up the end of the runtime after a signal.
+    std::thread::spawn(move || sender.send(std::io::copy(&mut std::io::stdin(), &mut std::io::sink())));
+    let _ = ended.await;
+}
