@@ -30,6 +30,7 @@ pub mod ecash;
 mod error;
 mod failure;
 pub mod group;
+pub mod leases;
 mod ledger;
 pub mod mixnet;
 pub mod multisig;

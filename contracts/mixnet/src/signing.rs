@@ -114,7 +114,8 @@ impl SigningPayload<GatewayBondingData> {
 }
 
 impl<Data: Serialize> SigningPayload<Data> {
-    fn new(nonce: Nonce, message_type: &'static str, sender: Addr, pledge: Coin, data: Data) -> Self {
+    /// A document of any type; other contracts have theirs signed in the same form.
+    pub fn new(nonce: Nonce, message_type: &'static str, sender: Addr, pledge: Coin, data: Data) -> Self {
         SigningPayload {
             nonce,
             algorithm: SigningAlgorithm::Ed25519,
@@ -131,7 +132,10 @@ impl<Data: Serialize> SigningPayload<Data> {
     }
 
     /// Both forms that a node may have signed.
-    pub(crate) fn into_plaintexts(self) -> StdResult<[Vec<u8>; 2]> {
+    ///
+    /// # Errors
+    /// When the payload cannot be serialised.
+    pub fn into_plaintexts(self) -> StdResult<[Vec<u8>; 2]> {
         Ok([self.to_plaintext()?, self.of_older_tools().to_plaintext()?])
     }
 

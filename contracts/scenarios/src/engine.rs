@@ -27,6 +27,10 @@ pub enum Contract {
     Mixnet,
     /// The vesting contract.
     Vesting,
+    /// Names for the addresses of clients.
+    Names,
+    /// Services that clients offer through the mixnet.
+    Services,
     /// The group of signers.
     Group,
     /// The multisig in which they vote.
@@ -44,6 +48,8 @@ impl Contract {
         match self {
             Contract::Mixnet => "mixnet_contract",
             Contract::Vesting => "vesting_contract",
+            Contract::Names => "nym_name_service",
+            Contract::Services => "nym_service_provider_directory",
             Contract::Group => "cw4_group",
             Contract::Multisig => "cw3_flex_multisig",
             Contract::Dkg => "nym_coconut_dkg",

@@ -51,6 +51,14 @@ impl Engine for MultiTest {
                 use nym_vesting_contract::contract::{execute, instantiate, migrate, query};
                 Box::new(ContractWrapper::new(execute, instantiate, query).with_migrate(migrate))
             }
+            Contract::Names => {
+                use nym_name_service::contract::{execute, instantiate, migrate, query};
+                Box::new(ContractWrapper::new(execute, instantiate, query).with_migrate(migrate))
+            }
+            Contract::Services => {
+                use nym_service_provider_directory::contract::{execute, instantiate, migrate, query};
+                Box::new(ContractWrapper::new(execute, instantiate, query).with_migrate(migrate))
+            }
             Contract::Group => {
                 use nym_group_contract::contract::{execute, instantiate, migrate, query};
                 Box::new(ContractWrapper::new(execute, instantiate, query).with_migrate(migrate))

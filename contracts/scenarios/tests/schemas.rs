@@ -26,7 +26,9 @@ fn interfaces() -> Vec<(&'static str, String)> {
         "ecash": nym_ecash_contract, "nym-ecash-contract", "0.1.0";
         "group": nym_group_contract, "nym-group-contract", "0.1.0";
         "mixnet": nym_mixnet_contract, "nym-mixnet-contract", "1.5.1";
+        "names": nym_name_service, "nym-name-service", "0.1.0";
         "network-monitors": nym_network_monitors_contract, "nym-network-monitors-contract", "0.1.0";
+        "services": nym_service_provider_directory, "nym-service-provider-directory", "0.1.0";
         "vesting": nym_vesting_contract, "nym-vesting-contract", "1.4.1";
         "multisig": nym_multisig_contract, "nym-multisig-contract", "0.1.0";
     }

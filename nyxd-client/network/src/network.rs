@@ -140,6 +140,8 @@ impl Network {
             group_contract_address: reader.take(v::GROUP_CONTRACT_ADDRESS),
             multisig_contract_address: reader.take(v::MULTISIG_CONTRACT_ADDRESS),
             coconut_dkg_contract_address: reader.take(v::COCONUT_DKG_CONTRACT_ADDRESS),
+            name_service_contract_address: reader.take(v::NAME_SERVICE_CONTRACT_ADDRESS),
+            service_provider_directory_contract_address: reader.take(v::SERVICE_PROVIDER_DIRECTORY_CONTRACT_ADDRESS),
         };
         // A file without the list means the one API that it names, never the list of another network.
         let listed_apis = reader.json::<Vec<ApiUrl>>(v::NYM_APIS)?;
@@ -199,6 +201,11 @@ impl Network {
             (v::COCONUT_DKG_CONTRACT_ADDRESS, address(&contracts.coconut_dkg_contract_address)),
             (v::PERFORMANCE_CONTRACT_ADDRESS, address(&contracts.performance_contract_address)),
             (v::NETWORK_MONITORS_CONTRACT_ADDRESS, address(&contracts.network_monitors_contract_address)),
+            (v::NAME_SERVICE_CONTRACT_ADDRESS, address(&contracts.name_service_contract_address)),
+            (
+                v::SERVICE_PROVIDER_DIRECTORY_CONTRACT_ADDRESS,
+                address(&contracts.service_provider_directory_contract_address),
+            ),
             (v::REWARDING_VALIDATOR_ADDRESS, address(&self.rewarding_validator_address)),
             (v::NYXD, text(endpoint.map(|endpoint| &endpoint.nyxd_url))),
             (v::NYXD_WS, text(endpoint.and_then(|endpoint| endpoint.websocket_url.as_ref()))),

@@ -6,7 +6,7 @@ use std::{
 };
 
 use anyhow::{Result, bail};
-use nym_contract_scenarios::{Scenario, mixnet, quorum, vesting};
+use nym_contract_scenarios::{Scenario, leases, mixnet, quorum, vesting};
 
 use crate::{chain::Chain, engine::OnChain, foreign, recording::Recorded};
 
@@ -17,7 +17,7 @@ use crate::{chain::Chain, engine::OnChain, foreign, recording::Recorded};
 /// There is no such scenario.
 pub fn run<C: Chain>(engine: &mut OnChain<C>, only: &[String]) -> Result<Vec<Recorded>> {
     let ours = mixnet::scenarios().into_iter().chain(vesting::scenarios()).chain(quorum::scenarios());
-    let all = ours.chain(foreign::scenarios());
+    let all = ours.chain(leases::scenarios()).chain(foreign::scenarios());
     let wanted: Vec<_> = all.filter(|one| only.is_empty() || only.iter().any(|name| name == one.name)).collect();
     if wanted.is_empty() {
         bail!("no scenario is called {}", only.join(" or "));

@@ -30,7 +30,7 @@ const LONGEST: usize = 2000;
 
 /// What somebody does.
 #[derive(Clone, Debug)]
-enum Step {
+pub enum Step {
     Bond {
         actor: u8,
         costs: NodeCostParams,
@@ -171,7 +171,7 @@ fn of_the_admin() -> impl Strategy<Value = ExecuteMsg> {
     ]
 }
 
-fn step() -> impl Strategy<Value = Step> {
+pub fn step() -> impl Strategy<Value = Step> {
     let actor = 0..ACTORS;
     prop_oneof![
         4 => (actor.clone(), node_costs()).prop_map(|(actor, costs)| Step::Bond { actor, costs }),
@@ -184,16 +184,16 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-struct World<'e> {
-    mixnet: Mixnet<'e, MultiTest>,
-    actors: Vec<Addr>,
+pub struct World<'e> {
+    pub mixnet: Mixnet<'e, MultiTest>,
+    pub actors: Vec<Addr>,
     /// The rewarders: who is in office is `mixnet.validator`.
     other: Addr,
 }
 
 impl<'e> World<'e> {
     /// A contract that has nothing but what its users bring cannot pay everybody who leaves.
-    fn new(engine: &'e mut MultiTest, funds: u128) -> Self {
+    pub fn new(engine: &'e mut MultiTest, funds: u128) -> Self {
         let mut mixnet = Mixnet::deploy_unfunded(engine, |message| message.epochs_in_interval = 2);
         if funds > 0 {
             mixnet.fund(funds);
@@ -210,7 +210,7 @@ impl<'e> World<'e> {
         world
     }
 
-    fn take(&mut self, step: &Step) {
+    pub fn take(&mut self, step: &Step) {
         match step {
             Step::Bond { actor, costs } => {
                 let owner = self.actors[usize::from(*actor)].clone();
@@ -345,7 +345,7 @@ impl<'e> World<'e> {
     }
 
     /// Whoever reads lists reads no more than what its entries may say, and no queue holds what one message replaces.
-    fn check(&mut self) {
+    pub fn check(&mut self) {
         let page = self.nodes();
         let bytes = to_json_vec(&page).unwrap().len();
         assert!(bytes <= 100 + page.nodes.len() * LONGEST, "{} nodes take {bytes} bytes", page.nodes.len());

@@ -61,10 +61,10 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-struct World<'e> {
-    vesting: Vesting<'e, MultiTest>,
-    actors: Vec<Addr>,
-    active: Vec<NodeId>,
+pub struct World<'e> {
+    pub vesting: Vesting<'e, MultiTest>,
+    pub actors: Vec<Addr>,
+    pub active: Vec<NodeId>,
 }
 
 fn costs() -> NodeCostParams {
@@ -74,19 +74,23 @@ fn costs() -> NodeCostParams {
 impl<'e> World<'e> {
     fn new(engine: &'e mut MultiTest) -> Self {
         let mut vesting = Vesting::deploy_unfunded(engine);
-        let start_time = Some(vesting.mixnet.engine.block_time() + HOUR);
-        let schedule = VestingSpecification { start_time, period_seconds: Some(2 * HOUR), num_periods: Some(10) };
-        let mut actors: Vec<_> =
-            (0..OWNERS).map(|owner| vesting.create_with(&format!("owner {owner}"), ORIGINAL, schedule)).collect();
-        actors.extend((0..OWNERS).map(|heir| vesting.mixnet.engine.account(&format!("heir {heir}"), &[])));
         for number in 1..3 {
             vesting.mixnet.bond(number, 100_000_000, costs());
         }
+        Self::with_accounts(vesting, 2 * HOUR)
+    }
+
+    pub fn with_accounts(mut vesting: Vesting<'e, MultiTest>, period: u64) -> Self {
+        let start_time = Some(vesting.mixnet.engine.block_time() + HOUR);
+        let schedule = VestingSpecification { start_time, period_seconds: Some(period), num_periods: Some(10) };
+        let mut actors: Vec<_> =
+            (0..OWNERS).map(|owner| vesting.create_with(&format!("owner {owner}"), ORIGINAL, schedule)).collect();
+        actors.extend((0..OWNERS).map(|heir| vesting.mixnet.engine.account(&format!("heir {heir}"), &[])));
         World { vesting, actors, active: vec![] }
     }
 
     /// Refusals are part of the game.
-    fn send(&mut self, actor: usize, kind: u8, node: NodeId, amount: u128) {
+    pub fn send(&mut self, actor: usize, kind: u8, node: NodeId, amount: u128) {
         let (sender, mix_id) = (self.actors[actor].clone(), node);
         let coin = nym(amount);
         let own = |world: &mut Self, message: MixnetMsg, funds: &[cosmwasm_std::Coin]| {
@@ -141,7 +145,7 @@ impl<'e> World<'e> {
         }
     }
 
-    fn accounts(&mut self) -> Vec<(AccountId, Addr)> {
+    pub fn accounts(&mut self) -> Vec<(AccountId, Addr)> {
         let question = QueryMsg::GetAccountsPaged { start_next_after: None, limit: None };
         let page: AccountsResponse = self.vesting.ask(&question);
         page.accounts.into_iter().map(|account| (account.account_id, account.owner)).collect()
@@ -217,7 +221,7 @@ impl<'e> World<'e> {
     }
 
     /// What is locked is there: in the contract, or staked and on its way back to it.
-    fn check(&mut self) {
+    pub fn check(&mut self) {
         let mut balances = 0;
         for (id, owner) in self.accounts() {
             let (balance, staked) = (self.balance_of(id), self.staked_through(&owner));
@@ -232,7 +236,7 @@ impl<'e> World<'e> {
         assert_eq!(self.vesting.mixnet.balance(&contract), balances, "the contract has what it says");
     }
 
-    fn deaf(&mut self, deaf: bool) {
+    pub fn deaf(&mut self, deaf: bool) {
         let (admin, mixnet) = (self.vesting.mixnet.admin.clone(), self.vesting.mixnet.contract.clone());
         let address = if deaf { admin.to_string() } else { mixnet.to_string() };
         self.vesting.takes(&admin, &ExecuteMsg::UpdateMixnetAddress { address });

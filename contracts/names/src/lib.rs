@@ -1,0 +1,7 @@
+//! Names for the addresses of clients (`docs/protocol/names.md`).
+//!
+//! Deposits, signatures, terms and storage are those of [`nym_leases`].
+
+pub mod contract;
+pub mod msg;
+pub mod types;
