@@ -3,7 +3,11 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-use cosmwasm_schema::generate_api;
+use cosmwasm_schema::schemars::r#gen::SchemaGenerator;
+use cosmwasm_schema::schemars::schema::SchemaObject;
+use cosmwasm_schema::schemars::visit::{Visitor, visit_schema_object};
+use cosmwasm_schema::{Api, generate_api, schema_for};
+use nym_dkg_contract::types::{ChunkSubmissionStatus, DealingStatus, SubmittedChunk};
 use std::fs;
 use std::path::Path;
 
@@ -11,14 +15,14 @@ use std::path::Path;
 fn interfaces() -> Vec<(&'static str, String)> {
     macro_rules! interfaces {
         ($($folder:literal: $package:ident, $name:tt, $version:tt;)*) => {
-            vec![$(($folder, generate_api! {
+            vec![$(($folder, render(generate_api! {
                 name: $name,
                 version: $version,
                 instantiate: $package::msg::InstantiateMsg,
                 execute: $package::msg::ExecuteMsg,
                 query: $package::msg::QueryMsg,
                 migrate: $package::msg::MigrateMsg,
-            }.render().to_string().unwrap()),)*]
+            })),)*]
         };
     }
     interfaces! {
@@ -31,6 +35,41 @@ fn interfaces() -> Vec<(&'static str, String)> {
         "services": nym_service_provider_directory, "nym-service-provider-directory", "0.1.0";
         "vesting": nym_vesting_contract, "nym-vesting-contract", "1.4.1";
         "multisig": nym_multisig_contract, "nym-multisig-contract", "0.1.0";
+    }
+}
+
+fn render(mut api: Api) -> String {
+    let answers = api.responses.as_mut().unwrap();
+    if api.contract_name == "nym-multisig-contract" {
+        // The queries are the stock contract's, but this answer has two members more.
+        answers.insert("config".to_owned(), schema_for!(nym_multisig_contract::state::Config));
+    }
+    for answer in answers.values_mut() {
+        Maps.visit_root_schema(answer);
+    }
+    api.render().to_string().unwrap()
+}
+
+/// Gives maps their values back. `cosmwasm-schema` forbids unknown members in every object, which allows only empty maps.
+struct Maps;
+
+impl Visitor for Maps {
+    fn visit_schema_object(&mut self, schema: &mut SchemaObject) {
+        visit_schema_object(self, schema);
+        let mut types = SchemaGenerator::default();
+        for (name, member) in schema.object.iter_mut().flat_map(|object| &mut object.properties) {
+            let values = match name.as_str() {
+                "chunk_submission_status" => types.subschema_for::<ChunkSubmissionStatus>(),
+                "dealing_submission_status" => types.subschema_for::<DealingStatus>(),
+                "submitted_chunks" => types.subschema_for::<SubmittedChunk>(),
+                "deposited_with_custom_price" => types.subschema_for::<cosmwasm_std::Coin>(),
+                "deposits_made_with_custom_price" => types.subschema_for::<u32>(),
+                _ => continue,
+            };
+            let mut map = member.clone().into_object();
+            map.object().additional_properties = Some(Box::new(values));
+            *member = map.into();
+        }
     }
 }
 
