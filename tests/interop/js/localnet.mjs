@@ -8,21 +8,24 @@ import { fileURLToPath } from "node:url";
 const repository = fileURLToPath(new URL("../../..", import.meta.url));
 export const contractsFolder = join(repository, "target/contracts");
 
-export async function startLocalnet() {
+export async function startLocalnet(options = ["--no-quorum"]) {
   const files = mkdtempSync(join(tmpdir(), "interop-js-"));
   const json = join(files, "report.json");
+  const envFile = join(files, "localnet.env");
   const child = spawn(
     join(repository, "target/release/localnet"),
     // Epochs of an hour: none turns while a test looks.
-    ["--no-quorum", "--epoch", "1h", "--rpc", "127.0.0.1:0", "--contracts", contractsFolder,
-      "--env-file", join(files, "localnet.env"), "--json", json],
+    [...options, "--epoch", "1h", "--rpc", "127.0.0.1:0", "--contracts", contractsFolder,
+      "--env-file", envFile, "--json", json],
     { stdio: ["ignore", "ignore", "inherit"] },
   );
   const stop = () => {
     child.kill();
     rmSync(files, { recursive: true, force: true });
   };
-  const deadline = Date.now() + 120_000;
+  // Also when a test file fails while it is loaded.
+  process.once("exit", stop);
+  const deadline = Date.now() + 300_000;
   while (!existsSync(json)) {
     if (child.exitCode !== null || Date.now() > deadline) {
       stop();
@@ -30,5 +33,5 @@ export async function startLocalnet() {
     }
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
-  return { report: JSON.parse(readFileSync(json, "utf8")), stop };
+  return { report: JSON.parse(readFileSync(json, "utf8")), envFile, stop };
 }

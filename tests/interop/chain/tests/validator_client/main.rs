@@ -1,4 +1,4 @@
-//! `nym-validator-client` =1.21.1 drives nyxlet and our mixnet contract; the message types of
+//! `nym-validator-client` =1.21.1 drives nyxlet and our contracts; the message types of
 //! `nym-mixnet-contract-common` =1.21.1 decode every live answer and encode it to the same JSON.
 
 use anyhow::{Context, Result, ensure};
@@ -23,6 +23,22 @@ use nym_validator_client::{
 };
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
+
+/// Fails with all queries whose answer the published type does not decode and encode to the same JSON.
+macro_rules! same_json {
+    ($user:expr, $contract:expr; $($kind:ty: $query:expr;)*) => {
+        let mut failures = Vec::new();
+        $(if let Err(error) = round_trip::<$kind>($user, $contract, $query).await {
+            failures.push(format!("{}: {error:#}", stringify!($query)));
+        })*
+        ensure!(failures.is_empty(), "{}", failures.join("\n"));
+    };
+}
+
+mod quorum;
+mod registry;
+mod support;
+mod vesting;
 
 const PLEDGE: u128 = 150_000_000;
 const DELEGATION: u128 = 25_000_000;
@@ -109,16 +125,8 @@ async fn every_answer_keeps_its_json(
     let contract: AccountId = parse(&localnet.report.contracts["mixnet"])?;
     let performance: Percent = Percent::from_percentage_value(95).map_err(|error| anyhow::anyhow!("{error}"))?;
 
-    let mut failures = Vec::new();
-    macro_rules! same_json {
-        ($($kind:ty: $query:expr;)*) => {
-            $(if let Err(error) = round_trip::<$kind>(user, &contract, $query).await {
-                failures.push(format!("{}: {error:#}", stringify!($query)));
-            })*
-        };
-    }
     use QueryMsg::*;
-    same_json! {
+    same_json! { user, &contract;
         nym_validator_client::nyxd::cw_controllers::AdminResponse: Admin {};
         ContractBuildInformation: GetContractVersion {};
         cw2::ContractVersion: GetCW2ContractVersion {};
@@ -176,11 +184,14 @@ async fn every_answer_keeps_its_json(
         mixnet::KeyRotationState: GetKeyRotationState {};
         mixnet::KeyRotationIdResponse: GetKeyRotationId {};
     }
-    ensure!(failures.is_empty(), "{}", failures.join("\n"));
     Ok(())
 }
 
-async fn round_trip<T>(user: &DirectSigningHttpRpcNyxdClient, contract: &AccountId, query: QueryMsg) -> Result<()>
+async fn round_trip<T>(
+    user: &DirectSigningHttpRpcNyxdClient,
+    contract: &AccountId,
+    query: impl Serialize + Sync,
+) -> Result<()>
 where
     T: Serialize + DeserializeOwned,
 {
@@ -308,6 +319,11 @@ async fn a_closed_port_is_an_error() -> Result<()> {
 fn client(localnet: &Localnet, role: &str) -> Result<DirectSigningHttpRpcNyxdClient> {
     let contracts = &localnet.report.contracts;
     let mut details = NymNetworkDetails::new_mainnet().with_mixnet_contract(contracts.get("mixnet"));
+    details.contracts.group_contract_address = contracts.get("group").cloned();
+    details.contracts.multisig_contract_address = contracts.get("multisig").cloned();
+    details.contracts.ecash_contract_address = contracts.get("ecash").cloned();
+    details.contracts.coconut_dkg_contract_address = contracts.get("dkg").cloned();
+    details.contracts.network_monitors_contract_address = contracts.get("monitors").cloned();
     details.contracts.vesting_contract_address = contracts.get("vesting").cloned();
     let config = Config::try_from_nym_network_details(&details)?;
     let mnemonic = localnet.report.mnemonics[role].parse()?;
