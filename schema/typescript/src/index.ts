@@ -1,0 +1,7 @@
+export * from "./generated/index.js";
+export { Sender, connect, unym } from "./runtime.js";
+export type { Coin, ExecuteOptions, Querier, SenderOptions, TransactionOptions } from "./runtime.js";
+
+// Keys in memory, for amino and direct signing: a page without a bundler has no other way to CosmJS.
+export { Secp256k1HdWallet } from "@cosmjs/amino";
+export { DirectSecp256k1HdWallet } from "@cosmjs/proto-signing";
