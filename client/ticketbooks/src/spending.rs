@@ -66,7 +66,7 @@ impl Store {
     }
 
     /// Spends the ticket with this index of the ticketbook that is next in turn. Tickets before it are counted as spent
-    /// with it.
+    /// with it. [`Store::paid_with`] has the payment from then on.
     ///
     /// # Errors
     /// [`TicketbookError::TicketSpent`] for one that is gone, and as [`Store::pay`].
@@ -83,7 +83,11 @@ impl Store {
         }
         let reservation = self.reserve_index(ticket_type, index, today).await?;
         match self.build(&reservation, provider, now, today).await {
-            Ok(mut built) => Ok(built.remove(0)),
+            Ok(mut built) => {
+                let payment = built.remove(0);
+                self.keep_by_index(reservation.held.id, provider, &payment).await?;
+                Ok(payment)
+            }
             Err(error) => {
                 self.release(&reservation).await?;
                 Err(error)

@@ -4,6 +4,7 @@
 //! Every method is one transaction, and what it returns is on disk. Several programs may use one file at a time.
 
 mod books;
+mod by_index;
 mod globals;
 mod purchases;
 mod unanswered;
@@ -87,6 +88,13 @@ CREATE TABLE IF NOT EXISTS unanswered (
     day INTEGER NOT NULL,
     data BLOB NOT NULL,
     PRIMARY KEY (provider, ticket_type)
+) STRICT;
+CREATE TABLE IF NOT EXISTS payment_by_index (
+    id INTEGER PRIMARY KEY AUTOINCREMENT,
+    ticketbook INTEGER NOT NULL REFERENCES ticketbook(id) ON DELETE CASCADE,
+    ticket INTEGER NOT NULL,
+    provider BLOB NOT NULL,
+    data BLOB NOT NULL
 ) STRICT;
 ";
 

@@ -114,6 +114,26 @@ async fn an_index_is_spent_once_and_takes_those_before_it_along() {
 }
 
 #[tokio::test]
+async fn a_payment_by_index_is_had_again_for_its_provider_alone() {
+    let quorum = Quorum::new(3).await;
+    let store = store_with_books(&quorum, 2).await;
+    let now = quorum.now().await;
+    let pay = async |index| Some(store.pay_with(TYPE, index, &PROVIDER, now).await.unwrap().data.to_bytes());
+    let again =
+        async |index| store.paid_with(TYPE, index, &PROVIDER, now).await.unwrap().map(|paid| paid.data.to_bytes());
+    let (third, _) = (pay(3).await, pay(4).await);
+    assert_eq!((again(3).await, again(2).await), (third, None));
+    let elsewhere = store.paid_with(TYPE, 3, &PROVIDER.map(|byte| !byte), now).await;
+    assert!(matches!(elsewhere, Err(TicketbookError::TicketSpent { index: 3, next: 5 })));
+
+    // With the last ticket the second ticketbook is in turn, whose indices are its own.
+    assert_eq!(pay(49).await, again(49).await);
+    assert_eq!(again(3).await, None);
+    assert_eq!(pay(3).await, again(3).await);
+    assert_eq!(again(49).await, None);
+}
+
+#[tokio::test]
 async fn the_ticketbook_that_expires_first_is_spent_first_and_expired_ones_never() {
     let quorum = Quorum::new(3).await;
     let store = store_with_books(&quorum, 1).await;
