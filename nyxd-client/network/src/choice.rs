@@ -63,7 +63,7 @@ impl NetworkChoice {
 }
 
 impl Overrides {
-    fn apply(&self, network: &mut Network) -> Result<(), NetworkError> {
+    pub(crate) fn apply(&self, network: &mut Network) -> Result<(), NetworkError> {
         if let Some(url) = &self.nyxd_url {
             let api_url = network.details.first_endpoint().and_then(|endpoint| endpoint.api_url.clone());
             let endpoint = ValidatorDetails { api_url, ..ValidatorDetails::new(url, None, None)? };

@@ -27,6 +27,7 @@ mod environment;
 mod error;
 mod known;
 mod network;
+mod single_variables;
 mod ticket;
 
 pub use chain::{

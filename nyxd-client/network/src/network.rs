@@ -30,7 +30,7 @@ pub struct Network {
 
 /// Variables without which a description is incomplete. Contract addresses may be empty, but must be written down:
 /// other programs fill an absent one with mainnet's.
-const REQUIRED: [&str; 15] = [
+pub(crate) const REQUIRED: [&str; 15] = [
     v::NETWORK_NAME,
     v::BECH32_PREFIX,
     v::MIX_DENOM,
@@ -74,13 +74,7 @@ impl Network {
     /// # Errors
     /// Every way in which the file can be unreadable, incomplete or wrong; see [`NetworkError`].
     pub fn read_env_file(path: &Path) -> Result<Self, NetworkError> {
-        let text = fs::read_to_string(path).map_err(|reason| NetworkError::File {
-            action: "read",
-            path: path.into(),
-            reason,
-        })?;
-        let name = path.display().to_string();
-        Self::from_variables(parse_variables(&text, &name)?, &name)
+        Self::from_variables(read_variables(path)?, &path.display().to_string())
     }
 
     /// Writes an env file that every Nym program reads as this network and nothing else.
@@ -125,7 +119,7 @@ impl Network {
         };
         let api_url = reader.url(v::NYM_API)?;
         let endpoint = ValidatorDetails {
-            nyxd_url: reader.parse(v::NYXD, Url::parse)?,
+            nyxd_url: reader.parse(v::NYXD, url_with_host)?,
             websocket_url: reader.url(v::NYXD_WS)?,
             api_url: api_url.clone(),
         };
@@ -257,6 +251,17 @@ impl From<NymNetworkDetails> for Network {
     }
 }
 
+pub(crate) fn read_variables(path: &Path) -> Result<BTreeMap<String, String>, NetworkError> {
+    let failed = |reason| NetworkError::File { action: "read", path: path.into(), reason };
+    parse_variables(&fs::read_to_string(path).map_err(failed)?, &path.display().to_string())
+}
+
+/// To the library `localhost:26657` is a URL, too, whose scheme is `localhost`.
+fn url_with_host(text: &str) -> Result<Url, &'static str> {
+    let advice = "write a URL, which begins with http:// or https:// (that of a websocket with ws:// or wss://)";
+    Url::parse(text).ok().filter(Url::has_host).ok_or(advice)
+}
+
 /// Takes variables out one by one; what is left has no meaning here.
 struct Reader<'a> {
     variables: BTreeMap<String, String>,
@@ -300,7 +305,7 @@ impl Reader<'_> {
 
     fn url(&mut self, variable: &'static str) -> Result<Option<Url>, NetworkError> {
         let Some(value) = self.take(variable) else { return Ok(None) };
-        Url::parse(&value).map(Some).map_err(|reason| self.invalid(variable, value, &reason))
+        url_with_host(&value).map(Some).map_err(|reason| self.invalid(variable, value, &reason))
     }
 
     fn json<T: DeserializeOwned>(&mut self, variable: &'static str) -> Result<Option<T>, NetworkError> {
