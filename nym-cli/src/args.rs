@@ -6,20 +6,22 @@ mod changes;
 mod cosmwasm;
 mod delegators;
 mod ecash;
+mod init_messages;
 mod operators;
 mod query;
 mod signature;
 mod vested_nodes;
 mod vesting;
 
-use std::path::PathBuf;
+use std::{ffi::OsString, path::PathBuf};
 
 use clap::{Args, Parser, Subcommand};
 use futures::{FutureExt as _, future::LocalBoxFuture};
 use nym_network::{NetworkChoice, Overrides};
+use nym_program::Common;
 use zeroize::Zeroizing;
 
-use crate::{CliError, Format, SecretSource, Session, mixnet::NodeName, output::Output};
+use crate::{CliError, SecretSource, Session, mixnet::NodeName, output::Output};
 
 const AFTER_HELP: &str = "\
 Exit codes: 0 done, 2 wrong arguments, 3 network unknown or incomplete, 4 mnemonic or key unusable, 5 node does not
@@ -37,21 +39,20 @@ pub struct Cli {
 }
 
 #[derive(Args)]
-#[command(next_help_heading = "Global options")]
 struct Global {
-    /// Words of the account. Others on this machine can see arguments: prefer --mnemonic-file, MNEMONIC or the prompt
+    /// The account's words; MNEMONIC hides them from others
     #[arg(long, global = true, value_name = "WORDS", conflicts_with = "mnemonic_file")]
     mnemonic: Option<String>,
-    /// File with the words of the account, mode 0600; `-` is standard input
+    /// A file with them, mode 0600; `-` is standard input
     #[arg(long, global = true, value_name = "FILE")]
     mnemonic_file: Option<PathBuf>,
     /// Which account of the mnemonic
     #[arg(long, global = true, value_name = "N", default_value_t = 0)]
     account_index: u32,
-    /// The network's env file
+    /// The network's env file; NYXD and the like win over it
     #[arg(short = 'c', long, global = true, value_name = "FILE", conflicts_with = "network")]
     config_env_file: Option<PathBuf>,
-    /// A network that is known by name: mainnet or sandbox
+    /// A known network: mainnet or sandbox
     #[arg(long, global = true, value_name = "NAME")]
     network: Option<String>,
     /// Chain endpoint to use instead of the network's
@@ -66,15 +67,14 @@ struct Global {
     /// Vesting contract to use instead of the network's
     #[arg(long, global = true, value_name = "ADDRESS")]
     vesting_contract_address: Option<String>,
-    /// How to print results
-    #[arg(short = 'o', long, global = true, value_enum, default_value_t)]
-    output: Format,
+    #[command(flatten)]
+    common: Common,
 }
 
 /// The arguments may hold the words of an account, so they are never shown.
 impl std::fmt::Debug for Global {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Global").field("output", &self.output).finish_non_exhaustive()
+        f.debug_struct("Global").field("common", &self.common).finish_non_exhaustive()
     }
 }
 
@@ -104,6 +104,8 @@ enum Command {
     /// Nodes, delegations and the state of the mixnet
     #[command(subcommand)]
     Mixnet(Mixnet),
+    /// Print completions for Fig
+    GenerateFig,
 }
 
 #[derive(Debug, Subcommand)]
@@ -120,10 +122,36 @@ enum Mixnet {
 }
 
 impl Cli {
-    /// How results and errors are printed.
-    pub fn format(&self) -> Format {
-        self.global.output
+    /// The arguments of this process. It ends here after help or completions, and if they are wrong.
+    pub fn of_this_process() -> Self {
+        nym_program::parse_from(with_output_files(std::env::args_os().collect()))
     }
+
+    /// How results and errors are printed, and what is logged.
+    pub fn common(&self) -> &Common {
+        &self.global.common
+    }
+}
+
+/// Three published commands name a file with `--output`. After them it is `--output-file`, unless its value is a format.
+fn with_output_files(mut words: Vec<OsString>) -> Vec<OsString> {
+    let is_file = |value: &str| !matches!(value, "text" | "json");
+    let mut flags: &[&str] = &[];
+    let mut rest = words.iter_mut().peekable();
+    while let Some(word) = rest.next() {
+        let Some(text) = word.to_str() else { continue };
+        let file_follows = rest.peek().is_some_and(|value| is_file(&value.to_string_lossy()));
+        match (text, text.split_once('=')) {
+            ("send-multiple" | "delegate-multi", _) => flags = &["--output"],
+            ("raw-contract-state", _) => flags = &["--output", "-o"],
+            (flag, None) if flags.contains(&flag) && file_follows => *word = "--output-file".into(),
+            (_, Some((flag, value))) if flags.contains(&flag) && is_file(value) => {
+                *word = format!("--output-file={value}").into();
+            }
+            _ => {}
+        }
+    }
+    words
 }
 
 /// Runs a command and returns what belongs on standard output.
@@ -133,8 +161,9 @@ impl Cli {
 pub fn run(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
     // Boxed: so it is compiled here, and not once more in every program and test that calls it.
     async move {
-        let format = cli.format();
+        let format = cli.common().output;
         let session = cli.global.session();
+        session.log_single_variables();
         let output = match cli.command {
             Command::Account(command) => command.run(&session).await,
             Command::Signature(command) => command.run(&session).await,
@@ -146,10 +175,17 @@ pub fn run(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
             Command::Mixnet(Mixnet::Query(command)) => command.run(&session).await,
             Command::Mixnet(Mixnet::Delegators(command)) => command.run(&session).await,
             Command::Mixnet(Mixnet::Operators(command)) => command.run(&session).await,
+            Command::GenerateFig => Ok(fig_completions()),
         };
         output.map(|output| output.print(format))
     }
     .boxed_local()
+}
+
+fn fig_completions() -> Output {
+    let mut script = Vec::new();
+    clap_complete::generate(clap_complete_fig::Fig, &mut nym_program::command::<Cli>(), "nym-cli", &mut script);
+    Output::value(String::from_utf8_lossy(&script))
 }
 
 impl Global {
@@ -174,9 +210,9 @@ impl Global {
     }
 }
 
-/// A node, by number or by identity key.
+/// A node, by number, by identity key, or by both.
 #[derive(Debug, Args)]
-#[group(required = true, multiple = false)]
+#[group(required = true, multiple = true)]
 struct NodeArgs {
     /// The node's number
     #[arg(long, alias = "node-id", value_name = "ID")]
@@ -189,7 +225,8 @@ struct NodeArgs {
 impl NodeArgs {
     fn name(self) -> Result<NodeName, CliError> {
         match (self.mix_id, self.identity_key) {
-            (Some(node_id), _) => Ok(NodeName::Id(node_id)),
+            (Some(node_id), Some(identity)) => Ok(NodeName::Both(node_id, identity)),
+            (Some(node_id), None) => Ok(NodeName::Id(node_id)),
             (None, Some(identity)) => Ok(NodeName::Identity(identity)),
             (None, None) => Err(CliError::Usage("name the node with --mix-id or --identity-key")),
         }

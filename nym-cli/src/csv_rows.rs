@@ -48,6 +48,11 @@ fn is_head(record: &StringRecord) -> bool {
     record.iter().all(|cell| !cell.is_empty() && !cell.contains(|c: char| c.is_ascii_digit()))
 }
 
+/// Finds out whether rows can be added, before anything is sent: who hears of a failure afterwards pays once more.
+pub(crate) fn prepare(path: Option<&Path>) -> Result<(), CliError> {
+    path.map_or(Ok(()), |path| append(path, &[]))
+}
+
 /// Adds rows to the end of a file.
 pub(crate) fn append(path: &Path, rows: &[Vec<String>]) -> Result<(), CliError> {
     let wrong = failed("write", path);

@@ -107,6 +107,8 @@ pub struct Ticket {
     pub spend_date: String,
     /// The payment: base58 of its byte form.
     pub credential: String,
+    /// Whether this is the payment of an earlier command once more.
+    pub already_spent: bool,
 }
 
 impl Ticket {
@@ -117,6 +119,7 @@ impl Ticket {
             epoch_id: payment.data.epoch_id,
             spend_date: payment.data.spend_date.to_string(),
             credential: payment.data.to_base58(),
+            already_spent: false,
         }
     }
 }
@@ -132,7 +135,7 @@ impl fmt::Display for Ticket {
 pub enum Which {
     /// The next one.
     Next,
-    /// The one with this index; those before it are given up.
+    /// The one with this index; those before it are given up. Asked for again, it is the same payment.
     Index(u64),
     /// All that are left in the ticketbook that is next in turn.
     Full,
@@ -327,7 +330,10 @@ pub async fn generate_tickets(
 ) -> Result<Vec<Ticket>, CliError> {
     let payments = match which {
         Which::Next => store.pay(ticket_type, 1, provider, now).await?,
-        Which::Index(index) => vec![store.pay_with(ticket_type, index, provider, now).await?],
+        Which::Index(index) => match store.paid_with(ticket_type, index, provider, now).await? {
+            Some(earlier) => return Ok(vec![Ticket { already_spent: true, ..Ticket::of(ticket_type, &earlier) }]),
+            None => vec![store.pay_with(ticket_type, index, provider, now).await?],
+        },
         Which::Full => {
             let today = EcashDay::containing(now).map_err(TicketbookError::from)?;
             let left = store.usable(ticket_type, today).await?.first().map_or(0, |held| held.left());

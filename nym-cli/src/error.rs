@@ -9,50 +9,7 @@ use nym_ticketbooks::TicketbookError;
 use nyxd_client::{ChainFailure, ClientError, Stage};
 use serde_json::json;
 
-use crate::Format;
-
-/// What the program's exit code says. The numbers are stable.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ExitCode {
-    /// 2: the arguments are wrong; nothing was done.
-    Usage,
-    /// 3: the network is not known, its description is incomplete, or the node belongs to another one; nothing was done.
-    Network,
-    /// 4: a mnemonic or key is missing or unusable; nothing was done.
-    Secret,
-    /// 5: the node does not answer, or not as expected; nothing was sent.
-    Node,
-    /// 6: the chain or a contract refused; nothing was paid.
-    Refused,
-    /// 7: the transaction failed in its block; its fee was paid.
-    Failed,
-    /// 8: it is not known whether the transaction will take effect.
-    Unknown,
-    /// 9: a file or value that was given cannot be used; nothing was sent.
-    Input,
-    /// 10: what was asked for is not there.
-    NotFound,
-    /// 11: what was recomputed differs from what was said or paid.
-    Difference,
-}
-
-impl ExitCode {
-    /// The process's exit code.
-    pub const fn number(self) -> u8 {
-        match self {
-            Self::Usage => 2,
-            Self::Network => 3,
-            Self::Secret => 4,
-            Self::Node => 5,
-            Self::Refused => 6,
-            Self::Failed => 7,
-            Self::Unknown => 8,
-            Self::Input => 9,
-            Self::NotFound => 10,
-            Self::Difference => 11,
-        }
-    }
-}
+use crate::{Exit, Format};
 
 /// Why a command failed. Messages say what to do; none holds a secret.
 #[derive(Debug, thiserror::Error)]
@@ -169,58 +126,36 @@ pub enum CliError {
 
 impl CliError {
     /// The exit code of this failure.
-    pub fn exit_code(&self) -> ExitCode {
+    pub fn exit_code(&self) -> Exit {
         match self {
-            Self::Network(_) | Self::NoContract { .. } => ExitCode::Network,
+            Self::Network(_) | Self::NoContract { .. } => Exit::Network,
             Self::Client(error) | Self::Epoch(EpochError::Chain(error)) => exit_code_of(error),
             Self::Epoch(EpochError::NotRecorded(_) | EpochError::NotOver { .. } | EpochError::UnknownNode(_)) => {
-                ExitCode::NotFound
+                Exit::NotFound
             }
-            Self::Epoch(_) => ExitCode::Node,
-            Self::Difference(_) => ExitCode::Difference,
+            Self::Epoch(_) => Exit::Node,
+            Self::Difference(_) => Exit::Difference,
             Self::Ticketbook(error) => ticketbook_exit_code_of(error),
-            Self::NoMnemonic | Self::Mnemonic { .. } | Self::ClientSecret { .. } | Self::KeyFile { .. } => {
-                ExitCode::Secret
-            }
-            Self::Refused(_) => ExitCode::Refused,
-            Self::File(_) | Self::Row { .. } | Self::Value { .. } | Self::OtherParametersSigned { .. } => {
-                ExitCode::Input
-            }
-            Self::Usage(_) | Self::NotConfirmed => ExitCode::Usage,
-            Self::NotFound { .. } => ExitCode::NotFound,
+            Self::NoMnemonic | Self::Mnemonic { .. } | Self::ClientSecret { .. } | Self::KeyFile { .. } => Exit::Secret,
+            Self::Refused(_) => Exit::Refused,
+            Self::File(_) | Self::Row { .. } | Self::Value { .. } | Self::OtherParametersSigned { .. } => Exit::Input,
+            Self::Usage(_) | Self::NotConfirmed => Exit::Usage,
+            Self::NotFound { .. } => Exit::NotFound,
         }
     }
 
     /// What is printed on standard error: a line for people, or an object for programs.
     pub fn report(&self, format: Format) -> String {
-        match format {
-            Format::Text => format!("error: {}", self.sentence()),
-            Format::Json => {
-                let chain = self.chain_failure().map(|failure| {
-                    json!({
-                        "code": failure.code,
-                        "codespace": failure.codespace,
-                        "log": failure.log,
-                        "transaction_hash": failure.hash.map(|hash| hash.to_string()),
-                    })
-                });
-                json!({"error": self.sentence(), "exit_code": self.exit_code().number(), "chain": chain}).to_string()
-            }
-        }
-    }
-
-    /// What went wrong, in one sentence. Contracts say it best themselves.
-    fn sentence(&self) -> String {
-        let words = self.chain_failure().and_then(|failure| Some((failure, failure.contract_words()?)));
-        match words {
-            Some((failure, words)) => match (failure.stage, failure.hash) {
-                (Stage::Query, _) => words.to_owned(),
-                (Stage::Delivery, Some(hash)) => format!("{words}; the fee of transaction {hash} is paid all the same"),
-                (Stage::Delivery, None) => format!("{words}; the fee is paid all the same"),
-                (Stage::Simulation | Stage::Check, _) => format!("{words}; nothing was paid"),
-            },
-            None => self.to_string(),
-        }
+        let chain = self.chain_failure().map(|failure| {
+            json!({
+                "code": failure.code,
+                "codespace": failure.codespace,
+                "log": failure.log,
+                "transaction_hash": failure.hash.map(|hash| hash.to_string()),
+            })
+        });
+        let sentence = self.chain_failure().map_or_else(|| self.to_string(), refusal);
+        format.report(&sentence, self.exit_code(), chain)
     }
 
     fn chain_failure(&self) -> Option<&ChainFailure> {
@@ -235,20 +170,44 @@ impl CliError {
     }
 }
 
-fn exit_code_of(error: &ClientError) -> ExitCode {
+/// A chain's refusal in one sentence. Contracts say it best themselves.
+fn refusal(failure: &ChainFailure) -> String {
+    let Some(words) = failure.contract_words() else {
+        // After a fee was paid, every detail matters.
+        let is_paid = failure.stage == Stage::Delivery;
+        return if is_paid {
+            failure.to_string()
+        } else {
+            format!("{}; {}", unwrapped(&failure.log), failure.advice())
+        };
+    };
+    match (failure.stage, failure.hash) {
+        (Stage::Query, _) => words.to_owned(),
+        (Stage::Delivery, Some(hash)) => format!("{words}; the fee of transaction {hash} is paid all the same"),
+        (Stage::Delivery, None) => format!("{words}; the fee is paid all the same"),
+        (Stage::Simulation | Stage::Check, _) => format!("{words}; nothing was paid"),
+    }
+}
+
+/// The words of a module of the chain, without those that the RPC and the dry run put around them.
+fn unwrapped(log: &str) -> &str {
+    let log = log.rsplit_once(" desc = ").map_or(log, |(_, rest)| rest);
+    let log = log.strip_prefix("failed to execute message; message index: 0: ").unwrap_or(log);
+    log.split_once(" with gas used: ").map_or(log, |(words, _)| words).trim().trim_end_matches(": unknown request")
+}
+
+fn exit_code_of(error: &ClientError) -> Exit {
     match error {
         ClientError::NoEndpoint { .. } | ClientError::NoContract { .. } | ClientError::OtherChain { .. } => {
-            ExitCode::Network
+            Exit::Network
         }
-        ClientError::Chain(failure) if failure.stage == Stage::Delivery => ExitCode::Failed,
-        ClientError::Chain(failure) if failure.stage == Stage::Query && failure.is_not_found() => ExitCode::NotFound,
-        ClientError::Chain(_) | ClientError::NoAccount { .. } | ClientError::SequenceContended { .. } => {
-            ExitCode::Refused
-        }
-        ClientError::NotIncluded { .. } | ClientError::Uncertain { .. } => ExitCode::Unknown,
-        ClientError::NoPublicKey { .. } => ExitCode::NotFound,
-        ClientError::Mnemonic { .. } | ClientError::ReadOnly { .. } => ExitCode::Secret,
-        ClientError::Message { .. } | ClientError::Address { .. } => ExitCode::Input,
+        ClientError::Chain(failure) if failure.stage == Stage::Delivery => Exit::Failed,
+        ClientError::Chain(failure) if failure.stage == Stage::Query && failure.is_not_found() => Exit::NotFound,
+        ClientError::Chain(_) | ClientError::NoAccount { .. } | ClientError::SequenceContended { .. } => Exit::Refused,
+        ClientError::NotIncluded { .. } | ClientError::Uncertain { .. } => Exit::Unknown,
+        ClientError::NoPublicKey { .. } => Exit::NotFound,
+        ClientError::Mnemonic { .. } | ClientError::ReadOnly { .. } => Exit::Secret,
+        ClientError::Message { .. } | ClientError::Address { .. } => Exit::Input,
         ClientError::Endpoint { .. }
         | ClientError::Rpc { .. }
         | ClientError::Refused { .. }
@@ -256,23 +215,23 @@ fn exit_code_of(error: &ClientError) -> ExitCode {
         | ClientError::Answer { .. }
         | ClientError::Disagreement { .. }
         | ClientError::Behind { .. }
-        | ClientError::MissingEvent { .. } => ExitCode::Node,
+        | ClientError::MissingEvent { .. } => Exit::Node,
     }
 }
 
-fn ticketbook_exit_code_of(error: &TicketbookError) -> ExitCode {
+fn ticketbook_exit_code_of(error: &TicketbookError) -> Exit {
     match error {
         TicketbookError::Chain(error) => exit_code_of(error),
-        TicketbookError::Blacklisted | TicketbookError::TakenOver => ExitCode::Refused,
+        TicketbookError::Blacklisted | TicketbookError::TakenOver => Exit::Refused,
         TicketbookError::NoKeys | TicketbookError::BrokenGeneration(_) | TicketbookError::Unavailable { .. } => {
-            ExitCode::Node
+            Exit::Node
         }
         // Paid, or perhaps paid, and not finished: everything is stored and the recovery goes on with it.
         TicketbookError::DepositUncertain { .. }
         | TicketbookError::AfterDeposit { .. }
         | TicketbookError::DepositShort { .. }
-        | TicketbookError::NotEnoughShares { .. } => ExitCode::Unknown,
-        TicketbookError::NoTickets { .. } => ExitCode::NotFound,
+        | TicketbookError::NotEnoughShares { .. } => Exit::Unknown,
+        TicketbookError::NoTickets { .. } => Exit::NotFound,
         TicketbookError::Ecash(_)
         | TicketbookError::File { .. }
         | TicketbookError::Database { .. }
@@ -283,6 +242,6 @@ fn ticketbook_exit_code_of(error: &TicketbookError) -> ExitCode {
         | TicketbookError::TicketSpent { .. }
         | TicketbookError::Expired { .. }
         | TicketbookError::AlreadyHeld
-        | TicketbookError::Import { .. } => ExitCode::Input,
+        | TicketbookError::Import { .. } => Exit::Input,
     }
 }

@@ -2,7 +2,7 @@
 //! result, and the program `nym-cli` only reads arguments and prints.
 //!
 //! It holds no state and runs nothing in the background. Results go to standard output as text or JSON, everything
-//! else to standard error, and every failure has an exit code ([`ExitCode`]). Secrets are read from a file, the
+//! else to standard error, and every failure has an exit code ([`Exit`]). Secrets are read from a file, the
 //! environment or a prompt; they are never logged.
 //!
 //! ```
@@ -44,7 +44,8 @@ pub mod vesting;
 
 pub use amount::Amount;
 pub use args::{Cli, run};
-pub use error::{CliError, ExitCode};
-pub use output::{Done, Format, Receipt};
+pub use error::CliError;
+pub use nym_program::{Exit, Format};
+pub use output::{Done, Receipt};
 pub use secrets::SecretSource;
 pub use session::Session;

@@ -1,7 +1,7 @@
 //! The mixnet contract: operators, delegators, and what anybody may ask.
 
 pub mod delegators;
-mod moments;
+pub(crate) mod moments;
 pub mod operators;
 mod overview;
 pub mod query;
@@ -20,6 +20,8 @@ pub enum NodeName {
     Id(NodeId),
     /// By its identity key, base58.
     Identity(String),
+    /// By both, which have to be of the same node.
+    Both(NodeId, String),
     /// By the account that has bonded it.
     Owner(AccountId),
 }
@@ -32,7 +34,9 @@ impl NodeName {
     pub async fn resolve(&self, mixnet: &Mixnet<impl Ledger>) -> Result<NodeId, CliError> {
         match self {
             Self::Id(node_id) => Ok(*node_id),
-            Self::Identity(_) | Self::Owner(_) => Ok(self.details(mixnet).await?.bond_information.node_id),
+            Self::Identity(_) | Self::Both(..) | Self::Owner(_) => {
+                Ok(self.details(mixnet).await?.bond_information.node_id)
+            }
         }
     }
 
@@ -42,7 +46,9 @@ impl NodeName {
     /// As [`NodeName::resolve`].
     pub async fn details(&self, mixnet: &Mixnet<impl Ledger>) -> Result<NymNodeDetails, CliError> {
         let (found, what) = match self {
-            Self::Id(node_id) => (mixnet.node(*node_id).await?, format!("bonded node {node_id}")),
+            Self::Id(node_id) | Self::Both(node_id, _) => {
+                (mixnet.node(*node_id).await?, format!("bonded node {node_id}"))
+            }
             Self::Identity(identity) => {
                 nym_contracts_common::decode_identity_key(identity)
                     .map_err(|reason| CliError::value("the identity key", identity, reason))?;
@@ -50,6 +56,15 @@ impl NodeName {
             }
             Self::Owner(owner) => (mixnet.owned_node(owner).await?, format!("bonded node of {owner}")),
         };
-        found.ok_or(CliError::NotFound { what, hint: "`mixnet query nodes` lists the nodes that are bonded" })
+        let hint = "`nym-cli mixnet query nodes` lists the nodes that are bonded";
+        let found = found.ok_or(CliError::NotFound { what, hint })?;
+        let bonded = &found.bond_information.node.identity_key;
+        if let Self::Both(node_id, identity) = self
+            && identity != bonded
+        {
+            let reason = format!("node {node_id} has {bonded}; give either --mix-id or --identity-key");
+            return Err(CliError::value("the identity key", identity, reason));
+        }
+        Ok(found)
     }
 }

@@ -2,24 +2,16 @@
 
 use std::{fmt, io::Write};
 
-use clap::ValueEnum;
 use comfy_table::{ContentArrangement, Table, presets};
 use cosmwasm_std::Coin;
 use nyxd_client::Transaction;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::CliError;
+use crate::{CliError, Format};
 
-/// How results are printed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum Format {
-    /// For people.
-    #[default]
-    Text,
-    /// For programs.
-    Json,
-}
+/// The digits that the `u` of a denom stands for.
+const MICRO: u32 = 6;
 
 /// A result in both forms.
 pub(crate) struct Output {
@@ -109,6 +101,8 @@ pub struct Receipt {
     pub gas_used: u64,
     /// Gas asked and paid for.
     pub gas_wanted: u64,
+    /// What was paid for it, unless it was free.
+    pub fee: Option<Coin>,
 }
 
 impl From<&Transaction> for Receipt {
@@ -118,17 +112,15 @@ impl From<&Transaction> for Receipt {
             height: sent.height,
             gas_used: sent.gas_used,
             gas_wanted: sent.gas_wanted,
+            fee: sent.events_of("tx").find_map(|event| event.attribute("fee")?.parse().ok()),
         }
     }
 }
 
 impl fmt::Display for Receipt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "transaction {} in block {} (gas {} of {})",
-            self.transaction_hash, self.height, self.gas_used, self.gas_wanted
-        )
+        write!(f, "transaction {} in block {}", self.transaction_hash, self.height)?;
+        self.fee.as_ref().map_or(Ok(()), |fee| write!(f, ", fee {}", for_people(fee)))
     }
 }
 
@@ -141,6 +133,11 @@ pub(crate) fn table<Row: IntoIterator<Item = String>>(heads: &[&str], rows: impl
         table.add_row(row);
     }
     table.to_string()
+}
+
+/// As [`display_amount`] where no network is at hand, by the denom's name alone.
+pub(crate) fn for_people(coin: &Coin) -> String {
+    display_amount(coin, if coin.denom.starts_with('u') { MICRO } else { 0 })
 }
 
 /// An amount in display units: `1500000unym` is `1.5 nym`.

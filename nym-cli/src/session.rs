@@ -37,10 +37,32 @@ impl Session {
     /// # Errors
     /// [`CliError::Network`] when none is named or its description is unusable.
     pub fn network(&self) -> Result<Network, CliError> {
+        Ok(self.resolve()?.0)
+    }
+
+    /// Says which variables of the environment differ from the env file, and who wins.
+    pub fn log_single_variables(&self) {
+        if let Ok((_, Some(note))) = self.resolve() {
+            tracing::warn!("{note}");
+        }
+    }
+
+    /// The network, for commands that can do without one.
+    ///
+    /// # Errors
+    /// [`CliError::Network`] when one is named and its description is unusable.
+    pub fn network_if_named(&self) -> Result<Option<Network>, CliError> {
+        match self.network() {
+            Err(CliError::Network(NetworkError::NotChosen)) => Ok(None),
+            named => named.map(Some),
+        }
+    }
+
+    fn resolve(&self) -> Result<(Network, Option<String>), NetworkError> {
         let environment: BTreeMap<String, String> = std::env::vars_os()
             .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
             .collect();
-        Ok(self.network.resolve(&environment)?)
+        self.network.resolve_with_single_variables(&environment)
     }
 
     /// What an amount is on this network. One without a unit counts base units, as scripts expect; people are told, who mean

@@ -10,13 +10,14 @@ use crate::{CliError, output::table};
 /// # Errors
 /// [`CliError::Value`] for what is no hash, [`CliError::NotFound`] while it is in no block.
 pub async fn get(queries: &QueryClient, hash: &str) -> Result<Transaction, CliError> {
+    let digits = hash.chars().filter(char::is_ascii_hexdigit).count();
     // The library fills a shorter one up with zeros.
     let parsed: Hash = (if hash.len() == 64 { hash } else { "" })
         .to_uppercase()
         .parse()
         .ok()
         .filter(|parsed| *parsed != Hash::None)
-        .ok_or_else(|| CliError::value("the hash", hash, "a hash has 64 hex digits"))?;
+        .ok_or_else(|| CliError::value("the hash", hash, format!("a hash has 64 hex digits, this has {digits}")))?;
     queries.transaction(parsed).await?.ok_or_else(|| CliError::NotFound {
         what: format!("transaction {parsed}"),
         hint: "it may not be in a block yet, or the node does not index transactions",

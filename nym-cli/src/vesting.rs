@@ -16,7 +16,7 @@ use time::OffsetDateTime;
 
 use crate::{
     CliError, Receipt, identity_key,
-    output::{display_amount, table},
+    output::{display_amount, for_people, table},
 };
 
 /// What a new owner gets besides the account, to pay fees with: one token.
@@ -38,7 +38,13 @@ pub struct Created {
 
 impl fmt::Display for Created {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{} vests for {}, who got {} for fees", self.amount, self.owner, self.fee_money)?;
+        writeln!(
+            f,
+            "{} vests for {}, who got {} for fees",
+            for_people(&self.amount),
+            self.owner,
+            for_people(&self.fee_money)
+        )?;
         self.receipt.fmt(f)
     }
 }

@@ -29,3 +29,32 @@ fn values_that_cannot_be_meant_are_refused_with_advice() {
     let ticketbook = ["ecash", "issue-ticket-book", "--output-file", "/nowhere/book"];
     assert!(says(2, &ticketbook).contains("identity-key generate --private-key client.pem"));
 }
+
+#[test]
+fn every_command_and_option_says_what_it_is() {
+    let mut commands = vec![nym_program::command::<nym_cli::Cli>()];
+    while let Some(command) = commands.pop() {
+        let silent = command.get_arguments().find(|option| option.get_help().is_none()).map(clap::Arg::get_id);
+        assert!(command.get_about().is_some() && silent.is_none(), "{}: {silent:?}", command.get_name());
+        commands.extend(command.get_subcommands().cloned());
+    }
+}
+
+#[test]
+fn fig_gets_the_whole_tree() {
+    let script = says(0, &["generate-fig"]);
+    assert!(script.starts_with("const completion: Fig.Spec") && script.contains("--profit-margin-percent"));
+}
+
+#[test]
+fn completions_reach_every_level() {
+    let offered = |line: &str| {
+        let said = says(0, &["completions", "fish", "--"].into_iter().chain(line.split(' ')).collect::<Vec<_>>());
+        said.lines().map(|line| line.split_once('\t').unwrap().0).collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(offered("-c account mixnet op"), "operators");
+    assert_eq!(offered("mixnet operators nymnode settings update-config --ho"), "--host");
+    assert_eq!(offered("mixnet operators nymnode cancel p"), "pledge");
+    assert_eq!(offered("account balance --raw -o "), "text json");
+    assert_eq!(offered("--mnemonic-file a"), "", "files are the shell's to offer");
+}

@@ -23,6 +23,7 @@
 //! ```
 
 mod arguments;
+mod completions;
 mod exit;
 mod format;
 mod log;

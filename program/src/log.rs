@@ -12,6 +12,7 @@ impl Common {
         let colours = stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
         let log = tracing_subscriber::fmt().with_env_filter(self.filter_or(default)).with_writer(stderr);
         let _has_one = log.with_ansi(colours).try_init();
+        first_line();
     }
 
     /// As [`Common::start_log`] on a terminal. Elsewhere a collector reads what a service says: an object of JSON per line.
@@ -21,6 +22,7 @@ impl Common {
         }
         let log = tracing_subscriber::fmt().with_env_filter(self.filter_or(default)).with_writer(stderr);
         let _has_one = log.json().try_init();
+        first_line();
     }
 
     /// What `--log` asks for, or else `RUST_LOG`.
@@ -31,6 +33,11 @@ impl Common {
     fn filter_or(&self, default: &str) -> EnvFilter {
         EnvFilter::new(self.log_filter().as_deref().unwrap_or(default))
     }
+}
+
+/// Whoever is sent a log asks first which release has written it.
+fn first_line() {
+    tracing::debug!(version = env!("CARGO_PKG_VERSION"), "the log begins");
 }
 
 /// The value of `--log`. A misspelt level would pass for the name of a module, and silence all others.

@@ -5,12 +5,14 @@ use std::{
 
 use clap::Subcommand;
 use cosmwasm_std::Coin;
-use nyxd_client::AccountId;
+use nym_network::ChainDetails;
+use nyxd_client::{AccountId, ClientError};
 
 use super::Ran;
 use crate::{
     Amount, CliError, Session,
     account::{self, BalanceDisplay, DEFAULT_MEMO},
+    csv_rows,
     output::{Output, display_amount},
 };
 
@@ -26,7 +28,7 @@ pub(super) enum Command {
     Balance {
         /// The account; one's own if there is none
         address: Option<String>,
-        /// Only this denom, in its base unit (unym)
+        /// Only this denom, for instance nym
         #[arg(long)]
         denom: Option<String>,
         /// The number alone
@@ -59,10 +61,10 @@ pub(super) enum Command {
     },
     /// Send coins to many accounts in one transaction
     SendMultiple {
-        /// Table of address, amount, denom; denoms that start with `u` are in base units, others in display units
+        /// Lines like `n1…,1.5,nym` or `n1…,1500000,unym`
         #[arg(long, value_name = "CSV")]
         input: PathBuf,
-        /// Table to which address, amount, denom, time and hash are added
+        /// Table to which address, amount, denom, time and hash are added; also --output CSV
         #[arg(long, value_name = "CSV")]
         output_file: Option<PathBuf>,
         /// What the transaction says for itself
@@ -79,29 +81,35 @@ impl Command {
         match self {
             Self::Create { word_count } => {
                 // The prefix is the network's where one is named; making an account needs none.
-                let prefix = match session.network() {
-                    Ok(network) => network.details.chain_details.bech32_account_prefix,
-                    Err(CliError::Network(nym_network::NetworkError::NotChosen)) => {
-                        nym_network::ChainDetails::nyx().bech32_account_prefix
-                    }
-                    Err(error) => return Err(error),
-                };
-                Output::of(&account::create(word_count, &prefix)?)
+                let chain =
+                    session.network_if_named()?.map_or_else(ChainDetails::nyx, |network| network.details.chain_details);
+                Output::of(&account::create(word_count, &chain.bech32_account_prefix)?)
             }
             Self::Balance { address, denom, hide_denom, raw } => {
                 let address = session.address_or_own(address.as_deref())?;
                 let queries = session.queries()?;
                 let exponent = queries.config().chain.mix_denom.display_exponent;
+                let base_unit =
+                    |unit: String| Amount::new("0", &unit).coin(&queries.config().chain).map(|coin| coin.denom);
+                let denom = denom.map(base_unit).transpose()?;
                 let display = BalanceDisplay { raw, hide_denom, exponent };
                 Output::of(&account::balance(&queries, &address, denom.as_deref(), display).await?)
             }
             Self::PubKey { from_mnemonic: true, .. } => {
-                let prefix = nym_network::ChainDetails::nyx().bech32_account_prefix;
+                let prefix = ChainDetails::nyx().bech32_account_prefix;
                 public_key(&session.secret.signer(&prefix)?.public_key())
             }
             Self::PubKey { address, .. } => {
                 let address = session.address_or_own(address.as_deref())?;
-                public_key(&account::public_key(&session.queries()?, &address).await?)
+                match account::public_key(&session.queries()?, &address).await {
+                    Err(CliError::Client(ClientError::NoAccount { .. } | ClientError::NoPublicKey { .. })) => {
+                        Err(CliError::NotFound {
+                            what: format!("the public key of {address}"),
+                            hint: "the chain learns it from the account's first transaction; --from-mnemonic derives your own",
+                        })
+                    }
+                    found => public_key(&found?),
+                }
             }
             Self::Send { recipient, amount, denom, memo } => {
                 let client = session.signing()?;
@@ -115,6 +123,7 @@ impl Command {
                 if !yes {
                     confirm(&transfers, client.queries().config().chain.mix_denom.display_exponent)?;
                 }
+                csv_rows::prepare(output_file.as_deref())?;
                 let sent = account::send_many(&client, &transfers, &memo).await?;
                 if let Some(path) = output_file {
                     account::append_receipts(client.queries(), &sent, &path).await?;

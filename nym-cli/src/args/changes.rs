@@ -10,7 +10,7 @@ use nym_mixnet_contract::{
 };
 
 use super::{NodeArgs, Ran};
-use crate::{CliError, Receipt, Session, identity_key, output::Output, vesting::signature_over};
+use crate::{CliError, Receipt, Session, identity_key, mixnet::moments::send, output::Output, vesting::signature_over};
 
 /// What operators put right.
 #[derive(Debug, Subcommand)]
@@ -79,7 +79,7 @@ impl Delegating {
             DelegatorRequest::Delegate => QueuedRequest::Delegation { node_id },
             DelegatorRequest::Undelegate => QueuedRequest::Undelegation { node_id },
         };
-        Output::of(&Receipt::from(&transactions.cancel_request(request).await?))
+        Output::of(&Receipt::from(&send(|| transactions.cancel_request(request)).await?))
     }
 }
 
@@ -93,7 +93,7 @@ impl Operating {
                     Request::CostParameters => QueuedRequest::CostParamsChange,
                     Request::Unbond => QueuedRequest::Unbonding,
                 };
-                transactions.cancel_request(request).await?
+                send(|| transactions.cancel_request(request)).await?
             }
             Self::Offer { to } => {
                 let to = to.map(|to| session.address_or_own(Some(&to))).transpose()?;

@@ -59,7 +59,7 @@ pub(super) enum Command {
     Query {
         /// The contract
         contract_address: String,
-        /// The question, JSON
+        /// The question, JSON, for instance '{"total_weight":{}}'
         json_args: String,
     },
     /// All of a contract's storage: keys in hex, values in base64
@@ -67,7 +67,7 @@ pub(super) enum Command {
         /// The contract
         #[arg(long, value_name = "ADDRESS")]
         contract: String,
-        /// Write it to this file instead of standard output
+        /// Write it to this file instead of standard output; also --output FILE
         #[arg(long, value_name = "FILE")]
         output_file: Option<PathBuf>,
     },
@@ -104,6 +104,8 @@ pub(super) struct Init {
 pub(super) enum Generate {
     /// Of the mixnet contract
     Mixnet(GenerateMixnet),
+    #[command(flatten)]
+    Quorum(super::init_messages::Quorum),
     /// Of the vesting contract
     Vesting {
         /// The coins that vest
@@ -151,34 +153,40 @@ pub(super) struct GenerateMixnet {
     /// Release of the node software
     #[arg(long, value_name = "SEMVER")]
     current_nym_node_version: String,
+    /// Epochs after which parameters and costs change
     #[arg(long, default_value_t = 720)]
     epochs_in_interval: u32,
-    /// Seconds
+    /// Seconds of an epoch
     #[arg(long, default_value_t = 3600)]
     epoch_duration: u64,
-    /// Base units
+    /// What all rewards are paid from, in base units
     #[arg(long, default_value_t = 244_817_525_850_285)]
     initial_reward_pool: u128,
-    /// Base units
+    /// What can be staked, in base units
     #[arg(long, default_value_t = 100_000_000_000_000)]
     initial_staking_supply: u128,
-    /// Percent
+    /// Percent of paid rewards that add to the staking supply
     #[arg(long, default_value_t = 50)]
     staking_supply_scale_factor: u64,
-    /// Percent
+    /// How much an operator's own pledge counts, in percent
     #[arg(long, default_value_t = 30)]
     sybil_resistance: u64,
+    /// How many times more an active node earns than one on standby
     #[arg(long, default_value_t = 10)]
     active_set_work_factor: u64,
-    /// Percent
+    /// Percent of the pool that an interval may pay
     #[arg(long, default_value_t = 2)]
     interval_pool_emission: u64,
+    /// Places for entry gateways
     #[arg(long, default_value_t = 50)]
     entry_gateways: u32,
+    /// Places for exit gateways
     #[arg(long, default_value_t = 70)]
     exit_gateways: u32,
+    /// Places in the three layers together
     #[arg(long, default_value_t = 120)]
     mixnodes: u32,
+    /// Places on standby
     #[arg(long, default_value_t = 0)]
     standby: u32,
     /// Percent
@@ -256,6 +264,7 @@ impl Init {
 impl Generate {
     fn run(self, session: &Session) -> Ran {
         match self {
+            Self::Quorum(given) => given.run(session),
             Self::Vesting { mix_denom } => {
                 let given = session.network.overrides.mixnet_contract_address.clone();
                 let known = session.network().ok();
@@ -341,6 +350,10 @@ impl GenerateMixnet {
     }
 }
 
-fn given_or(given: Option<String>, known: Option<String>, missing: &'static str) -> Result<String, CliError> {
+pub(super) fn given_or(
+    given: Option<String>,
+    known: Option<String>,
+    missing: &'static str,
+) -> Result<String, CliError> {
     given.or(known).ok_or(CliError::Usage(missing))
 }

@@ -3,7 +3,7 @@ use std::path::PathBuf;
 use clap::Subcommand;
 
 use super::{NodeArgs, Ran, changes, vesting};
-use crate::{Amount, Session, mixnet::delegators, output::Output};
+use crate::{Amount, Session, csv_rows, mixnet::delegators, output::Output};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
@@ -25,10 +25,10 @@ pub(super) enum Command {
     },
     /// Bring delegations to the amounts of a table
     DelegateMulti {
-        /// Table of node id and wanted amount in display units; nodes that are not named stay as they are
+        /// Lines like `7,500nym` (a bare number is nym here); nodes that are not named stay as they are
         #[arg(long, value_name = "CSV")]
         input: PathBuf,
-        /// Table to which node id, amount before, amount wanted and transactions are added
+        /// Table to which node id, amount before, amount wanted and transactions are added; also --output CSV
         #[arg(long, value_name = "CSV")]
         output_file: Option<PathBuf>,
         /// What the transactions say for themselves
@@ -79,8 +79,8 @@ impl Command {
             }
             Self::DelegateMulti { input, output_file, memo } => {
                 let transactions = session.mixnet_transactions()?;
-                let exponent = transactions.ledger().queries().config().chain.mix_denom.display_exponent;
-                let wanted = delegators::read_wanted(&input, exponent)?;
+                let wanted = delegators::read_wanted(&input, &transactions.ledger().queries().config().chain)?;
+                csv_rows::prepare(output_file.as_deref())?;
                 let done = delegators::delegate_multi(&transactions, &wanted, &memo).await?;
                 if let Some(path) = output_file {
                     delegators::append_changes(&done, &path)?;

@@ -14,7 +14,7 @@ use crate::{
     CliError, Session,
     ecash::{self, ClientFiles, Encoded, Export, Form, QuorumBuyer, Which},
     identity_key,
-    output::{Output, say},
+    output::{Output, for_people, say},
 };
 
 /// Longest wait for one answer of a signer.
@@ -140,7 +140,7 @@ pub(super) struct Generate {
     /// What the ticket pays for
     #[arg(long, default_value = "v1-mixnet-entry", value_name = "TYPE", value_parser = ticket_type)]
     ticketbook_type: TicketType,
-    /// The ticket with this index; unspent ones before it are given up
+    /// The ticket with this index; unspent ones before it are given up. Again, it prints the same payment
     #[arg(long, value_name = "INDEX")]
     ticket_index: Option<u64>,
     /// All tickets that are left in the ticketbook
@@ -224,7 +224,8 @@ impl Command {
                 Output::list(&recovered, text)
             }
             Self::TopUpDeposit { deposit_id } => {
-                let paying = |missing: &Coin| say(&format!("paying {missing} on top of deposit {deposit_id}"));
+                let paying =
+                    |missing: &Coin| say(&format!("paying {} on top of deposit {deposit_id}", for_people(missing)));
                 Output::of(&ecash::top_up_deposit(&session.quorum(true)?.0, deposit_id, paying).await?)
             }
             Self::ImportTicketBook(command) => command.run(session).await,
@@ -318,6 +319,9 @@ impl Generate {
         let now = session.now().await?;
         let store = existing_store(self.credential_storage, self.client_config).await?;
         let tickets = ecash::generate_tickets(&store, self.ticketbook_type, which, &provider, now).await?;
+        for index in tickets.iter().filter(|ticket| ticket.already_spent).map(|ticket| ticket.ticket_index) {
+            say(&format!("note: ticket {index} is spent, and this is the same payment again; --next makes a new one"));
+        }
         let text = tickets.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
         Output::list(&tickets, text)
     }

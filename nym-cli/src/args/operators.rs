@@ -10,6 +10,10 @@ use crate::{Amount, CliError, Session, identity_key, mixnet::operators, output::
 /// One display unit: less is taken for a mistake.
 const SMALLEST_USUAL_PLEDGE: u128 = 1_000_000;
 
+const BOND_EXAMPLES: &str = "Examples:
+  … bond --host node.example.org --amount 500nym --private-key ed25519_identity
+  … bond --host 203.0.113.7 --amount 500nym --identity-key 7DJ3… --signature 5t3K…";
+
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
     /// Bond and run a node
@@ -29,6 +33,7 @@ pub(super) enum Command {
 #[derive(Debug, Subcommand)]
 pub(super) enum NymNode {
     /// Bond a node: in one step with its key file, or with a signature that was made elsewhere
+    #[command(after_help = BOND_EXAMPLES)]
     Bond {
         #[command(flatten)]
         bonding: BondingArgs,
@@ -92,7 +97,7 @@ pub(super) struct BondingArgs {
     /// Port of the HTTP interface, where it is not 8080
     #[arg(long, visible_alias = "custom-http-port", alias = "custom-http-api-port", value_name = "PORT")]
     http_api_port: Option<u16>,
-    /// Share of the rewards that the operator keeps
+    /// Share of the rewards that the operator keeps, 0 to 100
     #[arg(long, default_value_t = 20, value_name = "PERCENT", value_parser = percent)]
     profit_margin_percent: u64,
     /// What the operator keeps first, per interval [default: 40nym]
@@ -124,7 +129,7 @@ pub(super) enum Settings {
     },
     /// Change what the operator keeps, at the end of the interval; what is not given stays
     UpdateCostParameters {
-        /// Share of the rewards
+        /// Share of the rewards, 0 to 100
         #[arg(long, value_name = "PERCENT", value_parser = percent)]
         profit_margin_percent: Option<u64>,
         /// Per interval, for instance 40nym
@@ -287,7 +292,7 @@ impl BondingArgs {
     }
 }
 
-fn percent(text: &str) -> Result<u64, String> {
+pub(super) fn percent(text: &str) -> Result<u64, String> {
     let percent = text.trim_end_matches([' ', '%']).parse().ok().filter(|percent| *percent <= 100);
     percent.ok_or_else(|| "write a whole number from 0 to 100: 30 is three tenths".to_owned())
 }

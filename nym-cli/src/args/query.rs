@@ -1,7 +1,7 @@
 use clap::Subcommand;
 use nym_epochs::Published;
 
-use super::Ran;
+use super::{NodeArgs, Ran};
 use crate::{
     CliError, Session,
     mixnet::{
@@ -65,7 +65,7 @@ pub(super) enum Command {
     /// Delegations: all, to one node, or of one account
     Delegations {
         /// The node's number
-        #[arg(long, alias = "mix-id", value_name = "ID", conflicts_with_all = ["identity_key", "delegator"])]
+        #[arg(long, alias = "mix-id", value_name = "ID", conflicts_with = "delegator")]
         node_id: Option<u32>,
         /// The node's identity key
         #[arg(long, value_name = "BASE58", conflicts_with = "delegator")]
@@ -111,13 +111,17 @@ impl Command {
                 let set = mixnet.rewarded_set().await?;
                 Output::json(&set).map(|output| output.with_text(query::rewarded_set_text(&set)))
             }
-            Self::PendingEvents => Output::of(&query::pending_events(&mixnet).await?),
+            Self::PendingEvents => {
+                let events = query::pending_events(&mixnet).await?;
+                Ok(Output::json(&events)?.with_text(query::pending_events_text(&mixnet, &events, exponent).await))
+            }
             Self::Delegations { node_id, identity_key, delegator } => {
                 let whose = match (node_id, identity_key, delegator) {
-                    (Some(node_id), _, _) => Whose::Node(node_id),
-                    (None, Some(identity), _) => Whose::Node(NodeName::Identity(identity).resolve(&mixnet).await?),
                     (None, None, Some(delegator)) => Whose::Delegator(mixnet.ledger().address(&delegator)?),
                     (None, None, None) => Whose::All,
+                    (mix_id, identity_key, _) => {
+                        Whose::Node(NodeArgs { mix_id, identity_key }.name()?.resolve(&mixnet).await?)
+                    }
                 };
                 let found = query::delegations(&mixnet, &whose).await?;
                 let text = query::delegations_table(&found, exponent);

@@ -13,11 +13,19 @@ use nym_mixnet_contract::{
     types::{self, MixNode, NodeCostParams, Nonce},
 };
 use nym_vesting_contract::msg::ExecuteMsg;
-use nyxd_client::{AccountId, Ledger, mixnet::cost_params};
+use nyxd_client::{
+    AccountId, Ledger,
+    mixnet::{Mixnet, check_host, cost_params},
+};
 use serde::Serialize;
 
-use super::Ran;
-use crate::{Amount, CliError, Receipt, Session, output::Output, vesting::signature_over};
+use super::{Ran, operators::percent, vesting::queued};
+use crate::{
+    Amount, CliError, Receipt, Session,
+    mixnet::{moments::send, operators},
+    output::{Output, for_people},
+    vesting::signature_over,
+};
 
 /// Port of a node's HTTP interface where its bond names none.
 const HTTP_API_PORT: u16 = 8080;
@@ -101,11 +109,11 @@ pub(super) enum Settings {
     /// Change what the operator keeps, at the end of the interval; what is not given stays
     VestingUpdateCostParameters {
         /// Share of the rewards
-        #[arg(long, value_name = "PERCENT")]
+        #[arg(long, value_name = "PERCENT", value_parser = percent)]
         profit_margin_percent: Option<u64>,
-        /// Per interval, in base units
+        /// Per interval, for instance 40nym
         #[arg(long, value_name = "AMOUNT")]
-        interval_operating_cost: Option<u128>,
+        interval_operating_cost: Option<Amount>,
     },
 }
 
@@ -142,11 +150,13 @@ pub(super) struct MixnodeArgs {
     /// Host name or address
     #[arg(long)]
     host: String,
+    /// Stands in what is signed, and nowhere else
     #[arg(long, default_value_t = 1789, value_name = "PORT")]
     mix_port: u16,
+    /// Stands in what is signed, and nowhere else
     #[arg(long, default_value_t = 1790, value_name = "PORT")]
     verloc_port: u16,
-    /// Port of the HTTP interface, as it will stand in the registry
+    /// Port of the HTTP interface
     #[arg(long, default_value_t = HTTP_API_PORT, value_name = "PORT")]
     http_api_port: u16,
     /// Stands in what is signed, and nowhere else
@@ -159,11 +169,11 @@ pub(super) struct MixnodeArgs {
     #[arg(long, default_value = "")]
     version: String,
     /// Share of the rewards that the operator keeps
-    #[arg(long, default_value_t = 20, value_name = "PERCENT")]
+    #[arg(long, default_value_t = 20, value_name = "PERCENT", value_parser = percent)]
     profit_margin_percent: u64,
-    /// What the operator keeps first, per interval, in base units
-    #[arg(long, default_value_t = DEFAULT_OPERATING_COST, value_name = "AMOUNT")]
-    interval_operating_cost: u128,
+    /// What the operator keeps first, per interval [default: 40nym]
+    #[arg(long, value_name = "AMOUNT")]
+    interval_operating_cost: Option<Amount>,
     /// What is pledged, for instance 500nym; a bare number counts base units
     #[arg(long)]
     amount: Amount,
@@ -174,8 +184,10 @@ pub(super) struct GatewayArgs {
     /// Host name or address
     #[arg(long)]
     host: String,
+    /// Stands in what is signed, and nowhere else
     #[arg(long, default_value_t = 1789, value_name = "PORT")]
     mix_port: u16,
+    /// Stands in what is signed, and nowhere else
     #[arg(long, default_value_t = 9000, value_name = "PORT")]
     clients_port: u16,
     /// Stands in what is signed, and nowhere else
@@ -203,8 +215,9 @@ impl Mixnode {
                 let (owner, denom) = (vesting.ledger().address().clone(), vesting.ledger().mix_denom());
                 let amount = coin(session.stake(&node.amount)?, denom);
                 let nonce = session.mixnet()?.signing_nonce(&owner).await?;
-                let document = node.document(&owner, nonce, amount.clone())?;
-                let (owner_signature, cost_params) = (signed.over(&document)?, node.costs(denom)?);
+                let cost_params = node.costs(session, denom)?;
+                let document = node.document(&owner, nonce, amount.clone(), cost_params.clone())?;
+                let owner_signature = signed.over(&document)?;
                 let message = ExecuteMsg::BondMixnode { mix_node: node.node(), cost_params, owner_signature, amount };
                 Output::of(&Receipt::from(
                     &vesting.execute(&message, vec![], "bonding mixnode with vesting tokens").await?,
@@ -213,27 +226,27 @@ impl Mixnode {
             Self::CreateMixnodeBondingSignPayload { node, owner } => {
                 let (mixnet, owner) = (session.mixnet()?, session.address_or_own(owner.as_deref())?);
                 let nonce = mixnet.signing_nonce(&owner).await?;
-                payload(&node.document(
-                    &owner,
-                    nonce,
-                    coin(session.stake(&node.amount)?, mixnet.ledger().mix_denom()),
-                )?)
+                let denom = mixnet.ledger().mix_denom();
+                let (pledge, costs) = (coin(session.stake(&node.amount)?, denom), node.costs(session, denom)?);
+                payload(&node.document(&owner, nonce, pledge, costs)?)
             }
-            Self::UnbondVesting => Output::of(&Receipt::from(&session.vesting_transactions()?.unbond().await?)),
+            Self::UnbondVesting => unbond(session).await,
             Self::PledgeMoreVesting { amount } => {
                 let vesting = session.vesting_transactions()?;
-                Output::of(&Receipt::from(
-                    &vesting.pledge_more(coin(session.stake(&amount)?, vesting.ledger().mix_denom())).await?,
-                ))
+                let amount = coin(session.stake(&amount)?, vesting.ledger().mix_denom());
+                let sent = send(|| vesting.pledge_more(amount.clone())).await?;
+                queued(session, &format!("the pledge grows by {}", for_people(&amount)), &sent).await
             }
             Self::DecreasePledgeVesting { decrease_by } => {
                 let vesting = session.vesting_transactions()?;
                 let amount = coin(session.stake(&decrease_by)?, vesting.ledger().mix_denom());
-                Output::of(&Receipt::from(&vesting.decrease_pledge(amount).await?))
+                let sent = send(|| vesting.decrease_pledge(amount.clone())).await?;
+                queued(session, &format!("the pledge shrinks by {}", for_people(&amount)), &sent).await
             }
             Self::Settings(settings) => settings.run(session).await,
             Self::Rewards(Rewards::VestingClaim) => {
-                Output::of(&Receipt::from(&session.vesting_transactions()?.claim_operator_reward().await?))
+                let vesting = session.vesting_transactions()?;
+                Output::of(&Receipt::from(&send(|| vesting.claim_operator_reward()).await?))
             }
             Self::MigrateVestedNode => {
                 Output::of(&Receipt::from(&session.mixnet_transactions()?.migrate_vested_node().await?))
@@ -250,7 +263,7 @@ impl Gateway {
                 let (owner, denom) = (vesting.ledger().address().clone(), vesting.ledger().mix_denom());
                 let amount = coin(session.stake(&node.amount)?, denom);
                 let nonce = session.mixnet()?.signing_nonce(&owner).await?;
-                let document = node.document(&owner, nonce, amount.clone());
+                let document = node.document(&owner, nonce, amount.clone())?;
                 let owner_signature = signed.over(&document)?;
                 let message = ExecuteMsg::BondGateway { gateway: node.node(), owner_signature, amount };
                 Output::of(&Receipt::from(
@@ -260,10 +273,15 @@ impl Gateway {
             Self::CreateGatewayBondingSignPayload { node, owner } => {
                 let (mixnet, owner) = (session.mixnet()?, session.address_or_own(owner.as_deref())?);
                 let nonce = mixnet.signing_nonce(&owner).await?;
-                payload(&node.document(&owner, nonce, coin(session.stake(&node.amount)?, mixnet.ledger().mix_denom())))
+                payload(&node.document(
+                    &owner,
+                    nonce,
+                    coin(session.stake(&node.amount)?, mixnet.ledger().mix_denom()),
+                )?)
             }
-            Self::VestingUnbond => Output::of(&Receipt::from(&session.vesting_transactions()?.unbond().await?)),
+            Self::VestingUnbond => unbond(session).await,
             Self::Settings(GatewaySettings::VestingUpdateConfig { host }) => {
+                check_host(&host)?;
                 let new_config = LegacyGatewayConfig {
                     host,
                     mix_port: 0,
@@ -282,14 +300,12 @@ impl Gateway {
 impl Settings {
     async fn run(self, session: &Session) -> Ran {
         let vesting = session.vesting_transactions()?;
-        let owner = vesting.ledger().address();
-        let owned = session.mixnet()?.owned_node(owner).await?.ok_or_else(|| CliError::NotFound {
-            what: format!("a node of {owner}"),
-            hint: "use the account that bonded it",
-        })?;
-        let sent = match self {
+        // With the same client: the mnemonic is asked for once.
+        let mixnet = Mixnet::new(vesting.ledger().clone(), session.mixnet()?.address().clone());
+        match self {
             Self::VestingUpdateConfig { host, http_api_port } => {
-                let node = owned.bond_information.node;
+                host.as_deref().map(check_host).transpose()?;
+                let node = operators::owned(&mixnet).await?.bond_information.node;
                 let new_config = LegacyMixNodeConfig {
                     host: host.unwrap_or(node.host),
                     http_api_port: http_api_port.or(node.custom_http_port).unwrap_or(HTTP_API_PORT),
@@ -298,18 +314,20 @@ impl Settings {
                     version: String::new(),
                 };
                 let message = ExecuteMsg::UpdateMixnodeConfig { new_config };
-                vesting.execute(&message, vec![], "updating node config").await?
+                Output::of(&Receipt::from(&vesting.execute(&message, vec![], "updating node config").await?))
             }
             Self::VestingUpdateCostParameters { profit_margin_percent, interval_operating_cost } => {
-                let old = owned.rewarding_details.cost_params;
-                let cost = interval_operating_cost.unwrap_or(old.interval_operating_cost.amount.u128());
-                let new = cost_params(profit_margin_percent.unwrap_or_default(), cost, vesting.ledger().mix_denom())?;
-                let margin = profit_margin_percent.map_or(old.profit_margin_percent, |_| new.profit_margin_percent);
-                vesting.update_cost_params(NodeCostParams { profit_margin_percent: margin, ..new }).await?
+                let cost = interval_operating_cost.map(|cost| session.stake(&cost)).transpose()?;
+                let update = |costs| vesting.update_cost_params(costs);
+                Output::of(&operators::update_cost_params_by(&mixnet, profit_margin_percent, cost, update).await?)
             }
-        };
-        Output::of(&Receipt::from(&sent))
+        }
     }
+}
+
+async fn unbond(session: &Session) -> Ran {
+    let vesting = session.vesting_transactions()?;
+    queued(session, "the node leaves", &send(|| vesting.unbond()).await?).await
 }
 
 impl Signed {
@@ -324,8 +342,9 @@ fn payload<Data: Serialize>(document: &SigningPayload<Data>) -> Ran {
 }
 
 impl MixnodeArgs {
-    fn costs(&self, denom: &str) -> Result<NodeCostParams, CliError> {
-        Ok(cost_params(self.profit_margin_percent, self.interval_operating_cost, denom)?)
+    fn costs(&self, session: &Session, denom: &str) -> Result<NodeCostParams, CliError> {
+        let cost = self.interval_operating_cost.as_ref().map(|cost| session.stake(cost)).transpose()?;
+        Ok(cost_params(self.profit_margin_percent, cost.unwrap_or(DEFAULT_OPERATING_COST), denom)?)
     }
 
     fn document(
@@ -333,9 +352,10 @@ impl MixnodeArgs {
         owner: &AccountId,
         nonce: Nonce,
         pledge: Coin,
+        costs: NodeCostParams,
     ) -> Result<SigningPayload<MixNodeBondingData>, CliError> {
-        let (owner, costs) = (Addr::unchecked(owner.as_ref()), self.costs(&pledge.denom)?);
-        Ok(SigningPayload::mixnode_bonding(nonce, owner, pledge, self.node(), costs))
+        check_host(&self.host)?;
+        Ok(SigningPayload::mixnode_bonding(nonce, Addr::unchecked(owner.as_ref()), pledge, self.node(), costs))
     }
 
     fn node(&self) -> MixNode {
@@ -352,8 +372,14 @@ impl MixnodeArgs {
 }
 
 impl GatewayArgs {
-    fn document(&self, owner: &AccountId, nonce: Nonce, pledge: Coin) -> SigningPayload<GatewayBondingData> {
-        SigningPayload::gateway_bonding(nonce, Addr::unchecked(owner.as_ref()), pledge, self.node())
+    fn document(
+        &self,
+        owner: &AccountId,
+        nonce: Nonce,
+        pledge: Coin,
+    ) -> Result<SigningPayload<GatewayBondingData>, CliError> {
+        check_host(&self.host)?;
+        Ok(SigningPayload::gateway_bonding(nonce, Addr::unchecked(owner.as_ref()), pledge, self.node()))
     }
 
     fn node(&self) -> types::Gateway {

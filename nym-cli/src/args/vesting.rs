@@ -3,10 +3,15 @@
 use clap::Subcommand;
 use cosmwasm_std::coin;
 use nym_vesting_contract::types::{PledgeCap, VestingSpecification};
-use nyxd_client::{Ledger, mixnet::Bonding};
+use nyxd_client::{Ledger, Transaction, mixnet::Bonding};
 
 use super::{NodeArgs, Ran, vested_nodes::Signed};
-use crate::{Amount, CliError, Receipt, Session, identity_key, output::Output, vesting};
+use crate::{
+    Amount, CliError, Done, Receipt, Session, identity_key,
+    mixnet::moments::{epoch_end, send},
+    output::{Output, for_people},
+    vesting,
+};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
@@ -30,9 +35,9 @@ pub(super) enum Command {
         /// Who may delegate for the owner
         #[arg(long, value_name = "ADDRESS")]
         staking_address: Option<String>,
-        /// How much may be staked: a share like 0.25, or base units. A tenth if there is none given
+        /// How much may be staked: a share like 0.25, or an amount like 500nym. A tenth if there is none given
         #[arg(long, value_name = "CAP")]
-        pledge_cap: Option<PledgeCap>,
+        pledge_cap: Option<String>,
     },
     /// Show an account and its schedule
     Query {
@@ -66,9 +71,9 @@ pub(super) enum Command {
         /// The account's owner
         #[arg(long)]
         address: String,
-        /// A share like 0.25, or base units
+        /// A share like 0.25, or an amount like 500nym
         #[arg(long)]
-        cap: PledgeCap,
+        cap: String,
     },
 }
 
@@ -92,6 +97,7 @@ impl Command {
                 };
                 let (owner, staker) = (address(&owner)?, staking_address.as_deref().map(address).transpose()?);
                 let vesting = session.vesting_transactions()?;
+                let pledge_cap = pledge_cap.map(|cap| read_cap(session, &cap)).transpose()?;
                 let created =
                     vesting::create(&vesting, &owner, staker.as_ref(), schedule, pledge_cap, session.stake(&amount)?)
                         .await?;
@@ -104,11 +110,14 @@ impl Command {
             Self::VestedBalance { address } => {
                 let owner = session.address_or_own(address.as_deref())?;
                 let standing = vesting::standing(&session.vesting()?, &owner).await?;
-                return Ok(Output::value(standing.schedule.spendable));
+                let spendable = &standing.schedule.spendable;
+                return Ok(Output::value(spendable).with_text(for_people(spendable)));
             }
             Self::WithdrawVested { amount } => {
                 let vesting = session.vesting_transactions()?;
-                vesting.withdraw(coin(session.stake(&amount)?, vesting.ledger().mix_denom())).await?
+                let amount = coin(session.stake(&amount)?, vesting.ledger().mix_denom());
+                let outcome = format!("withdrew {}", for_people(&amount));
+                return Output::of(&Done::new(outcome, &vesting.withdraw(amount).await?));
             }
             Self::TransferOwnership { to } => {
                 session.vesting_transactions()?.transfer_ownership(&address(&to)?).await?
@@ -118,10 +127,17 @@ impl Command {
                 session.vesting_transactions()?.update_staking_address(to.as_ref()).await?
             }
             Self::UpdatePledgeCap { address: owner, cap } => {
-                session.vesting_transactions()?.update_pledge_cap(&address(&owner)?, cap).await?
+                session.vesting_transactions()?.update_pledge_cap(&address(&owner)?, read_cap(session, &cap)?).await?
             }
         };
         Output::of(&Receipt::from(&sent))
+    }
+}
+
+fn read_cap(session: &Session, text: &str) -> Result<PledgeCap, CliError> {
+    match text.parse::<Amount>() {
+        Ok(amount) if amount.has_unit() => Ok(PledgeCap::Absolute(session.stake(&amount)?.into())),
+        _ => text.parse().map_err(|_| CliError::value("the cap", text, "write a share like 0.25, or 500nym")),
     }
 }
 
@@ -158,31 +174,38 @@ impl Delegating {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let owner = |given: Option<String>| given.map(|owner| session.address_or_own(Some(&owner))).transpose();
         let mixnet = session.mixnet()?;
-        let sent = match self {
+        match self {
             Self::DelegateVesting { node, amount, on_behalf_of } => {
                 let (node_id, owner) = (node.name()?.resolve(&mixnet).await?, owner(on_behalf_of)?);
                 let vesting = session.vesting_transactions()?;
-                vesting
-                    .delegate(node_id, coin(session.stake(&amount)?, vesting.ledger().mix_denom()), owner.as_ref())
-                    .await?
+                let amount = coin(session.stake(&amount)?, vesting.ledger().mix_denom());
+                let sent = send(|| vesting.delegate(node_id, amount.clone(), owner.as_ref())).await?;
+                queued(session, &format!("{} are delegated to node {node_id}", for_people(&amount)), &sent).await
             }
             Self::UndelegateVesting { node, on_behalf_of } => {
                 let (node_id, owner) = (node.name()?.resolve(&mixnet).await?, owner(on_behalf_of)?);
-                session.vesting_transactions()?.undelegate(node_id, owner.as_ref()).await?
+                let vesting = session.vesting_transactions()?;
+                let sent = send(|| vesting.undelegate(node_id, owner.as_ref())).await?;
+                queued(session, &format!("the delegation to node {node_id} comes back"), &sent).await
             }
             Self::MigrateVestedDelegation { node } => {
-                let node_id = node.name()?.resolve(&mixnet).await?;
-                session.mixnet_transactions()?.migrate_vested_delegation(node_id).await?
+                let (node_id, transactions) = (node.name()?.resolve(&mixnet).await?, session.mixnet_transactions()?);
+                Output::of(&Receipt::from(&send(|| transactions.migrate_vested_delegation(node_id)).await?))
             }
-        };
-        Output::of(&Receipt::from(&sent))
+        }
     }
+}
+
+/// Says what happens at the end of the epoch, and when that is.
+pub(super) async fn queued(session: &Session, what: &str, sent: &Transaction) -> Ran {
+    Output::of(&Done::new(format!("{what} {}", epoch_end(&session.mixnet()?).await), sent))
 }
 
 /// Has the rewards of a delegation paid to the account.
 pub(super) async fn claim_delegator_reward(session: &Session, node: NodeArgs) -> Ran {
     let node_id = node.name()?.resolve(&session.mixnet()?).await?;
-    Output::of(&Receipt::from(&session.vesting_transactions()?.claim_delegator_reward(node_id).await?))
+    let vesting = session.vesting_transactions()?;
+    Output::of(&Receipt::from(&send(|| vesting.claim_delegator_reward(node_id)).await?))
 }
 
 /// Bonds a node whose key is at hand, or has signed elsewhere.

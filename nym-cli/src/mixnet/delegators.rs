@@ -9,6 +9,7 @@ use nym_mixnet_contract::{
     msg::ExecuteMsg,
     types::{Delegation, NodeId, PendingEpochEventKind},
 };
+use nym_network::ChainDetails;
 use nyxd_client::{AccountId, Ledger, SigningClient, mixnet::Mixnet};
 use serde::Serialize;
 
@@ -17,8 +18,8 @@ use super::{
     operators::{Claimed, in_display_units, nothing_to_claim},
 };
 use crate::{
-    CliError, Done, Receipt, csv_rows,
-    output::{base_units, display_amount, display_number, table},
+    Amount, CliError, Done, Receipt, csv_rows,
+    output::{display_amount, table},
 };
 
 /// Messages of one transaction when many delegations change.
@@ -190,16 +191,20 @@ async fn pending_requests(
     Ok(requests)
 }
 
-/// Reads wanted delegations from a table of node number and amount in display units.
+/// Reads wanted delegations from a table of node number and amount. One without a unit counts display units.
 ///
 /// # Errors
 /// [`CliError::Row`] with the line that cannot be used.
-pub fn read_wanted(path: &Path, exponent: u32) -> Result<BTreeMap<NodeId, u128>, CliError> {
+pub fn read_wanted(path: &Path, chain: &ChainDetails) -> Result<BTreeMap<NodeId, u128>, CliError> {
     let rows = csv_rows::read(path, 2, |row| {
         let node_id: NodeId = row[0].parse().map_err(|_| format!("{:?} is no node number", &row[0]))?;
-        let amount = base_units(&row[1], exponent)
-            .ok_or_else(|| format!("{:?} is no amount with at most {exponent} digits after the point", &row[1]))?;
-        Ok((node_id, amount))
+        let denom = &chain.mix_denom;
+        let amount = row[1].parse::<Amount>()?.or_unit(Some(denom.display.clone()));
+        let stake = amount.coin(chain).map_err(|error| error.to_string())?;
+        if stake.denom != denom.base {
+            return Err(format!("stake on nodes is in {}", denom.display));
+        }
+        Ok((node_id, stake.amount.u128()))
     })?;
     let count = rows.len();
     let wanted: BTreeMap<_, _> = rows.into_iter().collect();
@@ -227,6 +232,8 @@ pub struct MultiDelegation {
     pub changes: Vec<Change>,
     /// The transactions, in order.
     pub transactions: Vec<Receipt>,
+    /// The base unit of the amounts.
+    pub denom: String,
     /// Digits between base and display unit.
     #[serde(skip)]
     pub exponent: u32,
@@ -238,8 +245,8 @@ impl fmt::Display for MultiDelegation {
             return f.write_str("everything is as wanted: nothing was sent");
         }
         for change in &self.changes {
-            let [present, wanted] =
-                [change.present, change.wanted].map(|amount| display_number(amount.u128(), self.exponent));
+            let [present, wanted] = [change.present, change.wanted]
+                .map(|amount| display_amount(&Coin::new(amount, &self.denom), self.exponent));
             writeln!(f, "node {}: {present} becomes {wanted} at the end of the epoch", change.node_id)?;
         }
         let lines: Vec<_> = self.transactions.iter().map(Receipt::to_string).collect();
@@ -267,7 +274,7 @@ pub async fn delegate_multi(
         receipts.push(Receipt::from(&send(|| transactions.execute_many(batch, memo)).await?));
     }
     let exponent = transactions.ledger().queries().config().chain.mix_denom.display_exponent;
-    Ok(MultiDelegation { changes, transactions: receipts, exponent })
+    Ok(MultiDelegation { changes, transactions: receipts, denom: denom.to_owned(), exponent })
 }
 
 async fn present_amounts(
@@ -335,6 +342,7 @@ mod tests {
     use super::{changes, messages_of, read_wanted};
     use cosmwasm_std::coin;
     use nym_mixnet_contract::msg::ExecuteMsg;
+    use nym_network::ChainDetails;
     use std::collections::BTreeMap;
 
     #[test]
@@ -360,8 +368,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("wanted.csv");
         std::fs::write(&path, "node_id,amount\n3,1.5\n1,100\n").unwrap();
-        assert_eq!(read_wanted(&path, 6).unwrap(), BTreeMap::from([(1, 100_000_000), (3, 1_500_000)]));
+        assert_eq!(
+            read_wanted(&path, &ChainDetails::nyx()).unwrap(),
+            BTreeMap::from([(1, 100_000_000), (3, 1_500_000)])
+        );
         std::fs::write(&path, "3,1\n3,2\n").unwrap();
-        assert!(read_wanted(&path, 6).unwrap_err().to_string().contains("twice"));
+        assert!(read_wanted(&path, &ChainDetails::nyx()).unwrap_err().to_string().contains("twice"));
     }
 }

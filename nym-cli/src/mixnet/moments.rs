@@ -13,7 +13,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const TURNING: &str = "the next epoch is being prepared";
 
 /// "at the end of the epoch, in 7 s".
-pub(super) async fn epoch_end(mixnet: &Mixnet<impl Ledger>) -> String {
+pub(crate) async fn epoch_end(mixnet: &Mixnet<impl Ledger>) -> String {
     // What this is said of stands already, so an answer that is missing spoils nothing.
     let left =
         mixnet.current_interval().await.ok().map(|now| now.interval.seconds_until_epoch_end(now.current_blocktime));
@@ -25,7 +25,7 @@ pub(super) async fn epoch_end(mixnet: &Mixnet<impl Ledger>) -> String {
 }
 
 /// "at the end of the interval, in 12 days (2027-01-16)".
-pub(super) async fn interval_end(mixnet: &Mixnet<impl Ledger>) -> String {
+pub(crate) async fn interval_end(mixnet: &Mixnet<impl Ledger>) -> String {
     let Ok(now) = mixnet.current_interval().await else { return "at the end of the interval".to_owned() };
     let interval = now.interval;
     let from_epoch = interval.interval_end_unix() - interval.epoch_start_unix();
@@ -44,7 +44,7 @@ fn span(seconds: i64) -> String {
 }
 
 /// Sends a transaction. Where the contract prepares the next epoch and takes nothing, it is sent once more afterwards.
-pub(super) async fn send<F>(transaction: impl Fn() -> F) -> Result<Transaction, ClientError>
+pub(crate) async fn send<F>(transaction: impl Fn() -> F) -> Result<Transaction, ClientError>
 where
     F: Future<Output = Result<Transaction, ClientError>>,
 {

@@ -7,10 +7,10 @@ use ed25519_dalek::{Signature, Signer, VerifyingKey};
 use nym_contracts_common::{MessageSignature, Percent, decode_identity_key};
 use nym_mixnet_contract::{
     events,
-    types::{NodeConfigUpdate, NodeId, NymNode, NymNodeDetails},
+    types::{NodeConfigUpdate, NodeCostParams, NodeId, NymNode, NymNodeDetails},
 };
 use nyxd_client::{
-    SigningClient, Transaction,
+    ClientError, SigningClient, Transaction,
     mixnet::{Bonding, Mixnet, UnsignedBonding, check_host},
 };
 use serde::Serialize;
@@ -138,6 +138,17 @@ pub async fn update_cost_params(
     profit_margin_percent: Option<u64>,
     interval_operating_cost: Option<u128>,
 ) -> Result<Done, CliError> {
+    let update = |costs| transactions.update_cost_params(costs);
+    update_cost_params_by(transactions, profit_margin_percent, interval_operating_cost, update).await
+}
+
+/// The same through whichever contract has bonded the node.
+pub(crate) async fn update_cost_params_by<F: Future<Output = Result<Transaction, ClientError>>>(
+    transactions: &Mixnet<SigningClient>,
+    profit_margin_percent: Option<u64>,
+    interval_operating_cost: Option<u128>,
+    update: impl Fn(NodeCostParams) -> F,
+) -> Result<Done, CliError> {
     if profit_margin_percent.is_none() && interval_operating_cost.is_none() {
         return Err(CliError::Usage("nothing would change: give --profit-margin-percent or --interval-operating-cost"));
     }
@@ -152,7 +163,7 @@ pub async fn update_cost_params(
     if let Some(cost) = interval_operating_cost {
         costs.interval_operating_cost.amount = cost.into();
     }
-    let sent = send(|| transactions.update_cost_params(costs.clone())).await?;
+    let sent = send(|| update(costs.clone())).await?;
     let (kept, when) = (describe_costs(&costs, exponent(transactions)), interval_end(transactions).await);
     Ok(Done::new(format!("the operator keeps {kept}, {when}"), &sent))
 }
@@ -180,7 +191,7 @@ pub async fn decrease_pledge(transactions: &Mixnet<SigningClient>, amount: u128)
 }
 
 /// The account's node.
-async fn owned(transactions: &Mixnet<SigningClient>) -> Result<NymNodeDetails, CliError> {
+pub(crate) async fn owned(transactions: &Mixnet<SigningClient>) -> Result<NymNodeDetails, CliError> {
     let owner = transactions.ledger().address();
     let owned = transactions.owned_node(owner).await?;
     owned.ok_or_else(|| CliError::NotFound {
@@ -192,8 +203,8 @@ async fn owned(transactions: &Mixnet<SigningClient>) -> Result<NymNodeDetails, C
 /// Rewards that were paid out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Claimed {
-    /// What was paid, as the contract's event has it: `123unym`.
-    pub amount: String,
+    /// What was paid, in base units.
+    pub amount: Coin,
     /// The same for people.
     #[serde(skip)]
     pub shown: String,
@@ -205,9 +216,9 @@ pub struct Claimed {
 impl Claimed {
     /// Reads what a transaction has paid from its event of this kind.
     pub(super) fn of(mixnet: &Mixnet<SigningClient>, sent: &Transaction, event: &str) -> Result<Self, CliError> {
-        let amount = sent.attribute(&format!("wasm-{event}"), "amount")?.to_owned();
-        let coin: Option<Coin> = amount.parse().ok();
-        let shown = coin.map_or_else(|| amount.clone(), |coin| in_display_units(mixnet, coin.amount.u128()));
+        let paid = sent.attribute(&format!("wasm-{event}"), "amount")?;
+        let amount: Coin = paid.parse().map_err(|reason| CliError::value("the claimed amount", paid, reason))?;
+        let shown = in_display_units(mixnet, amount.amount.u128());
         Ok(Self { amount, shown, receipt: Receipt::from(sent) })
     }
 }

@@ -11,10 +11,7 @@ use super::{
     moments::{epoch_end, interval_end},
     query::{self, Node},
 };
-use crate::{
-    CliError,
-    output::{display_amount, display_number},
-};
+use crate::{CliError, output::display_amount};
 
 /// A node, what it has earned, and what will change.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -43,15 +40,17 @@ impl fmt::Display for Overview {
                 writeln!(f, "role     none in this epoch: roles are drawn anew for each, by stake and performance")?
             }
         }
-        let number = |amount: cosmwasm_std::Decimal| display_number(amount.to_uint_floor().u128(), self.exponent);
+        let shown = |amount: cosmwasm_std::Decimal| {
+            display_amount(&Coin::new(amount.to_uint_floor(), &bond.original_pledge.denom), self.exponent)
+        };
         writeln!(f, "pledge   {}", display_amount(&bond.original_pledge, self.exponent))?;
         let (operator, delegates) = (rewarding.operator, rewarding.delegates);
         writeln!(
             f,
             "stake    {} (operator {}, delegators {})",
-            number(operator + delegates),
-            number(operator),
-            number(delegates)
+            shown(operator + delegates),
+            shown(operator),
+            shown(delegates)
         )?;
         match &self.claimable_reward {
             Some(reward) if !reward.amount.is_zero() => {

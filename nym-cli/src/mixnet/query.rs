@@ -6,7 +6,8 @@ use futures::TryStreamExt;
 use nym_mixnet_contract::{
     msg::CurrentIntervalResponse,
     types::{
-        Delegation, EpochStatus, NodeId, NymNodeDetails, PendingEpochEvent, PendingIntervalEvent, RewardingParams, Role,
+        Delegation, EpochStatus, NodeId, NymNodeDetails, PendingEpochEvent, PendingEpochEventKind,
+        PendingIntervalEvent, PendingIntervalEventKind, RewardingParams, Role,
     },
 };
 use nyxd_client::{
@@ -15,6 +16,10 @@ use nyxd_client::{
 };
 use serde::Serialize;
 
+use super::{
+    moments::{epoch_end, interval_end},
+    overview::describe_costs,
+};
 use crate::{
     CliError,
     output::{display_amount, display_number, table},
@@ -178,19 +183,53 @@ pub struct PendingEvents {
     pub interval_events: Vec<PendingIntervalEvent>,
 }
 
-impl fmt::Display for PendingEvents {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let json = |kind: serde_json::Result<String>| kind.unwrap_or_default();
-        let epoch = self.epoch_events.iter().map(|event| {
-            let kind = json(serde_json::to_string(&event.event.kind));
-            ["epoch".to_owned(), event.id.to_string(), event.event.created_at.to_string(), kind]
-        });
-        let interval = self.interval_events.iter().map(|event| {
-            let kind = json(serde_json::to_string(&event.event.kind));
-            ["interval".to_owned(), event.id.to_string(), event.event.created_at.to_string(), kind]
-        });
-        f.write_str(&table(&["Waits for the end of", "Id", "Since block", "Request"], epoch.chain(interval)))
+/// A line for each request, under the moment at which it counts.
+pub(crate) async fn pending_events_text(mixnet: &Mixnet<impl Ledger>, events: &PendingEvents, exponent: u32) -> String {
+    let mut lines = Vec::new();
+    if !events.epoch_events.is_empty() {
+        lines.push(format!("{}:", epoch_end(mixnet).await));
+        lines.extend(
+            events.epoch_events.iter().map(|event| format!("  {}", epoch_request(&event.event.kind, exponent))),
+        );
     }
+    if !events.interval_events.is_empty() {
+        lines.push(format!("{}:", interval_end(mixnet).await));
+        lines.extend(events.interval_events.iter().map(|event| match &event.event.kind {
+            PendingIntervalEventKind::ChangeNymNodeCostParams { node_id, new_costs } => {
+                format!("  node {node_id} keeps {}", describe_costs(new_costs, exponent))
+            }
+            other => format!("  {}", named(other)),
+        }));
+    }
+    if lines.is_empty() {
+        "nothing waits for the end of the epoch or the interval".to_owned()
+    } else {
+        lines.join("\n")
+    }
+}
+
+fn epoch_request(kind: &PendingEpochEventKind, exponent: u32) -> String {
+    match kind {
+        PendingEpochEventKind::Delegate { owner, node_id, amount, .. } => {
+            format!("{owner} delegates {} to node {node_id}", display_amount(amount, exponent))
+        }
+        PendingEpochEventKind::Undelegate { owner, node_id, .. } => format!("{owner} undelegates from node {node_id}"),
+        PendingEpochEventKind::NymNodePledgeMore { node_id, amount } => {
+            format!("the pledge of node {node_id} grows by {}", display_amount(amount, exponent))
+        }
+        PendingEpochEventKind::NymNodeDecreasePledge { node_id, decrease_by } => {
+            format!("the pledge of node {node_id} shrinks by {}", display_amount(decrease_by, exponent))
+        }
+        PendingEpochEventKind::UnbondNymNode { node_id } => format!("node {node_id} leaves"),
+        other => named(other),
+    }
+}
+
+/// A request with more values than a line holds, by its name in the contract.
+fn named(kind: &impl Serialize) -> String {
+    let json = serde_json::to_value(kind).unwrap_or_default();
+    let name = json.as_object().and_then(|members| members.keys().next()).map_or("a request", String::as_str);
+    format!("{} (-o json has the values)", name.replace('_', " "))
 }
 
 /// Everything that waits for the end of the epoch or the interval.

@@ -126,7 +126,12 @@ async fn a_ticketbook_is_split(network: &Network, client: &Client) {
     assert_eq!(json(&import(&other, "20", "50"))["tickets"], 30);
     let again = import(&one, "0", "20");
     assert!(!again.status.success(), "a part is imported once");
-    let mut spent = client.tickets(&["--credential-storage", &one, "--full"]);
+    let by_index = ["--credential-storage", &one, "--ticket-index", "0"];
+    let mut spent = client.tickets(&by_index);
+    let again = client.generate(&by_index);
+    assert_eq!(json(&again)[0]["credential"], spent[0].to_base58());
+    assert!(text(&again.stderr).contains("note: ticket 0 is spent"), "{}", text(&again.stderr));
+    spent.extend(client.tickets(&["--credential-storage", &one, "--full"]));
     spent.extend(client.tickets(&["--credential-storage", &other, "--next"]));
     assert_eq!(spent.len(), 21);
     let mut serials: Vec<_> = spent.iter().map(|ticket| ticket.payment.serial_numbers()[0]).collect();

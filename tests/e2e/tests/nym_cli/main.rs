@@ -2,6 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
+mod advice;
+mod documented;
+mod typing;
+
 use std::{
     path::{Path, PathBuf},
     process::{Command, Output},
@@ -115,9 +119,17 @@ impl World {
 
     /// Turns the epoch after its hour: rewards, reconciles, assigns.
     async fn turn_epoch(&self, contract: &str, rewarded: &[u32], next: &[(&str, &[u32])]) {
+        self.begin_turn(contract).await;
+        self.finish_turn(contract, rewarded, next);
+    }
+
+    async fn begin_turn(&self, contract: &str) {
         self.chain.chain().warp(Moment::By(Duration::from_secs(3601))).await.unwrap();
+        self.ok_as(0, &["cosmwasm", "execute", contract, r#"{"begin_epoch_transition":{}}"#]);
+    }
+
+    fn finish_turn(&self, contract: &str, rewarded: &[u32], next: &[(&str, &[u32])]) {
         let execute = |message: Value| self.ok_as(0, &["cosmwasm", "execute", contract, &message.to_string()]);
-        execute(json!({"begin_epoch_transition": {}}));
         for node_id in rewarded {
             let params = json!({"performance": "1", "work_factor": "0.2"});
             execute(json!({"reward_node": {"node_id": node_id, "params": params}}));
@@ -265,7 +277,7 @@ async fn a_node_is_bonded_delegated_to_rewarded_and_left() {
         (3, &["mixnet", "delegators", "rewards", "claim", "--identity-key", identity][..]),
     ] {
         let claimed = world.ok_as(index, command);
-        let amount: u64 = claimed["amount"].as_str().unwrap().strip_suffix("unym").unwrap().parse().unwrap();
+        let amount: u64 = claimed["amount"]["amount"].as_str().unwrap().parse().unwrap();
         assert!(amount > 0, "{command:?}: {claimed}");
     }
 
@@ -492,7 +504,7 @@ async fn a_deposit_from_before_a_rise_of_the_price_is_topped_up() {
     let before = world.balance(2);
     let paid = world.run_as(2, &top_up);
     let said = text(&paid.stderr);
-    assert!(paid.status.success() && said.contains("paying 25000000unym on top of deposit 0"), "{said}");
+    assert!(paid.status.success() && said.contains("paying 25 nym on top of deposit 0"), "{said}");
     let spent = before - world.balance(2);
     assert!((25_000_000..26_000_000).contains(&spent), "25 NYM and the fee, not {spent}");
     let again = world.fails_as(2, 9, &top_up);

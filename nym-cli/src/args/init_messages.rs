@@ -1,0 +1,133 @@
+//! Instantiate messages of the contracts that signers and monitors work with.
+
+use clap::{Args, Subcommand};
+use nym_dkg_contract::{constants::ECASH_KEY_SIZE, types::TimeConfiguration};
+use nym_network::{ChainDetails, NymContracts};
+
+use super::{Ran, cosmwasm::given_or};
+use crate::{Amount, CliError, Session, output::Output};
+
+#[derive(Debug, Subcommand)]
+pub(super) enum Quorum {
+    /// Of the key generation contract
+    #[command(visible_alias = "dkg")]
+    CoconutDkg {
+        #[command(flatten)]
+        voters: Voters,
+        #[command(flatten)]
+        times: Times,
+        /// The coins that pay [default: the network's, or unym]
+        #[arg(long, value_name = "DENOM")]
+        mix_denom: Option<String>,
+    },
+    /// Of the ecash contract
+    #[command(visible_alias = "ecash")]
+    EcashBandwidth {
+        #[command(flatten)]
+        voters: Voters,
+        /// The account that published clients expect redeemed funds in
+        #[arg(long, value_name = "ADDRESS")]
+        holding_account: String,
+        /// The price of a ticketbook
+        #[arg(long, default_value = "75000000unym", value_name = "AMOUNT")]
+        deposit_amount: Amount,
+    },
+    /// Of the contract that lists monitors from outside the quorum
+    NetworkMonitors {
+        /// The first orchestrator
+        #[arg(long, value_name = "ADDRESS")]
+        orchestrator_address: String,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Voters {
+    /// The group contract [default: the network's]
+    #[arg(long, value_name = "ADDRESS")]
+    group_addr: Option<String>,
+    /// The multisig contract [default: the network's]
+    #[arg(long, value_name = "ADDRESS")]
+    multisig_addr: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Times {
+    /// Seconds for dealers to register
+    #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().public_key_submission_time_secs)]
+    public_key_submission_time_secs: u64,
+    /// Seconds to exchange dealings
+    #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().dealing_exchange_time_secs)]
+    dealing_exchange_time_secs: u64,
+    /// Seconds to bring verification keys
+    #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().verification_key_submission_time_secs)]
+    verification_key_submission_time_secs: u64,
+    /// Seconds to vote on them
+    #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().verification_key_validation_time_secs)]
+    verification_key_validation_time_secs: u64,
+    /// Seconds to execute the votes
+    #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().verification_key_finalization_time_secs)]
+    verification_key_finalization_time_secs: u64,
+    /// Seconds between ceremonies
+    #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().in_progress_time_secs)]
+    in_progress_time_secs: u64,
+}
+
+impl Quorum {
+    pub(super) fn run(self, session: &Session) -> Ran {
+        let (chain, contracts) = match session.network_if_named()? {
+            Some(network) => (network.details.chain_details, network.details.contracts),
+            None => (ChainDetails::nyx(), NymContracts::default()),
+        };
+        match self {
+            Self::CoconutDkg { voters, times, mix_denom } => {
+                let (group_addr, multisig_addr) = voters.or(contracts)?;
+                Output::json(&nym_dkg_contract::msg::InstantiateMsg {
+                    group_addr,
+                    multisig_addr,
+                    time_configuration: Some(times.configuration()),
+                    mix_denom: mix_denom.unwrap_or(chain.mix_denom.base),
+                    key_size: ECASH_KEY_SIZE,
+                    ceremony_rules: None,
+                })
+            }
+            Self::EcashBandwidth { voters, holding_account, deposit_amount } => {
+                let (group_addr, multisig_addr) = voters.or(contracts)?;
+                let deposit_amount = deposit_amount.coin(&chain)?;
+                Output::json(&nym_ecash_contract::msg::InstantiateMsg {
+                    holding_account,
+                    multisig_addr,
+                    group_addr,
+                    deposit_amount,
+                })
+            }
+            Self::NetworkMonitors { orchestrator_address } => {
+                Output::json(&nym_network_monitors_contract::msg::InstantiateMsg { orchestrator_address })
+            }
+        }
+    }
+}
+
+impl Voters {
+    /// The addresses of group and multisig.
+    fn or(self, known: NymContracts) -> Result<(String, String), CliError> {
+        let no_group = "give --group-addr, or a network that has a group contract";
+        let no_multisig = "give --multisig-addr, or a network that has a multisig contract";
+        Ok((
+            given_or(self.group_addr, known.group_contract_address, no_group)?,
+            given_or(self.multisig_addr, known.multisig_contract_address, no_multisig)?,
+        ))
+    }
+}
+
+impl Times {
+    fn configuration(self) -> TimeConfiguration {
+        TimeConfiguration {
+            public_key_submission_time_secs: self.public_key_submission_time_secs,
+            dealing_exchange_time_secs: self.dealing_exchange_time_secs,
+            verification_key_submission_time_secs: self.verification_key_submission_time_secs,
+            verification_key_validation_time_secs: self.verification_key_validation_time_secs,
+            verification_key_finalization_time_secs: self.verification_key_finalization_time_secs,
+            in_progress_time_secs: self.in_progress_time_secs,
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! Nothing is lost in silence: answers say what happens and when, refusals what to do.
+
+use std::{
+    fs,
+    io::{BufRead, BufReader},
+    process::Stdio,
+};
+
+use nym_network::NymContracts;
+
+use crate::World;
+
+#[tokio::test]
+async fn a_delegator_is_told_what_happens_and_when() {
+    let world = World::start();
+    let (contract, identity) = (world.deploy_mixnet(), world.node_key());
+    let node = |line: &str, code, words: &str| world.types(1, &format!("mixnet operators nymnode {line}"), code, words);
+    let stake = |line: &str, code, words: &str| world.types(2, &format!("mixnet delegators {line}"), code, words);
+    let waits = |words: &str| world.types(0, "mixnet query pending-events", 0, words);
+    let bond = "bond --host node.example.org --amount 150nym";
+    node(bond, 2, "--private-key, or --identity-key and --signature");
+    node(&format!("{bond} --private-key node.pem"), 0, "node 1 is bonded");
+    waits("nothing waits");
+
+    stake(&format!("delegate --mix-id 1 --identity-key {identity} --amount 2nym"), 0, "2 nym are delegated to node 1");
+    stake("delegate --mix-id 1 --identity-key another --amount 2nym", 9, &format!("node 1 has {identity}"));
+    for (amount, code, words) in
+        [("3", 0, "2 nym becomes 3 nym"), ("3500000unym", 0, "3 nym becomes 3.5 nym"), ("4nyx", 9, "is in nym")]
+    {
+        fs::write(world.path("wanted.csv"), format!("1,{amount}\n")).unwrap();
+        stake("delegate-multi --input wanted.csv --output done.csv", code, words);
+    }
+    assert_eq!(fs::read_to_string(world.path("done.csv")).unwrap().lines().count(), 2);
+    node("pledge decrease --amount 10nym", 0, "shrinks by 10 nym, which come back, at the end of the epoch, in ");
+    node("settings update-cost-parameters --profit-margin-percent 30", 0, "at the end of the interval, in ");
+    world.types(1, "mixnet query node", 0, "queued   the pledge shrinks by 10 nym at the end of the epoch, in ");
+    let waiting = waits(&format!("{} delegates 3.5 nym to node 1\n", world.account(2)));
+    assert!(waiting.contains("node 1 keeps 40 nym") && waiting.lines().all(|line| line.len() <= 80), "{waiting}");
+
+    // A command that meets the turn of the epoch waits for its end.
+    world.begin_turn(&contract).await;
+    let mut unbond = world.typed(1, "mixnet operators nymnode unbond");
+    let mut unbond = unbond.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut notes = BufReader::new(unbond.stderr.take().unwrap()).lines();
+    assert_eq!(notes.next().unwrap().unwrap(), "the next epoch is being prepared: waiting until it has begun");
+    world.finish_turn(&contract, &[], &[]);
+    assert!(unbond.wait().unwrap().success(), "{:?}", notes.next());
+    waits("node 1 leaves");
+
+    world.turn_epoch(&contract, &[], &[]).await;
+    stake("list", 0, "node left: undelegate");
+    stake("rewards claim --mix-id 1", 6, "`nym-cli mixnet delegators undelegate --mix-id 1` pays back");
+    stake("undelegate --mix-id 1", 0, "comes back at the end of the epoch, in ");
+    let before = world.balance(2);
+    stake("undelegate --mix-id 1", 6, "for everything back already");
+    assert_eq!(world.balance(2), before);
+}
+
+#[test]
+fn a_node_of_vesting_tokens_gets_the_same_care() {
+    let world = World::start();
+    let (mixnet, identity) = (world.deploy_mixnet(), world.node_key());
+    let vesting = world.deploy("vesting_contract.wasm", "vesting");
+    world.asks(&format!(
+        r#"cosmwasm migrate {mixnet} --code-id 1 --init-message {{"vesting_contract_address":"{vesting}"}}"#
+    ));
+    world.write_network(NymContracts {
+        mixnet_contract_address: Some(mixnet),
+        vesting_contract_address: Some(vesting),
+        ..NymContracts::default()
+    });
+    let create = format!("vesting-schedule create --address {} --amount 1000nym --pledge-cap 500nym", world.account(1));
+    world.types(0, &create, 0, "1000 nym vests for ");
+    let node = |line: &str, code, words: &str| world.types(1, &format!("mixnet operators {line}"), code, words);
+    let bond = format!("--identity-key {identity} --private-key node.pem --amount 200nym");
+    for command in [
+        format!("mixnode bond-vesting {bond}").as_str(),
+        format!("gateway vesting-bond {bond}").as_str(),
+        "mixnode settings vesting-update-config",
+        "gateway settings vesting-update-config",
+    ] {
+        node(&format!("{command} --host https://node.example.org/"), 9, "give node.example.org alone");
+    }
+    node(&format!("mixnode bond-vesting {bond} --host node.example.org --interval-operating-cost 45nym"), 0, ", fee ");
+    let costs = "mixnode settings vesting-update-cost-parameters";
+    node(&format!("{costs} --profit-margin-percent 130"), 2, "from 0 to 100");
+    node(&format!("{costs} --profit-margin-percent 30"), 0, "45 nym an interval first, then 30 %");
+    node(&format!("{costs} --interval-operating-cost 50nym"), 0, "50 nym an interval first, then 30 %");
+    node("mixnode pledge-more-vesting --amount 1.5nym", 0, "the pledge grows by 1.5 nym at the end of the epoch, in ");
+}
+
+#[test]
+fn amounts_and_fees_are_in_nym() {
+    let world = World::start();
+    let (bob, before) = (world.account(1), world.balance(0));
+    let sent = world.types(0, &format!("account send {bob} 1 --denom nym"), 0, "sent 1 nym to ");
+    let fee = format!("{:06}", before - world.balance(0) - 1_000_000);
+    assert!(sent.ends_with(&format!(", fee 0.{} nym\n", fee.trim_end_matches('0'))), "{fee}: {sent}");
+    world.types(0, &format!("account send {bob} 1.5nym"), 0, "sent 1.5 nym to ");
+    world.types(1, "account balance --denom nym", 0, "1000000002.5 nym");
+}
+
+#[test]
+fn mistakes_are_named() {
+    let world = World::start();
+    let too_much = format!("account send {} 2000000000nym", world.account(1));
+    let refusal = world.types(0, &too_much, 6, "insufficient funds; nothing was paid");
+    assert!(refusal.starts_with("error: spendable balance "), "{refusal}");
+    world.types(0, &format!("{too_much} --log nym_cli=debug"), 6, "rpc error: code = Unknown");
+    world.types(0, "tx get 0936F2C5", 9, "a hash has 64 hex digits, this has 8");
+    world.types(0, "tx query nonsense", 9, "for instance message.sender=");
+    world.types(0, "block current-height --nyxd-url http://127.0.0.1:1", 5, "Connection refused");
+    world.types(77, "account pub-key", 10, "--from-mnemonic");
+    let network = fs::read_to_string(world.path("network.env")).unwrap();
+    for endpoint in ["localhost", "localhost:26657"] {
+        fs::write(world.path("network.env"), format!("NYXD={endpoint}\n{network}")).unwrap();
+        world.types(0, "block current-height", 3, "begins with http:// or https://");
+    }
+}
