@@ -15,5 +15,6 @@ mod faults;
 mod hostile;
 mod node_doctor;
 mod operators;
+mod programs;
 mod readme;
 mod tickets;

@@ -1,86 +1,116 @@
-//! The walk of a node's operator, as the README has it.
+//! The README's walks, as they are printed and in their order, in one shell on one fresh localnet.
+//!
+//! A section is walked if it has the [`MARK`]. Every command has to succeed, and to say the lines that are printed below it, in
+//! which `…` stands for anything. Only ports and the home folder are others: more than this runs on the machine.
 
 use std::{
+    fs,
     net::TcpListener,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
+    time::{Duration, Instant},
 };
 
 use localnet::{Process, beside};
+use serde_json::Value;
 
-use crate::network::eventually;
+const MARK: &str = "<!-- walk: scripts/test types the commands of this section -->";
+/// Stands before each command's output.
+const SEPARATOR: &str = "-- next command --";
+/// For the localnet, and for the walks: what waits for something that never comes ends all the same.
+const PATIENCE: Duration = Duration::from_secs(600);
 
-/// Every command of a section, without its comment.
-fn commands(section: &str) -> Vec<String> {
-    let readme = std::fs::read_to_string(repository().join("README.md")).unwrap();
-    let (_, rest) = readme.split_once(&format!("\n## {section}\n")).unwrap();
-    let section = rest.split("\n## ").next().unwrap();
-    section.lines().filter_map(|line| Some(line.strip_prefix("$ ")?.to_owned())).collect()
+/// A command, and the lines below it.
+struct Step {
+    command: String,
+    says: Vec<String>,
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_walks_of_the_readme_run_as_they_are_printed() {
+    let (folder, steps) = (tempfile::tempdir().unwrap(), steps());
+    let (start, steps) = steps.split_first().unwrap();
+    let (localnet, report) = start_localnet(&start.command, folder.path()).await;
+    let mut shell = shell(steps, report["endpoints"]["rpc"].as_str().unwrap(), folder.path());
+    let ended = tokio::task::spawn_blocking(move || shell.status().unwrap()).await.unwrap();
+    let screen = fs::read_to_string(folder.path().join("screen")).unwrap();
+    let outputs: Vec<_> = screen.split(SEPARATOR).skip(1).collect();
+    assert!(ended.success() && outputs.len() == steps.len(), "{screen}\n{ended}: {}", steps[outputs.len() - 1].command);
+    for (Step { command, says }, output) in steps.iter().zip(outputs) {
+        let mut lines = output.lines();
+        for printed in says {
+            assert!(lines.any(|line| is_like(line, printed)), "$ {command}{output}but the README has: {printed}");
+        }
+    }
+    assert!(localnet.stop().await);
+}
+
+fn steps() -> Vec<Step> {
+    let readme = fs::read_to_string(repository().join("README.md")).unwrap().replace("\\\n", "");
+    let mut steps = Vec::new();
+    for section in readme.split("\n## ").filter(|section| section.contains(MARK)) {
+        let blocks = section.split("```console\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+        for line in blocks.flat_map(str::lines) {
+            match line.strip_prefix("$ ") {
+                Some(command) => steps.push(Step { command: command.to_owned(), says: Vec::new() }),
+                None => steps.last_mut().unwrap().says.push(line.to_owned()),
+            }
+        }
+    }
+    steps
+}
+
+/// The first command has a terminal of its own, and the reader waits for its report.
+async fn start_localnet(command: &str, folder: &Path) -> (Process, Value) {
+    let options = command.strip_prefix("scripts/localnet ").unwrap().split(' ').map(|option| match option {
+        file if file.starts_with("localnet.") => folder.join(file).display().to_string(),
+        option => option.to_owned(),
+    });
+    let contracts = repository().join("target/contracts").display().to_string();
+    let here = ["--contracts", &contracts, "--rpc", "127.0.0.1:0", "--signer-port", "0"];
+    let options: Vec<String> = options.chain(here.map(str::to_owned)).collect();
+    let options: Vec<&str> = options.iter().map(String::as_str).collect();
+    let localnet = Process::start(&beside("localnet").unwrap(), &options, &folder.join("localnet.log")).unwrap();
+    let report = folder.join("localnet.json");
+    let began = Instant::now();
+    while !report.exists() {
+        assert!(localnet.ended().is_none() && began.elapsed() < PATIENCE, "{:?}", localnet.last_lines(20));
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    assert_eq!(report.metadata().unwrap().permissions().mode() & 0o777, 0o600, "it holds mnemonics");
+    (localnet, serde_json::from_slice(&fs::read(report).unwrap()).unwrap())
+}
+
+/// A shell that types the commands, and writes what they say to the file `screen`.
+fn shell(steps: &[Step], rpc: &str, folder: &Path) -> std::process::Command {
+    let listeners = [(); 5].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    let [http, mixnet, clients, signer, metrics] = listeners.map(|listener| listener.local_addr().unwrap());
+    let mut script =
+        "exec >>screen 2>&1\nshopt -s expand_aliases\nset -eu\ntrap 'kill $(jobs -p) || true' EXIT\n".to_owned();
+    script.extend(steps.iter().map(|step| format!("echo; echo '{SEPARATOR}'\n{}\n", step.command)));
+    let script = script
+        .replace("--host 127.0.0.1", &format!("--host 127.0.0.1 --http-api-port {}", http.port()))
+        .replace("127.0.0.1:26657", rpc)
+        .replace("127.0.0.1:8100", &signer.to_string())
+        .replace("127.0.0.1:8101", &metrics.to_string());
+    fs::write(folder.join("walk.sh"), script + "echo\n").unwrap();
+    let programs = beside("nym-cli").unwrap();
+    let path = format!("{}:{}", programs.parent().unwrap().display(), std::env::var("PATH").unwrap());
+    let mut bash = std::process::Command::new("timeout");
+    bash.arg(PATIENCE.as_secs().to_string()).args(["bash", "walk.sh"]);
+    bash.current_dir(folder).env_clear().env("PATH", path).env("HOME", folder);
+    for (name, address) in [("HTTP", http), ("MIXNET", mixnet), ("ENTRY", clients)] {
+        bash.env(format!("NYMNODE_{name}_BIND_ADDRESS"), address.to_string());
+    }
+    bash
+}
+
+fn is_like(line: &str, printed: &str) -> bool {
+    let Some((start, later)) = printed.split_once('…') else { return line == printed };
+    let Some(rest) = line.strip_prefix(start) else { return false };
+    (0..=rest.len()).filter_map(|skipped| rest.get(skipped..)).any(|rest| is_like(rest, later))
 }
 
 fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
-}
-
-/// A port that is free now.
-fn port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_operator_walks_through_the_readme() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut commands = commands("A node of your own").into_iter();
-    let start = commands.next().unwrap();
-    let options = start.strip_prefix("scripts/localnet ").unwrap().split(' ').map(|option| match option {
-        file if file.starts_with("localnet.") => folder.path().join(file).display().to_string(),
-        option => option.to_owned(),
-    });
-    let contracts = repository().join("target/contracts").display().to_string();
-    // Ports and folders are those of a machine on which more than this runs.
-    let here = ["--contracts", &contracts, "--rpc", "127.0.0.1:0", "--signer-port", "0"];
-    let options: Vec<String> = options.chain(here.map(str::to_owned)).collect();
-    let options: Vec<&str> = options.iter().map(String::as_str).collect();
-    let localnet = Process::start(&beside("localnet").unwrap(), &options, &folder.path().join("localnet.log")).unwrap();
-    let report = folder.path().join("localnet.json");
-    eventually("the localnet's report", async || {
-        assert!(localnet.ended().is_none(), "{:?}", localnet.last_lines(20));
-        report.exists()
-    })
-    .await;
-    assert_eq!(report.metadata().unwrap().permissions().mode() & 0o777, 0o600, "it holds mnemonics");
-
-    let [http, mixnet, clients] = [port(), port(), port()];
-    let mut script = "shopt -s expand_aliases\nset -ex\ntrap 'kill $(jobs -p) || true' EXIT\n".to_owned();
-    for line in commands {
-        script += &line.replace("--host 127.0.0.1", &format!("--host 127.0.0.1 --http-api-port {http}"));
-        script.push('\n');
-    }
-    let file = folder.path().join("walk.sh");
-    std::fs::write(&file, script).unwrap();
-    let programs = beside("nym-cli").unwrap();
-    let path = format!("{}:{}", programs.parent().unwrap().display(), std::env::var("PATH").unwrap());
-    // A walk that waits for something that never comes ends all the same.
-    let mut bash = std::process::Command::new("timeout");
-    bash.args(["300", "bash"]).arg(&file).current_dir(folder.path()).env("PATH", path);
-    for (name, port) in [("HTTP", http), ("MIXNET", mixnet), ("ENTRY", clients)] {
-        bash.env(format!("NYMNODE_{name}_BIND_ADDRESS"), format!("127.0.0.1:{port}"));
-    }
-    let walked = tokio::task::spawn_blocking(move || bash.output().unwrap()).await.unwrap();
-    let [said, log] = [walked.stdout, walked.stderr].map(|text| String::from_utf8(text).unwrap());
-    assert!(walked.status.success(), "{said}\n{log}");
-    for words in [
-        "node 10 is bonded",
-        "ok       listed     listed as node 10",
-        "pledge   500000 nym",
-        "1000 nym are delegated to node 10 at the end of the epoch",
-        "claimed ",
-        "node 10 in epoch ",
-        "all 9 rewards and the roles of the next epoch recompute",
-        "your delegation to node 10 comes back at the end of the epoch",
-        "node 10 leaves at the end of the epoch",
-    ] {
-        assert!(said.contains(words), "{words}: {said}\n{log}");
-    }
-    assert!(localnet.stop().await);
 }
