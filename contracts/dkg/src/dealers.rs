@@ -93,7 +93,8 @@ pub(crate) fn transfer_ownership(
     if DEALER_INDEX.has(deps.storage, &to) {
         return Err(ContractError::AlreadyHasAPlace { address: to });
     }
-    let transaction = env.transaction.as_ref().ok_or(ContractError::OutsideTransaction)?;
+    // A simulation has no place in a block, and clients simulate to learn the fee.
+    let place = env.transaction.as_ref().map_or(0, |transaction| transaction.index);
 
     let node_index = DEALER_INDEX.load(deps.storage, from)?;
     DEALER_INDEX.remove(deps.storage, from);
@@ -102,7 +103,7 @@ pub(crate) fn transfer_ownership(
         move_records(deps.storage, epoch_id, from, &to)?;
     }
     let log = OwnershipTransfer { node_index, from: from.clone(), to: to.clone() };
-    TRANSFER_LOG.save(deps.storage, (from, env.block.height, transaction.index), &log)?;
+    TRANSFER_LOG.save(deps.storage, (from, env.block.height, place), &log)?;
     let event = Event::new(events::OWNERSHIP_TRANSFER)
         .add_attribute("from", from)
         .add_attribute("to", to)

@@ -113,8 +113,6 @@ pub enum ContractError {
     )]
     OtherProposal { owner: Addr, epoch_id: EpochId, proposal_id: ProposalId },
 
-    #[error("this message has no place in a transaction")]
-    OutsideTransaction,
     #[error("the admin is not the multisig, so that a vote cannot do this: the admin can")]
     AdminIsNotTheMultisig,
 }

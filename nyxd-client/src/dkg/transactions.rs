@@ -72,7 +72,7 @@ impl<L: Ledger> Dkg<L> {
     /// Hands the account's place as a dealer to another voting member.
     pub async fn transfer_ownership(&self, to: &AccountId) -> Sent {
         let message = ExecuteMsg::TransferOwnership { transfer_to: to.to_string() };
-        // The contract notes the transaction's place in its block, and a dry run has none.
+        // The published contract insists on the transaction's place in its block, and a dry run has none.
         let terms = Gas::Limit(TRANSFER_GAS).into();
         self.execute_on(&message, vec![], "transferring DKG dealer ownership", terms).await
     }
