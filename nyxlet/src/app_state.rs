@@ -8,6 +8,7 @@
 mod auth;
 mod bank;
 mod bonds;
+mod dump;
 mod number;
 mod wasm;
 
@@ -22,6 +23,7 @@ pub use self::{
     auth::{AuthState, LoadedAccount, ModuleName},
     bank::{BankState, LoadedBalance},
     bonds::Bond,
+    dump::dump,
     wasm::{LoadedCode, LoadedContract, WasmState},
 };
 
@@ -70,7 +72,7 @@ pub struct LoadedState {
 }
 
 /// The parts of an application's state that this chain has.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default)]
 pub struct AppState {
     /// Accounts.
     pub auth: AuthState,

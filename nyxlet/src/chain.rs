@@ -1,10 +1,12 @@
 //! The chain: transactions wait, blocks are produced on a thread of their own, readers look at the last committed block.
 
 pub mod block;
+mod control;
 mod mempool;
 pub mod merkle;
 mod producer;
 pub mod record;
+mod snapshots;
 pub mod validator;
 
 use std::{
@@ -20,8 +22,9 @@ use sha2::{Digest as _, Sha256};
 use tendermint_proto::v0_38::abci::{ExecTxResult, TxResult};
 use tokio::sync::{broadcast, oneshot};
 
+pub use control::{ControlError, Moment, Progress};
 pub use mempool::{Limits, SubmitError, TxHash};
-pub use producer::{ControlError, Moment, ProductionError, Progress};
+pub use producer::ProductionError;
 
 use crate::{
     app::App,
@@ -29,8 +32,9 @@ use crate::{
     genesis_doc::GenesisDoc,
     store::{Db, Snapshot, StoreError},
 };
+use control::Command;
 use mempool::Mempool;
-use producer::{Command, Producer};
+use producer::Producer;
 use record::BlockRecord;
 use validator::{Validator, ValidatorError};
 
@@ -190,7 +194,9 @@ impl Chain {
         let snapshot = db.snapshot()?;
         let block = record::last_block(&snapshot)?
             .ok_or_else(|| StoreError::Database("there is a genesis but no first block".into()))?;
-        let clock = ChainClock::new(block.time(), record::load_clock_offset(&snapshot)?);
+        // After a first block in the future, time would stand still until the machine's has caught up.
+        let ahead = block.time().0.saturating_sub(Nanos::wall().0);
+        let clock = ChainClock::new(block.time(), record::load_clock_offset(&snapshot)?.max(ahead));
         let shared = Arc::new(Shared {
             app,
             db,
@@ -305,42 +311,6 @@ impl Chain {
     /// By how many nanoseconds the chain runs before the wall clock.
     pub fn clock_offset(&self) -> i64 {
         self.shared.clock.lock().offset()
-    }
-
-    /// Produces `blocks` blocks now. With a `spacing`, each is that much later than the one before, and the clock goes on
-    /// from the last one.
-    ///
-    /// # Errors
-    /// The clock cannot go that far, or the chain has stopped.
-    pub async fn mine(&self, blocks: u64, spacing: Option<Duration>) -> Result<Progress, ControlError> {
-        self.control(|reply| Command::Mine { blocks, spacing, reply }).await
-    }
-
-    /// Moves the clock and produces a block at the new time.
-    ///
-    /// # Errors
-    /// The clock refuses, or the chain has stopped.
-    pub async fn warp(&self, moment: Moment) -> Result<Progress, ControlError> {
-        self.control(|reply| Command::Warp { moment, mine: true, reply }).await
-    }
-
-    /// Moves the clock; the next block, whenever it comes, has the new time or a later one.
-    ///
-    /// # Errors
-    /// The clock refuses, or the chain has stopped.
-    pub async fn set_time(&self, moment: Moment) -> Result<Progress, ControlError> {
-        self.control(|reply| Command::Warp { moment, mine: false, reply }).await
-    }
-
-    async fn control(
-        &self,
-        command: impl FnOnce(oneshot::Sender<Result<Progress, ControlError>>) -> Command,
-    ) -> Result<Progress, ControlError> {
-        let (reply, answer) = oneshot::channel();
-        let gone =
-            || ControlError::Stopped(self.shared.stopped.lock().clone().unwrap_or_else(|| "it shuts down".into()));
-        self.commands.send(command(reply)).map_err(|_| gone())?;
-        answer.await.map_err(|_| gone())?
     }
 }
 

@@ -32,8 +32,10 @@ pub struct Config {
     /// `genesis.json`. Without a [`Config::chain_id`] its id goes on, too, unless it is a public network's; accounts of
     /// the mnemonic are funded on top of it.
     pub load_state: Option<PathBuf>,
-    /// The time of the first block; `None` is now.
+    /// The time of the first block; `None` is now, or just after the time of a loaded state that is ahead.
     pub genesis_time: Option<Nanos>,
+    /// Who else may call the control methods.
+    pub controllers: Controllers,
     /// Bounds of what clients may ask for.
     pub limits: RpcLimits,
 }
@@ -50,9 +52,19 @@ impl Default for Config {
             home: None,
             load_state: None,
             genesis_time: None,
+            controllers: Controllers::default(),
             limits: RpcLimits::default(),
         }
     }
+}
+
+/// Who may call the control methods (`nyxlet_*`), beside programs on this machine and the web pages that it serves.
+#[derive(Debug, Clone, Default)]
+pub struct Controllers {
+    /// Programs on other machines, and behind a proxy.
+    pub remote: bool,
+    /// Web pages of these origins.
+    pub origins: Vec<url::Origin>,
 }
 
 /// Bounds of what clients may ask for.

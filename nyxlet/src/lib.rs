@@ -36,7 +36,7 @@ pub mod tx;
 pub mod wasm;
 
 pub use self::{
-    config::{Config, RpcLimits},
+    config::{Config, Controllers, RpcLimits},
     nyxlet::{Handle, Nyxlet, NyxletError},
-    rpc::RpcStartError,
+    rpc::{RpcStartError, control_methods},
 };

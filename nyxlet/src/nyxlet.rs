@@ -1,6 +1,6 @@
 //! Starting and stopping a whole chain inside a process.
 
-use std::{net::SocketAddr, path::Path};
+use std::{net::SocketAddr, path::Path, time::Duration};
 
 use nym_network::{KnownNetwork, LOCAL_CHAIN_ID, warning_of_live_id};
 use tokio::{runtime::Runtime, sync::watch};
@@ -113,6 +113,9 @@ impl Nyxlet {
         if let Some(warning) = warning_of_live_id(&chain.genesis().chain_id) {
             tracing::warn!("{warning}");
         }
+        if config.controllers.remote {
+            tracing::warn!("whoever reaches {address} can spend from every account and erase blocks");
+        }
 
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(2)
@@ -122,7 +125,7 @@ impl Nyxlet {
             .build()
             .map_err(NyxletError::Runtime)?;
         let (stop, stopped) = watch::channel(false);
-        runtime.spawn(rpc::serve(listener, address, chain.clone(), config.limits, stopped));
+        runtime.spawn(rpc::serve(listener, address, chain.clone(), config.limits, config.controllers, stopped));
         Ok(Handle { accounts, address, chain: Some(chain), stop, runtime: Some(runtime), production: Some(production) })
     }
 }
@@ -141,7 +144,7 @@ fn load_state(file: &Path) -> Result<NodeGenesis, NyxletError> {
         file: file.display().to_string(),
         reason: reason.to_string(),
     };
-    let bytes = std::fs::read(file).map_err(|error| failed(&error))?;
+    let bytes = std::fs::read(file).map_err(|error| failed(&format!("{error}; check the path after --load-state")))?;
     NodeGenesis::from_json(&bytes).map_err(|error| failed(&error))
 }
 
@@ -159,9 +162,11 @@ fn id_of_new_chain(config: &Config, loaded: Option<&NodeGenesis>) -> String {
 
 fn genesis(config: &Config, chain_id: String, accounts: &[DerivedAccount], loaded: Option<NodeGenesis>) -> GenesisDoc {
     let coins = || DENOMS.iter().map(|denom| ((*denom).to_owned(), config.balance)).collect();
+    // The contracts of a chain that was warped must not see time go back.
+    let earliest = loaded.as_ref().map(|loaded| loaded.genesis_time.after(Duration::from_nanos(1))).unwrap_or_default();
     GenesisDoc {
         chain_id,
-        genesis_time: config.genesis_time.unwrap_or_else(Nanos::wall),
+        genesis_time: config.genesis_time.unwrap_or_else(|| Nanos::wall().max(earliest)),
         initial_height: loaded.as_ref().map_or(1, |loaded| loaded.initial_height),
         accounts: accounts
             .iter()
@@ -198,7 +203,7 @@ impl Handle {
         format!("ws://{}/websocket", self.address)
     }
 
-    /// The funded accounts; the first has account number 0.
+    /// The accounts of the mnemonic. A new chain has funded them, and the first has account number 0.
     pub fn accounts(&self) -> &[DerivedAccount] {
         &self.accounts
     }
@@ -218,7 +223,7 @@ impl Drop for Handle {
         if let Some(runtime) = self.runtime.take() {
             // A runtime may not be shut down on a thread of another one, where a handle of a test lives: use a fresh
             // thread. Waiting for it means that the database is closed when the drop returns.
-            let shut_down = std::thread::spawn(move || runtime.shutdown_timeout(std::time::Duration::from_secs(5)));
+            let shut_down = std::thread::spawn(move || runtime.shutdown_timeout(Duration::from_secs(5)));
             let _ = shut_down.join();
         }
     }

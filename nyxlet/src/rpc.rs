@@ -3,6 +3,7 @@
 
 mod answers;
 mod blocks;
+mod caller;
 mod control;
 mod go_json;
 mod http;
@@ -25,7 +26,11 @@ use tokio::{
     sync::{Semaphore, watch},
 };
 
-use crate::{chain::Chain, config::RpcLimits};
+pub use self::routes::control_methods;
+use crate::{
+    chain::Chain,
+    config::{Controllers, RpcLimits},
+};
 
 /// Why the RPC cannot listen.
 #[derive(Debug, thiserror::Error)]
@@ -49,6 +54,7 @@ pub enum RpcStartError {
 pub(crate) struct Rpc {
     chain: Chain,
     limits: RpcLimits,
+    controllers: Controllers,
     address: SocketAddr,
     /// The genesis in pieces, encoded.
     genesis_chunks: Vec<String>,
@@ -77,6 +83,7 @@ pub(crate) async fn serve(
     address: SocketAddr,
     chain: Chain,
     limits: RpcLimits,
+    controllers: Controllers,
     stop: watch::Receiver<bool>,
 ) {
     let listener = match TcpListener::from_std(listener) {
@@ -92,6 +99,7 @@ pub(crate) async fn serve(
         connections: Arc::new(Semaphore::new(limits.connections)),
         chain,
         limits,
+        controllers,
         address,
     });
     http::accept(listener, rpc, stop).await;

@@ -11,7 +11,7 @@ mod on_disk;
 #[cfg(test)]
 mod tests;
 
-pub use db::{Db, Order, RangeIter, Snapshot, StoreError, Table, WriteBatch, prefix_end};
+pub use db::{Db, Order, RangeIter, Savepoint, Snapshot, StoreError, Table, WriteBatch, prefix_end};
 pub use layers::{LayerIter, Layers};
 
 /// The key-value store of a module. Keys inside are the ones of the Cosmos SDK, since gas counts their bytes.

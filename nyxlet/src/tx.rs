@@ -5,9 +5,12 @@ mod ante;
 mod decode;
 mod fee;
 mod fields;
+mod impersonated;
+pub(crate) mod log;
 mod signature;
 
 pub use ante::{AnteOptions, run as run_ante, verify_ahead};
 pub use decode::{Tx, TxBody};
 pub use fields::{COIN, Field, Fields, Kind};
+pub use impersonated::Impersonated;
 pub use signature::VerifiedSignatures;

@@ -12,6 +12,7 @@ pub mod address;
 pub mod coins;
 pub mod contract;
 pub mod error;
+mod export;
 pub mod go_json;
 mod history;
 pub mod keeper;
@@ -33,6 +34,7 @@ use self::service::proto::{AccessConfig, AccessType, Params};
 use self::service::{amino, query};
 use self::vm::engine::Engine;
 use crate::app::{Context, Genesis, Module};
+use crate::app_state::AppState;
 use crate::error::{ExecResult, SdkError};
 use crate::store::StoreKey;
 use crate::tx::Fields;
@@ -99,6 +101,11 @@ impl Module for Wasm {
 
     fn query(&self, ctx: &Context, path: &str, request: &[u8]) -> Option<ExecResult<Vec<u8>>> {
         query::answer(&self.keeper, ctx, path.strip_prefix(query::SERVICE)?, request)
+    }
+
+    fn export(&self, ctx: &Context, state: &mut AppState) -> ExecResult<()> {
+        state.wasm = Some(export::read(&self.keeper, ctx)?);
+        Ok(())
     }
 
     fn init_genesis(&self, ctx: &Context, genesis: &Genesis) -> ExecResult<()> {

@@ -1,6 +1,14 @@
-//! Blocks on demand, on an interval and on command; time under control.
+//! Blocks on demand, on an interval and on command; time, snapshots and accounts under control; the program.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[path = "control/accounts.rs"]
+mod accounts;
+#[path = "control/callers.rs"]
+mod callers;
+#[path = "control/program.rs"]
+mod program;
+#[path = "control/snapshots.rs"]
+mod snapshots;
 mod support;
 
 use std::time::{Duration, Instant};
@@ -8,7 +16,7 @@ use std::time::{Duration, Instant};
 use nym_network::LOCAL_CHAIN_ID;
 use nyxlet::{Config, Nyxlet, chain::Mining, clock::Nanos};
 use serde_json::json;
-use support::{account, broadcast, call, call_raw, commit, transfer};
+use support::{account, broadcast, call, call_raw, commit, post, refusal, transfer};
 
 fn number(value: &serde_json::Value) -> u64 {
     value.as_str().unwrap().parse().unwrap()
@@ -124,4 +132,27 @@ fn the_first_account_has_number_0_and_both_denoms() {
     let coins = json!([{ "denom": "unym", "amount": "77" }, { "denom": "unyx", "amount": "77" }]);
     assert_eq!(state["bank"]["balances"][2]["coins"], coins);
     assert_eq!(state["bank"]["balances"].as_array().unwrap().len(), 3);
+}
+
+#[test]
+fn parameters_come_by_name_or_in_order_and_none_is_ignored() {
+    let chain = Nyxlet::start(Config::default()).unwrap();
+    let address = chain.address();
+    let unknown = "unknown parameter 'count'; this method takes blocks, interval";
+    assert_eq!(refusal(address, "nyxlet_mine", json!({ "count": 3 })), unknown);
+    assert!(post(address, "/nyxlet_mine?count=3", "").1.contains(unknown));
+    assert!(refusal(address, "nyxlet_mine", json!([1, 2, 3])).starts_with("too many parameters"));
+    assert!(refusal(address, "nyxlet_mine", json!(3)).contains("an object or an array"));
+    assert!(refusal(address, "evm_snapshot", json!([])).contains("nyxlet_snapshot"));
+    assert_eq!(call(address, "nyxlet_mine", json!([3]))["height"], "4");
+    let before = chain.chain().now();
+    call(address, "nyxlet_warp", json!([604_800]));
+    assert!(chain.chain().tip().block.time() >= before.after(Duration::from_secs(604_800)));
+}
+
+#[test]
+fn an_interval_beyond_all_clocks_does_not_stop_the_chain() {
+    let chain = Nyxlet::start(Config::default()).unwrap();
+    call(chain.address(), "nyxlet_setInterval", json!([1e19]));
+    assert_eq!(call(chain.address(), "nyxlet_mine", json!([]))["height"], "2");
 }

@@ -3,18 +3,12 @@
 
 mod support;
 
-use std::{
-    io::{BufRead as _, BufReader},
-    net::SocketAddr,
-    path::Path,
-    process::{Child, Command, Stdio},
-    time::Duration,
-};
+use std::{net::SocketAddr, path::Path, time::Duration};
 
 use nym_network::LOCAL_CHAIN_ID;
 use nyxlet::{Config, Nyxlet, NyxletError, chain::ChainError};
 use serde_json::{Value, json};
-use support::{broadcast, call, commit, transfer};
+use support::{broadcast, call, commit, process::Process, transfer};
 
 fn config(home: &Path) -> Config {
     Config { home: Some(home.to_owned()), ..Config::default() }
@@ -63,9 +57,9 @@ fn a_home_of_a_chain_called_nyx_goes_on_as_nyx() {
     let live = Config { chain_id: Some("nyx".into()), ..config(home.path()) };
     commit(Nyxlet::start(live).unwrap().address(), &transfer("nyx", 0, 1, 5, 0));
 
-    let process = Process::start(home.path());
+    let process = Process::start(home.path(), "--port 0 --home .");
     commit(process.address, &transfer("nyx", 0, 1, 5, 1));
-    let said = std::fs::read_to_string(home.path().join(SAID)).unwrap();
+    let said = process.said();
     assert!(said.contains("holds chain nyx, which goes on under its id"), "{said}");
     assert!(said.contains("the id of the public network mainnet"), "{said}");
 }
@@ -100,41 +94,6 @@ fn a_loaded_state_of_a_public_network_gets_an_id_of_its_own() {
     }
 }
 
-/// What the program says on its standard error, in its home.
-const SAID: &str = "said";
-
-struct Process {
-    child: Child,
-    address: SocketAddr,
-}
-
-impl Process {
-    fn start(home: &Path) -> Self {
-        let mut child = Command::new(env!("CARGO_BIN_EXE_nyxlet"))
-            .args(["--rpc", "127.0.0.1:0", "--home"])
-            .arg(home)
-            .stdout(Stdio::piped())
-            .stderr(std::fs::File::create(home.join(SAID)).unwrap())
-            .spawn()
-            .unwrap();
-        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let address = loop {
-            let line = lines.next().unwrap().unwrap();
-            if let Some(url) = line.strip_prefix("RPC ") {
-                break url.trim().strip_prefix("http://").unwrap().parse().unwrap();
-            }
-        };
-        Self { child, address }
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
 /// `SIGKILL` while transactions stream in: everything that a client was told is committed is there afterwards.
 #[test]
 fn a_killed_chain_has_everything_it_acknowledged() {
@@ -144,7 +103,7 @@ fn a_killed_chain_has_everything_it_acknowledged() {
     let mut acknowledged: Vec<(&str, Value, Value)> = Vec::new();
     let mut newest = json!("0");
     for round in 0..4_u64 {
-        let mut process = Process::start(home.path());
+        let mut process = Process::start(home.path(), "--port 0 --home .");
         let status = call(process.address, "status", json!({}));
         let height = |value: &Value| value.as_str().unwrap().parse::<u64>().unwrap();
         assert!(height(&status["sync_info"]["latest_block_height"]) >= height(&newest), "{status}");

@@ -5,6 +5,7 @@ use tendermint_proto::v0_38::abci::Event;
 
 use super::{Context, Genesis};
 use crate::{
+    app_state::AppState,
     error::{ExecResult, Root, SdkError},
     modules::circuit,
     tx::Fields,
@@ -73,6 +74,15 @@ pub trait Module: Send + Sync + 'static {
     /// What the genesis lacks.
     fn init_genesis(&self, ctx: &Context, genesis: &Genesis) -> ExecResult<()> {
         let _ = (ctx, genesis);
+        Ok(())
+    }
+
+    /// Fills in the module's part of `state`, from which [`Module::init_genesis`] makes the same again.
+    ///
+    /// # Errors
+    /// What is stored cannot be read.
+    fn export(&self, ctx: &Context, state: &mut AppState) -> ExecResult<()> {
+        let _ = (ctx, state);
         Ok(())
     }
 

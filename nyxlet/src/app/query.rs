@@ -104,7 +104,10 @@ impl App {
             Ok(executed) => {
                 Ok(Simulation { gas, data: executed.data, events: executed.events, responses: executed.responses })
             }
-            Err(failed) => Err(SimulationFailed { error: failed.error, gas_used: gas.gas_used }),
+            Err(failed) => {
+                crate::tx::log::simulation_failed(tx, &failed.error);
+                Err(SimulationFailed { error: failed.error, gas_used: gas.gas_used })
+            }
         }
     }
 }

@@ -12,17 +12,17 @@ use super::{
     run::{Runner, TxOutcome},
 };
 use crate::{
-    error::{ExecError, SdkError},
+    error::{ExecError, ExecResult, SdkError},
     modules::{auth::Auth, bank::Bank, distribution::Distribution},
     store::{Db, Layers, Snapshot, StoreError, Table, WriteBatch},
-    tx::{AnteOptions, Tx, VerifiedSignatures},
+    tx::{AnteOptions, Impersonated, Tx, VerifiedSignatures},
 };
 
 /// The application's own record: the last block and the hash after it.
 const RECORD: Table = Table("app");
 const LAST: &[u8] = b"last";
 /// States that can be asked about: whoever compares two nodes asks both for the same height, which one of them has left behind.
-const KEPT_STATES: usize = 100;
+const KEPT_STATES: u64 = 100;
 
 /// The settings of the application.
 pub struct AppOptions {
@@ -32,8 +32,13 @@ pub struct AppOptions {
     pub modules: Vec<Box<dyn Module>>,
 }
 
+impl AppOptions {
+    /// The default of [`AppOptions::min_gas_prices`], as clients write it.
+    pub const GAS_PRICE: &str = "0.025unym";
+}
+
 impl Default for AppOptions {
-    /// 0.025unym, no further modules.
+    /// [`AppOptions::GAS_PRICE`], no further modules.
     fn default() -> Self {
         Self { min_gas_prices: vec![("unym".into(), 25_000_000_000_000_000)], modules: Vec::new() }
     }
@@ -80,6 +85,7 @@ pub struct App {
     router: Arc<Router>,
     min_gas_prices: Vec<(String, u128)>,
     verified: VerifiedSignatures,
+    impersonated: Impersonated,
     /// The last states, the latest at the end.
     committed: RwLock<VecDeque<Committed>>,
     check: Mutex<Option<Layers>>,
@@ -91,6 +97,8 @@ pub(super) struct Committed {
     pub(super) block: Arc<BlockInfo>,
     pub(super) app_hash: [u8; 32],
     pub(super) snapshot: Snapshot,
+    /// How many blocks and reverts came before it in this process.
+    ordinal: u64,
 }
 
 struct Deliver {
@@ -116,6 +124,7 @@ impl App {
             router: Arc::new(Router::new(modules)),
             min_gas_prices: options.min_gas_prices,
             verified: VerifiedSignatures::default(),
+            impersonated: Impersonated::default(),
             committed: RwLock::default(),
             check: Mutex::default(),
             deliver: Mutex::default(),
@@ -132,6 +141,20 @@ impl App {
     /// The modules.
     pub fn router(&self) -> &Arc<Router> {
         &self.router
+    }
+
+    /// The accounts whose signatures are not looked at.
+    pub fn impersonated(&self) -> &Impersonated {
+        &self.impersonated
+    }
+
+    /// Runs `work` on the last committed state; what it writes is forgotten.
+    ///
+    /// # Errors
+    /// No genesis, or what `work` says.
+    pub fn inspect<T>(&self, work: impl FnOnce(&Context) -> ExecResult<T>) -> Result<T, AppError> {
+        let last = self.last_committed().ok_or(AppError::NoGenesis)?;
+        Ok(work(&Context::new(last.block, ExecMode::Query, Layers::new(last.snapshot), self.router.clone()))?)
     }
 
     /// Writes the genesis; the outcome is committed like that of a block before the first one.
@@ -206,6 +229,19 @@ impl App {
         Ok(outcome.into_abci())
     }
 
+    /// Changes the state in the block without a transaction; the events are the block's.
+    ///
+    /// # Errors
+    /// No block was begun, or what `work` says.
+    pub fn amend_block(&self, work: impl FnOnce(&Context) -> ExecResult<()>) -> Result<(), AppError> {
+        let mut deliver = self.deliver.lock();
+        let deliver = deliver.as_mut().ok_or(AppError::NoBlock)?;
+        let ctx = Context::new(deliver.block.clone(), ExecMode::Deliver, deliver.layers.clone(), self.router.clone());
+        ctx.atomically(work)?;
+        deliver.events.extend(ctx.events.take());
+        Ok(())
+    }
+
     /// Ends the block.
     ///
     /// # Errors
@@ -223,8 +259,8 @@ impl App {
         Ok(outcome(&deliver.block, &deliver.layers, deliver.app_hash, deliver.events))
     }
 
-    /// To be called when the batch of the outcome is committed: queries and checks see the new state from here on.
-    /// What the checks had seen of waiting transactions is forgotten: check those again.
+    /// To be called when the batch of the outcome is committed, or the database has gone back: queries and checks see
+    /// its state from here on. What the checks had seen of waiting transactions is forgotten: check those again.
     ///
     /// # Errors
     /// The database cannot be read, or its record of the last block is damaged.
@@ -234,10 +270,11 @@ impl App {
         let (block, app_hash) = decode_record(&record).ok_or(AppError::Damaged)?;
         let mut check = self.check.lock();
         let mut committed = self.committed.write();
-        if committed.len() >= KEPT_STATES {
-            committed.pop_front();
-        }
-        committed.push_back(Committed { block: Arc::new(block), app_hash, snapshot: snapshot.clone() });
+        // States age by commits, not by heights, which tests that revert never leave: on disk, the oldest state keeps
+        // the room of all that was written since.
+        let ordinal = committed.back().map_or(0, |last| last.ordinal + 1);
+        committed.retain(|earlier| earlier.block.height < block.height && ordinal - earlier.ordinal < KEPT_STATES);
+        committed.push_back(Committed { block: Arc::new(block), app_hash, snapshot: snapshot.clone(), ordinal });
         drop(committed);
         *check = Some(Layers::new(snapshot));
         Ok(())
@@ -282,7 +319,11 @@ impl App {
     }
 
     fn runner<'a>(&'a self, block: &'a Arc<BlockInfo>, layers: &'a Layers, mode: ExecMode) -> Runner<'a> {
-        let ante = AnteOptions { min_gas_prices: &self.min_gas_prices, verified: &self.verified };
+        let ante = AnteOptions {
+            min_gas_prices: &self.min_gas_prices,
+            verified: &self.verified,
+            impersonated: &self.impersonated,
+        };
         Runner { router: &self.router, block, layers, mode, block_gas_used: 0, ante }
     }
 }

@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::{AppStateError, number};
 
 /// Accounts and their parameters.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default)]
 pub struct AuthState {
     /// The module's parameters.
     pub params: Params,

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use super::AppStateError;
 
 /// Balances and denominations.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default)]
 pub struct BankState {
     /// Whether a denomination without a switch of its own may be sent.
     pub default_send_enabled: bool,

@@ -116,6 +116,7 @@ impl Mempool {
             inner.bytes += tx.len();
             inner.queue.push_back(Waiting { tx: tx.to_vec(), hash, listener });
         } else {
+            crate::tx::log::refused(tx, &hash, &result);
             inner.seen.remove(&hash);
         }
         Ok(result)
@@ -176,8 +177,10 @@ impl Mempool {
         let mut waiting = std::mem::take(&mut self.inner.lock().queue);
         let mut dropped = Vec::new();
         waiting.retain(|one| {
-            let holds = recheck(&one.tx).code == 0;
+            let result = recheck(&one.tx);
+            let holds = result.code == 0;
             if !holds {
+                crate::tx::log::refused(&one.tx, &one.hash, &result);
                 dropped.push((one.hash, one.tx.len()));
             }
             holds
@@ -191,6 +194,18 @@ impl Mempool {
         for hash in failed {
             inner.seen.remove(hash);
         }
+        Ok(())
+    }
+
+    /// Makes the step back to an earlier block: `revert` runs while nothing is checked, then what waits is thrown out
+    /// and what was seen is forgotten, since the very same transactions hold once more.
+    ///
+    /// # Errors
+    /// What `revert` says.
+    pub fn reset<E>(&self, revert: impl FnOnce() -> Result<(), E>) -> Result<(), E> {
+        let _gate = self.gate.lock();
+        revert()?;
+        *self.inner.lock() = Inner::default();
         Ok(())
     }
 

@@ -7,20 +7,23 @@ use std::{
 };
 
 use tendermint_proto::v0_38::abci::TxResult;
-use tokio::sync::oneshot;
 
 use super::{
     ChainError, CommittedBlock, Included, Mining, Shared, Tip,
     block::{self, Parent},
+    control::{Command, ControlError, Moment, Progress},
     mempool::Waiting,
     record::{self, BlockRecord},
+    snapshots::Snapshots,
     validator::Validator,
 };
 use crate::{
     app::{App, AppError, BlockInfo},
-    clock::{ClockError, Nanos},
+    clock::Nanos,
+    error::ExecError,
     genesis_doc::GenesisDoc,
     index,
+    modules::bank::{self, Coin},
     store::{Db, Snapshot, StoreError, WriteBatch},
 };
 
@@ -36,44 +39,6 @@ pub enum ProductionError {
     /// The database.
     #[error(transparent)]
     Store(#[from] StoreError),
-}
-
-/// Why the chain does not do as told.
-#[derive(Debug, Clone, thiserror::Error)]
-pub enum ControlError {
-    /// The clock cannot be set so.
-    #[error(transparent)]
-    Clock(#[from] ClockError),
-    /// It has stopped.
-    #[error("the chain has stopped: {0}")]
-    Stopped(String),
-}
-
-/// The target of a warp, a jump in time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Moment {
-    /// That much later than now.
-    By(Duration),
-    /// To a moment later than the last block.
-    To(Nanos),
-}
-
-/// Height and time of the chain after a command.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Progress {
-    /// The height of the last block.
-    pub height: u64,
-    /// The time of the last block.
-    pub block_time: Nanos,
-    /// The time the next block would have now.
-    pub now: Nanos,
-}
-
-pub(super) enum Command {
-    Wake,
-    Mine { blocks: u64, spacing: Option<Duration>, reply: oneshot::Sender<Result<Progress, ControlError>> },
-    Warp { moment: Moment, mine: bool, reply: oneshot::Sender<Result<Progress, ControlError>> },
-    Stop,
 }
 
 /// Makes sure that the database holds a genesis and a first block, and that they are those of the wanted chain where its
@@ -120,10 +85,19 @@ fn first_block(db: &Db, app: &App, genesis: &GenesisDoc, validator: &Validator) 
     let app_hash = app.last().map(|(_, hash)| hash.to_vec()).unwrap_or_default();
     let parent = Parent::genesis(genesis.initial_height, app_hash);
     let time = genesis.genesis_time;
-    let executed = execute(app, &db.snapshot()?, &genesis.chain_id, validator, &parent, time, Vec::new())?;
+    let executed = execute(app, &db.snapshot()?, &genesis.chain_id, validator, &parent, time, Content::default())?;
     db.commit(executed.batch)?;
     app.committed()?;
     Ok(())
+}
+
+/// What a block is to do.
+#[derive(Default)]
+struct Content<'a> {
+    /// Transactions with their hashes.
+    txs: Vec<(Vec<u8>, [u8; 32])>,
+    /// An address, and what it is to hold.
+    balance: Option<(&'a [u8], &'a Coin)>,
 }
 
 struct Executed {
@@ -139,7 +113,7 @@ fn execute(
     validator: &Validator,
     parent: &Parent,
     time: Nanos,
-    txs: Vec<(Vec<u8>, [u8; 32])>,
+    Content { txs, balance }: Content<'_>,
 ) -> Result<Executed, ProductionError> {
     let height = parent.height + 1;
     app.begin_block(BlockInfo {
@@ -148,6 +122,9 @@ fn execute(
         time_nanos: u64::try_from(time.0).unwrap_or_default(),
         proposer: validator.address().to_vec(),
     })?;
+    if let Some((owner, coin)) = balance {
+        app.amend_block(|ctx| bank::overwrite_balance(ctx, owner, coin))?;
+    }
     let results = txs.iter().map(|(tx, _)| app.deliver_tx(tx)).collect::<Result<Vec<_>, _>>()?;
     let outcome = app.end_block()?;
 
@@ -187,21 +164,22 @@ fn execute(
 pub(super) struct Producer {
     shared: Arc<Shared>,
     commands: mpsc::Receiver<Command>,
+    snapshots: Snapshots,
 }
 
 impl Producer {
     pub(super) fn new(shared: Arc<Shared>, commands: mpsc::Receiver<Command>) -> Self {
-        Self { shared, commands }
+        Self { shared, commands, snapshots: Snapshots::default() }
     }
 
     /// Produces blocks until told to stop or until a block fails.
-    pub(super) fn run(self) {
+    pub(super) fn run(mut self) {
         if let Err(error) = self.produce_until_stopped() {
             self.shared.stop(error.to_string());
         }
     }
 
-    fn produce_until_stopped(&self) -> Result<(), ProductionError> {
+    fn produce_until_stopped(&mut self) -> Result<(), ProductionError> {
         let mut ticker = Ticker::default();
         loop {
             let mining = *self.shared.mining.lock();
@@ -238,7 +216,7 @@ impl Producer {
     }
 
     /// Whether production ends.
-    fn obey(&self, command: Command) -> Result<bool, ProductionError> {
+    fn obey(&mut self, command: Command) -> Result<bool, ProductionError> {
         match command {
             Command::Wake => {}
             Command::Stop => return Ok(true),
@@ -252,6 +230,16 @@ impl Producer {
                 if answer.is_ok() && mine {
                     self.produce(None)?;
                 }
+                let _ = reply.send(answer.map(|()| self.progress()));
+            }
+            Command::SetBalance { owner, coin, reply } => {
+                let _ = reply.send(self.set_balance(&owner, &coin)?);
+            }
+            Command::Snapshot { reply } => {
+                let _ = reply.send(self.snapshots.take(&self.shared)?);
+            }
+            Command::Revert { id, reply } => {
+                let answer = self.snapshots.revert(&self.shared, id)?;
                 let _ = reply.send(answer.map(|()| self.progress()));
             }
         }
@@ -280,25 +268,46 @@ impl Producer {
         Ok(())
     }
 
+    fn set_balance(&self, owner: &[u8], coin: &Coin) -> Result<Result<Progress, ControlError>, ProductionError> {
+        // Tried first, since a block that fails stops the chain.
+        match self.shared.app.inspect(|ctx| bank::overwrite_balance(ctx, owner, coin)) {
+            Err(AppError::Exec(ExecError::Sdk(refusal))) => return Ok(Err(ControlError::Balance(refusal.log))),
+            tried => tried?,
+        }
+        self.produce_with(None, Vec::new(), Some((owner, coin)))?;
+        tracing::info!(address = %crate::address::encode(owner), "balance set to {coin}");
+        Ok(Ok(self.progress()))
+    }
+
     fn progress(&self) -> Progress {
         let tip = self.shared.tip.read().block.clone();
         Progress { height: tip.height(), block_time: tip.time(), now: self.shared.clock.lock().now(Nanos::wall()) }
     }
 
-    /// Produces the next block: executes what waits, commits it with the state in one batch, and tells everybody.
+    /// Produces the next block, of what waits.
     fn produce(&self, time: Option<Nanos>) -> Result<(), ProductionError> {
+        self.produce_with(time, self.shared.mempool.take(MAX_TX_BYTES), None)
+    }
+
+    /// Executes a block, commits it with the state in one batch, and tells everybody.
+    fn produce_with(
+        &self,
+        time: Option<Nanos>,
+        waiting: Vec<Waiting>,
+        balance: Option<(&[u8], &Coin)>,
+    ) -> Result<(), ProductionError> {
         let shared = &*self.shared;
         let tip = shared.tip.read().clone();
         let (time, offset) = {
             let clock = shared.clock.lock();
             (time.unwrap_or_else(|| clock.now(Nanos::wall())), clock.offset())
         };
-        let waiting = shared.mempool.take(MAX_TX_BYTES);
         let (txs, listeners): (Vec<_>, Vec<_>) =
             waiting.into_iter().map(|Waiting { tx, hash, listener }| ((tx, hash), listener)).unzip();
         let parent = tip.block.as_parent();
+        let content = Content { txs, balance };
         let mut executed =
-            execute(&shared.app, &tip.snapshot, &shared.genesis.chain_id, &shared.validator, &parent, time, txs)?;
+            execute(&shared.app, &tip.snapshot, &shared.genesis.chain_id, &shared.validator, &parent, time, content)?;
         record::write_clock_offset(&mut executed.batch, offset);
 
         let block = executed.block;
@@ -322,6 +331,11 @@ impl Producer {
             |tx| shared.app.recheck_tx(tx),
         )?;
         tracing::info!(height = parent.height + 1, txs = block.txs.len(), time = time.rfc3339(), "block");
+        for (tx, hash) in block.txs.iter().zip(&block.hashes) {
+            if let Some(result) = &tx.result {
+                crate::tx::log::delivered(&tx.tx, hash, result);
+            }
+        }
 
         let block = Arc::new(block);
         for (index, listener) in listeners.into_iter().enumerate() {
@@ -350,7 +364,7 @@ impl Ticker {
         };
         if interval != self.interval {
             self.interval = interval;
-            self.next = interval.map(|interval| Instant::now() + interval);
+            self.next = interval.and_then(|interval| Instant::now().checked_add(interval));
         }
         self.next
     }

@@ -93,6 +93,24 @@ impl GasKv {
         self.range(Some(prefix), end.as_deref(), order)
     }
 
+    /// What `read` makes of each entry under `prefix`, in ascending order; it gets the key without the prefix.
+    ///
+    /// # Errors
+    /// Out of gas, or what `read` says.
+    pub fn collect<T>(
+        &self,
+        prefix: &[u8],
+        mut read: impl FnMut(&[u8], &Bytes) -> Result<T, ExecError>,
+    ) -> Result<Vec<T>, ExecError> {
+        let mut entries = self.prefix(prefix, Order::Ascending)?;
+        let mut all = Vec::new();
+        while let Some((key, value)) = entries.current() {
+            all.push(read(&key[prefix.len()..], value)?);
+            entries.advance()?;
+        }
+        Ok(all)
+    }
+
     fn per_byte(&self, price: u64, length: usize) -> u64 {
         price.saturating_mul(length as u64)
     }

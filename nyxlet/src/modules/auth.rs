@@ -11,7 +11,7 @@ pub use account::{Account, secp256k1_key};
 use crate::{
     address,
     app::{Context, Genesis, Module},
-    app_state::AuthState,
+    app_state::{AppState, AuthState},
     error::{ExecError, ExecResult, Root},
     store::StoreKey,
 };
@@ -179,6 +179,14 @@ impl Module for Auth {
 
     fn query(&self, ctx: &Context, path: &str, request: &[u8]) -> Option<ExecResult<Vec<u8>>> {
         query::answer(ctx, path.strip_prefix("/cosmos.auth.v1beta1.Query/")?, request)
+    }
+
+    fn export(&self, ctx: &Context, state: &mut AppState) -> ExecResult<()> {
+        let kv = ctx.kv(StoreKey::Auth);
+        let mut accounts = kv.collect(&[ACCOUNT_PREFIX], |_, stored| Ok(Account::decode(stored)?.exported()))?;
+        accounts.sort_by_key(|account| account.number);
+        state.auth = AuthState { params: params(ctx)?, accounts };
+        Ok(())
     }
 
     fn init_genesis(&self, ctx: &Context, genesis: &Genesis) -> ExecResult<()> {

@@ -10,11 +10,12 @@ use cosmos_sdk_proto::Any;
 
 pub use super::coins::Coin;
 pub use msg::require_send_enabled;
-pub use send::{burn_coins, mint_coins, send_coins, send_to_module};
+pub use send::{burn_coins, mint_coins, overwrite_balance, send_coins, send_to_module};
 pub use state::{all_balances, balance, supply};
 
 use crate::{
     app::{Context, Genesis, Module},
+    app_state::AppState,
     error::{ExecResult, SdkError},
     tx::Fields,
 };
@@ -55,6 +56,11 @@ impl Module for Bank {
 
     fn query(&self, ctx: &Context, path: &str, request: &[u8]) -> Option<ExecResult<Vec<u8>>> {
         query::answer(ctx, path.strip_prefix("/cosmos.bank.v1beta1.Query/")?, request)
+    }
+
+    fn export(&self, ctx: &Context, state: &mut AppState) -> ExecResult<()> {
+        state.bank = genesis::export(ctx)?;
+        Ok(())
     }
 
     fn init_genesis(&self, ctx: &Context, genesis: &Genesis) -> ExecResult<()> {

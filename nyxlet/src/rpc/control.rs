@@ -1,66 +1,94 @@
-//! The methods that drive a development chain: mining, time, the rhythm of blocks.
-//!
-//! - `nyxlet_mine {blocks, interval}`: produces blocks now; with an interval (seconds) each is that much later than
-//!   the one before.
-//! - `nyxlet_warp {seconds}` or `{to}`: moves the clock and produces a block at the new time; `to` is an RFC 3339 text
-//!   or seconds since 1970.
-//! - `nyxlet_setBlockTime {time}`: the next block, whenever it comes, has this time or a later one.
-//! - `nyxlet_setInterval {seconds}`: a block every so many seconds from now on, 0 for blocks on demand.
-//! - `nyxlet_status {}`: where the chain and its clock stand.
+//! The methods that drive a development chain: blocks, time, snapshots, balances, signatures. The crate's README says
+//! what each does.
 
-use std::{sync::Arc, time::Duration};
+use std::{str::FromStr, time::Duration};
 
-use futures::FutureExt as _;
 use serde_json::json;
 
 use super::{
     Rpc,
-    jsonrpc::{Answer, Begun, RpcError, answer},
+    jsonrpc::{Answer, RpcError, answer},
     params::Params,
 };
 use crate::{
+    app_state,
     chain::{Chain, ControlError, Mining, Moment, Progress},
     clock::Nanos,
+    config::DENOMS,
+    modules::bank::Coin,
+    tx::Impersonated,
 };
 
 /// The most blocks of one call.
 const MOST_BLOCKS: u64 = 100_000;
 
-pub(super) fn mine(rpc: &Arc<Rpc>, params: &Params<'_>) -> Begun {
-    let wanted = count(params, "blocks").and_then(|blocks| Ok((blocks, duration(params, "interval")?)));
-    later(rpc, wanted, |chain, (blocks, spacing)| async move { chain.mine(blocks, spacing).await })
+pub(super) fn mine(rpc: &Rpc, params: &Params<'_>) -> Answer {
+    let blocks = whole(params, "blocks")?.unwrap_or(1);
+    if blocks > MOST_BLOCKS {
+        return Err(give(&format!("at most {MOST_BLOCKS} blocks in one call")));
+    }
+    progress(rpc.chain.mine(blocks, duration(params, "interval")?))
 }
 
-pub(super) fn warp(rpc: &Arc<Rpc>, params: &Params<'_>) -> Begun {
-    let wanted = match (duration(params, "seconds"), moment(params, "to")) {
-        (Err(error), _) | (_, Err(error)) => Err(error),
-        (Ok(Some(by)), Ok(None)) => Ok(Moment::By(by)),
-        (Ok(None), Ok(Some(to))) => Ok(Moment::To(to)),
-        _ => Err(RpcError::invalid_params(
-            "give either seconds (how far) or to (an RFC 3339 time or seconds since 1970)",
-        )),
+pub(super) fn warp(rpc: &Rpc, params: &Params<'_>) -> Answer {
+    let target = match (duration(params, "seconds")?, moment(params, "to")?) {
+        (Some(by), None) => Moment::By(by),
+        (None, Some(to)) => Moment::To(to),
+        _ => return Err(give("either seconds (how far) or to (an RFC 3339 time or seconds since 1970)")),
     };
-    later(rpc, wanted, |chain, moment| async move { chain.warp(moment).await })
+    progress(rpc.chain.warp(target))
 }
 
-pub(super) fn set_block_time(rpc: &Arc<Rpc>, params: &Params<'_>) -> Begun {
-    let missing = || RpcError::invalid_params("give time (an RFC 3339 time or seconds since 1970)");
-    let wanted = moment(params, "time").and_then(|time| time.ok_or_else(missing));
-    later(rpc, wanted, |chain, time| async move { chain.set_time(Moment::To(time)).await })
+pub(super) fn set_block_time(rpc: &Rpc, params: &Params<'_>) -> Answer {
+    let time = moment(params, "time")?.ok_or_else(|| give("time (an RFC 3339 time or seconds since 1970)"))?;
+    progress(rpc.chain.set_time(Moment::To(time)))
 }
 
-pub(super) fn set_interval(rpc: &Arc<Rpc>, params: &Params<'_>) -> Begun {
-    let missing = || RpcError::invalid_params("give seconds between blocks, 0 for blocks on demand");
-    let seconds = match duration(params, "seconds").and_then(|seconds| seconds.ok_or_else(missing)) {
-        Ok(seconds) => seconds,
-        Err(error) => return Begun::Done(Err(error)),
-    };
+pub(super) fn set_interval(rpc: &Rpc, params: &Params<'_>) -> Answer {
+    let seconds = duration(params, "seconds")?.ok_or_else(|| give("seconds between blocks, 0 for blocks on demand"))?;
     rpc.chain.set_mining(if seconds.is_zero() { Mining::OnDemand } else { Mining::Interval(seconds) });
-    Begun::Done(state(&rpc.chain))
+    state(&rpc.chain)
 }
 
-pub(super) fn status(rpc: &Arc<Rpc>, _: &Params<'_>) -> Begun {
-    Begun::Done(state(&rpc.chain))
+pub(super) fn snapshot(rpc: &Rpc, _: &Params<'_>) -> Answer {
+    answer(&obeyed(rpc.chain.snapshot())?.to_string())
+}
+
+pub(super) fn revert(rpc: &Rpc, params: &Params<'_>) -> Answer {
+    let id = whole(params, "id")?.ok_or_else(|| give("id (what nyxlet_snapshot answered)"))?;
+    progress(rpc.chain.revert(id))
+}
+
+pub(super) fn set_balance(rpc: &Rpc, params: &Params<'_>) -> Answer {
+    let owner = address(params)?;
+    let amount = whole(params, "amount")?.ok_or_else(|| give("amount (base units: 1000000 unym are 1 NYM)"))?;
+    let denom = params.raw("denom").map_or(DENOMS[0], unquote);
+    // `nym` is a valid denom, too, but one that pays for nothing.
+    if let Some(base) = DENOMS.iter().find(|base| base[1..].eq_ignore_ascii_case(denom)) {
+        return Err(give(&format!("the amount in {base}: 1000000 of them are 1 {denom}")));
+    }
+    progress(rpc.chain.set_balance(owner, Coin::new(amount, denom)))
+}
+
+pub(super) fn impersonate(rpc: &Rpc, params: &Params<'_>) -> Answer {
+    if !rpc.chain.app().impersonated().add(&address(params)?) {
+        let most = Impersonated::MOST;
+        return Err(RpcError::internal(format!("{most} accounts are impersonated already; stop some first")));
+    }
+    answer(&json!({}))
+}
+
+pub(super) fn stop_impersonating(rpc: &Rpc, params: &Params<'_>) -> Answer {
+    rpc.chain.app().impersonated().remove(&address(params)?);
+    answer(&json!({}))
+}
+
+pub(super) fn dump_state(rpc: &Rpc, _: &Params<'_>) -> Answer {
+    app_state::dump(rpc.chain.app()).map_err(RpcError::internal)
+}
+
+pub(super) fn status(rpc: &Rpc, _: &Params<'_>) -> Answer {
+    state(&rpc.chain)
 }
 
 fn state(chain: &Chain) -> Answer {
@@ -81,46 +109,45 @@ fn state(chain: &Chain) -> Answer {
         "mining": mode,
         "interval_seconds": interval.as_secs_f64(),
         "waiting_txs": waiting.to_string(),
+        "impersonated": chain.app().impersonated().list(),
         "version": env!("CARGO_PKG_VERSION"),
     }))
 }
 
-/// Runs a command that the block thread answers.
-fn later<T, F>(
-    rpc: &Arc<Rpc>,
-    wanted: Result<T, RpcError>,
-    command: impl FnOnce(Chain, T) -> F + Send + 'static,
-) -> Begun
-where
-    T: Send + 'static,
-    F: Future<Output = Result<Progress, ControlError>> + Send + 'static,
-{
-    let wanted = match wanted {
-        Ok(wanted) => wanted,
-        Err(error) => return Begun::Done(Err(error)),
-    };
-    let chain = rpc.chain.clone();
-    let answered = async move {
-        let progress = command(chain, wanted).await.map_err(RpcError::internal)?;
-        answer(&json!({
-            "height": progress.height.to_string(),
-            "block_time": progress.block_time.rfc3339(),
-            "now": progress.now.rfc3339(),
-        }))
-    };
-    Begun::Later(answered.boxed())
+fn progress(command: impl Future<Output = Result<Progress, ControlError>>) -> Answer {
+    let progress = obeyed(command)?;
+    answer(&json!({
+        "height": progress.height.to_string(),
+        "block_time": progress.block_time.rfc3339(),
+        "now": progress.now.rfc3339(),
+    }))
+}
+
+/// Waits here and now, so that what follows in a batch comes after the command.
+fn obeyed<T>(command: impl Future<Output = Result<T, ControlError>>) -> Result<T, RpcError> {
+    tokio::runtime::Handle::current().block_on(command).map_err(RpcError::internal)
+}
+
+fn give(what: &str) -> RpcError {
+    RpcError::invalid_params(format!("give {what}"))
 }
 
 fn unquote(text: &str) -> &str {
     text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(text)
 }
 
-/// How many blocks, 1 by default.
-fn count(params: &Params<'_>, name: &str) -> Result<u64, RpcError> {
-    let Some(text) = params.raw(name) else { return Ok(1) };
-    unquote(text).parse().ok().filter(|blocks| *blocks <= MOST_BLOCKS).ok_or_else(|| {
-        RpcError::invalid_params(format!("{name} must be a whole number up to {MOST_BLOCKS}, got {text}"))
+fn address(params: &Params<'_>) -> Result<Vec<u8>, RpcError> {
+    let text = params.raw("address").ok_or_else(|| give("address (n1…)"))?;
+    crate::wasm::account::decode(unquote(text)).map_err(|error| {
+        RpcError::invalid_params(format!("{error}; give the address of an account or a contract (n1…)"))
     })
+}
+
+/// A whole number, bare or as a text.
+fn whole<T: FromStr>(params: &Params<'_>, name: &str) -> Result<Option<T>, RpcError> {
+    let Some(text) = params.raw(name) else { return Ok(None) };
+    let wrong = |_| RpcError::invalid_params(format!("{name} must be a whole number in decimal digits; got {text}"));
+    unquote(text).parse().map(Some).map_err(wrong)
 }
 
 /// Seconds, whole or with a fraction.

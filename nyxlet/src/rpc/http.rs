@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use axum::{
-    Router,
+    Extension, Router,
     body::{Body, Bytes},
     extract::{Request, State, WebSocketUpgrade},
     http::{HeaderValue, Method, StatusCode, header},
@@ -26,8 +26,8 @@ use tower_http::cors::{Any, CorsLayer};
 
 use super::{
     Rpc,
+    caller::{Caller, Peer},
     jsonrpc::{self, Begun, RpcError, URI_ID},
-    params::Params,
     routes,
     slow_client::WriteDeadline,
     websocket,
@@ -46,9 +46,9 @@ pub(super) async fn accept(listener: TcpListener, rpc: Arc<Rpc>, mut stop: watch
     let mut connections = JoinSet::new();
     loop {
         let Ok(permit) = rpc.connections.clone().acquire_owned().await else { return };
-        let stream = tokio::select! {
+        let (stream, peer) = tokio::select! {
             accepted = listener.accept() => match accepted {
-                Ok((stream, _)) => stream,
+                Ok(accepted) => accepted,
                 Err(error) => {
                     // Out of file descriptors, or a connection that ended before it began.
                     tracing::warn!(%error, "a connection was not accepted");
@@ -62,7 +62,7 @@ pub(super) async fn accept(listener: TcpListener, rpc: Arc<Rpc>, mut stop: watch
         if let Err(error) = stream.set_nodelay(true) {
             tracing::debug!(%error, "no TCP_NODELAY");
         }
-        let service = TowerToHyperService::new(router.clone());
+        let service = TowerToHyperService::new(router.clone().layer(Extension(Peer(peer.ip()))));
         connections.spawn(async move {
             let io = TokioIo::new(WriteDeadline::new(stream, patience));
             let served = http1::Builder::new()
@@ -82,7 +82,7 @@ pub(super) async fn accept(listener: TcpListener, rpc: Arc<Rpc>, mut stop: watch
 }
 
 /// POST of JSON-RPC; a list of methods for a browser.
-async fn root(State(rpc): State<Arc<Rpc>>, request: Request) -> Response {
+async fn root(State(rpc): State<Arc<Rpc>>, caller: Caller, request: Request) -> Response {
     let (body, _permit) = match read_body(&rpc, request).await {
         Ok(body) => body,
         Err(error) => return error_page(StatusCode::BAD_REQUEST, None, error),
@@ -90,7 +90,7 @@ async fn root(State(rpc): State<Arc<Rpc>>, request: Request) -> Response {
     if body.is_empty() {
         return ([(header::CONTENT_TYPE, "text/html")], routes::list(rpc.address)).into_response();
     }
-    match answer_body(rpc, body).await {
+    match answer_body(rpc, caller, body).await {
         Ok(None) => StatusCode::OK.into_response(),
         Ok(Some(json)) => json_page(StatusCode::OK, json),
         Err((status, error)) => error_page(status, None, error),
@@ -98,7 +98,7 @@ async fn root(State(rpc): State<Arc<Rpc>>, request: Request) -> Response {
 }
 
 /// The answers to a body of JSON-RPC; `None` when it holds notifications only.
-async fn answer_body(rpc: Arc<Rpc>, body: Bytes) -> Result<Option<String>, (StatusCode, RpcError)> {
+async fn answer_body(rpc: Arc<Rpc>, caller: Caller, body: Bytes) -> Result<Option<String>, (StatusCode, RpcError)> {
     // Checks of transactions and queries take processor time: off the threads that serve sockets.
     let working = rpc.clone();
     let begun = tokio::task::spawn_blocking(move || {
@@ -113,7 +113,7 @@ async fn answer_body(rpc: Arc<Rpc>, body: Bytes) -> Result<Option<String>, (Stat
         }
         let answers = requests.into_iter().filter_map(|request| {
             let id = request.id?;
-            Some((id, routes::begin(&working, &request.method, request.params)))
+            Some((id, routes::begin(&working, caller, &request.method, request.params)))
         });
         Ok(answers.collect::<Vec<_>>())
     })
@@ -132,7 +132,11 @@ async fn answer_body(rpc: Arc<Rpc>, body: Bytes) -> Result<Option<String>, (Stat
 }
 
 /// `/method?param=value`.
-async fn uri(State(rpc): State<Arc<Rpc>>, request: Request) -> Response {
+async fn uri(State(rpc): State<Arc<Rpc>>, caller: Caller, request: Request) -> Response {
+    if ["/cosmos/", "/cosmwasm/"].iter().any(|rest| request.uri().path().starts_with(rest)) {
+        let advice = "nyxlet serves CometBFT's RPC only, no REST and no gRPC: ask through abci_query, as CosmJS does\n";
+        return (StatusCode::NOT_FOUND, advice).into_response();
+    }
     let Some(method) = routes::find(request.uri().path().trim_start_matches('/')) else {
         return (StatusCode::NOT_FOUND, "404 page not found\n").into_response();
     };
@@ -150,12 +154,9 @@ async fn uri(State(rpc): State<Arc<Rpc>>, request: Request) -> Response {
             Err(error) => return error_page(StatusCode::BAD_REQUEST, None, error),
         }
     }
-    let begun = tokio::task::spawn_blocking(move || {
-        let params = Params::from_uri(method.params, &query);
-        routes::begin_method(&rpc, method, &params)
-    })
-    .await
-    .unwrap_or_else(|error| Begun::Done(Err(RpcError::internal(error))));
+    let begun = tokio::task::spawn_blocking(move || routes::begin_uri(&rpc, caller, method, &query))
+        .await
+        .unwrap_or_else(|error| Begun::Done(Err(RpcError::internal(error))));
     let answer = match begun {
         Begun::Done(answer) => answer,
         Begun::Later(answer) => answer.await,
@@ -164,14 +165,14 @@ async fn uri(State(rpc): State<Arc<Rpc>>, request: Request) -> Response {
     json_page(status, jsonrpc::Response::new(Some(URI_ID), answer).to_json())
 }
 
-async fn upgrade(State(rpc): State<Arc<Rpc>>, upgrade: WebSocketUpgrade) -> Response {
+async fn upgrade(State(rpc): State<Arc<Rpc>>, caller: Caller, upgrade: WebSocketUpgrade) -> Response {
     // The connection's own permit goes back when the websocket takes over.
     let Ok(permit) = rpc.connections.clone().try_acquire_owned() else {
         return (StatusCode::SERVICE_UNAVAILABLE, "too many connections\n").into_response();
     };
     upgrade.max_message_size(rpc.limits.body_bytes).max_frame_size(rpc.limits.body_bytes).on_upgrade(
         move |socket| async move {
-            websocket::serve(rpc, socket).await;
+            websocket::serve(rpc, caller, socket).await;
             drop(permit);
         },
     )

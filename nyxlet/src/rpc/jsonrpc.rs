@@ -34,6 +34,10 @@ impl RpcError {
         Self { code: -32601, message: "Method not found", data: String::new() }
     }
 
+    pub(super) fn with_data(self, data: String) -> Self {
+        Self { data, ..self }
+    }
+
     pub(super) fn invalid_params(data: impl ToString) -> Self {
         Self { code: -32602, message: "Invalid params", data: data.to_string() }
     }

@@ -42,7 +42,7 @@ impl<'a> Params<'a> {
                         given.len()
                     )));
                 }
-                Ok(Self(names.iter().copied().zip(given.into_iter().map(|value| Value::Json(value.get()))).collect()))
+                Ok(Self::in_order(names, given))
             }
             _ => {
                 let shown: String = raw.chars().take(100).collect();
@@ -62,6 +62,32 @@ impl<'a> Params<'a> {
             }
         }
         Self(values)
+    }
+
+    /// The parameters of a control method. A node ignores names that it does not know; here a misspelt one would have
+    /// the chain do something else than it was told. An array may leave out the last ones.
+    pub(super) fn exactly_from_json(names: &[&'a str], raw: Option<&'a RawValue>) -> Result<Self, ParamError> {
+        let text = raw.map_or("[]", RawValue::get);
+        if let Ok(given) = serde_json::from_str::<Vec<&'a RawValue>>(text) {
+            if given.len() > names.len() {
+                return Err(format!("too many parameters; {}", takes(names)));
+            }
+            return Ok(Self::in_order(names, given));
+        }
+        let given: HashMap<String, &RawValue> = serde_json::from_str(text)
+            .map_err(|_| format!("params must be an object or an array; {}", takes(names)))?;
+        given.keys().try_for_each(|name| require_known(names, name))?;
+        Self::from_json(names, raw)
+    }
+
+    /// The same in the query of a GET request.
+    pub(super) fn exactly_from_uri(names: &[&'a str], query: &str) -> Result<Self, ParamError> {
+        url::form_urlencoded::parse(query.as_bytes()).try_for_each(|(name, _)| require_known(names, &name))?;
+        Ok(Self::from_uri(names, query))
+    }
+
+    fn in_order(names: &[&'a str], given: Vec<&'a RawValue>) -> Self {
+        Self(names.iter().copied().zip(given.into_iter().map(|value| Value::Json(value.get()))).collect())
     }
 
     /// A 64-bit integer: a JSON string, or plain digits in a GET request.
@@ -161,6 +187,14 @@ impl Value<'_> {
             Value::Uri(text) => text,
         }
     }
+}
+
+fn require_known(names: &[&str], name: &str) -> Result<(), ParamError> {
+    if names.contains(&name) { Ok(()) } else { Err(format!("unknown parameter '{}'; {}", shorten(name), takes(names))) }
+}
+
+fn takes(names: &[&str]) -> String {
+    format!("this method takes {}", if names.is_empty() { "none".to_owned() } else { names.join(", ") })
 }
 
 fn is_integer(text: &str) -> bool {

@@ -5,9 +5,11 @@ use std::{net::SocketAddr, sync::Arc};
 use serde_json::value::RawValue;
 
 use super::{
-    Rpc, blocks, control, info,
+    Rpc, blocks,
+    caller::Caller,
+    control, info,
     jsonrpc::{Begun, RpcError},
-    params::Params,
+    params::{ParamError, Params},
     query, txs,
 };
 
@@ -16,8 +18,10 @@ type Handler = fn(&Arc<Rpc>, &Params<'_>) -> Begun;
 /// A method.
 pub(super) struct Method {
     name: &'static str,
-    pub(super) params: &'static [&'static str],
+    params: &'static [&'static str],
     pub(super) websocket_only: bool,
+    /// What a control method does; `None` for those of a node.
+    control: Option<&'static str>,
     handler: Handler,
 }
 
@@ -29,11 +33,21 @@ macro_rules! now {
 }
 
 const fn method(name: &'static str, params: &'static [&'static str], handler: Handler) -> Method {
-    Method { name, params, websocket_only: false, handler }
+    Method { name, params, websocket_only: false, control: None, handler }
+}
+
+const fn control(name: &'static str, params: &'static [&'static str], does: &'static str, handler: Handler) -> Method {
+    Method { name, params, websocket_only: false, control: Some(does), handler }
 }
 
 const fn subscription(name: &'static str, params: &'static [&'static str]) -> Method {
-    Method { name, params, websocket_only: true, handler: |_, _| Begun::Done(Err(RpcError::method_not_found())) }
+    Method {
+        name,
+        params,
+        websocket_only: true,
+        control: None,
+        handler: |_, _| Begun::Done(Err(RpcError::method_not_found())),
+    }
 }
 
 static METHODS: &[Method] = &[
@@ -56,11 +70,27 @@ static METHODS: &[Method] = &[
     method("health", &[], now!(info::health)),
     method("net_info", &[], now!(info::net_info)),
     method("num_unconfirmed_txs", &[], now!(txs::num_unconfirmed)),
-    method("nyxlet_mine", &["blocks", "interval"], control::mine),
-    method("nyxlet_setBlockTime", &["time"], control::set_block_time),
-    method("nyxlet_setInterval", &["seconds"], control::set_interval),
-    method("nyxlet_status", &[], control::status),
-    method("nyxlet_warp", &["seconds", "to"], control::warp),
+    control("nyxlet_dumpState", &[], "the state, as --load-state reads it", now!(control::dump_state)),
+    control("nyxlet_impersonateAccount", &["address"], "take any signature for it", now!(control::impersonate)),
+    control("nyxlet_mine", &["blocks", "interval"], "blocks now, so many seconds apart", now!(control::mine)),
+    control("nyxlet_revert", &["id"], "go back to a snapshot, once", now!(control::revert)),
+    control(
+        "nyxlet_setBalance",
+        &["address", "amount", "denom"],
+        "in base units; unym by default",
+        now!(control::set_balance),
+    ),
+    control("nyxlet_setBlockTime", &["time"], "set the clock, without a block", now!(control::set_block_time)),
+    control("nyxlet_setInterval", &["seconds"], "between blocks; 0: on demand", now!(control::set_interval)),
+    control("nyxlet_snapshot", &[], "remember everything; gives an id", now!(control::snapshot)),
+    control("nyxlet_status", &[], "height, clock, mining, impersonated", now!(control::status)),
+    control(
+        "nyxlet_stopImpersonatingAccount",
+        &["address"],
+        "check its signatures again",
+        now!(control::stop_impersonating),
+    ),
+    control("nyxlet_warp", &["seconds", "to"], "a block that much later, or then", now!(control::warp)),
     method("status", &[], now!(info::status)),
     subscription("subscribe", &["query"]),
     method("tx", &["hash", "prove"], now!(txs::tx)),
@@ -76,20 +106,51 @@ pub(super) fn find(name: &str) -> Option<&'static Method> {
     METHODS.binary_search_by(|method| method.name.cmp(name)).ok().and_then(|at| METHODS.get(at))
 }
 
-/// Begins the answer to a JSON-RPC request.
-pub(super) fn begin(rpc: &Arc<Rpc>, name: &str, params: Option<&RawValue>) -> Begun {
+/// Begins the answer to a JSON-RPC request. Blocks the thread.
+pub(super) fn begin(rpc: &Arc<Rpc>, caller: Caller, name: &str, params: Option<&RawValue>) -> Begun {
     let Some(method) = find(name).filter(|method| !method.websocket_only) else {
-        return Begun::Done(Err(RpcError::method_not_found()));
+        return Begun::Done(Err(unknown(name)));
     };
-    match Params::from_json(method.params, params) {
-        Ok(params) => begin_method(rpc, method, &params),
-        Err(error) => Begun::Done(Err(RpcError::invalid_params(error))),
+    let params = match method.control {
+        Some(_) => Params::exactly_from_json(method.params, params),
+        None => Params::from_json(method.params, params),
+    };
+    begin_method(rpc, caller, method, params)
+}
+
+/// Begins the answer to `/method?query`. Blocks the thread.
+pub(super) fn begin_uri(rpc: &Arc<Rpc>, caller: Caller, method: &Method, query: &str) -> Begun {
+    let params = match method.control {
+        Some(_) => Params::exactly_from_uri(method.params, query),
+        None => Ok(Params::from_uri(method.params, query)),
+    };
+    begin_method(rpc, caller, method, params)
+}
+
+fn begin_method(rpc: &Arc<Rpc>, caller: Caller, method: &Method, params: Result<Params<'_>, ParamError>) -> Begun {
+    let admitted = if method.control.is_some() { caller.may_control() } else { Ok(()) };
+    match admitted.and(params.map_err(RpcError::invalid_params)) {
+        Ok(params) => (method.handler)(rpc, &params),
+        Err(error) => Begun::Done(Err(error)),
     }
 }
 
-/// Begins the answer of a method.
-pub(super) fn begin_method(rpc: &Arc<Rpc>, method: &Method, params: &Params<'_>) -> Begun {
-    (method.handler)(rpc, params)
+/// Who looks for a control method is told ours; everybody else what a node says.
+fn unknown(name: &str) -> RpcError {
+    if !["nyxlet_", "anvil_", "evm_", "hardhat_"].iter().any(|family| name.starts_with(family)) {
+        return RpcError::method_not_found();
+    }
+    let names: Vec<&str> = METHODS.iter().filter_map(|method| method.control.and(Some(method.name))).collect();
+    RpcError::method_not_found().with_data(format!("call one of {}", names.join(", ")))
+}
+
+/// The control methods for a help text: a line for each, with its parameters and what it does.
+pub fn control_methods() -> String {
+    let line = |method: &Method| {
+        let call = format!("{} {}", method.name, method.params.join(" "));
+        Some(format!("  {call:41}{}\n", method.control?))
+    };
+    METHODS.iter().filter_map(line).collect()
 }
 
 /// The page a browser gets.

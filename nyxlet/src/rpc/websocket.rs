@@ -11,6 +11,7 @@ use tokio::{
 
 use super::{
     Rpc,
+    caller::Caller,
     jsonrpc::{Answer, Begun, Id, Request, Response, RpcError, answer, parse_body},
     params::Params,
     routes, subscription,
@@ -42,7 +43,7 @@ enum Wanted {
 }
 
 /// Serves a websocket until the client goes.
-pub(super) async fn serve(rpc: Arc<Rpc>, mut socket: WebSocket) {
+pub(super) async fn serve(rpc: Arc<Rpc>, caller: Caller, mut socket: WebSocket) {
     let mut blocks = rpc.chain.subscribe();
     let mut subscriptions: Vec<Subscription> = Vec::new();
     let mut ping = interval_at(Instant::now() + PING, PING);
@@ -55,11 +56,11 @@ pub(super) async fn serve(rpc: Arc<Rpc>, mut socket: WebSocket) {
                 match message {
                     Some(Ok(Message::Text(text))) => {
                         let request = text.to_string();
-                        answer_request(&rpc, &mut socket, &mut subscriptions, request).await
+                        answer_request(&rpc, caller, &mut socket, &mut subscriptions, request).await
                     }
                     Some(Ok(Message::Binary(bytes))) => {
                         let request = String::from_utf8_lossy(&bytes).into_owned();
-                        answer_request(&rpc, &mut socket, &mut subscriptions, request).await
+                        answer_request(&rpc, caller, &mut socket, &mut subscriptions, request).await
                     }
                     Some(Ok(Message::Ping(_) | Message::Pong(_))) => Ok(()),
                     Some(Ok(Message::Close(_)) | Err(_)) | None => Err(Gone),
@@ -113,12 +114,13 @@ async fn cancel_all(
 
 async fn answer_request(
     rpc: &Arc<Rpc>,
+    caller: Caller,
     socket: &mut WebSocket,
     subscriptions: &mut Vec<Subscription>,
     request: String,
 ) -> Result<(), Gone> {
     let working = rpc.clone();
-    let wanted = tokio::task::spawn_blocking(move || understand(&working, &request)).await;
+    let wanted = tokio::task::spawn_blocking(move || understand(&working, caller, &request)).await;
     let response = match wanted.unwrap_or_else(|error| Wanted::Answer(None, Err(RpcError::internal(error)))) {
         Wanted::Nothing => return Ok(()),
         Wanted::Answer(id, answer) => Response::new(id, answer),
@@ -151,7 +153,7 @@ async fn answer_request(
     send(rpc, socket, &response).await
 }
 
-fn understand(rpc: &Arc<Rpc>, text: &str) -> Wanted {
+fn understand(rpc: &Arc<Rpc>, caller: Caller, text: &str) -> Wanted {
     let request = match parse_body(text) {
         Ok((mut requests, false)) => requests.pop(),
         Ok((_, true)) => {
@@ -175,7 +177,7 @@ fn understand(rpc: &Arc<Rpc>, text: &str) -> Wanted {
             Err(error) => Wanted::Answer(Some(id), Err(error)),
         },
         "unsubscribe_all" => Wanted::UnsubscribeAll(id),
-        method => Wanted::Wait(id, routes::begin(rpc, method, params)),
+        method => Wanted::Wait(id, routes::begin(rpc, caller, method, params)),
     }
 }
 

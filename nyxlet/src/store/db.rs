@@ -93,6 +93,42 @@ impl Db {
             Backend::Disk(db) => db.commit(batch),
         }
     }
+
+    /// Marks the last commit as one to come back to. Nothing is copied.
+    ///
+    /// # Errors
+    /// The database cannot be written.
+    pub fn savepoint(&self) -> Result<Savepoint, StoreError> {
+        Ok(Savepoint(match &self.0 {
+            Backend::Memory(db) => Saved::Memory(db.snapshot(), db.clone()),
+            Backend::Disk(db) => Saved::Disk(db.savepoint()?, db.clone()),
+        }))
+    }
+}
+
+/// A commit that its database can go back to. While it lives, what later commits replace keeps its room.
+pub struct Savepoint(Saved);
+
+enum Saved {
+    Memory(MemorySnapshot, Arc<MemoryDb>),
+    Disk(redb::Savepoint, Arc<DiskDb>),
+}
+
+impl Savepoint {
+    /// Undoes all later commits, in all tables, as atomically and durably as a commit. Later savepoints must not be
+    /// restored afterwards. [`Snapshot`]s stay what they are.
+    ///
+    /// # Errors
+    /// The database cannot be written; nothing is then undone.
+    pub fn restore(self) -> Result<(), StoreError> {
+        match self.0 {
+            Saved::Memory(saved, db) => {
+                db.restore(saved);
+                Ok(())
+            }
+            Saved::Disk(saved, db) => db.restore(saved),
+        }
+    }
 }
 
 /// Changes that are committed together. A later change of a key replaces an earlier one.

@@ -20,6 +20,10 @@ impl MemoryDb {
         MemorySnapshot { tables: self.tables.read().clone() }
     }
 
+    pub(super) fn restore(&self, saved: MemorySnapshot) {
+        *self.tables.write() = saved.tables;
+    }
+
     pub(super) fn commit(&self, batch: WriteBatch) {
         let mut tables = self.tables.write();
         for (table, key, value) in batch.changes() {

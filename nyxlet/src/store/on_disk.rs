@@ -5,7 +5,8 @@ use std::{collections::HashMap, path::Path};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use redb::{
-    Database, DatabaseError, Durability, ReadOnlyTable, ReadTransaction, ReadableDatabase, TableDefinition, TableError,
+    Database, DatabaseError, Durability, ReadOnlyTable, ReadTransaction, ReadableDatabase, Savepoint, TableDefinition,
+    TableError,
 };
 
 use super::db::{Order, RangeIter, StoreError, Table, WriteBatch, bounds};
@@ -35,6 +36,20 @@ impl DiskDb {
     pub(super) fn snapshot(&self) -> Result<DiskSnapshot, StoreError> {
         let transaction = self.database.begin_read().map_err(database)?;
         Ok(DiskSnapshot { transaction, tables: Mutex::default() })
+    }
+
+    pub(super) fn savepoint(&self) -> Result<Savepoint, StoreError> {
+        let transaction = self.database.begin_write().map_err(database)?;
+        let savepoint = transaction.ephemeral_savepoint().map_err(database)?;
+        transaction.abort().map_err(database)?;
+        Ok(savepoint)
+    }
+
+    pub(super) fn restore(&self, savepoint: Savepoint) -> Result<(), StoreError> {
+        let mut transaction = self.database.begin_write().map_err(database)?;
+        transaction.set_durability(Durability::Immediate).map_err(database)?;
+        transaction.restore_savepoint(&savepoint).map_err(database)?;
+        transaction.commit().map_err(database)
     }
 
     pub(super) fn commit(&self, batch: WriteBatch) -> Result<(), StoreError> {

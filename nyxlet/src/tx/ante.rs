@@ -3,7 +3,7 @@
 use cosmos_sdk_proto::{Any, cosmos::tx::v1beta1::SignerInfo};
 
 use super::{
-    Tx, fee, signature,
+    Impersonated, Tx, fee, signature,
     signature::{SignerData, VerifiedSignatures},
 };
 use crate::{
@@ -40,6 +40,8 @@ pub struct AnteOptions<'a> {
     pub min_gas_prices: &'a [(String, u128)],
     /// Signatures that were verified before.
     pub verified: &'a VerifiedSignatures,
+    /// Who needs no signature.
+    pub impersonated: &'a Impersonated,
 }
 
 /// Runs the checks. The context that comes back has the transaction's gas meter, also when they fail.
@@ -88,10 +90,11 @@ fn check(ctx: &mut Context, tx: &Tx, options: &AnteOptions<'_>) -> ExecResult<()
     require_short_memo(ctx, tx)?;
     pay_for_size(ctx, tx, &signers)?;
     fee::deduct(ctx, fee, &signers, options.min_gas_prices)?;
-    set_public_keys(ctx, tx, &signers)?;
+    let impersonated = options.impersonated.among(&signers);
+    set_public_keys(ctx, tx, &signers, &impersonated)?;
     require_few_signatures(ctx, tx)?;
-    pay_for_signatures(ctx, tx, &signers)?;
-    verify(ctx, tx, &signers, options.verified)?;
+    pay_for_signatures(ctx, tx, &signers, &impersonated)?;
+    verify(ctx, tx, &signers, &impersonated, options.verified)?;
     for signer in &signers {
         let mut account = require_account(ctx, signer)?;
         account.increment_sequence();
@@ -191,7 +194,7 @@ fn pay_for_size(ctx: &Context, tx: &Tx, signers: &[Vec<u8>]) -> ExecResult<()> {
 }
 
 /// Stores the public keys of accounts that sign for the first time.
-fn set_public_keys(ctx: &Context, tx: &Tx, signers: &[Vec<u8>]) -> ExecResult<()> {
+fn set_public_keys(ctx: &Context, tx: &Tx, signers: &[Vec<u8>], impersonated: &[&[u8]]) -> ExecResult<()> {
     let simulate = ctx.mode == ExecMode::Simulate;
     for (index, info) in tx.auth_info.signer_infos.iter().enumerate() {
         let signer = signer_at(signers, index)?;
@@ -200,6 +203,11 @@ fn set_public_keys(ctx: &Context, tx: &Tx, signers: &[Vec<u8>]) -> ExecResult<()
             None if simulate => simulation_key(),
             None => continue,
         };
+        if impersonated.contains(&signer) {
+            // Read for its gas. The key is anybody's: stored, it would own the account for good.
+            require_account(ctx, signer)?;
+            continue;
+        }
         if !simulate && signature::address_of(&key).as_deref() != Some(signer) {
             let address = address::encode(signer);
             let text = format!("pubKey does not match signer address {address} with signer index: {index}");
@@ -237,16 +245,17 @@ fn require_few_signatures(ctx: &Context, tx: &Tx) -> ExecResult<()> {
     Ok(())
 }
 
-fn pay_for_signatures(ctx: &Context, tx: &Tx, signers: &[Vec<u8>]) -> ExecResult<()> {
+fn pay_for_signatures(ctx: &Context, tx: &Tx, signers: &[Vec<u8>], impersonated: &[&[u8]]) -> ExecResult<()> {
     let params = auth::params(ctx)?;
     for index in 0..tx.auth_info.signer_infos.len() {
-        let account = require_account(ctx, signer_at(signers, index)?)?;
+        let signer = signer_at(signers, index)?;
+        let account = require_account(ctx, signer)?;
         let kind = account.public_key().map(|key| key.type_url.as_str());
         match kind {
             Some("/cosmos.crypto.secp256k1.PubKey") => {
                 ctx.gas.consume(params.sig_verify_cost_secp256k1, "ante verify: secp256k1")?;
             }
-            None if ctx.mode == ExecMode::Simulate => {
+            None if ctx.mode == ExecMode::Simulate || impersonated.contains(&signer) => {
                 ctx.gas.consume(params.sig_verify_cost_secp256k1, "ante verify: secp256k1")?;
             }
             Some("/cosmos.crypto.ed25519.PubKey") => {
@@ -261,7 +270,13 @@ fn pay_for_signatures(ctx: &Context, tx: &Tx, signers: &[Vec<u8>]) -> ExecResult
     Ok(())
 }
 
-fn verify(ctx: &Context, tx: &Tx, signers: &[Vec<u8>], verified: &VerifiedSignatures) -> ExecResult<()> {
+fn verify(
+    ctx: &Context,
+    tx: &Tx,
+    signers: &[Vec<u8>],
+    impersonated: &[&[u8]],
+    verified: &VerifiedSignatures,
+) -> ExecResult<()> {
     if tx.body.unordered {
         return Err(Root::NotSupported.wrap("unordered transactions are not enabled").into());
     }
@@ -272,13 +287,13 @@ fn verify(ctx: &Context, tx: &Tx, signers: &[Vec<u8>], verified: &VerifiedSignat
     }
     for (index, (info, signer)) in infos.iter().zip(signers).enumerate() {
         let account = require_account(ctx, signer)?;
-        let simulate = ctx.mode == ExecMode::Simulate;
+        let unsigned = ctx.mode == ExecMode::Simulate || impersonated.contains(&signer.as_slice());
         let key = account.public_key();
-        if !simulate && key.is_none() {
+        if !unsigned && key.is_none() {
             return Err(Root::InvalidPubKey.wrap("pubkey on account is not set").into());
         }
         require_sequence(info, &account)?;
-        if simulate || ctx.mode == ExecMode::Recheck {
+        if unsigned || ctx.mode == ExecMode::Recheck {
             continue;
         }
         if let Some(key) = key {

@@ -2,6 +2,9 @@
 #![allow(dead_code, reason = "each test file uses its own part")]
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+pub mod process;
+pub mod puppet;
+
 use std::{
     io::{Read as _, Write as _},
     net::{SocketAddr, TcpStream},
@@ -9,13 +12,15 @@ use std::{
 };
 
 use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use cosmos_sdk_proto::cosmos::bank::v1beta1::{QueryBalanceRequest, QueryBalanceResponse};
 use cosmrs::{
-    Coin,
+    Any, Coin,
     bank::MsgSend,
     crypto::secp256k1::SigningKey,
     tx::{Body, Fee, Msg as _, SignDoc, SignerInfo},
 };
 use nyxlet::mnemonic::{DerivedAccount, PUBLIC_MNEMONIC, derive_accounts};
+use prost::Message;
 use serde_json::{Value, json};
 
 /// The address and key of an account of the public mnemonic.
@@ -27,15 +32,20 @@ pub fn account(index: usize) -> DerivedAccount {
 /// A signed transfer of `amount` unym from one account of the public mnemonic, whose account number is its index, to
 /// another.
 pub fn transfer(chain_id: &str, from: usize, to: usize, amount: u128, sequence: u64) -> Vec<u8> {
-    let (sender, receiver) = (account(from), account(to));
-    let key = SigningKey::from_slice(sender.secret.as_slice()).unwrap();
-    let message = MsgSend {
-        from_address: sender.address.parse().unwrap(),
-        to_address: receiver.address.parse().unwrap(),
-        amount: vec![Coin::new(amount, "unym").unwrap()],
-    };
-    let body = Body::new(vec![message.to_any().unwrap()], "", 0_u32);
-    let fee = Fee::from_amount_and_gas(Coin::new(5_000, "unym").unwrap(), 200_000_u64);
+    signed(chain_id, from, sequence, send(&account(from).address, &account(to).address, amount), 200_000)
+}
+
+/// The message of a transfer of unym.
+pub fn send(from: &str, to: &str, amount: u128) -> Any {
+    let amount = vec![Coin::new(amount, "unym").unwrap()];
+    MsgSend { from_address: from.parse().unwrap(), to_address: to.parse().unwrap(), amount }.to_any().unwrap()
+}
+
+/// A message with the signature of an account of the public mnemonic, and the least fee for its gas, rounded down.
+pub fn signed(chain_id: &str, from: usize, sequence: u64, message: Any, gas: u64) -> Vec<u8> {
+    let key = SigningKey::from_slice(account(from).secret.as_slice()).unwrap();
+    let body = Body::new(vec![message], "", 0_u32);
+    let fee = Fee::from_amount_and_gas(Coin::new(u128::from(gas / 40), "unym").unwrap(), gas);
     let auth = SignerInfo::single_direct(Some(key.public_key()), sequence).auth_info(fee);
     let chain_id = chain_id.parse().unwrap();
     let document = SignDoc::new(&body, &auth, &chain_id, u64::try_from(from).unwrap()).unwrap();
@@ -98,4 +108,32 @@ pub fn commit(address: SocketAddr, tx: &[u8]) -> Value {
     let answer = call(address, "broadcast_tx_commit", json!({ "tx": BASE64.encode(tx) }));
     assert_eq!(answer["check_tx"]["code"], 0, "{answer}");
     answer
+}
+
+/// As [`commit`], of a transaction that must succeed.
+pub fn succeed(address: SocketAddr, tx: &[u8]) -> Value {
+    let answer = commit(address, tx);
+    assert_eq!(answer["tx_result"]["code"], 0, "{answer}");
+    answer
+}
+
+/// Why a JSON-RPC call fails that must fail.
+pub fn refusal(address: SocketAddr, method: &str, params: Value) -> String {
+    let answer = call_raw(address, method, params);
+    answer["error"]["data"].as_str().unwrap_or_else(|| panic!("{method}: {answer}")).to_owned()
+}
+
+/// The answer of a service after the block of this height; 0 is the last.
+pub fn query<T: Message + Default>(address: SocketAddr, path: &str, request: &impl Message, height: u64) -> T {
+    let params = json!({ "path": path, "data": hex::encode(request.encode_to_vec()), "height": height.to_string() });
+    let answer = call(address, "abci_query", params)["response"].take();
+    assert_eq!(answer["code"], 0, "{answer}");
+    T::decode(&BASE64.decode(answer["value"].as_str().unwrap_or_default()).unwrap()[..]).unwrap()
+}
+
+/// The unym of an address after the block of this height; 0 is the last.
+pub fn balance(address: SocketAddr, owner: &str, height: u64) -> u128 {
+    let request = QueryBalanceRequest { address: owner.into(), denom: "unym".into() };
+    let answer: QueryBalanceResponse = query(address, "/cosmos.bank.v1beta1.Query/Balance", &request, height);
+    answer.balance.unwrap().amount.parse().unwrap()
 }

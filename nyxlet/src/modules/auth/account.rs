@@ -11,7 +11,7 @@ use prost::{Message, Name};
 
 use crate::{
     address,
-    app_state::LoadedAccount,
+    app_state::{LoadedAccount, ModuleName},
     error::{ExecError, ExecResult},
 };
 
@@ -47,6 +47,17 @@ impl Account {
         };
         let module = account.module.as_ref().map(|module| (module.name.clone(), module.permissions.clone()));
         Self { base, module }
+    }
+
+    /// The account for another chain to load.
+    pub fn exported(self) -> LoadedAccount {
+        LoadedAccount {
+            address: self.base.address,
+            number: self.base.account_number,
+            sequence: self.base.sequence,
+            public_key: self.base.pub_key,
+            module: self.module.map(|(name, permissions)| ModuleName { name, permissions }),
+        }
     }
 
     /// Bech32 address.

@@ -1,4 +1,4 @@
-//! The bank at height 0.
+//! The bank at height 0, and as another chain can begin with it.
 
 use std::collections::BTreeMap;
 
@@ -7,12 +7,14 @@ use cosmos_sdk_proto::cosmos::bank::v1beta1::{DenomUnit, Metadata, Params};
 use super::{
     Coin,
     send::send_coins,
-    state::{balance, set_balance, set_metadata, set_params, set_send_enabled, set_supply},
+    state::{self, balance, set_balance, set_metadata, set_params, set_send_enabled, set_supply},
 };
 use crate::{
     address,
     app::{Context, Genesis},
+    app_state::{BankState, LoadedBalance},
     error::{ExecResult, Root},
+    store::StoreKey,
 };
 
 /// The account of what validators have bonded.
@@ -56,6 +58,22 @@ pub(super) fn write(ctx: &Context, genesis: &Genesis) -> ExecResult<()> {
             .iter()
             .try_for_each(|(base, display)| set_metadata(ctx, &metadata(base, display))),
     }
+}
+
+pub(super) fn export(ctx: &Context) -> ExecResult<BankState> {
+    let kv = ctx.kv(StoreKey::Bank);
+    let switches = kv.collect(&[state::SEND_ENABLED_PREFIX], |denom, on| Ok((state::text(denom)?, !on.is_empty())))?;
+    let balances = state::balances_of_all(ctx)?;
+    let balances = balances.chunk_by(|one, next| one.0 == next.0).map(|held| LoadedBalance {
+        address: address::encode(&held[0].0),
+        coins: held.iter().map(|(_, coin)| (coin.denom.clone(), coin.amount)).collect(),
+    });
+    Ok(BankState {
+        default_send_enabled: state::params(ctx)?.default_send_enabled,
+        send_enabled: switches.into_iter().collect(),
+        balances: balances.collect(),
+        metadata: kv.collect(&[state::METADATA_PREFIX], |_, stored| state::decode_metadata(stored))?,
+    })
 }
 
 /// The metadata of a denom with a display unit of 10^6 base units.

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     address,
     app::{Context, event},
-    error::{ExecError, ExecResult, Root},
+    error::{ExecError, ExecResult, Root, SdkError},
     modules::{auth, coins},
 };
 
@@ -68,6 +68,29 @@ pub fn burn_coins(ctx: &Context, module: &str, amount: &[Coin]) -> ExecResult<()
         set_supply(ctx, &coin.denom, rest)?;
     }
     ctx.events.emit(event("burn", [("burner", address::encode(&module)), ("amount", coins::text(amount))]));
+    Ok(())
+}
+
+/// Makes `coin` what an address holds of its denom, and gives it an account when it has none. The supply follows. No
+/// message leads here.
+///
+/// # Errors
+/// No denom, the address of a module, or the supply would not fit 128 bits.
+pub fn overwrite_balance(ctx: &Context, owner: &[u8], coin: &Coin) -> ExecResult<()> {
+    let refused = |reason: &str| ExecError::from(SdkError::unregistered(reason));
+    if !coins::is_denom(&coin.denom) {
+        return Err(refused("that is no denom; give one like unym"));
+    }
+    if auth::is_blocked(owner) {
+        return Err(refused("the address belongs to a module of the chain; choose another one"));
+    }
+    let of_others = supply(ctx, &coin.denom)?.saturating_sub(balance(ctx, owner, &coin.denom)?);
+    let sum =
+        of_others.checked_add(coin.amount).ok_or_else(|| refused("the supply would not fit 128 bits; give less"))?;
+    set_supply(ctx, &coin.denom, sum)?;
+    set_balance(ctx, owner, &coin.denom, coin.amount)?;
+    auth::create_if_absent(ctx, owner)?;
+    ctx.events.emit(event("set_balance", [("address", address::encode(owner)), ("amount", coin.to_string())]));
     Ok(())
 }
 

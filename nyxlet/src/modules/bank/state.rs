@@ -8,7 +8,7 @@ use super::Coin;
 use crate::{
     app::Context,
     error::{ExecError, ExecResult},
-    store::{Order, StoreKey},
+    store::StoreKey,
 };
 
 pub(super) const SUPPLY_PREFIX: u8 = 0;
@@ -32,14 +32,17 @@ pub fn balance(ctx: &Context, address: &[u8], denom: &str) -> ExecResult<u128> {
 /// # Errors
 /// Out of gas.
 pub fn all_balances(ctx: &Context, address: &[u8]) -> ExecResult<Vec<Coin>> {
-    let prefix = balances_prefix(address);
-    let mut iter = ctx.kv(StoreKey::Bank).prefix(&prefix, Order::Ascending)?;
-    let mut coins = Vec::new();
-    while let Some((key, value)) = iter.current() {
-        coins.push(Coin { denom: text(&key[prefix.len()..])?, amount: amount(value)? });
-        iter.advance()?;
-    }
-    Ok(coins)
+    let coin = |denom: &[u8], value: &Bytes| Ok(Coin { denom: text(denom)?, amount: amount(value)? });
+    ctx.kv(StoreKey::Bank).collect(&balances_prefix(address), coin)
+}
+
+/// Every balance of everybody, ordered by address.
+pub(super) fn balances_of_all(ctx: &Context) -> ExecResult<Vec<(Vec<u8>, Coin)>> {
+    ctx.kv(StoreKey::Bank).collect(&[BALANCE_PREFIX], |mut key, value| {
+        let parts = prost::decode_length_delimiter(&mut key).ok().and_then(|length| key.split_at_checked(length));
+        let (address, denom) = parts.ok_or_else(|| ExecError::Panic("a stored balance has no owner".into()))?;
+        Ok((address.to_vec(), Coin { denom: text(denom)?, amount: amount(value)? }))
+    })
 }
 
 /// Stores a balance, or removes it when it is 0.

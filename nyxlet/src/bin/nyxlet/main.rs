@@ -1,0 +1,108 @@
+//! The command line of the embedded chain.
+
+mod banner;
+mod options;
+
+use std::{
+    path::{Path, PathBuf},
+    process::ExitCode,
+};
+
+use nym_keyfiles::{FileError, failed, write_public};
+use nym_program::Exit;
+use nyxlet::{Nyxlet, NyxletError, app::AppError, app_state};
+use serde_json::json;
+
+use self::{banner::Banner, options::Options};
+
+/// Blocks are many small allocations on several threads; the C library's allocator takes a fifth of their time.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// Gives freed memory back at once: what compiling a contract takes would stay for as long as the chain runs. With huge
+/// pages (switched off by the crate's feature) too little of it is ever free as a whole.
+fn return_freed_memory() {
+    /// `mi_option_purge_delay` of mimalloc.h, in milliseconds.
+    const PURGE_DELAY: std::ffi::c_int = 15;
+    #[allow(
+        unsafe_code,
+        reason = "a plain C call that sets a number; nothing else runs yet, which is all that it asks for"
+    )]
+    // SAFETY: called first thing in `main`, before there are other threads.
+    unsafe {
+        libmimalloc_sys::mi_option_set(PURGE_DELAY, 1);
+    }
+}
+
+fn main() -> ExitCode {
+    return_freed_memory();
+    let options: Options = nym_program::parse();
+    options.common.start_log(if options.quiet { "error" } else { "warn,nyxlet=info" });
+    match run(&options) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(failure) => options.common.output.fail(&failure, failure.exit()),
+    }
+}
+
+fn run(options: &Options) -> Result<(), Failure> {
+    options.dump_state.as_deref().map(require_writable).transpose()?;
+    let config = options.config();
+    let handle = Nyxlet::start(config.clone())?;
+    // Before the banner: whoever has read it may stop the program at once, and expects the dump.
+    let signals = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let stopped = signals.block_on(async { nym_program::stop_signal() })?;
+    if !options.quiet {
+        let banner = Banner::new(&config, &handle)?;
+        options.common.output.print(&banner, &json!(banner));
+    } else if config.rpc.port() == 0 {
+        options.common.output.print(handle.rpc_url(), &json!({ "rpc": handle.rpc_url() }));
+    }
+    signals.block_on(stopped);
+
+    // Blocks end first, so that the dump has all that clients were told of.
+    let chain = handle.chain().clone();
+    drop(handle);
+    if let Some(file) = &options.dump_state {
+        write_public(file, app_state::dump(chain.app())?.get().as_bytes())?;
+        tracing::info!("the state is written; go on with --load-state {}", file.display());
+    }
+    Ok(())
+}
+
+/// Found out at the end, it would cost the state. An earlier dump stays as it is until then.
+fn require_writable(file: &Path) -> Result<(), Failure> {
+    let names_folder = file.to_string_lossy().ends_with(std::path::is_separator);
+    if names_folder || file.symlink_metadata().is_ok_and(|found| !found.is_file()) {
+        return Err(Failure::NoFile(file.to_owned()));
+    }
+    let trial = file.with_extension(format!("trial-{}", std::process::id()));
+    write_public(&trial, &[]).map_err(|error| failed("write", file)(error.source))?;
+    Ok(std::fs::remove_file(&trial).map_err(failed("remove", &trial))?)
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    #[error(transparent)]
+    Start(#[from] NyxletError),
+    #[error(transparent)]
+    State(#[from] AppError),
+    #[error("{0}; choose another --dump-state")]
+    Dump(#[from] FileError),
+    #[error("{} is no plain file; name one with --dump-state, like state.json", .0.display())]
+    NoFile(PathBuf),
+    #[error("signals cannot be waited for: {0}; free resources and start again")]
+    Signals(#[from] std::io::Error),
+}
+
+impl Failure {
+    fn exit(&self) -> Exit {
+        match self {
+            Self::Start(NyxletError::ChainId(_) | NyxletError::AccountCount(_) | NyxletError::Balance { .. }) => {
+                Exit::Usage
+            }
+            Self::Start(NyxletError::Mnemonic(_)) => Exit::Secret,
+            Self::Start(NyxletError::LoadState { .. }) | Self::Dump(_) | Self::NoFile(_) => Exit::Input,
+            Self::Start(_) | Self::State(_) | Self::Signals(_) => Exit::Other,
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! What the command line takes.
+
+use std::{
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    path::PathBuf,
+    time::Duration,
+};
+
+use clap::Parser;
+use nym_program::Common;
+use nyxlet::{Config, Controllers, chain::Mining, clock::Nanos, control_methods, mnemonic::PUBLIC_MNEMONIC};
+use url::{Origin, Url};
+
+/// A Nym chain in one process: real contracts, the RPC of a CometBFT node, block time under your control.
+#[derive(Parser)]
+#[command(name = "nyxlet", version, after_help = after_help())]
+pub struct Options {
+    /// Words whose accounts are funded. Prefer the environment variable: other users see the command line. The default is
+    /// public: never send anything of value to its accounts.
+    #[arg(long, short, value_name = "WORDS", env = "NYXLET_MNEMONIC", default_value = PUBLIC_MNEMONIC, hide_env_values = true)]
+    mnemonic: String,
+    /// How many accounts of the mnemonic are funded, at m/44'/118'/0'/0/0 and on: 10, or none with --load-state.
+    #[arg(long, short)]
+    accounts: Option<u32>,
+    /// What each account gets, in base units of unym and of unyx.
+    #[arg(long, default_value_t = 1_000_000_000_000_000)]
+    balance: u128,
+    /// The chain's id [default: nyx-local-1, or the id of the chain in --home or --load-state]. Not that of a public
+    /// network (nyx, sandbox): what is signed here could be valid there, and wallets would send to that network.
+    #[arg(long, value_name = "ID")]
+    chain_id: Option<String>,
+    /// Produce a block every so many seconds (fractions allowed) instead of whenever a transaction waits.
+    #[arg(long, short, value_name = "SECONDS", value_parser = parse_seconds)]
+    block_time: Option<Duration>,
+    /// With --block-time: produce a block whenever a transaction waits, too.
+    #[arg(long, requires = "block_time")]
+    mixed_mining: bool,
+    /// Produce blocks only on `nyxlet_mine`.
+    #[arg(long, conflicts_with = "block_time")]
+    no_mining: bool,
+    /// The address on which the RPC listens; 0.0.0.0 lets other machines in.
+    #[arg(long, value_name = "IP", default_value = "127.0.0.1", value_parser = parse_host)]
+    host: IpAddr,
+    /// The port of the RPC; 0 picks a free one.
+    #[arg(long, short, default_value_t = 26657)]
+    port: u16,
+    /// --host and --port in one, like 127.0.0.1:26657, or a port alone.
+    #[arg(long, value_name = "ADDRESS", value_parser = parse_address, conflicts_with_all = ["host", "port"])]
+    rpc: Option<SocketAddr>,
+    /// Let whoever reaches the port call the control methods, from outside a container for instance.
+    #[arg(long)]
+    allow_remote_control: bool,
+    /// Let web pages of this origin call them, like https://app.example; those from localhost may anyway. Repeatable.
+    #[arg(long, value_name = "ORIGIN", value_parser = parse_origin)]
+    allow_control_origin: Vec<Origin>,
+    /// Keep the chain in this folder; without it, in memory until the program ends.
+    #[arg(long, value_name = "DIR")]
+    home: Option<PathBuf>,
+    /// Begin with the state of another chain: the file that --dump-state or `nyxd export` writes, or a node's
+    /// genesis.json. Its heights go on here, and its id, unless that is a public network's; every account and contract is
+    /// there, with its balance and storage.
+    #[arg(long, value_name = "FILE")]
+    load_state: Option<PathBuf>,
+    /// Write the state into this file when the program is stopped (Ctrl-C, SIGTERM).
+    #[arg(long, value_name = "FILE")]
+    pub dump_state: Option<PathBuf>,
+    /// Time of a new chain's first block, in RFC 3339; now without it. With --no-mining later blocks follow it at the
+    /// interval that nyxlet_mine is given.
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    genesis_time: Option<Nanos>,
+    /// Print nothing but errors, and with port 0 the RPC's URL.
+    #[arg(long, short, alias = "silent")]
+    pub quiet: bool,
+    #[command(flatten)]
+    pub common: Common,
+}
+
+impl Options {
+    /// The chain that they describe.
+    pub fn config(&self) -> Config {
+        let mining = match self.block_time {
+            Some(interval) if self.mixed_mining => Mining::Mixed(interval),
+            Some(interval) => Mining::Interval(interval),
+            None if self.no_mining => Mining::Manual,
+            None => Mining::OnDemand,
+        };
+        Config {
+            chain_id: self.chain_id.clone(),
+            mnemonic: self.mnemonic.clone(),
+            accounts: self.accounts.unwrap_or(if self.load_state.is_some() { 0 } else { 10 }),
+            balance: self.balance,
+            mining,
+            rpc: self.rpc.unwrap_or(SocketAddr::new(self.host, self.port)),
+            controllers: Controllers { remote: self.allow_remote_control, origins: self.allow_control_origin.clone() },
+            home: self.home.clone(),
+            load_state: self.load_state.clone(),
+            genesis_time: self.genesis_time,
+            ..Config::default()
+        }
+    }
+}
+
+fn after_help() -> String {
+    format!(
+        r#"Control:
+  JSON-RPC methods on the same port; parameters by name or in order.
+
+{}
+  A week passes:
+  curl 127.0.0.1:26657 -d '{{"id":1,"method":"nyxlet_warp","params":[604800]}}'
+
+Clients:
+  The port serves CometBFT's RPC, which CosmJS, nym-cli and nyxd speak. There is
+  no REST (1317) and no gRPC (9090), which Keplr and cosmpy need: nyxd has them."#,
+        control_methods()
+    )
+}
+
+fn parse_seconds(text: &str) -> Result<Duration, String> {
+    let seconds = text.parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    seconds.filter(|duration| !duration.is_zero()).ok_or_else(|| "give a number of seconds above 0".into())
+}
+
+fn parse_time(text: &str) -> Result<Nanos, String> {
+    Nanos::parse_rfc3339(text).ok_or_else(|| "give a time like 2026-11-24T12:00:00Z".into())
+}
+
+fn parse_host(text: &str) -> Result<IpAddr, String> {
+    let address = if text == "localhost" { Ok(Ipv4Addr::LOCALHOST.into()) } else { text.parse() };
+    address.map_err(|_| "give an address of this machine like 127.0.0.1, or 0.0.0.0 for all of them".into())
+}
+
+fn parse_address(text: &str) -> Result<SocketAddr, String> {
+    let port = text.strip_prefix("localhost:").or(text.strip_prefix(':')).unwrap_or(text);
+    let address = port.parse::<u16>().map(|port| (Ipv4Addr::LOCALHOST, port).into()).or_else(|_| text.parse());
+    address.map_err(|_| "give a port like 26657, or an address with one like 127.0.0.1:26657".into())
+}
+
+fn parse_origin(text: &str) -> Result<Origin, String> {
+    let origin = Url::parse(text).ok().map(|url| url.origin()).filter(Origin::is_tuple);
+    origin.ok_or_else(|| "give the origin of a web page, like https://app.example".into())
+}
