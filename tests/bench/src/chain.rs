@@ -37,6 +37,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
         executions(&nyxlet, &cw20, peer).await?,
         sends(&nyxlet, peer).await?,
         many_keys(&nyxlet).await?,
+        snapshot_and_revert(&nyxlet).await?,
         idle_memory(&nyxlet, &options.contracts).await?,
         walk(options).await?,
         epoch_turn(options).await?,
@@ -142,10 +143,36 @@ async fn many_keys(nyxlet: &Path) -> Result<Row> {
 
 async fn rate_above(nyxlet: &Path, keys: u64) -> Result<f64> {
     let home = tempfile::tempdir()?;
-    fill(home.path(), keys)?;
-    let folder = home.path().to_str().context("the temporary folder's name is no text")?;
-    let node = Node::nyxlet(nyxlet, &["--mnemonic", MNEMONIC, "--block-time", "0.2", "--home", folder]).await?;
+    let node = node_above(nyxlet, home.path(), keys).await?;
     send_rate(&Target::ours(&node, TRANSACTIONS * 2)).await
+}
+
+/// Both calls over RPC, around what a test might do. On disk: in memory they only move pointers.
+async fn snapshot_and_revert(nyxlet: &Path) -> Result<Row> {
+    let home = tempfile::tempdir()?;
+    let node = node_above(nyxlet, home.path(), 1_000_000).await?;
+    let mut sender = Sender::load(&node, MNEMONIC, 0).await?;
+    let receiver = sender.address.clone();
+    // The same ones in every round, which hold only if the revert has worked.
+    let signed = [(0..100).map(|_| sender.bank_send(&receiver)).collect::<Result<Vec<_>>>()?];
+    let mut figures = Vec::new();
+    for _ in 0..ROUNDS + 2 {
+        let started = Instant::now();
+        let id = node.call("nyxlet_snapshot", json!([])).await?;
+        let taking = started.elapsed();
+        throughput(&node, std::slice::from_ref(&sender), &signed, 100).await?;
+        let started = Instant::now();
+        node.call("nyxlet_revert", json!([id])).await?;
+        figures.push((taking + started.elapsed()).as_secs_f64() * 1000.0);
+    }
+    let work = "snapshot and revert of 100 sends, 1e6 keys on disk";
+    Ok(Row::new(work, median(figures), "ms", Goal::Below(50.0)))
+}
+
+async fn node_above(nyxlet: &Path, home: &Path, keys: u64) -> Result<Node> {
+    fill(home, keys)?;
+    let folder = home.to_str().context("the temporary folder's name is no text")?;
+    Node::nyxlet(nyxlet, &["--mnemonic", MNEMONIC, "--block-time", "0.2", "--home", folder]).await
 }
 
 /// Writes balances of addresses that nobody uses, before the chain has its genesis.
