@@ -58,7 +58,8 @@ pub async fn contracts(network: &Network) -> Result<(), LocalnetError> {
         let set = parameters::rewarded_set(setup.params, setup.node_count())?;
         let (rewarder, vesting) = (&accounts.rewarder.address, &contracts["vesting"]);
         let (epoch, key_validity) = (setup.epoch_length(), setup.key_validity());
-        let message = parameters::mixnet(setup.params, set, epoch, key_validity, rewarder, vesting);
+        let mut message = parameters::mixnet(setup.params, set, epoch, key_validity, rewarder, vesting);
+        message.multisig_address = Some(contracts["multisig"].to_string());
         deploy(network, "mixnet", &message).await?;
         let message = json!({"mixnet_contract_address": contracts["mixnet"], "mix_denom": DENOM});
         deploy(network, "vesting", &message).await?;
@@ -69,6 +70,7 @@ pub async fn contracts(network: &Network) -> Result<(), LocalnetError> {
         "group_addr": contracts["group"],
         "coconut_bandwidth_contract_address": contracts["ecash"],
         "coconut_dkg_contract_address": contracts["dkg"],
+        "mixnet_contract_address": contracts["mixnet"],
         // Two of three suffice.
         "threshold": {"absolute_percentage": {"percentage": "0.666666666"}},
         "max_voting_period": {"time": 3600},

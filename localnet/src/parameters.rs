@@ -83,6 +83,7 @@ pub fn mixnet(
         profit_margin: Default::default(),
         interval_operating_cost: Default::default(),
         key_validity_in_epochs: Some(key_validity),
+        multisig_address: None,
     }
 }
 

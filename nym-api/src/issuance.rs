@@ -222,7 +222,7 @@ fn too_small(deposit_id: u32, missing: &Coin) -> ApiError {
     ApiError::refused(
         ErrorCode::TopUpNeeded,
         format!(
-            "the price has risen since deposit {deposit_id} was made: pay {missing} more with top_up_deposit of the ecash \
+            "the price has risen since deposit {deposit_id} was made, or it has lapsed: pay {missing} more with top_up_deposit of the ecash \
              contract, and send the same request again"
         ),
     )

@@ -1,6 +1,7 @@
 //! The arguments of the program. This module only reads them and calls the library's functions.
 
 mod account;
+mod admin;
 mod chain;
 mod changes;
 mod cosmwasm;
@@ -9,6 +10,7 @@ mod ecash;
 mod init_messages;
 mod operators;
 mod query;
+mod quorum;
 mod signature;
 mod vested_nodes;
 mod vesting;
@@ -89,6 +91,9 @@ enum Command {
     /// Buy, import and spend ticketbooks
     #[command(subcommand)]
     Ecash(ecash::Command),
+    /// What the members of the quorum decide by hand: proposals and votes
+    #[command(subcommand)]
+    Quorum(quorum::Command),
     /// Look at blocks
     #[command(subcommand)]
     Block(chain::BlockCommand),
@@ -119,6 +124,9 @@ enum Mixnet {
     /// Run nodes
     #[command(subcommand)]
     Operators(operators::Command),
+    /// What the mixnet contract's admin does
+    #[command(subcommand)]
+    Admin(admin::Command),
 }
 
 impl Cli {
@@ -168,11 +176,13 @@ pub fn run(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
             Command::Account(command) => command.run(&session).await,
             Command::Signature(command) => command.run(&session).await,
             Command::Ecash(command) => command.run(&session).await,
+            Command::Quorum(command) => command.run(&session).await,
             Command::Block(command) => command.run(&session).await,
             Command::Tx(command) => command.run(&session).await,
             Command::Cosmwasm(command) => command.run(&session).await,
             Command::VestingSchedule(command) => command.run(&session).await,
             Command::Mixnet(Mixnet::Query(command)) => command.run(&session).await,
+            Command::Mixnet(Mixnet::Admin(command)) => command.run(&session).await,
             Command::Mixnet(Mixnet::Delegators(command)) => command.run(&session).await,
             Command::Mixnet(Mixnet::Operators(command)) => command.run(&session).await,
             Command::GenerateFig => Ok(fig_completions()),

@@ -97,6 +97,7 @@ pub fn mixnet(given: &MixnetParameters) -> Result<MixnetInstantiate, CliError> {
         profit_margin,
         interval_operating_cost,
         key_validity_in_epochs: None,
+        multisig_address: None,
     })
 }
 
@@ -124,6 +125,7 @@ pub struct MultisigParameters {
     pub max_voting_period_secs: u64,
     pub ecash_contract_address: String,
     pub coconut_dkg_contract_address: String,
+    pub mixnet_contract_address: Option<String>,
 }
 
 /// The multisig contract's message.
@@ -139,6 +141,7 @@ pub fn multisig(given: &MultisigParameters) -> Result<MultisigInstantiate, CliEr
         group_addr: given.group_addr.clone(),
         coconut_bandwidth_contract_address: given.ecash_contract_address.clone(),
         coconut_dkg_contract_address: given.coconut_dkg_contract_address.clone(),
+        mixnet_contract_address: given.mixnet_contract_address.clone(),
         threshold: cw_utils::Threshold::AbsolutePercentage { percentage },
         max_voting_period: cw_utils::Duration::Time(given.max_voting_period_secs),
         executor: None,

@@ -144,3 +144,9 @@ where
         read.map_err(|reason| ClientError::answer(format!("the offered admin of {}", self.address), reason))
     }
 }
+
+/// A number among the attributes of the first `wasm` event.
+pub(crate) fn number(sent: &Transaction, key: &str) -> Result<u64, ClientError> {
+    let value = sent.attribute("wasm", key)?;
+    value.parse().map_err(|reason| ClientError::answer(format!("{key} in transaction {}", sent.hash), reason))
+}

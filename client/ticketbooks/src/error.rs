@@ -91,7 +91,7 @@ pub enum TicketbookError {
     },
     /// The price was raised after the deposit was made.
     #[error(
-        "deposit {deposit_id} is short of {missing}, because ticketbooks cost more since it was made: pay the difference with `nym-cli ecash top-up-deposit --deposit-id {deposit_id}`, then run this command or the recovery again; everything is stored"
+        "deposit {deposit_id} is short of {missing}, because ticketbooks cost more since it was made, or it has lapsed: pay the difference with `nym-cli ecash top-up-deposit --deposit-id {deposit_id}`, then run this command or the recovery again; everything is stored"
     )]
     DepositShort {
         /// The deposit.

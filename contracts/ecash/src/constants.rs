@@ -20,6 +20,9 @@ pub const REDEEMABLE_DAYS: u32 = 14;
 /// Seconds after a ticketbook was signed in which a payment for its tickets can be asked for: it is spent for seven days.
 /// One day more, since signers count in days and forget what is too old some time after midnight.
 pub const TICKET_LIFE_SECS: u64 = (7 + REDEEMABLE_DAYS as u64 + 1) * 86_400;
+/// Seconds from the notice of a sweep to its payment: deposits are exchanged, their tickets spent and presented, and a week is
+/// left to vote on the last payments and to carry them out.
+pub const SWEEP_SECS: u64 = EXCHANGE_SECS + TICKET_LIFE_SECS + 7 * 86_400;
 /// Past default prices that are remembered one by one.
 pub const PAST_PRICES_KEPT: usize = 32;
 /// By how much changes may divide what tickets are worth. More is taken for a slip, which would cost all providers weeks of
@@ -41,6 +44,8 @@ pub const BLACKLIST_PROPOSAL_TITLE: &str = "Add to blacklist, as ordered by Ecas
 pub const FORFEIT_PROPOSAL_TITLE: &str = "ecash-forfeit";
 /// Title of a proposal that takes a key off the blacklist or gives a deposit back. Programs do not vote on it.
 pub const PARDON_PROPOSAL_TITLE: &str = "ecash-pardon";
+/// Title of a proposal that begins a sweep. Programs do not vote on it.
+pub const SWEEP_PROPOSAL_TITLE: &str = "ecash-sweep";
 /// Title of a proposal of an admin's message.
 pub const ADMIN_PROPOSAL_TITLE: &str = "ecash-admin";
 
@@ -98,6 +103,10 @@ pub mod events {
     pub const PARDONED: &str = "pardoned";
     /// A withheld deposit was given back: `deposit-id`.
     pub const RELEASED: &str = "released_deposit";
+    /// A sweep has begun, or has another recipient: `address`.
+    pub const SWEEP_BEGUN: &str = "sweep_begun";
+    /// Its recipient was paid: `address`, `amount`.
+    pub const SWEPT: &str = "swept_deposits";
     /// An account.
     pub const ADDRESS: &str = "address";
     /// Who is paid.

@@ -12,7 +12,7 @@ use crate::state::{
 };
 use crate::types::{PoolCounters, ProposalKind};
 use crate::worth::value_older_deposits;
-use crate::{blacklist, deposits, docket, forfeits, pardons, payouts, prices, proposals, queries};
+use crate::{blacklist, deposits, docket, forfeits, pardons, payouts, prices, proposals, queries, sweeps};
 #[cfg(feature = "entry-points")]
 use cosmwasm_std::entry_point;
 use cosmwasm_std::{Binary, Coin, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128};
@@ -74,7 +74,7 @@ pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> R
     }
     match msg {
         ExecuteMsg::DepositTicketBookFunds { identity_key } => deposits::deposit(deps, env, &info, &identity_key),
-        ExecuteMsg::TopUpDeposit { deposit_id } => deposits::top_up(deps, &info, deposit_id),
+        ExecuteMsg::TopUpDeposit { deposit_id } => deposits::top_up(deps, env, &info, deposit_id),
         ExecuteMsg::PaySubsidy { address } => deposits::pay_subsidy(deps, &info, &address),
         ExecuteMsg::RequestRedemption { commitment_bs58, number_of_tickets } => {
             payouts::request_redemption(deps, env, &info, commitment_bs58, number_of_tickets)
@@ -86,6 +86,11 @@ pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> R
         ExecuteMsg::PayForTickets { n, gw, commitment_bs58 } => {
             payouts::pay_for_tickets(deps, env, &info, n, &gw, &commitment_bs58)
         }
+        ExecuteMsg::ProposeSweep { recipient } => sweeps::propose_sweep(deps, env, &info, recipient),
+        ExecuteMsg::BeginSweep { recipient, changes, until } => {
+            sweeps::begin_sweep(deps, env, &info, &recipient, changes, until)
+        }
+        ExecuteMsg::FinishSweep {} => sweeps::finish_sweep(deps, env),
 
         ExecuteMsg::UpdateAdmin { admin } => administration::update_admin(&ADMIN, deps, info, &admin),
         ExecuteMsg::OfferAdmin { admin } => administration::offer_admin(&ADMIN, deps, &info, admin.as_deref()),

@@ -4,10 +4,11 @@ use crate::constants::events;
 use crate::error::ContractError;
 use crate::state::{
     CONFIG, CUSTOM_PRICE_AMOUNTS, CUSTOM_PRICE_DEPOSITS, DEFAULT_PRICE_AMOUNTS, DEFAULT_PRICE_DEPOSITS, DEPOSIT_TERMS,
-    DEPOSITS, FORFEITED, NEXT_DEPOSIT, POOL_COUNTERS, REDUCED_DEPOSITS, SUBSIDIES, SUPPLEMENTS, save_deposit_key,
+    DEPOSITS, FORFEITED, NEXT_DEPOSIT, POOL_COUNTERS, REDUCED_DEPOSITS, REVIVED, SUBSIDIES, SUPPLEMENTS,
+    save_deposit_key,
 };
 use crate::types::{DepositId, DepositTerms};
-use crate::worth::{was_price_just_now, worth_of};
+use crate::worth::{has_lapsed, was_price_just_now, worth_of};
 use cosmwasm_std::{Addr, Coin, DepsMut, Env, Event, MessageInfo, Response, StdError, StdResult, Storage, Uint128};
 use nym_contracts_common::decode_signing_key;
 
@@ -101,9 +102,14 @@ pub(crate) fn pay_subsidy(deps: DepsMut, info: &MessageInfo, address: &str) -> R
     Ok(Response::new().add_event(event))
 }
 
-/// Brings a deposit from before a rise of the price to what a new one costs.
+/// Brings a deposit from before a rise of the price, or one that has lapsed, to what a new one costs.
 #[inline(never)]
-pub(crate) fn top_up(deps: DepsMut, info: &MessageInfo, deposit_id: DepositId) -> Result<Response, ContractError> {
+pub(crate) fn top_up(
+    deps: DepsMut,
+    env: &Env,
+    info: &MessageInfo,
+    deposit_id: DepositId,
+) -> Result<Response, ContractError> {
     if !DEPOSITS.has(deps.storage, deposit_id) {
         return Err(ContractError::NoSuchDeposit { deposit_id });
     }
@@ -112,7 +118,7 @@ pub(crate) fn top_up(deps: DepsMut, info: &MessageInfo, deposit_id: DepositId) -
         return Err(ContractError::AlreadyForfeited { deposit_id, height });
     }
     let price = CONFIG.load(deps.storage)?.deposit_amount;
-    let missing = price.amount.saturating_sub(worth_of(deps.storage, deposit_id)?);
+    let missing = price.amount.saturating_sub(worth_of(deps.storage, deposit_id, env.block.time)?);
     if missing.is_zero() {
         return Err(ContractError::NothingMissing { deposit_id });
     }
@@ -122,6 +128,9 @@ pub(crate) fn top_up(deps: DepsMut, info: &MessageInfo, deposit_id: DepositId) -
         return Err(ContractError::WrongAmount { received: coin(amount), required: coin(missing) });
     }
     supplement(deps.storage, amount)?;
+    if has_lapsed(deps.storage, deposit_id, env.block.time)? {
+        REVIVED.save(deps.storage, deposit_id, &env.block.time)?;
+    }
     let by_proxy = DEPOSIT_TERMS.may_load(deps.storage, deposit_id)?.is_some_and(|terms| terms.by_proxy);
     DEPOSIT_TERMS.save(deps.storage, deposit_id, &DepositTerms { worth: price.amount, by_proxy })?;
     let event = Event::new(events::TOPPED_UP)

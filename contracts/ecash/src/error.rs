@@ -125,4 +125,9 @@ pub enum ContractError {
 
     #[error("the admin is not the multisig, so that a vote cannot do this: the admin can")]
     AdminIsNotTheMultisig,
+
+    #[error("no sweep runs: a member of the quorum begins the vote with 'propose_sweep'")]
+    NoSweep,
+    #[error("tickets of these deposits may still be paid for: finish the sweep from {due_at} (Unix time) on")]
+    SweepNotDue { due_at: u64 },
 }

@@ -18,6 +18,7 @@ use crate::state::{
     DEFAULT_PRICE_DEPOSITS, DEPOSITS, FORFEIT_PROPOSALS, FORFEITED, NEXT_DEPOSIT, PAYOUTS, POOL_COUNTERS,
     REDUCED_DEPOSITS, SUBSIDIES, SUPPLEMENTS, TICKETS_PAID, deposit_key,
 };
+use crate::sweeps;
 use crate::types::{Deposit, DepositId, WhitelistedAccount};
 use crate::worth::{deposits_left, missing_from, paid_per_ticketbook, payable_tickets};
 use cosmwasm_std::{Addr, Binary, Coin, Deps, Env, Order, StdResult, Storage, to_json_binary};
@@ -79,6 +80,7 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
             let payout = PAYOUTS.may_load(storage, (&gateway, &decode_commitment(&commitment_bs58)?))?;
             to_json_binary(&PayoutResponse { gateway, commitment_bs58, payout })
         }
+        QueryMsg::GetSweep {} => to_json_binary(&sweeps::standing(storage)?),
         QueryMsg::GetPool {} => to_json_binary(&pool(storage, env)?),
     };
     Ok(answer?)

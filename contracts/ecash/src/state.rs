@@ -4,7 +4,7 @@
 use crate::error::ContractError;
 use crate::types::{
     BlacklistProposal, Blacklisting, DepositId, DepositTerms, DoubleSpendEvidence, ForfeitEvidence, ForfeitProposal,
-    ForfeitedDeposit, Pardoned, PastPrice, Payout, PoolCounters, ProposalId, ProposalKind,
+    ForfeitedDeposit, Pardoned, PastPrice, Payout, PoolCounters, ProposalId, ProposalKind, Sweep,
 };
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Addr, Binary, Coin, Storage, Timestamp, Uint128};
@@ -84,6 +84,15 @@ pub const OLDER_RATE: Item<OlderRate> = Item::new("older_rate");
 pub const SUPPLEMENTS: Item<Uint128> = Item::new("supplements");
 /// Base units that were paid towards an account's reduced price and that no deposit has drawn yet.
 pub const SUBSIDIES: Map<&Addr, Uint128> = Map::new("subsidies");
+
+/// The sweep that runs.
+pub const SWEEP: Item<Sweep> = Item::new("sweep");
+/// The last one that was finished.
+pub const LAST_SWEEP: Item<Sweep> = Item::new("last_sweep");
+/// Base units that all of them have taken.
+pub const TOTAL_SWEPT: Item<Uint128> = Item::new("total_swept");
+/// When deposits that had lapsed were paid for again.
+pub const REVIVED: Map<DepositId, Timestamp> = Map::new("revived_deposits");
 
 /// The blacklist by base58 of the ecash user key.
 pub const BLACKLIST: Map<&str, Blacklisting> = Map::new("blacklist");

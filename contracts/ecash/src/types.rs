@@ -108,6 +108,25 @@ pub enum ProposalKind {
     Pardon,
     /// To do what only the admin may: people decide.
     AdminAction,
+    /// To give away what is left of old deposits: people decide.
+    Sweep,
+}
+
+/// Notice to all deposits up to a moment: what is left of them goes to an account.
+#[cw_serde]
+pub struct Sweep {
+    /// The account.
+    pub recipient: Addr,
+    /// Deposits with lower numbers are concerned.
+    pub deposits: DepositId,
+    /// Base units that they have brought in.
+    pub received: Uint128,
+    /// The moment.
+    pub begun_at: Timestamp,
+    /// From when they buy no ticketbook.
+    pub lapse_at: Timestamp,
+    /// From when the account can be paid.
+    pub due_at: Timestamp,
 }
 
 /// A proposal that waits for votes, or has passed and waits to be carried out.

@@ -15,8 +15,8 @@ use crate::constants::{EXCHANGE_SECS, PAST_PRICES_KEPT, PRICE_NOTICE_SECS, TICKE
 use crate::error::ContractError;
 use crate::prices::ensure_possible;
 use crate::state::{
-    CONFIG, DEPOSIT_TERMS, NEXT_DEPOSIT, OLDER_RATE, OlderRate, PAST_PRICES, POOL_COUNTERS, SUPPLEMENTS, TICKETS_PAID,
-    UNRECORDED_WORTH,
+    CONFIG, DEPOSIT_TERMS, LAST_SWEEP, NEXT_DEPOSIT, OLDER_RATE, OlderRate, PAST_PRICES, POOL_COUNTERS, REVIVED,
+    SUPPLEMENTS, SWEEP, TICKETS_PAID, TOTAL_SWEPT, UNRECORDED_WORTH,
 };
 use crate::types::{DepositId, PastPrice};
 use cosmwasm_std::{Coin, StdError, StdResult, Storage, Timestamp, Uint128};
@@ -86,8 +86,18 @@ pub(crate) fn was_price_just_now(storage: &dyn Storage, amount: Uint128, now: Ti
     Ok(past.iter().any(|price| price.amount == amount && price.until.plus_seconds(PRICE_NOTICE_SECS) >= now))
 }
 
-/// What a deposit has brought in, together with subsidies and top-ups.
-pub(crate) fn worth_of(storage: &dyn Storage, deposit_id: DepositId) -> StdResult<Uint128> {
+/// Whether a sweep has taken, or will take, what a deposit has brought in.
+pub(crate) fn has_lapsed(storage: &dyn Storage, deposit_id: DepositId, now: Timestamp) -> StdResult<bool> {
+    let running = SWEEP.may_load(storage)?.filter(|sweep| sweep.lapse_at <= now);
+    let Some(sweep) = running.or(LAST_SWEEP.may_load(storage)?) else { return Ok(false) };
+    Ok(deposit_id < sweep.deposits && REVIVED.may_load(storage, deposit_id)?.is_none_or(|at| at <= sweep.begun_at))
+}
+
+/// What a deposit has brought in, together with subsidies and top-ups; nothing once it has lapsed.
+pub(crate) fn worth_of(storage: &dyn Storage, deposit_id: DepositId, now: Timestamp) -> StdResult<Uint128> {
+    if has_lapsed(storage, deposit_id, now)? {
+        return Ok(Uint128::zero());
+    }
     match DEPOSIT_TERMS.may_load(storage, deposit_id)? {
         Some(terms) => Ok(terms.worth),
         None => UNRECORDED_WORTH.load(storage),
@@ -96,7 +106,7 @@ pub(crate) fn worth_of(storage: &dyn Storage, deposit_id: DepositId) -> StdResul
 
 /// What has to be paid before a ticketbook may be signed for a deposit; `None` when nothing has to.
 pub(crate) fn missing_from(storage: &dyn Storage, deposit_id: DepositId, now: Timestamp) -> StdResult<Option<Coin>> {
-    let worth = worth_of(storage, deposit_id)?;
+    let worth = worth_of(storage, deposit_id, now)?;
     if worth >= lowest_price_since(storage, before(now, EXCHANGE_SECS))? {
         return Ok(None);
     }
@@ -115,11 +125,17 @@ fn before(time: Timestamp, seconds: u64) -> Timestamp {
     Timestamp::from_nanos(time.nanos().saturating_sub(Timestamp::from_seconds(seconds).nanos()))
 }
 
+/// Base units that all deposits have brought in.
+pub(crate) fn received(storage: &dyn Storage) -> StdResult<Uint128> {
+    let supplements = SUPPLEMENTS.may_load(storage)?.unwrap_or_default();
+    Ok(POOL_COUNTERS.load(storage)?.total_deposited.amount.checked_add(supplements)?)
+}
+
 /// What is left of all that was deposited.
 pub(crate) fn deposits_left(storage: &dyn Storage) -> StdResult<Coin> {
     let counters = POOL_COUNTERS.load(storage)?;
-    let received = counters.total_deposited.amount.checked_add(SUPPLEMENTS.may_load(storage)?.unwrap_or_default())?;
-    let amount = received.saturating_sub(counters.total_redeemed.amount);
+    let swept = TOTAL_SWEPT.may_load(storage)?.unwrap_or_default();
+    let amount = received(storage)?.saturating_sub(counters.total_redeemed.amount).saturating_sub(swept);
     Ok(Coin { denom: counters.total_deposited.denom, amount })
 }
 

@@ -24,6 +24,11 @@ pub const MAXIMUM_VERSION_LENGTH: usize = 64;
 pub const DEFAULT_KEY_VALIDITY_EPOCHS: u32 = 24;
 /// The shortest validity: a key is announced one epoch before it is used and kept one after.
 pub const MINIMUM_KEY_VALIDITY_EPOCHS: u32 = 3;
+/// The longest that a message sets: a rotation that has begun lasts to its end, also after a slip.
+pub const MAXIMUM_KEY_VALIDITY_EPOCHS: u32 = 720;
+
+/// Title of a proposal that removes a node. Programs do not vote on it.
+pub const REMOVAL_PROPOSAL_TITLE: &str = "mixnet-removal";
 
 /// Profit margin of a node whose bonding message names none: 20 %.
 pub const DEFAULT_PROFIT_MARGIN: Decimal = Decimal::percent(20);

@@ -2,7 +2,7 @@
 
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, INITIAL_MINIMUM_PLEDGE, PACKAGE_NAME};
 use crate::error::ContractError;
-use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
+use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, OnBehalf, QueryMsg};
 use crate::state::{
     ADMIN, CUMULATIVE_EPOCH_WORK, EPOCH_STATUS, INTERVAL, LAST_EPOCH_EVENT, LAST_EXECUTED_EPOCH_EVENT,
     LAST_EXECUTED_INTERVAL_EVENT, LAST_INTERVAL_EVENT, OWED, PENDING_POOL_CHANGE, REWARDING_PARAMS, STATE,
@@ -13,8 +13,8 @@ use crate::types::{
 };
 use crate::vesting::Party;
 use crate::{
-    admin, delegations, epochs, funds, handover, intervals, key_rotation, nodes, params, payments, pledges, queries,
-    removals, rewarders, rewards, roles, settings, undo, versions, vesting,
+    admin, delegations, epochs, funds, handover, intervals, key_rotation, migration, nodes, params, payments, pledges,
+    queries, removals, rewarders, rewards, roles, settings, stakes, undo, versions, vesting,
 };
 #[cfg(feature = "entry-points")]
 use cosmwasm_std::entry_point;
@@ -68,7 +68,8 @@ pub fn instantiate(
     let status =
         EpochStatus { being_advanced_by: state.rewarding_validator_address.clone(), state: EpochState::InProgress };
 
-    ADMIN.set(deps.branch(), Some(info.sender))?;
+    ADMIN.set(deps.branch(), Some(info.sender.clone()))?;
+    removals::update_multisig(deps.branch(), &info, msg.multisig_address.as_deref())?;
     STATE.save(deps.storage, &state)?;
     INTERVAL.save(deps.storage, &interval)?;
     EPOCH_STATUS.save(deps.storage, &status)?;
@@ -79,6 +80,7 @@ pub fn instantiate(
     PENDING_POOL_CHANGE.save(deps.storage, &PendingPoolChange::default())?;
     CUMULATIVE_EPOCH_WORK.save(deps.storage, &Decimal::zero())?;
     OWED.save(deps.storage, &Decimal::zero())?;
+    stakes::add_up(deps.storage)?;
     roles::initialise(deps.storage)?;
     versions::initialise(deps.storage, &env, msg.current_nym_node_version)?;
     key_rotation::initialise(deps.storage, msg.key_validity_in_epochs)?;
@@ -174,6 +176,14 @@ fn execute_addition(deps: DepsMut, env: &Env, info: MessageInfo, msg: ExecuteMsg
         ExecuteMsg::WithdrawUnpaid { owner } => payments::withdraw_unpaid(deps, &info, owner.as_deref()),
         ExecuteMsg::ReturnDelegations { node_id, limit } => removals::return_delegations(deps, env, node_id, limit),
         ExecuteMsg::RemoveNymNode { node_id } => removals::remove_nym_node(deps, env, &info, node_id),
+        ExecuteMsg::UpdateMultisig { address } => removals::update_multisig(deps, &info, address.as_deref()),
+        ExecuteMsg::ProposeNodeRemoval { node_id, reason } => {
+            removals::propose_node_removal(deps, env, &info, node_id, &reason)
+        }
+        ExecuteMsg::CarryOutNodeRemoval { node_id, until } => {
+            removals::carry_out_node_removal(deps, env, &info, node_id, until)
+        }
+        ExecuteMsg::UpdateKeyValidity { epochs } => key_rotation::update_key_validity(deps, &info, epochs),
         ExecuteMsg::CancelRequest { request } => undo::cancel_request(deps, &Party::from(&info), request),
         ExecuteMsg::OfferNode { to } => handover::offer_node(deps, &info, to.as_deref()),
         ExecuteMsg::AcceptNode { node_id } => handover::accept_node(deps, &info, node_id),
@@ -203,8 +213,17 @@ fn execute_legacy(deps: DepsMut, env: &Env, info: MessageInfo, msg: ExecuteMsg) 
         ExecuteMsg::UnbondGateway {} | ExecuteMsg::UpdateGatewayConfig { .. } | ExecuteMsg::MigrateGateway { .. } => {
             Err(ContractError::NoAssociatedGatewayBond { owner })
         }
-        ExecuteMsg::MigrateVestedMixNode {} => vesting::migrate_node(deps, &info),
-        ExecuteMsg::MigrateVestedDelegation { mix_id } => vesting::migrate_delegation(deps, env, &info, mix_id),
+        ExecuteMsg::MigrateVestedMixNode {} => vesting::migrate_node(deps, owner),
+        ExecuteMsg::MigrateVestedDelegation { mix_id } => vesting::migrate_delegation(deps, env, owner, mix_id),
+        ExecuteMsg::AdminMigrateVestedMixNode(OnBehalf { owner }) => {
+            ADMIN.assert_admin(deps.as_ref(), &info.sender)?;
+            let owner = deps.api.addr_validate(&owner)?;
+            vesting::migrate_node(deps, owner)
+        }
+        ExecuteMsg::AdminMigrateVestedDelegation(entry) => vesting::migrate_delegations(deps, env, &info, &[entry]),
+        ExecuteMsg::AdminBatchMigrateVestedDelegations { entries } => {
+            vesting::migrate_delegations(deps, env, &info, &entries)
+        }
         on_behalf => vesting::execute_on_behalf(deps, env, info, on_behalf),
     }
 }
@@ -232,10 +251,9 @@ pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> Result<Binary, ContractErro
 /// # Errors
 /// When the stored contract is another or newer one, or the address is malformed.
 #[cfg_attr(feature = "entry-points", entry_point)]
-pub fn migrate(mut deps: DepsMut, _env: Env, msg: MigrateMsg) -> Result<Response, ContractError> {
+pub fn migrate(mut deps: DepsMut, env: Env, msg: MigrateMsg) -> Result<Response, ContractError> {
     store_build_information(deps.storage, PACKAGE_NAME, CONTRACT_VERSION)?;
     check_and_bump_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
-    payments::count(deps.storage)?;
     if msg.unsafe_skip_state_updates == Some(false) || msg.key_validity_in_epochs.is_some() {
         key_rotation::reset(deps.storage, msg.key_validity_in_epochs)?;
     }
@@ -247,7 +265,7 @@ pub fn migrate(mut deps: DepsMut, _env: Env, msg: MigrateMsg) -> Result<Response
         state.node_families_contract_address = deps.api.addr_validate(&address)?;
         STATE.save(deps.storage, &state)?;
     }
-    Ok(Response::new())
+    migration::convert(deps.storage, &env)
 }
 
 #[cfg(test)]

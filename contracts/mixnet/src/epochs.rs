@@ -9,7 +9,7 @@ use crate::state::{
     ROLES_METADATA, STATE,
 };
 use crate::types::{EpochId, EpochState, EpochStatus, Interval, PendingPoolChange, RewardedSetMetadata, Role};
-use crate::{execution, intervals, queue, rewarders};
+use crate::{execution, intervals, key_rotation, queue, rewarders};
 use cosmwasm_std::{Addr, Decimal, DepsMut, Env, Event, MessageInfo, Response, Storage};
 
 /// Begins the transition.
@@ -84,6 +84,7 @@ pub(crate) fn advance_epoch(storage: &mut dyn Storage, status: EpochStatus) -> R
     }
     let next = interval.advanced();
     INTERVAL.save(storage, &next)?;
+    key_rotation::advance(storage, next.current_epoch_absolute_id())?;
     EPOCH_STATUS.save(storage, &EpochStatus { state: EpochState::InProgress, ..status })?;
     let advanced = Event::new(events::ADVANCE_EPOCH)
         .add_attribute(attributes::NEW_CURRENT_EPOCH, next.current_epoch_absolute_id().to_string());

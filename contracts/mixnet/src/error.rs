@@ -5,6 +5,7 @@ use crate::rewards::ArithmeticError;
 use crate::types::{EpochEventId, EpochId, EpochState, InvalidInterval, NodeId, Range, Role};
 use cosmwasm_std::{Addr, Coin, Decimal, StdError, Uint128};
 use cw_controllers::AdminError;
+use nym_contracts_common::admin_actions::StaleAction;
 use nym_contracts_common::handover::HandoverError;
 use nym_contracts_common::{MalformedIdentityKey, MigrationError, Percent};
 use thiserror::Error;
@@ -134,7 +135,9 @@ pub enum ContractError {
     EmptyParamsChangeMsg,
     #[error("no section of the settings is given")]
     EmptyStateUpdateMsg,
-    #[error("entry gateways, exit gateways and mixnodes: there has to be at least one of each")]
+    #[error(
+        "entry gateways, exit gateways and mixnodes: there has to be at least one of each, and a mixnode for each layer"
+    )]
     EmptyRoleAssignment,
     #[error("{mixnodes} mixnodes cannot be divided into three equal layers")]
     UnevenLayerAssignment { mixnodes: u32 },
@@ -181,4 +184,15 @@ pub enum ContractError {
     PendingDelegationChange { node_id: NodeId, pending_event_id: EpochEventId },
     #[error("{owner} has delegated nothing to node {node_id} through the vesting contract")]
     NotAVestingDelegation { owner: Addr, node_id: NodeId },
+
+    #[error("no multisig votes on nodes: the admin names one with 'update_multisig'")]
+    NoMultisig,
+    #[error("{sender} has no vote in the multisig: ask a member to propose this")]
+    NoVoter { sender: Addr },
+    #[error("only the multisig carries out a removal: a member begins the vote with 'propose_node_removal'")]
+    NotTheMultisig,
+    #[error(transparent)]
+    Stale(#[from] StaleAction),
+    #[error("a packet key is valid for at most {maximum} epochs, not {given}")]
+    TooLongRotationInterval { given: u32, maximum: u32 },
 }

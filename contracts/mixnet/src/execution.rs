@@ -7,6 +7,7 @@ use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::nodes::{is_bonded, pending_changes};
 use crate::payments::pay_or_keep;
+use crate::stakes;
 use crate::state::{
     BOND_PROXIES, DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, INTERVAL_EVENTS, LAST_EXECUTED_EPOCH_EVENT,
     LAST_EXECUTED_INTERVAL_EVENT, NEXT_INTERVAL_CONFIG, PENDING_CHANGES, REWARDING, UNBONDING, UNDELEGATING, bonds,
@@ -167,7 +168,7 @@ fn delegate(
         return Ok(EpochExecution { payment: pay_or_keep(storage, &payment)?, event: Some(event) });
     };
     delegations().save(storage, key, &delegation)?;
-    REWARDING.save(storage, node_id, &node)?;
+    stakes::save(storage, node_id, &node)?;
     let event = Event::new(events::DELEGATION)
         .add_attribute(attributes::CREATED_AT, created_at.to_string())
         .add_attribute(attributes::DELEGATOR, &party.owner)
@@ -228,9 +229,9 @@ pub(crate) fn undelegate(
     delegations().replace(storage, key, None, Some(&delegation))?;
     if node.unique_delegations == 0 && !bonds().has(storage, node_id) {
         // The last one of a node that has left: nobody asks for its account any more.
-        REWARDING.remove(storage, node_id);
+        stakes::remove(storage, node_id)?;
     } else {
-        REWARDING.save(storage, node_id, &node)?;
+        stakes::save(storage, node_id, &node)?;
     }
     let event = Event::new(events::UNDELEGATION)
         .add_attribute(attributes::CREATED_AT, created_at.to_string())
@@ -298,7 +299,7 @@ fn try_change_pledge(
         }
     };
     bonds().replace(storage, node_id, Some(&new), Some(&old))?;
-    REWARDING.save(storage, node_id, &node)?;
+    stakes::save(storage, node_id, &node)?;
     let event = Event::new(change.event_name())
         .add_attribute(attributes::CREATED_AT, created_at.to_string())
         .add_attribute(attributes::NODE_ID, node_id.to_string())
@@ -310,7 +311,7 @@ fn checked(result: Result<Uint128, cosmwasm_std::OverflowError>) -> Result<Uint1
     Ok(result.map_err(crate::rewards::ArithmeticError::from)?)
 }
 
-/// Lets a node leave: pays its operator, keeps what delegators have until they take it.
+/// Lets a node leave.
 fn unbond(
     storage: &mut dyn Storage,
     env: &Env,
@@ -318,19 +319,33 @@ fn unbond(
     node_id: NodeId,
 ) -> Result<EpochExecution, ContractError> {
     let bond = bonds().may_load(storage, node_id)?.ok_or(ContractError::NymNodeBondNotFound { node_id })?;
+    let settled = settle_with_operator(storage, env, created_at, &bond)?;
+    bonds().replace(storage, node_id, None, Some(&bond))?;
+    stakes::count_nodes(storage, -1)?;
+    Ok(settled)
+}
+
+/// Pays the operator of a node that leaves, and keeps what delegators have until they take it.
+#[inline(never)]
+pub(crate) fn settle_with_operator(
+    storage: &mut dyn Storage,
+    env: &Env,
+    created_at: BlockHeight,
+    bond: &NymNodeBond,
+) -> StdResult<EpochExecution> {
+    let node_id = bond.node_id;
     let node = REWARDING.load(storage, node_id)?;
     let NymNodeBond { owner, original_pledge, node: description, .. } = bond.clone();
     let stake = Coin { amount: node.operator.to_uint_floor(), denom: original_pledge.denom };
-    let payment = Payment::to_operator(storage, &bond, stake, Matter::Pledge)?;
+    let payment = Payment::to_operator(storage, bond, stake, Matter::Pledge)?;
     let payment = pay_or_keep(storage, &payment)?;
-    bonds().replace(storage, node_id, None, Some(&bond))?;
     BOND_PROXIES.remove(storage, node_id);
     UNBONDING.remove(storage, node_id);
     if node.unique_delegations == 0 {
-        REWARDING.remove(storage, node_id);
+        stakes::remove(storage, node_id)?;
     } else {
         let operator = cosmwasm_std::Decimal::zero();
-        REWARDING.save(storage, node_id, &NodeRewarding { operator, ..node })?;
+        stakes::save(storage, node_id, &NodeRewarding { operator, ..node })?;
     }
     let left =
         UnbondedNymNode { identity_key: description.identity_key, node_id, owner, unbonding_height: env.block.height };
@@ -355,7 +370,7 @@ fn change_cost_params(
         .add_attribute(attributes::CREATED_AT, created_at.to_string())
         .add_attribute(attributes::MIX_ID, node_id.to_string())
         .add_attribute(attributes::UPDATED_COST_PARAMS, to_json_string(&cost_params)?);
-    REWARDING.save(storage, node_id, &NodeRewarding { cost_params, ..node })?;
+    stakes::save(storage, node_id, &NodeRewarding { cost_params, ..node })?;
     let mut changes = pending_changes(storage, node_id)?;
     changes.cost_params_change = None;
     PENDING_CHANGES.save(storage, node_id, &changes)?;

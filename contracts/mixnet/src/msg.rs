@@ -8,6 +8,7 @@ mod tree;
 
 pub use execute::{
     DelegatorOnBehalf, ExecuteMsg, InstantiateMsg, LegacyGatewayConfig, LegacyMixNodeConfig, MigrateMsg, OnBehalf,
+    VestedDelegation,
 };
 pub use query::QueryMsg;
 pub use responses::*;

@@ -8,8 +8,9 @@ use crate::payments;
 use crate::queue::ensure_epoch_in_progress;
 use crate::queue::push_epoch_event;
 use crate::signing::SigningPayload;
+use crate::stakes;
 use crate::state::{
-    BOND_PROXIES, INTERVAL, LAST_EPOCH_EVENT, LAST_NODE_ID, NONCES, PENDING_CHANGES, REWARDING, STATE, UNBONDING, bonds,
+    BOND_PROXIES, INTERVAL, LAST_EPOCH_EVENT, LAST_NODE_ID, NONCES, PENDING_CHANGES, STATE, UNBONDING, bonds,
 };
 use crate::types::{
     ContractState, Gateway, MixNode, NodeConfigUpdate, NodeCostParams, NodeId, NodeRewarding, Nonce, NymNode,
@@ -69,17 +70,22 @@ pub(crate) fn bond_gateway(
 ) -> Result<Response, ContractError> {
     let node =
         NymNode { host: gateway.host.clone(), custom_http_port: None, identity_key: gateway.identity_key.clone() };
-    let cost_params = NodeCostParams {
-        profit_margin_percent: Percent::new(DEFAULT_PROFIT_MARGIN).expect("the default margin is a fifth"),
-        interval_operating_cost: Coin {
-            denom: STATE.load(deps.storage)?.rewarding_denom,
-            amount: Uint128::new(DEFAULT_OPERATING_COST),
-        },
-    };
+    let cost_params = default_costs(deps.storage)?;
     let payload: Payload = Box::new(|nonce, sender, pledge| {
         SigningPayload::gateway_bonding(nonce, sender, pledge, gateway).into_plaintexts()
     });
     bond(deps, env, party, node, cost_params, signature, payload)
+}
+
+/// What the operator of a gateway keeps, who was never asked.
+pub(crate) fn default_costs(storage: &dyn Storage) -> StdResult<NodeCostParams> {
+    Ok(NodeCostParams {
+        profit_margin_percent: Percent::new(DEFAULT_PROFIT_MARGIN).expect("the default margin is a fifth"),
+        interval_operating_cost: Coin {
+            denom: STATE.load(storage)?.rewarding_denom,
+            amount: Uint128::new(DEFAULT_OPERATING_COST),
+        },
+    })
 }
 
 /// What a node may have signed, by nonce, sender and pledge. Boxed, so that there is one `bond` for all forms.
@@ -159,7 +165,8 @@ pub(crate) fn ensure_signed(
     Ok(NONCES.save(storage, owner.clone(), &nonce.saturating_add(1))?)
 }
 
-fn next_node_id(storage: &mut dyn Storage) -> Result<NodeId, ContractError> {
+/// A number that no node has had.
+pub(crate) fn next_node_id(storage: &mut dyn Storage) -> Result<NodeId, ContractError> {
     let last = LAST_NODE_ID.may_load(storage)?.unwrap_or_default();
     let next = last
         .checked_add(1)
@@ -173,7 +180,8 @@ fn save_new(storage: &mut dyn Storage, bond: &NymNodeBond, cost_params: NodeCost
     let rewarding = NodeRewarding::bonded(cost_params, &bond.original_pledge, epoch)?;
     // The indices refuse a second node of the same identity.
     bonds().save(storage, bond.node_id, bond)?;
-    REWARDING.save(storage, bond.node_id, &rewarding)?;
+    stakes::save(storage, bond.node_id, &rewarding)?;
+    stakes::count_nodes(storage, 1)?;
     PENDING_CHANGES.save(storage, bond.node_id, &PendingNodeChanges::default())?;
     Ok(())
 }
@@ -236,7 +244,7 @@ pub(crate) fn update_node_config(
 
 /// Everybody who reads the list of nodes reads this, and a chain limits what a question may cost: few long ones would
 /// keep everybody from reading the list.
-fn ensure_allowed_host(host: &str) -> Result<(), ContractError> {
+pub(crate) fn ensure_allowed_host(host: &str) -> Result<(), ContractError> {
     if host.len() > MAXIMUM_HOST_LENGTH {
         return Err(ContractError::HostTooLong { length: host.len(), maximum: MAXIMUM_HOST_LENGTH });
     }

@@ -168,7 +168,7 @@ fn ensure_valid_rewarded_set(sizes: &RewardedSetParams) -> Result<(), ContractEr
 }
 
 fn ensure_no_role_empty(sizes: &RewardedSetParams) -> Result<(), ContractError> {
-    if [sizes.entry_gateways, sizes.exit_gateways, sizes.mixnodes].contains(&0) {
+    if [sizes.entry_gateways, sizes.exit_gateways, sizes.mixnodes / 3].contains(&0) {
         return Err(ContractError::EmptyRoleAssignment);
     }
     Ok(())

@@ -9,7 +9,7 @@
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::msg::TrackingMsg;
-use crate::state::{BOND_PROXIES, EPOCH_EVENTS, OWED, REWARDING, UNPAID, UNPAID_VESTED};
+use crate::state::{BOND_PROXIES, EPOCH_EVENTS, OWED, TOTALS, UNPAID, UNPAID_VESTED};
 use crate::types::{Matter, NymNodeBond, Payment, PendingEpochEventKind};
 use crate::vesting::Party;
 use cosmwasm_std::{
@@ -195,11 +195,8 @@ pub(crate) fn count(storage: &mut dyn Storage) -> StdResult<()> {
     if OWED.may_load(storage)?.is_some() {
         return Ok(());
     }
-    let mut owed = Decimal::zero();
-    for node in REWARDING.range(storage, None, None, Order::Ascending) {
-        let (_, node) = node?;
-        owed = owed.saturating_add(node.operator).saturating_add(node.delegates);
-    }
+    let staked = TOTALS.load(storage)?;
+    let mut owed = staked.operators.saturating_add(staked.delegates);
     for event in EPOCH_EVENTS.range(storage, None, None, Order::Ascending) {
         if let PendingEpochEventKind::Delegate { amount, .. }
         | PendingEpochEventKind::NymNodePledgeMore { amount, .. } = event?.1.kind

@@ -131,6 +131,9 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
         QueryMsg::GetKeyRotationState {} => to_json_binary(&KEY_ROTATION.load(storage)?),
         QueryMsg::GetKeyRotationId {} => to_json_binary(&epochs::key_rotation_id(storage)?),
 
+        QueryMsg::GetEstimatedNodeReward { node_id, estimated_performance, estimated_work } => {
+            to_json_binary(&rewards::node_estimate(storage, node_id, estimated_performance, estimated_work)?)
+        }
         addition @ (QueryMsg::GetSolvency {}
         | QueryMsg::GetUnpaid { .. }
         | QueryMsg::GetUnpaidPaged { .. }
@@ -138,6 +141,10 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
         | QueryMsg::GetRewarders {}
         | QueryMsg::GetEpochTransition {}
         | QueryMsg::GetWorkFactors {}
+        | QueryMsg::GetMultisig {}
+        | QueryMsg::GetKeyValidity {}
+        | QueryMsg::GetTotals {}
+        | QueryMsg::GetNodeRole { .. }
         | QueryMsg::GetOfferedAdmin {}) => payments::answer_addition(deps, env, &addition),
         legacy => return legacy::answer(deps, legacy),
     };

@@ -1,21 +1,94 @@
-//! Nodes that the admin removes, and stake that goes back from nodes that have left
+//! Nodes that the admin removes or the quorum votes out, and stake that goes back from nodes that have left
 //! (`docs/protocol/mixnet-contract.md` §3.6).
 
+use crate::constants::REMOVAL_PROPOSAL_TITLE;
 use crate::error::ContractError;
 use crate::execution;
 use crate::nodes::queue_unbonding;
 use crate::queue::ensure_epoch_in_progress;
-use crate::state::{ADMIN, bonds, delegations};
+use crate::state::{ADMIN, MULTISIG, UNBONDING, bonds, delegations};
 use crate::types::NodeId;
 use crate::vesting::Party;
-use cosmwasm_std::{DepsMut, Env, MessageInfo, Order, Response, StdResult};
+use cosmwasm_std::{DepsMut, Env, MessageInfo, Order, Response, StdResult, Storage, Timestamp};
+use nym_contracts_common::admin_actions::{ADMIN_ACTION_SECS, StaleAction};
 use nym_contracts_common::page_limit;
+use nym_contracts_common::quorum::{Proposed, propose, to_itself};
+use serde::{Deserialize, Serialize};
 
 /// Delegations that one message returns: by default, and at most.
 const RETURNED_AT_ONCE: (u32, u32) = (30, 100);
 
-/// Lets a node leave at the end of the epoch although its operator has not asked for it. The operator gets pledge and
-/// rewards; a queued change of the pledge comes first and holds up nothing, or operators could stay by queueing one.
+/// Says whose members may vote nodes out.
+#[inline(never)]
+pub(crate) fn update_multisig(
+    deps: DepsMut,
+    info: &MessageInfo,
+    address: Option<&str>,
+) -> Result<Response, ContractError> {
+    ADMIN.assert_admin(deps.as_ref(), &info.sender)?;
+    match address {
+        Some(address) => MULTISIG.save(deps.storage, &deps.api.addr_validate(address)?)?,
+        None => MULTISIG.remove(deps.storage),
+    }
+    Ok(Response::new())
+}
+
+/// What is asked of the multisig, and what it sends back. `ExecuteMsg` would bring the code that writes all messages along.
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Voting<'a> {
+    Voter { address: &'a str },
+    CarryOutNodeRemoval { node_id: NodeId, until: Timestamp },
+}
+
+#[derive(Deserialize)]
+struct Voter {
+    weight: Option<u64>,
+}
+
+/// Begins a vote. The response has no attributes: clients look for those of the multisig in the first `wasm` event.
+#[inline(never)]
+pub(crate) fn propose_node_removal(
+    deps: DepsMut,
+    env: &Env,
+    info: &MessageInfo,
+    node_id: NodeId,
+    reason: &str,
+) -> Result<Response, ContractError> {
+    let multisig = MULTISIG.may_load(deps.storage)?.ok_or(ContractError::NoMultisig)?;
+    let voter: Voter = deps.querier.query_wasm_smart(&multisig, &Voting::Voter { address: info.sender.as_str() })?;
+    if voter.weight.unwrap_or(0) == 0 {
+        return Err(ContractError::NoVoter { sender: info.sender.clone() });
+    }
+    if !bonds().has(deps.storage, node_id) {
+        return Err(ContractError::NymNodeBondNotFound { node_id });
+    }
+    let until = env.block.time.plus_seconds(ADMIN_ACTION_SECS);
+    let message = to_itself(env, &Voting::CarryOutNodeRemoval { node_id, until })?;
+    let description = format!("node {node_id}: {reason}");
+    let proposed = Proposed { title: REMOVAL_PROPOSAL_TITLE, description, message, latest: None };
+    Ok(Response::new().add_message(propose(&multisig, proposed)?))
+}
+
+/// Removes a node as was voted. What has passed never expires in the multisig, and would hang over the node for ever.
+#[inline(never)]
+pub(crate) fn carry_out_node_removal(
+    deps: DepsMut,
+    env: &Env,
+    info: &MessageInfo,
+    node_id: NodeId,
+    until: Timestamp,
+) -> Result<Response, ContractError> {
+    if MULTISIG.may_load(deps.storage)?.as_ref() != Some(&info.sender) {
+        return Err(ContractError::NotTheMultisig);
+    }
+    if env.block.time > until {
+        return Err(StaleAction::Expired { until: until.seconds() }.into());
+    }
+    remove(deps.storage, env, node_id)
+}
+
+/// Removes a node because the admin says so.
 #[inline(never)]
 pub(crate) fn remove_nym_node(
     deps: DepsMut,
@@ -24,10 +97,21 @@ pub(crate) fn remove_nym_node(
     node_id: NodeId,
 ) -> Result<Response, ContractError> {
     ADMIN.assert_admin(deps.as_ref(), &info.sender)?;
-    ensure_epoch_in_progress(deps.storage)?;
-    let bond = bonds().may_load(deps.storage, node_id)?.ok_or(ContractError::NymNodeBondNotFound { node_id })?;
+    remove(deps.storage, env, node_id)
+}
+
+/// Lets a node leave at the end of the epoch although its operator has not asked for it. The operator gets pledge and
+/// rewards; a queued change of the pledge comes first and holds up nothing, or operators could stay by queueing one.
+fn remove(storage: &mut dyn Storage, env: &Env, node_id: NodeId) -> Result<Response, ContractError> {
+    ensure_epoch_in_progress(storage)?;
+    let bond = bonds().may_load(storage, node_id)?.ok_or(ContractError::NymNodeBondNotFound { node_id })?;
+    if UNBONDING.has(storage, node_id) {
+        // Nor can they stay by asking to leave, and taking that back at the end of each epoch.
+        UNBONDING.remove(storage, node_id);
+        return Ok(Response::new());
+    }
     bond.ensure_not_unbonding()?;
-    queue_unbonding(deps.storage, env, bond)
+    queue_unbonding(storage, env, bond)
 }
 
 /// Gives delegators of a node that has left their stake back, whoever asks for it: it earns nothing there. What was sent

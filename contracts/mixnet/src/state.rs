@@ -3,9 +3,9 @@
 
 use crate::types::{
     ContractState, Delegation, DelegationKey, EpochEventId, EpochStatus, HistoricalNymNodeVersion, Holder, Interval,
-    IntervalEventId, KeyRotationState, NextIntervalConfig, NodeId, NodeRewarding, Nonce, NymNodeBond, Payment,
-    PendingEpochEventData, PendingIntervalEventData, PendingNodeChanges, PendingPoolChange, RewardedSetMetadata,
-    Rewarders, RewardingParams, RoleBucket, UnbondedNymNode, WorkFactor,
+    IntervalEventId, KeyRotationState, KeyValidity, NextIntervalConfig, NodeId, NodeRewarding, Nonce, NymNodeBond,
+    Payment, PendingEpochEventData, PendingIntervalEventData, PendingNodeChanges, PendingPoolChange,
+    RewardedSetMetadata, Rewarders, RewardingParams, RoleBucket, Totals, UnbondedNymNode, WorkFactor,
 };
 use cosmwasm_std::{Addr, Coin, Decimal, Empty};
 use cw_controllers::Admin;
@@ -17,6 +17,8 @@ use nym_contracts_common::IdentityKey;
 pub const ADMIN: Admin = Admin::new("admin");
 /// Accounts and settings.
 pub const STATE: Item<ContractState> = Item::new("state");
+/// The multisig whose members may vote nodes out; absent when there is none.
+pub const MULTISIG: Item<Addr> = Item::new("multisig");
 
 /// The state of the epoch.
 pub const EPOCH_STATUS: Item<EpochStatus> = Item::new("ces");
@@ -63,6 +65,8 @@ pub const PENDING_POOL_CHANGE: Item<PendingPoolChange> = Item::new("prp");
 pub const CUMULATIVE_EPOCH_WORK: Item<Decimal> = Item::new("cumulative_epoch_work");
 /// Stake and rewards by node.
 pub const REWARDING: Map<NodeId, NodeRewarding> = Map::new("mnr");
+/// Their sums; whoever changes the one changes the other.
+pub const TOTALS: Item<Totals> = Item::new("totals");
 /// What belongs to others, in base units: stakes with their rewards, queued coins, payments that failed.
 pub const OWED: Item<Decimal> = Item::new("owed");
 /// Payments that failed, by recipient.
@@ -83,6 +87,8 @@ pub const ROLES_METADATA: Map<u8, RewardedSetMetadata> = Map::new("roles_metadat
 
 /// When packet keys change.
 pub const KEY_ROTATION: Item<KeyRotationState> = Item::new("key_rot_state");
+/// Their validity, while [`KEY_ROTATION`] names another.
+pub const KEY_VALIDITY: Item<KeyValidity> = Item::new("key_validity");
 /// Last number in the history of releases.
 pub const LAST_VERSION: Item<u32> = Item::new("vhid");
 /// The history of releases.
@@ -174,4 +180,20 @@ pub fn delegations() -> IndexedMap<DelegationKey, Delegation, DelegationIndices>
             node: MultiIndex::new(|_, delegation| delegation.node_id, "dl", "dlm"),
         },
     )
+}
+
+/// Namespaces of the reference that a migration empties.
+pub mod legacy {
+    /// Mixnodes by number.
+    pub const MIXNODES: &str = "mnn";
+    /// Their queued changes.
+    pub const PENDING_CHANGES: &str = "pmc";
+    /// Mixnodes that have left, by number.
+    pub const UNBONDED: &str = "ubm";
+    /// Gateways by identity.
+    pub const GATEWAYS: &str = "gt";
+    /// The numbers that were set aside for them.
+    pub const GATEWAY_IDS: &str = "lgidr";
+    /// Indices of all these.
+    pub const INDICES: [&str; 6] = ["mno", "mni", "mns", "umo", "umi", "gto"];
 }

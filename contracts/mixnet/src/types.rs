@@ -15,7 +15,9 @@ mod transition;
 mod version;
 
 pub use delegation::{Delegation, DelegationKey, delegation_key};
-pub use interval::{EpochState, EpochStatus, Interval, InvalidInterval, KeyRotationState, NextIntervalConfig};
+pub use interval::{
+    EpochState, EpochStatus, Interval, InvalidInterval, KeyRotationState, KeyValidity, NextIntervalConfig,
+};
 pub use legacy::{
     Gateway, GatewayBond, MixNode, MixNodeBond, MixNodeDetails, PendingMixNodeChanges, PreassignedGatewayId,
     UnbondedMixNode,
@@ -30,7 +32,7 @@ pub use pending::{
 };
 pub use reward::{
     InitialRewardingParams, IntervalRewardParams, IntervalRewardingParamsUpdate, NodeRewarding,
-    NodeRewardingParameters, PendingPoolChange, RewardingParams,
+    NodeRewardingParameters, PendingPoolChange, RewardingParams, Totals,
 };
 pub use role::{
     ActiveSetUpdate, RewardedSetMetadata, RewardedSetParams, Role, RoleAssignment, RoleBucket, RoleMetadata,

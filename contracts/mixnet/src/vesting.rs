@@ -6,11 +6,12 @@
 
 use crate::error::ContractError;
 use crate::execution::merged;
-use crate::msg::{DelegatorOnBehalf, ExecuteMsg, OnBehalf, TrackingMsg};
+use crate::msg::{DelegatorOnBehalf, ExecuteMsg, OnBehalf, TrackingMsg, VestedDelegation};
 use crate::nodes::{ensure_bonded, ensure_no_pledge_change};
 use crate::payments::waits_for_vesting;
 use crate::queue::ensure_epoch_in_progress;
-use crate::state::{BOND_PROXIES, DELEGATING, FORMER_VESTING, REWARDING, STATE, UNDELEGATING, delegations};
+use crate::stakes;
+use crate::state::{ADMIN, BOND_PROXIES, DELEGATING, FORMER_VESTING, REWARDING, STATE, UNDELEGATING, delegations};
 use crate::types::{DelegationKey, NodeConfigUpdate, NodeId, delegation_key};
 use crate::{delegations as requests, nodes, pledges, rewards};
 use cosmwasm_std::{Addr, Coin, Deps, DepsMut, Empty, Env, MessageInfo, Response, StdResult, WasmMsg, to_json_binary};
@@ -150,9 +151,8 @@ pub(crate) fn replace_contract(deps: DepsMut, address: &str) -> StdResult<()> {
 /// Makes a node that was bonded through the vesting contract the account's own. That contract refuses while it would
 /// unlock anything.
 #[inline(never)]
-pub(crate) fn migrate_node(deps: DepsMut, info: &MessageInfo) -> Result<Response, ContractError> {
+pub(crate) fn migrate_node(deps: DepsMut, owner: Addr) -> Result<Response, ContractError> {
     ensure_epoch_in_progress(deps.storage)?;
-    let owner = info.sender.clone();
     let bond = nodes::find_bond_of_owner(deps.storage, &owner)?;
     let proxy = match &bond {
         Some(bond) => BOND_PROXIES.may_load(deps.storage, bond.node_id)?,
@@ -172,11 +172,10 @@ pub(crate) fn migrate_node(deps: DepsMut, info: &MessageInfo) -> Result<Response
 pub(crate) fn migrate_delegation(
     deps: DepsMut,
     env: &Env,
-    info: &MessageInfo,
+    owner: Addr,
     node_id: NodeId,
 ) -> Result<Response, ContractError> {
     ensure_epoch_in_progress(deps.storage)?;
-    let owner = info.sender.clone();
     let proxy = STATE.load(deps.storage)?.vesting_contract_address;
     let (from, to) = (delegation_key(node_id, &owner, Some(&proxy)), delegation_key(node_id, &owner, None));
     let Some(vested) = delegations().may_load(deps.storage, from.clone())? else {
@@ -191,12 +190,29 @@ pub(crate) fn migrate_delegation(
     let mut node = REWARDING.load(deps.storage, node_id)?;
     let whole = Coin { amount: node.undelegate(&vested)?, denom: vested.amount.denom.clone() };
     let own = delegations().may_load(deps.storage, to.clone())?;
-    let party = Party::from(info);
+    let party = Party { owner: owner.clone(), proxy: None, funds: vec![] };
     let (node, delegation) = merged(env, node, own, &party, node_id, &whole)?;
     delegations().replace(deps.storage, from, None, Some(&vested))?;
     delegations().save(deps.storage, to, &delegation)?;
-    REWARDING.save(deps.storage, node_id, &node)?;
+    stakes::save(deps.storage, node_id, &node)?;
     tell(&proxy, &TrackingMsg::TrackMigratedDelegation { owner: owner.into_string(), mix_id: node_id })
+}
+
+/// The admin does the same for others. The vesting contract refuses what is locked, whoever asks.
+#[inline(never)]
+pub(crate) fn migrate_delegations(
+    mut deps: DepsMut,
+    env: &Env,
+    info: &MessageInfo,
+    entries: &[VestedDelegation],
+) -> Result<Response, ContractError> {
+    ADMIN.assert_admin(deps.as_ref(), &info.sender)?;
+    let mut response = Response::new();
+    for entry in entries {
+        let owner = deps.api.addr_validate(&entry.owner)?;
+        response.messages.append(&mut migrate_delegation(deps.branch(), env, owner, entry.mix_id)?.messages);
+    }
+    Ok(response)
 }
 
 fn tell(proxy: &Addr, message: &TrackingMsg) -> Result<Response, ContractError> {

@@ -13,7 +13,7 @@ use nym_contracts_common::{check_and_bump_contract_version, store_build_informat
 use crate::error::MultisigError;
 use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
 use crate::propose::propose;
-use crate::state::{CONFIG, Config};
+use crate::state::{CONFIG, Config, MIXNET};
 
 /// The cw2 name and version of the published contract, which clients know
 /// (`docs/protocol/quorum-contracts.md` §1.5).
@@ -44,6 +44,7 @@ pub fn instantiate(
     let config = Config::new(STOCK_CONFIG.load(deps.storage)?, ecash, dkg);
     CONFIG.save(deps.storage, &config)?;
     store_build_information(deps.storage, env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"))?;
+    admit_mixnet(deps, msg.mixnet_contract_address.as_deref())?;
     Ok(response)
 }
 
@@ -93,5 +94,10 @@ pub fn migrate(deps: DepsMut, _env: Env, msg: MigrateMsg) -> Result<Response, Mu
     config.coconut_bandwidth_addr = deps.api.addr_validate(&msg.coconut_bandwidth_address)?;
     config.coconut_dkg_addr = deps.api.addr_validate(&msg.coconut_dkg_address)?;
     CONFIG.save(deps.storage, &config)?;
+    admit_mixnet(deps, msg.mixnet_contract_address.as_deref())?;
     Ok(Response::new())
+}
+
+fn admit_mixnet(deps: DepsMut, address: Option<&str>) -> StdResult<()> {
+    address.map_or(Ok(()), |address| MIXNET.save(deps.storage, &deps.api.addr_validate(address)?))
 }

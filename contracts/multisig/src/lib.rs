@@ -1,4 +1,4 @@
-//! The multisig contract: proposals of the ecash and the DKG contract, voted on by the group.
+//! The multisig contract: proposals of the ecash, the DKG and the mixnet contract, voted on by the group.
 //!
 //! It is a layer over the published cw3-flex-multisig 2.0. Voting, execution, closing and all
 //! queries are the published ones; who may propose, the configuration and the migration are
@@ -12,6 +12,7 @@
 //!     group_addr: "n1group".into(),
 //!     coconut_bandwidth_contract_address: "n1ecash".into(),
 //!     coconut_dkg_contract_address: "n1dkg".into(),
+//!     mixnet_contract_address: None,
 //!     threshold: Threshold::AbsolutePercentage { percentage: "0.666666666".parse()? },
 //!     max_voting_period: Duration::Time(3600),
 //!     executor: None,

@@ -1,4 +1,4 @@
-//! The messages: the published ones with two addresses more.
+//! The messages: the published ones with the addresses of who may propose.
 
 use cosmwasm_schema::cw_serde;
 use cw_utils::{Duration, Threshold};
@@ -16,6 +16,9 @@ pub struct InstantiateMsg {
     pub coconut_bandwidth_contract_address: String,
     /// The DKG contract, which may propose too.
     pub coconut_dkg_contract_address: String,
+    /// The mixnet contract, if it may propose as well.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mixnet_contract_address: Option<String>,
     /// When a proposal has passed.
     pub threshold: Threshold,
     /// The longest and the default time between proposal and expiry.
@@ -34,4 +37,7 @@ pub struct MigrateMsg {
     pub coconut_bandwidth_address: String,
     /// The DKG contract.
     pub coconut_dkg_address: String,
+    /// The mixnet contract; it stays as it is when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mixnet_contract_address: Option<String>,
 }

@@ -1,5 +1,5 @@
 //! Proposing: the one message whose rule is not the published one. The published code insists
-//! that the proposer is a member; here it is the ecash or the DKG contract
+//! that the proposer is a member; here it is the ecash, the DKG or the mixnet contract
 //! (`docs/protocol/quorum-contracts.md` §6.1).
 
 use std::cmp::Ordering;
@@ -11,7 +11,7 @@ use cw3_fixed_multisig::state::{BALLOTS, PROPOSALS, next_id};
 use cw3_flex_multisig::ContractError as StockError;
 
 use crate::error::MultisigError;
-use crate::state::CONFIG;
+use crate::state::{CONFIG, MIXNET};
 
 /// The proposer's ballot exists, as clients expect, and weighs nothing.
 const PROPOSER_WEIGHT: u64 = 0;
@@ -29,7 +29,7 @@ pub(crate) fn propose(
     if let Some(deposit) = &config.proposal_deposit {
         deposit.check_native_deposit_paid(info).map_err(StockError::from)?;
     }
-    if !config.may_propose(&info.sender) {
+    if !config.may_propose(&info.sender) && MIXNET.may_load(deps.storage)?.as_ref() != Some(&info.sender) {
         return Err(StockError::Unauthorized {}.into());
     }
     let total_weight = config.group_addr.total_weight(&deps.querier)?;

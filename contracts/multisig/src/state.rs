@@ -45,7 +45,7 @@ impl Config {
         }
     }
 
-    /// Whether `sender` is one of the two contracts that may propose.
+    /// Whether `sender` is the ecash or the DKG contract, which may propose.
     #[must_use]
     pub fn may_propose(&self, sender: &Addr) -> bool {
         *sender == self.coconut_bandwidth_addr || *sender == self.coconut_dkg_addr
@@ -54,3 +54,5 @@ impl Config {
 
 /// The configuration.
 pub const CONFIG: Item<Config> = Item::new("config");
+/// The mixnet contract, if it may propose. It is not in the configuration, whose members published clients know.
+pub const MIXNET: Item<Addr> = Item::new("mixnet");

@@ -54,6 +54,7 @@ impl Quorum {
             group_addr: group.to_string(),
             coconut_bandwidth_contract_address: ecash.to_string(),
             coconut_dkg_contract_address: dkg.to_string(),
+            mixnet_contract_address: None,
             threshold: Threshold::AbsolutePercentage { percentage: percentage.parse().unwrap() },
             max_voting_period: Duration::Time(3600),
             executor: None,
@@ -97,6 +98,7 @@ impl Quorum {
         let msg = MigrateMsg {
             coconut_bandwidth_address: self.app.api().addr_make("new ecash").into_string(),
             coconut_dkg_address: self.app.api().addr_make("new dkg").into_string(),
+            mixnet_contract_address: None,
         };
         self.app
             .migrate_contract(self.admin.clone(), self.multisig.clone(), &msg, self.code_id)

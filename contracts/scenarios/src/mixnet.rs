@@ -6,7 +6,9 @@ mod changes;
 mod delegations;
 mod deployment;
 mod epochs;
+mod explorers;
 mod identity;
+mod key_validity;
 mod legacy;
 mod lengths;
 mod limits;
@@ -18,7 +20,7 @@ mod rewarders;
 mod storage;
 mod vectors;
 
-pub use deployment::{Mixnet, attributes_of, dec, instantiation, nym, percent};
+pub use deployment::{Mixnet, attributes_of, dec, instantiation, nym, percent, usual_costs};
 pub use identity::NodeIdentity;
 
 use crate::{Engine, Scenario};
@@ -67,6 +69,10 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         payments::a_funded_contract_is_solvent,
         payments::a_payment_that_fails_is_kept,
         removals::a_removed_node_returns_all_stakes,
+        removals::by_a_vote_of_the_quorum,
+        removals::asking_to_leave_is_no_way_to_stay,
+        key_validity::rotations_go_on_counting,
+        explorers::roles_totals_and_estimates,
         changes::requests_taken_back,
         changes::another_owner_and_identity,
         legacy::questions,

@@ -13,6 +13,7 @@ mod large;
 mod leading;
 mod payouts;
 mod settings;
+mod sweeps;
 mod wire;
 
 pub use deployment::{PRICE, Quorum, Setup, proposal_in, public_key};
@@ -87,6 +88,8 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         payouts::one_open_request_per_account,
         payouts::nobody_is_locked_out,
         payouts::refusals,
+        sweeps::only_what_no_ticket_can_claim_is_swept,
+        sweeps::the_quorum_decides_where_it_goes,
         wire::answers_of_the_dkg_contract,
         wire::answers_of_the_ecash_contract,
         wire::proposals,

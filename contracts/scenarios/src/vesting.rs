@@ -24,6 +24,7 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         delegations::what_comes_too_late_comes_back_alone,
         delegations::caps,
         delegations::becoming_the_owners_own,
+        delegations::the_admin_makes_stakes_their_owners_own,
         nodes::a_bonded_node,
         nodes::old_forms_of_bonding,
         nodes::who_may_act,

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 use cosmwasm_std::Addr;
+use futures::TryStreamExt;
 use nym_mixnet_contract::{
     signing::SigningPayload,
     types::{NymNode, QueuedRequest},
@@ -118,4 +119,13 @@ impl Operating {
         };
         Output::of(&Receipt::from(&sent))
     }
+}
+
+/// Gives all delegators of a node that has left their stake back, in as many transactions as that takes.
+pub(super) async fn return_delegations(session: &Session, node_id: u32) -> Ran {
+    let (mixnet, mut receipts) = (session.mixnet_transactions()?, Vec::new());
+    while mixnet.node_delegations(node_id).try_next().await?.is_some() {
+        receipts.push(Receipt::from(&mixnet.return_delegations(node_id, None).await?));
+    }
+    Output::list(&receipts, format!("nothing is delegated to node {node_id} any more"))
 }

@@ -284,6 +284,7 @@ impl Generate {
             } => {
                 let contracts = session.network().map(|network| network.details.contracts).unwrap_or_default();
                 let parameters = MultisigParameters {
+                    mixnet_contract_address: contracts.mixnet_contract_address,
                     group_addr: given_or(
                         group_addr,
                         contracts.group_contract_address,

@@ -39,6 +39,12 @@ pub(super) enum Command {
     Cancel(changes::Delegating),
     #[command(flatten)]
     Vesting(vesting::Delegating),
+    /// Give all delegators of a node that has left their stake back; anybody can, and pays the fees
+    ReturnAll {
+        /// The node's number
+        #[arg(long, alias = "node-id", value_name = "ID")]
+        mix_id: u32,
+    },
     /// Take back all of a delegation at the end of the epoch
     Undelegate {
         #[command(flatten)]
@@ -90,6 +96,7 @@ impl Command {
             Self::Cancel(command) => command.run(session).await,
             Self::Vesting(command) => command.run(session).await,
             Self::Rewards(Rewards::VestingClaim { node }) => vesting::claim_delegator_reward(session, node).await,
+            Self::ReturnAll { mix_id } => changes::return_delegations(session, mix_id).await,
             Self::Undelegate { node } => {
                 let transactions = session.mixnet_transactions()?;
                 let node_id = node.name()?.resolve(&transactions).await?;

@@ -1,4 +1,6 @@
 use clap::Subcommand;
+use cosmwasm_std::Decimal;
+use nym_contracts_common::Percent;
 use nym_epochs::Published;
 
 use super::{NodeArgs, Ran};
@@ -8,7 +10,7 @@ use crate::{
         NodeName, overview,
         query::{self, NodeKind, Whose},
     },
-    output::Output,
+    output::{Output, display_number},
 };
 
 #[derive(Debug, Subcommand)]
@@ -33,6 +35,18 @@ pub(super) enum Command {
         /// Its number, its identity key, or the account that has bonded it
         node: Option<String>,
     },
+    /// How many nodes and delegations there are, and what is staked
+    Totals,
+    /// What a node would earn in this epoch, in the role that it has
+    EstimatedReward {
+        /// Its number, its identity key, or the account that has bonded it; one's own if none is named
+        node: Option<String>,
+        /// Its score, from 0 to 1
+        #[arg(long, value_name = "SHARE", default_value = "1")]
+        performance: Percent,
+    },
+    /// How long packet keys are valid, and when they change next
+    KeyValidity,
     /// Parameters of rewarding
     RewardingParams,
     /// The current interval and epoch
@@ -80,6 +94,8 @@ impl Command {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let mixnet = session.mixnet()?;
         let exponent = mixnet.ledger().config().chain.mix_denom.display_exponent;
+        let unit = &mixnet.ledger().config().chain.mix_denom.display;
+        let shown = |amount: Decimal| format!("{} {unit}", display_number(amount.to_uint_floor().u128(), exponent));
         match self {
             Self::Nodes { identity_key: None } => nodes(session, NodeKind::Any).await,
             Self::Mixnodes { identity_key: None } => nodes(session, NodeKind::Mixnodes).await,
@@ -101,6 +117,28 @@ impl Command {
             Self::Epoch { verify: Some(epoch) } => {
                 let audit = published(session).await?.audit(epoch).await?;
                 Output::of(&audit)?.if_it_holds(audit.holds())
+            }
+            Self::Totals => {
+                let totals = mixnet.totals().await?;
+                let nodes = format!("{} nodes with {} of their operators", totals.nodes, shown(totals.operators));
+                let text = format!("{nodes}, {} delegations with {}", totals.delegations, shown(totals.delegates));
+                Ok(Output::json(&totals)?.with_text(text))
+            }
+            Self::EstimatedReward { node, performance } => {
+                let node_id = name_of(session, node)?.resolve(&mixnet).await?;
+                let reward = mixnet.estimated_node_reward(node_id, performance, None).await?;
+                let (operator, delegates) = (shown(reward.operator), shown(reward.delegates));
+                let text = match mixnet.node_role(node_id).await?.role {
+                    Some(role) => format!("as {role}: {operator} for its operator, {delegates} for its delegators"),
+                    None => format!("node {node_id} has no role in this epoch, and earns nothing"),
+                };
+                Ok(Output::json(&reward)?.with_text(text))
+            }
+            Self::KeyValidity => {
+                let keys = mixnet.key_validity().await?;
+                let text =
+                    format!("keys change in epoch {}, then every {} epochs", keys.next_rotation_start, keys.epochs);
+                Ok(Output::json(&keys)?.with_text(text))
             }
             Self::RewardingParams => {
                 let params = query::rewarding_params(&mixnet).await?;

@@ -10,7 +10,10 @@ use nym_dkg_contract::{
 };
 
 use super::Dkg;
-use crate::{AccountId, ClientError, Gas, Ledger, Transaction, contract::Sent};
+use crate::{
+    AccountId, ClientError, Gas, Ledger, Transaction,
+    contract::{Sent, number},
+};
 
 /// What moving the records of a dealer may use: those of the current epoch, and of all keys that are still accepted.
 const TRANSFER_GAS: u64 = 2_000_000;
@@ -153,10 +156,4 @@ impl<L: Ledger> Dkg<L> {
         let message = ExecuteMsg::UpdateCeremonyRules { ceremony_rules };
         self.execute(&message, vec![], "updating DKG ceremony rules").await
     }
-}
-
-/// A number among the attributes of the first `wasm` event.
-fn number(sent: &Transaction, key: &str) -> Result<u64, ClientError> {
-    let value = sent.attribute("wasm", key)?;
-    value.parse().map_err(|reason| ClientError::answer(format!("{key} in transaction {}", sent.hash), reason))
 }

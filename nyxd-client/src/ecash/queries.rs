@@ -8,7 +8,7 @@ use nym_ecash_contract::{
         DepositData, DepositResponse, DepositsStatistics, ForfeitProposalResponse, ForfeitedDepositResponse,
         IssuanceStandingResponse, LatestDepositResponse, PagedBlacklistedAccountResponse, PagedDepositsResponse,
         PagedForfeitedDepositsResponse, PagedOpenProposalsResponse, PayoutResponse, PoolResponse, QueryMsg,
-        SubsidyResponse, WhitelistedAccountsResponse,
+        SubsidyResponse, SweepResponse, WhitelistedAccountsResponse,
     },
     types::{
         BlacklistProposal, Blacklisting, Deposit, DepositId, ForfeitProposal, ForfeitedDeposit, OpenProposal, Payout,
@@ -153,5 +153,10 @@ impl<L: Ledger> Ecash<L> {
     /// All sums, and what can still be paid out.
     pub async fn pool(&self) -> Result<PoolResponse, ClientError> {
         self.ask(&QueryMsg::GetPool {}).await
+    }
+
+    /// The sweep that runs, and what sweeps have taken.
+    pub async fn sweep(&self) -> Result<SweepResponse, ClientError> {
+        self.ask(&QueryMsg::GetSweep {}).await
     }
 }

@@ -103,6 +103,16 @@ impl<L: Ledger> Ecash<L> {
         self.propose(&ExecuteMsg::ProposePardon { pardon }, "proposing a pardon").await
     }
 
+    /// Proposes that all deposits so far lapse, and that an account gets what is left of them. Members of the group only.
+    pub async fn propose_sweep(&self, recipient: &AccountId) -> Proposed {
+        self.propose(&ExecuteMsg::ProposeSweep { recipient: recipient.to_string() }, "proposing a sweep").await
+    }
+
+    /// Pays the recipient of a sweep that is due.
+    pub async fn finish_sweep(&self) -> Sent {
+        self.execute(&ExecuteMsg::FinishSweep {}, vec![], "finishing a sweep").await
+    }
+
     /// Proposes an admin's message, for when the admin is the multisig. Members of the group only.
     pub async fn propose_admin_action(&self, action: AdminAction) -> Proposed {
         self.propose(&ExecuteMsg::ProposeAdminAction { action }, "proposing an administrative change").await

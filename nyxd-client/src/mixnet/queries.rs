@@ -5,16 +5,16 @@ use nym_contracts_common::{ContractBuildInformation, Percent};
 use nym_mixnet_contract::{
     msg::{
         CurrentIntervalResponse, CurrentNymNodeVersionResponse, EpochAssignmentResponse,
-        EstimatedCurrentEpochRewardResponse, KeyRotationIdResponse, NodeDelegationResponse,
-        NodeDetailsByIdentityResponse, NodeDetailsResponse, NodeOwnershipResponse, NodeRewardingDetailsResponse,
-        NumberOfPendingEventsResponse, PendingEpochEventResponse, PendingIntervalEventResponse, PendingRewardResponse,
-        QueryMsg, RolesMetadataResponse, SolvencyResponse, StakeSaturationResponse, UnbondedNodeResponse,
-        UnpaidResponse,
+        EstimatedCurrentEpochRewardResponse, EstimatedNodeRewardResponse, KeyRotationIdResponse,
+        NodeDelegationResponse, NodeDetailsByIdentityResponse, NodeDetailsResponse, NodeOwnershipResponse,
+        NodeRewardingDetailsResponse, NodeRoleResponse, NumberOfPendingEventsResponse, PendingEpochEventResponse,
+        PendingIntervalEventResponse, PendingRewardResponse, QueryMsg, RolesMetadataResponse, SolvencyResponse,
+        StakeSaturationResponse, UnbondedNodeResponse, UnpaidResponse,
     },
     types::{
         ContractState, ContractStateParams, Delegation, EpochEventId, EpochStatus, HistoricalNymNodeVersionEntry,
-        IntervalEventId, KeyRotationState, NodeId, NodeRewarding, Nonce, NymNodeDetails, PendingEpochEventData,
-        PendingIntervalEventData, RewardingParams, Role, UnbondedNymNode,
+        IntervalEventId, KeyRotationState, KeyValidity, NodeId, NodeRewarding, Nonce, NymNodeDetails,
+        PendingEpochEventData, PendingIntervalEventData, RewardingParams, Role, Totals, UnbondedNymNode,
     },
 };
 use serde::{Deserialize, Serialize};
@@ -236,5 +236,35 @@ impl<L: Ledger> Mixnet<L> {
     /// The current period of packet keys.
     pub async fn key_rotation_id(&self) -> Result<KeyRotationIdResponse, ClientError> {
         self.ask(&QueryMsg::GetKeyRotationId {}).await
+    }
+
+    /// How long packet keys are valid, and when they change next.
+    pub async fn key_validity(&self) -> Result<KeyValidity, ClientError> {
+        self.ask(&QueryMsg::GetKeyValidity {}).await
+    }
+
+    /// How many nodes and delegations there are, and what is staked.
+    pub async fn totals(&self) -> Result<Totals, ClientError> {
+        self.ask(&QueryMsg::GetTotals {}).await
+    }
+
+    /// A node's role in this epoch.
+    pub async fn node_role(&self, node_id: NodeId) -> Result<NodeRoleResponse, ClientError> {
+        self.ask(&QueryMsg::GetNodeRole { node_id }).await
+    }
+
+    /// What a bonded node would earn in this epoch; without a share of the work, in the role that it has.
+    pub async fn estimated_node_reward(
+        &self,
+        node_id: NodeId,
+        estimated_performance: Percent,
+        estimated_work: Option<Decimal>,
+    ) -> Result<EstimatedNodeRewardResponse, ClientError> {
+        self.ask(&QueryMsg::GetEstimatedNodeReward { node_id, estimated_performance, estimated_work }).await
+    }
+
+    /// The multisig whose members may vote nodes out.
+    pub async fn multisig(&self) -> Result<Option<String>, ClientError> {
+        self.ask(&QueryMsg::GetMultisig {}).await
     }
 }

@@ -11,7 +11,10 @@ use nym_mixnet_contract::{
 };
 
 use super::Mixnet;
-use crate::{AccountId, Ledger, contract::Sent};
+use crate::{
+    AccountId, ClientError, Ledger, Transaction,
+    contract::{Sent, number},
+};
 
 #[allow(clippy::missing_errors_doc, reason = "they all fail alike; the type's documentation says how")]
 impl<L: Ledger> Mixnet<L> {
@@ -119,6 +122,13 @@ impl<L: Ledger> Mixnet<L> {
         self.execute(&ExecuteMsg::ReturnDelegations { node_id, limit }, vec![], &memo).await
     }
 
+    /// Begins a vote on removing a node, and returns the proposal's number. Voting members of the multisig only.
+    pub async fn propose_node_removal(&self, node_id: NodeId, reason: &str) -> Result<(u64, Transaction), ClientError> {
+        let message = ExecuteMsg::ProposeNodeRemoval { node_id, reason: reason.to_owned() };
+        let sent = self.execute(&message, vec![], &format!("proposing to remove node {node_id}")).await?;
+        Ok((number(&sent, "proposal_id")?, sent))
+    }
+
     /// Becomes the admin. Only who was asked.
     pub async fn accept_admin(&self) -> Sent {
         self.execute(&ExecuteMsg::AcceptAdmin {}, vec![], "becoming contract admin").await
@@ -158,6 +168,17 @@ impl<L: Ledger> Mixnet<L> {
     /// Lets a node leave at the end of the epoch.
     pub async fn remove_node(&self, node_id: NodeId) -> Sent {
         self.execute(&ExecuteMsg::RemoveNymNode { node_id }, vec![], &format!("removing node {node_id}")).await
+    }
+
+    /// Says whose members may vote nodes out, or that nobody may.
+    pub async fn update_multisig(&self, multisig: Option<&AccountId>) -> Sent {
+        let message = ExecuteMsg::UpdateMultisig { address: multisig.map(ToString::to_string) };
+        self.execute(&message, vec![], "updating who votes on nodes").await
+    }
+
+    /// Changes how long packet keys are valid, from the next rotation on.
+    pub async fn update_key_validity(&self, epochs: u32) -> Sent {
+        self.execute(&ExecuteMsg::UpdateKeyValidity { epochs }, vec![], "updating the validity of packet keys").await
     }
 
     /// Hands over administration at once: a wrong address is final.

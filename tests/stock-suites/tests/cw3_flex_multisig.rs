@@ -55,6 +55,7 @@ mod contract {
             group_addr: msg.group_addr,
             coconut_bandwidth_contract_address: proposer.clone(),
             coconut_dkg_contract_address: proposer,
+            mixnet_contract_address: None,
             threshold: msg.threshold,
             max_voting_period: msg.max_voting_period,
             executor: msg.executor,
@@ -72,7 +73,11 @@ mod contract {
         };
 
         let proposer = info.sender.to_string();
-        let appointed = MigrateMsg { coconut_bandwidth_address: proposer.clone(), coconut_dkg_address: proposer };
+        let appointed = MigrateMsg {
+            coconut_bandwidth_address: proposer.clone(),
+            coconut_dkg_address: proposer,
+            mixnet_contract_address: None,
+        };
         ours::migrate(deps.branch(), env.clone(), appointed).map_err(published)?;
         let mut response = ours::execute(deps.branch(), env.clone(), info.clone(), msg).map_err(published)?;
         if weight > 0 {

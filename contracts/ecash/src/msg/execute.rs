@@ -173,6 +173,23 @@ pub enum ExecuteMsg {
         /// Base58 of 32 bytes: SHA-256 of the serial numbers in order.
         commitment_bs58: String,
     },
+    /// Propose that all deposits so far lapse, and that an account gets what is left of them when their tickets have expired.
+    /// Voting members of the group only. Answers as [`ExecuteMsg::ProposeBlacklisting`].
+    ProposeSweep {
+        /// Who gets it.
+        recipient: String,
+    },
+    /// Begin a sweep, or give the one that runs another recipient. Multisig only.
+    BeginSweep {
+        /// Who gets what is left.
+        recipient: String,
+        /// How often sweeps had begun, changed or ended when this was proposed.
+        changes: u64,
+        /// Until when it is taken.
+        until: Timestamp,
+    },
+    /// Pay the recipient of a sweep that is due. Anyone.
+    FinishSweep {},
     /// Propose something that only the admin may do, for when the admin is the multisig. Voting members of the group
     /// only. Answers as [`ExecuteMsg::ProposeBlacklisting`].
     ProposeAdminAction {

@@ -140,4 +140,7 @@ pub enum QueryMsg {
     /// All sums, and what can still be paid out.
     #[returns(PoolResponse)]
     GetPool {},
+    /// The sweep that runs, and what sweeps have taken.
+    #[returns(SweepResponse)]
+    GetSweep {},
 }

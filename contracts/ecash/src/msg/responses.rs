@@ -3,7 +3,7 @@
 
 use crate::types::{
     BlacklistProposal, Blacklisting, Deposit, DepositId, ForfeitProposal, ForfeitedDeposit, OpenProposal, Payout,
-    ProposalId, WhitelistedAccount,
+    ProposalId, Sweep, WhitelistedAccount,
 };
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Addr, Coin};
@@ -196,7 +196,7 @@ pub struct PoolResponse {
     pub total_supplements: Coin,
     /// Everything that was paid out.
     pub total_paid: Coin,
-    /// What is left of all that.
+    /// What is left of all that, less what was swept.
     pub left: Coin,
     /// What fifty tickets are paid with that are presented now: the lowest default price at which tickets could have been
     /// bought that can still be redeemed.
@@ -208,6 +208,17 @@ pub struct PoolResponse {
     pub tickets_payable: u64,
     /// Tickets that old gateways had counted, without a payment.
     pub tickets_requested_and_not_redeemed: u64,
+}
+
+/// What becomes of deposits whose tickets have expired.
+#[cw_serde]
+pub struct SweepResponse {
+    /// The sweep that runs.
+    pub sweep: Option<Sweep>,
+    /// What it takes unless more tickets are paid for.
+    pub amount: Coin,
+    /// What earlier ones have taken.
+    pub total_swept: Coin,
 }
 
 /// The number of a new proposal, as the data of a transaction carries it.

@@ -7,7 +7,7 @@ use crate::types::{
     VersionScoreFormulaParams,
 };
 use cosmwasm_schema::cw_serde;
-use cosmwasm_std::Coin;
+use cosmwasm_std::{Coin, Timestamp};
 use nym_contracts_common::{IdentityKey, MessageSignature};
 use std::time::Duration;
 
@@ -46,6 +46,9 @@ pub struct InstantiateMsg {
     /// Epochs for which a packet key is valid: 24 when absent, at least 3.
     #[serde(default)]
     pub key_validity_in_epochs: Option<u32>,
+    /// The multisig whose members may vote nodes out; none when absent. Not in the reference.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub multisig_address: Option<String>,
 }
 
 /// What a migration changes besides the code (`docs/protocol/mixnet-contract.md` §2.2).
@@ -157,6 +160,30 @@ pub enum ExecuteMsg {
     },
     /// Say who turns the epochs. Admin only. Not in the reference.
     UpdateRewarders(Rewarders),
+    /// Say whose members may vote nodes out. Admin only. Not in the reference, as the three below.
+    UpdateMultisig {
+        /// The multisig, which has to take proposals from this contract; nobody votes any more when absent.
+        address: Option<String>,
+    },
+    /// Begin a vote on removing a node. Voting members of the multisig only.
+    ProposeNodeRemoval {
+        /// The node.
+        node_id: NodeId,
+        /// What the voters read, in at most 1000 bytes.
+        reason: String,
+    },
+    /// Let a node leave at the end of the epoch, as was voted. Multisig only.
+    CarryOutNodeRemoval {
+        /// The node.
+        node_id: NodeId,
+        /// Until when it is taken.
+        until: Timestamp,
+    },
+    /// Change how long packet keys are valid, from the next rotation on. Admin only.
+    UpdateKeyValidity {
+        /// 3 to 720.
+        epochs: u32,
+    },
 
     /// Pay what could not be paid when it was due. Anybody may ask for it: contracts that own something may know no such
     /// message. Not in the reference, as the eight below.
@@ -296,6 +323,15 @@ pub enum ExecuteMsg {
         /// The node.
         mix_id: NodeId,
     },
+    /// As [`ExecuteMsg::MigrateVestedMixNode`], for an account. Admin only, as the two below.
+    AdminMigrateVestedMixNode(OnBehalf),
+    /// As [`ExecuteMsg::MigrateVestedDelegation`], for an account.
+    AdminMigrateVestedDelegation(VestedDelegation),
+    /// The same for many: all or none.
+    AdminBatchMigrateVestedDelegations {
+        /// The delegations.
+        entries: Vec<VestedDelegation>,
+    },
 
     /// Bond a node for an account. Only the vesting contract, as all below; each is what the message without `on_behalf`
     /// does for its sender. Not in the reference.
@@ -392,6 +428,15 @@ pub struct DelegatorOnBehalf {
     pub mix_id: NodeId,
     /// The account.
     pub delegate: String,
+}
+
+/// A delegation through the vesting contract.
+#[cw_serde]
+pub struct VestedDelegation {
+    /// The node.
+    pub mix_id: NodeId,
+    /// The account.
+    pub owner: String,
 }
 
 /// How a mixnode was reached.

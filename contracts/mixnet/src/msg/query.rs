@@ -8,7 +8,7 @@
 use super::responses::*;
 use crate::types::{
     ContractState, ContractStateParams, DelegationKey, EpochEventId, EpochStatus, EpochTransition, IntervalEventId,
-    KeyRotationState, NodeId, Nonce, Performance, Rewarders, RewardingParams, Role, WorkFactor,
+    KeyRotationState, KeyValidity, NodeId, Nonce, Performance, Rewarders, RewardingParams, Role, Totals, WorkFactor,
 };
 use cosmwasm_schema::{QueryResponses, cw_serde};
 use cw_controllers::AdminResponse;
@@ -224,6 +224,7 @@ pub enum QueryMsg {
     #[returns(EstimatedCurrentEpochRewardResponse)]
     GetEstimatedCurrentEpochOperatorReward {
         /// The node.
+        #[serde(alias = "mix_id")]
         node_id: NodeId,
         /// Performance to assume.
         estimated_performance: Performance,
@@ -236,6 +237,7 @@ pub enum QueryMsg {
         /// The delegator.
         address: String,
         /// The node.
+        #[serde(alias = "mix_id")]
         node_id: NodeId,
         /// Performance to assume.
         estimated_performance: Performance,
@@ -323,6 +325,31 @@ pub enum QueryMsg {
     /// The nodes of the rewarded set by ascending number, each with the work factor of its role.
     #[returns(Vec<(NodeId, WorkFactor)>)]
     GetWorkFactors {},
+    /// The multisig whose members may vote nodes out.
+    #[returns(Option<String>)]
+    GetMultisig {},
+    /// How long packet keys are valid, and when they change next.
+    #[returns(KeyValidity)]
+    GetKeyValidity {},
+    /// How many nodes and delegations there are, and what is staked.
+    #[returns(Totals)]
+    GetTotals {},
+    /// A node's role in this epoch.
+    #[returns(NodeRoleResponse)]
+    GetNodeRole {
+        /// The node.
+        node_id: NodeId,
+    },
+    /// What a bonded node would earn in this epoch.
+    #[returns(EstimatedNodeRewardResponse)]
+    GetEstimatedNodeReward {
+        /// The node.
+        node_id: NodeId,
+        /// How well it does.
+        estimated_performance: Performance,
+        /// Its share of the work; that of its role when absent.
+        estimated_work: Option<WorkFactor>,
+    },
 
     /// Mixnodes: none.
     #[returns(PagedMixnodeBondsResponse)]

@@ -4,7 +4,7 @@ use crate::types::{
     Delegation, DelegationKey, EpochEventId, EpochId, GatewayBond, HistoricalNymNodeVersionEntry, Interval,
     IntervalEventId, KeyRotationId, MixNodeBond, MixNodeDetails, NodeId, NodeRewarding, NymNodeBond, NymNodeDetails,
     PendingEpochEvent, PendingEpochEventData, PendingIntervalEvent, PendingIntervalEventData, PreassignedGatewayId,
-    RewardedSetMetadata, UnbondedMixNode, UnbondedNymNode,
+    RewardedSetMetadata, Role, UnbondedMixNode, UnbondedNymNode,
 };
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Addr, Coin, Decimal};
@@ -425,4 +425,23 @@ pub struct PreassignedGatewayIdsResponse {
     pub ids: Vec<PreassignedGatewayId>,
     /// Where the next page starts.
     pub start_next_after: Option<IdentityKey>,
+}
+
+/// A node's role.
+#[cw_serde]
+pub struct NodeRoleResponse {
+    /// The epoch, counted since the contract began.
+    pub epoch_id: EpochId,
+    /// Null outside the rewarded set.
+    pub role: Option<Role>,
+}
+
+/// What a node would earn in an epoch, in base units.
+#[cw_serde]
+#[derive(Default)]
+pub struct EstimatedNodeRewardResponse {
+    /// For its operator.
+    pub operator: Decimal,
+    /// For its delegators together.
+    pub delegates: Decimal,
 }

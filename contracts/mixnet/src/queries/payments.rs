@@ -2,9 +2,9 @@
 
 use super::{after, limit_of};
 use crate::constants::pages;
-use crate::msg::{PagedUnpaidResponse, QueryMsg, SolvencyResponse, UnpaidResponse};
-use crate::state::{OWED, PENDING_POOL_CHANGE, REWARDING_PARAMS, STATE, UNPAID, UNPAID_VESTED};
-use crate::{rewarders, rewards};
+use crate::msg::{NodeRoleResponse, PagedUnpaidResponse, QueryMsg, SolvencyResponse, UnpaidResponse};
+use crate::state::{MULTISIG, OWED, PENDING_POOL_CHANGE, REWARDING_PARAMS, STATE, TOTALS, UNPAID, UNPAID_VESTED};
+use crate::{key_rotation, rewarders, rewards, roles};
 use cosmwasm_std::{Binary, Coin, Decimal, Deps, Env, Order, StdError, StdResult, to_json_binary};
 use cw_controllers::AdminResponse;
 use nym_contracts_common::handover::OFFERED_ADMIN;
@@ -45,6 +45,13 @@ pub(super) fn answer_addition(deps: Deps, env: &Env, question: &QueryMsg) -> Std
         QueryMsg::GetEpochTransition {} => to_json_binary(&rewarders::transition(deps, env)?),
         QueryMsg::GetWorkFactors {} => {
             to_json_binary(&rewards::work_due(deps.storage, &REWARDING_PARAMS.load(deps.storage)?, 0)?)
+        }
+        QueryMsg::GetMultisig {} => to_json_binary(&MULTISIG.may_load(deps.storage)?),
+        QueryMsg::GetKeyValidity {} => to_json_binary(&key_rotation::validity(deps.storage)?),
+        QueryMsg::GetTotals {} => to_json_binary(&TOTALS.load(deps.storage)?),
+        QueryMsg::GetNodeRole { node_id } => {
+            let epoch_id = roles::active_metadata(deps.storage)?.epoch_id;
+            to_json_binary(&NodeRoleResponse { epoch_id, role: roles::role_of(deps.storage, *node_id)? })
         }
         _ => Err(StdError::generic_err("this question has no answer")),
     }

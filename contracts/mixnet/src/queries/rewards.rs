@@ -2,7 +2,7 @@
 
 use super::delegations::find;
 use crate::error::ContractError;
-use crate::msg::{EstimatedCurrentEpochRewardResponse, PendingRewardResponse};
+use crate::msg::{EstimatedCurrentEpochRewardResponse, EstimatedNodeRewardResponse, PendingRewardResponse};
 use crate::nodes::{find_bond_of_owner, is_bonded};
 use crate::rewards::{RewardDistribution, decimal, work_factors};
 use crate::roles::role_of;
@@ -91,6 +91,22 @@ pub(super) fn delegator_estimate(
         Decimal::zero()
     };
     Ok(estimate(delegation.amount, value, share))
+}
+
+/// A node that is leaving is still rewarded for this epoch.
+#[inline(never)]
+pub(super) fn node_estimate(
+    storage: &dyn Storage,
+    node_id: NodeId,
+    performance: Performance,
+    work: Option<WorkFactor>,
+) -> Result<EstimatedNodeRewardResponse, ContractError> {
+    if !bonds().has(storage, node_id) {
+        return Ok(EstimatedNodeRewardResponse::default());
+    }
+    let node = REWARDING.load(storage, node_id)?;
+    let RewardDistribution { operator, delegates } = expected(storage, node_id, &node, performance, work)?;
+    Ok(EstimatedNodeRewardResponse { operator, delegates })
 }
 
 /// What a node would earn in this epoch: nothing without performance or work.

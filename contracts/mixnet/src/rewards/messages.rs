@@ -9,6 +9,7 @@ use crate::events::{self, attributes, no_reward};
 use crate::nodes::{bond_of, ensure_bonded};
 use crate::payments::{owe, pay};
 use crate::rewarders::record;
+use crate::stakes;
 use crate::state::{
     CUMULATIVE_EPOCH_WORK, EPOCH_STATUS, INTERVAL, PENDING_POOL_CHANGE, REWARDING, REWARDING_PARAMS, STATE, delegations,
 };
@@ -81,7 +82,7 @@ fn reward(
         earn(storage, interval, &mut node, params)?.map_err(|_| no_reward::OUT_OF_RANGE)
     };
     node.last_rewarded_epoch = epoch;
-    REWARDING.save(storage, node_id, &node)?;
+    stakes::save(storage, node_id, &node)?;
     Ok(earned)
 }
 
@@ -157,7 +158,7 @@ pub(crate) fn withdraw_operator_reward(deps: DepsMut, party: &Party) -> Result<R
     let mut node = rewarding_of(deps.storage, bond.node_id)?;
     let amount =
         Coin { amount: node.withdraw_operator_reward(&bond.original_pledge)?, denom: bond.original_pledge.denom };
-    REWARDING.save(deps.storage, bond.node_id, &node)?;
+    stakes::save(deps.storage, bond.node_id, &node)?;
     let event = Event::new(events::WITHDRAW_OPERATOR_REWARD)
         .add_attribute(attributes::OWNER, &party.owner)
         .add_attribute(attributes::AMOUNT, amount.to_string())
@@ -179,7 +180,7 @@ pub(crate) fn withdraw_delegator_reward(
     let amount =
         Coin { amount: node.withdraw_delegator_reward(&mut delegation)?, denom: delegation.amount.denom.clone() };
     delegations().save(deps.storage, delegation.key(), &delegation)?;
-    REWARDING.save(deps.storage, node_id, &node)?;
+    stakes::save(deps.storage, node_id, &node)?;
     let event = Event::new(events::WITHDRAW_DELEGATOR_REWARD)
         .add_attribute(attributes::DELEGATOR, &party.owner)
         .add_attribute(attributes::AMOUNT, amount.to_string())

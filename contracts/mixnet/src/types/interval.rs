@@ -330,6 +330,17 @@ impl KeyRotationState {
     }
 }
 
+/// The validity of packet keys as the admin has set it. [`KeyRotationState`] cannot always say it
+/// (`docs/protocol/mixnet-contract.md` §8.7).
+#[cw_serde]
+#[derive(Copy, Eq)]
+pub struct KeyValidity {
+    /// Epochs of the next rotation, and of all after it.
+    pub epochs: u32,
+    /// The epoch in which it begins.
+    pub next_rotation_start: EpochId,
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]

@@ -1,5 +1,7 @@
 //! Requests that wait for the end of the epoch or of the interval
 //! (`docs/protocol/mixnet-contract.md` §8.5).
+//!
+//! The aliases read what the reference has queued for mixnodes before a migration.
 
 use super::{
     ActiveSetUpdate, BlockHeight, EpochEventId, IntervalEventId, IntervalRewardingParamsUpdate, NodeCostParams, NodeId,
@@ -51,22 +53,28 @@ pub enum PendingEpochEventKind {
         proxy: Option<Addr>,
     },
     /// Add to a pledge.
+    #[serde(alias = "mixnode_pledge_more")]
     NymNodePledgeMore {
         /// The node.
+        #[serde(alias = "mix_id")]
         node_id: NodeId,
         /// What is added; the contract holds it already.
         amount: Coin,
     },
     /// Take from a pledge.
+    #[serde(alias = "mixnode_decrease_pledge")]
     NymNodeDecreasePledge {
         /// The node.
+        #[serde(alias = "mix_id")]
         node_id: NodeId,
         /// What is taken.
         decrease_by: Coin,
     },
     /// Leave the network.
+    #[serde(alias = "unbond_mixnode")]
     UnbondNymNode {
         /// The node.
+        #[serde(alias = "mix_id")]
         node_id: NodeId,
     },
     /// Divide the rewarded set anew.
@@ -120,8 +128,10 @@ pub struct PendingIntervalEventData {
 #[cw_serde]
 pub enum PendingIntervalEventKind {
     /// Change what an operator keeps.
+    #[serde(alias = "change_mix_cost_params")]
     ChangeNymNodeCostParams {
         /// The node.
+        #[serde(alias = "mix_id")]
         node_id: NodeId,
         /// What it keeps from then on.
         new_costs: NodeCostParams,

@@ -24,6 +24,20 @@ pub struct NodeRewarding {
     pub unique_delegations: u32,
 }
 
+/// Sums over all nodes. What waits in the queue is not counted.
+#[cw_serde]
+#[derive(Copy, Default, Eq)]
+pub struct Totals {
+    /// Bonded nodes.
+    pub nodes: u32,
+    /// Delegations, also those to nodes that have left.
+    pub delegations: u32,
+    /// The operators' stake in base units: pledges and rewards.
+    pub operators: Decimal,
+    /// The delegators' stake in base units: delegations and rewards.
+    pub delegates: Decimal,
+}
+
 /// What the rewarder says about one node in one epoch.
 #[cw_serde]
 #[derive(Copy, Eq)]

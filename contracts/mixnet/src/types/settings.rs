@@ -161,7 +161,7 @@ pub struct ContractState {
     pub owner: Option<Addr>,
     /// Account that advances epochs and reports performance.
     pub rewarding_validator_address: Addr,
-    /// Address of the vesting contract, which plays no role any more.
+    /// Address of the vesting contract, which stakes for its accounts.
     pub vesting_contract_address: Addr,
     /// Address of the contract of node families, empty where there is none. Published clients require the member; it
     /// plays no role here.

@@ -63,6 +63,7 @@ pub fn instantiation(validator: &Addr, vesting: &Addr) -> InstantiateMsg {
         profit_margin: Default::default(),
         interval_operating_cost: Default::default(),
         key_validity_in_epochs: None,
+        multisig_address: None,
     }
 }
 
@@ -351,7 +352,8 @@ impl<'e, E: Engine> Mixnet<'e, E> {
 }
 
 /// What an operator keeps: a fifth, and 40 NYM of costs.
-pub(super) fn usual_costs() -> NodeCostParams {
+#[must_use]
+pub fn usual_costs() -> NodeCostParams {
     costs("0.2", 40_000_000)
 }
 

@@ -1,8 +1,12 @@
-//! Nodes that the admin removes.
+//! Nodes that the admin removes, or the quorum votes out.
 
 use super::deployment::{Mixnet, attributes_of, nym, usual_costs};
-use crate::Engine;
+use crate::quorum::{Quorum, proposal_in};
+use crate::{Contract, Engine};
+use cosmwasm_std::Timestamp;
+use cw3::Vote;
 use nym_mixnet_contract::msg::{ExecuteMsg, NodeRewardingDetailsResponse, QueryMsg};
+use nym_mixnet_contract::types::QueuedRequest;
 
 fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())
@@ -44,4 +48,69 @@ pub(super) fn a_removed_node_returns_all_stakes<E: Engine>(engine: &mut E) {
     }
     let account: NodeRewardingDetailsResponse = mixnet.ask(&QueryMsg::GetNodeRewardingDetails { node_id });
     assert_eq!(account.rewarding_details, None, "nothing is left of the node");
+}
+
+pub(super) fn by_a_vote_of_the_quorum<E: Engine>(engine: &mut E) {
+    let mut nowhere = ();
+    let quorum = Quorum::deploy(engine, 3).on(&mut nowhere);
+    let mut mixnet = Mixnet::deploy(engine);
+    let (operator, node_id) = mixnet.bond(1, 100_000_000, usual_costs());
+    let (_, spared) = mixnet.bond(2, 100_000_000, usual_costs());
+    let alice = mixnet.delegate("alice", node_id, 1_000_000);
+    mixnet.turn(&[]);
+    let (admin, member) = (&quorum.admin, &quorum.signers[0]);
+    let propose = |node_id, reason: &str| ExecuteMsg::ProposeNodeRemoval { node_id, reason: reason.to_owned() };
+
+    // Each contract has to name the other.
+    mixnet.refuses(member, &propose(node_id, ""), &[], "no multisig votes on nodes");
+    let appoint = ExecuteMsg::UpdateMultisig { address: Some(quorum.multisig.to_string()) };
+    mixnet.refuses(member, &appoint, &[], "Caller is not admin");
+    mixnet.takes(admin, &appoint, &[]);
+    assert_eq!(mixnet.ask::<String>(&QueryMsg::GetMultisig {}), quorum.multisig.as_str());
+    mixnet.refuses(member, &propose(node_id, ""), &[], "Unauthorized");
+    let wiring = format!(
+        r#"{{"coconut_bandwidth_address":"{}","coconut_dkg_address":"{}","mixnet_contract_address":"{}"}}"#,
+        quorum.ecash, quorum.dkg, mixnet.contract
+    );
+    let code = mixnet.engine.store(Contract::Multisig);
+    mixnet.engine.migrate(admin, &quorum.multisig, code, wiring.as_bytes()).expect("the message is right");
+
+    quorum.on(mixnet.engine).update_members(&[(&alice, 0)], &[]);
+    for stranger in [&operator, &alice] {
+        mixnet.refuses(stranger, &propose(spared, ""), &[], "has no vote");
+    }
+    mixnet.refuses(member, &propose(9, ""), &[], "no node 9 is bonded");
+    mixnet.refuses(member, &propose(node_id, &"a".repeat(1024)), &[], "at most 1024 bytes");
+    let alone = ExecuteMsg::CarryOutNodeRemoval { node_id, until: Timestamp::from_nanos(u64::MAX) };
+    mixnet.refuses(member, &alone, &[], "only the multisig");
+
+    let [proposal, forgotten] =
+        [node_id, spared].map(|node_id| proposal_in(&mixnet.takes(member, &propose(node_id, "drops packets"), &[])));
+    let mut voters = quorum.on(mixnet.engine);
+    assert_eq!(voters.proposal(proposal).description, "node 1: drops packets");
+    voters.try_execute(proposal).expect_err("nobody has voted");
+    voters.vote(forgotten, Vote::Yes);
+    voters.pass(proposal);
+    mixnet.turn(&[]);
+    mixnet.takes(member, &ExecuteMsg::ReturnDelegations { node_id, limit: None }, &[]);
+    assert_eq!(mixnet.details(node_id), None);
+    assert_eq!([mixnet.balance(&operator), mixnet.balance(&alice)], [100_000_000, 1_000_000]);
+
+    mixnet.wait(7 * 24);
+    let refusal = quorum.on(mixnet.engine).try_execute(forgotten).expect_err("a week has passed");
+    assert!(refusal.contains("could be carried out until"), "{refusal}");
+    mixnet.takes(admin, &ExecuteMsg::UpdateMultisig { address: None }, &[]);
+    mixnet.refuses(member, &propose(spared, ""), &[], "no multisig votes on nodes");
+}
+
+/// An operator could be leaving all the time, and take it back before each epoch ends.
+pub(super) fn asking_to_leave_is_no_way_to_stay<E: Engine>(engine: &mut E) {
+    let mut mixnet = Mixnet::deploy(engine);
+    let (operator, node_id) = mixnet.bond(1, 100_000_000, usual_costs());
+    mixnet.takes(&operator, &ExecuteMsg::UnbondNymNode {}, &[]);
+    mixnet.takes(&mixnet.admin.clone(), &ExecuteMsg::RemoveNymNode { node_id }, &[]);
+    let stay = ExecuteMsg::CancelRequest { request: QueuedRequest::Unbonding };
+    mixnet.execute(&operator, &stay, &[]).expect_err("it is not the operator's request any more");
+    mixnet.turn(&[]);
+    assert_eq!((mixnet.details(node_id), mixnet.balance(&operator)), (None, 100_000_000));
 }

@@ -125,6 +125,7 @@ impl<'e, E: Engine> Quorum<'e, E> {
             group_addr: group.to_string(),
             coconut_bandwidth_contract_address: group.to_string(),
             coconut_dkg_contract_address: group.to_string(),
+            mixnet_contract_address: None,
             threshold: Threshold::AbsolutePercentage { percentage: "0.666666666".parse().expect("a share") },
             max_voting_period: Duration::Time(setup.voting_secs),
             executor: None,
@@ -148,8 +149,11 @@ impl<'e, E: Engine> Quorum<'e, E> {
             deposit_amount: coin(PRICE, "unym"),
         };
         let (ecash_code, ecash) = instantiate(engine, &admin, Contract::Ecash, &ecash);
-        let wiring =
-            MultisigMigration { coconut_bandwidth_address: ecash.to_string(), coconut_dkg_address: dkg.to_string() };
+        let wiring = MultisigMigration {
+            coconut_bandwidth_address: ecash.to_string(),
+            coconut_dkg_address: dkg.to_string(),
+            mixnet_contract_address: None,
+        };
         engine
             .migrate(&admin, &multisig, multisig_code, &json(&wiring))
             .unwrap_or_else(|refusal| panic!("the multisig is not wired: {refusal}"));

@@ -15,15 +15,15 @@ fn commitment(number: u8) -> String {
     bs58::encode([number; 32]).into_string()
 }
 
-fn request(number: u8, number_of_tickets: u16) -> EcashMsg {
+pub(super) fn request(number: u8, number_of_tickets: u16) -> EcashMsg {
     EcashMsg::RequestPayout { commitment_bs58: commitment(number), number_of_tickets }
 }
 
-fn pool<E: Engine>(quorum: &mut Quorum<E>) -> PoolResponse {
+pub(super) fn pool<E: Engine>(quorum: &mut Quorum<E>) -> PoolResponse {
     quorum.ecash_asks(&EcashQuery::GetPool {})
 }
 
-fn buy<E: Engine>(quorum: &mut Quorum<E>, books: u8) {
+pub(super) fn buy<E: Engine>(quorum: &mut Quorum<E>, books: u8) {
     let alice = quorum.engine.account("alice", &[nym(PRICE * u128::from(books))]);
     for number in 0..books {
         quorum.ecash_takes(&alice, &deposit_for(number + 1), &[nym(PRICE)]);

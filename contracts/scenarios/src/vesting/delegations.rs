@@ -216,3 +216,35 @@ pub(super) fn becoming_the_owners_own<E: Engine>(engine: &mut E) {
     vesting.mixnet.turn(&[]);
     assert_eq!(vesting.mixnet.balance(&owner), 750);
 }
+
+pub(super) fn the_admin_makes_stakes_their_owners_own<E: Engine>(engine: &mut E) {
+    let mut vesting = Vesting::deploy(engine);
+    let owners = ["operator", "alice", "bob", "carol"].map(|name| vesting.create(name, 100_000_000));
+    let (operator, admin) = (&owners[0], vesting.mixnet.admin.clone());
+    vesting.takes(operator, &vesting.bond_message(operator, 1, 100_000_000));
+    let [alice, bob, carol] = [1, 2, 3].map(|index| {
+        vesting.takes(&owners[index], &delegate(1, 100_000_000));
+        format!(r#"{{"mix_id":1,"owner":"{}"}}"#, owners[index])
+    });
+    vesting.mixnet.turn(&[]);
+    let messages = [
+        format!(r#"{{"admin_migrate_vested_mix_node":{{"owner":"{operator}"}}}}"#),
+        format!(r#"{{"admin_migrate_vested_delegation":{alice}}}"#),
+        format!(r#"{{"admin_batch_migrate_vested_delegations":{{"entries":[{bob},{carol}]}}}}"#),
+    ];
+    for message in &messages {
+        for (sender, words) in [(operator, "Caller is not admin"), (&admin, "still vesting")] {
+            let refusal = vesting.mixnet.execute_json(sender, message, &[]).expect_err(words);
+            assert!(refusal.contains(words), "{refusal}");
+        }
+    }
+    vesting.mixnet.wait(4);
+    for message in &messages {
+        vesting.mixnet.execute_json(&admin, message, &[]).expect("all has vested");
+    }
+    for owner in &owners {
+        assert_eq!(vesting.standing(owner)[2..], [0, 100_000_000]);
+    }
+    vesting.mixnet.takes(&owners[3], &MixnetMsg::Undelegate { node_id: 1 }, &[]);
+    vesting.mixnet.takes(operator, &MixnetMsg::UnbondNymNode {}, &[]);
+}

@@ -1,6 +1,6 @@
 //! A vesting contract beside a mixnet contract, and the short words that scenarios are written in.
 
-use crate::mixnet::{Mixnet, nym};
+use crate::mixnet::{Mixnet, NodeIdentity, nym, usual_costs};
 use crate::{Contract, Engine, Executed, HOUR, Refusal};
 use cosmwasm_std::{Addr, Coin, from_json, to_json_string, to_json_vec};
 use nym_mixnet_contract::msg::MigrateMsg;
@@ -94,6 +94,14 @@ impl<'e, E: Engine> Vesting<'e, E> {
         self.mixnet.engine.account("admin", &coins);
         self.execute(&admin, &message, &coins).unwrap_or_else(|refusal| panic!("no account for {name}: {refusal}"));
         owner
+    }
+
+    /// The message that bonds the first node of `owner`, with the identity `number`.
+    #[must_use]
+    pub fn bond_message(&self, owner: &Addr, number: u8, pledge: u128) -> ExecuteMsg {
+        let (identity, amount, cost_params) = (NodeIdentity::number(number), nym(pledge), usual_costs());
+        let owner_signature = identity.sign_bond(0, owner, &amount, &identity.node(), &cost_params);
+        ExecuteMsg::BondNymNode { node: identity.node(), cost_params, owner_signature, amount }
     }
 
     /// Asks a question.

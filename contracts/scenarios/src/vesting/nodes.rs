@@ -3,7 +3,6 @@
 use super::deployment::Vesting;
 use crate::Engine;
 use crate::mixnet::{NodeIdentity, nym, percent};
-use cosmwasm_std::Addr;
 use nym_contracts_common::MessageSignature;
 use nym_mixnet_contract::msg::{
     DelegatorOnBehalf, ExecuteMsg as MixnetMsg, LegacyGatewayConfig, LegacyMixNodeConfig, OnBehalf,
@@ -18,13 +17,6 @@ pub(super) fn costs() -> NodeCostParams {
     NodeCostParams { profit_margin_percent: percent("0.2"), interval_operating_cost: nym(40_000_000) }
 }
 
-fn bond_message(owner: &Addr, amount: u128) -> ExecuteMsg {
-    let identity = NodeIdentity::number(7);
-    let (node, amount) = (identity.node(), nym(amount));
-    let owner_signature = identity.sign_bond(0, owner, &amount, &node, &costs());
-    ExecuteMsg::BondNymNode { node, cost_params: costs(), owner_signature, amount }
-}
-
 /// From the bond to the pledge that comes back, with everything in between.
 pub(super) fn a_bonded_node<E: Engine>(engine: &mut E) {
     let mut vesting = Vesting::deploy(engine);
@@ -36,9 +28,9 @@ pub(super) fn a_bonded_node<E: Engine>(engine: &mut E) {
     for message in [more(1), less(1), ExecuteMsg::UnbondMixnode {}] {
         vesting.refuses(&owner, &message, &[], "has bonded no node");
     }
-    vesting.refuses(&owner, &bond_message(&owner, 99_999_999), &[], "a node is bonded with at least");
-    vesting.takes(&owner, &bond_message(&owner, 500_000_000));
-    vesting.refuses(&owner, &bond_message(&owner, 100_000_000), &[], "has bonded a node already");
+    vesting.refuses(&owner, &vesting.bond_message(&owner, 7, 99_999_999), &[], "a node is bonded with at least");
+    vesting.takes(&owner, &vesting.bond_message(&owner, 7, 500_000_000));
+    vesting.refuses(&owner, &vesting.bond_message(&owner, 7, 100_000_000), &[], "has bonded a node already");
     let pledge = QueryMsg::GetMixnode { address: owner.to_string() };
     assert_eq!(vesting.ask::<Option<PledgeData>>(&pledge).expect("it is bonded").amount, nym(500_000_000));
     assert_eq!(vesting.mixnet.details(1).expect("it is bonded").bond_information.owner, owner);
@@ -136,7 +128,7 @@ pub(super) fn old_forms_of_bonding<E: Engine>(engine: &mut E) {
 pub(super) fn who_may_act<E: Engine>(engine: &mut E) {
     let mut vesting = Vesting::deploy(engine);
     let owner = vesting.create("owner", 1_000_000_000);
-    vesting.takes(&owner, &bond_message(&owner, 500_000_000));
+    vesting.takes(&owner, &vesting.bond_message(&owner, 7, 500_000_000));
     vesting.mixnet.account("owner", 10);
     for (message, funds) in [
         (MixnetMsg::UnbondNymNode {}, vec![]),
@@ -151,7 +143,7 @@ pub(super) fn who_may_act<E: Engine>(engine: &mut E) {
     let theirs = vesting.create("operator 1", 1_000_000_000);
     assert_eq!(theirs, operator);
     vesting.refuses(&operator, &ExecuteMsg::ClaimOperatorReward {}, &[], "was bonded by its owner");
-    vesting.refuses(&operator, &bond_message(&operator, 100_000_000), &[], "has bonded node 2 already");
+    vesting.refuses(&operator, &vesting.bond_message(&operator, 7, 100_000_000), &[], "has bonded node 2 already");
 
     let name = owner.to_string();
     let on_behalf = MixnetMsg::UnbondMixnodeOnBehalf(OnBehalf { owner: name.clone() });

@@ -200,6 +200,7 @@ impl<'e> World<'e> {
         let (nodes, delegations) = (self.nodes(), self.delegations());
         self.stakes_are_what_delegations_add_up_to(&nodes, &delegations);
         self.the_contract_can_pay(&nodes, &delegations);
+        self.mixnet.checked_totals();
         for node in &nodes {
             let pledge = node.bond_information.original_pledge.amount.u128();
             assert!(pledge >= 100_000_000, "below the least pledge: {node:?}");

@@ -475,6 +475,77 @@ fn accounts_sign_send_and_are_asked_about() {
     assert_eq!(text(&nym_cli(&balance).output().unwrap().stdout), "1000000000 nyx\n");
 }
 
+#[tokio::test]
+async fn the_quorum_votes_a_node_out_and_sweeps_old_deposits() {
+    let world = World::start();
+    let (mixnet, admin) = (world.deploy_mixnet(), world.account(0));
+    let run = |index, line: &str| world.ok_as(index, &line.split(' ').collect::<Vec<_>>());
+    let make = |code: &Value, message: Value| {
+        let made = run(0, &format!("cosmwasm init {code} --admin {admin} --init-message {message}"));
+        made["contract_address"].as_str().unwrap().to_owned()
+    };
+    let codes = ["cw4_group.wasm", "cw3_flex_multisig.wasm", "nym_ecash.wasm"].map(|file| world.upload(file));
+    let group = make(&codes[0], json!({"members": [{"addr": admin, "weight": 1}]}));
+    let rules = json!({
+        "group_addr": group, "mixnet_contract_address": mixnet,
+        "coconut_bandwidth_contract_address": admin, "coconut_dkg_contract_address": admin,
+        "threshold": {"absolute_count": {"weight": 1}}, "max_voting_period": {"time": 3600},
+    });
+    let (multisig, price) = (make(&codes[1], rules), json!({"denom": "unym", "amount": "75"}));
+    let ecash = make(
+        &codes[2],
+        json!({"holding_account": admin, "multisig_addr": multisig, "group_addr": group, "deposit_amount": price}),
+    );
+    let wiring = json!({"coconut_bandwidth_address": ecash, "coconut_dkg_address": admin});
+    run(0, &format!("cosmwasm migrate {multisig} --code-id {} --init-message {wiring}", codes[1]));
+    run(0, &format!("mixnet admin update-multisig {multisig}"));
+    world.write_network(NymContracts {
+        mixnet_contract_address: Some(mixnet.clone()),
+        ecash_contract_address: Some(ecash.clone()),
+        group_contract_address: Some(group),
+        multisig_contract_address: Some(multisig),
+        coconut_dkg_contract_address: Some(admin),
+        ..NymContracts::default()
+    });
+    let pass = |proposal: &Value| {
+        run(0, &format!("quorum vote {proposal} yes"));
+        run(1, &format!("quorum execute {proposal}"));
+    };
+    let decide = |matter: &str| pass(&run(0, &format!("quorum propose {matter}"))["proposal_id"]);
+
+    let pem = world.file("node.pem");
+    let key = run(1, &format!("mixnet operators identity-key generate --private-key {pem}"))["identity_key"].clone();
+    run(1, &format!("mixnet operators nymnode bond --host 203.0.113.7 --private-key {pem} --amount 100nym"));
+    run(2, "mixnet delegators delegate --mix-id 1 --amount 5nym");
+    world.turn_epoch(&mixnet, &[], &[("l1", &[1])]).await;
+    assert_eq!(run(0, "mixnet query totals")["delegates"], "5000000");
+    assert_ne!(run(1, "mixnet query estimated-reward")["operator"].as_str().unwrap(), "0");
+    run(0, "mixnet admin update-key-validity 12");
+    assert_eq!(run(0, "mixnet query key-validity"), json!({"epochs": 12, "next_rotation_start": 24}));
+    decide("remove-node --mix-id 1 --reason lossy");
+    assert_eq!(run(0, "quorum proposals")[0]["description"], "node 1: lossy");
+    world.turn_epoch(&mixnet, &[1], &[]).await;
+    let before = world.balance(2);
+    run(0, "mixnet delegators return-all --mix-id 1");
+    assert!(world.balance(2) >= before + 5_000_000);
+
+    let user = bs58::encode([1; 48]).into_string();
+    let accusation =
+        json!({"propose_blacklisting": {"public_key": user, "evidence": {"first": "AQ==", "second": "Ag=="}}});
+    run(0, &format!("cosmwasm execute {ecash} {accusation}"));
+    pass(&json!(2));
+    decide(&format!("pardon {user}"));
+    world.fails_as(0, 9, &["quorum", "propose", "pardon", &user]);
+
+    run(1, &format!("cosmwasm execute {ecash} {} 75", json!({"deposit_ticket_book_funds": {"identity_key": key}})));
+    let refusal = world.fails_as(0, 6, &["quorum", "propose", "release-deposit", "0"]);
+    assert!(refusal.to_string().contains("is not withheld"), "{refusal}");
+    decide(&format!("sweep --to {}", world.account(2)));
+    world.chain.chain().warp(Moment::By(Duration::from_secs(43 * 86_400))).await.unwrap();
+    run(1, "quorum finish-sweep");
+    assert_eq!(run(1, "quorum sweep")["total_swept"], price);
+}
+
 /// Two weeks after a rise signers take a deposit from before it only with the difference.
 #[tokio::test]
 async fn a_deposit_from_before_a_rise_of_the_price_is_topped_up() {

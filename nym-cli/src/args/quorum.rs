@@ -1,0 +1,141 @@
+//! What the members of the quorum decide by hand. Their programs vote only on what they can verify.
+
+use clap::{Subcommand, ValueEnum};
+use cw3::Vote;
+use futures::{StreamExt, TryStreamExt};
+use nyxd_client::{Ledger, QuorumContracts, ecash::contract::msg::Pardon, multisig::Proposal};
+use serde::Serialize;
+
+use super::{NodeArgs, Ran};
+use crate::{
+    CliError, Receipt, Session,
+    output::{Output, table},
+};
+
+#[derive(Debug, Subcommand)]
+pub(super) enum Command {
+    /// The latest proposals
+    Proposals {
+        /// How many
+        #[arg(long, value_name = "N", default_value_t = 20)]
+        limit: usize,
+    },
+    /// Begin a vote; only a member can
+    #[command(subcommand)]
+    Propose(Matter),
+    /// Vote on a proposal
+    Vote {
+        /// Its number
+        proposal: u64,
+        /// The vote
+        #[arg(value_enum)]
+        ballot: Ballot,
+    },
+    /// Carry out a proposal that has passed
+    Execute {
+        /// Its number
+        proposal: u64,
+    },
+    /// The sweep of old deposits that runs, and what it would take
+    Sweep,
+    /// Pay the recipient of a sweep that is due; anybody can
+    FinishSweep,
+}
+
+#[derive(Debug, Subcommand)]
+pub(super) enum Matter {
+    /// To let a node leave; nobody loses stake
+    RemoveNode {
+        #[command(flatten)]
+        node: NodeArgs,
+        /// What the other members read
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
+    /// To take a key off the blacklist
+    Pardon {
+        /// The user's ecash key, in base58
+        public_key: String,
+    },
+    /// To give a withheld deposit back
+    ReleaseDeposit {
+        /// Its number
+        deposit_id: u32,
+    },
+    /// To let all deposits so far lapse in 14 days, and give away what is left of them in 43
+    Sweep {
+        /// Who gets it
+        #[arg(long, value_name = "ADDRESS")]
+        to: String,
+    },
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(super) enum Ballot {
+    Yes,
+    No,
+}
+
+impl Command {
+    pub(super) async fn run(self, session: &Session) -> Ran {
+        let (reading, signing) = (|| contracts(session, session.queries()?), || contracts(session, session.signing()?));
+        let sent = match self {
+            Self::Proposals { limit } => {
+                let found: Vec<_> = reading()?.multisig.latest_proposals().take(limit).try_collect().await?;
+                return Output::list(&found, table(&["Proposal", "Status", "Title", "Matter"], found.iter().map(row)));
+            }
+            Self::Sweep => return Output::json(&reading()?.ecash.sweep().await?),
+            Self::Propose(matter) => return matter.propose(session).await,
+            Self::Vote { proposal, ballot: Ballot::Yes } => signing()?.multisig.vote(proposal, Vote::Yes).await?,
+            Self::Vote { proposal, ballot: Ballot::No } => signing()?.multisig.vote(proposal, Vote::No).await?,
+            Self::Execute { proposal } => signing()?.multisig.execute_proposal(proposal).await?,
+            Self::FinishSweep => signing()?.ecash.finish_sweep().await?,
+        };
+        Output::of(&Receipt::from(&sent))
+    }
+}
+
+#[derive(Serialize)]
+struct Proposed {
+    proposal_id: u64,
+    #[serde(flatten)]
+    receipt: Receipt,
+}
+
+impl Matter {
+    async fn propose(self, session: &Session) -> Ran {
+        let ecash = || contracts(session, session.signing()?).map(|quorum| quorum.ecash);
+        let (proposal_id, sent) = match self {
+            Self::RemoveNode { node, reason } => {
+                let mixnet = session.mixnet_transactions()?;
+                mixnet.propose_node_removal(node.name()?.resolve(&mixnet).await?, &reason).await?
+            }
+            Self::Pardon { public_key } => {
+                let ecash = ecash()?;
+                let entry = ecash.blacklisted_account(&public_key).await?;
+                let entry =
+                    entry.ok_or_else(|| CliError::value("the key", &public_key, "it is not on the blacklist"))?;
+                ecash.propose_pardon(Pardon::RemoveFromBlacklist { public_key, proposal_id: entry.proposal_id }).await?
+            }
+            Self::ReleaseDeposit { deposit_id } => {
+                ecash()?.propose_pardon(Pardon::ReleaseDeposit { deposit_id }).await?
+            }
+            Self::Sweep { to } => ecash()?.propose_sweep(&session.address_or_own(Some(&to))?).await?,
+        };
+        let receipt = Receipt::from(&sent);
+        let text = format!(
+            "proposal {proposal_id} waits for votes, yours too: nym-cli quorum vote {proposal_id} yes\n{receipt}"
+        );
+        Ok(Output::json(&Proposed { proposal_id, receipt })?.with_text(text))
+    }
+}
+
+fn contracts<L: Ledger + Clone>(session: &Session, ledger: L) -> Result<QuorumContracts<L>, CliError> {
+    Ok(QuorumContracts::of(&session.network()?, ledger)?)
+}
+
+fn row(proposal: &Proposal) -> [String; 4] {
+    // A member has written it, and could redraw the terminal of who is about to vote.
+    let matter = proposal.description.replace(char::is_control, " ");
+    [proposal.id.to_string(), format!("{:?}", proposal.status).to_lowercase(), proposal.title.clone(), matter]
+}
