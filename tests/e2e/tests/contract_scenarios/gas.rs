@@ -30,7 +30,10 @@ fn bond(mixnet: &mut Mixnet<'_, OnChain<Local>>, number: u8) -> (Addr, NodeId) {
     (owner, node_id)
 }
 
-fn gas_of<'e>(mixnet: &mut Mixnet<'e, OnChain<Local>>, act: impl FnOnce(&mut Mixnet<'e, OnChain<Local>>)) -> u64 {
+pub(crate) fn gas_of<'e>(
+    mixnet: &mut Mixnet<'e, OnChain<Local>>,
+    act: impl FnOnce(&mut Mixnet<'e, OnChain<Local>>),
+) -> u64 {
     let before = mixnet.engine.gas_used();
     act(mixnet);
     mixnet.engine.gas_used() - before
