@@ -13,6 +13,7 @@ use crate::{
     network::Network,
     parameters::NYM,
     steps::Outcome,
+    words::nym,
 };
 
 /// What vests.
@@ -52,7 +53,7 @@ pub async fn delegate(network: &Network) -> Result<((), Outcome), LocalnetError>
     let seen = standing.try_collect::<Vec<_>>().await?.len() + waiting.try_collect::<Vec<_>>().await?.len();
     let staked = vesting.schedule(&custodian.address).await?.map(|schedule| schedule.delegated.amount.u128());
     let outcome = if seen == 1 && staked == Some(DELEGATED) {
-        Outcome::held(format!("{DELEGATED}{DENOM} of {VESTING}{DENOM} that are vesting, to node {node_id}"))
+        Outcome::held(format!("{} of {} to node {node_id}", nym(DELEGATED), nym(VESTING)))
     } else {
         Outcome::broken(format!(
             "the vesting contract has delegated {staked:?}{DENOM}, and the mixnet contract knows {seen}"

@@ -2,6 +2,8 @@
 
 use std::{io, path::PathBuf};
 
+use nym_program::Exit;
+
 /// Errors of a localnet.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -132,4 +134,18 @@ pub enum LocalnetError {
     /// The epoch is in a state that this localnet does not expect.
     #[error("the epoch cannot be turned: {0}")]
     Epoch(String),
+}
+
+impl LocalnetError {
+    /// What the program ends with (`docs/programs.md`).
+    pub fn exit(&self) -> Exit {
+        match self {
+            Self::NotHere(_) | Self::TooFewNodes(_) | Self::Ports { .. } => Exit::Usage,
+            Self::Network(_) => Exit::Network,
+            Self::Mnemonic(_) => Exit::Secret,
+            Self::NotRunning { .. } => Exit::Node,
+            Self::MissingContract { .. } | Self::Write { .. } | Self::Read { .. } | Self::Program { .. } => Exit::Input,
+            _ => Exit::Other,
+        }
+    }
 }

@@ -7,6 +7,7 @@ use crate::{
     network::Network,
     parameters::{NYM, delegation, pledge},
     steps::Outcome,
+    words::nym,
 };
 
 /// Money for fees, for each account that sends.
@@ -70,7 +71,7 @@ pub async fn fund_pool(network: &Network) -> Result<((), Outcome), LocalnetError
     }
     let held = chain.balance(mixnet.address()).await?;
     let outcome = if held >= promised {
-        Outcome::held(format!("{promised}{DENOM}"))
+        Outcome::held(nym(promised))
     } else {
         Outcome::broken(format!("the contract promises {promised}{DENOM} and holds {held}{DENOM}"))
     };

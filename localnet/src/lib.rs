@@ -42,6 +42,7 @@ mod setup;
 mod signer;
 mod steps;
 mod user;
+mod words;
 
 pub use accounts::{Account, Accounts};
 pub use error::LocalnetError;

@@ -1,20 +1,28 @@
 //! The `localnet` program.
 
-use std::{io::IsTerminal, process::ExitCode};
+use std::{
+    io::{IsTerminal, stderr},
+    process::ExitCode,
+};
 
 use clap::{Parser, Subcommand};
 use localnet::{Options, Prompt};
+use nym_program::{Common, Exit};
 
-/// What is said unless `RUST_LOG` is set. Signers warn of nodes at private addresses, where all of a localnet's are; whether they
-/// know the nodes is a step of the walk, before which the nodes would say that they are not listed; so is the user who spends a
-/// ticket twice.
+/// What is logged unless `--log` says otherwise. Signers warn of nodes at private addresses, where all of a localnet's are; whether
+/// they know the nodes is a step of the walk, before which the nodes would say that they are not listed; so is the user who spends
+/// a ticket twice.
 const LOG: &str = "warn,nym_api::directory=error,nym_api::spending=error,nym_node::standing=error";
+/// On a terminal the screen says what fails. That leaves the warnings of options that are dangerous.
+const LOG_ON_A_TERMINAL: &str = "off,nyxlet::nyxlet=warn,nym_api::service::roles=warn";
 
 #[derive(Parser)]
 #[command(name = "localnet", version, about, args_conflicts_with_subcommands = true)]
 struct Cli {
     #[command(flatten)]
     options: Options,
+    #[command(flatten)]
+    common: Common,
     #[command(subcommand)]
     command: Option<Command>,
 }
@@ -26,38 +34,18 @@ enum Command {
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    tracing_subscriber::fmt()
-        .with_env_filter(tracing_subscriber::EnvFilter::try_from_default_env().unwrap_or_else(|_| LOG.into()))
-        .with_writer(std::io::stderr)
-        .with_ansi(std::io::stderr().is_terminal())
-        .init();
-    let Cli { options, command } = Cli::parse();
+    let Cli { options, common, command } = nym_program::parse();
+    common.start_log(if stderr().is_terminal() { LOG_ON_A_TERMINAL } else { LOG });
     let result = match command {
-        Some(Command::Client(prompt)) => prompt.run().await,
-        None => localnet::run(&options, Box::pin(stop())).await,
+        Some(Command::Client(prompt)) => prompt.run(common.output).await,
+        None => match nym_program::stop_signal() {
+            Ok(stop) => localnet::run(&options, &common, Box::pin(stop)).await,
+            Err(error) => return common.output.fail(&error, Exit::Other),
+        },
     };
     match result {
         Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
-        Err(error) => {
-            #[allow(clippy::print_stderr, reason = "the one place where an error reaches a person")]
-            {
-                eprintln!("error: {error}");
-            }
-            ExitCode::FAILURE
-        }
+        Ok(false) => Exit::Other.into(),
+        Err(error) => common.output.fail(&error, error.exit()),
     }
-}
-
-/// Ctrl-C, or a request to end. Without a handler the program would end anyway, only less tidily.
-async fn stop() {
-    #[cfg(unix)]
-    if let Ok(mut terminate) = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate()) {
-        tokio::select! {
-            _ = tokio::signal::ctrl_c() => {}
-            _ = terminate.recv() => {}
-        }
-        return;
-    }
-    let _ = tokio::signal::ctrl_c().await;
 }

@@ -40,10 +40,11 @@ use crate::{
     signer::{self, Signer},
     steps::{Outcome, Step, Steps},
     user::User,
+    words,
 };
 
-/// Where a nym-api would answer; the env file has to name something, and nothing of another network.
-const NO_NYM_API: &str = "http://127.0.0.1:8000/";
+/// Where the first signer usually answers. Without one, the env file still has to name something, and nothing of another network.
+pub(crate) const USUAL_NYM_API: &str = "http://127.0.0.1:8000/";
 /// How long a ceremony may take in real time before it is given up.
 const CEREMONY_PATIENCE: Duration = Duration::from_secs(600);
 /// The pause between two looks at the chain.
@@ -118,6 +119,9 @@ impl Network {
         let chain = steps.run("chain", start).await?;
         // Now that the home is known to be this chain's, and in nobody else's use.
         let signers = signer::prepare(&accounts.signers, &setup, &folder, &env_file(&setup, &folder))?;
+        let ticketbooks = folder.join("ticketbooks");
+        fs::create_dir_all(&ticketbooks)
+            .map_err(|source| LocalnetError::Write { file: ticketbooks.clone(), source })?;
         let nodes = Vec::new();
         let mixnet = Mixnet::new(chain.queries().clone(), contracts["mixnet"].clone());
         let quorum = quorum(&contracts, chain.queries().clone());
@@ -150,8 +154,11 @@ impl Network {
         let Self { signers, setup, steps, .. } = self;
         let start = async {
             try_join_all(signers.iter_mut().map(Signer::start)).await?;
-            let form = if setup.processes { "processes" } else { "signers" };
-            Ok(((), Outcome::held(format!("{} {form}, the first at {}", signers.len(), signers[0].url()))))
+            let form = if setup.processes { " as processes" } else { "" };
+            Ok((
+                (),
+                Outcome::held(format!("{}{form}, the first at {}", words::signers(signers.len()), signers[0].url())),
+            ))
         };
         steps.run("signers", start).await
     }
@@ -202,6 +209,7 @@ impl Network {
                     running.unwrap_or_else(|| "nothing".into())
                 )));
             }
+            self.steps.progress(&words::ceremony(&dkg.current_epoch().await?, self.signers.len()));
             tokio::time::sleep(LOOK).await;
         };
         let shares: Vec<_> = dkg.verification_keys(generation.epoch_id).try_collect().await?;
@@ -219,7 +227,7 @@ impl Network {
             wrong.extend(signer.ended().map(|how| format!("{} {how}", signer.name())));
         }
         let (epoch, threshold) = (generation.epoch_id, generation.threshold);
-        let detail = format!("epoch {epoch}, {} signers, {threshold} needed", verified.len());
+        let detail = format!("epoch {epoch}, {}, {threshold} needed", words::signers(verified.len()));
         Ok((generation, Outcome::of(&wrong, detail)))
     }
 
@@ -304,7 +312,7 @@ impl Network {
 
     /// URL of the first signer's API, or where one would answer.
     pub(crate) fn nym_api(&self) -> &str {
-        self.signers.first().map_or(NO_NYM_API, |signer| signer.url().as_str())
+        self.signers.first().map_or(USUAL_NYM_API, |signer| signer.url().as_str())
     }
 
     /// Stops the nodes and the signers, then the chain.
@@ -399,7 +407,5 @@ fn folder(setup: &Setup) -> Result<PathBuf, LocalnetError> {
             }
         }
     }
-    let ticketbooks = folder.join("ticketbooks");
-    fs::create_dir_all(&ticketbooks).map_err(|source| LocalnetError::Write { file: ticketbooks.clone(), source })?;
     Ok(folder)
 }

@@ -203,7 +203,9 @@ async fn start_process(
     write_config(network, home, [0; 3])?;
     let [program, env_file, folder] =
         [beside("nym-node")?, network.env_file(), home.into()].map(|path: PathBuf| path.display().to_string());
-    let command = [&program, "--config-env-file", &env_file, "run", "--folder", &folder].map(str::to_owned).to_vec();
+    let command = [&program, "--config-env-file", &env_file, "run", "--folder", &folder, "-o", "json"]
+        .map(str::to_owned)
+        .to_vec();
 
     let log = home.join("nym-node.log");
     let written = || fs::read_to_string(&log).unwrap_or_default();

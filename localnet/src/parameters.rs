@@ -23,7 +23,7 @@ pub const NYM: u128 = 1_000_000;
 /// The least number of nodes that fills every role.
 pub const LEAST_NODES: u32 = 5;
 /// Scalars of an e-cash signing key, which is the number of dealings per signer.
-const SCALARS_OF_A_KEY: u32 = 5;
+pub const SCALARS_OF_A_KEY: u32 = 5;
 /// Epochs in an interval.
 const EPOCHS_IN_INTERVAL: u32 = 720;
 

@@ -3,18 +3,27 @@
 mod bandwidth;
 mod directory;
 mod epochs;
+mod invitation;
+mod layout;
 mod messages;
 mod quorum;
 mod report;
 mod scores;
 mod screen;
 mod traffic;
+mod view;
 mod walk;
+mod watch;
 
-use std::{path::PathBuf, time::Duration};
+use std::{
+    path::PathBuf,
+    time::{Duration, Instant},
+};
 
 use clap::Parser;
 use futures::{FutureExt as _, future::LocalBoxFuture};
+use nym_program::Common;
+use serde_json::json;
 
 use crate::{
     error::LocalnetError,
@@ -24,9 +33,10 @@ use crate::{
     steps::Steps,
 };
 pub use epochs::{appoint_rewarders, next_epoch};
+use invitation::Invitation;
 pub(crate) use messages::client_of;
-pub(crate) use screen::write_out;
-use screen::{Screen, View};
+use screen::Screen;
+use traffic::Meter;
 
 /// Epochs turned at once, so that there is something to see: the first assigns roles, the second rewards them.
 const FIRST_EPOCHS: u32 = 2;
@@ -41,7 +51,7 @@ pub struct Options {
     #[command(flatten)]
     pub setup: Setup,
 
-    /// With `--warp`: the pause between two epochs.
+    /// With `--warp`: the pause between two epochs, for instance 0, 100ms or 2s.
     #[arg(long, value_name = "DURATION", value_parser = parse_pace, default_value = "1s", requires = "warp")]
     pub pace: Duration,
 
@@ -55,47 +65,78 @@ pub struct Options {
 }
 
 fn parse_pace(text: &str) -> Result<Duration, String> {
-    if matches!(text, "0" | "0s") { Ok(Duration::ZERO) } else { parse_duration(text) }
+    match text.strip_suffix("ms").map(str::parse::<u32>) {
+        Some(Ok(milliseconds)) => Ok(Duration::from_millis(milliseconds.into())),
+        _ if matches!(text, "0" | "0s") => Ok(Duration::ZERO),
+        _ => parse_duration(text),
+    }
 }
 
 /// Runs the localnet that the options describe. `Ok(true)` means that every step held.
 ///
-/// Without `--once` it returns only when `stop` resolves.
+/// Without `--once` it returns only when `stop` resolves, or nobody reads standard output any more.
 ///
 /// # Errors
 /// When something does not start, or a step cannot be done.
-pub fn run<'a>(options: &'a Options, stop: LocalBoxFuture<'a, ()>) -> LocalBoxFuture<'a, Result<bool, LocalnetError>> {
+pub fn run<'a>(
+    options: &'a Options,
+    common: &'a Common,
+    stop: LocalBoxFuture<'a, ()>,
+) -> LocalBoxFuture<'a, Result<bool, LocalnetError>> {
     // Boxed: so it is compiled here, and not once more in every program and test that calls it.
     async move {
-        let mut screen = Screen::new();
+        check(options)?;
         let mut setup = options.setup.clone();
         // A whole walk never waits for wall-clock time, unless the chain's clock is nobody's to move.
         setup.warp |= options.once && setup.node.is_none();
         if options.once {
             setup.key_validity.get_or_insert(SHORTEST_ROTATION);
         }
-        // Before anything starts: too few nodes are an error of the command line.
-        parameters::rewarded_set(setup.params, setup.node_count())?;
-        if let Some(file) = &options.json {
-            report::prepare(file)?;
-        }
-        let is_kept = setup.home.is_some();
-        let mut network = Network::prepare(setup, Steps::announced_by(screen::print_step)).await?;
+        let screen = Screen::open(common);
+        let told = screen.clone();
+        let steps = Steps::announced_by(move |news| told.announce(news));
+        let mut network = Network::prepare(setup, steps).await.inspect_err(|_| screen.rest())?;
 
-        let result = walk_then_turn(options, &mut network, &mut screen, stop).await;
-        let held = result.is_ok() && network.steps.check().is_ok();
-        // Where something went wrong, the logs are worth keeping.
-        if is_kept || !held {
-            network.stop().await;
-        } else {
-            network.discard().await?;
-        }
-        if options.once {
-            screen.line(if held { "every step held" } else { "NOT every step held" });
-        }
+        let stop = async {
+            tokio::select! {
+                () = stop => {}
+                () = screen.unread() => {}
+            }
+        };
+        let result = walk_then_turn(options, &mut network, &screen, stop).await;
+        screen.rest();
+        let has_failed = !matches!(result, Ok(()) | Err(LocalnetError::Interrupted)) || network.steps.check().is_err();
+        let held = result.is_ok() && !has_failed;
+        let farewell = end(network, has_failed).await?;
+        let verdict = if held { "every step held" } else { "NOT every step held" };
+        screen.say(&if options.once { format!("{farewell}\n{verdict}") } else { farewell }, &json!({ "ok": held }));
         result.map(|()| held)
     }
     .boxed_local()
+}
+
+/// What can be found out before anything starts.
+fn check(Options { setup, json, .. }: &Options) -> Result<(), LocalnetError> {
+    parameters::rewarded_set(setup.params, setup.node_count())?;
+    // A chain that has run before may have given any numbers.
+    let highest = if setup.home.is_none() && setup.node.is_none() { setup.node_count() } else { u32::MAX };
+    if let Some(lossy) = setup.lose.iter().find(|lossy| !(1..=highest).contains(&lossy.node_id)) {
+        return Err(LocalnetError::NotHere(lossy.node_id));
+    }
+    json.iter().chain(&setup.env_file).try_for_each(|file| report::check_writable(file))?;
+    json.as_deref().map_or(Ok(()), report::remove)
+}
+
+/// Stops the network, and tells what is left of it. Where something went wrong, its files are worth keeping.
+async fn end(network: Network, has_failed: bool) -> Result<String, LocalnetError> {
+    let left = match (&network.setup.home, network.setup.reset) {
+        (Some(_), false) => "the same command goes on from here".to_owned(),
+        (Some(_), true) => "without --reset, the same command goes on from here".to_owned(),
+        (None, _) if has_failed => format!("its files stay in {}", network.path("").display()),
+        (None, _) => return network.discard().await.map(|()| "stopped and removed; --home DIR keeps a network".into()),
+    };
+    network.stop().await;
+    Ok(format!("stopped; {left}"))
 }
 
 /// A network on which the whole walk was done, as the program does it; with `leaving`, a node has earned and left, as with
@@ -137,33 +178,29 @@ pub fn mixing(setup: Setup) -> LocalBoxFuture<'static, Result<Network, LocalnetE
 async fn walk_then_turn(
     options: &Options,
     network: &mut Network,
-    screen: &mut Screen,
+    screen: &Screen,
     stop: impl Future<Output = ()>,
 ) -> Result<(), LocalnetError> {
-    let mut stop = std::pin::pin!(stop);
+    let (mut stop, meter) = (std::pin::pin!(stop), Meter::new(Instant::now()));
     let result = tokio::select! {
         result = walk(network, options.once) => result,
         () = &mut stop => Err(LocalnetError::Interrupted),
     };
+    // Before the report, which others wait for.
+    let invitation = (result.is_ok() && !options.once).then(|| Invitation::write(network)).transpose()?;
     if let Some(file) = &options.json {
         report::write(network, result.is_ok(), file)?;
     }
     result?;
-    screen.line(&format!("env file {}", network.env_file().display()));
-    if !options.once {
-        let user = &network.accounts.users[0];
-        screen.line(&format!(
-            "try: export MNEMONIC=\"{}\"; nym-cli -c {} account balance",
-            user.mnemonic,
-            network.env_file().display()
-        ));
-        screen.line(&format!("try: localnet client --env-file {}", network.env_file().display()));
-    }
-    if options.once {
-        return Ok(());
-    }
+    let Some(Invitation { env_file, commands, .. }) = &invitation else { return Ok(()) };
+    let mut advice = vec![String::new(), "Next, in another terminal:".to_owned()];
+    advice.extend(commands.iter().map(|command| format!("$ {command}")));
+    screen.say(
+        &format!("env file {}\n{}\n", invitation::typed(env_file), advice.join("\n")),
+        &json!({ "env_file": env_file.to_string_lossy(), "next": commands }),
+    );
     tokio::select! {
-        result = turn_for_ever(network, options.pace, screen) => result,
+        result = watch::for_ever(network, options.pace, screen, meter, &advice) => result,
         () = stop => Ok(()),
     }
 }
@@ -227,52 +264,4 @@ async fn walk(network: &mut Network, leaving: bool) -> Result<(), LocalnetError>
 async fn keys_change_next(network: &Network) -> Result<bool, LocalnetError> {
     let epoch = network.mixnet.current_interval().await?.interval.current_epoch_absolute_id();
     Ok(network.mixnet.key_rotation_state().await?.next_rotation_start(epoch) == epoch + 1)
-}
-
-async fn turn_for_ever(network: &Network, pace: Duration, screen: &mut Screen) -> Result<(), LocalnetError> {
-    let mixnet = &network.mixnet;
-    let mut rewards = Default::default();
-    loop {
-        let current = mixnet.current_interval().await?;
-        let (epoch, held) = (current.interval.current_epoch_absolute_id(), mixnet.rewarded_set().await?.roles());
-        let view = View {
-            quorum: quorum::standing(network).await?,
-            height: network.queries().height().await?,
-            epoch,
-            nodes: &walk::nodes(mixnet).await?,
-            roles: &held,
-            rewards: &rewards,
-            rpc: network.chain.rpc_url(),
-        };
-        let ended = wait_for_epoch_end(network, current.interval.epoch_end_unix(), pace);
-        screen.watch(&view, &network.nodes, ended).await?;
-        // A turn that failed is taken up again: the state of the epoch is on the chain.
-        match epochs::turned(network, epoch).await {
-            Ok((turn, outcome)) => {
-                if let Some(broken) = outcome.broken_detail() {
-                    screen.line(&format!("FAILED  epoch {epoch}: {broken}"));
-                }
-                rewards = epochs::rewards(&turn);
-            }
-            Err(error) => {
-                screen.line(&format!("FAILED  {error}; trying again"));
-                tokio::time::sleep(Duration::from_secs(1)).await;
-            }
-        }
-    }
-}
-
-async fn wait_for_epoch_end(network: &Network, end: i64, pace: Duration) -> Result<(), LocalnetError> {
-    if network.setup.warp {
-        tokio::time::sleep(pace).await;
-        return network.chain.warp_to(end).await;
-    }
-    loop {
-        // The chain's clock goes on by itself, once a second.
-        let left = end.saturating_sub_unsigned(network.queries().latest_block().await?.time);
-        if left <= 0 {
-            return Ok(());
-        }
-        tokio::time::sleep(Duration::from_secs(left.clamp(1, 5).unsigned_abs())).await;
-    }
 }

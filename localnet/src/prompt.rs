@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    io::{self, IsTerminal},
+    io::{self, IsTerminal, Write},
     path::PathBuf,
     time::Duration,
 };
@@ -12,20 +12,19 @@ use futures::StreamExt;
 use nym_ecash::TicketType;
 use nym_keyfiles::Secret;
 use nym_network::NymNetworkDetails;
+use nym_program::{Exit, Format};
 use nym_sdk::mixnet::{AnonymousSenderTag, MixnetClient, MixnetMessageSender, ReconstructedMessage};
 use serde::Deserialize;
+use serde_json::json;
 use tokio::{sync::mpsc, time::timeout};
 use url::Url;
 
-use crate::{
-    error::LocalnetError,
-    program::{client_of, write_out},
-};
+use crate::{error::LocalnetError, network::USUAL_NYM_API, program::client_of};
 
 const HELP: &str = "\
-send ADDRESS TEXT   a message that can be answered; the address `me` is this client's
-reply NUMBER TEXT   answers the message with this number, without knowing its sender
-wait NUMBER         waits until the message with this number has come, a minute at most
+send ADDRESS TEXT   a message that can be answered; `me` is an address, too
+reply NUMBER TEXT   answers that message, without knowing its sender
+wait NUMBER         waits for the message with this number, a minute at most
 quit                or the end of the input";
 /// How long a message, or the network's description, is waited for.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -36,12 +35,12 @@ const ANSWERABLE: usize = 10_000;
 #[derive(Clone, Debug, Args)]
 #[command(after_help = HELP)]
 pub struct Prompt {
-    /// A signer of the localnet, which is asked for the network's description.
-    #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:8000/")]
-    signer: Url,
+    /// A signer of the localnet, which is asked for the network's description [default without an env file: http://127.0.0.1:8000/].
+    #[arg(long, value_name = "URL")]
+    signer: Option<Url>,
 
-    /// The localnet's env file, instead of asking a signer.
-    #[arg(long, value_name = "FILE", conflicts_with = "signer")]
+    /// The localnet's env file, unless a signer is named.
+    #[arg(long, value_name = "FILE", env = "LOCALNET_ENV_FILE")]
     env_file: Option<PathBuf>,
 
     /// Buy a ticketbook with the test account of these words, and pay the gateway: for `--enforce-zk-nyms`.
@@ -50,6 +49,7 @@ pub struct Prompt {
 }
 
 struct Session {
+    output: Format,
     client: MixnetClient,
     /// How many messages have come; they are numbered from 1.
     received: u64,
@@ -63,11 +63,16 @@ impl Prompt {
     ///
     /// # Errors
     /// No localnet runs, or the client cannot connect.
-    pub async fn run(&self) -> Result<bool, LocalnetError> {
-        let mut session = Session { client: self.connect().await?, received: 0, senders: BTreeMap::new() };
-        write_out(&format!("this is {}\n", session.client.nym_address()));
+    pub async fn run(&self, output: Format) -> Result<bool, LocalnetError> {
+        let mut session = Session { output, client: self.connect().await?, received: 0, senders: BTreeMap::new() };
+        let address = session.client.nym_address().to_string();
+        output.print(format!("this is {address}"), &json!({ "address": address }));
         let is_terminal = io::stdin().is_terminal();
-        let on_terminal = |text: &str| write_out(if is_terminal { text } else { "" });
+        let on_terminal = |text: &str| {
+            if is_terminal {
+                let _closed = io::stderr().write_all(text.as_bytes());
+            }
+        };
         on_terminal(&format!("{HELP}\n"));
         let mut lines = input();
         let held = loop {
@@ -76,7 +81,7 @@ impl Prompt {
                 line = lines.recv() => {
                     let Some(line) = line.filter(|line| line.trim() != "quit") else { break true };
                     if let Err(mistake) = session.execute(&line).await {
-                        write_out(&format!("error: {mistake}\n"));
+                        output.fail(mistake.as_ref(), Exit::Other);
                         if !is_terminal {
                             break false;
                         }
@@ -93,10 +98,11 @@ impl Prompt {
     }
 
     async fn connect(&self) -> Result<MixnetClient, LocalnetError> {
-        let network = match &self.env_file {
+        let signer = self.signer.as_ref().map_or(USUAL_NYM_API, Url::as_str);
+        let network = match self.env_file.as_ref().filter(|_| self.signer.is_none()) {
             Some(file) => nym_network::Network::read_env_file(file)?.details,
-            None => described_by(&self.signer).await.map_err(|error| LocalnetError::NotRunning {
-                signer: self.signer.to_string(),
+            None => described_by(signer).await.map_err(|error| LocalnetError::NotRunning {
+                signer: signer.to_owned(),
                 reason: nyxd_client::innermost(&error),
             })?,
         };
@@ -115,7 +121,7 @@ impl Session {
         let number = || target.parse::<u64>().map_err(|_| format!("'{target}' is not the number of a message"));
         match command {
             "" => {}
-            "help" => write_out(&format!("{HELP}\n")),
+            "help" => self.output.print(HELP, &json!({ "help": HELP })),
             "send" if target == "me" => {
                 self.client.send_plain_message(*self.client.nym_address(), text).await?;
                 self.wait_for(self.received + 1).await?;
@@ -149,17 +155,19 @@ impl Session {
             self.senders.pop_first();
         }
         let note = if message.sender_tag.is_some() { " (can be answered)" } else { "" };
+        let (number, text) = (self.received, String::from_utf8_lossy(&message.message));
+        let json = json!({ "message": number, "text": text, "can_be_answered": message.sender_tag.is_some() });
         // Quoted and escaped: a stranger's bytes must not steer the terminal.
-        write_out(&format!("message {}{note}: {:?}\n", self.received, String::from_utf8_lossy(&message.message)));
+        self.output.print(format!("message {number}{note}: {text:?}"), &json);
     }
 }
 
-async fn described_by(signer: &Url) -> reqwest::Result<NymNetworkDetails> {
+async fn described_by(signer: &str) -> reqwest::Result<NymNetworkDetails> {
     #[derive(Deserialize)]
     struct Answer {
         network: NymNetworkDetails,
     }
-    let url = format!("{}/v1/network/details", signer.as_str().trim_end_matches('/'));
+    let url = format!("{}/v1/network/details", signer.trim_end_matches('/'));
     let answer = reqwest::Client::builder().no_proxy().timeout(PATIENCE).build()?.get(url).send().await?;
     Ok(answer.error_for_status()?.json::<Answer>().await?.network)
 }

@@ -102,7 +102,8 @@ pub struct Setup {
     #[arg(long, value_name = "DIR", default_value = "target/contracts")]
     pub contracts: PathBuf,
 
-    /// Where to write the env file for nym-cli and other programs [default: localnet.env in the home, or in the folder for temporary files].
+    /// Where to write the env file for nym-cli and other programs [default: localnet.env in the home, or in ~/.nym while the localnet runs].
+    /// Beside it, FILE.sh sets up a shell.
     #[arg(long, value_name = "FILE")]
     pub env_file: Option<PathBuf>,
 

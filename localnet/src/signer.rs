@@ -67,7 +67,8 @@ pub fn prepare(
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let url: Url = format!("http://{address}/").parse().expect("an address makes a URL");
         let home = folder.join(&account.role);
-        let config = config(account, address, &url, &home, setup);
+        let mut config = config(account, address, &url, &home, setup);
+        config.base.network_env_file = std::path::absolute(env_file).map_err(|error| failed(account, &error))?;
         config.store(&home.join(CONFIG)).map_err(|error| failed(account, &error))?;
         let identity = identity::load_or_create(&config.base.storage_paths).map_err(|error| failed(account, &error))?;
         Ok(Signer {

@@ -53,16 +53,26 @@ impl Outcome {
     }
 }
 
+/// What somebody who waits is told.
+pub enum News<'a> {
+    /// The step of this name has begun, perhaps within another one.
+    Begun(&'a str),
+    /// How far the latest has come.
+    Progress(&'a str),
+    /// A step is over.
+    Done(&'a Step),
+}
+
 /// All steps so far.
 pub struct Steps {
     done: Mutex<Vec<Step>>,
-    announce: fn(&Step),
+    announce: Box<dyn Fn(News<'_>) + Send + Sync>,
 }
 
 impl Steps {
-    /// None yet; each is announced when it is done.
-    pub fn announced_by(announce: fn(&Step)) -> Self {
-        Self { done: Mutex::default(), announce }
+    /// None yet; each is announced when it begins and when it is done.
+    pub fn announced_by(announce: impl Fn(News<'_>) + Send + Sync + 'static) -> Self {
+        Self { done: Mutex::default(), announce: Box::new(announce) }
     }
 
     /// Runs a step and records it. A failure is recorded and handed on, since what comes
@@ -71,6 +81,7 @@ impl Steps {
     where
         F: Future<Output = Result<(T, Outcome), LocalnetError>>,
     {
+        (self.announce)(News::Begun(name));
         let started = Instant::now();
         let result = work.await;
         let seconds = started.elapsed().as_secs_f64();
@@ -83,9 +94,14 @@ impl Steps {
         };
         tracing::info!(step = name, ok = outcome.ok, "{}", outcome.detail);
         let step = Step { name: name.to_owned(), seconds, ok: outcome.ok, detail: outcome.detail };
-        (self.announce)(&step);
+        (self.announce)(News::Done(&step));
         self.done.lock().push(step);
         value
+    }
+
+    /// Says how far the running step has come.
+    pub fn progress(&self, words: &str) {
+        (self.announce)(News::Progress(words));
     }
 
     /// The steps in the order they were done.

@@ -77,7 +77,9 @@ async fn a_signer_that_starts_without_the_chain_lists_the_nodes_of_before_with_t
         |node: &nym_api_requests::directory::SemiSkimmedNode| (node.basic.node_id, node.basic.x25519_sphinx_pubkey);
     assert!(after.nodes.data.len() == 5 && after.nodes.data.iter().map(keys).eq(before.nodes.data.iter().map(keys)));
     assert_eq!(saved["refreshed_at"], after.metadata.refreshed_at.unix_timestamp());
-    assert_eq!(get::<Health>(signer, "v1/api-status/health").await.chain_status, ChainStatus::Unknown);
+    for route in ["v1/api-status/health", "health"] {
+        assert_eq!(get::<Health>(signer, route).await.chain_status, ChainStatus::Unknown);
+    }
 
     // What is damaged, of another network or too old is not served, and keeps no signer from starting.
     for (member, value) in [("registry", Value::Null), ("contract", "n1other".into()), ("saved_at", 0.into())] {

@@ -1,15 +1,18 @@
 //! The program as people run it: the whole walk, and a walk that a missing reward pool breaks.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+mod terminal;
+
 use std::{
     fs,
-    io::Write,
+    io::{BufRead, BufReader, Write},
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
     time::{Duration, Instant},
 };
 
 use serde_json::Value;
+use terminal::Terminal;
 
 fn contracts() -> PathBuf {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/contracts");
@@ -21,11 +24,15 @@ fn contracts() -> PathBuf {
     folder
 }
 
-fn command(files: &Path, arguments: &[&str]) -> Command {
+fn at_free_ports() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_localnet"));
+    command.args(["--rpc", "127.0.0.1:0", "--signer-port", "0", "--contracts"]).arg(contracts());
     command
-        .args(["--rpc", "127.0.0.1:0", "--signer-port", "0", "--contracts"])
-        .arg(contracts())
+}
+
+fn command(files: &Path, arguments: &[&str]) -> Command {
+    let mut command = at_free_ports();
+    command
         .arg("--env-file")
         .arg(files.join("localnet.env"))
         .arg("--json")
@@ -107,9 +114,11 @@ fn the_walk_holds_from_the_chain_to_paid_providers() {
     // A pipe gets lines, one a step, and no control characters of a screen.
     assert!(!text.contains('\u{1b}'));
     assert_eq!(text.lines().filter(|line| line.trim_start().starts_with("ok ")).count(), WALK.len());
-    // All signers are in the localnet's own process.
-    let pids = numbers(&report["signers"], "pid");
-    assert_eq!((pids.len(), pids.iter().all(|pid| *pid == pids[0])), (4, true));
+    let log = String::from_utf8_lossy(&output.stderr);
+    assert!(!log.contains('\u{1b}') && !log.contains("twice"), "{log}");
+    assert!(!text.contains("unym"), "{text}");
+    // All are in the localnet's own process, which nobody shall kill in their place.
+    assert_eq!([report["signers"][3].get("pid"), report["nodes"][8].get("pid")], [Some(&Value::Null); 2]);
 }
 
 #[test]
@@ -138,27 +147,74 @@ fn a_killed_signer_stops_nobody_and_is_named() {
     let home = files.path().join("home");
     let arguments =
         ["--nodes", "5", "--processes", "--nodes-in-process", "--phase", "20s", "--home", home.to_str().unwrap()];
-    let output = fs::File::create(files.path().join("output")).unwrap();
-    let mut localnet = command(files.path(), &arguments).stdout(output).spawn().unwrap();
-    let signers = wait_for(&mut localnet, || read(&home.join("signers.json")));
-    let pids = numbers(&signers, "pid");
+    let terminal = Terminal::open(files.path());
+    terminal.run(&command(files.path(), &arguments));
+    terminal.until(|_| home.join("signers.json").exists());
+    let pids = numbers(&read(&home.join("signers.json")).unwrap(), "pid");
     // Before the group exists: the whole ceremony has to do without the signer that everything else is asked of first.
     send("KILL", pids[0]);
-    let report = wait_for(&mut localnet, || read(&files.path().join("report.json")));
+    // Who waits sees for what, and for how long, also in a window that changes.
+    let waits = |window: &str| {
+        window.lines().any(|line| line.starts_with(" …  ceremony") && line.ends_with(" s  registered 3/4"))
+    };
+    let first = terminal.until(waits);
+    terminal.until(|window| waits(window) && window != first);
+    terminal.resize(40, 24);
+    terminal.shows(" s  register…");
+    terminal.resize(80, 24);
+    terminal.shows("FAILED  the step 'ceremony' did not hold");
+    let report = read(&files.path().join("report.json")).unwrap();
     let lost: Vec<_> = steps(&report).into_iter().filter(|(_, ok)| !ok).map(|(name, _)| name).collect();
     assert_eq!(lost, ["ceremony", "rotate"], "{report}");
     let ceremony = report["steps"].as_array().unwrap().iter().find(|step| step["name"] == "ceremony").unwrap();
     assert!(ceremony["detail"].as_str().unwrap().contains("3 of 4 verification keys"), "{ceremony}");
 
-    let shown = || fs::read_to_string(files.path().join("output")).unwrap();
-    wait_for(&mut localnet, || shown().contains("4 signers (1 silent)").then_some(()));
+    terminal.shows("4 signers (1 silent)");
     // After the ceremony as well.
     send("KILL", pids[1]);
-    wait_for(&mut localnet, || shown().contains("4 signers (2 silent)").then_some(()));
-    send("TERM", localnet.id().into());
-    // It ends by itself, and its status says that not every step held.
-    assert_eq!(localnet.wait().unwrap().code(), Some(1));
+    terminal.shows("4 signers (2 silent)");
+    terminal.interrupt();
+    // Its status says that not every step held.
+    terminal.shows("stopped; the same command goes on from here\nstatus 1\n");
+    let history = terminal.history();
+    assert!(![" …  ", "WARN", "ERROR"].iter().any(|stray| history.contains(stray)), "{history}");
     assert!(!pids.iter().any(|pid| is_running(*pid)), "signers outlive their localnet");
+}
+
+#[test]
+fn the_screen_fits_its_window_and_what_it_suggests_works() {
+    let home = tempfile::tempdir().unwrap();
+    let terminal = Terminal::open(home.path());
+    terminal.run(at_free_ports().args(["--no-quorum", "--epoch", "1h"]));
+    // Once, from its first line to its last, and with the rewards of the walk's last epoch.
+    let board = |nodes: usize| {
+        terminal.until(|window| {
+            window.starts_with("epoch 2 · next epoch in ")
+                && window.matches("next epoch").count() == 1
+                && window.lines().filter(|line| line.matches(" NYM").count() == 2).count() == nodes
+                && (nodes == 9 || window.contains(&format!("… and {} more nodes", 9 - nodes)))
+                && window.trim_end().ends_with("$ source ~/.nym/localnet.env.sh\n$ nym account balance")
+        })
+    };
+    let first = board(9);
+    terminal.until(|window| window.lines().next() != first.lines().next());
+    for (columns, lines, nodes) in [(100, 12, 4), (62, 12, 3), (80, 24, 9)] {
+        terminal.resize(columns, lines);
+        board(nodes);
+    }
+
+    let other = Terminal::open(home.path());
+    first.lines().filter_map(|line| line.strip_prefix("$ ")).for_each(|command| other.types(command));
+    let answered = other.until(|window| window.contains("balance\n") && window.matches("\n>").count() == 2);
+    assert!(answered.contains("0 nym\n"), "{answered}");
+
+    terminal.interrupt();
+    terminal.shows("stopped and removed; --home DIR keeps a network\nstatus 0\n");
+    let history = terminal.history();
+    assert!(history.lines().all(|line| line.chars().count() <= 80), "{history}");
+    assert!(history.starts_with("ok  chain") && !history.contains("Ctrl-C") && !history.contains(" …  "), "{history}");
+    fs::remove_dir(home.path().join(".nym")).expect("nothing is left in it");
+    assert_eq!(fs::read_dir(&home).unwrap().count(), 0);
 }
 
 #[test]
@@ -238,7 +294,7 @@ fn a_person_sends_by_hand_kills_a_node_and_sees_the_drops() {
 fn a_signer_program_that_is_missing_is_named_and_nothing_is_left_running() {
     let (output, report) =
         localnet(&["--nodes", "5", "--processes", "--nodes-in-process", "--nym-api", "no/such/program"]);
-    assert_eq!(output.status.code(), Some(1));
+    assert_eq!(output.status.code(), Some(9));
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(error.contains("cannot run no/such/program") && error.contains("--nym-api"), "{error}");
     assert_eq!(report.unwrap()["signers"].as_array().unwrap().len(), 0);
@@ -276,9 +332,22 @@ fn wait_for<T>(localnet: &mut Child, look: impl Fn() -> Option<T>) -> T {
 }
 
 #[test]
-fn addresses_are_the_same_every_time() {
+fn addresses_are_the_same_every_time_and_a_localnet_ends_with_its_reader() {
     let (_, first) = localnet(&["--nodes", "5", "--no-quorum"]);
-    let (_, second) = localnet(&["--nodes", "5", "--no-quorum"]);
+    let files = tempfile::tempdir().unwrap();
+    let hasty = ["--nodes", "5", "--no-quorum", "--warp", "--pace", "0s", "-o", "json"];
+    let mut localnet = KilledOnDrop(command(files.path(), &hasty).stdout(Stdio::piped()).spawn().unwrap());
+    let lines = BufReader::new(localnet.0.stdout.take().unwrap()).lines();
+    let objects = lines.map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+    let said: Vec<_> = objects.take_while(|object| object["epoch"] != 3).collect();
+    assert_eq!(said[0]["step"]["name"], "chain");
+    assert_eq!(said.last().unwrap()["last_rewards"].as_object().unwrap().len(), 5);
+    let started = Instant::now();
+    while localnet.0.try_wait().unwrap().is_none() {
+        assert!(started.elapsed() < Duration::from_secs(120), "it goes on without a reader");
+        std::thread::sleep(Duration::from_millis(100));
+    }
+    let second = read(&files.path().join("report.json"));
     let (first, second) = (first.unwrap(), second.unwrap());
     assert_eq!(first["contracts"], second["contracts"]);
     assert_eq!(first["mnemonics"], second["mnemonics"]);
@@ -297,13 +366,19 @@ fn a_broken_step_is_reported_and_the_exit_status_says_so() {
 #[test]
 fn what_is_wrong_is_one_sentence_that_says_what_to_do() {
     let (output, _) = localnet(&["--nodes", "4"]);
-    assert_eq!(output.status.code(), Some(1));
+    assert_eq!(output.status.code(), Some(2));
     assert_eq!(
         String::from_utf8_lossy(&output.stderr).trim(),
         "error: 4 nodes are too few: an entry, an exit and three mix layers need at least 5 (--nodes 5)"
     );
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut second = Command::new(env!("CARGO_BIN_EXE_localnet"));
+    second.args(["--rpc", "127.0.0.1:0", "--signer-port", &taken.local_addr().unwrap().port().to_string()]);
+    let output = second.arg("--once").arg("--contracts").arg(contracts()).output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("choose another --signer-port"), "{output:?}");
+    assert!(!String::from_utf8_lossy(&output.stdout).contains("contract"), "{output:?}");
     let (output, _) = localnet(&["--mnemonic", "these are no words of a mnemonic"]);
-    assert_eq!(output.status.code(), Some(1));
+    assert_eq!(output.status.code(), Some(4));
     assert!(String::from_utf8_lossy(&output.stderr).contains("12 or 24 English BIP-39 words"));
 }
 

@@ -1,8 +1,6 @@
 //! Arguments of the program (5.5): arguments win over the environment, the environment over the file. The names are those of
 //! the published node.
 
-#![allow(clippy::print_stdout, reason = "this is what the commands are for")]
-
 mod arguments;
 mod doctor;
 mod identity;
@@ -13,9 +11,11 @@ mod run;
 mod settings;
 
 use anyhow::{Context, bail};
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{Args, Parser, Subcommand};
 use identity::{Sign, bonding_information, node_details};
+use nym_program::Common;
 use run::Run;
+use serde_json::{Value, json};
 use settings::Settings;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -30,6 +30,8 @@ pub(crate) struct Cli {
     /// Kept for scripts; there is no banner
     #[arg(long, global = true, hide = true)]
     no_banner: bool,
+    #[command(flatten)]
+    pub(crate) common: Common,
     #[command(subcommand)]
     command: Command,
 }
@@ -39,12 +41,7 @@ enum Command {
     /// Serve until a signal; the first start makes keys and a configuration, and says how to bond the node
     Run(Box<Run>),
     /// What is needed to bond this node
-    BondingInformation {
-        #[command(flatten)]
-        instance: Instance,
-        #[arg(short, long, value_enum, default_value = "text")]
-        output: Output,
-    },
+    BondingInformation(Instance),
     /// Keys, roles and the operator's words, as JSON
     NodeDetails(Instance),
     /// Sign with the node's identity
@@ -62,10 +59,7 @@ enum Command {
     /// The OpenAPI document of the HTTP interface
     Openapi,
     /// What this program was built from
-    BuildInfo {
-        #[arg(short, long, value_enum, default_value = "text")]
-        output: Output,
-    },
+    BuildInfo,
 }
 
 /// Which node.
@@ -82,39 +76,28 @@ struct Instance {
     config_file: Option<PathBuf>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Output {
-    /// For people
-    Text,
-    /// For programs
-    Json,
-}
-
 impl Cli {
     pub(crate) async fn run(self) -> anyhow::Result<ExitCode> {
-        let env_file = self.config_env_file;
+        match &self.command {
+            Command::Run(run) if !run.init_only => self.common.start_service_log("info"),
+            _ => self.common.start_log("warn"),
+        }
+        let (env_file, output) = (self.config_env_file, self.common.output);
+        let print_document = |document: Value| output.print(format!("{document:#}"), &document);
         match self.command {
-            Command::Run(run) => run.run(env_file).await?,
-            Command::BondingInformation { instance, output } => {
-                println!("{}", bonding_information(&instance, env_file.as_deref(), output)?);
-            }
-            Command::NodeDetails(instance) => println!("{:#}", node_details(&instance)?),
-            Command::Sign(sign) => println!("{:#}", sign.run()?),
-            Command::Doctor(instance) => return doctor::check_up(&instance).await,
+            Command::Run(run) => run.run(env_file, output).await?,
+            Command::BondingInformation(instance) => bonding_information(&instance, env_file.as_deref(), output)?,
+            Command::NodeDetails(instance) => print_document(node_details(&instance)?),
+            Command::Sign(sign) => print_document(sign.run()?),
+            Command::Doctor(instance) => return doctor::check_up(&instance, output).await,
             Command::Maintenance { instance, minutes } => {
-                maintenance::announce(&instance, env_file.as_deref(), minutes).await?;
+                maintenance::announce(&instance, env_file.as_deref(), minutes, output).await?;
             }
-            Command::Openapi => println!("{}", nym_node::openapi_json()),
-            Command::BuildInfo { output } => {
+            Command::Openapi => print_document(serde_json::from_str(&nym_node::openapi_json())?),
+            Command::BuildInfo => {
                 let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
-                match output {
-                    Output::Json => {
-                        println!("{}", serde_json::json!({ "binary_name": name, "build_version": version }))
-                    }
-                    Output::Text => {
-                        println!("{name} {version}, compatible with release {}", nym_node::COMPATIBLE_RELEASE)
-                    }
-                }
+                let text = format!("{name} {version}, compatible with release {}", nym_node::COMPATIBLE_RELEASE);
+                output.print(text, &json!({ "binary_name": name, "build_version": version }));
             }
         }
         Ok(ExitCode::SUCCESS)

@@ -2,42 +2,31 @@
 
 mod commands;
 
-use clap::Parser;
-use std::io::IsTerminal;
-use std::process::ExitCode;
-use tracing_subscriber::EnvFilter;
+use nym_keyfiles::settings::SettingsError;
+use nym_keyfiles::{FileError, KeyFileError};
+use nym_network::NetworkError;
+use nym_node::NodeError;
+use nym_program::Exit;
+use nyxd_client::ClientError;
 
 #[tokio::main]
-async fn main() -> ExitCode {
-    let cli = commands::Cli::parse();
-    start_logging();
-    match cli.run().await {
-        Ok(code) => code,
-        Err(error) => {
-            #[allow(clippy::print_stderr, reason = "the one place where an error reaches a person")]
-            {
-                eprintln!("error: {}", words(&error));
-            }
-            ExitCode::FAILURE
+async fn main() -> std::process::ExitCode {
+    let cli: commands::Cli = nym_program::parse();
+    let output = cli.common.output;
+    cli.run().await.unwrap_or_else(|error| output.fail(error.as_ref(), exit_of(&error)))
+}
+
+/// By `docs/programs.md`. No command sends a transaction.
+fn exit_of(error: &anyhow::Error) -> Exit {
+    match (error.downcast_ref(), error.downcast_ref()) {
+        (Some(ClientError::Mnemonic { .. }), _) | (_, Some(NodeError::Key(_) | NodeError::PacketKey { .. })) => {
+            Exit::Secret
         }
+        (Some(ClientError::NoEndpoint { .. } | ClientError::NoContract { .. }), _) => Exit::Network,
+        (Some(_), _) => Exit::Node,
+        _ if error.is::<KeyFileError>() => Exit::Secret,
+        _ if error.is::<NetworkError>() => Exit::Network,
+        _ if error.is::<SettingsError>() || error.is::<FileError>() => Exit::Input,
+        _ => Exit::Other,
     }
-}
-
-/// To standard error: text for people, JSON for collectors. `RUST_LOG` chooses what.
-fn start_logging() {
-    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
-    let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
-    if std::io::stderr().is_terminal() {
-        builder.init();
-    } else {
-        builder.json().init();
-    }
-}
-
-/// An error with those of its causes that it does not repeat itself.
-fn words(error: &anyhow::Error) -> String {
-    error.chain().skip(1).fold(error.to_string(), |words, cause| {
-        let cause = cause.to_string();
-        if words.contains(&cause) { words } else { format!("{words}: {cause}") }
-    })
 }

@@ -1,31 +1,31 @@
 //! Arguments of the program (`docs/protocol/nym-api.md` §1.2): arguments win over the environment, the environment over
 //! the file.
 
-#![allow(clippy::print_stdout, reason = "this is what the commands are for")]
-
 mod epochs;
+mod failure;
 mod score;
 mod settings;
 mod upkeep;
 
-use std::io::IsTerminal;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::bail;
 use clap::{Args, Parser, Subcommand};
+use failure::Missing;
+pub(crate) use failure::exit_of;
 use nym_api::config::{Config, ConfigError, Secret, default_folder};
 use nym_api::dkg::doctor::{CheckResult, Checkup, check_up};
 use nym_api::dkg::{Reader, Store, status};
 use nym_api::{Service, identity, instance, node, openapi_json};
 use nym_api_requests::scores::MonitorId;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
+use nym_program::{Common, Exit, Format, end_of_stdin, stop_signal};
 use nyxd_client::Signer;
+use serde_json::json;
 use settings::Settings;
-use tracing_subscriber::EnvFilter;
 use upkeep::IdentityCommand;
 
 /// The variable that the account's words come from where no file shall hold them.
@@ -38,23 +38,26 @@ const METRICS_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHO
 #[derive(Debug, Parser)]
 #[command(name = "nym-api", version, arg_required_else_help = true)]
 pub(crate) struct Cli {
-    /// The network's env file
+    /// The network's env file; `init` remembers it
     #[arg(short, long, global = true, env = "NYMAPI_CONFIG_ENV_FILE_ARG", value_name = "FILE")]
     config_env_file: Option<PathBuf>,
     /// Kept for scripts of earlier releases; there is no banner
     #[arg(long, global = true, hide = true)]
     no_banner: bool,
+    #[command(flatten)]
+    pub(crate) common: Common,
     #[command(subcommand)]
     command: Command,
 }
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Write a configuration, an identity and a database
+    /// Write a configuration and an identity
     Init(Init),
     /// Serve until a signal
+    #[command(after_help = "/swagger describes the routes, /health answers probes, /metrics is for Prometheus.")]
     Run(Run),
-    /// Show or change the configuration
+    /// Show or check the configuration
     Config {
         #[command(subcommand)]
         command: ConfigCommand,
@@ -102,11 +105,7 @@ enum Command {
     /// The OpenAPI document
     Openapi,
     /// What this program was built from
-    BuildInfo {
-        /// `text` or `json`
-        #[arg(long, default_value = "text")]
-        output: String,
-    },
+    BuildInfo,
 }
 
 #[derive(Debug, Subcommand)]
@@ -126,8 +125,8 @@ enum DkgCommand {
         /// Show every change
         #[arg(long)]
         watch: bool,
-        /// One JSON object per line
-        #[arg(long)]
+        /// As `--output json`, for scripts of earlier releases
+        #[arg(long, hide = true)]
         json: bool,
     },
 }
@@ -152,8 +151,12 @@ impl Instance {
     }
 
     /// The configuration with the account's words, wherever those come from.
-    fn load(&self) -> Result<Config, ConfigError> {
-        let mut config = Config::load(&self.file())?;
+    fn load(&self) -> anyhow::Result<Config> {
+        let file = self.file();
+        if file.try_exists().is_ok_and(|exists| !exists) {
+            return Err(Missing::Configuration(file).into());
+        }
+        let mut config = Config::load(&file)?;
         config.base.mnemonic = std::env::var(MNEMONIC).ok().map(Secret::new).or(config.base.mnemonic.take());
         Ok(config)
     }
@@ -187,42 +190,43 @@ struct Run {
 
 impl Cli {
     pub(crate) async fn run(self) -> anyhow::Result<ExitCode> {
-        let env_file = self.config_env_file;
         match self.command {
-            Command::Init(init) => init.run(),
+            Command::Run(_) => self.common.start_service_log("info,sqlx=warn"),
+            _ => self.common.start_log("warn"),
+        }
+        let (env_file, output) = (self.config_env_file, self.common.output);
+        match self.command {
+            Command::Init(init) => init.run(env_file, output),
             Command::Run(run) => run.run(env_file).await,
-            Command::Config { command: ConfigCommand::Show(instance) } => show(&instance),
-            Command::Config { command: ConfigCommand::Check(instance) } => {
-                let config = instance.load()?;
-                config.check()?;
-                if let Some(words) = &config.base.mnemonic {
-                    Signer::from_mnemonic(words.expose(), 0, &ChainDetails::nyx().bech32_account_prefix)?;
-                }
-                println!("the configuration is complete");
-                Ok(ExitCode::SUCCESS)
-            }
-            Command::Doctor(instance) => doctor(&instance, env_file).await,
+            Command::Config { command: ConfigCommand::Show(instance) } => show(&instance, output),
+            Command::Config { command: ConfigCommand::Check(instance) } => check(&instance, output),
+            Command::Doctor(instance) => doctor(&instance, env_file, output).await,
             Command::Dkg { command: DkgCommand::Status { instance, watch, json } } => {
-                dkg_status(&instance, env_file, watch, json).await
+                dkg_status(&instance, env_file, watch, json || output == Format::Json).await
             }
-            Command::Score(score) => score.run(&epochs::published(env_file).await?).await,
-            Command::Rewards(rewards) => rewards.run(env_file).await,
-            Command::Epoch(epoch) => epoch.run(env_file).await,
-            Command::Backup { instance, backup } => upkeep::backup(&instance, &backup).await,
-            Command::Restore { instance, backup } => upkeep::restore(&instance, &backup).await,
-            Command::Identity { command } => command.run(env_file).await,
-            Command::Transfer { instance, to } => upkeep::transfer(&instance, env_file, &to).await,
+            Command::Score(score) => score.run(&epochs::published(env_file).await?, output).await,
+            Command::Rewards(rewards) => rewards.run(env_file, output).await,
+            Command::Epoch(epoch) => epoch.run(env_file, output).await,
+            Command::Backup { instance, backup } => upkeep::backup(&instance, &backup, output).await,
+            Command::Restore { instance, backup } => upkeep::restore(&instance, &backup, output).await,
+            Command::Identity { command } => command.run(env_file, output).await,
+            Command::Transfer { instance, to } => upkeep::transfer(&instance, env_file, &to, output).await,
             Command::Openapi => {
-                println!("{}", openapi_json());
+                let document = openapi_json();
+                output.print(&document, &serde_json::from_str(&document)?);
                 Ok(ExitCode::SUCCESS)
             }
-            Command::BuildInfo { output } => build_info(&output),
+            Command::BuildInfo => {
+                let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
+                output.print(format!("{name} {version}"), &json!({ "binary_name": name, "build_version": version }));
+                Ok(ExitCode::SUCCESS)
+            }
         }
     }
 }
 
 impl Init {
-    fn run(self) -> anyhow::Result<ExitCode> {
+    fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
         let path = self.instance.file();
         if path.exists() {
             return Err(ConfigError::Exists { path }.into());
@@ -233,36 +237,36 @@ impl Init {
         self.settings.apply(&mut config);
         config.ecash_signer.enabled = self.enable_zk_nym;
         config.check_settings()?;
+        check_words(&config)?;
+        if let Some(file) = env_file {
+            Network::read_env_file(&file)?;
+            config.base.network_env_file = std::path::absolute(file)?;
+        }
         let identity = identity::load_or_create(&config.base.storage_paths)?;
         config.store(&path)?;
-        println!("wrote {}", path.display());
-        println!("identity {}", bs58::encode(identity.verifying_key().as_bytes()).into_string());
+        let (path, identity) = (path.to_string_lossy(), upkeep::words(&identity));
+        output.print(format!("wrote {path}\nidentity {identity}"), &json!({ "config": path, "identity": identity }));
         Ok(ExitCode::SUCCESS)
     }
 }
 
 impl Run {
     async fn run(self, env_file: Option<PathBuf>) -> anyhow::Result<ExitCode> {
-        let path = self.instance.file();
-        if !path.exists() {
-            bail!("there is no {}: run `nym-api init` first, or name --id or --folder", path.display());
-        }
-        let mut config = Config::load(&path)?;
+        let mut config = self.instance.load()?;
         self.settings.apply(&mut config);
         if let Some(enabled) = self.enable_zk_nym {
             config.ecash_signer.enabled = enabled;
         }
-        let network = network(env_file)?;
+        config.check()?;
+        check_words(&config)?;
+        let network = network(env_file, &config)?;
         let config = node::settle(config, &network, node::START_PATIENCE).await;
         let handle = Service::start(config, &network).await?;
+        let stop = stop_signal()?;
         tracing::info!(address = %handle.address(), identity = handle.identity(), "started");
-        if self.until_stdin_ends {
-            tokio::select! {
-                signalled = wait_for_a_signal() => signalled?,
-                () = end_of_stdin() => {}
-            }
-        } else {
-            wait_for_a_signal().await?;
+        tokio::select! {
+            () = stop => {}
+            () = end_of_stdin(), if self.until_stdin_ends => {}
         }
         tracing::info!("stopping");
         handle.stop().await;
@@ -270,24 +274,38 @@ impl Run {
     }
 }
 
-fn show(instance: &Instance) -> anyhow::Result<ExitCode> {
-    let mut config = Config::load(&instance.file())?;
+fn show(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> {
+    let mut config = instance.load()?;
     config.base.mnemonic = config.base.mnemonic.map(|_| Secret::new("…"));
     config.base.utility_routes_bearer = config.base.utility_routes_bearer.map(|_| Secret::new("…"));
-    print!("{}", toml::to_string(&config)?);
+    output.print(toml::to_string(&config)?.trim_end(), &serde_json::to_value(&config)?);
     Ok(ExitCode::SUCCESS)
 }
 
-async fn doctor(instance: &Instance, env_file: Option<PathBuf>) -> anyhow::Result<ExitCode> {
+fn check(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> {
     let config = instance.load()?;
     config.check()?;
-    let network = network(env_file)?;
+    check_words(&config)?;
+    output.print("the configuration is complete", &json!({ "ok": true }));
+    Ok(ExitCode::SUCCESS)
+}
+
+fn check_words(config: &Config) -> anyhow::Result<()> {
+    if let Some(words) = &config.base.mnemonic {
+        Signer::from_mnemonic(words.expose(), 0, &ChainDetails::nyx().bech32_account_prefix)?;
+    }
+    Ok(())
+}
+
+async fn doctor(instance: &Instance, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
+    let config = instance.load()?;
+    config.check()?;
+    let network = network(env_file, &config)?;
     let config = node::settle(config, &network, Duration::ZERO).await;
     let (queries, second) = (node::connect(&config, &network)?, node::connect_second(&config, &network)?);
-    let Some(mnemonic) = &config.base.mnemonic else { bail!("a signer needs an account: set base.mnemonic") };
+    let mnemonic = config.base.mnemonic.as_ref().ok_or(Missing::Account)?;
     let account = Signer::from_mnemonic(mnemonic.expose(), 0, queries.prefix())?.address().clone();
-    let database = &config.node_status_api.storage_paths.database_path;
-    let key = identity::open(&config.base.storage_paths, database)?.verifying_key();
+    let key = identity::load(&config.base.storage_paths)?.verifying_key();
     let checkup = Checkup {
         dkg_contract: node::dkg_contract(&network)?,
         account: account.clone(),
@@ -310,9 +328,10 @@ async fn doctor(instance: &Instance, env_file: Option<PathBuf>) -> anyhow::Resul
     if config.validator_rewarder.enabled {
         checks.push(nym_api::validator_rewarder::check(&config, &queries, &account).await);
     }
-    checks.iter().for_each(|check| println!("{check}"));
-    let bad = checks.iter().any(|check| check.result == CheckResult::Bad);
-    Ok(if bad { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    let ok = checks.iter().all(|check| check.result != CheckResult::Bad);
+    let lines: Vec<_> = checks.iter().map(ToString::to_string).collect();
+    output.print(lines.join("\n"), &json!({ "ok": ok, "checks": checks }));
+    Ok(if ok { ExitCode::SUCCESS } else { Exit::Other.into() })
 }
 
 async fn dkg_status(
@@ -321,8 +340,10 @@ async fn dkg_status(
     watch: bool,
     json: bool,
 ) -> anyhow::Result<ExitCode> {
-    let network = network(env_file)?;
-    let config = Config::load(&instance.file()).unwrap_or_default();
+    // Anybody may look, also who is no signer.
+    let config =
+        if instance.folder.is_some() || instance.file().exists() { instance.load()? } else { Config::default() };
+    let network = network(env_file, &config)?;
     let config = node::settle(config, &network, Duration::ZERO).await;
     let ledger = Arc::new(node::connect(&config, &network)?);
     let records = config.dkg_folder();
@@ -333,59 +354,12 @@ async fn dkg_status(
     Ok(ExitCode::SUCCESS)
 }
 
-fn build_info(output: &str) -> anyhow::Result<ExitCode> {
-    let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
-    match output {
-        "json" => println!("{}", serde_json::json!({ "binary_name": name, "build_version": version })),
-        "text" => println!("{name} {version}"),
-        other => bail!("unknown output {other:?}: choose text or json"),
-    }
-    Ok(ExitCode::SUCCESS)
-}
-
-fn network(env_file: Option<PathBuf>) -> anyhow::Result<Network> {
-    let choice = NetworkChoice { env_file, ..NetworkChoice::default() };
+/// The network that is named, or else the one that the configuration remembers.
+fn network(env_file: Option<PathBuf>, config: &Config) -> anyhow::Result<Network> {
+    let (choice, remembered) = (NetworkChoice { env_file, ..NetworkChoice::default() }, &config.base.network_env_file);
     match choice.resolve(&std::env::vars().collect()) {
-        Err(NetworkError::NotChosen) => {
-            bail!("no network was named: pass its env file with --config-env-file, or set NYMAPI_CONFIG_ENV_FILE_ARG")
-        }
+        Err(NetworkError::NotChosen) if remembered.as_os_str().is_empty() => Err(Missing::Network.into()),
+        Err(NetworkError::NotChosen) => Ok(Network::read_env_file(remembered)?),
         network => Ok(network?),
-    }
-}
-
-async fn wait_for_a_signal() -> anyhow::Result<()> {
-    #[cfg(unix)]
-    {
-        use tokio::signal::unix::{SignalKind, signal};
-        let mut terminate = signal(SignalKind::terminate())?;
-        tokio::select! {
-            interrupted = tokio::signal::ctrl_c() => interrupted?,
-            _ = terminate.recv() => {}
-        }
-    }
-    #[cfg(not(unix))]
-    tokio::signal::ctrl_c().await?;
-    Ok(())
-}
-
-/// Returns when nothing more can come from standard input. What comes is not looked at.
-async fn end_of_stdin() {
-    let (sender, ended) = tokio::sync::oneshot::channel();
-    // A thread that nobody waits for: a task that reads would hold up the end of the runtime.
-    std::thread::spawn(move || {
-        let _ = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
-        let _ = sender.send(());
-    });
-    let _ = ended.await;
-}
-
-/// To standard error: text for people, JSON for collectors. `RUST_LOG` chooses what.
-pub(crate) fn start_logging() {
-    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info,sqlx=warn"));
-    let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
-    if std::io::stderr().is_terminal() {
-        builder.init();
-    } else {
-        builder.json().init();
     }
 }

@@ -1,7 +1,7 @@
 //! `config.toml` of a nym-api (`docs/protocol/nym-api.md` §1.3, §1.4).
 //!
 //! An empty string means "none" for URLs, secrets and `metrics_address`; durations are human-readable. Unknown keys are
-//! ignored, so that a file of another release still starts; a misspelt one is an error.
+//! warned of, so that a file of another release still starts; a misspelt one is an error.
 
 mod addresses;
 mod directory;
@@ -96,6 +96,8 @@ pub struct Config {
 pub struct Base {
     /// Name of this instance; its folder is named after it.
     pub id: String,
+    /// The network's env file, where neither arguments nor the environment name one; empty for none.
+    pub network_env_file: PathBuf,
     /// CometBFT RPC of the signer's own node; without one the network's is asked, and believed.
     #[serde(with = "empty_is_none")]
     pub local_validator: Option<Url>,
@@ -158,6 +160,7 @@ impl Default for Base {
     fn default() -> Self {
         Self {
             id: "default".into(),
+            network_env_file: PathBuf::new(),
             local_validator: None,
             local_validator_is_presumed: false,
             second_validator: None,
@@ -232,6 +235,7 @@ impl Config {
         if let Some(misspelt) = unknown.iter().find(|unknown| unknown.meant.is_some()) {
             return Err(ConfigError::Syntax { path: path.to_owned(), reason: misspelt.to_string() });
         }
+        unknown.iter().for_each(|unknown| tracing::warn!("{}: {unknown}", path.display()));
         let knows_second = written.get("base").is_some_and(|base| base.get("second_validator").is_some());
         let presumed = config.base.local_validator.as_ref().is_some_and(|url| url.as_str() == PRESUMED_NODE);
         config.base.local_validator_is_presumed = presumed && !knows_second;

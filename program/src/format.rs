@@ -1,6 +1,6 @@
 //! Results on standard output and errors on standard error, for people or for programs.
 
-use std::{error::Error, fmt::Display, io::Write, process::ExitCode};
+use std::{error::Error, fmt::Display, io::Write, path::Path, process::ExitCode};
 
 use clap::ValueEnum;
 use serde_json::{Value, json};
@@ -47,4 +47,11 @@ pub fn sentence(error: &dyn Error) -> String {
         let cause = cause.to_string();
         if words.contains(&cause) { words } else { format!("{words}: {cause}") }
     })
+}
+
+/// A path as a shell takes it, for commands that are printed.
+pub fn quoted(path: &Path) -> String {
+    let path = path.display().to_string();
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-".contains(letter);
+    if path.chars().all(is_plain) { path } else { format!("'{}'", path.replace('\'', r"'\''")) }
 }

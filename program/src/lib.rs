@@ -31,5 +31,5 @@ mod stop;
 
 pub use arguments::{Common, GLOBAL_OPTIONS, command, parse, parse_from};
 pub use exit::Exit;
-pub use format::{Format, sentence};
+pub use format::{Format, quoted, sentence};
 pub use stop::{end_of_stdin, stop_signal};

@@ -19,6 +19,7 @@ use crate::{
     error::LocalnetError,
     network::{Network, until},
     steps::Outcome,
+    words::nym,
 };
 
 /// How long the signers may take to have a ticket paid.
@@ -56,7 +57,7 @@ pub async fn pay(network: &Network, was_paid: bool) -> Result<((), Outcome), Loc
         wrong.push(format!("the gateway's account should have {expected}{DENOM} and has {has}{DENOM}"));
     }
     let role = &accounts.operators[GATEWAY].role;
-    Ok(((), Outcome::of(&wrong, format!("{worth}{DENOM} from the deposits to {role} for a ticket"))))
+    Ok(((), Outcome::of(&wrong, format!("{} from the deposits to {role} for a ticket", nym(worth)))))
 }
 
 /// A client that pays this gateway with tickets that it has just bought.

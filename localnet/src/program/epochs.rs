@@ -12,7 +12,7 @@ use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Rewarders, Role};
 use tokio::time::Instant;
 
 use super::directory;
-use crate::{chain::DENOM, error::LocalnetError, network::Network, steps::Outcome};
+use crate::{error::LocalnetError, network::Network, steps::Outcome, words::nym};
 
 /// Seconds that a signer waits for the one before it, and that it has for a transition: a localnet's epochs are short.
 const STAGGER: u64 = 2;
@@ -82,10 +82,10 @@ pub async fn turned(network: &Network, epoch: EpochId) -> Result<(Transition, Ou
         known.find(|known| known.address.as_ref() == account).map_or(account, |known| &known.role).clone()
     };
     let detail = format!(
-        "turned by {}: {} nodes rewarded with {}{DENOM}, {} roles assigned",
+        "{} paid {} nodes {}, drew {} roles",
         audit.rewarders.iter().map(name).collect::<Vec<_>>().join(", then "),
         audit.rewards.len(),
-        rewards(&transition).values().sum::<Decimal>().to_uint_floor(),
+        nym(rewards(&transition).values().sum::<Decimal>().to_uint_floor()),
         transition.roles().iter().map(|assignment| assignment.nodes.len()).sum::<usize>(),
     );
     Ok((transition, Outcome::of(&wrong, detail)))

@@ -8,6 +8,7 @@ use nym_api_requests::ecash::TicketRejection;
 use nym_ecash::{CredentialSpendingData, EcashDay, TICKETBOOK_SIZE, TicketType};
 use nym_ticketbooks::{Store, TicketbookError};
 use nyxd_client::chain_time;
+use serde::Serialize;
 use tokio::time::Instant;
 
 use crate::{
@@ -17,6 +18,7 @@ use crate::{
     provider::{Provider, Refused},
     steps::Outcome,
     user::User,
+    words::nym,
 };
 
 /// How long the quorum may take to decide something.
@@ -44,7 +46,7 @@ pub async fn walk(network: &Network, goes_on: bool) -> Result<(), LocalnetError>
 }
 
 /// What the status screen shows.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct Standing {
     /// The key generation in service.
     pub generation: Option<u64>,
@@ -112,7 +114,13 @@ async fn issue(network: &Network, user: &User) -> Result<((), Outcome), Localnet
             ));
         }
     }
-    Ok(((), Outcome::of(&wrong, format!("{bought} ticketbooks at {price} by {}", network.accounts.users[0].role))))
+    Ok((
+        (),
+        Outcome::of(
+            &wrong,
+            format!("{bought} ticketbooks at {} by {}", nym(price.amount), network.accounts.users[0].role),
+        ),
+    ))
 }
 
 /// Some tickets at one provider; every one is final, and none can be presented again.
@@ -265,5 +273,5 @@ async fn redeem(network: &Network, provider: &mut Provider) -> Result<((), Outco
     } else if chain.balance(quorum.ecash.address()).await? != pool - owed {
         wrong.push("the payment did not come from the deposits".into());
     }
-    Ok(((), Outcome::of(&wrong, format!("{tickets} tickets, {owed}{DENOM} to {}", provider.account().role))))
+    Ok(((), Outcome::of(&wrong, format!("{tickets} tickets, {} to {}", nym(owed), provider.account().role))))
 }

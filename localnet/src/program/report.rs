@@ -63,8 +63,8 @@ struct SignerReport<'a> {
     url: &'a str,
     /// Base58 of its ed25519 identity.
     identity: String,
-    /// The process that it runs in: its own with `--processes`, else the localnet's.
-    pid: u32,
+    /// Its process, with `--processes`.
+    pid: Option<u32>,
     /// Folder of its configuration, keys and database.
     home: &'a Path,
     /// What it writes, with `--processes`.
@@ -82,22 +82,26 @@ struct NodeReport<'a> {
     url: String,
     /// Base58 of its ed25519 identity.
     identity: String,
-    /// The process that it runs in: its own with `--processes`, else the localnet's.
-    pid: u32,
+    /// Its process, with `--processes`.
+    pid: Option<u32>,
     /// What it writes, with `--processes`.
     log: Option<&'a Path>,
     /// Program and arguments that start it, with `--processes`.
     command: Option<&'a [String]>,
 }
 
-/// Finds out before the walk whether the report can be written, and removes an old one, which nobody shall take for it.
-pub fn prepare(file: &Path) -> Result<(), LocalnetError> {
+/// Finds out before the walk whether a file can be written.
+pub fn check_writable(file: &Path) -> Result<(), LocalnetError> {
     let failed = |source| LocalnetError::Write { file: file.into(), source };
     let trial = file.with_extension("trial");
     write_private(&trial, b"").map_err(|error| failed(error.source))?;
-    fs::remove_file(&trial).map_err(failed)?;
+    fs::remove_file(&trial).map_err(failed)
+}
+
+/// Removes an old report, which nobody shall take for this run's.
+pub fn remove(file: &Path) -> Result<(), LocalnetError> {
     match fs::remove_file(file) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(failed(error)),
+        Err(source) if source.kind() != ErrorKind::NotFound => Err(LocalnetError::Write { file: file.into(), source }),
         _ => Ok(()),
     }
 }
@@ -132,20 +136,20 @@ pub fn write_signers(network: &Network) -> Result<(), LocalnetError> {
 
 /// Those that were started.
 fn signers(network: &Network) -> Vec<SignerReport<'_>> {
-    network.signers.iter().filter_map(signer).collect()
+    network.signers.iter().filter(|signer| signer.pid().is_some()).map(signer).collect()
 }
 
-fn signer(signer: &Signer) -> Option<SignerReport<'_>> {
-    Some(SignerReport {
+fn signer(signer: &Signer) -> SignerReport<'_> {
+    SignerReport {
         name: signer.name(),
         address: &signer.account.address,
         url: signer.url().as_str(),
         identity: bs58::encode(signer.identity().as_bytes()).into_string(),
         home: &signer.home,
-        pid: signer.pid()?,
+        pid: signer.process().map(Process::pid),
         log: signer.process().map(|process| process.log().to_owned()),
         command: signer.command(),
-    })
+    }
 }
 
 fn node(node: &Node) -> NodeReport<'_> {
@@ -153,7 +157,7 @@ fn node(node: &Node) -> NodeReport<'_> {
         name: node.name(),
         url: format!("http://{}/", node.http_address()),
         identity: bs58::encode(node.identity()).into_string(),
-        pid: node.process().map_or_else(std::process::id, Process::pid),
+        pid: node.process().map(Process::pid),
         log: node.process().map(Process::log),
         command: node.command(),
     }

@@ -2,7 +2,7 @@
 
 use nym_mixnet_contract::types::{EpochId, NodeId};
 
-use crate::{chain::DENOM, error::LocalnetError, network::Network, steps::Outcome};
+use crate::{error::LocalnetError, network::Network, steps::Outcome, words::nym};
 
 /// Of a hundred packets.
 const LOST: u8 = 30;
@@ -44,8 +44,8 @@ impl Example {
         let Some(paid) = explained.paid.as_ref().filter(|_| is_plausible) else {
             return Ok(((), Outcome::broken(explained.to_string())));
         };
-        let amount = (paid.operator + paid.delegates).to_uint_floor();
-        let detail = format!("{reports} reports give node {node_id} the score {score}, and that its {amount}{DENOM}");
+        let amount = nym((paid.operator + paid.delegates).to_uint_floor());
+        let detail = format!("{reports} reports give node {node_id} the score {score}, and that its {amount}");
         Ok(((), Outcome::of(&explained.differences, detail)))
     }
 }

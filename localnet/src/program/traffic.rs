@@ -12,6 +12,7 @@ pub struct Meter {
 }
 
 /// What all nodes do together.
+#[derive(serde::Serialize)]
 pub struct Traffic {
     /// Sent from node to node since the reading before: a packet counts at each hop.
     packets_per_second: u128,

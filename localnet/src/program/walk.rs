@@ -8,7 +8,7 @@ use nym_mixnet_contract::{
 };
 use nyxd_client::{AccountId, Transaction, mixnet::Mixnet};
 
-use crate::{accounts::Account, chain::DENOM, error::LocalnetError, network::Network, steps::Outcome};
+use crate::{accounts::Account, chain::DENOM, error::LocalnetError, network::Network, steps::Outcome, words::nym};
 
 /// The first operator and the first delegator take their rewards: the balance rises by exactly that.
 pub async fn withdraw(network: &Network) -> Result<((), Outcome), LocalnetError> {
@@ -34,7 +34,7 @@ pub async fn withdraw(network: &Network) -> Result<((), Outcome), LocalnetError>
     if own == 0 || theirs == 0 {
         wrong.push(format!("nothing to withdraw: the operator earned {own}{DENOM}, the delegator {theirs}{DENOM}"));
     }
-    Ok(((), Outcome::of(&wrong, format!("operator {own}{DENOM}, delegator {theirs}{DENOM}"))))
+    Ok(((), Outcome::of(&wrong, format!("operator {}, delegator {}", nym(own), nym(theirs)))))
 }
 
 /// What is owed to those who leave, seen before the epoch that pays it.
@@ -100,7 +100,7 @@ pub async fn left(network: &Network, leaving: &Leaving, turn: &Transition) -> Re
     if mixnet.node(node_id).await?.is_some() || mixnet.unbonded_node(node_id).await?.is_none() {
         wrong.push(format!("node {node_id} is still bonded"));
     }
-    let detail = format!("operator got {operator_got}{DENOM}, delegator {delegator_got}{DENOM}");
+    let detail = format!("operator got {}, delegator {}", nym(operator_got), nym(delegator_got));
     Ok(((), Outcome::of(&wrong, detail)))
 }
 

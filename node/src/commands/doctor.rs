@@ -10,10 +10,12 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, PortPurpose};
 use nym_node::standing::{Standing, be_asked};
 use nym_node::{COMPATIBLE_RELEASE, unix_time};
+use nym_program::{Exit, Format};
 use nym_topology::ChainSource;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{Config, QueryClient};
 use semver::Version;
+use serde_json::{Value, json};
 use std::net::{IpAddr, SocketAddr};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -30,29 +32,40 @@ const PATIENCE: Duration = Duration::from_secs(3);
 /// What was found out.
 #[derive(Default)]
 struct Checks {
+    output: Format,
+    found: Vec<Value>,
     failed: bool,
 }
 
 impl Checks {
     fn good(&mut self, name: &str, detail: impl std::fmt::Display) {
-        println!("{:<8} {name:<10} {detail}", "ok");
+        self.note("ok", "good", name, &detail.to_string());
     }
 
     fn doubtful(&mut self, name: &str, detail: impl std::fmt::Display) {
-        println!("{:<8} {name:<10} {detail}", "warning");
+        self.note("warning", "doubtful", name, &detail.to_string());
     }
 
     fn bad(&mut self, name: &str, detail: impl std::fmt::Display) {
         self.failed = true;
-        println!("{:<8} {name:<10} {detail}", "FAILED");
+        self.note("FAILED", "bad", name, &detail.to_string());
+    }
+
+    /// People see each at once, programs get all at the end, in the form of `nym-api doctor`.
+    fn note(&mut self, mark: &str, result: &str, name: &str, detail: &str) {
+        let check = json!({ "name": name, "result": result, "detail": detail });
+        match self.output {
+            Format::Text => self.output.print(format!("{mark:<8} {name:<10} {detail}"), &check),
+            Format::Json => self.found.push(check),
+        }
     }
 }
 
 /// Checks one thing after another; each answers for itself, whatever becomes of the others.
-pub(super) async fn check_up(instance: &Instance) -> anyhow::Result<ExitCode> {
+pub(super) async fn check_up(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> {
     let (settings, key) = (instance.settings()?, identity(&data(instance)?)?);
     let name = bs58::encode(key.verifying_key()).into_string();
-    let mut checks = Checks::default();
+    let mut checks = Checks { output, ..Checks::default() };
     if let Err(error) = check_version(&settings, &mut checks).await {
         checks.doubtful("version", format!("{}; the network's is not known: {error}", own_version()));
     }
@@ -94,7 +107,10 @@ pub(super) async fn check_up(instance: &Instance) -> anyhow::Result<ExitCode> {
     if !is_answered {
         checks.bad("nym-api", "none answers, so nobody says whether this node is listed: see mixnet.nym_api_urls");
     }
-    Ok(if checks.failed { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    if output == Format::Json {
+        output.print("", &json!({ "ok": !checks.failed, "checks": checks.found }));
+    }
+    Ok(if checks.failed { Exit::Other.into() } else { ExitCode::SUCCESS })
 }
 
 async fn check_score(api: &NymApiClient, settings: &Settings, node_id: u32, checks: &mut Checks) {

@@ -1,12 +1,13 @@
 //! What the node's keys are for, outside of the node: bonding it, and looking at them.
 
+use super::Instance;
 use super::settings::{Settings, USUAL_HTTP_PORT};
-use super::{Instance, Output};
 use anyhow::{Context, bail};
 use clap::Args;
 use ed25519_dalek::{Signer, SigningKey};
 use nym_keyfiles::ED25519;
 use nym_node::NodeKeys;
+use nym_program::{Format, quoted};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
@@ -52,16 +53,10 @@ impl Sign {
     }
 }
 
-pub(super) fn bonding_information(
-    instance: &Instance,
-    env_file: Option<&Path>,
-    output: Output,
-) -> anyhow::Result<String> {
+pub(super) fn bonding_information(instance: &Instance, env_file: Option<&Path>, output: Format) -> anyhow::Result<()> {
     let (settings, data) = (instance.settings()?, data(instance)?);
-    match output {
-        Output::Json => bonding_json(&settings, &data).map(|information| information.to_string()),
-        Output::Text => bonding_command(&settings, &data, env_file),
-    }
+    output.print(bonding_command(&settings, &data, env_file)?, &bonding_json(&settings, &data)?);
+    Ok(())
 }
 
 /// The published members; wallets read them.
@@ -123,11 +118,4 @@ pub(super) fn identity(data: &Path) -> anyhow::Result<SigningKey> {
 
 pub(super) fn data(instance: &Instance) -> anyhow::Result<PathBuf> {
     Ok(instance.folder()?.join("data"))
-}
-
-/// As a shell takes it.
-fn quoted(path: &Path) -> String {
-    let path = path.display().to_string();
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-".contains(letter);
-    if path.chars().all(is_plain) { path } else { format!("'{}'", path.replace('\'', r"'\''")) }
 }

@@ -7,11 +7,18 @@ use futures::future::join_all;
 use nym_api_requests::scores::Maintenance;
 use nym_api_requests::{KeyGeneration, NymApiClient, SignedMessage};
 use nym_network::Network;
+use nym_program::Format;
 use nyxd_client::{Config, QueryClient, QuorumContracts, machine_time};
+use serde_json::json;
 use std::path::Path;
 
 /// Fails unless at least half of the members grant it: then the others cannot lower the median.
-pub(super) async fn announce(instance: &Instance, env_file: Option<&Path>, minutes: u8) -> anyhow::Result<()> {
+pub(super) async fn announce(
+    instance: &Instance,
+    env_file: Option<&Path>,
+    minutes: u8,
+    output: Format,
+) -> anyhow::Result<()> {
     let key = identity(&data(instance)?)?;
     let network =
         Network::read_env_file(env_file.context("the chain tells who measures: name it with --config-env-file")?)?;
@@ -23,9 +30,10 @@ pub(super) async fn announce(instance: &Instance, env_file: Option<&Path>, minut
     let signed = SignedMessage::sign(maintenance, &key);
     let tell = async |api| NymApiClient::new(api)?.announce_maintenance(&signed).await;
     let answers = join_all(members.iter().map(|member| tell(member.api.clone()))).await;
-    answers.iter().filter_map(|answer| answer.as_ref().err()).for_each(|error| println!("{error}"));
+    answers.iter().filter_map(|answer| answer.as_ref().err()).for_each(|error| tracing::warn!("{error}"));
     let (granted, all) = (answers.iter().flatten().count(), members.len());
     ensure!(2 * granted >= all, "only {granted} of {all} members grant maintenance: being away now may cost score");
-    println!("{granted} of {all} members do not measure this node for {minutes} minutes from now");
+    let text = format!("{granted} of {all} members do not measure this node for {minutes} minutes from now");
+    output.print(text, &json!({ "granted": granted, "members": all, "minutes": minutes }));
     Ok(())
 }

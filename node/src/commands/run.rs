@@ -1,22 +1,21 @@
 //! `nym-node run`.
 
+use super::Instance;
 use super::arguments::Arguments;
 use super::identity::{bonding_command, bonding_json};
 use super::ignored::Ignored;
 use super::payment::tickets;
 use super::settings::Settings;
-use super::{Instance, Output};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use nym_network::Network;
 use nym_node::{Config, Node, NodeKeys};
+use nym_program::{Format, end_of_stdin, stop_signal};
 use serde_json::json;
 use std::fs::{File, TryLockError, create_dir_all};
-use std::io::IsTerminal;
 use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
-use tokio::signal::unix::{SignalKind, signal};
 
 /// What an operator is told who has not accepted the terms.
 pub(super) const NO_TERMS: &str = "this node's score is 0 and it earns nothing until it runs with \
@@ -30,7 +29,7 @@ pub(super) struct Run {
     arguments: Arguments,
     /// Write keys and configuration, say how to bond the node, and end
     #[arg(long)]
-    init_only: bool,
+    pub(super) init_only: bool,
     /// Fail if there is no such node yet
     #[arg(long, conflicts_with = "init_only")]
     deny_init: bool,
@@ -40,9 +39,6 @@ pub(super) struct Run {
     /// Write what is needed to bond the node there, as JSON
     #[arg(long, value_name = "FILE")]
     bonding_information_output: Option<PathBuf>,
-    /// How to say who the node is [default: text on a terminal, else JSON]
-    #[arg(short, long, value_enum)]
-    output: Option<Output>,
     /// End when standard input does, as with a process that started this one
     #[arg(long)]
     until_stdin_ends: bool,
@@ -51,7 +47,7 @@ pub(super) struct Run {
 }
 
 impl Run {
-    pub(super) async fn run(self, env_file: Option<PathBuf>) -> anyhow::Result<()> {
+    pub(super) async fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<()> {
         for name in self.ignored.0 {
             tracing::warn!("--{name} has no effect: this node does not have what it is for");
         }
@@ -79,14 +75,13 @@ impl Run {
             std::fs::write(file, format!("{information:#}\n"))
                 .with_context(|| format!("cannot write {}", file.display()))?;
         }
-        let is_text = self
-            .output
-            .map_or_else(|| self.init_only || std::io::stdout().is_terminal(), |output| output == Output::Text);
-        if is_text {
-            println!("the node's folder is {}", folder.display());
+        // A program gets one object: of a node that serves, its addresses.
+        if output == Format::Text || self.init_only {
+            let mut text = format!("the node's folder is {}", folder.display());
             if is_new {
-                println!("{}", bonding_command(&settings, &data, env_file.as_deref())?);
+                text = format!("{text}\n{}", bonding_command(&settings, &data, env_file.as_deref())?);
             }
+            output.print(text, &bonding_json(&settings, &data)?);
         }
         if !settings.host.accepted_operator_terms_and_conditions {
             tracing::warn!("{NO_TERMS}");
@@ -98,23 +93,18 @@ impl Run {
         let tickets = tickets(&settings, env_file.as_deref(), mnemonic.as_ref(), &data)?;
         let mut node = Node::start(Config { tickets, ..settings.config(&data)? }, keys).await?;
         // From here on a signal is a stop in good order.
-        let (mut interrupted, mut terminated) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        let stop = stop_signal()?;
         if let Err(error) = notify_systemd() {
             tracing::warn!(%error, "systemd is not told that the node serves");
         }
         let identity = bs58::encode(node.identity()).into_string();
-        if is_text {
-            println!("node {identity} describes itself at http://{}/", node.http_address());
-        } else {
-            // One line for whoever started it: ports may have been chosen by the system.
-            println!(
-                "{}",
-                json!({ "identity": identity, "http": node.http_address(), "mixnet": node.mixnet_address() })
-            );
-        }
+        // For whoever started it: ports may have been chosen by the system.
+        output.print(
+            format!("node {identity} describes itself at http://{}/", node.http_address()),
+            &json!({ "identity": identity, "http": node.http_address(), "mixnet": node.mixnet_address() }),
+        );
         tokio::select! {
-            _ = interrupted.recv() => {}
-            _ = terminated.recv() => {}
+            () = stop => {}
             () = end_of_stdin(), if self.until_stdin_ends => {}
             () = node.ended() => bail!("a part of the node has ended; its log says why"),
         }
@@ -190,11 +180,4 @@ pub(super) fn is_public(ip: IpAddr) -> bool {
 fn notify_systemd() -> std::io::Result<()> {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return Ok(()) };
     UnixDatagram::unbound()?.send_to(b"READY=1", socket).map(drop)
-}
-
-async fn end_of_stdin() {
-    let (sender, ended) = tokio::sync::oneshot::channel();
-    // A thread that nobody waits for: a task that reads would hold up the end of the runtime after a signal.
-    std::thread::spawn(move || sender.send(std::io::copy(&mut std::io::stdin(), &mut std::io::sink())));
-    let _ = ended.await;
 }

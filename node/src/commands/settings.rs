@@ -1,7 +1,7 @@
 //! `config/config.toml` of a node, with the names of the published one (5.6). An empty text and port 0 mean that nothing is set.
 
 use anyhow::{Context, bail};
-use nym_keyfiles::settings::{self, Unknown};
+use nym_keyfiles::settings::{self, SettingsError, Unknown};
 use nym_keyfiles::{Secret, empty_is_none, write_private};
 use nym_node::{About, Config, Mode, Shown};
 use nym_topology::ChainSource;
@@ -156,7 +156,7 @@ impl Settings {
         let (misspelt, ignored): (Vec<_>, Vec<_>) = unknown.into_iter().partition(|unknown| unknown.meant.is_some());
         let list = |unknown: &[Unknown]| unknown.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
         if !misspelt.is_empty() {
-            bail!("{}: {}", file.display(), list(&misspelt));
+            bail!(SettingsError::Syntax { path: file.to_owned(), reason: list(&misspelt) });
         }
         if !ignored.is_empty() {
             tracing::warn!("{}: {}", file.display(), list(&ignored));

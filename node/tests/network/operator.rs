@@ -210,3 +210,20 @@ async fn systemd_is_told_when_the_node_serves() {
     systemd.recv(&mut told).unwrap();
     assert_eq!(&told, b"READY=1");
 }
+
+#[test]
+fn programs_get_results_and_errors_as_json() {
+    let folder = tempfile::tempdir().unwrap();
+    let as_json = |arguments: &[&str], code| -> Value {
+        let output = nym_node(folder.path(), &[arguments, &["-o", "json"]].concat());
+        assert_eq!(output.status.code(), Some(code), "{output:?}");
+        serde_json::from_slice(if output.stdout.is_empty() { &output.stderr } else { &output.stdout }).unwrap()
+    };
+    assert_eq!(as_json(&["sign", "--text", "mine"], 4)["exit_code"], 4);
+    assert_eq!(as_json(&NEW[..5], 0)["host"], "127.0.0.1");
+    let examined = as_json(&["doctor"], 1);
+    let last = examined["checks"].as_array().unwrap().last().unwrap();
+    assert!(examined["ok"] == false && last["name"] == "nym-api" && last["result"] == "bad", "{examined}");
+    std::fs::write(folder.path().join("config/config.toml"), "[http]\nbind_adress = \"\"\n").unwrap();
+    assert!(as_json(&["node-details"], 9)["error"].as_str().unwrap().contains("write http.bind_address"));
+}

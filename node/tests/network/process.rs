@@ -38,7 +38,7 @@ impl Process {
         let mut child = Command::new("sh")
             // A write beyond the limit of `set_disk_full` shall fail, and not end the process.
             .args(["-c", r#"trap '' XFSZ; exec "$0" "$@""#, env!("CARGO_BIN_EXE_nym-node")])
-            .args(["run", "--local", "--public-ips", ip, "--until-stdin-ends", "--mode", mode])
+            .args(["run", "--local", "--public-ips", ip, "--until-stdin-ends", "--mode", mode, "-o", "json"])
             .args(ports.map(|(name, port)| format!("--{name}-bind-address={ip}:{port}")))
             .args(["--http-access-token", "test", "--folder"])
             .arg(folder)

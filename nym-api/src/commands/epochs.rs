@@ -4,7 +4,9 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
+use nym_api::Config;
 use nym_epochs::{Audit, Published};
+use nym_program::{Exit, Format};
 use nyxd_client::QueryClient;
 
 #[derive(Debug, Args)]
@@ -12,39 +14,41 @@ pub(super) struct Rewards {
     /// The epoch, counted since the network began
     #[arg(long, value_name = "NUMBER")]
     epoch: u32,
-    /// Say whether every reward follows from the signed reports; exit status 1 if not
+    /// Say whether every reward follows from the signed reports; exit status 11 if not
     #[arg(long)]
     recompute: bool,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct Epoch {
-    /// The epoch whose end is checked, counted since the network began; exit status 1 on a difference
+    /// The epoch whose end is checked, counted since the network began; exit status 11 on a difference
     #[arg(long, value_name = "NUMBER")]
     verify: u32,
 }
 
 impl Rewards {
-    pub(super) async fn run(self, env_file: Option<PathBuf>) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
         let audit = published(env_file).await?.audit(self.epoch).await?;
-        print!("{}", audit.reward_table());
+        let verdict = if self.recompute { audit.to_string() } else { String::new() };
+        output.print(format!("{}{verdict}", audit.reward_table()).trim_end(), &serde_json::to_value(&audit)?);
         Ok(if self.recompute { judge(&audit) } else { ExitCode::SUCCESS })
     }
 }
 
 impl Epoch {
-    pub(super) async fn run(self, env_file: Option<PathBuf>) -> anyhow::Result<ExitCode> {
-        Ok(judge(&published(env_file).await?.audit(self.verify).await?))
+    pub(super) async fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
+        let audit = published(env_file).await?.audit(self.verify).await?;
+        output.print(&audit, &serde_json::to_value(&audit)?);
+        Ok(judge(&audit))
     }
 }
 
 pub(super) async fn published(env_file: Option<PathBuf>) -> anyhow::Result<Published> {
-    let network = super::network(env_file)?;
+    let network = super::network(env_file, &Config::default())?;
     let chain = QueryClient::connect(nyxd_client::Config::from_network(&network)?)?;
     Ok(Published::find(&network, chain).await?)
 }
 
 fn judge(audit: &Audit) -> ExitCode {
-    println!("{audit}");
-    if audit.holds() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    if audit.holds() { ExitCode::SUCCESS } else { Exit::Difference.into() }
 }

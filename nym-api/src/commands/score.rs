@@ -10,6 +10,7 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::scores::{MonitorId, Monitors};
 use nym_epochs::Published;
 use nym_network::Network;
+use nym_program::{Exit, Format};
 use nyxd_client::QueryClient;
 use nyxd_client::dkg::Dkg;
 
@@ -21,16 +22,17 @@ pub(super) struct Score {
     /// A past epoch, counted since the network began [default: now]
     #[arg(long)]
     epoch: Option<u32>,
-    /// Print JSON
-    #[arg(long)]
+    /// As `--output json`, for scripts of earlier releases
+    #[arg(long, hide = true)]
     json: bool,
 }
 
 impl Score {
-    pub(super) async fn run(self, published: &Published) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, published: &Published, output: Format) -> anyhow::Result<ExitCode> {
         let audit = published.explain(self.explain, self.epoch).await?;
-        println!("{}", if self.json { serde_json::to_string(&audit)? } else { audit.to_string() });
-        Ok(if audit.differences.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        let output = if self.json { Format::Json } else { output };
+        output.print(&audit, &serde_json::to_value(&audit)?);
+        Ok(if audit.differences.is_empty() { ExitCode::SUCCESS } else { Exit::Difference.into() })
     }
 }
 

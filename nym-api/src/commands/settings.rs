@@ -11,10 +11,10 @@ use url::Url;
 #[derive(Debug, Args)]
 pub(super) struct Settings {
     /// CometBFT RPC of this signer's own node [default: the network's node, which is then believed]
-    #[arg(long, env = "NYMAPI_NYXD_VALIDATOR_ARG", value_name = "URL")]
+    #[arg(long, env = "NYMAPI_NYXD_VALIDATOR_ARG", value_name = "URL", value_parser = http_url)]
     nyxd_validator: Option<Url>,
     /// CometBFT RPC of a node that somebody else runs, to compare with
-    #[arg(long, env = "NYMAPI_SECOND_VALIDATOR_ARG", value_name = "URL")]
+    #[arg(long, env = "NYMAPI_SECOND_VALIDATOR_ARG", value_name = "URL", value_parser = http_url)]
     second_validator: Option<Url>,
     /// Words of the account. Others on this machine can see arguments: prefer the variable, or the file
     #[arg(long, env = super::MNEMONIC, hide_env_values = true, value_name = "WORDS")]
@@ -25,11 +25,11 @@ pub(super) struct Settings {
     /// Turn epochs with the other rewarders, and audit them
     #[arg(short = 'r', long, env = "NYMAPI_ENABLE_REWARDING_ARG", num_args = 0..=1, default_missing_value = "true")]
     enable_rewarding: Option<bool>,
-    /// Where others reach this signer
-    #[arg(long, env = "NYMAPI_ANNOUNCE_ADDRESS_ARG", value_name = "URL")]
+    /// Where others reach this signer, like https://signer.example/
+    #[arg(long, env = "NYMAPI_ANNOUNCE_ADDRESS_ARG", value_name = "URL", value_parser = http_url)]
     announce_address: Option<Url>,
     /// The same under the name that `init` had in earlier releases
-    #[arg(long = "announce-address-nym", env = "NYMAPI_ANNOUNCE_ADDRESS_NYM_ARG", hide = true, value_name = "URL")]
+    #[arg(long = "announce-address-nym", env = "NYMAPI_ANNOUNCE_ADDRESS_NYM_ARG", hide = true, value_name = "URL", value_parser = http_url)]
     announce_address_nym: Option<Url>,
     /// Where HTTP is served [default: 0.0.0.0:8000]
     #[arg(long, value_name = "ADDRESS")]
@@ -65,4 +65,10 @@ impl Settings {
         signer.announce_address =
             self.announce_address.or(self.announce_address_nym).or(signer.announce_address.take());
     }
+}
+
+/// `localhost:26657` is a URL, too: of the scheme `localhost`.
+fn http_url(text: &str) -> Result<Url, &'static str> {
+    let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+    url.ok_or("give a URL that begins with http:// or https://")
 }

@@ -3,17 +3,19 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use clap::Subcommand;
 use ed25519_dalek::SigningKey;
 use nym_api::config::Config;
 use nym_api::dkg::Store;
 use nym_api::{identity, instance, node};
 use nym_network::Network;
+use nym_program::Format;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{Signer, SigningClient};
+use serde_json::json;
 
-use super::{Instance, network};
+use super::{Instance, Missing, network};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum IdentityCommand {
@@ -25,27 +27,34 @@ pub(super) enum IdentityCommand {
     Replace(Instance),
 }
 
-pub(super) async fn backup(instance: &Instance, folder: &Path) -> anyhow::Result<ExitCode> {
+pub(super) async fn backup(instance: &Instance, folder: &Path, output: Format) -> anyhow::Result<ExitCode> {
     let config = Config::load(&instance.file())?;
     let folder = std::path::absolute(folder)?;
     instance::copy(&config, &folder).await?;
-    println!("copied {} to {}", instance.folder().display(), folder.display());
-    println!("who has it can sign as this signer: encrypt it, and destroy it after the next key generation");
+    let advice = "who has it can sign as this signer: encrypt it, and destroy it after the next key generation";
+    let folder = folder.to_string_lossy();
+    output.print(format!("copied {} to {folder}\n{advice}", instance.folder().display()), &json!({ "folder": folder }));
     Ok(ExitCode::SUCCESS)
 }
 
-pub(super) async fn restore(instance: &Instance, backup: &Path) -> anyhow::Result<ExitCode> {
+pub(super) async fn restore(instance: &Instance, backup: &Path, output: Format) -> anyhow::Result<ExitCode> {
     let folder = std::path::absolute(instance.folder())?;
     let config = instance::restore(backup, &folder).await?;
-    println!("restored {} to {}", config.base.id, folder.display());
-    println!("the signer that it is a copy of must never run again");
+    let advice = "the signer that it is a copy of must never run again";
+    let (id, folder) = (&config.base.id, folder.to_string_lossy());
+    output.print(format!("restored {id} to {folder}\n{advice}"), &json!({ "id": id, "folder": folder }));
     Ok(ExitCode::SUCCESS)
 }
 
 /// Hands the place in the quorum to another account. Shares, identity and records stay, and go on under the new one.
-pub(super) async fn transfer(instance: &Instance, env_file: Option<PathBuf>, to: &str) -> anyhow::Result<ExitCode> {
-    let (config, network) = (instance.load()?, network(env_file)?);
-    let dkg = dkg(&config, &network)?;
+pub(super) async fn transfer(
+    instance: &Instance,
+    env_file: Option<PathBuf>,
+    to: &str,
+    output: Format,
+) -> anyhow::Result<ExitCode> {
+    let config = instance.load()?;
+    let dkg = dkg(&config, &network(env_file, &config)?)?;
     let to = dkg.ledger().queries().address(to)?;
     let from = dkg.ledger().address().clone();
     // A second try, after an answer that got lost, finds this very signer there already.
@@ -55,52 +64,51 @@ pub(super) async fn transfer(instance: &Instance, env_file: Option<PathBuf>, to:
         dkg.transfer_ownership(&to).await?;
     }
     Store::at(&config.dkg_folder()).hand_over(to.as_ref())?;
-    println!(
-        "{to} has the place of {from}: give this signer its words (base.mnemonic, or what sets it) and restart it"
-    );
+    let advice = "give this signer its words (base.mnemonic, or what sets it) and restart it";
+    output.print(format!("{to} has the place of {from}: {advice}"), &json!({ "from": from, "to": to }));
     Ok(ExitCode::SUCCESS)
 }
 
 impl IdentityCommand {
-    pub(super) async fn run(self, env_file: Option<PathBuf>) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
         let (Self::Show(instance) | Self::Register(instance) | Self::Replace(instance)) = &self;
         let config = instance.load()?;
         let paths = &config.base.storage_paths;
-        match self {
-            Self::Show(_) => println!("{}", words(&identity::load(paths)?)),
-            Self::Register(_) => register(&config, &network(env_file)?, &identity::load(paths)?).await?,
+        let text = match self {
+            Self::Show(_) => words(&identity::load(paths)?),
+            Self::Register(_) => register(&config, &network(env_file, &config)?, &identity::load(paths)?).await?,
             Self::Replace(_) => {
                 // Without a network description it could not be told to anybody.
-                let network = network(env_file)?;
+                let network = network(env_file, &config)?;
                 dkg(&config, &network)?;
                 let key = identity::create(paths)?;
                 let told = register(&config, &network, &key).await;
-                told.context("the new identity is made and not on the chain: try `nym-api identity register`")?;
-                println!(
-                    "for eight days this signer asks the others about every ticket: let that pass before another signer of \
+                let told =
+                    told.context("the new identity is made and not on the chain: try `nym-api identity register`")?;
+                format!(
+                    "{told}\nfor eight days this signer asks the others about every ticket: let that pass before another signer of \
                      the quorum replaces its identity, or tickets wait"
-                );
+                )
             }
-        }
+        };
+        output.print(text, &json!({ "identity": words(&identity::load(paths)?) }));
         Ok(ExitCode::SUCCESS)
     }
 }
 
-async fn register(config: &Config, network: &Network, key: &SigningKey) -> anyhow::Result<()> {
+/// Returns what the operator is told.
+async fn register(config: &Config, network: &Network, key: &SigningKey) -> anyhow::Result<String> {
     dkg(config, network)?.update_identity_key(&words(key)).await?;
-    println!("identity {} is on the chain: restart this signer if it runs with another", words(key));
-    Ok(())
+    Ok(format!("identity {} is on the chain: restart this signer if it runs with another", words(key)))
 }
 
-fn words(key: &SigningKey) -> String {
+pub(super) fn words(key: &SigningKey) -> String {
     bs58::encode(key.verifying_key().as_bytes()).into_string()
 }
 
 /// The contract of key generations, as this signer's account.
 fn dkg(config: &Config, network: &Network) -> anyhow::Result<Dkg<SigningClient>> {
-    let Some(mnemonic) = &config.base.mnemonic else {
-        bail!("this needs the signer's account: set base.mnemonic or NYMAPI_MNEMONIC_ARG")
-    };
+    let mnemonic = config.base.mnemonic.as_ref().ok_or(Missing::Account)?;
     let queries = node::connect(config, network)?;
     let signer = Signer::from_mnemonic(mnemonic.expose(), 0, queries.prefix())?;
     Ok(Dkg::new(SigningClient::new(queries, signer), node::dkg_contract(network)?))

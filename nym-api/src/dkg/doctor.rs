@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use cosmwasm_std::Decimal;
+use cosmwasm_std::{Decimal, Uint128};
 use cw_utils::{Duration as VotingPeriod, ThresholdResponse};
 use ed25519_dalek::VerifyingKey;
 use nym_api_requests::issued::SignerStatusBody;
@@ -225,7 +225,7 @@ async fn check_voting(multisig: &Multisig<Arc<dyn Ledger>>, dkg: &Dkg<Arc<dyn Le
     }
     match threshold {
         ThresholdResponse::AbsolutePercentage { percentage, total_weight } if percentage <= Decimal::one() => {
-            good(name, format!("{percentage} of weight {total_weight} decides"))
+            good(name, format!("{} of {total_weight} votes decide", Uint128::from(total_weight).mul_ceil(percentage)))
         }
         other => doubtful(name, format!("gateways need a threshold by percentage, this one is {other:?}")),
     }

@@ -35,7 +35,7 @@ pub struct Status {
     pub in_service: Option<KeyInService>,
     /// The failed attempt that is to be repeated.
     pub retry: Option<Retry>,
-    /// Members and dealers, by address.
+    /// Members and dealers, by node index; then those without one, by address.
     pub signers: Vec<SignerStatus>,
 }
 
@@ -123,6 +123,7 @@ impl Status {
         let mut addresses: Vec<&String> = facts.members.iter().chain(registered).collect();
         addresses.sort_unstable();
         addresses.dedup();
+        addresses.sort_by_key(|address| facts.dealer(address).map_or(u64::MAX, |(node, _)| node));
         Self {
             block_time: facts.block.time,
             epoch: facts.epoch,
@@ -235,7 +236,7 @@ impl fmt::Display for Status {
             let Retry { failed_epoch, reason, seconds_left } = retry;
             writeln!(f, "DKG epoch {failed_epoch} failed ({reason}), the next attempt begins in {seconds_left} s")?;
         }
-        if let Some(threshold) = self.threshold.filter(|_| self.seconds_left.is_some()) {
+        if let Some(threshold) = self.threshold.filter(|_| self.phase != words(Phase::InProgress)) {
             writeln!(f, "threshold of the key in the making: {threshold}")?;
         }
         let width = self.signers.iter().map(|signer| signer.address.len()).max().unwrap_or(6).max(6);
@@ -258,7 +259,7 @@ impl fmt::Display for Status {
             // Proposals to confirm a share are gone once it is confirmed, and there are none before it is published.
             let votes = match signer.share {
                 ShareStatus::Missing | ShareStatus::Verified => "-".into(),
-                _ => format!("{}+{}-", signer.yes, signer.no),
+                _ => format!("{}:{}", signer.yes, signer.no),
             };
             let voted = match signer.votes_due {
                 0 => "-".into(),
@@ -276,6 +277,9 @@ impl fmt::Display for Status {
                 write!(f, "  left out: {reason}")?;
             }
             writeln!(f)?;
+        }
+        if self.signers.iter().any(|signer| signer.votes_due > 0) {
+            writeln!(f, "votes: for and against its share; voted: on how many of all shares")?;
         }
         Ok(())
     }

@@ -6,7 +6,8 @@ use utoipa::{IntoResponses, OpenApi};
 /// All but the routes.
 #[derive(OpenApi)]
 #[openapi(
-    info(title = "nym-api", description = "The quorum of a Nym network: ticketbooks, tickets, spent-ticket shards; and its nodes."),
+    info(title = "nym-api", description = "The quorum of a Nym network: ticketbooks, tickets, spent-ticket shards; and its nodes. \
+        Prometheus reads `/metrics`: at `base.metrics_address`, or here if that is empty."),
     servers((url = "/"), (url = "/api")),
     // Parameters name it, and parameters bring no schemas along.
     components(schemas(super::output::Output))

@@ -24,6 +24,8 @@ use crate::status::{COMPATIBLE_RELEASE, Status};
 pub(super) fn routes() -> OpenApiRouter<Roles> {
     OpenApiRouter::default()
         .routes(routes!(health))
+        // Where probes look unless they are told otherwise.
+        .route("/health", axum::routing::get(health))
         .routes(routes!(build_information))
         .routes(routes!(signer_information))
         .routes(routes!(chain_status))
@@ -39,7 +41,7 @@ pub(super) fn routes() -> OpenApiRouter<Roles> {
         .routes(routes!(account))
 }
 
-/// Whether this API and its node of the chain work.
+/// Whether this API and its node of the chain work. Also at `/health`.
 #[utoipa::path(get, path = "/v1/api-status/health", tag = "status", params(OutputQuery),
     responses((status = 200, body = Health), Refusal))]
 async fn health(status: Extension<Arc<Status>>, wanted: Wanted) -> Response {

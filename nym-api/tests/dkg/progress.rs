@@ -33,6 +33,8 @@ async fn the_status_shows_how_far_every_signer_is() {
     network.until(|state| matches!(state, EpochState::VerificationKeyValidation { .. })).await;
     let store = Store::at(&network.signers[0].folder());
     let voting = status(&network, Some(&store)).await;
+    assert!(voting.signers.is_sorted_by_key(|signer| signer.node), "{voting}");
+    assert!(voting.to_string().contains("votes: for and against"), "{voting}");
     for signer in &voting.signers {
         assert_eq!((signer.dealings, signer.left_out.is_some()), (Some(5), signer.address == culprit), "{signer:?}");
         let share = if signer.address == culprit { ShareStatus::Missing } else { ShareStatus::Submitted };
@@ -62,6 +64,7 @@ async fn the_status_of_a_key_generation_that_is_over_counts_nothing() {
         text.contains("in service: the key of DKG epoch 0; 3 of its 4 signers are needed for a signature"),
         "{text}"
     );
+    assert!(!text.contains("in the making"), "{text}");
     let rows: Vec<Vec<&str>> = text
         .lines()
         .skip_while(|line| !line.contains("dealings"))

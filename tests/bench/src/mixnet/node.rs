@@ -29,6 +29,7 @@ impl Node {
         let addresses = ["--mixnet-bind-address", "--http-bind-address"].map(|name| [name, "127.0.0.1:0"]);
         let mut child = Command::new(&program)
             .args(["run", "--local", "--mode", "mixnode", "--public-ips", "127.0.0.1", "--nym-api-urls", nym_api])
+            .args(["--output", "json"])
             .args(addresses.as_flattened())
             .arg("--folder")
             .arg(folder.path())

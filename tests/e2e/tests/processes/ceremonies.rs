@@ -112,6 +112,8 @@ async fn with_a_third_away(signers: usize) {
     }
     let healthy = doctor(&network, 1);
     assert!(healthy.status.success(), "{healthy:?}");
+    let decide = format!("{present} of {signers} votes decide");
+    assert!(String::from_utf8_lossy(&healthy.stdout).contains(&decide), "{healthy:?}");
     // Who is away finds out that nobody reaches it.
     let away = doctor(&network, signers);
     assert!(!away.status.success(), "{away:?}");

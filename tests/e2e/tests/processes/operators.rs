@@ -65,15 +65,66 @@ fn a_signer_is_set_up_and_its_secrets_stay_hidden() {
     let identity = |home: &str| words(&nym_api(&["identity", "show", "--folder", home]));
     assert!(words(&made).contains(identity(home).trim()) && identity(elsewhere) == identity(home));
 
-    fs::write(&config, "[base]\nmnemonic = \"a b c\"\n").unwrap();
-    let short = nym_api(&["config", "check", "--folder", home]);
-    assert!(!short.status.success() && words(&short).contains("3 words"), "{}", words(&short));
-    fs::write(&config, "[base]\nmetric_address = \"127.0.0.1:8001\"\n").unwrap();
-    let misspelt = nym_api(&["config", "check", "--folder", home]);
-    assert!(!misspelt.status.success() && words(&misspelt).contains("base.metrics_address"), "{}", words(&misspelt));
     fs::write(&config, "[base]\nmnemonic = \"secret words\" x\n").unwrap();
     let broken = nym_api(&["config", "check", "--folder", home]);
     assert!(!broken.status.success() && !words(&broken).contains("secret words"), "{}", words(&broken));
+}
+
+/// As `deploy/config/nym-api.md` has it, and with the slips that people make.
+#[test]
+fn a_signer_is_installed_without_its_words_and_every_slip_is_named() {
+    let folder = tempfile::tempdir().unwrap();
+    let network = nym_network::Network::local("http://127.0.0.1:1", "http://127.0.0.1:2/").unwrap();
+    network.write_env_file(&folder.path().join("network.env")).unwrap();
+    let types = |line: &str, code: i32, expected: &str| {
+        let output = command("nym-api").unwrap().args(line.split(' ')).current_dir(&folder).output().unwrap();
+        let said = words(&output);
+        assert!(output.status.code() == Some(code) && said.contains(expected), "{line}: {}: {said}", output.status);
+        said
+    };
+    types("run --folder one", 9, "error: there is no one/config/config.toml: run `nym-api init` first");
+    types("epoch --verify 1", 3, "error: no network was named: pass its env file with --config-env-file");
+    types("epoch --verify 1 -o json", 3, r#""exit_code":3"#);
+    types("config --help", 0, "Show or check");
+    for named in ["/health", "/metrics", "RUST_LOG"] {
+        types("run --help", 0, named);
+    }
+
+    let init = "-c network.env init --folder one --enable-zk-nym --nyxd-validator http://localhost:26657";
+    types(&format!("{init} --announce-address signer.example:8000"), 2, "begins with http:// or https://");
+    types(&format!("{init} --announce-address https://signer.example/ -o json"), 0, r#""identity":"#);
+    let file = folder.path().join("one/config/config.toml");
+    let config = Config::load(&file).unwrap();
+    assert!(!config.base.local_validator_is_presumed);
+    assert_eq!(nym_api::node::connect(&config, &network).unwrap().config().rpc_url.as_str(), "http://localhost:26657/");
+    types("run --folder one", 9, "error: a signer needs an account");
+
+    let mnemonic = Mnemonic::from_entropy(&[7; 32]).unwrap().to_string();
+    let complete = fs::read_to_string(&file).unwrap().replace("mnemonic = \"\"", &format!("mnemonic = {mnemonic:?}"));
+    for (right, wrong, code, expected) in [
+        ("bind_address", "bind_adress", 9, "there is no key base.bind_adress: write base.bind_address"),
+        ("0.0.0.0:8000", "8000", 9, "invalid socket address syntax (line "),
+        (&mnemonic, "a b c", 4, "3 words"),
+    ] {
+        fs::write(&file, complete.replace(right, wrong)).unwrap();
+        for line in ["config check --folder one", "run --folder one"] {
+            let said = types(line, code, expected);
+            assert!(
+                said.starts_with("error: ") && said.matches(expected).count() == 1 && !said.contains("init"),
+                "{said}"
+            );
+        }
+    }
+    fs::write(&file, complete.replace("[base]\n", "[base]\nlisten = 8000\n")).unwrap();
+    types("config check --folder one", 0, "line 2: base.listen has no effect");
+    fs::write(&file, complete).unwrap();
+    assert_eq!(types("config check --folder one", 0, ""), "the configuration is complete\n");
+
+    // The network is remembered, and a check-up changes nothing.
+    let identity = &config.base.storage_paths.private_identity_key_file;
+    fs::remove_file(identity).unwrap();
+    types("doctor --folder one", 4, "private_identity.pem is missing: restore it");
+    assert!(!identity.exists());
 }
 
 /// A signer's account gets new words, and the signer another machine; shares and records go with it.
@@ -131,8 +182,7 @@ async fn a_signer_moves_to_another_account_and_another_machine() {
 /// The check-up of a signer before a ceremony.
 pub fn doctor(network: &Network, index: usize) -> Output {
     let home = network.signers[index - 1].home.to_str().unwrap();
-    let env_file = network.env_file();
-    nym_api(&["--config-env-file", env_file.to_str().unwrap(), "doctor", "--folder", home])
+    nym_api(&["doctor", "--folder", home])
 }
 
 /// `dkg status --watch`, as long as it is watched.
@@ -145,8 +195,8 @@ pub struct Watch {
 impl Watch {
     /// Returns once the first status is shown.
     pub fn start(network: &Network) -> Self {
-        let (env_file, home) = (network.env_file(), network.signers[0].home.to_str().unwrap());
-        let arguments = ["--config-env-file", env_file.to_str().unwrap(), "dkg", "status", "--watch", "--json"];
+        let home = network.signers[0].home.to_str().unwrap();
+        let arguments = ["dkg", "status", "--watch", "-o", "json"];
         let mut watch = command("nym-api").unwrap();
         watch.args(arguments).args(["--folder", home]).stdout(Stdio::piped());
         let mut program = watch.stderr(Stdio::null()).spawn().unwrap();
