@@ -10,7 +10,10 @@ use nyxd_client::{AccountId, PublicKey, QueryClient, Signer, SigningClient, bank
 use serde::Serialize;
 use zeroize::Zeroizing;
 
-use crate::{Amount, CliError, Receipt, csv_rows, output::display_amount};
+use crate::{
+    Amount, CliError, Receipt, csv_rows,
+    output::{display_amount, once_sent},
+};
 
 /// What a transfer says for itself unless told otherwise.
 pub const DEFAULT_MEMO: &str = "Sending tokens with nym-cli";
@@ -193,7 +196,8 @@ pub fn read_transfers(path: &Path, chain: &ChainDetails) -> Result<Vec<(AccountI
 /// # Errors
 /// [`CliError::File`] when it cannot be written; the transfers have happened all the same.
 pub async fn append_receipts(queries: &QueryClient, sent: &Sent, path: &Path) -> Result<(), CliError> {
-    let time = queries.block_time(Some(sent.receipt.height)).await?.to_rfc3339();
+    let time = once_sent("the table lacks its time", queries.block_time(Some(sent.receipt.height)).await);
+    let time = time.map(|time| time.to_rfc3339()).unwrap_or_default();
     let rows: Vec<_> = sent
         .transfers
         .iter()

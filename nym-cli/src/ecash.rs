@@ -22,7 +22,7 @@ pub use client_config::ClientFiles;
 pub use files::Encoded;
 pub use payee::{SignerAnswer, StatedPayee, sign_payee_statement, state_payee};
 
-use crate::{CliError, Receipt, session::AnyLedger};
+use crate::{CliError, Receipt, output::once_sent, session::AnyLedger};
 
 /// Buys from the quorum of a network into a store.
 pub type QuorumBuyer = Buyer<AnyLedger, HttpApis>;
@@ -215,7 +215,7 @@ impl Export {
 /// same arguments an interrupted purchase goes on.
 ///
 /// # Errors
-/// [`CliError::Ticketbook`], and [`CliError::File`] when the file cannot be written; the ticketbook is then still in the
+/// [`CliError::Ticketbook`], and [`CliError::Unfinished`] when the file cannot be written; the ticketbook is then still in the
 /// store.
 pub async fn issue_to_file(
     buyer: QuorumBuyer,
@@ -236,10 +236,12 @@ pub async fn issue_to_file(
         wanted: TICKETBOOK_SIZE,
         left: 0,
     })?;
-    let data = buyer.store.bundle(&held, export.include).await?;
-    files::write_secret(&export.file, &data, export.base58)?;
-    buyer.store.hand_over(&held).await?;
-    let is_worthless = buyer.store.is_worthless().await?;
+    let unfinished =
+        |cause: CliError| CliError::Unfinished { done: "the ticketbook is bought".into(), cause: Box::new(cause) };
+    let data = buyer.store.bundle(&held, export.include).await.map_err(|error| unfinished(error.into()))?;
+    files::write_secret(&export.file, &data, export.base58).map_err(unfinished)?;
+    once_sent("its store keeps a copy, which must never be spent or exported", buyer.store.hand_over(&held).await);
+    let is_worthless = once_sent("its store cannot be read", buyer.store.is_worthless().await).unwrap_or(false);
     buyer.store.close().await;
     let store = export.purchase_store();
     if is_worthless {

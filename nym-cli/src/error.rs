@@ -119,6 +119,14 @@ pub enum CliError {
     /// What the chain would refuse, or what would change nothing.
     #[error("{0}; nothing was sent")]
     Refused(String),
+    /// A command that can be repeated without paying twice has failed after its first payment.
+    #[error("{done}, and the same command does the rest, which has failed: {cause}")]
+    Unfinished {
+        /// What has taken effect.
+        done: String,
+        /// Why the rest has not.
+        cause: Box<CliError>,
+    },
     /// Somebody said no.
     #[error("not confirmed: nothing was sent (pass --yes to skip the question)")]
     NotConfirmed,
@@ -137,6 +145,7 @@ impl CliError {
             Self::Difference(_) => Exit::Difference,
             Self::Ticketbook(error) => ticketbook_exit_code_of(error),
             Self::NoMnemonic | Self::Mnemonic { .. } | Self::ClientSecret { .. } | Self::KeyFile { .. } => Exit::Secret,
+            Self::Unfinished { .. } => Exit::Unknown,
             Self::Refused(_) => Exit::Refused,
             Self::File(_) | Self::Row { .. } | Self::Value { .. } | Self::OtherParametersSigned { .. } => Exit::Input,
             Self::Usage(_) | Self::NotConfirmed => Exit::Usage,
@@ -203,8 +212,12 @@ fn exit_code_of(error: &ClientError) -> Exit {
         }
         ClientError::Chain(failure) if failure.stage == Stage::Delivery => Exit::Failed,
         ClientError::Chain(failure) if failure.stage == Stage::Query && failure.is_not_found() => Exit::NotFound,
-        ClientError::Chain(_) | ClientError::NoAccount { .. } | ClientError::SequenceContended { .. } => Exit::Refused,
-        ClientError::NotIncluded { .. } | ClientError::Uncertain { .. } => Exit::Unknown,
+        ClientError::Chain(_) | ClientError::NoAccount { .. } => Exit::Refused,
+        // A node that only says that the sequence was taken still holds what was signed.
+        ClientError::NotIncluded { .. }
+        | ClientError::Uncertain { .. }
+        | ClientError::SequenceContended { .. }
+        | ClientError::MissingEvent { .. } => Exit::Unknown,
         ClientError::NoPublicKey { .. } => Exit::NotFound,
         ClientError::Mnemonic { .. } | ClientError::ReadOnly { .. } => Exit::Secret,
         ClientError::Message { .. } | ClientError::Address { .. } => Exit::Input,
@@ -214,8 +227,7 @@ fn exit_code_of(error: &ClientError) -> Exit {
         | ClientError::Deadline { .. }
         | ClientError::Answer { .. }
         | ClientError::Disagreement { .. }
-        | ClientError::Behind { .. }
-        | ClientError::MissingEvent { .. } => Exit::Node,
+        | ClientError::Behind { .. } => Exit::Node,
     }
 }
 

@@ -16,7 +16,7 @@ use time::OffsetDateTime;
 
 use crate::{
     CliError, Receipt, identity_key,
-    output::{display_amount, for_people, table},
+    output::{display_amount, for_people, once_sent, table},
 };
 
 /// What a new owner gets besides the account, to pay fees with: one token.
@@ -29,8 +29,8 @@ pub struct Created {
     pub owner: String,
     /// What it was made with.
     pub amount: Coin,
-    /// What its owner got to pay fees with.
-    pub fee_money: Coin,
+    /// What its owner got to pay fees with, if that is known to have arrived.
+    pub fee_money: Option<Coin>,
     /// The transaction that made it.
     #[serde(flatten)]
     pub receipt: Receipt,
@@ -38,13 +38,8 @@ pub struct Created {
 
 impl fmt::Display for Created {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(
-            f,
-            "{} vests for {}, who got {} for fees",
-            for_people(&self.amount),
-            self.owner,
-            for_people(&self.fee_money)
-        )?;
+        let fees = self.fee_money.as_ref().map(|money| format!(", who got {} for fees", for_people(money)));
+        writeln!(f, "{} vests for {}{}", for_people(&self.amount), self.owner, fees.unwrap_or_default())?;
         self.receipt.fmt(f)
     }
 }
@@ -67,7 +62,8 @@ pub async fn create(
     let amount = coin(amount, &denom.base);
     let sent = vesting.create_account(owner, staking_address, schedule, cap, amount.clone()).await?;
     let fee_money = coin(u128::from(FEE_MONEY) * 10u128.saturating_pow(denom.display_exponent), &denom.base);
-    client.send(owner, vec![fee_money.clone()], "fees of a vesting account").await?;
+    let given = client.send(owner, vec![fee_money.clone()], "fees of a vesting account").await;
+    let fee_money = once_sent("the transfer of money for the owner's fees has failed", given).map(|_| fee_money);
     Ok(Created { owner: owner.to_string(), amount, fee_money, receipt: Receipt::from(&sent) })
 }
 

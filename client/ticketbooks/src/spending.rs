@@ -85,7 +85,10 @@ impl Store {
         match self.build(&reservation, provider, now, today).await {
             Ok(mut built) => {
                 let payment = built.remove(0);
-                self.keep_by_index(reservation.held.id, provider, &payment).await?;
+                // The ticket is counted, so this payment is all that is left of it.
+                if let Err(error) = self.keep_by_index(reservation.held.id, provider, &payment).await {
+                    tracing::warn!("the payment with ticket {index} cannot be shown a second time: {error}");
+                }
                 Ok(payment)
             }
             Err(error) => {

@@ -13,7 +13,7 @@ use crate::{
     Amount, CliError, Session,
     account::{self, BalanceDisplay, DEFAULT_MEMO},
     csv_rows,
-    output::{Output, display_amount},
+    output::{Output, display_amount, once_sent},
 };
 
 #[derive(Debug, Subcommand)]
@@ -126,7 +126,7 @@ impl Command {
                 csv_rows::prepare(output_file.as_deref())?;
                 let sent = account::send_many(&client, &transfers, &memo).await?;
                 if let Some(path) = output_file {
-                    account::append_receipts(client.queries(), &sent, &path).await?;
+                    once_sent("it is not in the table", account::append_receipts(client.queries(), &sent, &path).await);
                 }
                 Output::of(&sent)
             }

@@ -3,7 +3,11 @@ use std::path::PathBuf;
 use clap::Subcommand;
 
 use super::{NodeArgs, Ran, changes, vesting};
-use crate::{Amount, Session, csv_rows, mixnet::delegators, output::Output};
+use crate::{
+    Amount, Session, csv_rows,
+    mixnet::delegators,
+    output::{Output, once_sent},
+};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
@@ -89,7 +93,7 @@ impl Command {
                 csv_rows::prepare(output_file.as_deref())?;
                 let done = delegators::delegate_multi(&transactions, &wanted, &memo).await?;
                 if let Some(path) = output_file {
-                    delegators::append_changes(&done, &path)?;
+                    once_sent("it is not in the table", delegators::append_changes(&done, &path));
                 }
                 Output::of(&done)
             }

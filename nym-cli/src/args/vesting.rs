@@ -198,7 +198,12 @@ impl Delegating {
 
 /// Says what happens at the end of the epoch, and when that is.
 pub(super) async fn queued(session: &Session, what: &str, sent: &Transaction) -> Ran {
-    Output::of(&Done::new(format!("{what} {}", epoch_end(&session.mixnet()?).await), sent))
+    let when = match session.mixnet() {
+        Ok(mixnet) => epoch_end(&mixnet).await,
+        // It is sent, which needs no more than the vesting contract.
+        Err(_) => "at the end of the epoch".to_owned(),
+    };
+    Output::of(&Done::new(format!("{what} {when}"), sent))
 }
 
 /// Has the rewards of a delegation paid to the account.

@@ -65,7 +65,7 @@ pub async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id: NodeId
         return Err(nothing_to_claim(transactions).await);
     }
     let sent = send(|| transactions.withdraw_delegator_reward(node_id)).await?;
-    Claimed::of(transactions, &sent, events::WITHDRAW_DELEGATOR_REWARD)
+    Ok(Claimed::of(transactions, &sent, events::WITHDRAW_DELEGATOR_REWARD))
 }
 
 /// A delegation begins with the epoch after it was made. Until then the contract knows of none, which is not how its owner
@@ -259,7 +259,7 @@ impl fmt::Display for MultiDelegation {
 /// anew.
 ///
 /// # Errors
-/// What the contract refuses. Transactions before the failing one have taken effect; running it again does the rest.
+/// What the contract refuses; [`CliError::Unfinished`] where transactions before the failing one have taken effect.
 pub async fn delegate_multi(
     transactions: &Mixnet<SigningClient>,
     wanted: &BTreeMap<NodeId, u128>,
@@ -271,7 +271,15 @@ pub async fn delegate_multi(
     let messages: Vec<_> = changes.iter().flat_map(|change| messages_of(change, denom)).collect();
     let mut receipts = Vec::new();
     for batch in messages.chunks(BATCH) {
-        receipts.push(Receipt::from(&send(|| transactions.execute_many(batch, memo)).await?));
+        match send(|| transactions.execute_many(batch, memo)).await {
+            Ok(sent) => receipts.push(Receipt::from(&sent)),
+            Err(error) if receipts.is_empty() => return Err(error.into()),
+            Err(error) => {
+                let paid: Vec<_> = receipts.iter().map(Receipt::to_string).collect();
+                let done = format!("a part is done ({})", paid.join("; "));
+                return Err(CliError::Unfinished { done, cause: Box::new(error.into()) });
+            }
+        }
     }
     let exponent = transactions.ledger().queries().config().chain.mix_denom.display_exponent;
     Ok(MultiDelegation { changes, transactions: receipts, denom: denom.to_owned(), exponent })

@@ -19,7 +19,10 @@ use super::{
     moments::{epoch_end, interval_end, send},
     overview::{describe_costs, queued_costs},
 };
-use crate::{CliError, Done, Receipt, identity_key, output::display_amount};
+use crate::{
+    CliError, Done, Receipt, identity_key,
+    output::{display_amount, once_sent},
+};
 
 /// A node that was bonded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -124,7 +127,10 @@ pub async fn update_config(transactions: &Mixnet<SigningClient>, update: NodeCon
         check_host(host)?;
     }
     let sent = send(|| transactions.update_node_config(update.clone())).await?;
-    let NymNode { host, custom_http_port, .. } = owned(transactions).await?.bond_information.node;
+    let Some(changed) = once_sent("it cannot be read back", owned(transactions).await) else {
+        return Ok(Done::new("the node's address is changed".to_owned(), &sent));
+    };
+    let NymNode { host, custom_http_port, .. } = changed.bond_information.node;
     let port = custom_http_port.map_or_else(|| "the usual port".to_owned(), |port| format!("port {port}"));
     Ok(Done::new(format!("the network looks for the node at {host}, {port}, from now on"), &sent))
 }
@@ -203,8 +209,8 @@ pub(crate) async fn owned(transactions: &Mixnet<SigningClient>) -> Result<NymNod
 /// Rewards that were paid out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Claimed {
-    /// What was paid, in base units.
-    pub amount: Coin,
+    /// What was paid, in base units, if the node has said it.
+    pub amount: Option<Coin>,
     /// The same for people.
     #[serde(skip)]
     pub shown: String,
@@ -215,11 +221,12 @@ pub struct Claimed {
 
 impl Claimed {
     /// Reads what a transaction has paid from its event of this kind.
-    pub(super) fn of(mixnet: &Mixnet<SigningClient>, sent: &Transaction, event: &str) -> Result<Self, CliError> {
-        let paid = sent.attribute(&format!("wasm-{event}"), "amount")?;
-        let amount: Coin = paid.parse().map_err(|reason| CliError::value("the claimed amount", paid, reason))?;
-        let shown = in_display_units(mixnet, amount.amount.u128());
-        Ok(Self { amount, shown, receipt: Receipt::from(sent) })
+    pub(super) fn of(mixnet: &Mixnet<SigningClient>, sent: &Transaction, event: &str) -> Self {
+        let paid = sent.parsed::<Coin>(&format!("wasm-{event}"), "amount");
+        let amount = once_sent("the amount is not known", paid);
+        let shown =
+            amount.as_ref().map_or_else(|| "the rewards".into(), |paid| in_display_units(mixnet, paid.amount.u128()));
+        Self { amount, shown, receipt: Receipt::from(sent) }
     }
 }
 
@@ -239,7 +246,7 @@ pub async fn claim_rewards(transactions: &Mixnet<SigningClient>) -> Result<Claim
         return Err(nothing_to_claim(transactions).await);
     }
     let sent = send(|| transactions.withdraw_operator_reward()).await?;
-    Claimed::of(transactions, &sent, events::WITHDRAW_OPERATOR_REWARD)
+    Ok(Claimed::of(transactions, &sent, events::WITHDRAW_OPERATOR_REWARD))
 }
 
 /// Says it before a fee is paid for nothing.

@@ -176,8 +176,7 @@ impl<L: Ledger> Mixnet<L> {
         signature: MessageSignature,
     ) -> Result<(NodeId, Transaction), ClientError> {
         let sent = self.bond_node(bonding.node, bonding.costs, signature, bonding.pledge).await?;
-        let number = sent.attribute(&format!("wasm-{}", events::NYM_NODE_BONDING), "node_id")?;
-        let number = number.parse().map_err(|reason| ClientError::answer("a bonding", reason))?;
+        let number = sent.parsed(&format!("wasm-{}", events::NYM_NODE_BONDING), "node_id")?;
         Ok((number, sent))
     }
 }

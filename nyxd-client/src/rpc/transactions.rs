@@ -109,6 +109,15 @@ impl Transaction {
             .ok_or_else(|| ClientError::MissingEvent { hash: self.hash, kind: kind.into(), key: key.into() })
     }
 
+    /// The value that [`Transaction::attribute`] finds.
+    ///
+    /// # Errors
+    /// [`ClientError::MissingEvent`] also for one that cannot be read: it tells callers that there is a transaction.
+    pub fn parsed<T: std::str::FromStr>(&self, kind: &str, key: &str) -> Result<T, ClientError> {
+        let value = self.attribute(kind, key)?.parse();
+        value.map_err(|_| ClientError::MissingEvent { hash: self.hash, kind: kind.into(), key: key.into() })
+    }
+
     /// The answer of the message with this index.
     ///
     /// # Errors
