@@ -354,12 +354,12 @@ async fn dkg_status(
     Ok(ExitCode::SUCCESS)
 }
 
-/// The network that is named, or else the one that the configuration remembers.
+/// The network that is named, or else the one that the configuration remembers, or else that of the environment.
 fn network(env_file: Option<PathBuf>, config: &Config) -> anyhow::Result<Network> {
-    let (choice, remembered) = (NetworkChoice { env_file, ..NetworkChoice::default() }, &config.base.network_env_file);
+    let remembered = Some(config.base.network_env_file.clone()).filter(|file| !file.as_os_str().is_empty());
+    let choice = NetworkChoice { env_file: env_file.or(remembered), ..NetworkChoice::default() };
     match choice.resolve(&std::env::vars().collect()) {
-        Err(NetworkError::NotChosen) if remembered.as_os_str().is_empty() => Err(Missing::Network.into()),
-        Err(NetworkError::NotChosen) => Ok(Network::read_env_file(remembered)?),
+        Err(NetworkError::NotChosen) => Err(Missing::Network.into()),
         network => Ok(network?),
     }
 }

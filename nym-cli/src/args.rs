@@ -141,9 +141,11 @@ impl Cli {
     }
 }
 
-/// Three published commands name a file with `--output`. After them it is `--output-file`, unless its value is a format.
+/// Three published commands name a file with `--output`. After them it is `--output-file`, unless its value looks like a
+/// format, be it one that is then refused.
 fn with_output_files(mut words: Vec<OsString>) -> Vec<OsString> {
-    let is_file = |value: &str| !matches!(value, "text" | "json");
+    const FORMATS: [&str; 11] = ["text", "json", "csv", "jsonl", "plain", "table", "toml", "txt", "xml", "yaml", "yml"];
+    let is_file = |value: &str| !FORMATS.iter().any(|format| value.eq_ignore_ascii_case(format));
     let mut flags: &[&str] = &[];
     let mut rest = words.iter_mut().peekable();
     while let Some(word) = rest.next() {

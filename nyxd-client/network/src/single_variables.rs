@@ -14,7 +14,9 @@ const OTHER_NAMES: [(&str, &str); 3] =
 /// What a file says besides of an endpoint, and is wrong once that is replaced.
 const COMPANIONS: [(&str, &str); 3] = [(v::NYXD, v::NYXD_WS), (v::NYXD, v::NYXDS), (v::NYM_API, v::NYM_APIS)];
 /// They count even where the file lacks them.
-const OPTIONAL: [&str; 5] = [v::NYXD_WS, v::NYXDS, v::NYXD_CHAIN_ID, v::NYM_APIS, v::REWARDING_VALIDATOR_ADDRESS];
+const OPTIONAL: [&str; 4] = [v::NYXD_WS, v::NYXDS, v::NYM_APIS, v::REWARDING_VALIDATOR_ADDRESS];
+/// They say which chain may be signed for, and so guard against a stray `NYXD`: only the file's count.
+const GUARDS: [&str; 2] = [v::NYXD_CHAIN_ID, v::NETWORK_NAME];
 
 impl NetworkChoice {
     /// As [`NetworkChoice::resolve`], but variables win over an env file, and flags over both. With the network comes a
@@ -65,7 +67,9 @@ fn given<'a>(
     file: &BTreeMap<String, String>,
 ) -> BTreeMap<&'a str, (&'a str, String)> {
     let mut given = BTreeMap::new();
-    for (said, value) in environment.iter().filter(|(_, value)| !value.is_empty()) {
+    for (said, value) in
+        environment.iter().filter(|(said, value)| !value.is_empty() && !GUARDS.contains(&said.as_str()))
+    {
         let said = said.as_str();
         if let Some((_, name)) = OTHER_NAMES.into_iter().find(|(other, _)| *other == said) {
             given.entry(name).or_insert((said, value.clone()));

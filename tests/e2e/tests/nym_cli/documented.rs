@@ -13,6 +13,9 @@ fn output_is_a_file_unless_it_is_a_format() {
     fs::write(world.path("A"), format!("{},1,nym\n", world.account(1))).unwrap();
     let (send, before) = ("account send-multiple --yes --input A", world.balance(1));
     world.types(0, &format!("{send} --output nowhere/B"), 9, "cannot write nowhere/B");
+    for format in ["yaml", "JSON"] {
+        world.types(0, &format!("{send} --output {format}"), 2, "invalid value");
+    }
     assert_eq!(world.balance(1), before, "whoever tries again does not pay twice");
     world.types(0, &format!("{send} --output B"), 0, "sent 1 nym");
     world.types(0, &format!("{send} --output=B --output json"), 0, r#""transfers":"#);
@@ -37,6 +40,7 @@ fn single_variables_win_over_the_file() {
     answers(height().env("NYXD", DEAD).args(["--nyxd-url", &live]), 0, "");
     answers(height().env("NYXD", DEAD).env("CONFIGURED", "true"), 0, "network.env wins over NYXD");
     assert!(!answers(height().env("NYXD", "").env("MIX_DENOM", "unym"), 0, "").contains("wins"));
+    assert!(!answers(height().env("NYXD_CHAIN_ID", "nyx").env("NETWORK_NAME", "mainnet"), 0, "").contains("wins"));
     let mut vesting = world.typed(0, "cosmwasm generate-init-message vesting");
     answers(vesting.env("MIXNET_CONTRACT_ADDRESS", world.account(3)), 0, &world.account(3));
 

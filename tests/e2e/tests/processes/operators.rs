@@ -125,6 +125,9 @@ fn a_signer_is_installed_without_its_words_and_every_slip_is_named() {
     fs::remove_file(identity).unwrap();
     types("doctor --folder one", 4, "private_identity.pem is missing: restore it");
     assert!(!identity.exists());
+    let mut exported = command("nym-api").unwrap();
+    exported.args(["doctor", "--folder", "one"]).env("CONFIGURED", "true").current_dir(&folder);
+    assert_eq!(exported.output().unwrap().status.code(), Some(4), "the environment's network is not read");
 }
 
 /// A signer's account gets new words, and the signer another machine; shares and records go with it.
