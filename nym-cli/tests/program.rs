@@ -49,7 +49,12 @@ fn fig_gets_the_whole_tree() {
 #[test]
 fn completions_reach_every_level() {
     let offered = |line: &str| {
-        let said = says(0, &["completions", "fish", "--"].into_iter().chain(line.split(' ')).collect::<Vec<_>>());
+        let typed = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&typed, line.replace(' ', "\0") + "\0").unwrap();
+        let mut tab = Command::new(env!("CARGO_BIN_EXE_nym-cli"));
+        let output = tab.args(["completions", "fish", "--typed"]).stdin(typed.reopen().unwrap()).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let said = String::from_utf8(output.stdout).unwrap();
         said.lines().map(|line| line.split_once('\t').unwrap().0).collect::<Vec<_>>().join(" ")
     };
     assert_eq!(offered("-c account mixnet op"), "operators");

@@ -3,16 +3,21 @@
 //! The scripts of `clap_complete` do not serve: that for fish ends at the second level of commands, that for bash at the first if
 //! the program's name has a hyphen.
 
-use clap::{Arg, ArgMatches, Command, builder::StyledStr};
+use std::io::{Read, stdin};
+
+use clap::{Arg, ArgAction, ArgMatches, Command, builder::StyledStr};
 
 pub(crate) const NAME: &str = "completions";
+/// Bytes of a typed line that are read.
+const LONGEST_LINE: u64 = 1 << 20;
 
-/// Each falls back on files where the program offers nothing.
+/// Each falls back on files where the program offers nothing. The line may hold a mnemonic, and every user sees the arguments of a
+/// process: so it goes through `printf`, which is part of the shell.
 const SCRIPTS: [(&str, &str); 3] = [
     (
         "bash",
         r#"_PROGRAM() {
-    COMPREPLY=($(PROGRAM completions bash -- "${COMP_WORDS[@]:1:COMP_CWORD}" | cut -f1))
+    COMPREPLY=($(printf '%s\0' "${COMP_WORDS[@]:1:COMP_CWORD}" | PROGRAM completions bash --typed | cut -f1))
 }
 complete -o default -F _PROGRAM PROGRAM
 "#,
@@ -20,7 +25,7 @@ complete -o default -F _PROGRAM PROGRAM
     (
         "zsh",
         r#"_PROGRAM() {
-    local -a offers=(${(f)"$(PROGRAM completions zsh -- "${(@)words[2,CURRENT]}" | tr '\t' :)"})
+    local -a offers=(${(f)"$(printf '%s\0' "${(@)words[2,CURRENT]}" | PROGRAM completions zsh --typed | tr '\t' :)"})
     _describe PROGRAM offers || _files
 }
 (( $+functions[compdef] )) || { autoload -Uz compinit && compinit }
@@ -31,7 +36,8 @@ compdef _PROGRAM PROGRAM
         "fish",
         r#"function _PROGRAM
     set -l word (commandline -ct)
-    PROGRAM completions fish -- (commandline -opc)[2..] "$word" | string match -e ''; or __fish_complete_path "$word"
+    printf '%s\0' (commandline -opc)[2..] "$word" | PROGRAM completions fish --typed | string match -e ''
+    or __fish_complete_path "$word"
 end
 complete -c PROGRAM -f -a '(_PROGRAM)'
 "#,
@@ -40,7 +46,11 @@ complete -c PROGRAM -f -a '(_PROGRAM)'
 
 pub(crate) fn command(program: &str) -> Command {
     let shell = Arg::new("shell").value_name("SHELL").help("For which").required(true);
-    let typed = Arg::new("typed").help("The words up to the cursor").num_args(1..).last(true).hide(true);
+    let typed = Arg::new("typed")
+        .long("typed")
+        .help("Read the words up to the cursor, each ended by a zero byte")
+        .action(ArgAction::SetTrue)
+        .hide(true);
     Command::new(NAME)
         .about("Print what makes a shell complete commands and options")
         .args([shell.value_parser(SCRIPTS.map(|(shell, _)| shell)), typed])
@@ -51,12 +61,15 @@ pub(crate) fn command(program: &str) -> Command {
 
 /// A shell's script, or the answer to its question: lines of a word, a tab, and what it means.
 pub(crate) fn answer(mut program: Command, asked: &ArgMatches) -> String {
-    let typed: Vec<&str> = asked.get_many::<String>("typed").into_iter().flatten().map(String::as_str).collect();
-    let Some((begun, before)) = typed.split_last() else {
+    if !asked.get_flag("typed") {
         let shell = asked.get_one::<String>("shell").map(String::as_str);
         let (_, script) = SCRIPTS.into_iter().find(|(name, _)| Some(*name) == shell).expect("no other is parsed");
         return script.replace("PROGRAM", program.get_name());
-    };
+    }
+    let mut typed = String::new();
+    let _offers_nothing = stdin().take(LONGEST_LINE).read_to_string(&mut typed);
+    let typed: Vec<&str> = typed.split_terminator('\0').collect();
+    let Some((begun, before)) = typed.split_last() else { return String::new() };
     // Hands the global options down.
     program.build();
     offers(&program, before, begun).into_iter().filter(|line| line.starts_with(begun)).collect()
