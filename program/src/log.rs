@@ -11,7 +11,8 @@ impl Common {
     pub fn start_log(&self, default: &str) {
         let colours = stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
         let log = tracing_subscriber::fmt().with_env_filter(self.filter_or(default)).with_writer(stderr);
-        let _has_one = log.with_ansi(colours).try_init();
+        // To report that the terminal has gone would be a panic.
+        let _has_one = log.with_ansi(colours).log_internal_errors(false).try_init();
         first_line();
     }
 

@@ -20,6 +20,26 @@ pub fn stop_signal() -> std::io::Result<impl Future<Output = ()> + Send> {
     })
 }
 
+/// The closing of the terminal, caught from this call on. It never comes under `nohup`.
+///
+/// # Errors
+/// When the system takes no handler.
+pub fn hangup() -> std::io::Result<impl Future<Output = ()> + Send> {
+    #[cfg(unix)]
+    let caught = {
+        use tokio::signal::unix::{SignalKind, signal};
+        // A handler would undo `nohup`. Children inherit what is ignored, so one finds it out without unsafe code.
+        let child = std::process::Command::new("/bin/sh").args(["-c", "kill -HUP $$"]).status();
+        child.is_ok_and(|status| !status.success()).then(|| signal(SignalKind::hangup())).transpose()?
+    };
+    #[cfg(windows)]
+    let caught = Some(tokio::signal::windows::ctrl_close()?);
+    Ok(async move {
+        let Some(mut caught) = caught else { return std::future::pending::<()>().await };
+        caught.recv().await;
+    })
+}
+
 /// The end of standard input: whoever has started this process with a pipe is gone, even if they were killed.
 pub async fn end_of_stdin() {
     let (sender, ended) = tokio::sync::oneshot::channel();

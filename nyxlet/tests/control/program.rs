@@ -99,6 +99,7 @@ fn errors_have_their_exit_code_and_say_what_to_do() {
         ("--allow-control-origin *", 2, "like https://"),
         ("--mnemonic word", 4, "give 12"),
         ("--load-state missing", 9, "check the path"),
+        ("--home . --load-state said --dump-state ./said", 9, "would overwrite ./said"),
         ("--dump-state .", 9, "like state.json"),
         ("--dump-state said/state.json", 9, "choose another --dump-state"),
     ] {
@@ -131,6 +132,23 @@ fn every_transaction_has_its_line() {
         assert_line(&said, &[&format!("{words} gas={gas}"), answer["hash"].as_str().unwrap()]);
     }
     assert_line(&said, &["MsgSend refused: account sequence mismatch", refused["hash"].as_str().unwrap()]);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_closed_terminal_costs_no_state_and_nohup_holds() {
+    let folder = tempdir().unwrap();
+    let start = |hangups: &str| {
+        let words = [hangups, env!("CARGO_BIN_EXE_nyxlet"), "--port", "0", "--dump-state", "state.json"];
+        Process::of(std::process::Command::new("env").args(words).current_dir(&folder))
+    };
+    start("--default-signal=HUP").stop_by("HUP");
+    assert!(folder.path().join("state.json").exists());
+
+    let detached = start("--ignore-signal=HUP");
+    let status = std::fs::read_to_string(format!("/proc/{}/status", detached.child.id())).unwrap();
+    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).unwrap();
+    assert_eq!(u64::from_str_radix(ignored.trim(), 16).unwrap() & 1, 1, "SIGHUP is the first");
 }
 
 #[test]

@@ -47,8 +47,14 @@ impl Process {
     }
 
     /// Ctrl-C.
-    pub fn interrupt(mut self) {
-        assert!(Command::new("sh").args(["-c", &format!("kill -INT {}", self.child.id())]).status().unwrap().success());
+    pub fn interrupt(self) {
+        self.stop_by("INT");
+    }
+
+    /// Sends a signal, after which it has to end in good order.
+    pub fn stop_by(mut self, signal: &str) {
+        let kill = format!("kill -{signal} {}", self.child.id());
+        assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
         assert!(self.child.wait().unwrap().success(), "{}", self.said());
     }
 }

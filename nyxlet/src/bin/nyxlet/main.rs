@@ -10,7 +10,7 @@ use std::{
 
 use nym_keyfiles::{FileError, failed, write_public};
 use nym_program::Exit;
-use nyxlet::{Nyxlet, NyxletError, app::AppError, app_state};
+use nyxlet::{Config, Nyxlet, NyxletError, app::AppError, app_state};
 use serde_json::json;
 
 use self::{banner::Banner, options::Options};
@@ -47,17 +47,24 @@ fn main() -> ExitCode {
 fn run(options: &Options) -> Result<(), Failure> {
     options.dump_state.as_deref().map(require_writable).transpose()?;
     let config = options.config();
+    options.dump_state.as_deref().map(|file| require_same_chain(&config, file)).transpose()?;
     let handle = Nyxlet::start(config.clone())?;
     // Before the banner: whoever has read it may stop the program at once, and expects the dump.
     let signals = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let stopped = signals.block_on(async { nym_program::stop_signal() })?;
+    let hung_up = signals.block_on(async { nym_program::hangup() })?;
     if !options.quiet {
         let banner = Banner::new(&config, &handle)?;
         options.common.output.print(&banner, &json!(banner));
     } else if config.rpc.port() == 0 {
         options.common.output.print(handle.rpc_url(), &json!({ "rpc": handle.rpc_url() }));
     }
-    signals.block_on(stopped);
+    signals.block_on(async {
+        tokio::select! {
+            () = stopped => {}
+            () = hung_up => {}
+        }
+    });
 
     // Blocks end first, so that the dump has all that clients were told of.
     let chain = handle.chain().clone();
@@ -80,6 +87,14 @@ fn require_writable(file: &Path) -> Result<(), Failure> {
     Ok(std::fs::remove_file(&trial).map_err(failed("remove", &trial))?)
 }
 
+/// A home goes on with its own chain and loads nothing, so its dump would replace the state of another.
+fn require_same_chain(config: &Config, dump: &Path) -> Result<(), Failure> {
+    let (Some(home), Some(load)) = (&config.home, &config.load_state) else { return Ok(()) };
+    let is_used = home.read_dir().is_ok_and(|mut entries| entries.next().is_some());
+    let is_one_file = matches!((load.canonicalize(), dump.canonicalize()), (Ok(load), Ok(dump)) if load == dump);
+    if is_used && is_one_file { Err(Failure::OtherChain(dump.to_owned())) } else { Ok(()) }
+}
+
 #[derive(Debug, thiserror::Error)]
 enum Failure {
     #[error(transparent)]
@@ -90,6 +105,8 @@ enum Failure {
     Dump(#[from] FileError),
     #[error("{} is no plain file; name one with --dump-state, like state.json", .0.display())]
     NoFile(PathBuf),
+    #[error("--home is not empty, and a chain in it would overwrite {}; choose a new --home or another --dump-state", .0.display())]
+    OtherChain(PathBuf),
     #[error("signals cannot be waited for: {0}; free resources and start again")]
     Signals(#[from] std::io::Error),
 }
@@ -101,7 +118,9 @@ impl Failure {
                 Exit::Usage
             }
             Self::Start(NyxletError::Mnemonic(_)) => Exit::Secret,
-            Self::Start(NyxletError::LoadState { .. }) | Self::Dump(_) | Self::NoFile(_) => Exit::Input,
+            Self::Start(NyxletError::LoadState { .. }) | Self::Dump(_) | Self::NoFile(_) | Self::OtherChain(_) => {
+                Exit::Input
+            }
             Self::Start(_) | Self::State(_) | Self::Signals(_) => Exit::Other,
         }
     }

@@ -61,7 +61,7 @@ pub struct Options {
     /// there, with its balance and storage.
     #[arg(long, value_name = "FILE")]
     load_state: Option<PathBuf>,
-    /// Write the state into this file when the program is stopped (Ctrl-C, SIGTERM).
+    /// Write the state into this file when the program is stopped (Ctrl-C, SIGTERM, a closed terminal).
     #[arg(long, value_name = "FILE")]
     pub dump_state: Option<PathBuf>,
     /// Time of a new chain's first block, in RFC 3339; now without it. With --no-mining later blocks follow it at the
