@@ -1,13 +1,13 @@
 //! The `localnet` program.
 
 use std::{
-    io::{IsTerminal, stderr},
+    io::{IsTerminal, Write, stderr},
     process::ExitCode,
 };
 
 use clap::{Parser, Subcommand};
-use localnet::{Options, Prompt};
-use nym_program::{Common, Exit};
+use localnet::{LocalnetError, Options, Prompt};
+use nym_program::{Common, Exit, KeptLog};
 
 /// What is logged unless `--log` says otherwise. Signers warn of nodes at private addresses, where all of a localnet's are; whether
 /// they know the nodes is a step of the walk, before which the nodes would say that they are not listed; so is the user who spends
@@ -35,7 +35,12 @@ enum Command {
 #[tokio::main]
 async fn main() -> ExitCode {
     let Cli { options, common, command } = nym_program::parse();
-    common.start_log(if stderr().is_terminal() { LOG_ON_A_TERMINAL } else { LOG });
+    let unseen = if stderr().is_terminal() && common.log_filter().is_none() {
+        common.start_kept_log(LOG_ON_A_TERMINAL, &format!("{LOG},localnet::program=info"))
+    } else {
+        common.start_log(LOG);
+        KeptLog::default()
+    };
     let result = match command {
         Some(Command::Client(prompt)) => prompt.run(common.output).await,
         None => match nym_program::stop_signal() {
@@ -43,9 +48,24 @@ async fn main() -> ExitCode {
             Err(error) => return common.output.fail(&error, Exit::Other),
         },
     };
+    if !matches!(result, Ok(true) | Err(LocalnetError::Interrupted)) {
+        leave(&unseen.to_bytes());
+    }
     match result {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => Exit::Other.into(),
         Err(error) => common.output.fail(&error, error.exit()),
     }
+}
+
+/// Puts the log that the terminal has not shown into a file and names that, or else shows it after all.
+fn leave(log: &[u8]) {
+    if log.is_empty() {
+        return;
+    }
+    let file = std::env::temp_dir().join(format!("nym-localnet-{:016x}.log", rand::random::<u64>()));
+    let _closed = match nym_keyfiles::create_private(&file, log) {
+        Ok(()) => writeln!(stderr(), "its log is in {}", file.display()),
+        Err(_) => stderr().write_all(log),
+    };
 }

@@ -3,8 +3,8 @@
 use std::{
     collections::BTreeSet,
     env, fs,
+    os::unix::fs::DirBuilderExt,
     path::{Path, PathBuf},
-    sync::atomic::{AtomicU32, Ordering},
     time::Duration,
 };
 
@@ -117,6 +117,11 @@ impl Network {
             Ok((chain, outcome))
         };
         let chain = steps.run("chain", start).await?;
+        if setup.home.is_none() {
+            // Everybody writes among the temporary files: a folder that is there already is somebody else's.
+            let made = fs::DirBuilder::new().mode(0o700).create(&folder);
+            made.map_err(|source| LocalnetError::Write { file: folder.clone(), source })?;
+        }
         // Now that the home is known to be this chain's, and in nobody else's use.
         let signers = signer::prepare(&accounts.signers, &setup, &folder, &env_file(&setup, &folder))?;
         let ticketbooks = folder.join("ticketbooks");
@@ -394,8 +399,7 @@ fn env_file(setup: &Setup, folder: &Path) -> PathBuf {
 
 /// The folder for keys and ticketbooks: the home, or one of this network's own.
 fn folder(setup: &Setup) -> Result<PathBuf, LocalnetError> {
-    static NETWORKS: AtomicU32 = AtomicU32::new(1);
-    let own = || format!("nym-localnet-{}-{}", std::process::id(), NETWORKS.fetch_add(1, Ordering::Relaxed));
+    let own = || format!("nym-localnet-{:016x}", rand::random::<u64>());
     let folder = setup.home.clone().unwrap_or_else(|| env::temp_dir().join(own()));
     if setup.reset && folder.exists() {
         // Only what a localnet made: a wrong --home must not cost anybody a folder.

@@ -105,7 +105,8 @@ pub fn run<'a>(
         };
         let result = walk_then_turn(options, &mut network, &screen, stop).await;
         screen.rest();
-        let has_failed = !matches!(result, Ok(()) | Err(LocalnetError::Interrupted)) || network.steps.check().is_err();
+        let checked = network.steps.check().inspect_err(|error| tracing::info!("{error}"));
+        let has_failed = !matches!(result, Ok(()) | Err(LocalnetError::Interrupted)) || checked.is_err();
         let held = result.is_ok() && !has_failed;
         let farewell = end(network, has_failed).await?;
         let verdict = if held { "every step held" } else { "NOT every step held" };

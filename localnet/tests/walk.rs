@@ -175,8 +175,11 @@ fn a_killed_signer_stops_nobody_and_is_named() {
     terminal.shows("4 signers (2 silent)");
     terminal.interrupt();
     // Its status says that not every step held.
-    terminal.shows("stopped; the same command goes on from here\nstatus 1\n");
+    terminal.shows("\nstatus 1\n");
     let history = terminal.history();
+    let (_, log) = history.split_once("its log is in ").expect(&history);
+    assert!(history.contains("stopped; the same command goes on from here"), "{history}");
+    assert!(fs::read_to_string(log.lines().next().unwrap().trim()).unwrap().contains("'ceremony' did not hold"));
     assert!(![" …  ", "WARN", "ERROR"].iter().any(|stray| history.contains(stray)), "{history}");
     assert!(!pids.iter().any(|pid| is_running(*pid)), "signers outlive their localnet");
 }
@@ -207,6 +210,8 @@ fn the_screen_fits_its_window_and_what_it_suggests_works() {
     first.lines().filter_map(|line| line.strip_prefix("$ ")).for_each(|command| other.types(command));
     let answered = other.until(|window| window.contains("balance\n") && window.matches("\n>").count() == 2);
     assert!(answered.contains("0 nym\n"), "{answered}");
+    other.types("echo words: ${MNEMONIC:-none}");
+    other.shows("words: none");
 
     terminal.interrupt();
     terminal.shows("stopped and removed; --home DIR keeps a network\nstatus 0\n");
@@ -335,6 +340,8 @@ fn wait_for<T>(localnet: &mut Child, look: impl Fn() -> Option<T>) -> T {
 fn addresses_are_the_same_every_time_and_a_localnet_ends_with_its_reader() {
     let (_, first) = localnet(&["--nodes", "5", "--no-quorum"]);
     let files = tempfile::tempdir().unwrap();
+    let foreign = files.path().join("localnet.env.sh");
+    fs::write(&foreign, "mine").unwrap();
     let hasty = ["--nodes", "5", "--no-quorum", "--warp", "--pace", "0s", "-o", "json"];
     let mut localnet = KilledOnDrop(command(files.path(), &hasty).stdout(Stdio::piped()).spawn().unwrap());
     let lines = BufReader::new(localnet.0.stdout.take().unwrap()).lines();
@@ -347,6 +354,7 @@ fn addresses_are_the_same_every_time_and_a_localnet_ends_with_its_reader() {
         assert!(started.elapsed() < Duration::from_secs(120), "it goes on without a reader");
         std::thread::sleep(Duration::from_millis(100));
     }
+    assert_eq!(fs::read_to_string(foreign).unwrap(), "mine");
     let second = read(&files.path().join("report.json"));
     let (first, second) = (first.unwrap(), second.unwrap());
     assert_eq!(first["contracts"], second["contracts"]);

@@ -32,4 +32,5 @@ mod stop;
 pub use arguments::{Common, GLOBAL_OPTIONS, command, parse, parse_from};
 pub use exit::Exit;
 pub use format::{Format, quoted, sentence};
+pub use log::KeptLog;
 pub use stop::{end_of_stdin, hangup, stop_signal};

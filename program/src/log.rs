@@ -1,18 +1,26 @@
 //! The log, on standard error.
 
-use std::io::{IsTerminal, stderr};
+use std::{
+    collections::VecDeque,
+    io::{self, IsTerminal, Write, stderr},
+    sync::{Arc, Mutex, PoisonError},
+};
 
-use tracing_subscriber::{EnvFilter, filter::LevelFilter};
+use tracing_subscriber::{
+    EnvFilter, Layer, filter::LevelFilter, fmt::layer, layer::SubscriberExt, util::SubscriberInitExt,
+};
 
 use crate::Common;
+
+/// Entries of a [`KeptLog`].
+const MOST_KEPT: usize = 10_000;
 
 impl Common {
     /// Starts a log of text, in colour on a terminal only. `default` is its filter unless [`Common::log_filter`] has one.
     pub fn start_log(&self, default: &str) {
-        let colours = stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
         let log = tracing_subscriber::fmt().with_env_filter(self.filter_or(default)).with_writer(stderr);
         // To report that the terminal has gone would be a panic.
-        let _has_one = log.with_ansi(colours).log_internal_errors(false).try_init();
+        let _has_one = log.with_ansi(has_colours()).log_internal_errors(false).try_init();
         first_line();
     }
 
@@ -26,6 +34,18 @@ impl Common {
         first_line();
     }
 
+    /// As [`Common::start_log`] with the filter `shown`, for a program that draws on its terminal. What passes `kept` is at hand
+    /// for when it fails.
+    pub fn start_kept_log(&self, shown: &str, kept: &str) -> KeptLog {
+        let log = KeptLog::default();
+        let writer = log.clone();
+        let kept = layer().with_ansi(false).with_writer(move || writer.clone()).with_filter(self.filter_or(kept));
+        let shown = layer().with_ansi(has_colours()).with_writer(stderr).with_filter(self.filter_or(shown));
+        let _has_one = tracing_subscriber::registry().with(kept).with(shown).try_init();
+        first_line();
+        log
+    }
+
     /// What `--log` asks for, or else `RUST_LOG`.
     pub fn log_filter(&self) -> Option<String> {
         self.log.clone().or_else(|| std::env::var("RUST_LOG").ok()).filter(|filter| !filter.is_empty())
@@ -34,6 +54,36 @@ impl Common {
     fn filter_or(&self, default: &str) -> EnvFilter {
         EnvFilter::new(self.log_filter().as_deref().unwrap_or(default))
     }
+}
+
+/// The latest entries of a log, in memory.
+#[derive(Clone, Debug, Default)]
+pub struct KeptLog(Arc<Mutex<VecDeque<Vec<u8>>>>);
+
+impl KeptLog {
+    /// All of them, as lines.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).iter().flatten().copied().collect()
+    }
+}
+
+impl Write for KeptLog {
+    fn write(&mut self, entry: &[u8]) -> io::Result<usize> {
+        let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if entries.len() == MOST_KEPT {
+            entries.pop_front();
+        }
+        entries.push_back(entry.to_vec());
+        Ok(entry.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+fn has_colours() -> bool {
+    stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
 }
 
 /// Whoever is sent a log asks first which release has written it.

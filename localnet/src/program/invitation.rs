@@ -2,16 +2,20 @@
 
 use std::{
     env, fs,
+    io::ErrorKind,
     path::{self, Path, PathBuf},
 };
 
+use nix::{errno::Errno, sys::signal::kill, unistd::Pid};
 use nym_keyfiles::{failed, write_private};
 use nym_program::quoted;
 
 use crate::{error::LocalnetError, network::Network, process::beside};
 
-/// Below the user's home: the env file of the latest localnet that has no other lasting place for it.
-const LATEST: &str = ".nym/localnet.env";
+/// Below the user's home: the env file of a localnet that has no other lasting place for it.
+const USUAL: &str = ".nym/localnet.env";
+/// With a number, the first line of these files. Nobody has named them, so one that lacks it is not ours to replace.
+const MARKER: &str = "# Test money only. For the localnet of process ";
 
 /// Files for another terminal. They are removed when this is dropped.
 pub struct Invitation {
@@ -19,7 +23,7 @@ pub struct Invitation {
     pub env_file: PathBuf,
     /// What they may type.
     pub commands: Vec<String>,
-    written: Vec<(PathBuf, Vec<u8>)>,
+    written: Vec<(PathBuf, String)>,
 }
 
 impl Invitation {
@@ -28,30 +32,36 @@ impl Invitation {
         let own = network.env_file();
         let env_file = path::absolute(&own).map_err(failed("find", &own))?;
         let mut invitation = Self { env_file, commands: Vec::new(), written: Vec::new() };
-        // A copy: this network's own processes must not read that of a later one. Who has no home does without.
+        // A copy: this network's own processes must not read that of a later one. Without a free place it does without.
         if let (None, None, Some(home)) = (&network.setup.env_file, &network.setup.home, env::home_dir())
-            && invitation.add(home.join(LATEST), fs::read(&own).map_err(failed("read", &own))?).is_ok()
+            && invitation.add(home.join(USUAL), &fs::read_to_string(&own).map_err(failed("read", &own))?).is_ok()
         {
-            invitation.env_file = home.join(LATEST);
+            invitation.env_file = home.join(USUAL);
         }
+        // Everybody knows the words: exported, they would sign on whichever network this shell turns to next.
         let script = format!(
-            "# For the localnet of process {}. Test money only.\n\
-             export PATH={}:\"$PATH\"\nexport LOCALNET_ENV_FILE={}\nexport MNEMONIC='{}'\n\
-             alias nym='nym-cli -c \"$LOCALNET_ENV_FILE\"'\n",
-            std::process::id(),
+            "export PATH={}:\"$PATH\"\nexport LOCALNET_ENV_FILE={}\n\
+             alias nym='MNEMONIC=\"{}\" nym-cli -c \"$LOCALNET_ENV_FILE\"'\n",
             quoted(&beside("")?),
             quoted(&invitation.env_file),
             network.accounts.users[0].mnemonic,
         );
-        let file = invitation.env_file.with_added_extension("sh");
+        let mut file = invitation.env_file.with_added_extension("sh");
+        if !is_free(&file) {
+            file.set_extension(format!("{}.sh", std::process::id()));
+        }
         invitation.commands = vec![format!("source {}", typed(&file)), "nym account balance".to_owned()];
         invitation.commands.extend((!network.signers.is_empty()).then(|| "localnet client".to_owned()));
-        invitation.add(file, script.into_bytes())?;
+        invitation.add(file, &script)?;
         Ok(invitation)
     }
 
-    fn add(&mut self, file: PathBuf, content: Vec<u8>) -> Result<(), LocalnetError> {
-        write_private(&file, &content)?;
+    fn add(&mut self, file: PathBuf, text: &str) -> Result<(), LocalnetError> {
+        if !is_free(&file) {
+            return Err(LocalnetError::Write { file, source: ErrorKind::AlreadyExists.into() });
+        }
+        let content = format!("{MARKER}{}\n{text}", std::process::id());
+        write_private(&file, content.as_bytes())?;
         self.written.push((file, content));
         Ok(())
     }
@@ -60,12 +70,20 @@ impl Invitation {
 impl Drop for Invitation {
     fn drop(&mut self) {
         for (file, content) in &self.written {
-            // A later localnet may have taken the place.
-            if fs::read(file).is_ok_and(|found| found == *content) {
+            // Another file may have taken the place.
+            if fs::read_to_string(file).is_ok_and(|found| found == *content) {
                 let _stays = fs::remove_file(file);
             }
         }
     }
+}
+
+/// Whether nothing is there, or only what a killed localnet has left.
+fn is_free(file: &Path) -> bool {
+    let Ok(text) = fs::read_to_string(file) else { return file.symlink_metadata().is_err() };
+    let writer = text.lines().next().and_then(|line| line.strip_prefix(MARKER)?.parse().ok()).map(Pid::from_raw);
+    // In a container every run has the same number.
+    writer.is_some_and(|writer| writer == Pid::this() || kill(writer, None) == Err(Errno::ESRCH))
 }
 
 /// A path as a person would type it.

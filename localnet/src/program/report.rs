@@ -93,7 +93,7 @@ struct NodeReport<'a> {
 /// Finds out before the walk whether a file can be written.
 pub fn check_writable(file: &Path) -> Result<(), LocalnetError> {
     let failed = |source| LocalnetError::Write { file: file.into(), source };
-    let trial = file.with_extension("trial");
+    let trial = file.with_added_extension(format!("trial-{}", std::process::id()));
     write_private(&trial, b"").map_err(|error| failed(error.source))?;
     fs::remove_file(&trial).map_err(failed)
 }
