@@ -202,7 +202,7 @@ impl SigningClient {
     /// Uploads a code and returns its id.
     pub async fn upload(&self, wasm: &[u8], memo: &str) -> Result<(u64, Transaction), ClientError> {
         let sent = self.execute_messages(vec![messages::store_code(self.address(), wasm)?], memo).await?;
-        Ok((sent.message_answer::<MsgStoreCodeResponse>(0)?.code_id, sent))
+        Ok((sent.message_answer::<MsgStoreCodeResponse>(0).map_err(|error| sent.doubted(&error))?.code_id, sent))
     }
 
     /// Makes a contract and returns its address.
@@ -213,8 +213,8 @@ impl SigningClient {
         memo: &str,
     ) -> Result<(AccountId, Transaction), ClientError> {
         let sent = self.execute_messages(vec![messages::instantiate(self.address(), new, message)?], memo).await?;
-        let answer = sent.message_answer::<MsgInstantiateContractResponse>(0)?;
-        Ok((self.queries.address(&answer.address)?, sent))
+        let answer = sent.message_answer::<MsgInstantiateContractResponse>(0).map_err(|error| sent.doubted(&error))?;
+        Ok((self.queries.address(&answer.address).map_err(|error| sent.doubted(&error))?, sent))
     }
 
     /// Makes a contract at the address that [`crate::contract_address`] foretells.
@@ -227,8 +227,8 @@ impl SigningClient {
     ) -> Result<(AccountId, Transaction), ClientError> {
         let message = messages::instantiate2(self.address(), new, message, salt)?;
         let sent = self.execute_messages(vec![message], memo).await?;
-        let answer = sent.message_answer::<MsgInstantiateContract2Response>(0)?;
-        Ok((self.queries.address(&answer.address)?, sent))
+        let answer = sent.message_answer::<MsgInstantiateContract2Response>(0).map_err(|error| sent.doubted(&error))?;
+        Ok((self.queries.address(&answer.address).map_err(|error| sent.doubted(&error))?, sent))
     }
 
     /// Executes a contract.

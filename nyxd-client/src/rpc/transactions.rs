@@ -132,6 +132,11 @@ impl Transaction {
         Answer::decode(answer.value.as_slice()).map_err(|reason| ClientError::answer(what(), reason))
     }
 
+    /// An answer that cannot be read must not pass for a failure before anything was sent.
+    pub(super) fn doubted(&self, error: &ClientError) -> ClientError {
+        ClientError::Uncertain { hash: self.hash, reason: error.to_string() }
+    }
+
     pub(super) fn into_result(self, what: &str) -> Result<Self, ClientError> {
         if self.is_ok() {
             return Ok(self);
