@@ -44,6 +44,14 @@ pub enum Error {
     /// A gateway that the network does not have, or not any more.
     #[error("the network lists no gateway {0}: its clients cannot be reached until it is back")]
     UnknownGateway(NodeIdentity),
+    /// Text that leads to no client.
+    #[error("'{text}' is no address: {reason}")]
+    UnknownRecipient {
+        /// What was given.
+        text: String,
+        /// Why it is neither an address nor the name of one.
+        reason: String,
+    },
     /// Something took too long.
     #[error("{stage} took more than {limit:?}")]
     Deadline {

@@ -16,6 +16,7 @@ mod gateway;
 mod inbox;
 mod keys;
 mod messages;
+mod names;
 pub mod probe;
 mod registrations;
 mod sender;

@@ -21,6 +21,12 @@ pub enum TopologyError {
     /// It answers too slowly.
     #[error("the chain has not told of all nodes within {0:?}: name a faster endpoint")]
     Slow(std::time::Duration),
+    /// The network has no name service.
+    #[error("the network's description lacks the chain or its name service: set NAME_SERVICE_CONTRACT_ADDRESS")]
+    NoNames,
+    /// The name may be among those that were not read.
+    #[error("only the oldest {0} names are read: use the address, which `nym-cli name resolve` tells")]
+    TooManyNames(usize),
     /// Whom to believe?
     #[error("the endpoints of the chain do not say the same ({0}): one of them lies or lags behind, name others")]
     Disagreement(String),

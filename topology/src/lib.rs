@@ -25,6 +25,7 @@ mod descriptions;
 mod error;
 mod follower;
 mod known;
+mod names;
 mod sources;
 mod topology;
 
@@ -32,5 +33,6 @@ pub use agents::Agents;
 pub use asking::{Asker, AskingError, Found, is_allowed, is_private};
 pub use error::TopologyError;
 pub use follower::{Follower, Settings};
+pub use names::address_of;
 pub use sources::{ChainSource, Sources};
 pub use topology::{Confirmation, Node, Status, Topology, packet_key};

@@ -1,0 +1,32 @@
+//! Names in the place of addresses.
+
+use super::Recipient;
+use crate::{Error, Result};
+use nym_network::NymNetworkDetails;
+use nyxd_client::leases::names::types::outline;
+use std::time::Duration;
+
+/// For one answer of the chain.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+impl Recipient {
+    /// Reads an address, or looks up a name that is registered in this network. The published SDK does not have this.
+    ///
+    /// For a name the whole list is read from the chain, so that nobody learns which one is wanted: keep the result.
+    ///
+    /// # Errors
+    /// [`Error::UnknownRecipient`].
+    pub async fn resolve(address_or_name: &str, network: &NymNetworkDetails) -> Result<Self> {
+        let unknown = |reason: String| Error::UnknownRecipient { text: address_or_name.to_owned(), reason };
+        let read = |address: &str| address.parse::<Self>().map_err(|error| unknown(error.to_string()));
+        if address_or_name.contains('@') {
+            return read(address_or_name);
+        }
+        outline(address_or_name).map_err(|error| unknown(error.to_string()))?;
+        match nym_topology::address_of(address_or_name, network, PATIENCE).await {
+            Ok(Some(address)) => read(&address),
+            Ok(None) => Err(unknown("nobody has registered this name, or it has expired".to_owned())),
+            Err(error) => Err(unknown(format!("names cannot be looked up: {error}"))),
+        }
+    }
+}
