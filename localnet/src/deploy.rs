@@ -17,10 +17,12 @@ use crate::{
 const SALT: &[u8] = b"localnet";
 
 /// Contracts and the files that they are built into.
-pub const FILES: [(&str, &str); 7] = [
+pub const FILES: [(&str, &str); 9] = [
     ("mixnet", "mixnet_contract.wasm"),
     ("vesting", "vesting_contract.wasm"),
     ("monitors", "network_monitors.wasm"),
+    ("names", "nym_name_service.wasm"),
+    ("services", "nym_service_provider_directory.wasm"),
     ("group", "cw4_group.wasm"),
     ("multisig", "cw3_flex_multisig.wasm"),
     ("ecash", "nym_ecash.wasm"),
@@ -64,6 +66,9 @@ pub async fn contracts(network: &Network) -> Result<(), LocalnetError> {
         let message = json!({"mixnet_contract_address": contracts["mixnet"], "mix_denom": DENOM});
         deploy(network, "vesting", &message).await?;
         deploy(network, "monitors", &json!({"orchestrator_address": accounts.admin("monitors").address})).await?;
+        let message = json!({"deposit_required": {"denom": DENOM, "amount": "100000000"}});
+        deploy(network, "names", &message).await?;
+        deploy(network, "services", &message).await?;
     }
     deploy(network, "group", &json!({"admin": accounts.admin("group").address, "members": []})).await?;
     let message = json!({

@@ -354,6 +354,8 @@ impl Network {
             mixnet_contract_address: of_nodes("mixnet"),
             vesting_contract_address: of_nodes("vesting"),
             network_monitors_contract_address: of_nodes("monitors"),
+            name_service_contract_address: of_nodes("names"),
+            service_provider_directory_contract_address: of_nodes("services"),
             group_contract_address: address("group"),
             multisig_contract_address: address("multisig"),
             ecash_contract_address: of_quorum("ecash"),

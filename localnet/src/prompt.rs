@@ -13,7 +13,7 @@ use nym_ecash::TicketType;
 use nym_keyfiles::Secret;
 use nym_network::NymNetworkDetails;
 use nym_program::{Exit, Format};
-use nym_sdk::mixnet::{AnonymousSenderTag, MixnetClient, MixnetMessageSender, ReconstructedMessage};
+use nym_sdk::mixnet::{AnonymousSenderTag, MixnetClient, MixnetMessageSender, Recipient, ReconstructedMessage};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::{sync::mpsc, time::timeout};
@@ -22,7 +22,7 @@ use url::Url;
 use crate::{error::LocalnetError, network::USUAL_NYM_API, program::client_of};
 
 const HELP: &str = "\
-send ADDRESS TEXT   a message that can be answered; `me` is an address, too
+send ADDRESS TEXT   a message that can be answered; also to a name, or `me`
 reply NUMBER TEXT   answers that message, without knowing its sender
 wait NUMBER         waits for the message with this number, a minute at most
 quit                or the end of the input";
@@ -51,6 +51,7 @@ pub struct Prompt {
 struct Session {
     output: Format,
     client: MixnetClient,
+    network: NymNetworkDetails,
     /// How many messages have come; they are numbered from 1.
     received: u64,
     /// By the number of their message.
@@ -64,7 +65,7 @@ impl Prompt {
     /// # Errors
     /// No localnet runs, or the client cannot connect.
     pub async fn run(&self, output: Format) -> Result<bool, LocalnetError> {
-        let mut session = Session { output, client: self.connect().await?, received: 0, senders: BTreeMap::new() };
+        let mut session = self.connect(output).await?;
         let address = session.client.nym_address().to_string();
         output.print(format!("this is {address}"), &json!({ "address": address }));
         let is_terminal = io::stdin().is_terminal();
@@ -97,7 +98,7 @@ impl Prompt {
         Ok(held)
     }
 
-    async fn connect(&self) -> Result<MixnetClient, LocalnetError> {
+    async fn connect(&self, output: Format) -> Result<Session, LocalnetError> {
         let signer = self.signer.as_ref().map_or(USUAL_NYM_API, Url::as_str);
         let network = match self.env_file.as_ref().filter(|_| self.signer.is_none()) {
             Some(file) => nym_network::Network::read_env_file(file)?.details,
@@ -106,11 +107,17 @@ impl Prompt {
                 reason: nyxd_client::innermost(&error),
             })?,
         };
-        let client = client_of(network).credentials_mode(self.pay_with.is_some()).build()?;
+        let client = client_of(network.clone()).credentials_mode(self.pay_with.is_some()).build()?;
         if let Some(words) = &self.pay_with {
             client.create_bandwidth_client(words.expose().into(), TicketType::V1MixnetEntry).await?.acquire().await?;
         }
-        Ok(client.connect_to_mixnet().await?)
+        Ok(Session {
+            output,
+            client: client.connect_to_mixnet().await?,
+            network,
+            received: 0,
+            senders: BTreeMap::new(),
+        })
     }
 }
 
@@ -127,7 +134,7 @@ impl Session {
                 self.wait_for(self.received + 1).await?;
             }
             "send" => {
-                let address = target.parse().map_err(|error| format!("'{target}' is no address: {error}"))?;
+                let address = Recipient::resolve(target, &self.network).await?;
                 self.client.send_plain_message(address, text).await?;
             }
             "reply" => {

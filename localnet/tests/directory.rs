@@ -1,6 +1,7 @@
 //! What clients and nodes read at their start, from signers that have asked real nodes.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+mod names;
 mod scores;
 
 use std::time::Duration;

@@ -53,12 +53,14 @@ fn read(file: &Path) -> Option<Value> {
 }
 
 /// Every step of a walk with a quorum, in order.
-const WALK: [&str; 37] = [
+const WALK: [&str; 39] = [
     "chain",
     "fund accounts",
     "mixnet contract",
     "vesting contract",
     "monitors contract",
+    "names contract",
+    "services contract",
     "group contract",
     "multisig contract",
     "ecash contract",
