@@ -8,6 +8,7 @@ mod cosmwasm;
 mod delegators;
 mod ecash;
 mod init_messages;
+mod leases;
 mod operators;
 mod query;
 mod quorum;
@@ -106,6 +107,12 @@ enum Command {
     /// Accounts whose tokens become their owner's over time
     #[command(subcommand)]
     VestingSchedule(vesting::Command),
+    /// Names for the addresses of clients
+    #[command(subcommand)]
+    Name(leases::NameCommand),
+    /// The directory of services that clients offer
+    #[command(subcommand)]
+    Service(leases::ServiceCommand),
     /// Nodes, delegations and the state of the mixnet
     #[command(subcommand)]
     Mixnet(Mixnet),
@@ -183,6 +190,8 @@ pub fn run(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
             Command::Tx(command) => command.run(&session).await,
             Command::Cosmwasm(command) => command.run(&session).await,
             Command::VestingSchedule(command) => command.run(&session).await,
+            Command::Name(command) => command.run(&session).await,
+            Command::Service(command) => command.run(&session).await,
             Command::Mixnet(Mixnet::Query(command)) => command.run(&session).await,
             Command::Mixnet(Mixnet::Admin(command)) => command.run(&session).await,
             Command::Mixnet(Mixnet::Delegators(command)) => command.run(&session).await,

@@ -14,7 +14,8 @@ use crate::CliError;
 
 /// The documents that a node's key may sign (`docs/protocol/mixnet-contract.md §7`). The key also authenticates the node
 /// to others, so it must not sign whatever somebody hands it.
-const MESSAGE_TYPES: [&str; 3] = ["nym-node-bonding", "mixnode-bonding", "gateway-bonding"];
+const MESSAGE_TYPES: [&str; 5] =
+    ["nym-node-bonding", "mixnode-bonding", "gateway-bonding", "name-register", "service-provider-announce"];
 
 /// A signature over a contract message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -121,9 +122,7 @@ pub fn sign_contract_message(key: &SigningKey, message: &str) -> Result<SignedMe
         serde_json::from_slice(&bytes).map_err(|_| refused("it holds no JSON document"))?;
     let kind = document.get("message_type").and_then(serde_json::Value::as_str);
     if !kind.is_some_and(|kind| MESSAGE_TYPES.contains(&kind)) {
-        return Err(refused(
-            "it is none of the documents that a node signs (nym-node-bonding, mixnode-bonding, gateway-bonding)",
-        ));
+        return Err(refused(&format!("it is none of the documents that a node signs ({})", MESSAGE_TYPES.join(", "))));
     }
     let signature = key.sign(&bytes);
     Ok(SignedMessage {

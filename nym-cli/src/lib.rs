@@ -34,6 +34,7 @@ pub mod ecash;
 mod error;
 pub mod identity_key;
 pub mod init_messages;
+pub mod leases;
 pub mod mixnet;
 mod output;
 mod secrets;

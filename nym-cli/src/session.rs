@@ -219,6 +219,16 @@ impl Session {
         )
     }
 
+    pub(crate) fn services_contract(&self) -> Result<AccountId, CliError> {
+        let address = self.network()?.details.contracts.service_provider_directory_contract_address;
+        self.contract(address, "services", nym_network::variable::SERVICE_PROVIDER_DIRECTORY_CONTRACT_ADDRESS, None)
+    }
+
+    pub(crate) fn names_contract(&self) -> Result<AccountId, CliError> {
+        let address = self.network()?.details.contracts.name_service_contract_address;
+        self.contract(address, "names", nym_network::variable::NAME_SERVICE_CONTRACT_ADDRESS, None)
+    }
+
     fn contract(
         &self,
         address: Option<String>,

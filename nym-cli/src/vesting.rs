@@ -111,7 +111,7 @@ impl fmt::Display for Standing {
     }
 }
 
-fn date(seconds: u64) -> String {
+pub(crate) fn date(seconds: u64) -> String {
     let time = i64::try_from(seconds).ok().and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok());
     time.map_or_else(|| seconds.to_string(), |time| time.date().to_string())
 }

@@ -71,8 +71,7 @@ impl<S: Leased, L: Ledger> Leases<S, L> {
         let mut messages = Vec::from_iter(replaces.map(|id| (S::delete(id), Vec::new())));
         messages.push((subject.enter(OwnerSignature(signature)), vec![deposit]));
         let sent = self.contract.execute_many(&messages, "").await?;
-        let id = sent.attribute(&format!("wasm-{LEASE_BEGUN}"), "id")?.parse();
-        Ok((id.map_err(|reason| ClientError::answer("a new lease", reason))?, sent))
+        Ok((sent.parsed(&format!("wasm-{LEASE_BEGUN}"), "id")?, sent))
     }
 
     /// Pays for a whole new term; what is left of the old one comes back.

@@ -106,6 +106,10 @@ pub(super) enum Generate {
     Mixnet(GenerateMixnet),
     #[command(flatten)]
     Quorum(super::init_messages::Quorum),
+    /// Of the name service
+    Names(super::leases::Generate),
+    /// Of the directory of services
+    Services(super::leases::Generate),
     /// Of the vesting contract
     Vesting {
         /// The coins that vest
@@ -274,6 +278,7 @@ impl Generate {
                 Output::json(&nym_vesting_contract::msg::InstantiateMsg { mixnet_contract_address, mix_denom })
             }
             Self::Mixnet(given) => given.run(session),
+            Self::Names(given) | Self::Services(given) => given.run(session),
             Self::Group { admin, members } => Output::json(&init_messages::group(admin, &members)?),
             Self::Multisig {
                 group_addr,

@@ -4,6 +4,7 @@
 
 mod advice;
 mod documented;
+mod leases;
 mod typing;
 
 use std::{

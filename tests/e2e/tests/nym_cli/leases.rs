@@ -1,0 +1,66 @@
+//! `nym-cli name` and `nym-cli service`.
+
+use std::time::Duration;
+
+use nym_network::NymContracts;
+use nyxlet::chain::Moment;
+use serde_json::{Value, json};
+
+use crate::World;
+
+#[tokio::test]
+async fn names_and_services_are_entered_moved_renewed_and_removed() {
+    let world = World::start();
+    let ok = |line: &str| world.ok_as(0, &Vec::from_iter(line.split(' ')));
+    let fails = |code, line: &str| world.fails_as(0, code, &Vec::from_iter(line.split(' '))).to_string();
+    let text = |value: &Value| value.as_str().unwrap().to_owned();
+    let deploy = |kind, wasm| {
+        let message = ok(&format!("cosmwasm generate-init-message {kind}"));
+        Some(text(&ok(&format!("cosmwasm init {} --init-message {message}", world.upload(wasm)))["contract_address"]))
+    };
+    assert!(fails(3, "name list").contains("NAME_SERVICE_CONTRACT_ADDRESS"));
+    world.write_network(NymContracts {
+        name_service_contract_address: deploy("names", "nym_name_service.wasm"),
+        service_provider_directory_contract_address: deploy("services", "nym_service_provider_directory.wasm"),
+        ..NymContracts::default()
+    });
+    let [(key, old), (other_key, new)] = ["old.pem", "new.pem"].map(|file| {
+        let file = world.file(file);
+        let key = text(&ok(&format!("mixnet operators identity-key generate --private-key {file}"))["identity_key"]);
+        (file, format!("{key}.{key}@{key}"))
+    });
+
+    for (group, verb) in [("name", "register shop"), ("service", "announce")] {
+        let enter =
+            |address: &str, rest: &str| format!("{group} {verb} --deposit 100nym --nym-address {address} {rest}");
+        fails(9, &enter(&old, &format!("--private-key {other_key}")));
+        assert_eq!(ok(&enter(&old, &format!("--private-key {key}")))["id"], 1);
+        let payload = text(&ok(&enter(&new, "--print-payload"))["data"]);
+        let signed =
+            ok(&format!("mixnet operators identity-key sign --private-key {other_key} --base58-msg {payload}"));
+        assert_eq!(
+            ok(&enter(&new, &format!("--replace 1 --signature {}", text(&signed["encoded_signature"]))))["id"],
+            2
+        );
+        assert_eq!(ok(&format!("{group} list --owner {}", world.account(0)))[0]["lease"]["id"], 2);
+        assert_eq!(ok(&format!("{group} list --owner {}", world.account(1))), json!([]));
+    }
+    assert_eq!(ok("name resolve shop")["data"], new);
+
+    let wait =
+        async |days: u64| world.chain.chain().warp(Moment::By(Duration::from_secs(days * 86_400))).await.unwrap();
+    wait(366).await;
+    fails(10, "name resolve shop");
+    fails(10, "service sweep");
+    ok("name update-deposit 365nym");
+    assert_eq!(
+        ok("name terms"),
+        json!({"deposit_required": {"amount": "365000000", "denom": "unym"}, "term_days": 365})
+    );
+    assert!(fails(6, "name renew 2 --deposit 100nym").contains("the deposit is 365000000unym"));
+    ok("name renew 2 --deposit 365nym");
+    wait(64).await;
+    assert!(text(&ok("name delete 2")["outcome"]).contains("300 nym"));
+    ok("service sweep");
+    assert_eq!(ok("service list"), json!([]));
+}
