@@ -9,6 +9,9 @@ use rustls::{ClientConfig, RootCertStore, crypto::ring};
 use tendermint_rpc::{Error, Response, SimpleRequest, client::Client};
 use url::Url;
 
+/// Nodes close a connection that was idle for ten seconds, and a request that is sent on it just then is lost.
+const LONGEST_IDLE: Duration = Duration::from_secs(5);
+
 /// The JSON-RPC of one node; its methods are those of [`tendermint_rpc::client::Client`].
 #[derive(Clone, Debug)]
 pub struct HttpClient {
@@ -25,7 +28,7 @@ impl HttpClient {
         if !matches!(url.scheme(), "http" | "https") || !url.has_host() {
             return Err(Error::client_internal("it must begin with http:// or https://".into()));
         }
-        let mut http = reqwest::Client::builder().timeout(timeout);
+        let mut http = reqwest::Client::builder().timeout(timeout).pool_idle_timeout(LONGEST_IDLE);
         if url.scheme() == "https" {
             http = http.use_preconfigured_tls(system_trust()?);
         }
