@@ -105,6 +105,8 @@ pub mod events {
     pub const RELEASED: &str = "released_deposit";
     /// A sweep has begun, or has another recipient: `address`.
     pub const SWEEP_BEGUN: &str = "sweep_begun";
+    /// It was called off: `address` of the multisig.
+    pub const SWEEP_CALLED_OFF: &str = "sweep_called_off";
     /// Its recipient was paid: `address`, `amount`.
     pub const SWEPT: &str = "swept_deposits";
     /// An account.

@@ -88,7 +88,7 @@ pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> R
         }
         ExecuteMsg::ProposeSweep { recipient } => sweeps::propose_sweep(deps, env, &info, recipient),
         ExecuteMsg::BeginSweep { recipient, changes, until } => {
-            sweeps::begin_sweep(deps, env, &info, &recipient, changes, until)
+            sweeps::begin_sweep(deps, env, &info, recipient.as_deref(), changes, until)
         }
         ExecuteMsg::FinishSweep {} => sweeps::finish_sweep(deps, env),
 

@@ -128,6 +128,8 @@ pub enum ContractError {
 
     #[error("no sweep runs: a member of the quorum begins the vote with 'propose_sweep'")]
     NoSweep,
+    #[error("the contract {recipient} could never spend these coins: name an account")]
+    SweepWouldStrand { recipient: Addr },
     #[error("tickets of these deposits may still be paid for: finish the sweep from {due_at} (Unix time) on")]
     SweepNotDue { due_at: u64 },
 }

@@ -8,47 +8,58 @@
 use crate::constants::{EXCHANGE_SECS, SWEEP_PROPOSAL_TITLE, SWEEP_SECS, events};
 use crate::error::ContractError;
 use crate::msg::{ExecuteMsg, SweepResponse};
-use crate::proposals::{ensure_member, send};
-use crate::state::{LAST_SWEEP, MULTISIG, NEXT_DEPOSIT, PendingProposal, SWEEP, TOTAL_SWEPT};
+use crate::proposals::{ensure_member, multisig, send};
+use crate::state::{CONFIG, LAST_SWEEP, MULTISIG, NEXT_DEPOSIT, PendingProposal, SWEEP, TOTAL_SWEPT};
 use crate::types::{ProposalKind, Sweep};
 use crate::worth::{deposits_left, received};
-use cosmwasm_std::{BankMsg, Coin, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp, Uint128};
+use cosmwasm_std::{
+    Addr, BankMsg, Coin, Deps, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp, Uint128,
+};
 use nym_contracts_common::admin_actions::{ADMIN_ACTION_SECS, changed, changes_of, ensure_current};
 use nym_contracts_common::quorum::{Proposed, to_itself};
 
 /// A proposal is void once a sweep has begun, got another recipient, or ended since it was made.
 const MATTER: &str = "sweep";
 
-/// Proposes a sweep, or another recipient for the one that runs.
+/// Proposes a sweep, another recipient for the one that runs, or without a recipient that there is none.
 #[inline(never)]
 pub(crate) fn propose_sweep(
     deps: DepsMut,
     env: &Env,
     info: &MessageInfo,
-    recipient: String,
+    recipient: Option<String>,
 ) -> Result<Response, ContractError> {
     ensure_member(deps.as_ref(), &info.sender)?;
-    let description = deps.api.addr_validate(&recipient)?.into_string();
+    let description = match &recipient {
+        Some(recipient) => able_to_spend(deps.as_ref(), env, recipient)?.into_string(),
+        None => "call off".to_owned(),
+    };
     let (changes, until) = (changes_of(deps.storage, MATTER)?, env.block.time.plus_seconds(ADMIN_ACTION_SECS));
     let message = to_itself(env, &ExecuteMsg::BeginSweep { recipient, changes, until })?;
     let proposed = Proposed { title: SWEEP_PROPOSAL_TITLE, description, message, latest: None };
     send(deps, proposed, &PendingProposal::Plain { kind: ProposalKind::Sweep })
 }
 
-/// Gives notice to all deposits so far.
+/// Gives notice to all deposits so far, or takes it back.
 #[inline(never)]
 pub(crate) fn begin_sweep(
     deps: DepsMut,
     env: &Env,
     info: &MessageInfo,
-    recipient: &str,
+    recipient: Option<&str>,
     changes: u64,
     until: Timestamp,
 ) -> Result<Response, ContractError> {
     MULTISIG.assert_admin(deps.as_ref(), &info.sender)?;
-    let (now, recipient) = (env.block.time, deps.api.addr_validate(recipient)?);
+    let now = env.block.time;
     ensure_current(deps.storage, now, MATTER, changes, until)?;
     changed(deps.storage, MATTER)?;
+    let Some(recipient) = recipient else {
+        SWEEP.remove(deps.storage);
+        return Ok(Response::new()
+            .add_event(Event::new(events::SWEEP_CALLED_OFF).add_attribute(events::ADDRESS, &info.sender)));
+    };
+    let recipient = able_to_spend(deps.as_ref(), env, recipient)?;
     let sweep = match SWEEP.may_load(deps.storage)? {
         Some(running) => Sweep { recipient, ..running },
         None => Sweep {
@@ -62,6 +73,17 @@ pub(crate) fn begin_sweep(
     };
     SWEEP.save(deps.storage, &sweep)?;
     Ok(Response::new().add_event(Event::new(events::SWEEP_BEGUN).add_attribute(events::ADDRESS, sweep.recipient)))
+}
+
+/// The multisig looks like a treasury, but carries out only what contracts propose, and none proposes to send its coins.
+fn able_to_spend(deps: Deps, env: &Env, recipient: &str) -> Result<Addr, ContractError> {
+    let recipient = deps.api.addr_validate(recipient)?;
+    if [multisig(deps)?, CONFIG.load(deps.storage)?.group_addr.addr(), env.contract.address.clone()]
+        .contains(&recipient)
+    {
+        return Err(ContractError::SweepWouldStrand { recipient });
+    }
+    Ok(recipient)
 }
 
 /// Pays the recipient, whoever asks for it.

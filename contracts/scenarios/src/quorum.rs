@@ -90,6 +90,7 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         payouts::refusals,
         sweeps::only_what_no_ticket_can_claim_is_swept,
         sweeps::the_quorum_decides_where_it_goes,
+        sweeps::a_mistake_is_refused_or_called_off,
         wire::answers_of_the_dkg_contract,
         wire::answers_of_the_ecash_contract,
         wire::proposals,

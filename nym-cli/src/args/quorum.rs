@@ -68,6 +68,8 @@ pub(super) enum Matter {
         #[arg(long, value_name = "ADDRESS")]
         to: String,
     },
+    /// To call off the sweep that runs or has passed: its deposits keep their worth
+    NoSweep,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -120,7 +122,8 @@ impl Matter {
             Self::ReleaseDeposit { deposit_id } => {
                 ecash()?.propose_pardon(Pardon::ReleaseDeposit { deposit_id }).await?
             }
-            Self::Sweep { to } => ecash()?.propose_sweep(&session.address_or_own(Some(&to))?).await?,
+            Self::Sweep { to } => ecash()?.propose_sweep(Some(&session.address_or_own(Some(&to))?)).await?,
+            Self::NoSweep => ecash()?.propose_sweep(None).await?,
         };
         let receipt = Receipt::from(&sent);
         let text = format!(

@@ -104,8 +104,10 @@ impl<L: Ledger> Ecash<L> {
     }
 
     /// Proposes that all deposits so far lapse, and that an account gets what is left of them. Members of the group only.
-    pub async fn propose_sweep(&self, recipient: &AccountId) -> Proposed {
-        self.propose(&ExecuteMsg::ProposeSweep { recipient: recipient.to_string() }, "proposing a sweep").await
+    /// Without an account, that the sweep is called off.
+    pub async fn propose_sweep(&self, recipient: Option<&AccountId>) -> Proposed {
+        self.propose(&ExecuteMsg::ProposeSweep { recipient: recipient.map(ToString::to_string) }, "proposing a sweep")
+            .await
     }
 
     /// Pays the recipient of a sweep that is due.

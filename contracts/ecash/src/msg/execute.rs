@@ -176,13 +176,13 @@ pub enum ExecuteMsg {
     /// Propose that all deposits so far lapse, and that an account gets what is left of them when their tickets have expired.
     /// Voting members of the group only. Answers as [`ExecuteMsg::ProposeBlacklisting`].
     ProposeSweep {
-        /// Who gets it.
-        recipient: String,
+        /// Who gets it. Without one the sweep is called off.
+        recipient: Option<String>,
     },
     /// Begin a sweep, or give the one that runs another recipient. Multisig only.
     BeginSweep {
-        /// Who gets what is left.
-        recipient: String,
+        /// Who gets what is left. Without one the sweep is called off.
+        recipient: Option<String>,
         /// How often sweeps had begun, changed or ended when this was proposed.
         changes: u64,
         /// Until when it is taken.

@@ -13,7 +13,7 @@ const FINISH: ExecuteMsg = ExecuteMsg::FinishSweep {};
 
 fn propose<E: Engine>(quorum: &mut Quorum<E>, recipient: &Addr) -> u64 {
     let member = quorum.signers[0].clone();
-    proposal_in(&quorum.ecash_takes(&member, &ExecuteMsg::ProposeSweep { recipient: recipient.to_string() }, &[]))
+    proposal_in(&quorum.ecash_takes(&member, &ExecuteMsg::ProposeSweep { recipient: Some(recipient.to_string()) }, &[]))
 }
 
 fn begin<E: Engine>(quorum: &mut Quorum<E>, recipient: &Addr) {
@@ -69,10 +69,10 @@ pub(super) fn the_quorum_decides_where_it_goes<E: Engine>(engine: &mut E) {
     let mut quorum = Quorum::deploy(engine, 3);
     let [wrong, right] = ["wrong", "right"].map(|name| quorum.engine.account(name, &[]));
     let (admin, until) = (quorum.admin.clone(), Timestamp::from_nanos(u64::MAX));
-    quorum.ecash_refuses(&admin, &ExecuteMsg::ProposeSweep { recipient: admin.to_string() }, &[], "member");
+    quorum.ecash_refuses(&admin, &ExecuteMsg::ProposeSweep { recipient: Some(admin.to_string()) }, &[], "member");
     quorum.ecash_refuses(
         &admin,
-        &ExecuteMsg::BeginSweep { recipient: admin.to_string(), changes: 0, until },
+        &ExecuteMsg::BeginSweep { recipient: Some(admin.to_string()), changes: 0, until },
         &[],
         "not admin",
     );
@@ -95,4 +95,23 @@ pub(super) fn the_quorum_decides_where_it_goes<E: Engine>(engine: &mut E) {
     quorum.engine.advance_time(43 * DAY);
     quorum.ecash_takes(&wrong, &FINISH, &[]);
     assert_eq!(quorum.engine.balance(&right, "unym"), PRICE);
+}
+
+pub(super) fn a_mistake_is_refused_or_called_off<E: Engine>(engine: &mut E) {
+    let mut quorum = Quorum::deploy(engine, 3);
+    let member = quorum.signers[0].clone();
+    for recipient in [&quorum.multisig, &quorum.group, &quorum.ecash].map(|contract| Some(contract.to_string())) {
+        quorum.ecash_refuses(&member, &ExecuteMsg::ProposeSweep { recipient }, &[], "could never spend");
+    }
+    buy(&mut quorum, 4);
+    begin(&mut quorum, &member);
+    quorum.engine.advance_time(43 * DAY);
+    assert_eq!(missing(&mut quorum), [PRICE; 4]);
+    let spare = propose(&mut quorum, &member);
+    quorum.vote(spare, Vote::Yes);
+    let call_off = proposal_in(&quorum.ecash_takes(&member, &ExecuteMsg::ProposeSweep { recipient: None }, &[]));
+    quorum.pass(call_off);
+    assert!(quorum.try_execute(spare).expect_err("it is void").contains("was changed after this was proposed"));
+    quorum.ecash_refuses(&member, &FINISH, &[], "no sweep runs");
+    assert_eq!(missing(&mut quorum), [0; 4]);
 }
