@@ -113,7 +113,7 @@ pub(crate) fn withdraw(deps: DepsMut, env: &Env, info: &MessageInfo, amount: Coi
 }
 
 /// Gives the sender's account to somebody who has none. The mixnet contract would still name the old owner of what is
-/// staked, and what comes back would find nobody.
+/// staked, and what comes back would find nobody. The staking address goes: it may be the old owner's.
 #[inline(never)]
 pub(crate) fn transfer(deps: DepsMut, env: &Env, info: &MessageInfo, to: &str) -> Result<Response, ContractError> {
     let account = of(deps.storage, &info.sender)?;
@@ -127,7 +127,11 @@ pub(crate) fn transfer(deps: DepsMut, env: &Env, info: &MessageInfo, to: &str) -
         return Err(ContractError::StakedTokens { amount });
     }
     ACCOUNTS.remove(deps.storage, info.sender.clone());
-    ACCOUNTS.save(deps.storage, to.clone(), &Account { owner_address: to.clone(), ..account })?;
+    ACCOUNTS.save(
+        deps.storage,
+        to.clone(),
+        &Account { owner_address: to.clone(), staking_address: None, ..account },
+    )?;
     Ok(transferred(info.sender.as_str(), to.as_str()))
 }
 

@@ -207,7 +207,9 @@ pub(super) fn other_owners_and_stakers<E: Engine>(engine: &mut E) {
     assert_eq!(attributes_of(&executed, "ownership_transfer"), [pair("from", &owner), pair("to", &heir)]);
     vesting.refuses(&owner, &delegate(None), &[], "Account does not exist");
     let account: Account = vesting.ask(&QueryMsg::GetAccount { address: heir.to_string() });
-    assert_eq!((account.storage_key, account.staking_address.as_ref()), (1, Some(&staker)));
+    assert_eq!((account.storage_key, account.staking_address.as_ref()), (1, None));
+    vesting.refuses(&staker, &delegate(Some(&heir)), &[], "does not stake for");
+    vesting.takes(&heir, &stakes_for(Some(&staker)));
     let executed = vesting.takes(&heir, &stakes_for(None));
     assert_eq!(attributes_of(&executed, "ownership_transfer"), [pair("from", &staker), pair("to", "none")]);
     vesting.refuses(&staker, &delegate(Some(&heir)), &[], "does not stake for");
