@@ -25,9 +25,6 @@ pub const BY_OWNER: Index = Map::new("by_owner");
 pub const BY_ADDRESS: Index = Map::new("by_address");
 /// Who holds a [claim](crate::Subject::claim).
 pub const CLAIMS: Map<&str, LeaseId> = Map::new("claims");
-/// Seconds of the day in which a claim was given up. They count for its next lease: otherwise a name that is deleted and
-/// registered again every day would cost nothing.
-pub const BEGUN_DAYS: Map<&str, u64> = Map::new("begun_days");
 
 /// Leases by number.
 pub const fn leases<S>() -> Map<LeaseId, Lease<S>> {

@@ -4,9 +4,7 @@
 use cosmwasm_std::{Addr, BankMsg, Coin, DepsMut, Empty, Env, Event, MessageInfo, Response, Storage};
 
 use crate::queries::{by_claim, by_id, ids};
-use crate::state::{
-    ADMIN, BEGUN_DAYS, BY_ADDRESS, BY_OWNER, CLAIMS, DEPOSIT, Index, LAST_ID, NONCES, TERM_DAYS, leases,
-};
+use crate::state::{ADMIN, BY_ADDRESS, BY_OWNER, CLAIMS, DEPOSIT, Index, LAST_ID, NONCES, TERM_DAYS, leases};
 use crate::{
     ContractError, DAY, InstantiateMsg, LEASE_BEGUN, LEASE_SETTLED, Lease, LeaseId, MOST_LEASES, OwnerSignature,
     Subject, USUAL_TERM_DAYS, address_keys, payload,
@@ -51,14 +49,14 @@ pub fn begin<S: Subject>(
     let (storage, now) = (deps.storage, env.block.time.seconds());
     let id = LAST_ID.may_load(storage)?.unwrap_or_default().checked_add(1).ok_or(ContractError::NoNumber)?;
     LAST_ID.save(storage, &id)?;
-    let (response, since) = match claim {
+    let response = match claim {
         Some(claim) => take_claim::<S>(storage, now, &claim, id)?,
-        None => (Response::new(), now),
+        None => Response::new(),
     };
     add_to(storage, &BY_OWNER, info.sender.to_string(), id)?;
     add_to(storage, &BY_ADDRESS, subject.address(), id)?;
-    let (block_height, expires_at) = (env.block.height, end_of_term(storage, since)?);
-    save(storage, &Lease { id, subject, owner: info.sender, block_height, deposit, since, expires_at }, response)
+    let (block_height, expires_at) = (env.block.height, end_of_term(storage, now)?);
+    save(storage, &Lease { id, subject, owner: info.sender, block_height, deposit, since: now, expires_at }, response)
 }
 
 /// The owner pays for a whole new term, and gets back what is left of the old one.
@@ -135,9 +133,9 @@ fn ensure_owner<S>(lease: &Lease<S>, sender: &Addr) -> Done<()> {
     if lease.owner == sender { Ok(()) } else { Err(ContractError::NotOwner(lease.owner.clone())) }
 }
 
-/// Gives a claim to lease `id`, and tells when its term begins.
+/// Gives a claim to lease `id`.
 #[inline(never)]
-fn take_claim<S: Subject>(storage: &mut dyn Storage, now: u64, claim: &str, id: LeaseId) -> Done<(Response, u64)> {
+fn take_claim<S: Subject>(storage: &mut dyn Storage, now: u64, claim: &str, id: LeaseId) -> Done {
     let response = match by_claim::<S>(storage, claim)? {
         Some(holder) if now < holder.reserved_until() => {
             return Err(ContractError::Taken { id: holder.id, until: holder.reserved_until() });
@@ -146,9 +144,7 @@ fn take_claim<S: Subject>(storage: &mut dyn Storage, now: u64, claim: &str, id: 
         None => Response::new(),
     };
     CLAIMS.save(storage, claim, &id)?;
-    let begun = BEGUN_DAYS.may_load(storage, claim)?.unwrap_or_default();
-    BEGUN_DAYS.remove(storage, claim);
-    Ok((response, now.saturating_sub(begun)))
+    Ok(response)
 }
 
 fn add_to(storage: &mut dyn Storage, index: &Index, key: String, id: LeaseId) -> Done<()> {
@@ -177,11 +173,9 @@ fn remove<S: Subject>(storage: &mut dyn Storage, now: u64, lease: &Lease<S>, res
     BY_ADDRESS.remove(storage, (lease.subject.address(), lease.id));
     if let Some(claim) = lease.subject.claim()? {
         CLAIMS.remove(storage, &claim);
-        if !lease.is_expired(now) {
-            BEGUN_DAYS.save(storage, &claim, &now.saturating_sub(lease.used_until(now)))?;
-        }
     }
-    Ok(settle(lease, now, response))
+    // The day that has begun counts, or entries that are replaced daily would cost nothing. A renewal takes it into the new term.
+    Ok(settle(lease, now + DAY, response))
 }
 
 /// Returns what is left of a deposit. The rest is burnt: whoever received it could hold every name for nothing.

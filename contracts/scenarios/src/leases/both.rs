@@ -87,7 +87,11 @@ pub(super) fn deposits_and_their_admin<E: Engine>(engine: &mut E) {
 
         refused(leases.delete(engine, &mallory, 1), "only its owner");
         leases.delete(engine, &alice, 1).expect("it is hers");
-        assert_eq!(engine.balance(&alice, "unym"), before, "on the first day all that was paid comes back");
+        assert_eq!(
+            engine.balance(&alice, "unym"),
+            before - 250,
+            "a day that has begun costs its share of what was paid"
+        );
         refused(leases.delete(engine, &alice, 1), "not found");
     }
 }

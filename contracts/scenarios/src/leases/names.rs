@@ -30,7 +30,7 @@ pub(super) fn squatting_costs<E: Engine>(engine: &mut E) {
         engine.advance_time(DAY - HOUR);
         names.send(engine, &mallory, json!({"delete_name": {"name": "shop"}}), &[]).expect("it is his");
     }
-    assert_eq!(before - engine.balance(&mallory, "unym"), 500, "parts of days add up");
+    assert_eq!(before - engine.balance(&mallory, "unym"), 750, "each day that has begun counts");
 
     names.enter(engine, &mallory, "shop", 2).expect("it is free");
     engine.advance_time(TERM_DAYS * DAY);
@@ -40,7 +40,7 @@ pub(super) fn squatting_costs<E: Engine>(engine: &mut E) {
     names.enter(engine, &alice, "shop", 1).expect("it has lapsed");
     assert_eq!(names.ask(engine, json!({"by_name": {"name": "shop"}}))["owner"], alice.as_str());
     refused(names.delete(engine, &mallory, 4), "not found");
-    assert_eq!(before - engine.balance(&mallory, "unym"), 1500);
+    assert_eq!(before - engine.balance(&mallory, "unym"), 1750);
 }
 
 /// Within the gas of one question, on engines that count it.

@@ -49,7 +49,6 @@ pub struct Reference {
     pub real: Leases,
     pub burnt: u128,
     entries: BTreeMap<u64, Entry>,
-    begun: BTreeMap<usize, u64>,
     last: u64,
     /// The questions for the entries of client 1.
     of_client: Value,
@@ -58,14 +57,7 @@ pub struct Reference {
 impl Reference {
     pub fn deploy(engine: &mut MultiTest, kind: Contract) -> Self {
         let real = Leases::deploy(engine, kind);
-        Self {
-            of_client: real.by_address(1),
-            real,
-            burnt: 0,
-            entries: BTreeMap::new(),
-            begun: BTreeMap::new(),
-            last: 0,
-        }
+        Self { of_client: real.by_address(1), real, burnt: 0, entries: BTreeMap::new(), last: 0 }
     }
 
     pub fn take(&mut self, engine: &mut MultiTest, sender: &Addr, step: &Step) {
@@ -97,9 +89,8 @@ impl Reference {
                 if let Some((&id, holder)) = self.entries.iter().find(|(_, one)| pair.is_some() && one.pair == pair) {
                     (holder.days(now) > TERM_DAYS).then(|| self.end(id, now))?;
                 }
-                let since = now - pair.and_then(|pair| self.begun.remove(&pair)).unwrap_or(0);
                 self.last += 1;
-                self.entries.insert(self.last, Entry { owner: sender.clone(), client, pair, paid, since });
+                self.entries.insert(self.last, Entry { owner: sender.clone(), client, pair, paid, since: now });
                 Some((paid, 0))
             }
             Step::Renew(back) => {
@@ -112,9 +103,7 @@ impl Reference {
             Step::Delete(back) => {
                 let id = self.last.saturating_sub(back);
                 self.entries.get(&id).filter(|one| one.owner == sender)?;
-                let (old, returned) = self.end(id, now);
-                self.begun
-                    .extend(old.pair.filter(|_| old.days(now) < TERM_DAYS).map(|pair| (pair, (now - old.since) % DAY)));
+                let (_, returned) = self.end(id, now + DAY);
                 Some((0, returned))
             }
             Step::Sweep => {
