@@ -1,15 +1,18 @@
 //! Storage of the reference, and of earlier releases, becomes that of this code (`docs/protocol/mixnet-contract.md` §5.3).
 //!
 //! Mixnodes and gateways become nym-nodes all at once. Were some left for later, an epoch in between would not find the nodes
-//! that its queue speaks of.
+//! that its queue speaks of. History holds no coins and has no bound, so each migration takes a part of it.
 
 use crate::error::ContractError;
 use crate::execution::settle_with_operator;
 use crate::nodes::{default_costs, ensure_allowed_host, find_bond_of_owner, next_node_id};
-use crate::state::{BOND_PROXIES, EPOCH_EVENTS, INTERVAL, PENDING_CHANGES, REWARDING, bonds, legacy, unbonded};
+use crate::state::{
+    BOND_PROXIES, EPOCH_EVENTS, INTERVAL, INTERVAL_EVENTS, PENDING_CHANGES, REWARDING, STATE, TOTALS, bonds, legacy,
+    unbonded,
+};
 use crate::types::{
-    BlockHeight, NodeId, NodeRewarding, NymNode, NymNodeBond, PendingEpochEventKind, PendingNodeChanges,
-    UnbondedMixNode, UnbondedNymNode,
+    BlockHeight, NodeId, NodeRewarding, NymNode, NymNodeBond, PendingEpochEventKind, PendingIntervalEventKind,
+    PendingNodeChanges, UnbondedMixNode, UnbondedNymNode,
 };
 use crate::{payments, stakes};
 use cosmwasm_std::{Addr, Coin, Env, Order, Response, StdResult, Storage, from_json};
@@ -17,30 +20,76 @@ use cw_storage_plus::{KeyDeserialize, Map};
 use nym_contracts_common::{IdentityKey, decode_identity_key};
 use serde::Deserialize;
 
-/// Converts whatever is there to convert; a second time nothing is.
+/// Unbonded mixnodes, and entries of each old index, that one migration takes.
+const HISTORY_AT_ONCE: usize = 500;
+
+/// Converts what is there to convert. The attribute `complete` says whether nothing is left for another migration.
 #[inline(never)]
 pub(crate) fn convert(storage: &mut dyn Storage, env: &Env) -> Result<Response, ContractError> {
-    stakes::add_up(storage)?;
+    // Code that keeps the totals has let nothing long in.
+    if !TOTALS.exists(storage) {
+        stakes::add_up(storage)?;
+        shorten_texts(storage)?;
+    }
     payments::count(storage)?;
     let mut response = Response::new();
-    for (key, stored) in drain(storage, legacy::MIXNODES) {
+    for (key, stored) in drain(storage, legacy::MIXNODES, usize::MAX) {
         let changes = take(storage, legacy::PENDING_CHANGES, &key).map(from_json).transpose()?.unwrap_or_default();
         adopt(storage, env, NodeId::from_vec(key)?, from_json(stored)?, changes, &mut response)?;
     }
-    for (identity, stored) in drain(storage, legacy::GATEWAYS) {
+    for (identity, stored) in drain(storage, legacy::GATEWAYS, usize::MAX) {
         let gateway: OldBond = from_json(stored)?;
         let node_id = open_account(storage, &identity, &gateway.original_pledge)?;
         adopt(storage, env, node_id, gateway, PendingNodeChanges::default(), &mut response)?;
     }
-    for (key, stored) in drain(storage, legacy::UNBONDED) {
+    for (key, stored) in drain(storage, legacy::UNBONDED, HISTORY_AT_ONCE) {
         let UnbondedMixNode { identity_key, owner, unbonding_height, .. } = from_json(stored)?;
         let node_id = NodeId::from_vec(key)?;
         unbonded().save(storage, node_id, &UnbondedNymNode { identity_key, node_id, owner, unbonding_height })?;
     }
+    let mut complete = keys(storage, legacy::UNBONDED, 1).is_empty();
     for namespace in legacy::INDICES.into_iter().chain([legacy::PENDING_CHANGES, legacy::GATEWAY_IDS]) {
-        drain(storage, namespace);
+        drain(storage, namespace, HISTORY_AT_ONCE);
+        complete &= keys(storage, namespace, 1).is_empty();
     }
-    Ok(response)
+    Ok(response.add_attribute("complete", if complete { "true" } else { "false" }))
+}
+
+/// The reference takes hosts and denominations of costs of any length, and a few long ones make lists unreadable.
+#[inline(never)]
+fn shorten_texts(storage: &mut dyn Storage) -> StdResult<()> {
+    // Every bonded node has stakes.
+    for key in REWARDING.keys_raw(storage, None, None, Order::Ascending).collect::<Vec<_>>() {
+        let node_id = NodeId::from_vec(key)?;
+        let mut node = REWARDING.load(storage, node_id)?;
+        if shorten_denom(storage, &mut node.cost_params.interval_operating_cost)? {
+            stakes::save(storage, node_id, &node)?;
+        }
+        if let Some(mut bond) =
+            bonds().may_load(storage, node_id)?.filter(|bond| ensure_allowed_host(&bond.node.host).is_err())
+        {
+            bond.node.host.clear();
+            bonds().save(storage, node_id, &bond)?;
+        }
+    }
+    for key in INTERVAL_EVENTS.keys_raw(storage, None, None, Order::Ascending).collect::<Vec<_>>() {
+        let id = u32::from_vec(key)?;
+        let Some(mut event) = INTERVAL_EVENTS.may_load(storage, id)? else { continue };
+        let PendingIntervalEventKind::ChangeNymNodeCostParams { new_costs, .. } = &mut event.kind else { continue };
+        if shorten_denom(storage, &mut new_costs.interval_operating_cost)? {
+            INTERVAL_EVENTS.save(storage, id, &event)?;
+        }
+    }
+    Ok(())
+}
+
+/// Tells whether it was longer than a chain allows. Rewards read only the amount.
+fn shorten_denom(storage: &dyn Storage, cost: &mut Coin) -> StdResult<bool> {
+    let is_long = cost.denom.len() > 128;
+    if is_long {
+        cost.denom = STATE.load(storage)?.rewarding_denom;
+    }
+    Ok(is_long)
 }
 
 /// What is kept of a mixnode's bond or, under the aliases, of a gateway's. One type for both: each costs kilobytes of wasm.
@@ -136,10 +185,15 @@ fn add_queued_pledge(
     Ok(())
 }
 
-/// Removes all entries of a namespace, and returns their keys and values.
-fn drain(storage: &mut dyn Storage, namespace: &'static str) -> Vec<(Vec<u8>, Vec<u8>)> {
-    let keys: Vec<_> = Map::<&[u8], ()>::new(namespace).keys_raw(storage, None, None, Order::Ascending).collect();
+/// Removes the first entries of a namespace, and returns their keys and values.
+fn drain(storage: &mut dyn Storage, namespace: &'static str, most: usize) -> Vec<(Vec<u8>, Vec<u8>)> {
+    let keys = keys(storage, namespace, most);
     keys.into_iter().filter_map(|key| take(storage, namespace, &key).map(|stored| (key, stored))).collect()
+}
+
+#[inline(never)]
+fn keys(storage: &dyn Storage, namespace: &'static str, most: usize) -> Vec<Vec<u8>> {
+    Map::<&[u8], ()>::new(namespace).keys_raw(storage, None, None, Order::Ascending).take(most).collect()
 }
 
 fn take(storage: &mut dyn Storage, namespace: &'static str, key: &[u8]) -> Option<Vec<u8>> {

@@ -46,6 +46,8 @@ const CLAIMS: [u128; 12] = [
 ];
 /// Those who have staked through the vesting contract.
 const VESTED: [usize; 3] = [3, 8, 9];
+/// The one of them whose tokens are locked for centuries yet.
+const LOCKED: usize = 3;
 
 #[test]
 fn old_nodes_are_nym_nodes_and_every_question_is_answered() {
@@ -113,13 +115,20 @@ fn everybody_leaves_with_exactly_what_was_theirs() {
         vesting.takes(&owners[id], &VestingMsg::UndelegateFromMixnode { mix_id: 1, on_behalf_of: None });
     }
     vesting.mixnet.turn(&[]);
+    let mut free = CLAIMS;
+    free[LOCKED] -= PLEDGE + DELEGATED;
+    let withdraw = |amount| VestingMsg::WithdrawVestedCoins { amount: nym(amount) };
     for id in VESTED {
-        vesting.takes(&owners[id], &VestingMsg::WithdrawVestedCoins { amount: nym(CLAIMS[id]) });
-        assert_eq!(vesting.standing(&owners[id]), [0, 0, 0, CLAIMS[id]]);
+        vesting.refuses(&owners[id], &withdraw(free[id] + 1), &[], "can be spent now");
+        vesting.takes(&owners[id], &withdraw(free[id]));
+        assert_eq!(vesting.standing(&owners[id]), [0, CLAIMS[id] - free[id], 0, free[id]]);
     }
     let Vesting { mut mixnet, contract } = vesting;
-    assert_eq!(owners.map(|owner| mixnet.balance(&owner)), CLAIMS);
-    assert_eq!([mixnet.contract.clone(), contract].map(|contract| mixnet.balance(&contract)), [POOL, 0]);
+    assert_eq!(owners.map(|owner| mixnet.balance(&owner)), free);
+    assert_eq!(
+        [mixnet.contract.clone(), contract].map(|contract| mixnet.balance(&contract)),
+        [POOL, PLEDGE + DELEGATED]
+    );
     assert_eq!(mixnet.checked_totals(), Totals::default());
 }
 
@@ -154,7 +163,7 @@ fn migrated(engine: &mut OnChain<Local>) -> (Vesting<'_, OnChain<Local>>, [Addr;
     let contract = blank(mixnet.engine, &mixnet.admin);
     let mut accounts = Layout::vesting(&mixnet.admin, &mixnet.contract);
     for ((id, owner), pledges) in (1..).zip(VESTED).zip([b"bnd", b"gtw", b"gtw"]) {
-        accounts.account(id, &owners[owner], pledges);
+        accounts.account(id, &owners[owner], pledges, if owner == LOCKED { 10_000_000_000 } else { 7_776_000 });
     }
     plant(mixnet.engine, &mixnet.admin, &contract, &accounts.0);
     plant(mixnet.engine, &mixnet.admin, &mixnet.contract, &registry(&mixnet.admin, &contract, &owners).0);

@@ -106,11 +106,11 @@ impl Layout {
         Self::of(&json!({"adm": admin, "mix": mixnet, "den": "unym", "contract_info": version}))
     }
 
-    /// An account that has vested long ago, all of it staked: a pledge in that namespace, and a delegation to node 1.
-    pub(super) fn account(&mut self, id: u32, owner: &Addr, pledges: &[u8]) {
+    /// An account that vests at once after so many seconds, all of it staked: a pledge in that namespace, and a delegation to node 1.
+    pub(super) fn account(&mut self, id: u32, owner: &Addr, pledges: &[u8], seconds: u64) {
         let account = json!({
             "owner_address": owner, "staking_address": null, "start_time": "1000000000", "storage_key": id,
-            "periods": [{"start_time": 1, "period_seconds": 7_776_000}], "coin": nym(PLEDGE + DELEGATED), "pledge_cap": null,
+            "periods": [{"start_time": 1, "period_seconds": seconds}], "coin": nym(PLEDGE + DELEGATED), "pledge_cap": null,
         });
         self.put(&[b"acc", owner.as_bytes()], &account);
         self.put(&[b"key"], &json!(id));
