@@ -54,7 +54,9 @@ pub(crate) fn update_identity_key(
     identity_key: IdentityKey,
     signature: &MessageSignature,
 ) -> Result<Response, ContractError> {
-    let old = bond_of(deps.storage, party)?;
+    // No coins move, so the owner may also where the vesting contract has pledged.
+    let old = find_bond_of_owner(deps.storage, &party.owner)?
+        .ok_or_else(|| ContractError::NoAssociatedNodeBond { owner: party.owner.clone() })?;
     old.ensure_not_unbonding()?;
     let public_key = decode_identity_key(&identity_key)?;
     let new = NymNodeBond { node: NymNode { identity_key, ..old.node.clone() }, ..old.clone() };

@@ -230,6 +230,16 @@ impl<'e, E: Engine> Mixnet<'e, E> {
         (ExecuteMsg::BondNymNode { node, cost_params: costs, owner_signature }, pledge)
     }
 
+    /// The owner of a node that is bonded, and what gives it the identity `number`.
+    pub fn identity_message(&mut self, node_id: NodeId, number: u8) -> Option<(Addr, ExecuteMsg)> {
+        let (mut bond, identity) = (self.details(node_id)?.bond_information, NodeIdentity::number(number));
+        bond.node.identity_key = identity.to_base58();
+        let nonce = self.ask(&QueryMsg::GetSigningNonce { address: bond.owner.to_string() });
+        let costs = self.rewarding(node_id).cost_params;
+        let owner_signature = identity.sign_bond(nonce, &bond.owner, &bond.original_pledge, &bond.node, &costs);
+        Some((bond.owner, ExecuteMsg::UpdateIdentityKey { identity_key: bond.node.identity_key, owner_signature }))
+    }
+
     /// Bonds a node with the identity `number` from an account of its own.
     pub fn bond(&mut self, number: u8, pledge: u128, costs: NodeCostParams) -> (Addr, NodeId) {
         let owner = self.account(&format!("operator {number}"), pledge);

@@ -34,6 +34,10 @@ pub(super) fn a_bonded_node<E: Engine>(engine: &mut E) {
     let pledge = QueryMsg::GetMixnode { address: owner.to_string() };
     assert_eq!(vesting.ask::<Option<PledgeData>>(&pledge).expect("it is bonded").amount, nym(500_000_000));
     assert_eq!(vesting.mixnet.details(1).expect("it is bonded").bond_information.owner, owner);
+    let new_key = vesting.mixnet.identity_message(1, 8).expect("it is bonded").1;
+    vesting.mixnet.takes(&owner, &new_key, &[]);
+    let node = vesting.mixnet.details(1).expect("it is bonded").bond_information.node;
+    assert_eq!(node.identity_key, NodeIdentity::number(8).to_base58());
 
     vesting.takes(&owner, &more(100_000_000));
     vesting.refuses(&owner, &less(1), &[], "a change of the pledge is queued already");

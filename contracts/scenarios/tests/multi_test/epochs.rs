@@ -4,7 +4,7 @@
 
 use cosmwasm_std::{Addr, Coin, Decimal, Uint128, coin, to_json_vec};
 use nym_contract_scenarios::MultiTest;
-use nym_contract_scenarios::mixnet::{Mixnet, nym};
+use nym_contract_scenarios::mixnet::{Mixnet, NodeIdentity, nym};
 use nym_contract_scenarios::{Engine, Executed};
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::msg::{
@@ -14,7 +14,7 @@ use nym_mixnet_contract::msg::{
 use nym_mixnet_contract::rewards::work_factors;
 use nym_mixnet_contract::types::{
     ActiveSetUpdate, ContractStateParamsUpdate, DelegationsParams, EpochState, EpochStatus,
-    IntervalRewardingParamsUpdate, NodeConfigUpdate, NodeCostParams, NodeId, NodeRewardingParameters,
+    IntervalRewardingParamsUpdate, KeyRotationState, NodeConfigUpdate, NodeCostParams, NodeId, NodeRewardingParameters,
     OperatorsParamsUpdate, PendingEpochEventKind, PendingIntervalEventKind, QueuedRequest, Range, RewardedSetParams,
     Role, RoleAssignment,
 };
@@ -42,6 +42,11 @@ pub enum Step {
     },
     Admin {
         message: ExecuteMsg,
+    },
+    /// A node gets another identity, which may be taken.
+    Identity {
+        node_id: NodeId,
+        number: u8,
     },
     /// The rewarder is replaced by the other one.
     Replace,
@@ -168,6 +173,7 @@ fn of_the_admin() -> impl Strategy<Value = ExecuteMsg> {
             }
         ),
         1 => (1..6u32).prop_map(|node_id| ExecuteMsg::RemoveNymNode { node_id }),
+        3 => prop_oneof![9 => 2..8u32, 1 => 720..722u32].prop_map(|epochs| ExecuteMsg::UpdateKeyValidity { epochs }),
     ]
 }
 
@@ -177,6 +183,7 @@ pub fn step() -> impl Strategy<Value = Step> {
         4 => (actor.clone(), node_costs()).prop_map(|(actor, costs)| Step::Bond { actor, costs }),
         12 => (actor, of_users()).prop_map(|(actor, (message, funds))| Step::Operator { actor, message, funds }),
         6 => of_the_admin().prop_map(|message| Step::Admin { message }),
+        2 => (1..6u32, 1..9u8).prop_map(|(node_id, number)| Step::Identity { node_id, number }),
         1 => Just(Step::Replace),
         3 => (0..3000u64).prop_map(|share| Step::Wait { share }),
         8 => Just(Step::Act),
@@ -189,18 +196,23 @@ pub struct World<'e> {
     pub actors: Vec<Addr>,
     /// The rewarders: who is in office is `mixnet.validator`.
     other: Addr,
+    /// The epoch and the rotation that were seen last.
+    rotation: (u32, u32),
 }
 
 impl<'e> World<'e> {
     /// A contract that has nothing but what its users bring cannot pay everybody who leaves.
     pub fn new(engine: &'e mut MultiTest, funds: u128) -> Self {
-        let mut mixnet = Mixnet::deploy_unfunded(engine, |message| message.epochs_in_interval = 2);
+        let mut mixnet = Mixnet::deploy_unfunded(engine, |message| {
+            message.epochs_in_interval = 2;
+            message.key_validity_in_epochs = Some(3);
+        });
         if funds > 0 {
             mixnet.fund(funds);
         }
         let actors = (0..ACTORS).map(|actor| mixnet.account(&format!("actor {actor}"), WEALTH)).collect();
         let other = mixnet.account("other validator", 1);
-        let mut world = World { mixnet, actors, other };
+        let mut world = World { mixnet, actors, other, rotation: (0, 0) };
         let costs = NodeCostParams { profit_margin_percent: Percent::zero(), interval_operating_cost: nym(0) };
         for actor in 0..ACTORS - 1 {
             world.take(&Step::Bond { actor, costs: costs.clone() });
@@ -227,6 +239,7 @@ impl<'e> World<'e> {
                 let admin = self.mixnet.admin.clone();
                 let _ = self.mixnet.execute(&admin, message, &[]);
             }
+            Step::Identity { node_id, number } => self.change_identity(*node_id, *number),
             Step::Replace => {
                 std::mem::swap(&mut self.mixnet.validator, &mut self.other);
                 let (admin, address) = (self.mixnet.admin.clone(), self.mixnet.validator.to_string());
@@ -246,6 +259,24 @@ impl<'e> World<'e> {
             }
             Step::Epoch { abandoned } => self.end_epoch(*abandoned),
         }
+    }
+
+    fn change_identity(&mut self, node_id: NodeId, number: u8) {
+        let Some((owner, message)) = self.mixnet.identity_message(node_id, number) else { return };
+        let key = NodeIdentity::number(number).to_base58();
+        let mut bonds = self.nodes().nodes.into_iter().map(|node| node.bond_information);
+        let is_barred =
+            bonds.any(|bond| if bond.node_id == node_id { bond.is_unbonding } else { bond.node.identity_key == key });
+        let result = self.mixnet.execute(&owner, &message, &[]);
+        assert_eq!(result.is_err(), is_barred, "{result:?}");
+    }
+
+    /// The number of the packet keys stays within an epoch, and rises by one at most with the next.
+    fn check_rotation(&mut self) {
+        let epoch = self.mixnet.interval().interval.current_epoch_absolute_id();
+        let id = self.mixnet.ask::<KeyRotationState>(&QueryMsg::GetKeyRotationState {}).rotation_id(epoch);
+        let (then, was) = std::mem::replace(&mut self.rotation, (epoch, id));
+        assert!((was..=was + epoch - then).contains(&id), "rotation {was} in epoch {then}, {id} in {epoch}");
     }
 
     fn status(&mut self) -> EpochStatus {
@@ -278,6 +309,7 @@ impl<'e> World<'e> {
             self.act(&sender, &state);
             if self.mixnet.interval().interval.current_epoch_absolute_id() > epoch {
                 assert_eq!(self.status().state, EpochState::InProgress);
+                self.check_rotation();
                 return;
             }
         }
@@ -346,6 +378,7 @@ impl<'e> World<'e> {
 
     /// Whoever reads lists reads no more than what its entries may say, and no queue holds what one message replaces.
     pub fn check(&mut self) {
+        self.check_rotation();
         let page = self.nodes();
         let bytes = to_json_vec(&page).unwrap().len();
         assert!(bytes <= 100 + page.nodes.len() * LONGEST, "{} nodes take {bytes} bytes", page.nodes.len());
