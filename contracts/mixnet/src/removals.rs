@@ -2,11 +2,12 @@
 //! (`docs/protocol/mixnet-contract.md` §3.6).
 
 use crate::constants::REMOVAL_PROPOSAL_TITLE;
+use crate::delegations::undelegate;
 use crate::error::ContractError;
 use crate::execution;
 use crate::nodes::queue_unbonding;
 use crate::queue::ensure_epoch_in_progress;
-use crate::state::{ADMIN, MULTISIG, UNBONDING, bonds, delegations};
+use crate::state::{ADMIN, MULTISIG, UNBONDING, UNDELEGATING, bonds, delegations};
 use crate::types::NodeId;
 use crate::vesting::Party;
 use cosmwasm_std::{DepsMut, Env, MessageInfo, Order, Response, StdResult, Storage, Timestamp};
@@ -73,7 +74,7 @@ pub(crate) fn propose_node_removal(
 /// Removes a node as was voted. What has passed never expires in the multisig, and would hang over the node for ever.
 #[inline(never)]
 pub(crate) fn carry_out_node_removal(
-    deps: DepsMut,
+    mut deps: DepsMut,
     env: &Env,
     info: &MessageInfo,
     node_id: NodeId,
@@ -85,7 +86,14 @@ pub(crate) fn carry_out_node_removal(
     if env.block.time > until {
         return Err(StaleAction::Expired { until: until.seconds() }.into());
     }
-    remove(deps.storage, env, node_id)
+    let response = remove(deps.storage, env, node_id)?;
+    // As if they had asked for it. Not for any number of them: the epoch waits for its queue.
+    for party in delegators(deps.storage, node_id, Some(RETURNED_AT_ONCE.1))? {
+        if !UNDELEGATING.has(deps.storage, party.delegation_key(node_id)) {
+            undelegate(deps.branch(), env, &party, node_id)?;
+        }
+    }
+    Ok(response)
 }
 
 /// Removes a node because the admin says so.
@@ -128,22 +136,27 @@ pub(crate) fn return_delegations(
     if bonds().has(deps.storage, node_id) {
         return Err(ContractError::NodeIsBonded { node_id });
     }
-    let (default, maximum) = RETURNED_AT_ONCE;
-    let returning = delegations()
-        .prefix(node_id)
-        .range(deps.storage, None, None, Order::Ascending)
-        .take(page_limit(limit, default, maximum).max(1))
-        .map(|entry| entry.map(|(_, delegation)| delegation))
-        .collect::<StdResult<Vec<_>>>()?;
+    let returning = delegators(deps.storage, node_id, limit)?;
     if returning.is_empty() {
         return Err(ContractError::NoDelegations { node_id });
     }
     let mut response = Response::new();
-    for delegation in returning {
-        let party = Party { owner: delegation.owner, proxy: delegation.proxy, funds: vec![] };
+    for party in returning {
         let returned = execution::undelegate(deps.storage, env.block.height, &party, node_id)?;
         response.messages.extend(returned.payment);
         response.events.extend(returned.event);
     }
     Ok(response)
+}
+
+/// The first of those who have delegated to a node.
+#[inline(never)]
+fn delegators(storage: &dyn Storage, node_id: NodeId, limit: Option<u32>) -> StdResult<Vec<Party>> {
+    let (default, maximum) = RETURNED_AT_ONCE;
+    delegations()
+        .prefix(node_id)
+        .range(storage, None, None, Order::Ascending)
+        .take(page_limit(limit, default, maximum).max(1))
+        .map(|entry| entry.map(|(_, one)| Party { owner: one.owner, proxy: one.proxy, funds: vec![] }))
+        .collect()
 }

@@ -56,8 +56,10 @@ pub(super) fn by_a_vote_of_the_quorum<E: Engine>(engine: &mut E) {
     let mut mixnet = Mixnet::deploy(engine);
     let (operator, node_id) = mixnet.bond(1, 100_000_000, usual_costs());
     let (_, spared) = mixnet.bond(2, 100_000_000, usual_costs());
-    let alice = mixnet.delegate("alice", node_id, 1_000_000);
+    let [alice, bob] = ["alice", "bob"].map(|name| mixnet.delegate(name, node_id, 1_000_000));
     mixnet.turn(&[]);
+    // Who has asked already does not hold up the vote.
+    mixnet.takes(&bob, &ExecuteMsg::Undelegate { node_id }, &[]);
     let (admin, member) = (&quorum.admin, &quorum.signers[0]);
     let propose = |node_id, reason: &str| ExecuteMsg::ProposeNodeRemoval { node_id, reason: reason.to_owned() };
 
@@ -92,9 +94,8 @@ pub(super) fn by_a_vote_of_the_quorum<E: Engine>(engine: &mut E) {
     voters.vote(forgotten, Vote::Yes);
     voters.pass(proposal);
     mixnet.turn(&[]);
-    mixnet.takes(member, &ExecuteMsg::ReturnDelegations { node_id, limit: None }, &[]);
     assert_eq!(mixnet.details(node_id), None);
-    assert_eq!([mixnet.balance(&operator), mixnet.balance(&alice)], [100_000_000, 1_000_000]);
+    assert_eq!([operator, alice, bob].map(|owner| mixnet.balance(&owner)), [100_000_000, 1_000_000, 1_000_000]);
 
     mixnet.wait(7 * 24);
     let refusal = quorum.on(mixnet.engine).try_execute(forgotten).expect_err("a week has passed");
