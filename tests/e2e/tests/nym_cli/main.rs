@@ -525,10 +525,19 @@ async fn the_quorum_votes_a_node_out_and_sweeps_old_deposits() {
     assert_eq!(run(0, "mixnet query key-validity"), json!({"epochs": 12, "next_rotation_start": 24}));
     decide("remove-node --mix-id 1 --reason lossy");
     assert_eq!(run(0, "quorum proposals")[0]["description"], "node 1: lossy");
-    world.turn_epoch(&mixnet, &[1], &[]).await;
     let before = world.balance(2);
-    run(0, "mixnet delegators return-all --mix-id 1");
+    world.turn_epoch(&mixnet, &[1], &[]).await;
     assert!(world.balance(2) >= before + 5_000_000);
+
+    // After a removal by the admin somebody has to ask.
+    run(1, &format!("mixnet operators nymnode bond --host 203.0.113.7 --private-key {pem} --amount 100nym"));
+    run(2, "mixnet delegators delegate --mix-id 2 --amount 5nym");
+    world.turn_epoch(&mixnet, &[], &[]).await;
+    run(0, "mixnet admin remove-node --mix-id 2");
+    world.turn_epoch(&mixnet, &[], &[]).await;
+    let before = world.balance(2);
+    run(0, "mixnet delegators return-all --mix-id 2");
+    assert_eq!(world.balance(2), before + 5_000_000);
 
     let user = bs58::encode([1; 48]).into_string();
     let accusation =
@@ -541,6 +550,9 @@ async fn the_quorum_votes_a_node_out_and_sweeps_old_deposits() {
     run(1, &format!("cosmwasm execute {ecash} {} 75", json!({"deposit_ticket_book_funds": {"identity_key": key}})));
     let refusal = world.fails_as(0, 6, &["quorum", "propose", "release-deposit", "0"]);
     assert!(refusal.to_string().contains("is not withheld"), "{refusal}");
+    decide(&format!("sweep --to {}", world.account(1)));
+    decide("no-sweep");
+    assert_eq!(run(1, "quorum sweep")["sweep"], Value::Null);
     decide(&format!("sweep --to {}", world.account(2)));
     world.chain.chain().warp(Moment::By(Duration::from_secs(43 * 86_400))).await.unwrap();
     run(1, "quorum finish-sweep");
