@@ -5,7 +5,7 @@ use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::nodes::{Documents, bond_of, ensure_signed, find_bond_of_owner};
 use crate::signing::SigningPayload;
-use crate::state::{NODE_OFFERS, REWARDING, bonds};
+use crate::state::{NODE_OFFERS, REWARDING, STATE, bonds};
 use crate::types::{NodeId, NymNode, NymNodeBond};
 use crate::vesting::Party;
 use cosmwasm_std::{DepsMut, Event, MessageInfo, Response};
@@ -60,7 +60,9 @@ pub(crate) fn update_identity_key(
     old.ensure_not_unbonding()?;
     let public_key = decode_identity_key(&identity_key)?;
     let new = NymNodeBond { node: NymNode { identity_key, ..old.node.clone() }, ..old.clone() };
-    let (costs, node) = (REWARDING.load(deps.storage, old.node_id)?.cost_params, new.node.clone());
+    // The costs as questions tell them: who signs knows no others.
+    let limits = STATE.load(deps.storage)?.params.operators_params;
+    let (costs, node) = (limits.applied_to(REWARDING.load(deps.storage, old.node_id)?).cost_params, new.node.clone());
     let (owner, pledge) = (party.owner.clone(), old.original_pledge.clone());
     let documents: Documents =
         Box::new(|nonce| SigningPayload::nym_node_bonding(nonce, owner, pledge, node, costs).into_plaintexts());
