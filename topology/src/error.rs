@@ -25,8 +25,13 @@ pub enum TopologyError {
     #[error("the network's description lacks the chain or its name service: set NAME_SERVICE_CONTRACT_ADDRESS")]
     NoNames,
     /// The name may be among those that were not read.
-    #[error("only the oldest {0} names are read: use the address, which `nym-cli name resolve` tells")]
+    #[error("only the oldest {0} names could be read in time: use the address, which `nym-cli name resolve` tells")]
     TooManyNames(usize),
+    /// Whoever silences the other endpoints could lead a name anywhere.
+    #[error(
+        "only one of the chain's endpoints answers, and a name needs two: try again, or name only one that you trust"
+    )]
+    Unconfirmed,
     /// Whom to believe?
     #[error("the endpoints of the chain do not say the same ({0}): one of them lies or lags behind, name others")]
     Disagreement(String),

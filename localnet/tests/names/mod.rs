@@ -25,6 +25,10 @@ async fn a_name_stands_for_an_address_until_it_expires() {
     }
     let refusal = async |text| Recipient::resolve(text, &details).await.unwrap_err().to_string();
     assert!(refusal("sh0p").await.contains("nobody has registered"));
+    let (mut halved, mut silent) = (details.clone(), details.endpoints[0].clone());
+    silent.nyxd_url = "http://127.0.0.1:1".parse().unwrap();
+    halved.endpoints = vec![details.endpoints[0].clone(), silent];
+    assert!(Recipient::resolve("shop", &halved).await.unwrap_err().to_string().contains("a name needs two"));
 
     let mut prompt = Command::new(env!("CARGO_BIN_EXE_localnet"));
     prompt.args(["client", "--signer", network.signers[0].url().as_str()]);
