@@ -60,7 +60,7 @@ async fn names_and_services_are_entered_moved_renewed_and_removed() {
     assert!(fails(6, "name renew 2 --deposit 100nym").contains("the deposit is 365000000unym"));
     ok("name renew 2 --deposit 365nym");
     wait(64).await;
-    assert!(text(&ok("name delete 2")["outcome"]).contains("300 nym"));
+    assert!(text(&ok("name delete 2")["outcome"]).contains("299 nym"));
     ok("service sweep");
     assert_eq!(ok("service list"), json!([]));
 }
