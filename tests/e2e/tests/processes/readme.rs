@@ -31,6 +31,7 @@ async fn the_walks_of_the_readme_run_as_they_are_printed() {
     let (folder, steps) = (tempfile::tempdir().unwrap(), steps());
     let (start, steps) = steps.split_first().unwrap();
     let (localnet, report) = start_localnet(&start.command, folder.path()).await;
+    assert_eq!(report["ok"], true, "{:?}", localnet.last_lines(20));
     let mut shell = shell(steps, report["endpoints"]["rpc"].as_str().unwrap(), folder.path());
     let ended = tokio::task::spawn_blocking(move || shell.status().unwrap()).await.unwrap();
     let screen = fs::read_to_string(folder.path().join("screen")).unwrap();
