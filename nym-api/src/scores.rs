@@ -27,7 +27,7 @@ use crate::directory::Directory;
 use crate::error::{ApiError, ApiResult};
 use crate::metrics::{self, Metrics};
 use crate::shutdown::Shutdown;
-use archive::{Archive, MOST_VERSIONS};
+use archive::Archive;
 use kept::Kept;
 pub(crate) use stress::StressTests;
 
@@ -111,18 +111,13 @@ impl Scoreboard {
         hashes: &[ReportHash],
         monitors: &Monitors,
     ) -> Result<Scores, MissingReport> {
-        let mut reports = Vec::<Arc<Report>>::new();
+        let mut reports = Vec::new();
         for hash in hashes {
             let report = match self.archive.report(*hash).filter(|report| monitors.check(report).is_ok()) {
                 Some(report) => report,
                 None => self.fetch(*hash, epoch, monitors).await.ok_or(MissingReport(*hash))?,
             };
-            // No window has more, and a list without end would fill the memory.
-            if reports.iter().filter(|other| other.monitor == report.monitor).count() >= MOST_VERSIONS * WINDOW as usize
-            {
-                return Err(MissingReport(*hash));
-            }
-            reports.push(report);
+            report.join(&mut reports).map_err(|_| MissingReport(*hash))?;
             tokio::task::yield_now().await;
         }
         Ok(Scores::compute(epoch, &reports))

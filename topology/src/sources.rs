@@ -43,9 +43,7 @@ impl Sources {
     /// # Errors
     /// [`TopologyError::NoSource`]; a contract's address that is none.
     pub fn of(details: &NymNetworkDetails) -> Result<Self, TopologyError> {
-        let listed = details.nym_api_urls.iter().flatten().map(|api| &api.url);
-        let nym_apis =
-            distinct(listed.chain(details.endpoints.iter().filter_map(|endpoint| endpoint.api_url.as_ref())));
+        let nym_apis = distinct(details.nym_apis());
         let endpoints = distinct(details.endpoints.iter().map(|endpoint| &endpoint.nyxd_url));
         let contract = details.contracts.mixnet_contract_address.as_ref().filter(|_| !endpoints.is_empty());
         let monitors = details.contracts.network_monitors_contract_address.as_deref();

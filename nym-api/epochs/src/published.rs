@@ -30,7 +30,6 @@ const LAG: u64 = 60;
 /// What a network publishes. The node of the chain is believed, and no nym-api is.
 #[derive(Debug)]
 pub struct Published {
-    chain: QueryClient,
     mixnet: Mixnet,
     dkg: Dkg,
     monitors: Monitors,
@@ -55,17 +54,15 @@ impl Published {
     /// When the network has no nodes or no quorum, or the chain does not answer.
     pub async fn find(network: &Network, chain: QueryClient) -> Result<Self, EpochError> {
         let mixnet = mixnet_of(network, Arc::new(chain.clone()))?;
-        let dkg = QuorumContracts::of(network, chain.clone())?.dkg;
-        let mut urls: BTreeSet<_> =
-            network.details.endpoints.iter().filter_map(|endpoint| endpoint.api_url.clone()).collect();
-        urls.extend(network.details.nym_api_urls.iter().flatten().map(|api| api.url.clone()));
+        let dkg = QuorumContracts::of(network, chain)?.dkg;
+        let mut urls: BTreeSet<_> = network.details.nym_apis().cloned().collect();
         if let Some(generation) = dkg.in_service().await? {
             let shares: Vec<_> = dkg.verification_keys(generation.epoch_id).try_collect().await?;
             urls.extend(shares.iter().filter_map(|share| Url::parse(&share.announce_address).ok()));
         }
         let http = http_client(PATIENCE)?;
         let apis = urls.into_iter().map(|url| NymApiClient::over(http.clone(), url)).collect();
-        Ok(Self { monitors: Monitors::read(&dkg, mixnet.address().as_ref()).await?, chain, mixnet, dkg, apis })
+        Ok(Self { monitors: Monitors::read(&dkg, mixnet.address().as_ref()).await?, mixnet, dkg, apis })
     }
 
     /// Checks the end of an epoch.
@@ -74,7 +71,7 @@ impl Published {
     /// When the chain does not answer, or has no record of it.
     pub async fn audit(&self, epoch: EpochId) -> Result<Audit, EpochError> {
         let transition = self.transition(epoch).await?;
-        audit(&transition, &self.mixnet, &self.chain, self, None).await
+        audit(&transition, &self.mixnet, self.dkg.ledger(), self, None).await
     }
 
     /// How a node's score comes about: now, or as it was paid for an epoch that is over.
@@ -97,7 +94,7 @@ impl Published {
         if epoch >= current {
             return Err(EpochError::NotOver { epoch, current });
         }
-        Transition::read(&self.chain, self.mixnet.address(), epoch).await
+        Transition::read(self.dkg.ledger(), self.mixnet.address(), epoch).await
     }
 
     async fn explain_paid(&self, node_id: NodeId, epoch: EpochId) -> Result<Explained, EpochError> {
@@ -118,14 +115,19 @@ impl Published {
     /// By the reports of all APIs together, so that none can withhold one. Each answers for its own arithmetic.
     async fn explain_listed(&self, node_id: NodeId, epoch: EpochId) -> Result<Explained, EpochError> {
         let (mut reports, mut differences, mut failures) = (BTreeMap::new(), Vec::new(), Vec::new());
+        let mut scores = Scores::default();
         let answers = join_all(self.apis.iter().map(|api| api.score(node_id))).await;
         for (api, said) in self.apis.iter().zip(answers) {
             let compare = async {
                 let said = said?;
                 let new: Vec<_> = said.reports.iter().filter(|hash| !reports.contains_key(*hash)).copied().collect();
                 reports.extend(api.reports(&new, &self.monitors).await?.into_iter().map(|new| (new.hash(), new)));
-                let used: Vec<_> = said.reports.iter().map(|hash| reports[hash].clone()).collect();
-                let (listed, due) = (said.listed, Scores::compute(said.epoch, &used).listing(node_id));
+                // Honest APIs mostly have the same reports.
+                if (scores.epoch(), scores.reports()) != (said.epoch, &said.reports) {
+                    let used: Vec<_> = said.reports.iter().map(|hash| reports[hash].clone()).collect();
+                    scores = Scores::compute(said.epoch, &used);
+                }
+                let (listed, due) = (said.listed, scores.listing(node_id));
                 differences.extend(
                     (listed != due).then(|| format!("{} says {listed}, and its reports give {due}", api.base())),
                 );

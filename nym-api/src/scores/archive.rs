@@ -12,8 +12,6 @@ use parking_lot::{Mutex, RwLock};
 
 /// Epochs for which reports are kept: 30 days of one hour each.
 const KEPT: u32 = 720;
-/// Reports of one monitor and epoch. Two prove a contradiction; more would only fill the disk.
-pub(super) const MOST_VERSIONS: usize = 2;
 
 #[derive(Debug)]
 pub(super) struct Archive {
@@ -44,7 +42,7 @@ impl Archive {
     pub(super) fn wants(&self, new: &ReportEntry) -> bool {
         let held = self.held.read();
         let versions = held.values().filter(|held| (held.entry.epoch, held.entry.monitor) == (new.epoch, new.monitor));
-        !held.contains_key(&new.hash) && versions.count() < MOST_VERSIONS
+        !held.contains_key(&new.hash) && versions.count() < Report::MOST_VERSIONS
     }
 
     /// Writes a report that it wants.

@@ -90,6 +90,12 @@ impl NymNetworkDetails {
         }
     }
 
+    /// The nym-apis that it names, in their list or beside an endpoint of the chain. One may come twice.
+    pub fn nym_apis(&self) -> impl Iterator<Item = &Url> {
+        let listed = self.nym_api_urls.iter().flatten().map(|api| &api.url);
+        listed.chain(self.endpoints.iter().filter_map(|endpoint| endpoint.api_url.as_ref()))
+    }
+
     /// The same without a name.
     pub fn new_empty() -> Self {
         Self::new("")

@@ -78,10 +78,16 @@ impl NymApiClient {
     /// Several of them, each once.
     ///
     /// # Errors
-    /// As [`Self::report`].
+    /// As [`Self::report`], also for more reports of one monitor than a window holds.
     pub async fn reports(&self, hashes: &[ReportHash], monitors: &Monitors) -> Result<Vec<Arc<Report>>, ClientError> {
         let hashes: std::collections::BTreeSet<_> = hashes.iter().copied().collect();
-        stream::iter(hashes).map(|hash| self.report(hash, monitors)).buffered(AT_ONCE).try_collect().await
+        let mut fetched = stream::iter(hashes).map(|hash| self.report(hash, monitors)).buffered(AT_ONCE);
+        let mut reports = Vec::new();
+        while let Some(report) = fetched.try_next().await? {
+            let joined = report.join(&mut reports);
+            joined.map_err(|flood| ClientError::Decode { url: self.base().to_string(), reason: flood.to_string() })?;
+        }
+        Ok(reports)
     }
 
     /// Announces that a node will be away.

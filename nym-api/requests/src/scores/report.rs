@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::ops::Deref;
+use std::sync::Arc;
 use std::{fmt, str::FromStr};
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::{Confidence, Measurement};
+use super::{Confidence, Measurement, WINDOW};
 use crate::SignedMessage;
 use crate::quorum::{KeyGeneration, key_of_base58};
 
@@ -73,11 +74,15 @@ pub enum ReportError {
     Network,
     #[error("its signer {0} is no member of the quorum")]
     Stranger(MonitorId),
+    #[error("no window holds so many reports of {0}")]
+    Flood(MonitorId),
 }
 
 impl Report {
     /// Bytes of a file at most: enough for 10,000 nodes.
     pub const LONGEST: usize = 2 << 20;
+    /// Reports of one monitor and epoch that are kept. Two prove a contradiction; more would only fill the disk.
+    pub const MOST_VERSIONS: usize = 2;
 
     /// Signs a body with the key of the monitor that it names.
     ///
@@ -117,6 +122,21 @@ impl Report {
     /// How an index names it.
     pub fn entry(&self) -> ReportEntry {
         ReportEntry { epoch: self.epoch, monitor: self.monitor, hash: self.hash }
+    }
+
+    /// Adds it to the reports that somebody claims to have used. A monitor can sign any number, so whoever follows such a list
+    /// gathers them here.
+    ///
+    /// # Errors
+    /// [`ReportError::Flood`].
+    pub fn join(self: Arc<Self>, gathered: &mut Vec<Arc<Self>>) -> Result<(), ReportError> {
+        if gathered.iter().filter(|other| other.monitor == self.monitor).count()
+            >= Self::MOST_VERSIONS * WINDOW as usize
+        {
+            return Err(ReportError::Flood(self.monitor));
+        }
+        gathered.push(self);
+        Ok(())
     }
 
     /// What it says of a node.

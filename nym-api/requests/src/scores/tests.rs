@@ -196,3 +196,11 @@ fn maintenance_is_short_seldom_and_bears_clocks_a_minute_apart() {
     assert_eq!(renamed.grant(granted, 6 * day), Err(MaintenanceError::TooOften));
     at(7 * day + 60, 1).grant(granted, 7 * day + 60).unwrap();
 }
+
+#[test]
+fn a_monitor_that_signs_without_end_fills_nobodys_memory() {
+    let mut gathered = Vec::new();
+    let flooded = (0..1000).try_for_each(|epoch| signed(1, body(1, epoch, &[])).join(&mut gathered));
+    assert_eq!((flooded, gathered.len()), (Err(ReportError::Flood(id(1))), 48));
+    assert_eq!(signed(2, body(2, 0, &[])).join(&mut gathered), Ok(()));
+}
