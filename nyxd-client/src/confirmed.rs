@@ -22,7 +22,7 @@ const LOOK: Duration = Duration::from_millis(500);
 pub struct Confirmed {
     first: Arc<dyn Ledger>,
     second: Arc<dyn Ledger>,
-    notice: Box<dyn Fn(&str) + Send + Sync>,
+    notice: Arc<dyn Fn(&str) + Send + Sync>,
     patience: Duration,
 }
 
@@ -35,7 +35,7 @@ impl fmt::Debug for Confirmed {
 impl Confirmed {
     /// `notice` hears of every question about which the nodes go on to disagree.
     pub fn new(first: Arc<dyn Ledger>, second: Arc<dyn Ledger>, notice: impl Fn(&str) + Send + Sync + 'static) -> Self {
-        Self { first, second, notice: Box::new(notice), patience: PATIENCE }
+        Self { first, second, notice: Arc::new(notice), patience: PATIENCE }
     }
 
     /// Gives nodes that differ this long to agree, instead of 15 seconds.
@@ -88,6 +88,11 @@ impl Ledger for Confirmed {
 
     fn mix_denom(&self) -> &str {
         self.first.mix_denom()
+    }
+
+    fn pinned(&self, height: u64) -> Option<Arc<dyn Ledger>> {
+        let (first, second) = (self.first.pinned(height)?, self.second.pinned(height)?);
+        Some(Arc::new(Self { first, second, notice: self.notice.clone(), patience: self.patience }))
     }
 
     async fn chain_id(&self) -> Result<String, ClientError> {

@@ -72,6 +72,11 @@ pub trait Ledger: fmt::Debug + Send + Sync {
     /// Base unit of fees and of stake on nodes.
     fn mix_denom(&self) -> &str;
 
+    /// The chain as it was after a block, for reading: all its answers belong together. `None` for a ledger without a past.
+    fn pinned(&self, _height: u64) -> Option<Arc<dyn Ledger>> {
+        None
+    }
+
     /// The chain's id, which is part of what is signed for it.
     async fn chain_id(&self) -> Result<String, ClientError>;
 
@@ -104,6 +109,10 @@ impl<L: Ledger + ?Sized> Ledger for Arc<L> {
 
     fn mix_denom(&self) -> &str {
         (**self).mix_denom()
+    }
+
+    fn pinned(&self, height: u64) -> Option<Arc<dyn Ledger>> {
+        (**self).pinned(height)
     }
 
     async fn chain_id(&self) -> Result<String, ClientError> {

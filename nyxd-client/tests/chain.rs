@@ -157,15 +157,9 @@ async fn a_program_that_never_pauses_does_not_lock_the_others_out() {
         .collect();
     let other = client(&chain, 0);
     let large: Vec<_> = (0..50).map(|_| bank_send(other.address(), &bob, &unym(2))).collect();
-    // It is a race, of which a busy machine loses one now and then. Who is locked out loses all.
-    let mut won = 0;
     for _ in 0..20 {
-        match other.execute_messages(large.clone(), "fifty at once").await {
-            Ok(_) => won += 1,
-            Err(error) => assert!(matches!(error, ClientError::SequenceContended { .. }), "{error}"),
-        }
+        other.execute_messages(large.clone(), "fifty at once").await.unwrap();
     }
-    assert!(won >= 10, "{won} of 20");
     for task in busy {
         assert!(!task.is_finished());
         task.abort();

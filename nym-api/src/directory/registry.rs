@@ -33,12 +33,19 @@ pub(crate) struct Registry {
 }
 
 impl Registry {
-    /// Reads everything; `None` if an epoch began meanwhile.
-    ///
-    /// A ledger answers for its latest block only, and a list takes several questions. Roles change in the very transaction
-    /// that begins an epoch, so the same epoch before and after is as good as one height. A node that is bonded while it is
-    /// read may be in the list or not.
+    /// Reads everything at one height. A node may not have that state yet, or no more: then its latest is read.
     pub(crate) async fn read(mixnet: &Mixnet<Arc<dyn Ledger>>) -> Result<Option<Self>, ClientError> {
+        let ledger = mixnet.ledger();
+        if let Some(pinned) = ledger.pinned(ledger.latest_block().await?.height)
+            && let Ok(registry) = Self::read_epoch(&Mixnet::new(pinned, mixnet.address().clone())).await
+        {
+            return Ok(registry);
+        }
+        Self::read_epoch(mixnet).await
+    }
+
+    /// `None` if an epoch began meanwhile. Roles change in the very transaction that begins one, so they are never mixed.
+    async fn read_epoch(mixnet: &Mixnet<Arc<dyn Ledger>>) -> Result<Option<Self>, ClientError> {
         let interval = mixnet.current_interval().await?.interval;
         let set = mixnet.rewarded_set().await?;
         let registry = Self {

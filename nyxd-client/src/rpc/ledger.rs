@@ -1,5 +1,7 @@
 //! The contracts of a chain over its RPC.
 
+use std::sync::Arc;
+
 use async_trait::async_trait;
 use cosmrs::{
     AccountId,
@@ -25,6 +27,10 @@ impl Ledger for QueryClient {
 
     fn mix_denom(&self) -> &str {
         self.mix_denom()
+    }
+
+    fn pinned(&self, height: u64) -> Option<Arc<dyn Ledger>> {
+        Some(Arc::new(self.at(height).ok()?))
     }
 
     async fn chain_id(&self) -> Result<String, ClientError> {
@@ -65,6 +71,10 @@ impl Ledger for SigningClient {
 
     fn mix_denom(&self) -> &str {
         self.queries().mix_denom()
+    }
+
+    fn pinned(&self, height: u64) -> Option<Arc<dyn Ledger>> {
+        self.queries().pinned(height)
     }
 
     async fn chain_id(&self) -> Result<String, ClientError> {

@@ -27,8 +27,9 @@ use super::{
 use crate::{ChainFailure, ClientError, Signer, Stage, Terms};
 
 const SIMULATE: &str = "/cosmos.tx.v1beta1.Service/Simulate";
-/// How often a transaction is numbered anew before another user of the account is blamed.
-const ATTEMPTS: u32 = 32;
+/// How often a transaction is numbered anew before another user of the account is blamed. Each attempt is a race of one
+/// round trip that costs nothing, and on a busy machine a long transaction loses dozens in a row.
+const ATTEMPTS: u32 = 512;
 
 /// The gas limit of a transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -201,7 +202,12 @@ impl SigningClient {
 
     /// Uploads a code and returns its id.
     pub async fn upload(&self, wasm: &[u8], memo: &str) -> Result<(u64, Transaction), ClientError> {
-        let sent = self.execute_messages(vec![messages::store_code(self.address(), wasm)?], memo).await?;
+        self.upload_with_gas(wasm, memo, Gas::Simulated).await
+    }
+
+    /// The same. With a limit there is no dry run, for which the node compiles the code once more.
+    pub async fn upload_with_gas(&self, wasm: &[u8], memo: &str, gas: Gas) -> Result<(u64, Transaction), ClientError> {
+        let sent = self.submit(vec![messages::store_code(self.address(), wasm)?], memo, gas).await?.included().await?;
         Ok((sent.message_answer::<MsgStoreCodeResponse>(0).map_err(|error| sent.doubted(&error))?.code_id, sent))
     }
 
