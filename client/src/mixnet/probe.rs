@@ -13,6 +13,7 @@ use crate::{DebugConfig, Error, Result};
 use futures::{SinkExt, StreamExt};
 use nym_packets::{
     ForwardForm, ForwardRequest, FragmentId, Hop, KeyRotation, OutgoingPacket, PacketSize, PublicKey, Recipient, SetId,
+    SphinxKey,
 };
 use rand::rngs::OsRng;
 use rand::{RngCore, SeedableRng};
@@ -52,6 +53,8 @@ pub struct Session<'p> {
     /// The numbers of packets that are not back, by their content, which nobody else can guess.
     awaited: HashMap<Vec<u8>, usize>,
     made: usize,
+    /// Making a key ready costs as much as using it.
+    keys: HashMap<[u8; 32], SphinxKey>,
 }
 
 impl Tickets {
@@ -108,7 +111,7 @@ impl Probe {
 
 impl<'p> Session<'p> {
     fn new(format: &'p Sphinx, connection: Connection) -> Self {
-        Self { format, connection, awaited: HashMap::new(), made: 0 }
+        Self { format, connection, awaited: HashMap::new(), made: 0, keys: HashMap::new() }
     }
 
     /// The next packet; they are numbered from 0. Both routes end at the probe's gateway.
@@ -119,7 +122,7 @@ impl<'p> Session<'p> {
         let (rng, average) = (&mut ChaCha20Rng::from_entropy(), DebugConfig::default().traffic.average_packet_delay);
         let mut hop = |&(address, key): &Waypoint| Hop {
             address: address.into(),
-            key: PublicKey::from_bytes(key).into(),
+            key: self.keys.entry(key).or_insert_with(|| PublicKey::from_bytes(key).into()).clone(),
             delay: exponential(average, rng),
         };
         let [route, ack_route] = [route, ack_route].map(|route| route.iter().map(&mut hop).collect::<Vec<_>>());

@@ -26,7 +26,7 @@ impl SphinxKey {
 impl From<PublicKey> for SphinxKey {
     fn from(key: PublicKey) -> Self {
         let on_curve = MontgomeryPoint(key.to_bytes()).to_edwards(0);
-        let times_eight = on_curve.map(|point| Point::new(point.mul_by_cofactor().to_montgomery().to_bytes()));
+        let times_eight = on_curve.map(|point| Point::of_edwards(point.mul_by_cofactor()));
         Self { key, point: Point::new(key.to_bytes()), times_eight }
     }
 }

@@ -38,6 +38,11 @@ impl Point {
         Self { u, edwards: OnceLock::new() }
     }
 
+    /// A point whose Edwards form is known, also to all its clones: finding it takes an inversion and a square root.
+    pub(crate) fn of_edwards(point: EdwardsPoint) -> Self {
+        Self { u: point.to_montgomery().to_bytes(), edwards: OnceLock::from(Some(point)) }
+    }
+
     /// Nothing for points of the twist.
     #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "without AVX2 the ladder is faster"))]
     fn edwards(&self) -> Option<&EdwardsPoint> {
