@@ -23,6 +23,13 @@ pub struct LinkKey {
     pub key: PublicKey,
 }
 
+impl LinkKey {
+    /// From the version number and the key in a node's description.
+    pub fn announced(version: u8, key: [u8; 32]) -> Self {
+        Self { version: NoiseVersion::announced(version), key: PublicKey::from_bytes(key) }
+    }
+}
+
 /// Opens a link to the node that announces `peer`, on a fresh connection.
 ///
 /// # Errors

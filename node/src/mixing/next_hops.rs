@@ -4,7 +4,7 @@
 use super::loops::Ring;
 use nym_api_requests::directory::NoiseKey;
 use nym_node_links::LinkKey;
-use nym_packets::{NoiseVersion, PublicKey};
+use nym_packets::PublicKey;
 use nym_topology::Node;
 use parking_lot::RwLock;
 use std::collections::{HashMap, HashSet};
@@ -127,7 +127,7 @@ impl Listed {
 }
 
 fn link_key(key: NoiseKey) -> LinkKey {
-    LinkKey { version: NoiseVersion::announced(key.supported_version), key: PublicKey::from_bytes(key.x25519_pubkey) }
+    LinkKey::announced(key.supported_version, key.x25519_pubkey)
 }
 
 fn canonical(address: SocketAddr) -> SocketAddr {
@@ -147,6 +147,7 @@ mod tests {
 
     use super::*;
     use nym_api_requests::directory::{NodeRole, SemiSkimmedNode, SkimmedNode, SupportedRoles};
+    use nym_packets::NoiseVersion;
 
     fn node(ip: &str, noise_key: Option<u8>) -> Node {
         let basic = SkimmedNode {

@@ -30,10 +30,15 @@ impl Process {
     pub async fn start_as(folder: &Path, mode: &'static str) -> Self {
         // At a loopback address of its own nobody takes its ports while it restarts.
         let ip = Ipv4Addr::new(127, rand::random::<u8>().clamp(1, 254), rand::random(), rand::random());
-        Self::start_at(&ip.to_string(), folder, mode).await
+        Self::start_at(&ip.to_string(), folder, mode, 0).await
     }
 
-    async fn start_at(ip: &str, folder: &Path, mode: &'static str) -> Self {
+    async fn start_at(ip: &str, folder: &Path, mode: &'static str, clock_ahead: i64) -> Self {
+        let wrong_clock = [
+            ("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1"),
+            ("FAKETIME", &format!("{clock_ahead:+}")),
+            ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
+        ];
         let ports = [("mixnet", 21789), ("http", 28080), ("entry", 29000)];
         let mut child = Command::new("sh")
             // A write beyond the limit of `set_disk_full` shall fail, and not end the process.
@@ -44,6 +49,7 @@ impl Process {
             .arg(folder)
             .env("NOTIFY_SOCKET", folder.join("systemd"))
             .env("RUST_LOG", "info")
+            .envs(wrong_clock.into_iter().filter(|_| clock_ahead != 0))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
@@ -73,11 +79,16 @@ impl Process {
 
     /// Ends it with a signal and starts it again where it was.
     pub async fn restart(&mut self, signal: Signal) {
+        self.restart_with_clock(signal, 0).await;
+    }
+
+    /// The same, with a clock that is so many seconds ahead. Needs the package `faketime`.
+    pub async fn restart_with_clock(&mut self, signal: Signal, ahead: i64) {
         // Waiting would close it, which also ends the node.
         let _stdin = self.child.stdin.take();
         kill(Pid::from_raw(self.id().cast_signed()), signal).unwrap();
         assert_eq!(self.child.wait().await.unwrap().success(), signal == Signal::SIGTERM);
-        *self = Self::start_at(&self.http_address.ip().to_string(), &self.folder, self.mode).await;
+        *self = Self::start_at(&self.http_address.ip().to_string(), &self.folder, self.mode, ahead).await;
     }
 
     /// Has the system refuse all its writes to files, or take them again. Unlike a small file system this needs no privileges.

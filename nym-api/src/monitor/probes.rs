@@ -7,7 +7,6 @@ use std::time::Duration;
 use nym_api_requests::scores::Fault;
 use nym_node_links::LinkKey;
 use nym_node_requests::{SignedDescription, USUAL_MIX_PORT};
-use nym_packets::{NoiseVersion, PublicKey};
 use nym_sdk::mixnet::NodeIdentity;
 use nym_sdk::mixnet::probe::{Probe, Session, Tickets, Waypoint};
 use nym_topology::packet_key;
@@ -50,10 +49,9 @@ impl Target {
             node_id,
             identity: NodeIdentity::from_bytes(&keys.ed25519_identity).map_err(|_| Fault::Identity)?,
             waypoint: (SocketAddr::new(ip, mix_port), packet_key(keys, rotation).ok_or(Fault::PacketKey)?),
-            link_key: keys.x25519_versioned_noise.map(|key| LinkKey {
-                version: NoiseVersion::announced(key.supported_version),
-                key: PublicKey::from_bytes(key.x25519_pubkey),
-            }),
+            link_key: keys
+                .x25519_versioned_noise
+                .map(|key| LinkKey::announced(key.supported_version, key.x25519_pubkey)),
             websocket: SocketAddr::new(ip, said.websockets.ws_port),
         })
     }

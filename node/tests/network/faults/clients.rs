@@ -4,6 +4,7 @@ use super::{GATEWAY, Mixnet, Traffic, in_time, until};
 use crate::client::{Client, Socket};
 use crate::round_trip;
 use futures::StreamExt;
+use nix::sys::signal::Signal;
 use nym_node::{DropReason, unix_time};
 use nym_node_requests::GatewayMessage;
 use nym_packets::{AckKey, Acknowledged, Frame, FrameVersion, HeaderPlan, KeyRotation, PacketSize, ReplyBlock};
@@ -101,6 +102,23 @@ async fn a_client_whose_clock_is_ten_minutes_off_is_told_to_set_it() {
         assert!(message.contains("s away from the gateway's time: set the clock"), "{message}");
     }
     // The request from the future does not lock it out.
+    in_time(round_trip(client)).await;
+}
+
+#[tokio::test]
+async fn mixes_whose_clocks_are_ten_minutes_off_go_on_and_such_a_gateway_says_why_it_refuses() {
+    let mut mixnet = Mixnet::start(3, 1).await;
+    mixnet.nodes[0].restart_with_clock(Signal::SIGKILL, 600).await;
+    mixnet.nodes[1].restart_with_clock(Signal::SIGKILL, -600).await;
+    in_time(round_trip(Client::register(&mixnet.directory.nodes).await)).await;
+
+    mixnet.nodes[GATEWAY].restart_with_clock(Signal::SIGKILL, 600).await;
+    let client = Client::register(&mixnet.directory.nodes).await;
+    let (_, answer) = client.authenticate(unix_time()).await;
+    let GatewayMessage::Error { message } = answer else { panic!("is faketime installed? {answer:?}") };
+    assert!(message.contains("s away from the gateway's time"), "{message}");
+    // Once it is set right, nothing of the wrong time stays.
+    mixnet.nodes[GATEWAY].restart(Signal::SIGTERM).await;
     in_time(round_trip(client)).await;
 }
 

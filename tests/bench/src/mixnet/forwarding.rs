@@ -9,8 +9,8 @@ use anyhow::{Context, Result, ensure};
 use nym_api_requests::directory::{NoiseKey, SemiSkimmedNode};
 use nym_node_links::{LinkKey, Sealer, answer, dial};
 use nym_packets::{
-    Destination, Frame, FrameVersion, HeaderPlan, Hop, KeyRotation, NoiseVersion, PacketSecrets, PacketSize, Processed,
-    PublicKey, ReplyBlock, SecretKey, Version,
+    Destination, Frame, FrameVersion, HeaderPlan, Hop, KeyRotation, PacketSecrets, PacketSize, Processed, PublicKey,
+    ReplyBlock, SecretKey, Version,
 };
 use rand::{Rng, rngs::OsRng};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -114,8 +114,7 @@ impl Ends {
 
         let mut stream = TcpStream::connect(node.addresses.mixnet).await?;
         stream.set_nodelay(true)?;
-        let version = NoiseVersion::announced(noise_key.supported_version);
-        let peer = LinkKey { version, key: PublicKey::from_bytes(noise_key.x25519_pubkey) };
+        let peer = LinkKey::announced(noise_key.supported_version, noise_key.x25519_pubkey);
         let sealer = dial(&mut stream, &own, &peer).await?;
         let (sender, received) = mpsc::unbounded_channel();
         tokio::spawn(receive(listener, own.clone(), sender));
