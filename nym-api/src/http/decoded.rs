@@ -1,5 +1,7 @@
 //! Bodies of requests, decoded where it keeps nobody waiting.
 
+use std::sync::Arc;
+
 use axum::Json;
 use axum::extract::{FromRef, FromRequest, Request};
 use axum::response::{IntoResponse, Response};
@@ -39,8 +41,8 @@ where
     }
 }
 
-impl FromRef<Roles> for Workers {
-    fn from_ref(roles: &Roles) -> Self {
+impl FromRef<Arc<Roles>> for Workers {
+    fn from_ref(roles: &Arc<Roles>) -> Self {
         roles.workers.clone()
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
@@ -41,61 +42,61 @@ pub(super) struct AddressesResponse {
 
 /// The interval and its current epoch.
 #[utoipa::path(get, path = "/current", tag = "epochs", params(OutputQuery), responses((status = 200, body = Value), Refusal))]
-pub(super) async fn epoch(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+pub(super) async fn epoch(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.interval))
 }
 
 /// Parameters of rewarding.
 #[utoipa::path(get, path = "/reward_params", tag = "epochs", params(OutputQuery),
     responses((status = 200, body = Value), Refusal))]
-pub(super) async fn reward_params(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+pub(super) async fn reward_params(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.rewarding_params))
 }
 
 /// Which packet keys are in use.
 #[utoipa::path(get, path = "/key-rotation-info", tag = "epochs", params(OutputQuery),
     responses((status = 200, body = KeyRotationInfo), Refusal))]
-pub(super) async fn key_rotation_info(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+pub(super) async fn key_rotation_info(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.key_rotation))
 }
 
 /// Name, chain, endpoints and contracts.
 #[utoipa::path(get, path = "/details", tag = "network", params(OutputQuery),
     responses((status = 200, body = Value), Refusal))]
-pub(super) async fn network_details(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+pub(super) async fn network_details(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(roles.directory.details()?))
 }
 
 /// Every bonded node with its stake, as the contract has it.
 #[utoipa::path(get, path = "/bonded", tag = "nodes", params(OutputQuery), responses((status = 200, body = Value), Refusal))]
-pub(super) async fn bonded(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+pub(super) async fn bonded(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.bonded))
 }
 
 /// What nodes say of themselves.
 #[utoipa::path(get, path = "/described", tag = "nodes", params(OutputQuery),
     responses((status = 200, body = Paged<DescribedNode>), Refusal))]
-pub(super) async fn described(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+pub(super) async fn described(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.described))
 }
 
 /// What nodes have signed of themselves, for those who know from the chain whose word counts.
 #[utoipa::path(get, path = "/announced", tag = "nodes", params(OutputQuery),
     responses((status = 200, body = Paged<AnnouncedNode>), Refusal))]
-pub(super) async fn announced(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+pub(super) async fn announced(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.announced))
 }
 
 /// The same without what was added since.
 #[utoipa::path(get, path = "/described", tag = "nodes", params(OutputQuery), responses((status = 200, body = Value), Refusal))]
-pub(super) async fn described_v1(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+pub(super) async fn described_v1(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.described_v1))
 }
 
 /// The nodes that have a role in this epoch.
 #[utoipa::path(get, path = "/rewarded-set", tag = "nodes", params(OutputQuery),
     responses((status = 200, body = RewardedSet), Refusal))]
-pub(super) async fn rewarded_set(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+pub(super) async fn rewarded_set(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.rewarded_set))
 }
 
@@ -103,7 +104,7 @@ pub(super) async fn rewarded_set(State(roles): State<Roles>, wanted: Wanted) -> 
 #[utoipa::path(get, path = "/annotation/{node_id}", tag = "nodes", params(("node_id" = u32, Path), OutputQuery),
     responses((status = 200, body = AnnotationResponse), Refusal))]
 pub(super) async fn annotation(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(node_id): Path<u32>,
     Query(query): Query<OutputQuery>,
 ) -> ApiResult<Response> {
@@ -115,7 +116,7 @@ pub(super) async fn annotation(
 #[utoipa::path(get, path = "/annotation/{node_id}", tag = "nodes", params(("node_id" = u32, Path), OutputQuery),
     responses((status = 200, body = AnnotationResponseV2), Refusal))]
 pub(super) async fn annotation_v2(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(node_id): Path<u32>,
     wanted: Wanted,
 ) -> ApiResult<Response> {
@@ -128,7 +129,7 @@ pub(super) async fn annotation_v2(
 #[utoipa::path(get, path = "/stake-saturation/{node_id}", tag = "nodes", params(("node_id" = u32, Path), OutputQuery),
     responses((status = 200, body = StakeSaturation), Refusal))]
 pub(super) async fn stake_saturation(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(node_id): Path<u32>,
     wanted: Wanted,
 ) -> ApiResult<Response> {
@@ -139,7 +140,7 @@ pub(super) async fn stake_saturation(
 /// Keys for links between nodes.
 #[utoipa::path(get, path = "/noise", tag = "nodes", params(OutputQuery),
     responses((status = 200, body = Paged<NoiseDetails>), Refusal))]
-pub(super) async fn noise(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+pub(super) async fn noise(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.noise))
 }
 
@@ -147,7 +148,7 @@ pub(super) async fn noise(State(roles): State<Roles>, wanted: Wanted) -> ApiResu
 #[utoipa::path(get, path = "/performance/{node_id}", tag = "nodes", params(("node_id" = u32, Path), OutputQuery),
     responses((status = 200, body = PerformanceResponse), Refusal))]
 pub(super) async fn performance(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(node_id): Path<u32>,
     Query(query): Query<OutputQuery>,
 ) -> ApiResult<Response> {
@@ -160,7 +161,7 @@ pub(super) async fn performance(
 #[utoipa::path(post, path = "/refresh-described", tag = "nodes", request_body = RefreshRequest,
     responses((status = 200, body = Value), Refusal, BodyRefusal))]
 pub(super) async fn refresh_described(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Json(request): Json<RefreshRequest>,
 ) -> ApiResult<Json<()>> {
     roles.directory.refresh(&request).await.map(Json)
@@ -170,7 +171,7 @@ pub(super) async fn refresh_described(
 #[utoipa::path(post, path = "/check-ports", tag = "nodes", request_body = PortCheckRequest,
     responses((status = 200, body = Vec<CheckedPort>), Refusal, BodyRefusal))]
 pub(super) async fn check_ports(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Json(request): Json<PortCheckRequest>,
 ) -> ApiResult<Json<Vec<CheckedPort>>> {
     roles.directory.check_ports(&request).await.map(Json)
@@ -180,7 +181,7 @@ pub(super) async fn check_ports(
 #[utoipa::path(post, path = "/by-addresses", tag = "nodes", request_body = AddressesBody,
     responses((status = 200, body = AddressesResponse), Refusal, BodyRefusal))]
 pub(super) async fn by_addresses(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Json(AddressesBody { addresses }): Json<AddressesBody>,
 ) -> ApiResult<Json<AddressesResponse>> {
     if addresses.len() > MOST_ADDRESSES {

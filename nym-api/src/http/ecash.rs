@@ -1,6 +1,8 @@
 //! Handlers of `/v1/ecash`. What changes something runs as a task of its own, so that a caller who hangs up cannot stop
 //! it half-way.
 
+use std::sync::Arc;
+
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
@@ -103,7 +105,7 @@ pub(super) struct LeafQuery {
 #[utoipa::path(get, path = "/master-verification-key", tag = "ecash", params(EpochQuery),
     responses((status = 200, body = VerificationKeyResponse), Refusal))]
 pub(super) async fn master_verification_key(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<EpochQuery>,
 ) -> ApiResult<Response> {
     let key = roles.generation(query.epoch_id).await?.public.master().key().clone();
@@ -114,7 +116,7 @@ pub(super) async fn master_verification_key(
 #[utoipa::path(get, path = "/aggregated-expiration-date-signatures", tag = "ecash", params(DateQuery),
     responses((status = 200, body = ExpirationDateSignaturesResponse), Refusal))]
 pub(super) async fn aggregated_expiration_date_signatures(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<DateQuery>,
 ) -> ApiResult<Response> {
     let generation = roles.generation(query.epoch_id).await?;
@@ -131,7 +133,7 @@ pub(super) async fn aggregated_expiration_date_signatures(
 #[utoipa::path(get, path = "/aggregated-coin-indices-signatures", tag = "ecash", params(EpochQuery),
     responses((status = 200, body = CoinIndicesSignaturesResponse), Refusal))]
 pub(super) async fn aggregated_coin_indices_signatures(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<EpochQuery>,
 ) -> ApiResult<Response> {
     let generation = roles.generation(query.epoch_id).await?;
@@ -146,7 +148,7 @@ pub(super) async fn aggregated_coin_indices_signatures(
 #[utoipa::path(get, path = "/partial-expiration-date-signatures", tag = "ecash", params(DateQuery),
     responses((status = 200, body = ExpirationDateSignaturesResponse), Refusal))]
 pub(super) async fn partial_expiration_date_signatures(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<DateQuery>,
 ) -> ApiResult<Response> {
     let generation = roles.generation(query.epoch_id).await?;
@@ -163,7 +165,7 @@ pub(super) async fn partial_expiration_date_signatures(
 #[utoipa::path(get, path = "/partial-coin-indices-signatures", tag = "ecash", params(EpochQuery),
     responses((status = 200, body = CoinIndicesSignaturesResponse), Refusal))]
 pub(super) async fn partial_coin_indices_signatures(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<EpochQuery>,
 ) -> ApiResult<Response> {
     let generation = roles.generation(query.epoch_id).await?;
@@ -179,7 +181,7 @@ pub(super) async fn partial_coin_indices_signatures(
     request_body = BlindSignRequestBody,
     responses((status = 200, body = BlindedSignatureResponse), Refusal, BodyRefusal))]
 pub(super) async fn blind_sign(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<SigningQuery>,
     Decoded(body): Decoded<BlindSignRequestBody>,
 ) -> ApiResult<Response> {
@@ -195,7 +197,7 @@ pub(super) async fn blind_sign(
     request_body = VerifyEcashTicketBody,
     responses((status = 200, body = VerifyEcashTicketResponse), Refusal, BodyRefusal))]
 pub(super) async fn verify_ecash_ticket(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<OutputQuery>,
     Decoded(body): Decoded<VerifyEcashTicketBody>,
 ) -> ApiResult<Response> {
@@ -219,7 +221,7 @@ pub(super) async fn verify_ecash_ticket(
     request_body = PayeeStatement,
     responses((status = 200, body = PayeeStatement), Refusal, BodyRefusal))]
 pub(super) async fn payee_statement(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<OutputQuery>,
     Decoded(statement): Decoded<PayeeStatement>,
 ) -> ApiResult<Response> {
@@ -232,7 +234,7 @@ pub(super) async fn payee_statement(
     request_body = BatchRedeemTicketsBody,
     responses((status = 200, body = BatchRedeemTicketsResponse), Refusal, BodyRefusal))]
 pub(super) async fn batch_redeem_ecash_tickets(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<OutputQuery>,
     Decoded(body): Decoded<BatchRedeemTicketsBody>,
 ) -> ApiResult<Response> {
@@ -254,7 +256,7 @@ pub(super) async fn double_spending_filter_v1() -> ApiError {
 #[utoipa::path(get, path = "/issued-ticketbooks-count", tag = "ecash", params(PageQuery),
     responses((status = 200, body = IssuedTicketbooksCountResponse), Refusal))]
 pub(super) async fn issued_ticketbooks_count(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<PageQuery>,
 ) -> ApiResult<Response> {
     let per_page = query.per_page.unwrap_or(50).clamp(1, 100);
@@ -267,7 +269,7 @@ pub(super) async fn issued_ticketbooks_count(
     params(("expiration_date" = String, Path, format = Date), OutputQuery),
     responses((status = 200, body = IssuedTicketbooksForCountResponse), Refusal))]
 pub(super) async fn issued_ticketbooks_for_count(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(date): Path<String>,
     Query(query): Query<OutputQuery>,
 ) -> ApiResult<Response> {
@@ -279,7 +281,7 @@ pub(super) async fn issued_ticketbooks_for_count(
     params(("issuance_date" = String, Path, format = Date), OutputQuery),
     responses((status = 200, body = IssuedTicketbooksOnCountResponse), Refusal))]
 pub(super) async fn issued_ticketbooks_on_count(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(date): Path<String>,
     Query(query): Query<OutputQuery>,
 ) -> ApiResult<Response> {
@@ -291,7 +293,7 @@ pub(super) async fn issued_ticketbooks_on_count(
     params(("expiration_date" = String, Path, format = Date), LeafQuery),
     responses((status = 200, body = SignedMessage<IssuedTicketbooksForResponseBody>), Refusal))]
 pub(super) async fn issued_ticketbooks_for(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(date): Path<String>,
     Query(query): Query<LeafQuery>,
 ) -> ApiResult<Response> {
@@ -305,7 +307,7 @@ pub(super) async fn issued_ticketbooks_for(
     responses((status = 200, body = SignedMessage<IssuedTicketbooksChallengeCommitmentResponseBody>), Refusal,
         BodyRefusal))]
 pub(super) async fn issued_ticketbooks_challenge_commitment(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<OutputQuery>,
     Decoded(request): Decoded<SignedMessage<IssuedTicketbooksRequestBody>>,
 ) -> ApiResult<Response> {
@@ -317,7 +319,7 @@ pub(super) async fn issued_ticketbooks_challenge_commitment(
     request_body = SignedMessage<IssuedTicketbooksRequestBody>,
     responses((status = 200, body = SignedMessage<IssuedTicketbooksDataResponseBody>), Refusal, BodyRefusal))]
 pub(super) async fn issued_ticketbooks_data(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<OutputQuery>,
     Decoded(request): Decoded<SignedMessage<IssuedTicketbooksRequestBody>>,
 ) -> ApiResult<Response> {
@@ -327,14 +329,17 @@ pub(super) async fn issued_ticketbooks_data(
 /// Whether this API signs.
 #[utoipa::path(get, path = "/signer-status", tag = "ecash", params(OutputQuery),
     responses((status = 200, body = SignedMessage<SignerStatusBody>), Refusal))]
-pub(super) async fn signer_status(State(roles): State<Roles>, Query(query): Query<OutputQuery>) -> ApiResult<Response> {
+pub(super) async fn signer_status(
+    State(roles): State<Arc<Roles>>,
+    Query(query): Query<OutputQuery>,
+) -> ApiResult<Response> {
     Ok(query.output.unwrap_or_default().write(&roles.issuance.signer_status().await?))
 }
 
 /// Shards of spent tickets that can be read here.
 #[utoipa::path(get, path = "/spent-tickets", tag = "spent tickets", params(OutputQuery),
     responses((status = 200, body = SpentTicketsStatus), Refusal))]
-pub(super) async fn spent_tickets(State(roles): State<Roles>, Query(query): Query<OutputQuery>) -> Response {
+pub(super) async fn spent_tickets(State(roles): State<Arc<Roles>>, Query(query): Query<OutputQuery>) -> Response {
     query.output.unwrap_or_default().write(&roles.spent_tickets.status())
 }
 
@@ -343,7 +348,7 @@ pub(super) async fn spent_tickets(State(roles): State<Roles>, Query(query): Quer
     params(("spend_date" = String, Path, format = Date), FromQuery),
     responses((status = 200, body = Vec<u8>, content_type = "application/octet-stream"), Refusal))]
 pub(super) async fn spent_tickets_shard(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(date): Path<String>,
     Query(query): Query<FromQuery>,
 ) -> ApiResult<Response> {
@@ -355,7 +360,7 @@ pub(super) async fn spent_tickets_shard(
     params(("spend_date" = String, Path, format = Date), FromQuery),
     responses((status = 200, body = Vec<u8>, content_type = "application/octet-stream"), Refusal))]
 pub(super) async fn spent_tickets_aggregate(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(date): Path<String>,
     Query(query): Query<FromQuery>,
 ) -> ApiResult<Response> {

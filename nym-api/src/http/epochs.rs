@@ -1,5 +1,7 @@
 //! Handlers of `/v1/epochs`: how epochs were turned (`docs/protocol/epochs.md` §7).
 
+use std::sync::Arc;
+
 use axum::extract::{Path, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
@@ -14,23 +16,26 @@ use crate::validator_rewarder::Journal;
 /// Who has turned an epoch, what each node was paid, and what this member found when it recomputed that.
 #[utoipa::path(get, path = "/{epoch}/audit", tag = "epochs", operation_id = "epoch_audit", params(("epoch" = u32, Path)),
     responses((status = 200, body = Audit), (status = 404, description = "It has none.", body = String), Refusal))]
-pub(super) async fn audit(State(roles): State<Roles>, Path(epoch): Path<u32>) -> ApiResult<Response> {
+pub(super) async fn audit(State(roles): State<Arc<Roles>>, Path(epoch): Path<u32>) -> ApiResult<Response> {
     file(move || roles.epochs.audit_bytes(epoch)).await
 }
 
 /// What a rewarder went by. The hash stands on the chain, and in the epoch's audit.
 #[utoipa::path(get, path = "/{epoch}/sheets/{hash}", tag = "epochs", params(("epoch" = u32, Path), ("hash" = String, Path)),
     responses((status = 200, body = Sheet), (status = 404, description = "It has none.", body = String), Refusal))]
-pub(super) async fn sheet(State(roles): State<Roles>, Path((epoch, hash)): Path<(u32, String)>) -> ApiResult<Response> {
+pub(super) async fn sheet(
+    State(roles): State<Arc<Roles>>,
+    Path((epoch, hash)): Path<(u32, String)>,
+) -> ApiResult<Response> {
     file(move || roles.epochs.sheet_bytes(epoch, &hash)).await
 }
 
 /// What this API owes to validators and signers, and has paid them in the last 30 days.
 #[utoipa::path(get, path = "/v1/validator-rewards", tag = "epochs",
     responses((status = 200, body = Journal), (status = 404, description = "It pays nobody.", body = String), Refusal))]
-pub(super) async fn validator_rewards(State(roles): State<Roles>) -> ApiResult<Response> {
+pub(super) async fn validator_rewards(State(roles): State<Arc<Roles>>) -> ApiResult<Response> {
     let none = |_| ApiError::refused(ErrorCode::NotArchived, "this API is no validator rewarder");
-    file(move || std::fs::read(roles.validator_rewards).ok()).await.map_err(none)
+    file(move || std::fs::read(&roles.validator_rewards).ok()).await.map_err(none)
 }
 
 async fn file(read: impl FnOnce() -> Option<Vec<u8>> + Send + 'static) -> ApiResult<Response> {

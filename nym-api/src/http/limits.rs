@@ -3,6 +3,7 @@
 //! take nobody's turn.
 
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::body::{Body, Bytes, HttpBody};
@@ -47,7 +48,6 @@ const FORWARDED_FOR: &str = "x-forwarded-for";
 type Refused = (StatusCode, ApiError);
 
 /// Shared by all requests.
-#[derive(Clone)]
 pub(super) struct Limits {
     tickets: Places,
     signing: Places,
@@ -59,8 +59,8 @@ pub(super) struct Limits {
 }
 
 impl Limits {
-    pub(super) fn new(metrics: Metrics) -> Self {
-        Self {
+    pub(super) fn new(metrics: Metrics) -> Arc<Self> {
+        Arc::new(Self {
             tickets: Places::new(TICKETS),
             signing: Places::new(SIGNING),
             questions: Places::new(QUESTIONS),
@@ -68,7 +68,7 @@ impl Limits {
             answers: Answers::new(LONG_ANSWERS),
             lists: Answers::new(LONG_LISTS),
             metrics,
-        }
+        })
     }
 
     /// Whoever asks for one thing keeps nobody from another.
@@ -149,7 +149,7 @@ async fn read(body: Body, longest: usize, long_bodies: &Places, peer: Peer) -> R
 }
 
 /// Bounds a request, and counts and logs it.
-pub(super) async fn bound(State(limits): State<Limits>, request: Request, next: Next) -> Response {
+pub(super) async fn bound(State(limits): State<Arc<Limits>>, request: Request, next: Next) -> Response {
     let started = Instant::now();
     let method = request.method().clone();
     let route = request.extensions().get::<MatchedPath>().map_or("other".to_owned(), |path| path.as_str().to_owned());

@@ -1,5 +1,7 @@
 //! Routes of the lists that clients and nodes route by (`docs/protocol/nym-api.md` §2.6, §2.9).
 
+use std::sync::Arc;
+
 use axum::extract::{Query, State};
 use axum::response::Response;
 use axum::routing::get;
@@ -65,7 +67,7 @@ struct LegacyBonds {
     nodes: Vec<()>,
 }
 
-pub(super) fn routes() -> OpenApiRouter<Roles> {
+pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
     let router = OpenApiRouter::default()
         .routes(routes!(skimmed))
         .routes(routes!(skimmed_v1))
@@ -79,9 +81,9 @@ pub(super) fn routes() -> OpenApiRouter<Roles> {
 
 /// Adds a list that is asked for and answered as the first one of its form is.
 fn with_selection(
-    router: OpenApiRouter<Roles>,
+    router: OpenApiRouter<Arc<Roles>>,
     (form, path, selection): (Form, &str, Selection),
-) -> OpenApiRouter<Roles> {
+) -> OpenApiRouter<Arc<Roles>> {
     let (version, model) = match form {
         Form::V2 => ("v2", "skimmed"),
         Form::V1 => ("v1", "skimmed"),
@@ -93,7 +95,7 @@ fn with_selection(
     operation.operation_id = Some(format!("{path}_{version}").replace(['/', '-'], "_"));
     operation.summary = Some(summary(selection));
     let paths = PathsBuilder::new().path(whole(path), PathItem::new(HttpMethod::Get, operation)).build();
-    let handler = async move |State(roles): State<Roles>, Query(query): Query<ListQuery>, wanted: Wanted| {
+    let handler = async move |State(roles): State<Arc<Roles>>, Query(query): Query<ListQuery>, wanted: Wanted| {
         list(&roles, form, selection, &query, &wanted)
     };
     router.routes((Vec::new(), paths, get(handler)))
@@ -124,35 +126,47 @@ fn list(roles: &Roles, form: Form, selection: Selection, query: &ListQuery, want
 /// Every node that describes itself.
 #[utoipa::path(get, path = "/v2/unstable/nym-nodes/skimmed", tag = "nodes", params(OutputQuery, ListQuery),
     responses((status = 200, body = NodeList<SkimmedNode>), Refusal))]
-async fn skimmed(State(roles): State<Roles>, Query(query): Query<ListQuery>, wanted: Wanted) -> ApiResult<Response> {
+async fn skimmed(
+    State(roles): State<Arc<Roles>>,
+    Query(query): Query<ListQuery>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
     list(&roles, Form::V2, All(Any), &query, &wanted)
 }
 
 /// Every node that describes itself, in the earlier form.
 #[utoipa::path(get, path = "/v1/unstable/nym-nodes/skimmed", tag = "nodes", params(OutputQuery, ListQuery),
     responses((status = 200, body = NodeListV1), Refusal))]
-async fn skimmed_v1(State(roles): State<Roles>, Query(query): Query<ListQuery>, wanted: Wanted) -> ApiResult<Response> {
+async fn skimmed_v1(
+    State(roles): State<Arc<Roles>>,
+    Query(query): Query<ListQuery>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
     list(&roles, Form::V1, All(Any), &query, &wanted)
 }
 
 /// Nodes that are able to mix and have a role in this epoch, without pages.
 #[utoipa::path(get, path = "/v1/unstable/nym-nodes/mixnodes/skimmed", tag = "nodes", params(OutputQuery, ListQuery),
     responses((status = 200, body = UnpagedNodeList), Refusal))]
-async fn unpaged(State(roles): State<Roles>, Query(query): Query<ListQuery>, wanted: Wanted) -> ApiResult<Response> {
+async fn unpaged(
+    State(roles): State<Arc<Roles>>,
+    Query(query): Query<ListQuery>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
     list(&roles, Form::Unpaged, Active(Mix), &query, &wanted)
 }
 
 /// Every node, with its key for links between nodes.
 #[utoipa::path(get, path = "/v2/unstable/nym-nodes/semi-skimmed", tag = "nodes", params(OutputQuery),
     responses((status = 200, body = NodeList<SemiSkimmedNode>), Refusal))]
-async fn semi_skimmed(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+async fn semi_skimmed(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.semi_skimmed))
 }
 
 /// Every node, with its key for links and its release.
 #[utoipa::path(get, path = "/v3/unstable/nym-nodes/semi-skimmed", tag = "nodes", params(OutputQuery),
     responses((status = 200, body = NodeList<SemiSkimmedNodeV3>), Refusal))]
-async fn semi_skimmed_v3(State(roles): State<Roles>, wanted: Wanted) -> ApiResult<Response> {
+async fn semi_skimmed_v3(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.semi_skimmed_v3))
 }
 

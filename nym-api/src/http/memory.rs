@@ -1,5 +1,7 @@
 //! Handlers of `/v1/ecash/memory`: what signers ask one another.
 
+use std::sync::Arc;
+
 use axum::extract::{Query, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
@@ -15,7 +17,7 @@ use crate::service::Roles;
 /// How much this signer has recorded, and what it heard of others.
 #[utoipa::path(get, path = "/memory", tag = "among signers", params(OutputQuery),
     responses((status = 200, body = MemoryStatus), Refusal))]
-pub(super) async fn status(State(roles): State<Roles>, Query(query): Query<OutputQuery>) -> ApiResult<Response> {
+pub(super) async fn status(State(roles): State<Arc<Roles>>, Query(query): Query<OutputQuery>) -> ApiResult<Response> {
     Ok(query.output.unwrap_or_default().write(&roles.memory.status().await?))
 }
 
@@ -24,7 +26,7 @@ pub(super) async fn status(State(roles): State<Roles>, Query(query): Query<Outpu
     request_body = SignedMessage<DepositsQuestion>,
     responses((status = 200, body = Vec<u8>, content_type = "application/octet-stream"), Refusal, BodyRefusal))]
 pub(super) async fn deposits(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Decoded(question): Decoded<SignedMessage<DepositsQuestion>>,
 ) -> ApiResult<Response> {
     let page = roles.memory.deposit_memory(question).await?;
@@ -36,7 +38,7 @@ pub(super) async fn deposits(
     request_body = SignedMessage<TicketQuestion>,
     responses((status = 200, body = SignedMessage<TicketMemory>), Refusal, BodyRefusal))]
 pub(super) async fn ticket(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Query(query): Query<OutputQuery>,
     Decoded(question): Decoded<SignedMessage<TicketQuestion>>,
 ) -> ApiResult<Response> {

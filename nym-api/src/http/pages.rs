@@ -3,6 +3,8 @@
 //! Operators choose their hosts and members their addresses. So every text is escaped where it enters the page, and the browser is
 //! told to load and run nothing.
 
+use std::sync::Arc;
+
 use axum::extract::{Path, State};
 use axum::http::header;
 use axum::response::{Html, IntoResponse, Response};
@@ -26,7 +28,7 @@ const STYLE: &str = ":root{color-scheme:light dark}body{font:15px/1.5 system-ui,
 struct Markup(String);
 
 /// All bonded nodes, and who measures them.
-pub(super) async fn all(State(roles): State<Roles>) -> ApiResult<Response> {
+pub(super) async fn all(State(roles): State<Arc<Roles>>) -> ApiResult<Response> {
     let (snapshot, scores) = (roles.directory.snapshot()?, roles.directory.scores());
     let registry = snapshot.registry();
     let paid = scores.epoch().checked_sub(1).and_then(|last| roles.epochs.paid(last));
@@ -62,7 +64,7 @@ pub(super) async fn all(State(roles): State<Roles>) -> ApiResult<Response> {
 }
 
 /// One node.
-pub(super) async fn one(State(roles): State<Roles>, Path(node_id): Path<u32>) -> ApiResult<Response> {
+pub(super) async fn one(State(roles): State<Arc<Roles>>, Path(node_id): Path<u32>) -> ApiResult<Response> {
     let snapshot = roles.directory.snapshot()?;
     let bond = snapshot.registry().bonds().find(|bond| bond.node_id == node_id);
     let node =

@@ -1,5 +1,7 @@
 //! Handlers of scores, of the reports that they follow from, and of their history.
 
+use std::sync::Arc;
+
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::header;
@@ -32,7 +34,7 @@ struct DateQuery {
     date: EcashDay,
 }
 
-pub(super) fn routes() -> OpenApiRouter<Roles> {
+pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
     OpenApiRouter::default()
         .routes(routes!(scores))
         .routes(routes!(score))
@@ -49,28 +51,28 @@ pub(super) fn routes() -> OpenApiRouter<Roles> {
 
 /// The scores of all nodes that are measured.
 #[utoipa::path(get, path = "/v1/scores/nodes", tag = "scores", responses((status = 200, body = ScoreList), Refusal))]
-async fn scores(State(roles): State<Roles>) -> Json<ScoreList> {
+async fn scores(State(roles): State<Arc<Roles>>) -> Json<ScoreList> {
     Json(roles.directory.scores().list())
 }
 
 /// A node's score with every number that went into it.
 #[utoipa::path(get, path = "/v1/scores/nodes/{node_id}", tag = "scores", params(("node_id" = u32, Path)),
     responses((status = 200, body = Explanation), Refusal))]
-async fn score(State(roles): State<Roles>, Path(node_id): Path<u32>) -> Json<Explanation> {
+async fn score(State(roles): State<Arc<Roles>>, Path(node_id): Path<u32>) -> Json<Explanation> {
     Json(roles.directory.scores().explain(node_id))
 }
 
 /// The reports that count in an epoch, as far as this API has them.
 #[utoipa::path(get, path = "/v1/scores/epochs/{epoch}", tag = "scores", params(("epoch" = u32, Path)),
     responses((status = 200, body = Vec<ReportEntry>), Refusal))]
-async fn report_index(State(roles): State<Roles>, Path(epoch): Path<u32>) -> Json<Vec<ReportEntry>> {
+async fn report_index(State(roles): State<Arc<Roles>>, Path(epoch): Path<u32>) -> Json<Vec<ReportEntry>> {
     Json(roles.scores.index(epoch))
 }
 
 /// A report as its monitor has signed it, by its SHA-256 in base58.
 #[utoipa::path(get, path = "/v1/scores/reports/{hash}", tag = "scores", params(("hash" = String, Path)),
     responses((status = 200, body = SignedMessage<ReportBody>), (status = 404, body = String), Refusal))]
-async fn report(State(roles): State<Roles>, Path(hash): Path<ReportHash>) -> ApiResult<Response> {
+async fn report(State(roles): State<Arc<Roles>>, Path(hash): Path<ReportHash>) -> ApiResult<Response> {
     let unknown = || ApiError::refused(ErrorCode::UnknownReport, "this API has no such report: ask another member");
     let file = roles.scores.file(hash).await.ok_or_else(unknown)?;
     let headers = [(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "max-age=2592000, immutable")];
@@ -79,7 +81,7 @@ async fn report(State(roles): State<Roles>, Path(hash): Path<ReportHash>) -> Api
 
 /// What this API holds against monitors.
 #[utoipa::path(get, path = "/v1/scores/findings", tag = "scores", responses((status = 200, body = Vec<Finding>), Refusal))]
-async fn findings(State(roles): State<Roles>) -> Json<Vec<Finding>> {
+async fn findings(State(roles): State<Arc<Roles>>) -> Json<Vec<Finding>> {
     Json(roles.scores.findings())
 }
 
@@ -88,7 +90,7 @@ async fn findings(State(roles): State<Roles>) -> Json<Vec<Finding>> {
     responses((status = 200, body = Value), (status = 401, body = String), (status = 404, body = String),
         (status = 429, body = String), Refusal, BodyRefusal))]
 async fn maintenance(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Json(signed): Json<SignedMessage<Maintenance>>,
 ) -> ApiResult<Json<()>> {
     roles.scores.announce(&signed).await.map(Json)
@@ -97,7 +99,7 @@ async fn maintenance(
 /// Whether this API takes stress tests that a key has signed.
 #[utoipa::path(get, path = "/v3/nym-nodes/stress-testing/known-monitors/{identity_key}", tag = "scores",
     params(("identity_key" = String, Path)), responses((status = 200, body = KnownMonitor), Refusal))]
-async fn known_monitor(State(roles): State<Roles>, Path(identity_key): Path<MonitorId>) -> Json<KnownMonitor> {
+async fn known_monitor(State(roles): State<Arc<Roles>>, Path(identity_key): Path<MonitorId>) -> Json<KnownMonitor> {
     Json(KnownMonitor { identity_key, authorised: roles.stress.knows(identity_key) })
 }
 
@@ -105,7 +107,7 @@ async fn known_monitor(State(roles): State<Roles>, Path(identity_key): Path<Moni
 #[utoipa::path(post, path = "/v3/nym-nodes/stress-testing/batch-submit", tag = "scores",
     request_body = SignedMessage<StressBatch>,
     responses((status = 200, body = Value), (status = 401, body = String), Refusal, BodyRefusal))]
-async fn batch_submit(State(roles): State<Roles>, Json(batch): Json<Box<RawValue>>) -> ApiResult<Response> {
+async fn batch_submit(State(roles): State<Arc<Roles>>, Json(batch): Json<Box<RawValue>>) -> ApiResult<Response> {
     roles.stress.submit(batch.get().as_bytes(), roles.directory.snapshot()?.registry()).await?;
     Ok(Json(serde_json::Map::new()).into_response())
 }
@@ -114,7 +116,7 @@ async fn batch_submit(State(roles): State<Roles>, Json(batch): Json<Box<RawValue
 #[utoipa::path(get, path = "/v1/nym-nodes/performance-history/{node_id}", tag = "scores",
     params(("node_id" = u32, Path), OutputQuery), responses((status = 200, body = History<DayPerformance>), Refusal))]
 async fn performance_history(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(node_id): Path<u32>,
     Query(query): Query<OutputQuery>,
 ) -> Response {
@@ -127,7 +129,7 @@ async fn performance_history(
 #[utoipa::path(get, path = "/v1/nym-nodes/uptime-history/{node_id}", tag = "scores",
     params(("node_id" = u32, Path), OutputQuery), responses((status = 200, body = History<DayUptime>), Refusal))]
 async fn uptime_history(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(node_id): Path<u32>,
     Query(query): Query<OutputQuery>,
 ) -> Response {
@@ -140,7 +142,7 @@ async fn uptime_history(
 #[utoipa::path(get, path = "/v1/nym-nodes/historical-performance/{node_id}", tag = "scores",
     params(("node_id" = u32, Path), DateQuery), responses((status = 200, body = HistoricalPerformance), Refusal))]
 async fn historical_performance(
-    State(roles): State<Roles>,
+    State(roles): State<Arc<Roles>>,
     Path(node_id): Path<u32>,
     Query(query): Query<DateQuery>,
 ) -> Json<HistoricalPerformance> {

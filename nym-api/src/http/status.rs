@@ -21,7 +21,7 @@ use crate::error::ApiResult;
 use crate::service::Roles;
 use crate::status::{COMPATIBLE_RELEASE, Status};
 
-pub(super) fn routes() -> OpenApiRouter<Roles> {
+pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
     OpenApiRouter::default()
         .routes(routes!(health))
         // Where probes look unless they are told otherwise.

@@ -3,6 +3,7 @@
 //! A signer can sign what nobody has ordered. So a deposit counts only if more signers name it than may be hostile: invented ones
 //! neither raise the inventor's share nor lower anybody else's.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -105,6 +106,7 @@ impl ValidatorRewarder {
         proof.verify(&root)?;
         let shown = api.issued_ticketbooks_data(&request).await?.body.partial_ticketbooks;
         let owner = self.client.queries().address(&signer.owner)?;
+        let mut keys = BTreeMap::new();
         for &deposit in &request.body.deposits {
             let is_committed = |book: &&IssuedTicketbook| {
                 let leaf = book.leaf();
@@ -112,9 +114,12 @@ impl ValidatorRewarder {
                     && proof.included_leaves.iter().any(|one| one.hash == leaf)
             };
             let book = shown.get(&deposit).filter(is_committed).ok_or(Unproven::Ticketbook(deposit))?;
-            // From the chain: the keys of a ticketbook that has expired may be out of service.
-            let key = self.dkg.verification_key(book.epoch_id, &owner).await?.filter(|share| share.verified);
-            book.verify(&VerificationKeyAuth::from_base58(&key.ok_or(Unproven::Ticketbook(deposit))?.share)?)?;
+            if let Entry::Vacant(unknown) = keys.entry(book.epoch_id) {
+                // From the chain: the keys of a ticketbook that has expired may be out of service.
+                let key = self.dkg.verification_key(book.epoch_id, &owner).await?.filter(|share| share.verified);
+                unknown.insert(VerificationKeyAuth::from_base58(&key.ok_or(Unproven::Ticketbook(deposit))?.share)?);
+            }
+            book.verify(&keys[&book.epoch_id])?;
         }
         Ok(deposits)
     }
