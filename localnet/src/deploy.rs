@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, fs, io, path::Path};
 
 use nym_contracts_common::ContractBuildInformation;
-use nyxd_client::{AccountId, Instantiation, contract_address};
+use nyxd_client::{AccountId, Gas, Instantiation, contract_address};
 use serde::Serialize;
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -15,6 +15,8 @@ use crate::{
 
 /// Salt of every address; the creator and the code make the difference.
 const SALT: &[u8] = b"localnet";
+/// Three for compiling and ten for each byte of the transaction, in which code is zipped to less than half.
+const UPLOAD_GAS_PER_BYTE: u64 = 10;
 
 /// Contracts and the files that they are built into.
 pub const FILES: [(&str, &str); 9] = [
@@ -101,8 +103,12 @@ async fn make(network: &Network, name: &str, message: &impl Serialize) -> Result
     let wasm = read(&network.setup.contracts.join(file))?;
     let stands = queries.contract_info(address).await.is_ok();
     if !stands {
+        // What a byte costs is known of our own chain only.
+        let limit = Gas::Limit(UPLOAD_GAS_PER_BYTE * wasm.len() as u64);
+        let gas = if network.setup.node.is_none() { limit } else { Gas::Simulated };
         // Everybody may upload; the master has the money for it.
-        let (code_id, _) = network.client(&network.accounts.master).upload(&wasm, "contract upload").await?;
+        let (code_id, _) =
+            network.client(&network.accounts.master).upload_with_gas(&wasm, "contract upload", gas).await?;
         let label = format!("Nym {name} contract");
         let new = Instantiation { code_id, label, admin: Some(creator.address.clone()), funds: vec![] };
         network.client(creator).instantiate2(&new, message, SALT, "contract instantiation").await?;

@@ -69,3 +69,7 @@ fn leave(log: &[u8]) {
         Err(_) => stderr().write_all(log),
     };
 }
+
+/// As in `nyxlet`, whose chain runs in this process.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -15,6 +15,8 @@ use crate::{
 
 /// How long a round of measurements may take on a machine that has other things to do.
 const PATIENCE: Duration = Duration::from_secs(180);
+/// And how much longer for each node: its test packets are made and unwrapped on the same machine.
+const PATIENCE_PER_NODE: Duration = Duration::from_millis(500);
 
 /// `NODE=SHARE` of `--lose`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,10 +74,11 @@ impl Network {
     /// Waits until the scores of every running signer follow from a report of each, of this epoch or a later one.
     ///
     /// # Errors
-    /// When they do not after three minutes: signers measure only when they have keys.
+    /// When they do not after some minutes: signers measure only when they have keys.
     pub async fn measured(&self) -> Result<(), LocalnetError> {
         let epoch = self.mixnet.current_interval().await?.interval.current_epoch_absolute_id();
-        if until(Instant::now() + PATIENCE, async || Ok(self.has_reports(epoch).await.unwrap_or(false))).await? {
+        let deadline = Instant::now() + PATIENCE + PATIENCE_PER_NODE * self.setup.node_count();
+        if until(deadline, async || Ok(self.has_reports(epoch).await.unwrap_or(false))).await? {
             return Ok(());
         }
         Err(LocalnetError::Quorum(format!("not all signers have everybody's report of epoch {epoch}")))

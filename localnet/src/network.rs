@@ -48,7 +48,7 @@ pub(crate) const USUAL_NYM_API: &str = "http://127.0.0.1:8000/";
 /// How long a ceremony may take in real time before it is given up.
 const CEREMONY_PATIENCE: Duration = Duration::from_secs(600);
 /// The pause between two looks at the chain.
-pub(crate) const LOOK: Duration = Duration::from_millis(200);
+pub(crate) const LOOK: Duration = Duration::from_millis(100);
 
 /// A running network. What it started ends with it; [`Network::stop`] lets signers write what they have to write.
 pub struct Network {

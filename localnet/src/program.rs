@@ -218,17 +218,18 @@ async fn walk(network: &mut Network, leaving: bool) -> Result<(), LocalnetError>
         next_epoch(network).await?;
     }
     let has_signers = !network.signers.is_empty();
-    // Whether the quorum has its keys from an earlier run on the same home.
-    let mut goes_on = false;
     let mut example = None;
     if has_signers {
         network.steps.run("directory", directory::complete(network)).await?;
-        goes_on = network.quorum.dkg.key_generations().await?.in_service.is_some();
+        // Whether the quorum has its keys from an earlier run on the same home.
+        let goes_on = network.quorum.dkg.key_generations().await?.in_service.is_some();
         // Signers measure as soon as they have keys.
         if leaving && network.setup.warp && !network.setup.no_monitors {
             example = scores::Example::choose(network, goes_on).await?;
         }
         network.make_keys().await?;
+        // While they measure, which is mostly waiting.
+        quorum::walk(network, goes_on).await?;
         if let Some(example) = &example {
             network.steps.run("measure", example.measure(network)).await?;
         }
@@ -255,9 +256,6 @@ async fn walk(network: &mut Network, leaving: bool) -> Result<(), LocalnetError>
     }
     if let Some(example) = &example {
         network.steps.run("explain", example.explain(network)).await?;
-    }
-    if has_signers {
-        quorum::walk(network, goes_on).await?;
     }
     Ok(())
 }

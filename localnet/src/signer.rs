@@ -24,7 +24,7 @@ use crate::{
 /// Its configuration in its home.
 const CONFIG: &str = "config/config.toml";
 /// How often signers look at the chain: a localnet should not make anybody wait.
-const SIGNERS_LOOK: Duration = Duration::from_millis(500);
+const SIGNERS_LOOK: Duration = Duration::from_millis(300);
 /// How long a program may take until it answers.
 const START_PATIENCE: Duration = Duration::from_secs(60);
 /// The pause between two questions whether it answers.

@@ -75,6 +75,12 @@ const WALK: [&str; 39] = [
     "epoch 1",
     "directory",
     "ceremony",
+    "issue ticketbook",
+    "spend",
+    "double spend",
+    "blacklist",
+    "rotate",
+    "redeem",
     "measure",
     "send",
     "reply",
@@ -87,12 +93,6 @@ const WALK: [&str; 39] = [
     "left",
     "delisted",
     "explain",
-    "issue ticketbook",
-    "spend",
-    "double spend",
-    "blacklist",
-    "rotate",
-    "redeem",
 ];
 
 fn steps(report: &Value) -> Vec<(&str, bool)> {
