@@ -32,6 +32,15 @@ stage() {
     printf '== %s: %d s\n' "$name" $((SECONDS - started)) >&2
 }
 
+# beside COMMAND...: runs it in the background. It ends, with all that it has started, when this script or stage does.
+beside() {
+    set -m
+    "$@" </dev/null &
+    set +m
+    # shellcheck disable=SC2064
+    trap "kill -- -$! 2>/dev/null || true" EXIT
+}
+
 print_stages() {
     say "stages"
     [ ${#stage_report[@]} -eq 0 ] || printf '%s\n' "${stage_report[@]}" >&2
