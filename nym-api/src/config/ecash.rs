@@ -102,7 +102,8 @@ impl Default for EcashDebug {
             quorum_polling_rate: Duration::from_secs(10),
             spent_tickets_polling_rate: Duration::from_secs(30),
             verification_window: Duration::from_millis(4),
-            verification_batch: 64,
+            // Larger ones gain next to nothing. But one would take nearly all that wait, and leave single tickets to the other workers.
+            verification_batch: 16,
             workers: 0,
             accept_payments_without_coin_index_proof: false,
             believe_fewer_former_signers: false,

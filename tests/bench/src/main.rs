@@ -45,6 +45,8 @@ enum Group {
     Chain,
     /// Ceremonies, and what a signer does.
     Quorum,
+    /// The rates among these, without the minutes that large ceremonies take.
+    Signer,
     /// Turning an epoch.
     Epochs,
     /// Packets, nodes, and lists of nodes.
@@ -57,6 +59,7 @@ async fn main() -> Result<ExitCode> {
     let rows = match options.group {
         Group::Chain => chain::measure(&options).await?,
         Group::Quorum => quorum::measure(&options).await?,
+        Group::Signer => quorum::measure_signer(&options).await?,
         Group::Epochs => epochs::measure(&options).await?,
         Group::Mixnet => {
             let mut rows = mixnet::measure(&options.programs).await?;

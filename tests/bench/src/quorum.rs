@@ -51,6 +51,14 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     Ok(rows)
 }
 
+/// Only what a signer does per core.
+pub async fn measure_signer(options: &Options) -> Result<Vec<Row>> {
+    let network = start(options, 1).await?;
+    let rows = per_core(&network).await?;
+    network.discard().await?;
+    Ok(rows)
+}
+
 /// A network whose walk is over.
 async fn start(options: &Options, signers: u16) -> Result<Network> {
     let (contracts, nym_api) = (options.contracts.clone(), Some(options.programs.join("nym-api")));
