@@ -26,6 +26,9 @@ pub struct Config {
     pub inclusion_timeout: Duration,
     /// How often a transaction is asked for while nothing is heard from the websocket.
     pub poll_interval: Duration,
+    /// How often a transaction is numbered anew before another user of the account is blamed. Every attempt hands the node a signed
+    /// copy: one that lies about having refused them can have them all carried out. Keep it small for payments through a foreign node.
+    pub sequence_attempts: u32,
 }
 
 impl Config {
@@ -49,6 +52,7 @@ impl Config {
             request_timeout: Duration::from_secs(30),
             inclusion_timeout: Duration::from_secs(60),
             poll_interval: Duration::from_millis(500),
+            sequence_attempts: 32,
         }
     }
 

@@ -155,7 +155,8 @@ async fn a_program_that_never_pauses_does_not_lock_the_others_out() {
             })
         })
         .collect();
-    let other = client(&chain, 0);
+    // Each attempt is a race, and on a busy machine a long transaction loses dozens in a row.
+    let other = client_with(&chain, 0, |config| config.sequence_attempts = 512);
     let large: Vec<_> = (0..50).map(|_| bank_send(other.address(), &bob, &unym(2))).collect();
     for _ in 0..20 {
         other.execute_messages(large.clone(), "fifty at once").await.unwrap();

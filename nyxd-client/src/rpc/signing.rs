@@ -27,9 +27,6 @@ use super::{
 use crate::{ChainFailure, ClientError, Signer, Stage, Terms};
 
 const SIMULATE: &str = "/cosmos.tx.v1beta1.Service/Simulate";
-/// How often a transaction is numbered anew before another user of the account is blamed. Each attempt is a race of one
-/// round trip that costs nothing, and on a busy machine a long transaction loses dozens in a row.
-const ATTEMPTS: u32 = 512;
 
 /// The gas limit of a transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -129,7 +126,8 @@ impl SigningClient {
             Gas::Limit(limit) => Some(limit),
             Gas::Simulated => None,
         };
-        for _ in 0..ATTEMPTS {
+        let attempts = self.queries.config().sequence_attempts;
+        for _ in 0..attempts {
             let limit = match known_limit {
                 Some(limit) => Ok(limit),
                 None => self.simulate_numbered(&body, lease.sequence, &what).await,
@@ -173,7 +171,7 @@ impl SigningClient {
             lease.resync(&self.queries, self.address(), &failure).await?;
         }
         lease.uncertain();
-        Err(ClientError::SequenceContended { address: self.address().clone(), attempts: ATTEMPTS })
+        Err(ClientError::SequenceContended { address: self.address().clone(), attempts })
     }
 
     /// The gas that a dry run of these messages uses, without a margin.

@@ -16,9 +16,19 @@ fn assert_everything_has_arrived_once(network: &Network, what: &str) {
 
 #[test]
 fn a_network_of_the_usual_size_delivers_for_a_minute() {
-    let network = traffic(&Setup::default(), Duration::from_secs(60));
+    delivers_for(Duration::from_secs(60));
+}
+
+#[test]
+#[ignore = "takes about as long as it simulates: scripts/test --all"]
+fn a_network_of_the_usual_size_delivers_for_ten_minutes() {
+    delivers_for(Duration::from_secs(600));
+}
+
+fn delivers_for(time: Duration) {
+    let network = traffic(&Setup::default(), time);
     println!("{}", summary(&network));
-    assert_everything_has_arrived_once(&network, "a minute");
+    assert_everything_has_arrived_once(&network, "the usual network");
     assert_eq!((network.dropped(), network.tally.lost), (Vec::new(), 0));
 }
 
