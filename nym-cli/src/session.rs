@@ -99,7 +99,8 @@ impl Session {
     /// # Errors
     /// As [`Session::network`].
     pub fn queries(&self) -> Result<QueryClient, CliError> {
-        Ok(QueryClient::connect(Config::from_network(&self.network()?)?)?)
+        // People pay through foreign nodes, and seldom share an account with a busy program.
+        Ok(QueryClient::connect(Config { sequence_attempts: 4, ..Config::from_network(&self.network()?)? })?)
     }
 
     /// A client that sends from the account.
