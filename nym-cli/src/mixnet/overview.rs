@@ -47,7 +47,7 @@ impl fmt::Display for Overview {
         let (operator, delegates) = (rewarding.operator, rewarding.delegates);
         writeln!(
             f,
-            "stake    {} (operator {}, delegators {})",
+            "stake    {}\n         (operator {}, delegators {})",
             shown(operator + delegates),
             shown(operator),
             shown(delegates)
