@@ -106,6 +106,7 @@ pub(crate) fn config(setup: &Setup) -> NetworkMonitor {
     }
     let debug = MonitorDebug {
         longest_round: Duration::from_secs(2),
+        rest: setup.monitor_rest,
         retry_pause: Duration::from_millis(500),
         packet_patience: Duration::from_secs(1),
         loops_per_node: 40,

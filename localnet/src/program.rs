@@ -29,7 +29,7 @@ use crate::{
     error::LocalnetError,
     network::Network,
     parameters,
-    setup::{Setup, parse_duration},
+    setup::{Setup, parse_pause},
     steps::Steps,
 };
 pub use epochs::{appoint_rewarders, next_epoch};
@@ -52,7 +52,7 @@ pub struct Options {
     pub setup: Setup,
 
     /// With `--warp`: the pause between two epochs, for instance 0, 100ms or 2s.
-    #[arg(long, value_name = "DURATION", value_parser = parse_pace, default_value = "1s", requires = "warp")]
+    #[arg(long, value_name = "DURATION", value_parser = parse_pause, default_value = "1s", requires = "warp")]
     pub pace: Duration,
 
     /// Do the whole walk once, print the summary, stop; exit status 0 only if every step held.
@@ -62,14 +62,6 @@ pub struct Options {
     /// Write endpoints, addresses, mnemonics and every step as JSON.
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
-}
-
-fn parse_pace(text: &str) -> Result<Duration, String> {
-    match text.strip_suffix("ms").map(str::parse::<u32>) {
-        Some(Ok(milliseconds)) => Ok(Duration::from_millis(milliseconds.into())),
-        _ if matches!(text, "0" | "0s") => Ok(Duration::ZERO),
-        _ => parse_duration(text),
-    }
 }
 
 /// Runs the localnet that the options describe. `Ok(true)` means that every step held.

@@ -43,6 +43,10 @@ pub struct Setup {
     #[arg(long)]
     pub no_monitors: bool,
 
+    /// How long a signer rests after it has measured all nodes. With 0s every epoch has its reports, which can take a whole core.
+    #[arg(long, value_name = "DURATION", value_parser = parse_pause, default_value = "30s")]
+    pub monitor_rest: Duration,
+
     /// Make nodes lose a share of their packets, for instance 3=0.3,4=1, and see their scores at /scores of any signer.
     #[arg(long, value_name = "NODE=SHARE", value_delimiter = ',')]
     pub lose: Vec<NodeLoss>,
@@ -129,7 +133,10 @@ impl Default for Setup {
     fn default() -> Self {
         let contracts = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/contracts");
         let free_ports = ["--rpc", "127.0.0.1:0", "--signer-port", "0"];
-        Options::parse_from(["localnet", "--no-monitors", "--contracts", contracts].into_iter().chain(free_ports)).setup
+        Options::parse_from(
+            ["localnet", "--no-monitors", "--monitor-rest=0", "--contracts", contracts].into_iter().chain(free_ports),
+        )
+        .setup
     }
 }
 
@@ -176,6 +183,15 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
         .filter(|seconds| (1..=366 * 86_400).contains(seconds))
         .ok_or_else(|| format!("'{text}' is no duration between 1s and 366d"))?;
     Ok(Duration::from_secs(seconds))
+}
+
+/// The same, or milliseconds, or none at all.
+pub(crate) fn parse_pause(text: &str) -> Result<Duration, String> {
+    match text.strip_suffix("ms").map(str::parse::<u32>) {
+        Some(Ok(milliseconds)) => Ok(Duration::from_millis(milliseconds.into())),
+        _ if matches!(text, "0" | "0s") => Ok(Duration::ZERO),
+        _ => parse_duration(text),
+    }
 }
 
 #[cfg(test)]

@@ -168,6 +168,7 @@ impl Monitor {
         self.metrics.reports.inc_by((!void).into());
         self.metrics.loops_sent.inc_by(confidence.loops.1.into());
         self.metrics.loops_returned.inc_by(confidence.loops.0.into());
+        sleep(self.settings.rest).await;
         Ok(())
     }
 

@@ -4,6 +4,7 @@
 //! [`App::begin_block`], [`App::deliver_tx`] for each transaction, and [`App::end_block`], adds its own records to the
 //! batch, commits it, and calls [`App::committed`].
 
+mod answers;
 mod context;
 mod genesis;
 mod module;

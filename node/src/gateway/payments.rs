@@ -121,7 +121,8 @@ impl Payments {
         let mut verified = self.verify(payment.clone()).await;
         // The quorum may have new keys since the last look, which may have been a moment ago.
         if matches!(verified, Err(Refusal::Rejected(Rejection::UnknownEpoch(_)))) {
-            sleep(FRESH).await;
+            let age = self.keys_read.lock().await.map_or(FRESH, |read| read.elapsed());
+            sleep(FRESH.saturating_sub(age)).await;
             self.learn_keys(FRESH).await;
             verified = self.verify(payment.clone()).await;
         }

@@ -29,6 +29,9 @@ pub struct MonitorDebug {
     /// Measurements are spread over what is left of the epoch, and over this at most.
     #[serde(with = "durations")]
     pub longest_round: Duration,
+    /// After a report. Epochs that pass meanwhile get none: for test networks, whose epochs are no longer than a round.
+    #[serde(with = "durations")]
+    pub rest: Duration,
     /// Before a node that has failed is tried again.
     #[serde(with = "durations")]
     pub retry_pause: Duration,
@@ -46,6 +49,7 @@ impl Default for MonitorDebug {
     fn default() -> Self {
         Self {
             longest_round: Duration::from_secs(3600),
+            rest: Duration::ZERO,
             retry_pause: Duration::from_secs(60),
             packet_patience: Duration::from_secs(5),
             loops_per_node: 100,

@@ -10,6 +10,8 @@ use crate::{
     store::{Layers, StoreKey},
 };
 
+const CONTRACT_QUERY: &str = "/cosmwasm.wasm.v1.Query/SmartContractState";
+
 /// The answer of a simulation.
 #[derive(Debug)]
 pub struct Simulation {
@@ -54,6 +56,11 @@ impl App {
         if path == tx_service::SIMULATE {
             return answer(height, tx_service::simulate(self, data));
         }
+        if path == CONTRACT_QUERY
+            && let Some(value) = self.answers.get(last.ordinal, data)
+        {
+            return ResponseQuery { height, value, ..ResponseQuery::default() };
+        }
         let ctx = Context::new(last.block, ExecMode::Query, Layers::new(last.snapshot), self.router().clone());
         if let Some(result) = self.router().query(&ctx, path, data) {
             let result = result.map_err(|error| match error {
@@ -62,7 +69,11 @@ impl App {
                 ExecError::Panic(text) => Root::Panic.wrap(text),
                 ExecError::Store(error) => Root::Panic.wrap(error),
             });
-            return answer(height, result);
+            let response = answer(height, result);
+            if path == CONTRACT_QUERY && response.code == 0 {
+                self.answers.keep(last.ordinal, data, &response.value);
+            }
+            return response;
         }
         let mut parts = path.trim_start_matches('/').split('/');
         match (parts.next(), parts.next(), parts.next()) {

@@ -8,7 +8,9 @@ use sha2::{Digest, Sha256};
 use tendermint_proto::v0_38::abci::{Event, ExecTxResult};
 
 use super::{
-    BlockInfo, Context, ExecMode, Genesis, Module, Router, attribute,
+    BlockInfo, Context, ExecMode, Genesis, Module, Router,
+    answers::Answers,
+    attribute,
     run::{Runner, TxOutcome},
 };
 use crate::{
@@ -85,6 +87,7 @@ pub struct App {
     router: Arc<Router>,
     min_gas_prices: Vec<(String, u128)>,
     verified: VerifiedSignatures,
+    pub(super) answers: Answers,
     impersonated: Impersonated,
     /// The last states, the latest at the end.
     committed: RwLock<VecDeque<Committed>>,
@@ -98,7 +101,7 @@ pub(super) struct Committed {
     pub(super) app_hash: [u8; 32],
     pub(super) snapshot: Snapshot,
     /// How many blocks and reverts came before it in this process.
-    ordinal: u64,
+    pub(super) ordinal: u64,
 }
 
 struct Deliver {
@@ -124,6 +127,7 @@ impl App {
             router: Arc::new(Router::new(modules)),
             min_gas_prices: options.min_gas_prices,
             verified: VerifiedSignatures::default(),
+            answers: Answers::default(),
             impersonated: Impersonated::default(),
             committed: RwLock::default(),
             check: Mutex::default(),
