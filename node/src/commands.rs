@@ -20,6 +20,18 @@ use settings::Settings;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+/// What a command lacks; each has an exit code of its own.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Missing {
+    #[error("there is no node in {}: `nym-node run` makes one, --id or --folder name another", .0.display())]
+    Node(PathBuf),
+    #[error(
+        "packets could go nowhere: name the network with --config-env-file or its nym-apis with --nym-api-urls, or say \
+         --local for a test network"
+    )]
+    Network,
+}
+
 /// A node of the mixnet.
 #[derive(Debug, Parser)]
 #[command(name = "nym-node", version, arg_required_else_help = true)]
@@ -130,10 +142,7 @@ impl Instance {
     fn settings(&self) -> anyhow::Result<Settings> {
         let file = self.config_file()?;
         if !file.exists() {
-            bail!(
-                "there is no node in {}: `nym-node run` makes one, --id or --folder name another",
-                self.folder()?.display()
-            );
+            bail!(Missing::Node(self.folder()?));
         }
         Settings::load(&file)
     }

@@ -2,6 +2,7 @@
 
 mod commands;
 
+use commands::Missing;
 use nym_keyfiles::settings::SettingsError;
 use nym_keyfiles::{FileError, KeyFileError};
 use nym_network::NetworkError;
@@ -27,6 +28,10 @@ fn exit_of(error: &anyhow::Error) -> Exit {
         _ if error.is::<KeyFileError>() => Exit::Secret,
         _ if error.is::<NetworkError>() => Exit::Network,
         _ if error.is::<SettingsError>() || error.is::<FileError>() => Exit::Input,
-        _ => Exit::Other,
+        _ => match error.downcast_ref() {
+            Some(Missing::Node(_)) => Exit::Input,
+            Some(Missing::Network) => Exit::Network,
+            None => Exit::Other,
+        },
     }
 }

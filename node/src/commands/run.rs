@@ -144,11 +144,7 @@ fn complete(settings: &mut Settings, env_file: Option<&Path>) -> anyhow::Result<
         mixnet.mixnet_contract_address = network.contracts.mixnet_contract_address;
         mixnet.network_monitors_contract_address = network.contracts.network_monitors_contract_address;
     }
-    ensure!(
-        is_local || !settings.mixnet.nym_api_urls.is_empty(),
-        "packets could go nowhere: name the network with --config-env-file or its nym-apis with --nym-api-urls, or say \
-         --local for a test network"
-    );
+    ensure!(is_local || !settings.mixnet.nym_api_urls.is_empty(), super::Missing::Network);
     if settings.host.public_ips.is_empty() {
         settings.host.public_ips.extend(own_address().filter(|ip| is_public((*ip).into())).map(IpAddr::from));
     }

@@ -220,6 +220,7 @@ fn programs_get_results_and_errors_as_json() {
         serde_json::from_slice(if output.stdout.is_empty() { &output.stderr } else { &output.stdout }).unwrap()
     };
     assert_eq!(as_json(&["sign", "--text", "mine"], 4)["exit_code"], 4);
+    assert_eq!(as_json(&["doctor"], 9)["exit_code"], 9);
     assert_eq!(as_json(&NEW[..5], 0)["host"], "127.0.0.1");
     let examined = as_json(&["doctor"], 1);
     let last = examined["checks"].as_array().unwrap().last().unwrap();
