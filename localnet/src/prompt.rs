@@ -13,7 +13,10 @@ use nym_ecash::TicketType;
 use nym_keyfiles::Secret;
 use nym_network::NymNetworkDetails;
 use nym_program::{Exit, Format};
-use nym_sdk::mixnet::{AnonymousSenderTag, MixnetClient, MixnetMessageSender, Recipient, ReconstructedMessage};
+use nym_sdk::mixnet::{
+    AnonymousSenderTag, MixnetClient, MixnetClientBuilder, MixnetClientStorage, MixnetMessageSender, Recipient,
+    ReconstructedMessage, StoragePaths,
+};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::{sync::mpsc, time::timeout};
@@ -42,6 +45,10 @@ pub struct Prompt {
     /// The localnet's env file, unless a signer is named.
     #[arg(long, value_name = "FILE", env = "LOCALNET_ENV_FILE")]
     env_file: Option<PathBuf>,
+
+    /// Keep the client's keys here: it has the same address each time, which `nym-cli name register` can give a name.
+    #[arg(long, value_name = "DIR")]
+    folder: Option<PathBuf>,
 
     /// Buy a ticketbook with the test account of these words, and pay the gateway: for `--enforce-zk-nyms`.
     #[arg(long, value_name = "WORDS")]
@@ -107,17 +114,26 @@ impl Prompt {
                 reason: nyxd_client::innermost(&error),
             })?,
         };
-        let client = client_of(network.clone()).credentials_mode(self.pay_with.is_some()).build()?;
+        let builder = client_of(network.clone());
+        let client = match &self.folder {
+            Some(folder) => {
+                let storage = StoragePaths::new_from_dir(folder)?.initialise_default_persistent_storage().await?;
+                self.enter(builder.set_storage(storage)).await?
+            }
+            None => self.enter(builder).await?,
+        };
+        Ok(Session { output, client, network, received: 0, senders: BTreeMap::new() })
+    }
+
+    async fn enter(
+        &self,
+        builder: MixnetClientBuilder<impl MixnetClientStorage>,
+    ) -> Result<MixnetClient, LocalnetError> {
+        let client = builder.credentials_mode(self.pay_with.is_some()).build()?;
         if let Some(words) = &self.pay_with {
             client.create_bandwidth_client(words.expose().into(), TicketType::V1MixnetEntry).await?.acquire().await?;
         }
-        Ok(Session {
-            output,
-            client: client.connect_to_mixnet().await?,
-            network,
-            received: 0,
-            senders: BTreeMap::new(),
-        })
+        Ok(client.connect_to_mixnet().await?)
     }
 }
 

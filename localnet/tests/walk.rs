@@ -214,6 +214,8 @@ fn the_screen_fits_its_window_and_what_it_suggests_works() {
     assert!(answered.contains("0 nym\n"), "{answered}");
     other.types("echo words: ${MNEMONIC:-none}");
     other.shows("words: none");
+    other.types("MNEMONIC='my own words' nym account balance; echo status $?");
+    other.shows("status 4");
 
     terminal.interrupt();
     terminal.shows("stopped and removed; --home DIR keeps a network\nstatus 0\n");

@@ -41,7 +41,7 @@ impl Invitation {
         // Everybody knows the words: exported, they would sign on whichever network this shell turns to next.
         let script = format!(
             "export PATH={}:\"$PATH\"\nexport LOCALNET_ENV_FILE={}\n\
-             alias nym='MNEMONIC=\"{}\" nym-cli -c \"$LOCALNET_ENV_FILE\"'\n",
+             alias nym='MNEMONIC=\"${{MNEMONIC:-{}}}\" nym-cli -c \"$LOCALNET_ENV_FILE\"'\n",
             quoted(&beside("")?),
             quoted(&invitation.env_file),
             network.accounts.users[0].mnemonic,
