@@ -105,6 +105,9 @@ pub enum CliError {
         /// What to do.
         hint: &'static str,
     },
+    /// The quorum has no proposal of this number.
+    #[error("there is no proposal {0}: `nym-cli quorum proposals` shows the latest")]
+    NoProposal(u64),
     /// A node's signature does not belong to what is about to be sent.
     #[error(
         "the signature is not one of key {identity} over these parameters with nonce {nonce}: make a new payload with \
@@ -149,7 +152,7 @@ impl CliError {
             Self::Refused(_) => Exit::Refused,
             Self::File(_) | Self::Row { .. } | Self::Value { .. } | Self::OtherParametersSigned { .. } => Exit::Input,
             Self::Usage(_) | Self::NotConfirmed => Exit::Usage,
-            Self::NotFound { .. } => Exit::NotFound,
+            Self::NotFound { .. } | Self::NoProposal(_) => Exit::NotFound,
         }
     }
 

@@ -7,7 +7,7 @@ use futures::{StreamExt as _, TryStreamExt as _, future::ready};
 use nym_contracts_common::MessageSignature;
 use nyxd_client::leases::common::{LEASE_BEGUN, LEASE_SETTLED, LeaseId, MOST_LEASES, Standing, Subject as _};
 use nyxd_client::leases::{Leased, Leases, Names};
-use nyxd_client::{AccountId, Ledger, Transaction};
+use nyxd_client::{AccountId, Ledger, SigningClient, Transaction};
 use serde::Serialize;
 
 use crate::{CliError, Done, Receipt, output::for_people, vesting::date};
@@ -40,14 +40,21 @@ impl fmt::Display for Term {
 /// Registers a name or announces a service, as [`Leases::enter`].
 ///
 /// # Errors
-/// When the contract refuses.
-pub async fn enter<S: Leased>(
-    leases: &Leases<S, impl Ledger>,
+/// [`CliError::Refused`] when the account has the same entry in force, and when the contract refuses.
+pub async fn enter<S: Leased + PartialEq>(
+    leases: &Leases<S, SigningClient>,
     subject: S,
     deposit: Coin,
     signature: MessageSignature,
     replaces: Option<LeaseId>,
 ) -> Result<Term, CliError> {
+    // The directory of services would take a second deposit for it.
+    let owner = leases.contract.ledger().address().to_string();
+    let all: Vec<Standing<S>> = leases.all().try_collect().await?;
+    let mut own = all.iter().filter(|one| !one.expired && one.lease.owner.as_str() == owner);
+    if let Some(same) = own.find(|one| one.lease.subject == subject && Some(one.lease.id) != replaces) {
+        return Err(CliError::Refused(format!("this is already listed as {}: renew it", same.lease.id)));
+    }
     let (id, sent) = leases.enter(subject, deposit, signature, replaces).await?;
     Term::of(id, &sent)
 }

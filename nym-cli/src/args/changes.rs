@@ -11,7 +11,12 @@ use nym_mixnet_contract::{
 };
 
 use super::{NodeArgs, Ran};
-use crate::{CliError, Receipt, Session, identity_key, mixnet::moments::send, output::Output, vesting::signature_over};
+use crate::{
+    CliError, Done, Receipt, Session, identity_key,
+    mixnet::{moments::send, operators},
+    output::Output,
+    vesting::signature_over,
+};
 
 /// What operators put right.
 #[derive(Debug, Subcommand)]
@@ -31,7 +36,7 @@ pub(super) enum Operating {
     /// Take over a node that was offered to this account
     Accept {
         /// The node's number
-        #[arg(long, value_name = "ID")]
+        #[arg(long, alias = "mix-id", value_name = "ID")]
         node_id: u32,
     },
     /// Give the node another identity key; start the node with it afterwards
@@ -87,20 +92,33 @@ impl Delegating {
 impl Operating {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let transactions = session.mixnet_transactions()?;
-        let sent = match self {
+        let done = match self {
             Self::Cancel { request } => {
                 let request = match request {
                     Request::Pledge => QueuedRequest::PledgeChange,
                     Request::CostParameters => QueuedRequest::CostParamsChange,
                     Request::Unbond => QueuedRequest::Unbonding,
                 };
-                send(|| transactions.cancel_request(request)).await?
+                return Output::of(&Receipt::from(&send(|| transactions.cancel_request(request)).await?));
             }
             Self::Offer { to } => {
                 let to = to.map(|to| session.address_or_own(Some(&to))).transpose()?;
-                transactions.offer_node(to.as_ref()).await?
+                let node_id = operators::owned(&transactions).await?.bond_information.node_id;
+                let outcome = match &to {
+                    Some(to) => format!(
+                        "{to} gets node {node_id} with its pledge and rewards once it runs: \
+                         nym-cli mixnet operators nymnode accept --node-id {node_id}"
+                    ),
+                    None => format!("node {node_id} is offered to nobody"),
+                };
+                Done::new(outcome, &transactions.offer_node(to.as_ref()).await?)
             }
-            Self::Accept { node_id } => transactions.accept_node(node_id).await?,
+            Self::Accept { node_id } => {
+                let owner = transactions.ledger().address();
+                let outcome =
+                    format!("{owner} owns node {node_id} with its pledge and rewards: see nym-cli mixnet query node");
+                Done::new(outcome, &transactions.accept_node(node_id).await?)
+            }
             Self::UpdateIdentityKey { private_key } => {
                 let owner = transactions.ledger().address();
                 let owned = transactions.owned_node(owner).await?.ok_or_else(|| CliError::NotFound {
@@ -114,10 +132,15 @@ impl Operating {
                 let sender = Addr::unchecked(owner.as_ref());
                 let document = SigningPayload::nym_node_bonding(nonce, sender, bond.original_pledge, node, costs);
                 let signature = signature_over(&document, Some(&private_key), None)?;
-                transactions.update_identity_key(&identity_key, signature).await?
+                let outcome = format!(
+                    "install {} as data/ed25519_identity in the node's folder and restart the node: \
+                     its identity is {identity_key} from now on",
+                    private_key.display()
+                );
+                Done::new(outcome, &transactions.update_identity_key(&identity_key, signature).await?)
             }
         };
-        Output::of(&Receipt::from(&sent))
+        Output::of(&done)
     }
 }
 

@@ -60,7 +60,7 @@ pub(super) struct Entry {
     #[arg(long, value_name = "BASE58", group = "signed")]
     signature: Option<MessageSignature>,
     /// Delete this entry of the account in the same transaction: for a client whose address has changed
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", value_parser = entry_number)]
     replace: Option<LeaseId>,
 }
 
@@ -77,6 +77,7 @@ pub(super) enum Shared {
     /// Pay for a whole new term, and get back what is left of the old one
     Renew {
         /// The entry's number
+        #[arg(value_parser = entry_number)]
         id: LeaseId,
         /// What a term costs, as `terms` says
         #[arg(long, value_name = "AMOUNT")]
@@ -85,6 +86,7 @@ pub(super) enum Shared {
     /// Give an entry up, and get back what is left of its deposit
     Delete {
         /// The entry's number
+        #[arg(value_parser = entry_number)]
         id: LeaseId,
     },
     /// Remove up to 100 entries of anybody that cannot be renewed any more
@@ -139,7 +141,7 @@ impl ServiceCommand {
 }
 
 impl Entry {
-    async fn run<S: Leased>(self, session: &Session, contract: AccountId, subject: S) -> Ran {
+    async fn run<S: Leased + PartialEq>(self, session: &Session, contract: AccountId, subject: S) -> Ran {
         let (contract, deposit) = (Leases::new(session.signing()?, contract), session.coin(&self.deposit)?);
         let document = contract.document(contract.contract.ledger().address(), &subject, &deposit).await?;
         let signature = match (self.private_key, self.signature) {
@@ -192,6 +194,10 @@ impl Shared {
             }
         }
     }
+}
+
+fn entry_number(text: &str) -> Result<LeaseId, &'static str> {
+    text.parse().map_err(|_| "give the entry's number, which `nym-cli name list` or `nym-cli service list` shows")
 }
 
 impl Generate {

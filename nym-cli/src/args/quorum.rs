@@ -1,15 +1,19 @@
 //! What the members of the quorum decide by hand. Their programs vote only on what they can verify.
 
 use clap::{Subcommand, ValueEnum};
-use cw3::Vote;
+use cw3::{Status, Vote};
 use futures::{StreamExt, TryStreamExt};
-use nyxd_client::{Ledger, QuorumContracts, ecash::contract::msg::Pardon, multisig::Proposal};
+use nyxd_client::{
+    Ledger, QuorumContracts, SigningClient,
+    ecash::contract::msg::Pardon,
+    multisig::{Multisig, Proposal},
+};
 use serde::Serialize;
 
 use super::{NodeArgs, Ran};
 use crate::{
-    CliError, Receipt, Session,
-    output::{Output, table},
+    CliError, Done, Receipt, Session,
+    output::{Output, once_sent, table},
 };
 
 #[derive(Debug, Subcommand)]
@@ -88,13 +92,38 @@ impl Command {
             }
             Self::Sweep => return Output::json(&reading()?.ecash.sweep().await?),
             Self::Propose(matter) => return matter.propose(session).await,
-            Self::Vote { proposal, ballot: Ballot::Yes } => signing()?.multisig.vote(proposal, Vote::Yes).await?,
-            Self::Vote { proposal, ballot: Ballot::No } => signing()?.multisig.vote(proposal, Vote::No).await?,
-            Self::Execute { proposal } => signing()?.multisig.execute_proposal(proposal).await?,
+            Self::Vote { proposal, ballot: Ballot::Yes } => {
+                return vote(&signing()?.multisig, proposal, Vote::Yes).await;
+            }
+            Self::Vote { proposal, ballot: Ballot::No } => return vote(&signing()?.multisig, proposal, Vote::No).await,
+            Self::Execute { proposal } => {
+                let multisig = signing()?.multisig;
+                ensure_known(&multisig, proposal).await?;
+                multisig.execute_proposal(proposal).await?
+            }
             Self::FinishSweep => signing()?.ecash.finish_sweep().await?,
         };
         Output::of(&Receipt::from(&sent))
     }
+}
+
+async fn vote(multisig: &Multisig<SigningClient>, proposal: u64, ballot: Vote) -> Ran {
+    ensure_known(multisig, proposal).await?;
+    let sent = multisig.vote(proposal, ballot).await?;
+    let found = once_sent("the proposal cannot be read back", multisig.proposal(proposal).await);
+    let outcome = match found.map(|found| found.status) {
+        Some(Status::Passed) => format!("proposal {proposal} has passed: nym-cli quorum execute {proposal}"),
+        Some(status) => format!("the vote is counted, and proposal {proposal} is {status:?}").to_lowercase(),
+        None => "the vote is counted".to_owned(),
+    };
+    Output::of(&Done::new(outcome, &sent))
+}
+
+/// Of an unknown proposal the contract names only the key in its storage.
+async fn ensure_known(multisig: &Multisig<SigningClient>, proposal: u64) -> Result<(), CliError> {
+    let Err(error) = multisig.proposal(proposal).await else { return Ok(()) };
+    let is_unknown = error.chain_failure().is_some_and(|failure| failure.log.contains("] not found"));
+    Err(if is_unknown { CliError::NoProposal(proposal) } else { error.into() })
 }
 
 #[derive(Serialize)]

@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use cosmwasm_std::coin;
 use nym_vesting_contract::types::{PledgeCap, VestingSpecification};
-use nyxd_client::{Ledger, Transaction, mixnet::Bonding};
+use nyxd_client::{ChainFailure, ClientError, Ledger, Stage, Transaction, mixnet::Bonding};
 
 use super::{NodeArgs, Ran, vested_nodes::Signed};
 use crate::{
@@ -179,7 +179,14 @@ impl Delegating {
                 let (node_id, owner) = (node.name()?.resolve(&mixnet).await?, owner(on_behalf_of)?);
                 let vesting = session.vesting_transactions()?;
                 let amount = coin(session.stake(&amount)?, vesting.ledger().mix_denom());
-                let sent = send(|| vesting.delegate(node_id, amount.clone(), owner.as_ref())).await?;
+                let sent = send(|| vesting.delegate(node_id, amount.clone(), owner.as_ref())).await;
+                let sent = match sent {
+                    Err(ClientError::Chain(failure)) if owner.is_none() && lacks_account(&failure) => {
+                        let advice = "nothing vests for this account: to stake for another, give --on-behalf-of OWNER";
+                        return Err(CliError::Refused(advice.to_owned()));
+                    }
+                    sent => sent?,
+                };
                 queued(session, &format!("{} are delegated to node {node_id}", for_people(&amount)), &sent).await
             }
             Self::UndelegateVesting { node, on_behalf_of } => {
@@ -194,6 +201,10 @@ impl Delegating {
             }
         }
     }
+}
+
+fn lacks_account(failure: &ChainFailure) -> bool {
+    failure.stage == Stage::Simulation && failure.log.contains("Account does not exist")
 }
 
 /// Says what happens at the end of the epoch, and when that is.

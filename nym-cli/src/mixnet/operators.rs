@@ -94,6 +94,11 @@ async fn bond_with(
     signature: MessageSignature,
 ) -> Result<Bonded, CliError> {
     let (owner, pledge) = (mixnet.ledger().address().to_string(), bonding.pledge().clone());
+    // The chain moves the pledge before it asks the contract, and would speak of the balance.
+    if let Some(own) = mixnet.owned_node(mixnet.ledger().address()).await? {
+        let node_id = own.bond_information.node_id;
+        return Err(CliError::Refused(format!("{owner} owns node {node_id} already: bond from another account")));
+    }
     let (node_id, sent) = mixnet.bond(bonding, signature).await?;
     let shown = in_display_units(mixnet, pledge.amount.u128());
     let next = format!("signers list it within a minute, and it may get a role {}", epoch_end(mixnet).await);

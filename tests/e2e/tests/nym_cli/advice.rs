@@ -20,6 +20,7 @@ async fn a_delegator_is_told_what_happens_and_when() {
     let bond = "bond --host node.example.org --amount 150nym";
     node(bond, 2, "--private-key, or --identity-key and --signature");
     node(&format!("{bond} --private-key node.pem"), 0, "node 1 is bonded");
+    node(&format!("{bond} --private-key node.pem"), 6, "owns node 1 already");
     waits("nothing waits");
 
     stake(&format!("delegate --mix-id 1 --identity-key {identity} --amount 2nym"), 0, "2 nym are delegated to node 1");
@@ -82,6 +83,7 @@ fn a_node_of_vesting_tokens_gets_the_same_care() {
         node(&format!("{command} --host https://node.example.org/"), 9, "give node.example.org alone");
     }
     node(&format!("mixnode bond-vesting {bond} --host node.example.org --interval-operating-cost 45nym"), 0, ", fee ");
+    world.types(2, "mixnet delegators delegate-vesting --mix-id 1 --amount 5nym", 6, "--on-behalf-of");
     let costs = "mixnode settings vesting-update-cost-parameters";
     node(&format!("{costs} --profit-margin-percent 130"), 2, "from 0 to 100");
     node(&format!("{costs} --profit-margin-percent 30"), 0, "45 nym an interval first, then 30 %");

@@ -35,6 +35,7 @@ async fn names_and_services_are_entered_moved_renewed_and_removed() {
             |address: &str, rest: &str| format!("{group} {verb} --deposit 100nym --nym-address {address} {rest}");
         fails(9, &enter(&old, &format!("--private-key {other_key}")));
         assert_eq!(ok(&enter(&old, &format!("--private-key {key}")))["id"], 1);
+        assert!(fails(6, &enter(&old, &format!("--private-key {key}"))).contains("already listed as 1: renew it"));
         let payload = text(&ok(&enter(&new, "--print-payload"))["data"]);
         let signed =
             ok(&format!("mixnet operators identity-key sign --private-key {other_key} --base58-msg {payload}"));
@@ -58,6 +59,7 @@ async fn names_and_services_are_entered_moved_renewed_and_removed() {
         json!({"deposit_required": {"amount": "365000000", "denom": "unym"}, "term_days": 365})
     );
     assert!(fails(6, "name renew 2 --deposit 100nym").contains("the deposit is 365000000unym"));
+    world.types(0, "name renew shop --deposit 365nym", 2, "name list");
     ok("name renew 2 --deposit 365nym");
     wait(64).await;
     assert!(text(&ok("name delete 2")["outcome"]).contains("299 nym"));

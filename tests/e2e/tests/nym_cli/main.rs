@@ -508,8 +508,10 @@ async fn the_quorum_votes_a_node_out_and_sweeps_old_deposits() {
         coconut_dkg_contract_address: Some(admin),
         ..NymContracts::default()
     });
+    world.types(0, "quorum vote 88 yes", 10, "there is no proposal 88");
+    world.types(0, "quorum execute 88", 10, "there is no proposal 88");
     let pass = |proposal: &Value| {
-        run(0, &format!("quorum vote {proposal} yes"));
+        world.types(0, &format!("quorum vote {proposal} yes"), 0, "has passed");
         run(1, &format!("quorum execute {proposal}"));
     };
     let decide = |matter: &str| pass(&run(0, &format!("quorum propose {matter}"))["proposal_id"]);
