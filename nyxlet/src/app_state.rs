@@ -31,7 +31,9 @@ pub use self::{
 #[derive(Debug, thiserror::Error)]
 pub enum AppStateError {
     /// Not the JSON of a genesis document.
-    #[error("it is no genesis document: {0}; give what 'nyxd export' writes, or a node's genesis.json; of an answer to nyxlet_dumpState, its member result")]
+    #[error(
+        "it is no genesis document: {0}; give what 'nyxd export' writes, or a node's genesis.json; of an answer to nyxlet_dumpState, its member result"
+    )]
     Json(#[from] serde_json::Error),
     /// A member with a value that it cannot have.
     #[error("its member {member} has no valid value: {reason}")]
