@@ -10,11 +10,11 @@ use nyxd_client::{AccountId, Transaction, mixnet::Mixnet};
 
 use crate::{accounts::Account, chain::DENOM, error::LocalnetError, network::Network, steps::Outcome, words::nym};
 
-/// The first operator and the first delegator take their rewards: the balance rises by exactly that.
+/// An operator and its delegator take their rewards: the balance rises by exactly that.
 pub async fn withdraw(network: &Network) -> Result<((), Outcome), LocalnetError> {
-    let Network { chain, accounts, mixnet, .. } = network;
+    let Network { chain, mixnet, .. } = network;
     let mut wrong = Vec::new();
-    let operator = &accounts.operators[0];
+    let (operator, delegator) = earners(network).await?;
     let transactions = network.mixnet_of(operator);
     let earned = mixnet.pending_operator_reward(&operator.address).await?.amount_earned;
     let own = earned.map_or(0, |coin| coin.amount.u128());
@@ -22,7 +22,6 @@ pub async fn withdraw(network: &Network) -> Result<((), Outcome), LocalnetError>
     let sent = transactions.withdraw_operator_reward().await?;
     compare("the operator", before + own - fee(&sent)?, chain.balance(&operator.address).await?, &mut wrong);
 
-    let delegator = &accounts.delegators[0];
     let node_id = node_of(mixnet, operator).await?;
     let transactions = network.mixnet_of(delegator);
     let earned = mixnet.pending_delegator_reward(&delegator.address, node_id).await?.amount_earned;
@@ -35,6 +34,18 @@ pub async fn withdraw(network: &Network) -> Result<((), Outcome), LocalnetError>
         wrong.push(format!("nothing to withdraw: the operator earned {own}{DENOM}, the delegator {theirs}{DENOM}"));
     }
     Ok(((), Outcome::of(&wrong, format!("operator {}, delegator {}", nym(own), nym(theirs)))))
+}
+
+/// The first operator whose delegator has earned something, or else the first of all: of many nodes not each has had a role.
+async fn earners(network: &Network) -> Result<(&Account, &Account), LocalnetError> {
+    let Network { accounts, mixnet, .. } = network;
+    for (operator, delegator) in accounts.operators.iter().zip(accounts.delegators.iter().cycle()) {
+        let reward = mixnet.pending_delegator_reward(&delegator.address, node_of(mixnet, operator).await?).await?;
+        if reward.amount_earned.is_some_and(|earned| !earned.amount.is_zero()) {
+            return Ok((operator, delegator));
+        }
+    }
+    Ok((&accounts.operators[0], &accounts.delegators[0]))
 }
 
 /// What is owed to those who leave, seen before the epoch that pays it.

@@ -212,7 +212,12 @@ async fn epoch_turn(options: &Options) -> Result<Row> {
     let steps = walked(options, Parameters::Mainnet).await?;
     // The first turn has nothing to reward yet, so the slowest is the full one.
     let turns = steps.iter().filter(|step| step.name.starts_with("epoch ")).map(|step| step.seconds);
-    Ok(Row::new("a full epoch turn of 240 nodes", turns.fold(0.0, f64::max), "s", Goal::Below(3.0)))
+    Ok(Row::new(
+        "an epoch turn of 240 nodes, 140 of them with a role",
+        turns.fold(0.0, f64::max),
+        "s",
+        Goal::Below(3.0),
+    ))
 }
 
 /// What the program does with `--once --no-quorum`.
