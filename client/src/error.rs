@@ -1,7 +1,7 @@
 //! What can go wrong, and what to do about it.
 
 use crate::mixnet::topology::TopologyError;
-use crate::mixnet::{AnonymousSenderTag, NodeIdentity};
+use crate::mixnet::{AnonymousSenderTag, NodeIdentity, engine};
 use nym_keyfiles::{FileError, KeyFileError};
 use nym_network::NetworkError;
 use nym_node_requests::GatewayProtocolError;
@@ -42,7 +42,7 @@ pub enum Error {
     #[error("no gateway that this client may use offers TLS: request one that does, or leave out `force_tls`")]
     NoTlsGateway,
     /// A gateway that the network does not have, or not any more.
-    #[error("the network lists no gateway {0}: its clients cannot be reached until it is back")]
+    #[error("{}", engine::Error::UnknownGateway(*.0))]
     UnknownGateway(NodeIdentity),
     /// Text that leads to no client.
     #[error("'{text}' is no address: {reason}")]
@@ -131,7 +131,7 @@ pub enum Error {
     #[error("this client has a listener already: it takes all streams")]
     ListenerAlreadyTaken,
     /// Nobody with this tag has written, or all that was given to answer with is used up or outdated.
-    #[error("nothing is left to answer {0} with: it has to write again")]
+    #[error("{}", engine::Error::UnknownSender(*.0))]
     UnknownSender(AnonymousSenderTag),
     /// More than recipients put together.
     #[error("a message has {most} bytes at most, not {got}: send it in parts")]
@@ -150,6 +150,17 @@ pub enum Error {
         /// What, and what to do instead.
         details: String,
     },
+}
+
+impl From<engine::Error> for Error {
+    fn from(error: engine::Error) -> Self {
+        match error {
+            engine::Error::UnknownGateway(gateway) => Self::UnknownGateway(gateway),
+            engine::Error::UnknownSender(tag) => Self::UnknownSender(tag),
+            engine::Error::MessageTooLong { got, most } => Self::MessageTooLong { got, most },
+            engine::Error::Packet(error) => Self::Packet(error),
+        }
+    }
 }
 
 impl Error {

@@ -30,12 +30,11 @@
 
 pub mod bandwidth;
 pub mod client_pool;
-pub mod config;
 mod error;
 pub mod mixnet;
 
-pub use config::DebugConfig;
 pub use error::{Error, Result};
+pub use nym_client_core::{DebugConfig, config};
 pub use nym_network::{
     ChainDetails, DenomDetails, DenomDetails as DenomDetailsOwned, NymContracts, NymNetworkDetails, ValidatorDetails,
 };

@@ -1,8 +1,9 @@
 //! The network's nodes, as the client sees them (4.10).
 
 use super::NodeIdentity;
-use super::topology::{Topology, working};
+use super::topology::{Topology, percent, routes};
 use crate::{Error, Result, config};
+use nym_client_core::topology::working;
 use nym_network::NymNetworkDetails;
 use nym_topology::{Follower, Node, Settings, Sources, Status, TopologyError};
 use rand::seq::SliceRandom;
@@ -79,10 +80,10 @@ impl Directory {
 
 impl Listing {
     fn new(network: &nym_topology::Topology, settings: &config::Topology) -> Result<Self> {
-        let topology = Topology::new(network, settings)?;
+        let topology = routes(network, settings)?;
         let mut gateways: Vec<_> =
             network.nodes.iter().filter(|node| node.packet_key.is_some() && Gateway::new(node).is_some()).collect();
-        let working = working(&mut gateways, settings.minimum_gateway_performance);
+        let working = working(&mut gateways, |node| node.performance, percent(settings.minimum_gateway_performance));
         let gateways = gateways.into_iter().filter_map(Gateway::new).collect();
         Ok(Self { topology, gateways, working, status: network.status })
     }

@@ -163,7 +163,7 @@ impl Driver {
 
     fn deliver(&mut self, key: &SessionKey, frame: &[u8]) {
         let now = self.started.elapsed();
-        let delivered = key.open_push(frame).map_err(Error::from);
+        let delivered = key.open_push(frame).map_err(Into::into);
         match delivered.and_then(|delivered| self.engine.receive(&delivered, now)) {
             Ok(message) => {
                 if let Some(message) = message.and_then(|message| self.counter.admit(message)) {
@@ -228,7 +228,7 @@ fn has_room(engine: &Engine) -> bool {
 }
 
 fn queue(request: Request, engine: &mut Engine, unacknowledged: &watch::Sender<usize>, now: Duration) {
-    let result = engine.send(request.message, now);
+    let result = engine.send(request.message, now).map_err(Error::from);
     // Whoever disconnects after this must see that there is something to wait for.
     publish(engine, unacknowledged);
     // The sender may not care.

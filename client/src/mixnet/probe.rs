@@ -12,8 +12,7 @@ use crate::bandwidth::Credentials;
 use crate::{DebugConfig, Error, Result};
 use futures::{SinkExt, StreamExt};
 use nym_packets::{
-    ForwardForm, ForwardRequest, FragmentId, Hop, KeyRotation, OutgoingPacket, PacketSize, PublicKey, Recipient, SetId,
-    SphinxKey,
+    ForwardForm, ForwardRequest, FragmentId, Hop, KeyRotation, OutgoingPacket, PacketSize, PublicKey, SetId, SphinxKey,
 };
 use rand::rngs::OsRng;
 use rand::{RngCore, SeedableRng};
@@ -71,12 +70,11 @@ impl Probe {
     /// A client with new keys.
     pub fn new(gateway: NodeIdentity, tickets: Option<Tickets>) -> Self {
         let keys = ClientKeys::generate_new(&mut OsRng);
-        let (identity, encryption) = (keys.identity_keypair(), keys.encryption_keypair().public_key().0);
-        let address = Recipient { identity: identity.public_key().0, encryption, gateway: gateway.0 };
+        let (identity, format) = (keys.identity_keypair(), Sphinx::new(keys, gateway));
         let wallet = tickets.map(|Tickets(store, network)| Arc::new(Wallet::new(store, gateway.to_bytes(), network)));
         let gateway = Gateway { identity: gateway, addresses: Vec::new(), tls: None };
         let account = Account::new(identity, gateway, None, Arc::new(Ephemeral), PATIENCE, false);
-        Self { account, format: Sphinx { keys, address }, wallet }
+        Self { account, format, wallet }
     }
 
     /// Connects to the gateway's websocket in order to receive, which costs nothing.
@@ -129,7 +127,7 @@ impl<'p> Session<'p> {
         let mut part = vec![0; PacketSize::Regular.fragment_len()?];
         rng.fill_bytes(&mut part);
         let content = Content::Part(FragmentId { set: SetId::random(rng), index: 1 }, &part);
-        let packet = self.format.packet(content, &ack_route, &route, &self.format.address, rng)?;
+        let packet = self.format.packet(content, &ack_route, &route, &self.format.address(), rng)?;
         self.awaited.insert(part, self.made);
         self.made += 1;
         Ok(packet)

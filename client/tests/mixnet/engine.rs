@@ -10,7 +10,7 @@ use nym_packets::{
 use nym_sdk::DebugConfig;
 use nym_sdk::config::{CoverTraffic, Traffic};
 use nym_sdk::mixnet::engine::Engine;
-use nym_sdk::mixnet::topology::Topology;
+use nym_sdk::mixnet::topology::{Topology, routes};
 use nym_sdk::mixnet::{ClientKeys, InputMessage, NodeIdentity, ReconstructedMessage, TransmissionLane, ed25519};
 use nym_topology::{Confirmation, Node, Status, Topology as Nodes};
 use rand::{Rng, RngCore, SeedableRng};
@@ -76,7 +76,7 @@ impl World {
         let roles = [1, 2, 3].map(|layer| NodeRole::Mixnode { layer }).into_iter().chain([gateway; 2]);
         let nodes = (1..).zip(roles).map(|(node_id, role)| self.node(node_id, role, rotation_id)).collect();
         let status = Status { epoch: 5, confirmation: Confirmation::NymApi, read_at: 0 };
-        Topology::new(&Nodes { rotation, nodes, status }, &DebugConfig::default().topology).unwrap()
+        routes(&Nodes { rotation, nodes, status }, &DebugConfig::default().topology).unwrap()
     }
 
     fn node(&mut self, node_id: u32, role: NodeRole, rotation_id: u32) -> Node {

@@ -9,8 +9,7 @@ use nym_packets::{
     FragmentId, Hop, Identity, KeyRotation, KeyedReplyBlock, NodeAddress, OutgoingPacket, PacketError, Recipient,
     ReplyBlock, ReplyKey, ReplyKeyDigest,
 };
-use nym_sdk::Result;
-use nym_sdk::mixnet::engine::{Arrived, Content, PacketFormat};
+use nym_sdk::mixnet::engine::{Arrived, Content, PacketFormat, Result};
 use rand_chacha::ChaCha20Rng;
 use std::cell::Cell;
 use std::net::{IpAddr, Ipv4Addr};

@@ -6,7 +6,7 @@ use nym_contracts_common::Percent;
 use nym_mixnet_contract::types::KeyRotationState;
 use nym_sdk::config;
 use nym_sdk::mixnet::NodeIdentity;
-use nym_sdk::mixnet::topology::Topology;
+use nym_sdk::mixnet::topology::{Topology, routes};
 use nym_topology::{Confirmation, Node, Status};
 use std::time::Duration;
 
@@ -52,5 +52,5 @@ pub(crate) fn topology(mixnodes: &[usize], gateways: &[NodeIdentity], rotation_i
     };
     let status = Status { epoch: 0, confirmation: Confirmation::NymApi, read_at: 0 };
     let network = nym_topology::Topology { rotation, nodes: mixes.chain(entries).collect(), status };
-    Topology::new(&network, &config::Topology::default()).expect("every layer has nodes")
+    routes(&network, &config::Topology::default()).expect("every layer has nodes")
 }

@@ -8,11 +8,11 @@ use std::str::FromStr;
 
 /// A public key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub struct PublicKey(pub(super) nym_packets::PublicKey);
+pub struct PublicKey(pub nym_packets::PublicKey);
 
 /// A private key. Wiped when dropped, never printed.
 #[derive(Clone, Debug)]
-pub struct PrivateKey(pub(super) SecretKey);
+pub struct PrivateKey(pub SecretKey);
 
 /// Both halves of a key.
 #[derive(Clone, Debug)]
@@ -73,7 +73,8 @@ impl KeyPair {
         &self.private
     }
 
-    pub(super) fn from_private(key: SecretKey) -> Self {
+    /// The pair of a key that was kept.
+    pub fn from_private(key: SecretKey) -> Self {
         Self { public: PublicKey(key.public_key()), private: PrivateKey(key) }
     }
 }

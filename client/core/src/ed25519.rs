@@ -9,7 +9,7 @@ use std::str::FromStr;
 
 /// A public key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub struct PublicKey(pub(super) Identity);
+pub struct PublicKey(pub Identity);
 
 /// A private key. Wiped when dropped, never printed.
 #[derive(Clone)]
@@ -66,7 +66,8 @@ impl PublicKey {
         self.verifying_key().verify_strict(message.as_ref(), &signature.0)
     }
 
-    pub(super) fn verifying_key(&self) -> VerifyingKey {
+    /// As the handshake with a gateway takes it.
+    pub fn verifying_key(&self) -> VerifyingKey {
         VerifyingKey::from_bytes(&self.to_bytes()).expect("an identity is a point of the curve")
     }
 }
@@ -82,7 +83,8 @@ impl PrivateKey {
         Signature(self.0.sign(message.as_ref()))
     }
 
-    pub(super) fn signing_key(&self) -> &SigningKey {
+    /// As the handshake with a gateway takes it.
+    pub fn signing_key(&self) -> &SigningKey {
         &self.0
     }
 }
@@ -103,7 +105,8 @@ impl KeyPair {
         &self.private
     }
 
-    pub(super) fn from_private(key: &[u8; 32]) -> Self {
+    /// The pair of a key that was kept.
+    pub fn from_private(key: &[u8; 32]) -> Self {
         let private = SigningKey::from_bytes(key);
         let public = Identity::from_bytes(private.verifying_key().to_bytes());
         Self { private: PrivateKey(private), public: PublicKey(public.expect("a public key is a point of the curve")) }

@@ -40,7 +40,8 @@ impl ClientKeys {
         self.ack.clone()
     }
 
-    pub(super) fn new(identity: ed25519::KeyPair, encryption: x25519::KeyPair, ack: AckKey) -> Self {
+    /// Keys that were kept.
+    pub fn new(identity: ed25519::KeyPair, encryption: x25519::KeyPair, ack: AckKey) -> Self {
         Self { identity: Arc::new(identity), encryption: Arc::new(encryption), ack: Arc::new(ack) }
     }
 }

@@ -1,6 +1,6 @@
 //! Parts of messages until their acks have come (4.8).
 
-use crate::mixnet::TransmissionLane;
+use crate::TransmissionLane;
 use nym_packets::{Fragment, FragmentId, Recipient, SenderTag};
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;

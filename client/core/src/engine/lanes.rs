@@ -1,7 +1,7 @@
 //! Queues of parts that are ready to leave.
 
 use super::held::HeldBlock;
-use crate::mixnet::TransmissionLane;
+use crate::TransmissionLane;
 use nym_packets::{FragmentId, Recipient};
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound;

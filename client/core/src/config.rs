@@ -71,7 +71,7 @@ pub struct Topology {
     pub minimum_mixnode_performance: u8,
     /// The same for gateways.
     pub minimum_gateway_performance: u8,
-    /// How long [`with_wait_for_gateway`](crate::mixnet::MixnetClientBuilder::with_wait_for_gateway) waits.
+    /// How long the builder's `with_wait_for_gateway` waits.
     pub max_startup_gateway_waiting_period: Duration,
 }
 

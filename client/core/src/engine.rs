@@ -16,13 +16,14 @@ mod poisson;
 mod saved;
 mod unacknowledged;
 
+pub use crate::{Error, Result};
 pub use format::{Arrived, Content, PacketFormat, Sphinx};
-pub(super) use poisson::exponential;
+pub use poisson::exponential;
 pub use saved::SavedReplies;
 
 use super::topology::Topology;
 use super::{AnonymousSenderTag, ClientKeys, InputMessage, NodeIdentity, ReconstructedMessage, TransmissionLane};
-use crate::{DebugConfig, Error, Result};
+use crate::DebugConfig;
 use given::{Correspondent, Given};
 use held::Held;
 use lanes::{Lanes, Way};
@@ -81,12 +82,9 @@ impl Engine {
         rng: ChaCha20Rng,
         now: Duration,
     ) -> Result<Self> {
-        let address = Recipient {
-            identity: keys.identity_keypair().public_key().0,
-            encryption: keys.encryption_keypair().public_key().0,
-            gateway: gateway.0,
-        };
-        Self::with_format(Sphinx { keys, address }, address, topology, config, rng, now)
+        let format = Sphinx::new(keys, gateway);
+        let address = format.address();
+        Self::with_format(format, address, topology, config, rng, now)
     }
 }
 

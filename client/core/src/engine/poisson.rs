@@ -36,6 +36,6 @@ impl Stream {
 }
 
 /// A random time with an exponential distribution.
-pub(in crate::mixnet) fn exponential(average: Duration, rng: &mut (impl RngCore + CryptoRng)) -> Duration {
+pub fn exponential(average: Duration, rng: &mut (impl RngCore + CryptoRng)) -> Duration {
     average.mul_f64(-rng.gen_range(f64::MIN_POSITIVE..1.0).ln())
 }

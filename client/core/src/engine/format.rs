@@ -1,8 +1,7 @@
 //! Making packets and opening what arrives (4.3, 4.4): what takes a client nearly all its time, in one place.
 
 use super::SIZE;
-use crate::Result;
-use crate::mixnet::ClientKeys;
+use crate::{ClientKeys, NodeIdentity, Result};
 use nym_packets::{
     Acknowledged, Destination, FragmentId, HeaderPlan, Hop, Identity, KeyedReplyBlock, Opened, OutgoingPacket,
     PacketSize, Recipient, ReplyBlock, ReplyKey, ReplyKeyDigest, Version, open, seal, seal_cover,
@@ -75,11 +74,26 @@ pub enum Arrived {
 /// The packets of the network.
 #[derive(Debug)]
 pub struct Sphinx {
-    pub(in crate::mixnet) keys: ClientKeys,
-    pub(in crate::mixnet) address: Recipient,
+    keys: ClientKeys,
+    address: Recipient,
 }
 
 impl Sphinx {
+    /// For a client at a gateway.
+    pub fn new(keys: ClientKeys, gateway: NodeIdentity) -> Self {
+        let address = Recipient {
+            identity: keys.identity_keypair().public_key().0,
+            encryption: keys.encryption_keypair().public_key().0,
+            gateway: gateway.0,
+        };
+        Self { keys, address }
+    }
+
+    /// The client's address.
+    pub fn address(&self) -> Recipient {
+        self.address
+    }
+
     /// The ack in front of a plaintext.
     fn ack(&self, content: Content<'_>, route: &[Hop], rng: &mut ChaCha20Rng) -> Result<Vec<u8>> {
         let subject = match content {

@@ -1,0 +1,29 @@
+//! What the engine refuses.
+
+use crate::{AnonymousSenderTag, NodeIdentity};
+use nym_packets::PacketError;
+
+/// What the engine's functions return.
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// Why a message is not sent, or not read.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// A gateway that the network does not have, or not any more.
+    #[error("the network lists no gateway {0}: its clients cannot be reached until it is back")]
+    UnknownGateway(NodeIdentity),
+    /// Nobody with this tag has written, or all that was given to answer with is used up or outdated.
+    #[error("nothing is left to answer {0} with: it has to write again")]
+    UnknownSender(AnonymousSenderTag),
+    /// More than recipients put together.
+    #[error("a message has {most} bytes at most, not {got}: send it in parts")]
+    MessageTooLong {
+        /// Bytes of the message with its reply blocks.
+        got: usize,
+        /// Most bytes.
+        most: usize,
+    },
+    /// A packet cannot be made or read.
+    #[error(transparent)]
+    Packet(#[from] PacketError),
+}

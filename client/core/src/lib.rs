@@ -1,0 +1,20 @@
+//! What a client of the mixnet decides, without sockets and clocks. `nym-sdk` drives it in programs, `client/typescript` in
+//! browsers: nothing here may need more than `wasm32-unknown-unknown` has, which has no clock, file or thread.
+//!
+//! Section numbers are those of `docs/protocol/data-plane.md`.
+
+mod address;
+pub mod config;
+pub mod ed25519;
+pub mod engine;
+mod error;
+mod keys;
+mod messages;
+pub mod topology;
+pub mod x25519;
+
+pub use address::{AnonymousSenderTag, ClientIdentity, NodeIdentity, Recipient, RecipientFormattingError};
+pub use config::DebugConfig;
+pub use error::{Error, Result};
+pub use keys::{ClientKeys, KeyFormatError};
+pub use messages::{IncludedSurbs, InputMessage, PacketType, ReconstructedMessage, TransmissionLane};
