@@ -1,13 +1,13 @@
 //! Clients on a mixnet of real nodes in this process.
 
-use crate::directory::Directory;
 use futures::StreamExt;
+use mixnet_rig::{Network, details, quiet};
 use nym_node::{Config, Mode, Node, NodeKeys};
 use nym_sdk::client_pool::ClientPool;
-use nym_sdk::config::{CoverTraffic, Topology, Traffic};
+use nym_sdk::config::Topology;
 use nym_sdk::mixnet::{
-    ApiUrl, IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetClientSender, MixnetClientStorage,
-    MixnetMessageSender, NymNetworkDetails, OnDiskPersistent, StoragePaths,
+    IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetClientSender, MixnetMessageSender, NymNetworkDetails,
+    OnDiskPersistent, StoragePaths,
 };
 use nym_sdk::{DebugConfig, Error};
 use rand::RngCore;
@@ -17,49 +17,6 @@ use std::path::Path;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
-
-pub struct Network {
-    /// Three mixnodes, then gateways.
-    nodes: Vec<Node>,
-    pub directory: Directory,
-}
-
-impl Network {
-    pub async fn start(gateways: usize) -> Self {
-        let mut nodes = Vec::new();
-        for mode in [Mode::Mixnode; 3].into_iter().chain(std::iter::repeat_n(Mode::EntryGateway, gateways)) {
-            nodes.push(Node::start(Config::local(mode), NodeKeys::generate(&mut OsRng)).await.unwrap());
-        }
-        Self::of(nodes).await
-    }
-
-    async fn of(nodes: Vec<Node>) -> Self {
-        let addresses: Vec<_> = nodes.iter().map(Node::http_address).collect();
-        let mut directory = Directory::start().await;
-        directory.describe(&addresses).await;
-        Self { nodes, directory }
-    }
-
-    pub async fn connect<S: MixnetClientStorage>(
-        &self,
-        builder: MixnetClientBuilder<S>,
-    ) -> Result<MixnetClient, Error> {
-        builder.network_details(details(&self.directory.url)).build()?.connect_to_mixnet().await
-    }
-}
-
-fn details(nym_api: &str) -> NymNetworkDetails {
-    NymNetworkDetails::new("test").with_nym_api_urls(vec![ApiUrl::plain(nym_api.parse().unwrap())])
-}
-
-/// Packets leave at once, and only if there is something to say.
-pub fn quiet() -> MixnetClientBuilder {
-    MixnetClientBuilder::new_ephemeral().debug_config(DebugConfig {
-        traffic: Traffic { disable_main_poisson_packet_distribution: true, ..Traffic::default() },
-        cover_traffic: CoverTraffic { disable_loop_cover_traffic_stream: true, ..CoverTraffic::default() },
-        ..DebugConfig::default()
-    })
-}
 
 #[tokio::test]
 async fn a_client_writes_to_itself_and_answers() {

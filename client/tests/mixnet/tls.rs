@@ -1,7 +1,7 @@
 //! A gateway behind a proxy that speaks TLS.
 
-use crate::network::{Network, quiet};
 use futures::StreamExt;
+use mixnet_rig::{Network, quiet};
 use nym_sdk::Error;
 use nym_sdk::mixnet::MixnetMessageSender;
 use std::path::Path;

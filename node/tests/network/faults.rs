@@ -4,10 +4,10 @@ mod clients;
 mod gateways;
 mod mixes;
 
-use crate::directory::Directory;
 use crate::process::Process;
 use futures::StreamExt;
 use futures::future::join_all;
+use mixnet_rig::directory::Directory;
 use nym_node::{DropReason, Mode};
 use nym_sdk::DebugConfig;
 use nym_sdk::mixnet::{

@@ -2,14 +2,13 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
 mod client;
-mod directory;
 mod faults;
 mod links;
 mod operator;
 mod process;
 
 use client::{Client, Delivery};
-use directory::Directory;
+use mixnet_rig::directory::{self, Directory};
 use nym_api_requests::directory::SemiSkimmedNode;
 use nym_node::{Config, DropReason, Mode, Node, NodeKeys};
 use nym_node_requests::SignedHostInformation;

@@ -196,7 +196,7 @@ async fn every_published_route_answers_in_its_form() {
 async fn an_exit_gateway_declares_no_service_that_it_lacks() {
     let folder = tempfile::tempdir().unwrap();
     let node = Process::start_as(folder.path(), "exit-gateway").await;
-    let roles: Roles = crate::directory::ask(node.http_address, "roles").await;
+    let roles: Roles = mixnet_rig::directory::ask(node.http_address, "roles").await;
     assert_eq!(roles, Roles { gateway_enabled: true, ..Roles::default() });
 }
 

@@ -1,8 +1,5 @@
 //! What the mixnet promises: packets against the published crate, and a node that forwards them.
 
-#[allow(clippy::unwrap_used, dead_code, reason = "it serves tests as well")]
-#[path = "../../../node/tests/network/directory.rs"]
-mod directory;
 mod forwarding;
 mod memory;
 mod node;

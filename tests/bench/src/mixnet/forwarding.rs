@@ -18,8 +18,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use super::directory::Directory;
 use super::node::Node;
+use mixnet_rig::directory::Directory;
 
 const AVERAGE_DELAY: Duration = Duration::from_millis(15);
 /// Packets at full speed, and at half of it.

@@ -1,4 +1,4 @@
-//! What clients read of the network, from what its nodes say of themselves. `nym-api` will take over.
+//! What clients read of the network, from what its nodes say of themselves.
 
 use axum::extract::State;
 use axum::routing::get;
@@ -22,7 +22,9 @@ const EPOCH: Duration = Duration::from_secs(3600);
 
 /// A directory of a network that stays in one epoch.
 pub struct Directory {
+    /// Where it answers.
     pub url: String,
+    /// What clients read.
     pub nodes: Vec<SkimmedNode>,
     /// What nodes will read of each other, once it is published.
     pub listed: Vec<SemiSkimmedNode>,
