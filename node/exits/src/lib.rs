@@ -1,0 +1,12 @@
+//! Exits: clients of the mixnet that reach the internet for others (`docs/protocol/clients-and-exit.md` 3 and 4).
+//!
+//! An exit takes requests from a [`Link`] and gives its answers to it, asks its [`Policy`] about every destination, and tells
+//! [`Counters`] what it has done. Nothing here logs a destination.
+
+mod counters;
+mod link;
+pub mod policy;
+
+pub use counters::{Counted, Counters};
+pub use link::{Answers, Client, Direct, DirectClient, Lane, Link};
+pub use policy::{Policy, Refusal};

@@ -1,0 +1,128 @@
+//! How an exit gets requests and gives answers.
+//!
+//! Each client has one lane for all its answers. Lanes take turns, and an exit reads from the internet only while a lane has
+//! room: that bounds what a client costs, whatever its servers send, and keeps it out of the others' way.
+
+mod direct;
+
+pub use direct::{Direct, DirectClient};
+
+use async_trait::async_trait;
+use futures::stream::BoxStream;
+use nym_sdk::mixnet::{AnonymousSenderTag, InputMessage, Recipient, ReconstructedMessage, TransmissionLane};
+use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
+
+/// Packets of a lane that wait, mostly for reply blocks. As many blocks are asked for: enough to keep the client busy for a
+/// round trip, and less than a second's worth for what comes behind them.
+const MOST_WAITING: usize = 128;
+/// Packets without an ack that all lanes share. Beyond that each has one at a time.
+const SHARED: usize = 8192;
+/// A lane gets this part of what the others leave.
+const PART: usize = 8;
+/// Packets of a lane with which it takes no answer of any kind.
+const MOST_UNACKNOWLEDGED: usize = 2048;
+
+/// An exit's side of the mixnet.
+pub struct Link {
+    /// What clients say. The exit ends with it.
+    pub requests: BoxStream<'static, ReconstructedMessage>,
+    /// The way back.
+    pub answers: Answers,
+}
+
+/// Whom an exit works for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Client {
+    /// Somebody who gives reply blocks.
+    Anonymous(AnonymousSenderTag),
+    /// Somebody who names an address.
+    At(Recipient),
+}
+
+/// The way to all clients.
+#[derive(Clone)]
+pub struct Answers {
+    carrier: Arc<dyn Carrier>,
+    /// Secret, so that nobody can choose another's lane.
+    numbering: RandomState,
+}
+
+/// The way to one client.
+#[derive(Clone)]
+pub struct Lane {
+    carrier: Arc<dyn Carrier>,
+    client: Client,
+    lane: TransmissionLane,
+}
+
+/// What takes answers to clients.
+#[async_trait]
+trait Carrier: Send + Sync {
+    async fn send(&self, message: InputMessage) -> bool;
+    fn backlog(&self, lane: TransmissionLane) -> Backlog;
+    /// Returns when a lane has had fewer packets than these.
+    async fn below(&self, lane: TransmissionLane, waiting: usize, unacknowledged: usize);
+}
+
+/// In packets.
+struct Backlog {
+    /// Those of a lane that have not left.
+    waiting: usize,
+    /// The same, and those on their way.
+    unacknowledged: usize,
+    /// The same of all lanes.
+    in_all: usize,
+}
+
+impl Answers {
+    fn new(carrier: Arc<dyn Carrier>) -> Self {
+        Self { carrier, numbering: RandomState::new() }
+    }
+
+    /// A client's lane; always the same.
+    pub fn to(&self, client: Client) -> Lane {
+        let lane = TransmissionLane::ConnectionId(self.numbering.hash_one(client));
+        Lane { carrier: self.carrier.clone(), client, lane }
+    }
+}
+
+impl Lane {
+    /// Queues an answer, whose packets are sent again so often; `None` is as usual. False if the client cannot be answered, or
+    /// has left far too many answers waiting.
+    pub async fn send(&self, answer: Vec<u8>, retransmissions: Option<u32>) -> bool {
+        let (data, lane, max_retransmissions) = (answer, self.lane, retransmissions);
+        let message = match self.client {
+            Client::Anonymous(recipient_tag) => InputMessage::Reply { recipient_tag, data, lane, max_retransmissions },
+            Client::At(recipient) => InputMessage::Regular { recipient, data, lane, max_retransmissions },
+        };
+        self.carrier.backlog(lane).unacknowledged < MOST_UNACKNOWLEDGED && self.carrier.send(message).await
+    }
+
+    /// Whether the client keeps up with its answers.
+    pub fn has_room(&self) -> bool {
+        self.carrier.backlog(self.lane).room() > 0
+    }
+
+    /// Waits until it does, and returns the packets that it may be sent.
+    pub async fn room(&self) -> usize {
+        let share = self.carrier.backlog(self.lane).share();
+        self.carrier.below(self.lane, MOST_WAITING, share).await;
+        self.carrier.backlog(self.lane).room().max(1)
+    }
+}
+
+impl Backlog {
+    fn share(&self) -> usize {
+        (SHARED.saturating_sub(self.in_all) / PART).max(1)
+    }
+
+    /// A share may be overdrawn once: messages that just fill it would become smaller and smaller.
+    fn room(&self) -> usize {
+        if self.waiting < MOST_WAITING && self.unacknowledged < self.share() {
+            self.share().min(MOST_WAITING)
+        } else {
+            0
+        }
+    }
+}
