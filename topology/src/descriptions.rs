@@ -163,6 +163,7 @@ impl Descriptions {
             next_packet_key: packet_key(&host.keys, rotation.saturating_add(1)),
             noise_key: host.keys.x25519_versioned_noise,
             entry: supported_roles.entry.then(|| EntryDetails { hostname: host.hostname.clone(), ws_port, wss_port }),
+            exits: said.exits.clone(),
             performance: performances.get(performances.len() / 2).copied().unwrap_or(Percent::hundred()),
         }
     }
@@ -219,7 +220,8 @@ mod tests {
         };
         let host = HostInformation { ip_address: vec![address(at)], hostname: None, keys };
         let (websockets, roles) = (Websockets { ws_port: 9000, wss_port: None }, Roles::default());
-        let announcement = Announcement { host, mix_port: 1789, websockets, roles, signed_at };
+        let announcement =
+            Announcement { host, mix_port: 1789, websockets, roles, signed_at, exits: Default::default() };
         SignedDescription::Whole(Signed::new(announcement, &key(node_id)))
     }
 

@@ -2,7 +2,7 @@
 
 use nym_api_requests::directory::{EntryDetails, KeyRotationInfo, NodeRole, NoiseKey, SemiSkimmedNode, SupportedRoles};
 use nym_contracts_common::Percent;
-use nym_node_requests::HostKeys;
+use nym_node_requests::{Exits, HostKeys};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
@@ -45,6 +45,8 @@ pub struct Node {
     pub noise_key: Option<NoiseKey>,
     /// Where clients connect, if it takes any.
     pub entry: Option<EntryDetails>,
+    /// The exits that it has signed for; published nodes sign for none.
+    pub exits: Exits,
     /// How much of what it is given it delivers: what nym-apis say, the middle of them. Nobody has proved it.
     pub performance: Percent,
 }
@@ -98,6 +100,7 @@ impl From<SemiSkimmedNode> for Node {
             mix_port: basic.mix_port,
             packet_key: Some(basic.x25519_sphinx_pubkey),
             next_packet_key: None,
+            exits: Default::default(),
             noise_key: x25519_noise_versioned_key,
             entry: basic.entry,
             performance: basic.performance,

@@ -23,6 +23,28 @@ pub struct Announcement {
     pub roles: Roles,
     /// When this began to be so, in Unix seconds by the node's clock: of two announcements the later counts.
     pub signed_at: u64,
+    /// Left out by nodes that are no exits.
+    #[serde(default, skip_serializing_if = "Exits::is_empty")]
+    pub exits: Exits,
+}
+
+/// The exits in a node, by their addresses in the mixnet.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct Exits {
+    /// Opens TCP connections.
+    pub network_requester: Option<String>,
+    /// Routes IP packets.
+    pub ip_packet_router: Option<String>,
+    /// Where the operator says that they stand: two letters of ISO 3166.
+    pub location: Option<String>,
+}
+
+impl Exits {
+    /// Whether nothing is said.
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// What a node has signed of itself. Published nodes sign addresses and keys only.
@@ -52,6 +74,13 @@ impl SignedDescription {
 impl Announcement {
     fn of_host(host: HostInformation) -> Self {
         let websockets = Websockets { ws_port: USUAL_WS_PORT, wss_port: None };
-        Self { host, mix_port: USUAL_MIX_PORT, websockets, roles: Roles::default(), signed_at: 0 }
+        Self {
+            host,
+            mix_port: USUAL_MIX_PORT,
+            websockets,
+            roles: Roles::default(),
+            signed_at: 0,
+            exits: Exits::default(),
+        }
     }
 }

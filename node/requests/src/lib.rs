@@ -32,7 +32,7 @@ mod registration;
 mod services;
 mod statistics;
 
-pub use announcement::{Announcement, SignedDescription, USUAL_MIX_PORT, USUAL_WS_PORT};
+pub use announcement::{Announcement, Exits, SignedDescription, USUAL_MIX_PORT, USUAL_WS_PORT};
 pub use authentication::Authentication;
 pub use control::{
     ClientMessage, EncryptedRequest, EncryptedResponse, GatewayMessage, HandshakePayload, Sealed, TypedError,
@@ -44,7 +44,7 @@ pub use description::{
 pub use error::GatewayProtocolError;
 pub use machine::{Cpu, CryptoHardware, Hardware, LoadLevel, NodeLoad, SystemInfo};
 pub use registration::{ClientRegistration, GatewayRegistration, REGISTERED};
-pub use services::{ClientInterfaces, Gateway, UsedExitPolicy, Wireguard};
+pub use services::{ClientInterfaces, Gateway, ServiceProvider, UsedExitPolicy, Wireguard};
 pub use statistics::{EgressStats, IngressStats, MixingStats, PacketStats, VerlocResult, VerlocStats, WireguardStats};
 
 /// The protocol between clients and gateways that this crate speaks (3.2).

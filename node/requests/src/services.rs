@@ -38,6 +38,18 @@ pub struct Wireguard {
     pub public_key: String,
 }
 
+/// `/network-requester`, `/ip-packet-router`: a client of the mixnet inside the node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct ServiceProvider {
+    /// Who it is, base58.
+    pub encoded_identity_key: String,
+    /// What messages for it are encrypted for, base58.
+    pub encoded_x25519_key: String,
+    /// Where it is reached.
+    pub address: String,
+}
+
 /// `/network-requester/exit-policy`: where connections may lead that a node opens for others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]

@@ -67,8 +67,14 @@ mod tests {
         let (address, mut host) = (port.local_addr().unwrap(), description([1; 32], [2; 32], Default::default()).host);
         host.ip_address = vec![address.ip()];
         let websockets = nym_node_requests::Websockets { ws_port: 1, wss_port: None };
-        let announced =
-            Announcement { host, mix_port: address.port(), websockets, roles: Default::default(), signed_at: 0 };
+        let announced = Announcement {
+            host,
+            mix_port: address.port(),
+            websockets,
+            roles: Default::default(),
+            signed_at: 0,
+            exits: Default::default(),
+        };
         let (checks, start) = (PortChecks::default(), Instant::now());
         let closed = checks.check(1, announced.clone(), start).await;
         assert!(matches!(closed[..], [CheckedPort { failure: Some(_), .. }]));

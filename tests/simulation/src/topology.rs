@@ -25,6 +25,7 @@ pub(crate) fn topology(mixnodes: &[usize], gateways: &[NodeIdentity], rotation_i
             mix_port: address(number).socket_addr().port(),
             packet_key: Some(key),
             next_packet_key: None,
+            exits: Default::default(),
             noise_key: None,
             entry: (role == NodeRole::EntryGateway).then_some(EntryDetails {
                 hostname: None,
