@@ -94,11 +94,13 @@ build_programs_and_client() {
     cp -u "$target/release/examples/talk" "$repo/target/release/talk"
 }
 
-# Every program with the tests of the workspace. Without --bins a program that has no tests of its own is left out.
-everything_selection=(--workspace --bins --tests)
+# The tests of the workspace, with the programs that they and the scripts start. The bench is compiled as a test only.
+tools=(contracts-check engines)
+# shellcheck disable=SC2207
+everything_selection=(--workspace --tests $(printf -- '--bin %s ' "${programs[@]}" "${tools[@]}"))
 build_everything() {
     cargo build --release --locked "${everything_selection[@]}" || return 1
-    leave_programs "${programs[@]}" contracts-check engines
+    leave_programs "${programs[@]}" "${tools[@]}"
 }
 
 # leave_programs NAME…: in target/release, whatever target folder is in use.

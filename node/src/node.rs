@@ -18,6 +18,7 @@ use crate::network::Network;
 use crate::packet_keys::{self, EVERY_ROTATION};
 use crate::router::Router;
 use crate::{NodeError, NodeKeys, http, standing};
+use futures::future::BoxFuture;
 use nym_api_requests::{NymApiClient, ProviderClient};
 use nym_topology::Topology;
 use rand::rngs::OsRng;
@@ -75,7 +76,12 @@ impl Node {
     /// # Errors
     /// [`NodeError::Listen`], [`NodeError::NoPublicIp`], [`NodeError::Clients`], [`NodeError::PacketKey`], [`NodeError::Thread`];
     /// [`NodeError::Topology`] if nobody tells which packet key to make.
-    pub async fn start(config: Config, keys: NodeKeys) -> Result<Self, NodeError> {
+    pub fn start(config: Config, keys: NodeKeys) -> BoxFuture<'static, Result<Self, NodeError>> {
+        // Boxed: so all of a node is compiled here, optimised, and not once more in every program and test that starts one.
+        Box::pin(Self::set_up(config, keys))
+    }
+
+    async fn set_up(config: Config, keys: NodeKeys) -> Result<Self, NodeError> {
         if config.public_ips.is_empty() {
             return Err(NodeError::NoPublicIp);
         }
