@@ -95,13 +95,18 @@ impl Monitor {
                 sleep(look).await;
                 let Ok(snapshot) = self.directory.snapshot() else { continue };
                 let is_due = !self.has_reported(snapshot.registry().interval.current_epoch_absolute_id());
-                if is_due
-                    && self.scores.monitors().contains(self.identity)
-                    && let Err(error) = self.round(mixnet, &snapshot).await
-                {
-                    tracing::warn!(%error, "a round of measurements has no report");
-                    sleep(self.settings.retry_pause).await;
+                if !is_due || !self.scores.monitors().contains(self.identity) {
+                    continue;
                 }
+                let pause = match self.round(mixnet, &snapshot).await {
+                    Ok(()) => self.settings.rest,
+                    Err(error) => {
+                        tracing::warn!(%error, "a round of measurements has no report");
+                        self.settings.retry_pause
+                    }
+                };
+                drop(snapshot);
+                sleep(pause).await;
             }
         };
         tokio::select! {
@@ -168,7 +173,6 @@ impl Monitor {
         self.metrics.reports.inc_by((!void).into());
         self.metrics.loops_sent.inc_by(confidence.loops.1.into());
         self.metrics.loops_returned.inc_by(confidence.loops.0.into());
-        sleep(self.settings.rest).await;
         Ok(())
     }
 

@@ -36,10 +36,11 @@ impl Registry {
     /// Reads everything at one height. A node may not have that state yet, or no more: then its latest is read.
     pub(crate) async fn read(mixnet: &Mixnet<Arc<dyn Ledger>>) -> Result<Option<Self>, ClientError> {
         let ledger = mixnet.ledger();
-        if let Some(pinned) = ledger.pinned(ledger.latest_block().await?.height)
-            && let Ok(registry) = Self::read_epoch(&Mixnet::new(pinned, mixnet.address().clone())).await
-        {
-            return Ok(registry);
+        if let Some(pinned) = ledger.pinned(ledger.latest_block().await?.height) {
+            match Self::read_epoch(&Mixnet::new(pinned, mixnet.address().clone())).await {
+                Err(ClientError::Chain(_) | ClientError::Refused { .. } | ClientError::Behind { .. }) => {}
+                read => return read,
+            }
         }
         Self::read_epoch(mixnet).await
     }
