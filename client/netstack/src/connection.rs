@@ -1,0 +1,246 @@
+//! One connection of TCP. Each has an interface of `smoltcp` to itself, so that a packet finds it without a search, it can
+//! have any address, and the stack decides whose turn it is.
+
+use crate::stack::{Ends, Settings};
+use smoltcp::iface::{Config, Interface, SocketHandle, SocketSet, SocketStorage};
+use smoltcp::phy::{Device, DeviceCapabilities, Medium, RxToken, TxToken};
+use smoltcp::socket::tcp::{RecvError, Socket, SocketBuffer, State};
+use smoltcp::time::Instant;
+use smoltcp::wire::HardwareAddress;
+use std::collections::VecDeque;
+use std::io::{self, ErrorKind, Read};
+use std::task::{Context, Poll};
+use std::time::Duration;
+use tokio::io::ReadBuf;
+
+pub(crate) struct Connection {
+    interface: Interface,
+    sockets: SocketSet<'static>,
+    handle: SocketHandle,
+    settings: Settings,
+    /// What was unread when both sides had ended. `smoltcp` would throw it away ten seconds later.
+    rest: Option<VecDeque<u8>>,
+    timed_out: bool,
+    owner: Owner,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Owner {
+    Present,
+    /// Has dropped the stream, and the driver has not told the time since.
+    Leaving,
+    /// What was written has until then to arrive.
+    Gone(Duration),
+}
+
+impl Connection {
+    pub(crate) fn new(settings: Settings, seed: u64) -> Self {
+        let mut config = Config::new(HardwareAddress::Ip);
+        config.random_seed = seed;
+        let mut interface = Interface::new(config, &mut Wire::new(&settings, None), Instant::ZERO);
+        interface.set_any_ip(true);
+        let buffer = || SocketBuffer::new(vec![0; settings.tcp_buffer.into()]);
+        let mut socket = Socket::new(buffer(), buffer());
+        // A round trip costs far more here than a short segment.
+        socket.set_nagle_enabled(false);
+        // Acknowledgements wait for the driver's next turn anyway, where one stands for all that has come.
+        socket.set_ack_delay(None);
+        socket.set_timeout(Some(settings.timeout.into()));
+        socket.set_keep_alive(Some(settings.keep_alive.into()));
+        let mut sockets = SocketSet::new(vec![SocketStorage::EMPTY]);
+        let handle = sockets.add(socket);
+        Self { interface, sockets, handle, settings, rest: None, timed_out: false, owner: Owner::Present }
+    }
+
+    pub(crate) fn connect(&mut self, (local, peer): Ends) -> io::Result<()> {
+        let socket = self.sockets.get_mut::<Socket<'_>>(self.handle);
+        socket.connect(self.interface.context(), peer, local).map_err(io::Error::other)
+    }
+
+    pub(crate) fn socket(&mut self) -> &mut Socket<'static> {
+        self.sockets.get_mut(self.handle)
+    }
+
+    /// Takes a segment, and gives the answer that is due at once.
+    pub(crate) fn receive(&mut self, packet: &[u8], now: Duration) -> Option<Vec<u8>> {
+        let mut wire = Wire::new(&self.settings, Some(packet));
+        self.interface.poll_ingress_single(instant(now), &mut wire, &mut self.sockets);
+        // After a reset during the handshake it would wait for another one without end.
+        if self.socket().is_listening() {
+            self.socket().abort();
+        }
+        if self.socket().state() == State::TimeWait && self.rest.is_none() {
+            let mut rest = vec![0; self.socket().recv_queue()];
+            // It fails only if nothing is left.
+            let _ = self.socket().recv_slice(&mut rest);
+            self.rest = Some(rest.into());
+        }
+        wire.outgoing
+    }
+
+    pub(crate) fn transmit(&mut self, now: Duration) -> Option<Vec<u8>> {
+        if self.owner == Owner::Leaving {
+            self.owner = Owner::Gone(now + self.settings.timeout);
+        }
+        // Nobody will read what comes, and the peer has to learn that.
+        if let Owner::Gone(until) = self.owner
+            && (now >= until || (self.socket().can_recv() && self.socket().send_queue() == 0))
+        {
+            self.socket().abort();
+        }
+        let was_open = self.socket().is_open();
+        let mut wire = Wire::new(&self.settings, None);
+        self.interface.poll_egress(instant(now), &mut wire, &mut self.sockets);
+        self.timed_out |= was_open && !self.socket().is_open();
+        wire.outgoing
+    }
+
+    pub(crate) fn next_deadline(&mut self, now: Duration) -> Option<Duration> {
+        let timer = self.interface.poll_at(instant(now), &self.sockets);
+        let timer = timer.map(|at| Duration::from_micros(at.total_micros().try_into().unwrap_or(0)));
+        match self.owner {
+            Owner::Gone(until) => Some(timer.map_or(until, |timer| timer.min(until))),
+            Owner::Present | Owner::Leaving => timer,
+        }
+    }
+
+    pub(crate) fn abandon(&mut self) {
+        self.socket().close();
+        self.owner = Owner::Leaving;
+    }
+
+    /// Whether it can be forgotten once it has nothing to send.
+    pub(crate) fn is_over(&mut self) -> bool {
+        self.owner != Owner::Present && !self.socket().is_open()
+    }
+
+    pub(crate) fn is_flushed(&mut self) -> bool {
+        match self.socket().state() {
+            State::Closed => true,
+            State::FinWait1 | State::Closing | State::LastAck => false,
+            _ => self.socket().send_queue() == 0,
+        }
+    }
+
+    pub(crate) fn poll_established(&mut self, context: &Context<'_>) -> Poll<io::Result<()>> {
+        match self.socket().state() {
+            State::SynSent | State::SynReceived => self.wait_to_write(context),
+            State::Closed => {
+                self.failure(ErrorKind::ConnectionRefused, "the server or the exit refuses the connection")
+            }
+            _ => Poll::Ready(Ok(())),
+        }
+    }
+
+    pub(crate) fn poll_closed(&mut self, context: &Context<'_>) -> Poll<io::Result<()>> {
+        if self.socket().is_open() { self.wait_to_write(context) } else { Poll::Ready(Ok(())) }
+    }
+
+    pub(crate) fn poll_read(&mut self, context: &Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        if let Some(rest) = &mut self.rest {
+            return Poll::Ready(rest.read(buffer.initialize_unfilled()).map(|len| buffer.advance(len)));
+        }
+        let socket = self.socket();
+        match socket.recv_slice(buffer.initialize_unfilled()) {
+            Ok(len) if len > 0 || buffer.remaining() == 0 => {
+                buffer.advance(len);
+                Poll::Ready(Ok(()))
+            }
+            Err(RecvError::Finished) => Poll::Ready(Ok(())),
+            _ if socket.is_open() => {
+                socket.register_recv_waker(context.waker());
+                Poll::Pending
+            }
+            _ => self.failure(ErrorKind::ConnectionReset, "the connection was reset"),
+        }
+    }
+
+    pub(crate) fn poll_write(&mut self, context: &Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
+        match self.socket().send_slice(data) {
+            Ok(0) if !data.is_empty() => self.wait_to_write(context),
+            Ok(len) => Poll::Ready(Ok(len)),
+            Err(_) if self.socket().state() == State::SynReceived => self.wait_to_write(context),
+            Err(_) => self.failure(ErrorKind::BrokenPipe, "the connection is closed"),
+        }
+    }
+
+    pub(crate) fn poll_shutdown(&mut self, context: &Context<'_>) -> Poll<io::Result<()>> {
+        if self.socket().state() == State::SynReceived {
+            return self.wait_to_write(context);
+        }
+        if !self.socket().is_open() && self.socket().send_queue() > 0 {
+            return self.failure(ErrorKind::BrokenPipe, "the connection ended before all was sent");
+        }
+        self.socket().close();
+        Poll::Ready(Ok(()))
+    }
+
+    fn wait_to_write<T>(&mut self, context: &Context<'_>) -> Poll<T> {
+        self.socket().register_send_waker(context.waker());
+        Poll::Pending
+    }
+
+    fn failure<T>(&self, kind: ErrorKind, text: &str) -> Poll<io::Result<T>> {
+        let (kind, text) =
+            if self.timed_out { (ErrorKind::TimedOut, "the peer does not answer") } else { (kind, text) };
+        Poll::Ready(Err(io::Error::new(kind, text)))
+    }
+}
+
+fn instant(now: Duration) -> Instant {
+    Instant::ZERO + now.into()
+}
+
+/// A device for one step: at most one packet in, and one out.
+struct Wire<'p> {
+    mtu: u16,
+    incoming: Option<&'p [u8]>,
+    outgoing: Option<Vec<u8>>,
+}
+
+struct Incoming<'p>(&'p [u8]);
+struct Outgoing<'w>(&'w mut Option<Vec<u8>>);
+
+impl<'p> Wire<'p> {
+    fn new(settings: &Settings, incoming: Option<&'p [u8]>) -> Self {
+        Self { mtu: settings.mtu, incoming, outgoing: None }
+    }
+}
+
+impl Device for Wire<'_> {
+    type RxToken<'w>
+        = Incoming<'w>
+    where
+        Self: 'w;
+    type TxToken<'w>
+        = Outgoing<'w>
+    where
+        Self: 'w;
+
+    fn receive(&mut self, _: Instant) -> Option<(Incoming<'_>, Outgoing<'_>)> {
+        Some((Incoming(self.incoming.take()?), Outgoing(&mut self.outgoing)))
+    }
+
+    fn transmit(&mut self, _: Instant) -> Option<Outgoing<'_>> {
+        self.outgoing.is_none().then_some(Outgoing(&mut self.outgoing))
+    }
+
+    fn capabilities(&self) -> DeviceCapabilities {
+        let mut capabilities = DeviceCapabilities::default();
+        capabilities.medium = Medium::Ip;
+        capabilities.max_transmission_unit = self.mtu.into();
+        capabilities
+    }
+}
+
+impl RxToken for Incoming<'_> {
+    fn consume<R, F: FnOnce(&[u8]) -> R>(self, read: F) -> R {
+        read(self.0)
+    }
+}
+
+impl TxToken for Outgoing<'_> {
+    fn consume<R, F: FnOnce(&mut [u8]) -> R>(self, len: usize, write: F) -> R {
+        write(self.0.insert(vec![0; len]))
+    }
+}

@@ -1,0 +1,128 @@
+//! Names, asked through the tunnel and nowhere else (RFC 1035).
+
+mod message;
+
+use crate::Stack;
+use crate::stack::reachable;
+use message::{Answer, Question};
+use rand::Rng;
+use std::io::{self, ErrorKind};
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+const ASK_AGAIN: Duration = Duration::from_secs(3);
+const MOST_ALIASES: usize = 8;
+
+/// Whom to ask. The exit reads questions and can forge answers: only TLS tells who is at an address.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Resolver {
+    /// The next one is asked when one fails or is silent. By default 8.8.8.8 and 1.1.1.1, as published clients have them.
+    pub servers: Vec<SocketAddr>,
+    /// For each of them.
+    pub timeout: Duration,
+}
+
+/// Which addresses are asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Family {
+    /// Records of type A.
+    V4,
+    /// Records of type AAAA.
+    V6,
+}
+
+/// What a name stands for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Resolved {
+    /// One at least.
+    pub addresses: Vec<IpAddr>,
+    /// How long they may be kept.
+    pub ttl: Duration,
+}
+
+impl Default for Resolver {
+    fn default() -> Self {
+        Self { servers: vec![([8, 8, 8, 8], 53).into(), ([1, 1, 1, 1], 53).into()], timeout: Duration::from_secs(10) }
+    }
+}
+
+impl Resolver {
+    /// The IPv4 addresses of a host, or else those of IPv6. An address, also in brackets, comes back as it is.
+    ///
+    /// # Errors
+    /// Those of [`Self::lookup`].
+    pub async fn resolve(&self, stack: &Stack, host: &str) -> io::Result<Resolved> {
+        if let Ok(address) = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host).parse() {
+            return Ok(Resolved { addresses: vec![address], ttl: Duration::ZERO });
+        }
+        match self.lookup(stack, host, Family::V4).await {
+            Err(error) if error.kind() == ErrorKind::NotFound => self.lookup(stack, host, Family::V6).await,
+            result => result,
+        }
+    }
+
+    /// The addresses of one family, by way of at most eight aliases.
+    ///
+    /// # Errors
+    /// `InvalidInput` for what is no name, `NotFound` for one without such addresses, else the last server's failure.
+    pub async fn lookup(&self, stack: &Stack, name: &str, family: Family) -> io::Result<Resolved> {
+        let mut failure = io::Error::new(ErrorKind::InvalidInput, "name a DNS server");
+        for &server in &self.servers {
+            let question = Question::new(stack.0.lock().rng.r#gen(), name, family)?;
+            failure = match stack.within(self.timeout, follow(stack, server, question)).await {
+                Some(Ok(Some(resolved))) => return Ok(resolved),
+                Some(Ok(None)) => return Err(io::Error::new(ErrorKind::NotFound, format!("{name} has no address"))),
+                Some(Err(error)) => error,
+                None => io::Error::new(ErrorKind::TimedOut, format!("the DNS server {server} does not answer")),
+            };
+        }
+        Err(failure)
+    }
+}
+
+async fn follow(stack: &Stack, server: SocketAddr, mut question: Question) -> io::Result<Option<Resolved>> {
+    let fault = |what| io::Error::new(ErrorKind::InvalidData, format!("the DNS server {server} {what}"));
+    let (mut answer, mut ttl) = (Answer::default(), u32::MAX);
+    for _ in 0..=MOST_ALIASES {
+        // Most servers send an alias together with what it stands for.
+        if !answer.knows(&question.name) {
+            answer = ask(stack, reachable(server)?, &question).await?;
+            if answer.truncated {
+                answer = ask_by_tcp(stack, server, &question).await?.ok_or_else(|| fault("answers nonsense"))?;
+            }
+            if answer.failed {
+                return Err(fault("cannot or will not answer"));
+            }
+            ttl = ttl.min(answer.ttl);
+        }
+        if let Some(addresses) = answer.addresses.remove(&question.name) {
+            return Ok(Some(Resolved { addresses, ttl: Duration::from_secs(ttl.into()) }));
+        }
+        let Some(meant) = answer.aliases.get(&question.name) else { return Ok(None) };
+        question.name.clone_from(meant);
+    }
+    Err(fault("answers with aliases without end"))
+}
+
+async fn ask(stack: &Stack, server: SocketAddr, question: &Question) -> io::Result<Answer> {
+    let (socket, mut buffer) = (stack.udp_socket(0)?, vec![0; 1500]);
+    loop {
+        socket.send_to(&question.to_bytes(), server).await?;
+        while let Some(received) = stack.within(ASK_AGAIN, socket.recv_from(&mut buffer)).await {
+            let (len, sender) = received?;
+            if let Some(answer) = question.read_answer(&buffer[..len]).filter(|_| sender == server) {
+                return Ok(answer);
+            }
+        }
+    }
+}
+
+async fn ask_by_tcp(stack: &Stack, server: SocketAddr, question: &Question) -> io::Result<Option<Answer>> {
+    let (mut stream, asked) = (stack.tcp_connect(server).await?, question.to_bytes());
+    let len = u16::try_from(asked.len()).map_err(io::Error::other)?;
+    stream.write_all(&[&len.to_be_bytes(), asked.as_slice()].concat()).await?;
+    let mut answer = vec![0; stream.read_u16().await?.into()];
+    stream.read_exact(&mut answer).await?;
+    Ok(question.read_answer(&answer).filter(|answer| !answer.truncated))
+}

@@ -1,0 +1,98 @@
+//! Questions and answers as bytes.
+
+use super::Family;
+use smoltcp::wire::{
+    DnsFlags, DnsOpcode, DnsPacket, DnsQueryType, DnsQuestion, DnsRcode, DnsRecord, DnsRecordData, DnsRepr,
+};
+use std::collections::BTreeMap;
+use std::io;
+use std::net::IpAddr;
+
+/// Labels in lower case, each after its length, and an empty one.
+type Name = Vec<u8>;
+
+pub(super) struct Question {
+    id: u16,
+    pub(super) name: Name,
+    kind: DnsQueryType,
+}
+
+#[derive(Default)]
+pub(super) struct Answer {
+    pub(super) truncated: bool,
+    pub(super) failed: bool,
+    /// Of the family that was asked for.
+    pub(super) addresses: BTreeMap<Name, Vec<IpAddr>>,
+    pub(super) aliases: BTreeMap<Name, Name>,
+    /// The least of all records, in seconds.
+    pub(super) ttl: u32,
+}
+
+impl Question {
+    pub(super) fn new(id: u16, text: &str, family: Family) -> io::Result<Self> {
+        let usual = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+        let labels = text.strip_suffix('.').unwrap_or(text).split('.');
+        let name = name(labels.map(|label| label.bytes().all(usual).then_some(label.as_bytes()))).ok_or_else(|| {
+            io::Error::new(
+                io::ErrorKind::InvalidInput,
+                format!("{text:?} is no host name: write it like example.org, in ASCII"),
+            )
+        })?;
+        Ok(Self { id, name, kind: if family == Family::V4 { DnsQueryType::A } else { DnsQueryType::Aaaa } })
+    }
+
+    pub(super) fn to_bytes(&self) -> Vec<u8> {
+        let question = DnsQuestion { name: &self.name, type_: self.kind };
+        let message =
+            DnsRepr { transaction_id: self.id, opcode: DnsOpcode::Query, flags: DnsFlags::RECURSION_DESIRED, question };
+        let mut bytes = vec![0; message.buffer_len()];
+        message.emit(&mut DnsPacket::new_unchecked(bytes.as_mut_slice()));
+        bytes
+    }
+
+    /// Nothing for what is malformed or answers another question.
+    pub(super) fn read_answer(&self, bytes: &[u8]) -> Option<Answer> {
+        let message = DnsPacket::new_checked(bytes).ok()?;
+        let expand = |compressed| name(message.parse_name(compressed).map(Result::ok));
+        let (mut rest, asked) = DnsQuestion::parse(message.payload()).ok()?;
+        let about = (message.transaction_id(), message.question_count(), asked.type_, &expand(asked.name)?);
+        if !message.flags().contains(DnsFlags::RESPONSE) || about != (self.id, 1, self.kind, &self.name) {
+            return None;
+        }
+        let truncated = message.flags().contains(DnsFlags::TRUNCATED);
+        let failed = !matches!(message.rcode(), DnsRcode::NoError | DnsRcode::NXDomain);
+        let mut answer = Answer { truncated, failed, ttl: u32::MAX, ..Answer::default() };
+        for _ in 0..if truncated { 0 } else { message.answer_record_count() } {
+            let record;
+            (rest, record) = DnsRecord::parse(rest).ok()?;
+            answer.ttl = answer.ttl.min(record.ttl);
+            let owner = expand(record.name)?;
+            match (record.data, self.kind) {
+                (DnsRecordData::A(ip), DnsQueryType::A) => answer.addresses.entry(owner).or_default().push(ip.into()),
+                (DnsRecordData::Aaaa(ip), DnsQueryType::Aaaa) => {
+                    answer.addresses.entry(owner).or_default().push(ip.into())
+                }
+                (DnsRecordData::Cname(meant), _) => drop(answer.aliases.insert(owner, expand(meant)?)),
+                _ => {}
+            }
+        }
+        Some(answer)
+    }
+}
+
+impl Answer {
+    pub(super) fn knows(&self, name: &Name) -> bool {
+        self.addresses.contains_key(name) || self.aliases.contains_key(name)
+    }
+}
+
+fn name<'l>(labels: impl Iterator<Item = Option<&'l [u8]>>) -> Option<Name> {
+    let mut name = Vec::new();
+    for label in labels {
+        let label = label.filter(|label| (1..64).contains(&label.len()) && name.len() + label.len() < 254)?;
+        name.push(u8::try_from(label.len()).ok()?);
+        name.extend(label.to_ascii_lowercase());
+    }
+    name.push(0);
+    Some(name)
+}

@@ -1,0 +1,21 @@
+//! TCP, UDP and DNS on IP packets that somebody else carries, for both ends of a tunnel.
+//!
+//! It needs no runtime and reads no clock, so it runs in a browser and in a test's own time. One task drives a [`Stack`]:
+//!
+//! 1. it hands every packet that has come to [`Stack::receive`];
+//! 2. it takes packets from [`Stack::transmit`] as fast as it can carry them, until there is none;
+//! 3. it waits for a packet, for [`Stack::changed`] or for [`Stack::next_deadline`].
+//!
+//! Any other task uses sockets. Times count from any moment that the driver keeps to. TCP itself is that of `smoltcp`.
+
+mod connection;
+pub mod dns;
+pub mod packet;
+mod stack;
+mod tcp;
+mod timer;
+mod udp;
+
+pub use stack::{Settings, Stack};
+pub use tcp::TcpStream;
+pub use udp::UdpSocket;

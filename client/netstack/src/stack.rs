@@ -1,0 +1,258 @@
+//! All sockets of one end of a tunnel, and what their driver calls.
+
+use crate::connection::Connection;
+use crate::packet::{Content, Packet};
+use crate::timer::Timers;
+use crate::udp::Port;
+use parking_lot::Mutex;
+use rand::{Rng, SeedableRng};
+use rand_chacha::ChaCha20Rng;
+use std::collections::{BTreeMap, VecDeque};
+use std::future::poll_fn;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+use std::{fmt, io, mem};
+
+/// Packets that wait for the driver. Segments of TCP are only made when it asks for them.
+const MOST_QUEUED: usize = 64;
+const EPHEMERAL_PORTS: RangeInclusive<u16> = 49152..=65535;
+
+/// Sizes and times of a stack.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Settings {
+    /// Bytes of the longest packet that is sent, taken to be within 576 and 1500.
+    pub mtu: u16,
+    /// Bytes that a connection keeps for each direction, at least 1024.
+    pub tcp_buffer: u16,
+    /// After so much silence a connection asks whether its peer is there; at most a third of the timeout.
+    pub keep_alive: Duration,
+    /// A connection fails whose peer is silent for so long, also while it is opened.
+    pub timeout: Duration,
+    /// Connections at a time, with those that are being closed.
+    pub connections: usize,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        let (keep_alive, timeout) = (Duration::from_secs(10), Duration::from_secs(60));
+        Self { mtu: 1420, tcp_buffer: u16::MAX, keep_alive, timeout, connections: 1024 }
+    }
+}
+
+/// One end of a tunnel. Clones are the same stack.
+#[derive(Clone)]
+pub struct Stack(pub(crate) Arc<Mutex<State>>);
+
+/// This end of a connection and the other one.
+pub(crate) type Ends = (SocketAddr, SocketAddr);
+
+pub(crate) struct State {
+    addresses: (Ipv4Addr, Ipv6Addr),
+    pub(crate) settings: Settings,
+    pub(crate) rng: ChaCha20Rng,
+    pub(crate) connections: BTreeMap<Ends, Connection>,
+    /// Every connection once, the one first that may send next.
+    pub(crate) turns: VecDeque<Ends>,
+    pub(crate) ports: BTreeMap<u16, Port>,
+    pub(crate) timers: Timers,
+    queued: VecDeque<Vec<u8>>,
+    /// Whether the last packet was a queued one, so that neither those nor connections starve the others.
+    queue_had_turn: bool,
+    pub(crate) senders: Waiting,
+    changed: bool,
+    driver: Waiting,
+    closed: Option<String>,
+}
+
+/// Tasks that wait for the same thing.
+#[derive(Default)]
+pub(crate) struct Waiting(Vec<Waker>);
+
+impl Stack {
+    /// A stack with these addresses. Ports, sequence numbers and the numbers of questions follow from the random seed.
+    pub fn new(ipv4: Ipv4Addr, ipv6: Ipv6Addr, mut settings: Settings, seed: [u8; 32]) -> Self {
+        // They come from routers and from the options of programs.
+        settings.mtu = settings.mtu.clamp(576, 1500);
+        settings.tcp_buffer = settings.tcp_buffer.max(1024);
+        settings.timeout = settings.timeout.clamp(Duration::from_secs(1), Duration::from_secs(86_400));
+        settings.keep_alive = settings.keep_alive.clamp(Duration::from_millis(100), settings.timeout / 3);
+        Self(Arc::new(Mutex::new(State {
+            addresses: (ipv4, ipv6),
+            settings,
+            rng: ChaCha20Rng::from_seed(seed),
+            connections: BTreeMap::new(),
+            turns: VecDeque::new(),
+            ports: BTreeMap::new(),
+            timers: Timers::default(),
+            queued: VecDeque::new(),
+            queue_had_turn: false,
+            senders: Waiting::default(),
+            changed: false,
+            driver: Waiting::default(),
+            closed: None,
+        })))
+    }
+
+    /// Takes a packet. A segment of no connection is answered with a reset; all else that no socket wants is dropped.
+    pub fn receive(&self, packet: &[u8], now: Duration) {
+        let Ok(packet) = Packet::parse(packet) else { return };
+        let state = &mut *self.0.lock();
+        match packet.content {
+            Content::Tcp { .. } => {
+                let answer = match state.connections.get_mut(&(packet.destination, packet.source)) {
+                    Some(connection) => connection.receive(packet.bytes, now),
+                    None => packet.reset(),
+                };
+                if let Some(answer) = answer {
+                    state.queue(answer);
+                }
+            }
+            Content::Udp(data) if packet.destination.ip() == state.address_for(packet.source.ip()) => {
+                if let Some(port) = state.ports.get_mut(&packet.destination.port()) {
+                    port.receive(packet.source, data);
+                }
+            }
+            Content::Udp(_) | Content::Echo(_) => {}
+        }
+    }
+
+    /// The next packet to be carried. Connections take turns.
+    pub fn transmit(&self, now: Duration) -> Option<Vec<u8>> {
+        let state = &mut *self.0.lock();
+        state.timers.advance(now);
+        if mem::take(&mut state.queue_had_turn) {
+            state.next_segment(now).or_else(|| state.next_queued())
+        } else {
+            state.next_queued().or_else(|| state.next_segment(now))
+        }
+    }
+
+    /// When [`Self::transmit`] has to be called even if nothing happens. It may be in the past.
+    pub fn next_deadline(&self, now: Duration) -> Option<Duration> {
+        let state = &mut *self.0.lock();
+        let connections = state.connections.values_mut().filter_map(|connection| connection.next_deadline(now));
+        connections.chain(state.timers.next_deadline()).min()
+    }
+
+    /// Returns when a socket was used since it last returned. Nothing is lost if it is dropped before.
+    pub async fn changed(&self) {
+        poll_fn(|context| {
+            let mut state = self.0.lock();
+            if mem::take(&mut state.changed) { Poll::Ready(()) } else { state.driver.wait(context) }
+        })
+        .await;
+    }
+
+    /// Sends a packet that was made elsewhere; `false` if too many wait and it is dropped.
+    pub fn send_packet(&self, packet: Vec<u8>) -> bool {
+        self.0.lock().queue(packet)
+    }
+
+    /// Whether peers have acknowledged all that was written, and no packet waits.
+    pub fn is_flushed(&self) -> bool {
+        let state = &mut *self.0.lock();
+        state.queued.is_empty() && state.connections.values_mut().all(Connection::is_flushed)
+    }
+
+    /// The tunnel is gone: what has come can still be read, all else fails with this reason, now and later.
+    pub fn close(&self, reason: &str) {
+        let state = &mut *self.0.lock();
+        state.closed.get_or_insert_with(|| reason.to_owned());
+        state.connections.values_mut().for_each(|connection| connection.socket().abort());
+        state.ports.values_mut().for_each(|port| port.readers.wake());
+        state.senders.wake();
+    }
+
+    /// Whether [`Self::close`] was called.
+    pub fn is_closed(&self) -> bool {
+        self.0.lock().closed.is_some()
+    }
+}
+
+impl fmt::Debug for Stack {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "Stack{:?}", self.0.lock().addresses)
+    }
+}
+
+impl State {
+    pub(crate) fn check_open(&self) -> io::Result<()> {
+        self.closed.as_deref().map_or(Ok(()), |reason| Err(io::Error::new(io::ErrorKind::ConnectionAborted, reason)))
+    }
+
+    pub(crate) fn address_for(&self, peer: IpAddr) -> IpAddr {
+        if peer.is_ipv4() { self.addresses.0.into() } else { self.addresses.1.into() }
+    }
+
+    /// The first free port after a random one.
+    pub(crate) fn free_port(&mut self, taken: impl Fn(&Self, u16) -> bool) -> io::Result<u16> {
+        let first = self.rng.gen_range(EPHEMERAL_PORTS);
+        let free = (first..=*EPHEMERAL_PORTS.end()).chain(EPHEMERAL_PORTS).find(|port| !taken(self, *port));
+        free.ok_or_else(|| io::Error::new(io::ErrorKind::AddrInUse, "all ports are in use: drop some sockets"))
+    }
+
+    pub(crate) fn queue(&mut self, packet: Vec<u8>) -> bool {
+        let room = self.queued.len() < MOST_QUEUED;
+        if room {
+            self.queued.push_back(packet);
+            self.wake_driver();
+        }
+        room
+    }
+
+    pub(crate) fn wake_driver(&mut self) {
+        self.changed = true;
+        self.driver.wake();
+    }
+
+    fn next_queued(&mut self) -> Option<Vec<u8>> {
+        let packet = self.queued.pop_front()?;
+        self.queue_had_turn = true;
+        self.senders.wake();
+        Some(packet)
+    }
+
+    fn next_segment(&mut self, now: Duration) -> Option<Vec<u8>> {
+        (0..self.turns.len()).find_map(|_| {
+            let ends = self.turns.pop_front()?;
+            let connection = self.connections.get_mut(&ends)?;
+            let segment = connection.transmit(now);
+            if segment.is_none() && connection.is_over() {
+                self.connections.remove(&ends);
+            } else {
+                self.turns.push_back(ends);
+            }
+            segment
+        })
+    }
+}
+
+impl Waiting {
+    pub(crate) fn wait<T>(&mut self, context: &Context<'_>) -> Poll<T> {
+        /// With more, some have long given up. The others come again when they are woken.
+        const MOST: usize = 4096;
+        if self.0.len() >= MOST {
+            self.wake();
+        }
+        if !self.0.iter().any(|waker| waker.will_wake(context.waker())) {
+            self.0.push(context.waker().clone());
+        }
+        Poll::Pending
+    }
+
+    pub(crate) fn wake(&mut self) {
+        self.0.drain(..).for_each(Waker::wake);
+    }
+}
+
+/// An address as packets have it, or why none can go there.
+pub(crate) fn reachable(address: SocketAddr) -> io::Result<SocketAddr> {
+    let ip = address.ip().to_canonical();
+    if ip.is_unspecified() || address.port() == 0 {
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("{address} lacks a host or a port")));
+    }
+    Ok((ip, address.port()).into())
+}

@@ -1,0 +1,143 @@
+//! Connections as programs see them.
+
+use crate::connection::Connection;
+use crate::packet::Packet;
+use crate::stack::{Ends, Stack, State, reachable};
+use rand::RngCore;
+use std::future::poll_fn;
+use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+/// A connection. Reading gives no bytes only where the peer has ended in order; every other end is an error. What was
+/// written is still sent after it is dropped.
+#[derive(Debug)]
+pub struct TcpStream {
+    stack: Stack,
+    ends: Ends,
+}
+
+impl Stack {
+    /// Opens a connection.
+    ///
+    /// # Errors
+    /// It is refused, the peer is silent, there are too many, or the stack is closed.
+    pub async fn tcp_connect(&self, peer: SocketAddr) -> io::Result<TcpStream> {
+        let peer = reachable(peer)?;
+        let stream = {
+            let state = &mut *self.0.lock();
+            let own = state.address_for(peer.ip());
+            let port = state.free_port(|state, port| state.connections.contains_key(&((own, port).into(), peer)))?;
+            let ends = ((own, port).into(), peer);
+            self.open(state, ends, |connection| connection.connect(ends))?
+        };
+        poll_fn(|context| stream.with(|connection| connection.poll_established(context))).await?;
+        Ok(stream)
+    }
+
+    /// Takes the connection that a packet opens, in the name of whatever address it goes to.
+    ///
+    /// # Errors
+    /// It exists, there are too many, or the stack is closed.
+    pub fn tcp_accept(&self, opening: &Packet<'_>, now: Duration) -> io::Result<TcpStream> {
+        self.open(&mut self.0.lock(), (opening.destination, opening.source), |connection| {
+            connection.socket().listen(opening.destination).map_err(io::Error::other)?;
+            connection.receive(opening.bytes, now);
+            Ok(())
+        })
+    }
+
+    fn open(
+        &self,
+        state: &mut State,
+        ends: Ends,
+        begin: impl FnOnce(&mut Connection) -> io::Result<()>,
+    ) -> io::Result<TcpStream> {
+        state.check_open()?;
+        if state.connections.len() >= state.settings.connections {
+            return Err(io::Error::new(ErrorKind::QuotaExceeded, "the tunnel has too many connections: close some"));
+        }
+        if state.connections.contains_key(&ends) {
+            return Err(ErrorKind::AddrInUse.into());
+        }
+        let mut connection = Connection::new(state.settings, state.rng.next_u64());
+        begin(&mut connection)?;
+        state.connections.insert(ends, connection);
+        state.turns.push_back(ends);
+        state.wake_driver();
+        Ok(TcpStream { stack: self.clone(), ends })
+    }
+}
+
+impl TcpStream {
+    /// This end. It never fails.
+    pub fn local_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.ends.0)
+    }
+
+    /// The other end. It never fails.
+    pub fn peer_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.ends.1)
+    }
+
+    /// Returns when both sides have ended and all is acknowledged, or the connection has failed.
+    pub async fn closed(&mut self) {
+        let _ = poll_fn(|context| self.with(|connection| connection.poll_closed(context))).await;
+    }
+
+    /// Ends the connection at once, so that the peer gets an error. Its memory is free when this returns.
+    pub fn reset(self, now: Duration) {
+        let state = &mut *self.stack.0.lock();
+        state.turns.retain(|ends| *ends != self.ends);
+        let Some(mut connection) = state.connections.remove(&self.ends) else { return };
+        if connection.socket().is_open() {
+            connection.socket().abort();
+        }
+        // If it is dropped, the peer's next segment gets another one.
+        if let Some(last) = connection.transmit(now) {
+            state.queue(last);
+        }
+    }
+
+    fn with<T>(&self, step: impl FnOnce(&mut Connection) -> Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+        let state = &mut *self.stack.0.lock();
+        let result = ready!(step(state.connections.get_mut(&self.ends).ok_or(ErrorKind::NotConnected)?));
+        state.wake_driver();
+        Poll::Ready(result.or_else(|error| state.check_open().and(Err(error))))
+    }
+}
+
+impl AsyncRead for TcpStream {
+    fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        self.with(|connection| connection.poll_read(context, buffer))
+    }
+}
+
+impl AsyncWrite for TcpStream {
+    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
+        self.with(|connection| connection.poll_write(context, data))
+    }
+
+    /// What is written is on its way.
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    /// Ends this direction.
+    fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.with(|connection| connection.poll_shutdown(context))
+    }
+}
+
+impl Drop for TcpStream {
+    fn drop(&mut self) {
+        let state = &mut *self.stack.0.lock();
+        if let Some(connection) = state.connections.get_mut(&self.ends) {
+            connection.abandon();
+            state.wake_driver();
+        }
+    }
+}
