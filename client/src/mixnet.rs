@@ -22,6 +22,7 @@ mod wallet;
 
 pub use builder::{DisconnectedMixnetClient, MixnetClientBuilder};
 pub use client::MixnetClient;
+pub use names::resolve_recipient;
 pub use nym_client_core::{
     AnonymousSenderTag, ClientIdentity, ClientKeys, IncludedSurbs, InputMessage, KeyFormatError, NodeIdentity,
     PacketType, Recipient, RecipientFormattingError, ReconstructedMessage, TransmissionLane, ed25519, engine, x25519,

@@ -15,7 +15,7 @@ use nym_network::NymNetworkDetails;
 use nym_program::{Exit, Format};
 use nym_sdk::mixnet::{
     AnonymousSenderTag, MixnetClient, MixnetClientBuilder, MixnetClientStorage, MixnetMessageSender, Recipient,
-    ReconstructedMessage, StoragePaths,
+    ReconstructedMessage, StoragePaths, resolve_recipient,
 };
 use serde::Deserialize;
 use serde_json::json;
@@ -150,7 +150,7 @@ impl Session {
                 self.wait_for(self.received + 1).await?;
             }
             "send" => {
-                let address = Recipient::resolve(target, &self.network).await?;
+                let address = resolve_recipient(target, &self.network).await?;
                 self.client.send_plain_message(address, text).await?;
             }
             "reply" => {

@@ -9,24 +9,22 @@ use std::time::Duration;
 /// For one answer of the chain.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-impl Recipient {
-    /// Reads an address, or looks up a name that is registered in this network. The published SDK does not have this.
-    ///
-    /// For a name the whole list is read from the chain, so that nobody learns which one is wanted: keep the result.
-    ///
-    /// # Errors
-    /// [`Error::UnknownRecipient`].
-    pub async fn resolve(address_or_name: &str, network: &NymNetworkDetails) -> Result<Self> {
-        let unknown = |reason: String| Error::UnknownRecipient { text: address_or_name.to_owned(), reason };
-        let read = |address: &str| address.parse::<Self>().map_err(|error| unknown(error.to_string()));
-        if address_or_name.contains('@') {
-            return read(address_or_name);
-        }
-        outline(address_or_name).map_err(|error| unknown(error.to_string()))?;
-        match nym_topology::address_of(address_or_name, network, PATIENCE).await {
-            Ok(Some(address)) => read(&address),
-            Ok(None) => Err(unknown("nobody has registered this name, or it has expired".to_owned())),
-            Err(error) => Err(unknown(format!("names cannot be looked up: {error}"))),
-        }
+/// Reads an address, or looks up a name that is registered in this network. The published SDK does not have this.
+///
+/// For a name the whole list is read from the chain, so that nobody learns which one is wanted: keep the result.
+///
+/// # Errors
+/// [`Error::UnknownRecipient`].
+pub async fn resolve_recipient(address_or_name: &str, network: &NymNetworkDetails) -> Result<Recipient> {
+    let unknown = |reason: String| Error::UnknownRecipient { text: address_or_name.to_owned(), reason };
+    let read = |address: &str| address.parse::<Recipient>().map_err(|error| unknown(error.to_string()));
+    if address_or_name.contains('@') {
+        return read(address_or_name);
+    }
+    outline(address_or_name).map_err(|error| unknown(error.to_string()))?;
+    match nym_topology::address_of(address_or_name, network, PATIENCE).await {
+        Ok(Some(address)) => read(&address),
+        Ok(None) => Err(unknown("nobody has registered this name, or it has expired".to_owned())),
+        Err(error) => Err(unknown(format!("names cannot be looked up: {error}"))),
     }
 }

@@ -3,7 +3,7 @@
 use std::{process::Stdio, time::Duration};
 
 use localnet::Setup;
-use nym_sdk::mixnet::{MixnetClientBuilder, Recipient};
+use nym_sdk::mixnet::{MixnetClientBuilder, resolve_recipient};
 use nyxd_client::leases::{NameDetails, Names};
 use tokio::{io::AsyncWriteExt, process::Command, time::timeout};
 
@@ -21,14 +21,14 @@ async fn a_name_stands_for_an_address_until_it_expires() {
     let signature = shop.sign(&names.document(&owner.address, &name, &deposit).await.unwrap());
     names.enter(name, deposit, signature.to_bytes().to_vec().into(), None).await.unwrap();
     for text in ["shop", &address] {
-        assert_eq!(Recipient::resolve(text, &details).await.unwrap(), *shop.nym_address());
+        assert_eq!(resolve_recipient(text, &details).await.unwrap(), *shop.nym_address());
     }
-    let refusal = async |text| Recipient::resolve(text, &details).await.unwrap_err().to_string();
+    let refusal = async |text| resolve_recipient(text, &details).await.unwrap_err().to_string();
     assert!(refusal("sh0p").await.contains("nobody has registered"));
     let (mut halved, mut silent) = (details.clone(), details.endpoints[0].clone());
     silent.nyxd_url = "http://127.0.0.1:1".parse().unwrap();
     halved.endpoints = vec![details.endpoints[0].clone(), silent];
-    assert!(Recipient::resolve("shop", &halved).await.unwrap_err().to_string().contains("a name needs two"));
+    assert!(resolve_recipient("shop", &halved).await.unwrap_err().to_string().contains("a name needs two"));
 
     let mut prompt = Command::new(env!("CARGO_BIN_EXE_localnet"));
     prompt.args(["client", "--signer", network.signers[0].url().as_str()]);
