@@ -15,6 +15,11 @@ pub fn encode(address: &[u8]) -> String {
     if address.is_empty() { String::new() } else { bech32::encode(PREFIX, address) }
 }
 
+/// The bech32 text of a validator's address; `role` is `valoper` or `valcons`.
+pub(crate) fn of_validator(role: &str, address: &[u8]) -> String {
+    bech32::encode(&format!("{PREFIX}{role}"), address)
+}
+
 /// The bytes of a bech32 text.
 ///
 /// # Errors

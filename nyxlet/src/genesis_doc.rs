@@ -6,6 +6,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json, value::RawValue};
 use sha2::{Digest as _, Sha256};
+use tendermint_proto::{google::protobuf::Duration, v0_38::types};
 
 use crate::{
     app::{Genesis, GenesisAccount},
@@ -16,6 +17,11 @@ use crate::{
     },
     clock::Nanos,
 };
+
+/// CometBFT's defaults for the age and size of evidence.
+const EVIDENCE_BLOCKS: i64 = 100_000;
+const EVIDENCE_SECONDS: i64 = 172_800;
+const EVIDENCE_BYTES: i64 = 1 << 20;
 
 /// What a chain starts from, with its validator.
 #[derive(Debug, Clone, PartialEq)]
@@ -238,14 +244,29 @@ pub fn consensus_params() -> Value {
     json!({
         "block": { "max_bytes": MAX_BLOCK_BYTES.to_string(), "max_gas": MAX_BLOCK_GAS.to_string() },
         "evidence": {
-            "max_age_num_blocks": "100000",
-            "max_age_duration": "172800000000000",
-            "max_bytes": "1048576",
+            "max_age_num_blocks": EVIDENCE_BLOCKS.to_string(),
+            "max_age_duration": (EVIDENCE_SECONDS * 1_000_000_000).to_string(),
+            "max_bytes": EVIDENCE_BYTES.to_string(),
         },
         "validator": { "pub_key_types": ["ed25519"] },
         "version": { "app": "0" },
         "abci": { "vote_extensions_enable_height": "0" },
     })
+}
+
+/// [`consensus_params`] in protobuf.
+pub(crate) fn consensus_params_message() -> types::ConsensusParams {
+    types::ConsensusParams {
+        block: Some(types::BlockParams { max_bytes: MAX_BLOCK_BYTES, max_gas: MAX_BLOCK_GAS }),
+        evidence: Some(types::EvidenceParams {
+            max_age_num_blocks: EVIDENCE_BLOCKS,
+            max_age_duration: Some(Duration { seconds: EVIDENCE_SECONDS, nanos: 0 }),
+            max_bytes: EVIDENCE_BYTES,
+        }),
+        validator: Some(types::ValidatorParams { pub_key_types: vec!["ed25519".into()] }),
+        version: Some(types::VersionParams::default()),
+        abci: Some(types::AbciParams::default()),
+    }
 }
 
 #[cfg(test)]

@@ -1,10 +1,12 @@
 //! The chain's face to clients: CometBFT JSON-RPC of the 0.38 dialect over POST, GET and websocket, and the `nyxlet_*`
-//! methods that drive a development chain.
+//! methods that drive a development chain; on the same port REST and gRPC.
 
+mod absent_modules;
 mod answers;
 mod blocks;
 mod caller;
 mod control;
+mod faces;
 mod go_json;
 mod http;
 mod info;
@@ -19,7 +21,7 @@ mod tx_service;
 mod txs;
 mod websocket;
 
-use std::{net::SocketAddr, sync::Arc};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use tokio::{
     net::TcpListener,
@@ -60,7 +62,15 @@ pub(crate) struct Rpc {
     genesis_chunks: Vec<String>,
     /// Bytes of bodies, in units of a kibibyte.
     bodies: Arc<Semaphore>,
+    faces: faces::Capacity,
     connections: Arc<Semaphore>,
+}
+
+impl Rpc {
+    /// How long a client may take to send or to read.
+    fn patience(&self) -> Duration {
+        Duration::from_secs(self.limits.client_seconds)
+    }
 }
 
 /// Opens the port.
@@ -97,6 +107,7 @@ pub(crate) async fn serve(
         genesis_chunks: info::genesis_chunks(&chain.genesis().to_json()),
         bodies: Arc::new(Semaphore::new(limits.bodies_in_flight.div_ceil(1_024))),
         connections: Arc::new(Semaphore::new(limits.connections)),
+        faces: faces::Capacity::default(),
         chain,
         limits,
         controllers,

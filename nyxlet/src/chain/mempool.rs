@@ -144,6 +144,11 @@ impl Mempool {
         Ok(())
     }
 
+    /// Whether a transaction waits, or did a short while ago.
+    pub fn has_seen(&self, hash: &TxHash) -> bool {
+        self.inner.lock().seen.contains(hash)
+    }
+
     /// Takes out what fits into a block of `max_bytes`.
     pub fn take(&self, max_bytes: usize) -> Vec<Waiting> {
         let mut inner = self.inner.lock();

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use axum::{
     Extension, Router,
-    body::{Body, Bytes},
+    body::{Body, Bytes, HttpBody as _},
     extract::{Request, State, WebSocketUpgrade},
     http::{HeaderValue, Method, StatusCode, header},
     response::{IntoResponse, Response},
@@ -27,6 +27,7 @@ use tower_http::cors::{Any, CorsLayer};
 use super::{
     Rpc,
     caller::{Caller, Peer},
+    faces::{self, grpc, keplr},
     jsonrpc::{self, Begun, RpcError, URI_ID},
     routes,
     slow_client::WriteDeadline,
@@ -35,14 +36,15 @@ use super::{
 
 /// Accepts connections until `stop` changes.
 pub(super) async fn accept(listener: TcpListener, rpc: Arc<Rpc>, mut stop: watch::Receiver<bool>) {
-    let cors = CorsLayer::new().allow_origin(Any).allow_methods(Any).allow_headers(Any);
+    let cors = CorsLayer::new().allow_origin(Any).allow_methods(Any).allow_headers(Any).expose_headers(Any);
     let router = Router::new()
         .route("/", any(root))
+        .route("/keplr.json", any(keplr::suggestion))
         .route("/websocket", any(upgrade))
         .fallback(uri)
         .layer(cors)
         .with_state(rpc.clone());
-    let patience = Duration::from_secs(rpc.limits.client_seconds);
+    let patience = rpc.patience();
     let mut connections = JoinSet::new();
     loop {
         let Ok(permit) = rpc.connections.clone().acquire_owned().await else { return };
@@ -63,15 +65,21 @@ pub(super) async fn accept(listener: TcpListener, rpc: Arc<Rpc>, mut stop: watch
             tracing::debug!(%error, "no TCP_NODELAY");
         }
         let service = TowerToHyperService::new(router.clone().layer(Extension(Peer(peer.ip()))));
+        let rpc = rpc.clone();
         connections.spawn(async move {
+            let Ok(Ok(is_grpc)) = timeout(patience, grpc::is_spoken(&stream)).await else { return };
             let io = TokioIo::new(WriteDeadline::new(stream, patience));
-            let served = http1::Builder::new()
-                .timer(TokioTimer::new())
-                .header_read_timeout(patience)
-                .max_buf_size(64 << 10)
-                .serve_connection(io, service)
-                .with_upgrades()
-                .await;
+            let served = if is_grpc {
+                grpc::serve(rpc, io).await
+            } else {
+                http1::Builder::new()
+                    .timer(TokioTimer::new())
+                    .header_read_timeout(patience)
+                    .max_buf_size(64 << 10)
+                    .serve_connection(io, service)
+                    .with_upgrades()
+                    .await
+            };
             if let Err(error) = served {
                 tracing::debug!(%error, "a connection ended");
             }
@@ -131,11 +139,10 @@ async fn answer_body(rpc: Arc<Rpc>, caller: Caller, body: Bytes) -> Result<Optio
     Ok((!responses.is_empty()).then(|| jsonrpc::batch_to_json(&responses)))
 }
 
-/// `/method?param=value`.
+/// `/method?param=value`, and the routes of REST.
 async fn uri(State(rpc): State<Arc<Rpc>>, caller: Caller, request: Request) -> Response {
-    if ["/cosmos/", "/cosmwasm/"].iter().any(|rest| request.uri().path().starts_with(rest)) {
-        let advice = "nyxlet serves CometBFT's RPC only, no REST and no gRPC: ask through abci_query, as CosmJS does\n";
-        return (StatusCode::NOT_FOUND, advice).into_response();
+    if nyxlet_faces::rest::is_route(request.uri().path()) {
+        return faces::rest(&rpc, request).await;
     }
     let Some(method) = routes::find(request.uri().path().trim_start_matches('/')) else {
         return (StatusCode::NOT_FOUND, "404 page not found\n").into_response();
@@ -180,18 +187,18 @@ async fn upgrade(State(rpc): State<Arc<Rpc>>, caller: Caller, upgrade: WebSocket
 
 /// Reads a body within the limits of size and time. The permit bounds the bytes of all bodies together: it is to be
 /// held until the answer stands.
-async fn read_body(rpc: &Rpc, request: Request) -> Result<(Bytes, OwnedSemaphorePermit), RpcError> {
+pub(super) async fn read_body(rpc: &Rpc, request: Request) -> Result<(Bytes, OwnedSemaphorePermit), RpcError> {
     let refuse = |reason: &str| RpcError::invalid_request(format!("error reading request body: {reason}"));
     let most = rpc.limits.body_bytes;
     let length = request.headers().get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse().ok());
-    let patience = Duration::from_secs(rpc.limits.client_seconds);
+    let patience = rpc.patience();
     if length.is_some_and(|length: usize| length > most) {
         // A client that still writes when the connection closes would never see the answer.
         let _ = timeout(patience, discard(request.into_body(), 2 * most)).await;
         return Err(refuse("http: request body too large"));
     }
     // A body of unknown length may grow to the limit.
-    let expected = length.unwrap_or(if request.method() == Method::GET { 0 } else { most });
+    let expected = length.unwrap_or(if request.body().is_end_stream() { 0 } else { most });
     let kibibytes = u32::try_from(expected.div_ceil(1_024)).unwrap_or(u32::MAX);
     let permit = timeout(patience, rpc.bodies.clone().acquire_many_owned(kibibytes)).await;
     let permit = permit.ok().and_then(Result::ok).ok_or_else(|| refuse("the node is busy with other requests"))?;

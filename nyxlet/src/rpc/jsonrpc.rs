@@ -18,7 +18,7 @@ pub(super) struct RpcError {
     code: i32,
     message: &'static str,
     #[serde(skip_serializing_if = "String::is_empty")]
-    data: String,
+    pub(super) data: String,
 }
 
 impl RpcError {

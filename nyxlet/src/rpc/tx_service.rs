@@ -1,5 +1,7 @@
 //! gRPC services about blocks and transactions, which a node answers from its records and not from its state:
-//! `cosmos.tx.v1beta1`, `cosmos.base.tendermint.v1beta1`, `cosmos.base.node.v1beta1`.
+//! `cosmos.tx.v1beta1`, `cosmos.base.tendermint.v1beta1`, `cosmos.base.node.v1beta1`, `cosmos.consensus.v1`.
+
+mod wire;
 
 use cosmos_sdk_proto::{
     Any, Timestamp,
@@ -10,15 +12,13 @@ use cosmos_sdk_proto::{
             query::v1beta1::{PageRequest, PageResponse},
             tendermint::v1beta1::{
                 Block as SdkBlock, GetBlockByHeightRequest, GetBlockByHeightResponse, GetLatestBlockResponse,
-                GetLatestValidatorSetResponse, GetNodeInfoResponse, GetSyncingResponse, GetValidatorSetByHeightRequest,
-                GetValidatorSetByHeightResponse, Header as SdkHeader, Validator as SdkValidator, VersionInfo,
+                GetLatestValidatorSetRequest, GetLatestValidatorSetResponse, GetNodeInfoResponse, GetSyncingResponse,
+                GetValidatorSetByHeightRequest, GetValidatorSetByHeightResponse, Header as SdkHeader,
+                Validator as SdkValidator, VersionInfo,
             },
         },
         crypto::ed25519::PubKey,
-        tx::v1beta1::{
-            GetBlockWithTxsRequest, GetBlockWithTxsResponse, GetTxRequest, GetTxResponse, GetTxsEventRequest,
-            GetTxsEventResponse, OrderBy, Tx,
-        },
+        tx::v1beta1::{GetBlockWithTxsRequest, GetTxRequest, GetTxsEventRequest, OrderBy, Tx, TxRaw},
     },
 };
 use prost::{Message, Name};
@@ -28,6 +28,7 @@ use tendermint_proto::v0_38::{
     types::{Block, Data, EvidenceList},
 };
 
+use self::wire::{ConsensusParamsResponse, GetBlockWithTxsResponse, GetTxResponse, GetTxsEventResponse};
 use super::Rpc;
 use crate::{
     address,
@@ -55,13 +56,16 @@ pub(super) enum ServiceError {
     InvalidHeight(String),
     #[error("rpc error: code = Internal desc = {0}: unknown request")]
     Internal(String),
+    /// An error without a status.
+    #[error("{0}: invalid request")]
+    Plain(String),
 }
 
 impl ServiceError {
     pub(super) fn code(&self) -> u32 {
         match self {
             ServiceError::Internal(_) => 6,
-            ServiceError::InvalidArgument(_) => 18,
+            ServiceError::InvalidArgument(_) | ServiceError::Plain(_) => 18,
             ServiceError::NotFound(_) => 22,
             ServiceError::InvalidHeight(_) => 26,
         }
@@ -93,7 +97,7 @@ pub(super) fn answer(rpc: &Rpc, path: &str, request: &[u8]) -> Option<Result<Vec
         }
         "/cosmos.base.tendermint.v1beta1.Service/GetLatestBlock" => latest_block(&tip),
         "/cosmos.base.tendermint.v1beta1.Service/GetBlockByHeight" => block_by_height(&tip, request),
-        "/cosmos.base.tendermint.v1beta1.Service/GetLatestValidatorSet" => Ok(latest_validators(rpc, &tip)),
+        "/cosmos.base.tendermint.v1beta1.Service/GetLatestValidatorSet" => latest_validators(rpc, &tip, request),
         "/cosmos.base.tendermint.v1beta1.Service/GetValidatorSetByHeight" => validators_by_height(rpc, &tip, request),
         "/cosmos.base.node.v1beta1.Service/Config" => Ok(ConfigResponse {
             minimum_gas_price: "0.025unym".into(),
@@ -103,6 +107,9 @@ pub(super) fn answer(rpc: &Rpc, path: &str, request: &[u8]) -> Option<Result<Vec
         }
         .encode_to_vec()),
         "/cosmos.base.node.v1beta1.Service/Status" => Ok(node_status(&tip)),
+        "/cosmos.consensus.v1.Query/Params" => {
+            Ok(ConsensusParamsResponse { params: Some(crate::genesis_doc::consensus_params_message()) }.encode_to_vec())
+        }
         _ => return None,
     })
 }
@@ -112,7 +119,7 @@ fn get_tx(tip: &Tip, request: &[u8]) -> Result<Vec<u8>, ServiceError> {
     if request.hash.is_empty() {
         return Err(ServiceError::InvalidArgument("tx hash cannot be empty".into()));
     }
-    let hash = hex::decode(&request.hash).map_err(|error| ServiceError::InvalidArgument(error.to_string()))?;
+    let hash = hex::decode(&request.hash).map_err(|error| ServiceError::Plain(error.to_string()))?;
     let missing = || ServiceError::NotFound(format!("tx not found: {}", request.hash));
     let place = record::find_tx(&tip.snapshot, &hash)?.ok_or_else(missing)?;
     let tx = record::load_tx(&tip.snapshot, place)?.ok_or_else(missing)?;
@@ -170,7 +177,7 @@ fn get_block_with_txs(tip: &Tip, request: &[u8]) -> Result<Vec<u8>, ServiceError
     }
     let skip = usize::try_from(page.offset).unwrap_or(usize::MAX);
     let take = usize::try_from(page.limit.min(PAGE)).unwrap_or(usize::MAX);
-    let txs = all.iter().skip(skip).take(take).filter_map(|tx| Tx::decode(tx.as_slice()).ok()).collect();
+    let txs = all.iter().skip(skip).take(take).filter_map(|tx| TxRaw::decode(tx.as_slice()).ok()).collect();
     Ok(GetBlockWithTxsResponse {
         txs,
         block_id: record.block_id.clone(),
@@ -181,8 +188,8 @@ fn get_block_with_txs(tip: &Tip, request: &[u8]) -> Result<Vec<u8>, ServiceError
 }
 
 /// A transaction as the SDK tells of it.
-fn tx_response(snapshot: &Snapshot, tx: &TxResult) -> Result<(Tx, TxResponse), ServiceError> {
-    let decoded = Tx::decode(tx.tx.as_ref()).map_err(|error| ServiceError::Internal(error.to_string()))?;
+fn tx_response(snapshot: &Snapshot, tx: &TxResult) -> Result<(TxRaw, TxResponse), ServiceError> {
+    let decoded = TxRaw::decode(tx.tx.as_ref()).map_err(|error| ServiceError::Internal(error.to_string()))?;
     let block = record::load_block(snapshot, u64::try_from(tx.height).unwrap_or_default())?.unwrap_or_default();
     let seconds = crate::clock::Nanos(block.time().seconds().saturating_mul(1_000_000_000));
     let result = tx.result.clone().unwrap_or_default();
@@ -216,6 +223,17 @@ fn wanted_block(tip: &Tip, height: i64) -> Result<BlockRecord, ServiceError> {
     record::load_block(&tip.snapshot, wanted)?.ok_or_else(missing)
 }
 
+/// As [`wanted_block`], with the errors of `cosmos.base.tendermint.v1beta1`.
+fn comet_block(tip: &Tip, height: i64) -> Result<BlockRecord, ServiceError> {
+    if height < 1 {
+        return Err(ServiceError::Plain(format!("height must be greater than 0, but got {height}")));
+    }
+    if height.unsigned_abs() > tip.height() {
+        return Err(ServiceError::InvalidArgument("requested block height is bigger then the chain length".into()));
+    }
+    wanted_block(tip, height)
+}
+
 fn whole_block(snapshot: &Snapshot, record: &BlockRecord) -> Result<Block, ServiceError> {
     let txs = record::load_txs(snapshot, record.height())?;
     Ok(Block {
@@ -243,7 +261,7 @@ fn sdk_block(block: &Block) -> SdkBlock {
             app_hash: header.app_hash,
             last_results_hash: header.last_results_hash,
             evidence_hash: header.evidence_hash,
-            proposer_address: consensus_address(&header.proposer_address),
+            proposer_address: address::of_validator("valcons", &header.proposer_address),
         }),
         data: block.data.clone(),
         evidence: block.evidence.clone(),
@@ -262,7 +280,7 @@ fn latest_block(tip: &Tip) -> Result<Vec<u8>, ServiceError> {
 }
 
 fn block_by_height(tip: &Tip, request: &[u8]) -> Result<Vec<u8>, ServiceError> {
-    let record = wanted_block(tip, GetBlockByHeightRequest::decode(request)?.height)?;
+    let record = comet_block(tip, GetBlockByHeightRequest::decode(request)?.height)?;
     let block = whole_block(&tip.snapshot, &record)?;
     Ok(GetBlockByHeightResponse {
         block_id: record.block_id.clone(),
@@ -272,44 +290,35 @@ fn block_by_height(tip: &Tip, request: &[u8]) -> Result<Vec<u8>, ServiceError> {
     .encode_to_vec())
 }
 
-fn validator(rpc: &Rpc) -> SdkValidator {
+pub(super) fn validator(rpc: &Rpc) -> SdkValidator {
     let validator = rpc.chain.validator();
     let key = PubKey { key: validator.public_key().to_vec() };
     SdkValidator {
-        address: consensus_address(&validator.address()),
+        address: address::of_validator("valcons", &validator.address()),
         pub_key: Some(Any { type_url: "/cosmos.crypto.ed25519.PubKey".into(), value: key.encode_to_vec() }),
         voting_power: VOTING_POWER,
         proposer_priority: 0,
     }
 }
 
-fn latest_validators(rpc: &Rpc, tip: &Tip) -> Vec<u8> {
-    GetLatestValidatorSetResponse {
-        block_height: tip.block.header.as_ref().map_or(0, |header| header.height),
-        validators: vec![validator(rpc)],
-        pagination: Some(PageResponse { next_key: Vec::new(), total: 1 }),
-    }
-    .encode_to_vec()
+fn latest_validators(rpc: &Rpc, tip: &Tip, request: &[u8]) -> Result<Vec<u8>, ServiceError> {
+    let request = GetLatestValidatorSetRequest::decode(request)?;
+    let (validators, pagination) = page_of_one(validator(rpc), request.pagination);
+    Ok(GetLatestValidatorSetResponse { block_height: tip.height().cast_signed(), validators, pagination }
+        .encode_to_vec())
 }
 
 fn validators_by_height(rpc: &Rpc, tip: &Tip, request: &[u8]) -> Result<Vec<u8>, ServiceError> {
-    let height = GetValidatorSetByHeightRequest::decode(request)?.height;
-    wanted_block(tip, height)?;
-    Ok(GetValidatorSetByHeightResponse {
-        block_height: height,
-        validators: vec![validator(rpc)],
-        pagination: Some(PageResponse { next_key: Vec::new(), total: 1 }),
-    }
-    .encode_to_vec())
+    let request = GetValidatorSetByHeightRequest::decode(request)?;
+    comet_block(tip, request.height)?;
+    let (validators, pagination) = page_of_one(validator(rpc), request.pagination);
+    Ok(GetValidatorSetByHeightResponse { block_height: request.height, validators, pagination }.encode_to_vec())
 }
 
-/// A validator's address in bech32 with the prefix of consensus addresses.
-fn consensus_address(address: &[u8]) -> String {
-    let prefix = format!("{}valcons", address::PREFIX);
-    let prefix = bech32::Hrp::parse(&prefix).map_err(|error| error.to_string());
-    prefix
-        .and_then(|prefix| bech32::encode::<bech32::Bech32>(prefix, address).map_err(|error| error.to_string()))
-        .unwrap_or_default()
+/// A page of a list that has one entry.
+pub(super) fn page_of_one<T>(entry: T, page: Option<PageRequest>) -> (Vec<T>, Option<PageResponse>) {
+    let entries = if page.is_some_and(|page| page.offset > 0) { Vec::new() } else { vec![entry] };
+    (entries, Some(PageResponse { next_key: Vec::new(), total: 1 }))
 }
 
 fn node_info(rpc: &Rpc) -> Vec<u8> {

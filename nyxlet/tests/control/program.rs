@@ -70,8 +70,8 @@ fn help_and_readme_name_every_control_method() {
     post(chain.address(), "/", curl.split('\'').nth(1).unwrap());
     assert!(chain.chain().clock_offset() > 604_000 * 1_000_000_000);
 
-    assert_line(&help, &["no REST (1317)", "no gRPC (9090)"]);
-    assert_line(&get(chain.address(), "/cosmos/bank/v1beta1/supply").1, &["no REST"]);
+    assert_line(&help, &["One port", "REST"]);
+    assert_line(&get(chain.address(), "/cosmos/bank/v1beta1/supply").1, &["unym"]);
 }
 
 #[test]

@@ -22,6 +22,8 @@ pub struct Banner {
     gas_price: &'static str,
     chain_id: String,
     home: Option<String>,
+    rest: String,
+    grpc: String,
     rpc: String,
     websocket: String,
 }
@@ -49,6 +51,8 @@ impl Banner {
             gas_price: AppOptions::GAS_PRICE,
             chain_id: handle.chain().genesis().chain_id.clone(),
             home: config.home.as_ref().map(|home| home.display().to_string()),
+            rest: handle.rpc_url(),
+            grpc: handle.rpc_url(),
             rpc: handle.rpc_url(),
             websocket: handle.websocket_url(),
         })
@@ -86,6 +90,8 @@ impl fmt::Display for Banner {
         writeln!(out, "Chain id  {}", self.chain_id)?;
         writeln!(out, "Kept      {}", self.home.as_deref().unwrap_or("in memory"))?;
         writeln!(out, "Control   nyxlet_warp, nyxlet_snapshot, nyxlet_setBalance, …: see --help")?;
+        writeln!(out, "REST      {}", self.rest)?;
+        writeln!(out, "gRPC      {}", self.grpc)?;
         writeln!(out, "RPC       {}", self.rpc)?;
         writeln!(out, "Websocket {}", self.websocket)
     }

@@ -110,8 +110,8 @@ fn after_help() -> String {
   curl 127.0.0.1:26657 -d '{{"id":1,"method":"nyxlet_warp","params":[604800]}}'
 
 Clients:
-  The port serves CometBFT's RPC, which CosmJS, nym-cli and nyxd speak. There is
-  no REST (1317) and no gRPC (9090), which Keplr and cosmpy need: nyxd has them."#,
+  One port serves CometBFT's RPC (CosmJS, nym-cli, nyxd), REST (Keplr, cosmpy)
+  and gRPC without TLS (grpcurl, cw-orch). /keplr.json describes it to a wallet."#,
         control_methods()
     )
 }
