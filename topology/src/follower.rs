@@ -7,7 +7,7 @@ use crate::known::{Known, Stored};
 use crate::topology::now;
 use crate::{Confirmation, Sources, Status, Topology, TopologyError};
 use futures::future::{join, join_all};
-use nym_api_requests::NymApiClient;
+use nym_api_requests::{ClientError, NymApiClient};
 use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo, KeyRotationProgress};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -29,6 +29,8 @@ pub struct Settings {
     pub file: Option<PathBuf>,
     /// Nodes may be at addresses that are not of the public internet. They may as well if all sources are.
     pub local: bool,
+    /// What nym-apis are told of the program, in the place of what all others tell.
+    pub user_agent: Option<String>,
 }
 
 /// Reads the network's nodes, and remembers them.
@@ -58,7 +60,17 @@ impl Default for Settings {
             request_timeout: Duration::from_secs(10),
             file: None,
             local: false,
+            user_agent: None,
         }
+    }
+}
+
+impl Settings {
+    fn client(&self, nym_api: url::Url) -> Result<NymApiClient, ClientError> {
+        let Some(agent) = &self.user_agent else { return NymApiClient::with_timeout(nym_api, self.request_timeout) };
+        let http = reqwest::Client::builder().timeout(self.request_timeout).redirect(reqwest::redirect::Policy::none());
+        let http = http.user_agent(agent).build().map_err(|error| ClientError::Build(error.to_string()))?;
+        Ok(NymApiClient::over(http, nym_api))
     }
 }
 
@@ -73,7 +85,7 @@ impl Follower {
         }
         let asker =
             Asker::new(concat!("nym-topology/", env!("CARGO_PKG_VERSION")), settings.local || sources.are_local());
-        let apis = sources.nym_apis.into_iter().map(|url| NymApiClient::with_timeout(url, settings.request_timeout));
+        let apis = sources.nym_apis.into_iter().map(|url| settings.client(url));
         let apis = apis.collect::<Result<_, _>>()?;
         let chain = sources.chain.map(|source| {
             let contract = source.contract.to_string();

@@ -26,6 +26,8 @@ mod error;
 mod follower;
 mod known;
 mod names;
+pub mod provider_trait;
+mod routing;
 mod sources;
 mod topology;
 
@@ -34,5 +36,7 @@ pub use asking::{Asker, AskingError, Found, is_allowed, is_private};
 pub use error::TopologyError;
 pub use follower::{Follower, Settings};
 pub use names::address_of;
+pub use provider_trait::{HardcodedTopologyProvider, TopologyProvider};
+pub use routing::{EntryDetails, EpochRewardedSet, EpochRewardedSet as CachedEpochRewardedSet, NymRouteProvider, NymTopology, NymTopologyError, NymTopologyMetadata, RoutingNode, SupportedRoles};
 pub use sources::{ChainSource, Sources};
 pub use topology::{Confirmation, Node, Status, Topology, packet_key};

@@ -66,6 +66,8 @@ pub struct Status {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Confirmation {
+    /// The program, which has brought a topology of its own.
+    Program,
     /// A nym-api. Nothing was verified.
     NymApi,
     /// One endpoint of the chain.
@@ -118,6 +120,7 @@ impl Status {
 impl fmt::Display for Status {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let who = match self.confirmation {
+            Confirmation::Program => "as the program says",
             Confirmation::NymApi => "as a nym-api says, which nothing has verified",
             Confirmation::OneEndpoint => "as one endpoint of the chain says, which no other has confirmed",
             Confirmation::TwoEndpoints => "as two endpoints of the chain say",

@@ -1,7 +1,12 @@
 //! Settings that shape a client's traffic, with the defaults of the published SDK (`docs/protocol/clients-and-exit.md` 2.5).
 //!
-//! Every setting here has an effect; those that the published SDK has besides are not there.
+//! A few are there only because programs name them, and say so.
 
+mod farewell;
+
+pub use farewell::{ForgetMe, RememberMe, SessionType};
+
+use crate::{PacketType, Recipient};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -21,6 +26,12 @@ pub struct DebugConfig {
     pub gateway_connection: GatewayConnection,
     /// Answers to anonymous senders.
     pub reply_surbs: ReplySurbs,
+    /// Reports to a collector.
+    pub stats_reporting: StatsReporting,
+    /// What the gateway is asked to forget when the client disconnects.
+    pub forget_me: ForgetMe,
+    /// What it is asked to count, unless it is asked to forget.
+    pub remember_me: RememberMe,
 }
 
 /// Packets with messages.
@@ -35,6 +46,18 @@ pub struct Traffic {
     pub disable_main_poisson_packet_distribution: bool,
     /// How often a packet is sent again until its message is given up. `None` is ten times, over about six minutes.
     pub maximum_number_of_retransmissions: Option<u32>,
+    /// The size of packets.
+    pub primary_packet_size: PacketSize,
+    /// Another one, for messages that take fewer bytes in it.
+    pub secondary_packet_size: Option<PacketSize>,
+    /// Packets go from gateway to gateway, where these allow it. **Nothing is hidden from them then.**
+    pub disable_mix_hops: bool,
+    /// There is one type.
+    pub packet_type: PacketType,
+    /// Without effect: all packets have one version, or nodes could tell cover traffic from messages.
+    pub use_legacy_sphinx_format: bool,
+    /// Without effect: a packet that is sent again takes a new route, since the last one may be broken.
+    pub deterministic_route_selection: bool,
 }
 
 /// Packets that carry nothing, to the client itself.
@@ -45,6 +68,8 @@ pub struct CoverTraffic {
     pub loop_cover_traffic_average_delay: Duration,
     /// There are none of them.
     pub disable_loop_cover_traffic_stream: bool,
+    /// The share of them that has the primary size, where there is a secondary one.
+    pub cover_traffic_primary_size_ratio: f64,
 }
 
 /// How arrived packets are told from lost ones.
@@ -73,6 +98,16 @@ pub struct Topology {
     pub minimum_gateway_performance: u8,
     /// How long the builder's `with_wait_for_gateway` waits.
     pub max_startup_gateway_waiting_period: Duration,
+    /// How long the builder's `with_wait_for_initial_topology` waits.
+    pub max_startup_network_waiting_period: Duration,
+    /// The list of the start is kept. It is good until the nodes change their keys.
+    pub disable_refreshing: bool,
+    /// Without effect: all nodes are always read.
+    pub use_extended_topology: bool,
+    /// Clients are reached at a gateway that mixes in this epoch, too.
+    pub ignore_egress_epoch_role: bool,
+    /// A new client may choose a gateway that can be a mixnode, too.
+    pub ignore_ingress_epoch_role: bool,
 }
 
 /// The connection to the gateway.
@@ -92,19 +127,70 @@ pub struct ReplySurbs {
     /// Most reply blocks that are kept for a sender.
     pub maximum_reply_surb_storage_threshold: usize,
     /// Fewest that are asked for at once.
-    pub minimum_reply_surb_request_size: usize,
+    pub minimum_reply_surb_request_size: u32,
     /// Most that are asked for at once.
-    pub maximum_reply_surb_request_size: usize,
+    pub maximum_reply_surb_request_size: u32,
     /// Most that are given to somebody who asks.
     pub maximum_allowed_reply_surb_request_size: u32,
     /// After how much silence they are asked for again,
     pub maximum_reply_surb_rerequest_waiting_period: Duration,
     /// how often,
-    pub maximum_reply_surbs_rerequests: u32,
+    pub maximum_reply_surbs_rerequests: usize,
     /// and after how much silence the answers are given up.
     pub maximum_reply_surb_drop_waiting_period: Duration,
     /// How long an answer may take.
     pub maximum_reply_key_age: Duration,
+    /// So many more than the minimum are kept in stock.
+    pub minimum_reply_surb_threshold_buffer: usize,
+    /// Without effect: a reply block has the hops of any other route.
+    pub surb_mix_hops: Option<u8>,
+}
+
+/// The sizes of packets with messages. Nodes see the size: a client hides only among those who use the same.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PacketSize {
+    /// 2 KiB.
+    #[default]
+    #[serde(rename = "regular")]
+    RegularPacket,
+    /// 8 KiB.
+    #[serde(rename = "extended8")]
+    ExtendedPacket8,
+    /// 16 KiB.
+    #[serde(rename = "extended16")]
+    ExtendedPacket16,
+    /// 32 KiB.
+    #[serde(rename = "extended32")]
+    ExtendedPacket32,
+}
+
+/// Reports of a client's use to a collector. Without effect: this client reports to nobody, and logs a warning if it should.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StatsReporting {
+    /// Whether reports are wanted.
+    pub enabled: bool,
+    /// The collector.
+    pub provider_address: Option<Recipient>,
+    /// Time between two reports.
+    pub reporting_interval: Duration,
+}
+
+impl From<PacketSize> for nym_packets::PacketSize {
+    fn from(size: PacketSize) -> Self {
+        match size {
+            PacketSize::RegularPacket => Self::Regular,
+            PacketSize::ExtendedPacket8 => Self::Extended8,
+            PacketSize::ExtendedPacket16 => Self::Extended16,
+            PacketSize::ExtendedPacket32 => Self::Extended32,
+        }
+    }
+}
+
+impl Default for StatsReporting {
+    fn default() -> Self {
+        Self { enabled: true, provider_address: None, reporting_interval: Duration::from_secs(300) }
+    }
 }
 
 impl Default for Traffic {
@@ -113,14 +199,14 @@ impl Default for Traffic {
             average_packet_delay: Duration::from_millis(15),
             message_sending_average_delay: Duration::from_millis(20),
             disable_main_poisson_packet_distribution: false,
-            maximum_number_of_retransmissions: None,
+            maximum_number_of_retransmissions: None, primary_packet_size: PacketSize::RegularPacket, secondary_packet_size: None, disable_mix_hops: false, packet_type: PacketType::Mix, use_legacy_sphinx_format: true, deterministic_route_selection: false,
         }
     }
 }
 
 impl Default for CoverTraffic {
     fn default() -> Self {
-        Self { loop_cover_traffic_average_delay: Duration::from_millis(200), disable_loop_cover_traffic_stream: false }
+        Self { loop_cover_traffic_average_delay: Duration::from_millis(200), disable_loop_cover_traffic_stream: false, cover_traffic_primary_size_ratio: 0.7 }
     }
 }
 
@@ -141,7 +227,7 @@ impl Default for Topology {
             topology_resolution_timeout: Duration::from_secs(5),
             minimum_mixnode_performance: 50,
             minimum_gateway_performance: 50,
-            max_startup_gateway_waiting_period: Duration::from_secs(70 * 60),
+            max_startup_gateway_waiting_period: Duration::from_secs(70 * 60), max_startup_network_waiting_period: Duration::from_secs(70 * 60), disable_refreshing: false, use_extended_topology: false, ignore_egress_epoch_role: true, ignore_ingress_epoch_role: true,
         }
     }
 }
@@ -163,7 +249,7 @@ impl Default for ReplySurbs {
             maximum_reply_surb_rerequest_waiting_period: Duration::from_secs(10),
             maximum_reply_surbs_rerequests: 5,
             maximum_reply_surb_drop_waiting_period: Duration::from_secs(5 * 60),
-            maximum_reply_key_age: Duration::from_secs(24 * 3600),
+            maximum_reply_key_age: Duration::from_secs(24 * 3600), minimum_reply_surb_threshold_buffer: 0, surb_mix_hops: None,
         }
     }
 }

@@ -8,6 +8,7 @@
 //! A message is cut into parts. Each part waits in a lane, leaves in a packet, and leaves again with growing pauses until
 //! its ack has come. Answers need a reply block of the sender for each packet, and wait until there is one.
 
+mod departure;
 mod format;
 mod given;
 mod held;
@@ -20,15 +21,17 @@ pub use crate::{Error, Result};
 pub use format::{Arrived, Content, PacketFormat, Sphinx};
 pub use poisson::exponential;
 pub use saved::SavedReplies;
+pub use unacknowledged::LaneNews;
 
 use super::topology::Topology;
 use super::{AnonymousSenderTag, ClientKeys, InputMessage, NodeIdentity, ReconstructedMessage, TransmissionLane};
 use crate::DebugConfig;
 use given::{Correspondent, Given};
 use held::Held;
-use lanes::{Lanes, Way};
+use departure::{Ready, Way};
+use lanes::Lanes;
 use nym_packets::{
-    ForwardRequest, FragmentId, Fragments, Hop, KeyRotation, KeyedReplyBlock, Message, PacketSize, Reassembler,
+    FragmentId, Fragments, KeyedReplyBlock, Message, PacketSize, Reassembler,
     Recipient, Repliable, Reply, ReplyBlocks, SenderTag,
 };
 use poisson::Stream;
@@ -37,7 +40,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use unacknowledged::{Target, Terms, Unacknowledged};
 
-const SIZE: PacketSize = PacketSize::Regular;
+/// Packets that only wait for their turn, about 26 MB, with which no more messages should be given.
+const MOST_READY: usize = 1 << 14;
+/// The same for these together with those that wait for their acks.
+const MOST_UNDER_WAY: usize = 1 << 16;
 /// Recipients put messages of 64 MiB together, all parts with what they cost included.
 const MOST_MESSAGE_BYTES: usize = 48 << 20;
 /// How often a part is sent again where nobody says otherwise.
@@ -46,6 +52,15 @@ const RETRANSMISSIONS: u32 = 10;
 const REPLY_BLOCKS_PER_MESSAGE: u32 = 100;
 /// Packets with such messages that may wait; whoever asks for more then gets nothing.
 const MOST_WAITING_REPLY_BLOCKS: usize = 4096;
+
+/// A message, and the way that it has come.
+#[derive(Debug)]
+pub struct Received {
+    /// The message.
+    pub message: ReconstructedMessage,
+    /// Who was given the reply block that has brought it. `None` if it was sent to the address, which anybody can do.
+    pub answered_by: Option<super::Recipient>,
+}
 
 /// A client's state.
 pub struct Engine<F = Sphinx> {
@@ -61,7 +76,7 @@ pub struct Engine<F = Sphinx> {
     /// lead to one client.
     answers: Reassembler,
     unacknowledged: Unacknowledged,
-    lanes: Lanes,
+    lanes: Lanes<Ready>,
     given: Given,
     held: Held,
     /// When packets leave; `None` is as soon as they can.
@@ -112,7 +127,7 @@ impl<F: PacketFormat> Engine<F> {
             address,
             config,
             held: Held::new(config.reply_surbs, topology.rotation(), topology.epoch(), now),
-            topology,
+            topology: topology.mixing(!traffic.disable_mix_hops),
             earlier_topology: None,
             rng,
             reassembler: Reassembler::default(),
@@ -135,6 +150,37 @@ impl<F: PacketFormat> Engine<F> {
         self.unacknowledged.len()
     }
 
+    /// Whether all that it was given has arrived or was given up.
+    pub fn is_done(&self) -> bool {
+        self.unacknowledged() == 0 && self.lanes.is_empty()
+    }
+
+    /// Whether it should be given another message. Answers that wait for reply blocks do not count: their recipient could hold
+    /// up everybody else.
+    pub fn has_room(&self) -> bool {
+        self.lanes.total() < MOST_READY && self.unacknowledged().saturating_sub(self.held.waiting()) < MOST_UNDER_WAY
+    }
+
+    /// Packets of a lane's messages that have not left yet, those that wait for reply blocks among them.
+    pub fn lane_length(&self, lane: TransmissionLane) -> usize {
+        self.unacknowledged.unsent(lane)
+    }
+
+    /// What has happened to lanes since the last call. Nothing is noted before the first.
+    pub fn take_lane_news(&mut self) -> LaneNews {
+        self.unacknowledged.take_news()
+    }
+
+    /// Forgets the messages of one of the application's lanes, as far as they have not arrived.
+    pub fn drop_lane(&mut self, lane: TransmissionLane) {
+        if matches!(lane, TransmissionLane::General | TransmissionLane::ConnectionId(_)) {
+            self.lanes.clear(lane);
+            for tag in self.unacknowledged.drop_lane(lane) {
+                self.held.drop_lane(tag, lane);
+            }
+        }
+    }
+
     /// When there is something to do next, if nothing comes in before.
     pub fn deadline(&self) -> Option<Duration> {
         let departure = match &self.departures {
@@ -152,6 +198,11 @@ impl<F: PacketFormat> Engine<F> {
     /// Recipients at unknown gateways, senders that cannot be answered, messages that are too long.
     pub fn send(&mut self, message: InputMessage, now: Duration) -> Result<()> {
         match message {
+            InputMessage::MessageWrapper { message, .. } => self.send(*message, now),
+            InputMessage::Premade { msgs, lane } => {
+                msgs.into_iter().for_each(|packet| self.lanes.push(lane, Ready::Premade(packet)));
+                Ok(())
+            }
             InputMessage::Regular { recipient, data, lane, max_retransmissions } => {
                 self.post(&Message::Plain(data), recipient.into(), lane, max_retransmissions)
             }
@@ -167,9 +218,10 @@ impl<F: PacketFormat> Engine<F> {
                 if !self.held.can_answer(tag, now) {
                     return Err(Error::UnknownSender(recipient_tag));
                 }
+                self.unacknowledged.give_up(self.held.admit(tag, now).ok_or(Error::Backlog(recipient_tag))?);
                 let terms = self.terms(Target::Answer(tag), lane, max_retransmissions);
                 let parts = self.cut(&Message::Reply(Reply::Data(data)), terms)?;
-                self.held.queue(tag, parts, now);
+                self.held.queue(tag, lane, parts, now);
                 self.serve(tag, now);
                 Ok(())
             }
@@ -181,6 +233,14 @@ impl<F: PacketFormat> Engine<F> {
     /// # Errors
     /// Bytes that nobody who follows the protocol sends. They change nothing.
     pub fn receive(&mut self, delivered: &[u8], now: Duration) -> Result<Option<ReconstructedMessage>> {
+        Ok(self.receive_with_origin(delivered, now)?.map(|received| received.message))
+    }
+
+    /// The same, and tells who has answered.
+    ///
+    /// # Errors
+    /// As [`Self::receive`].
+    pub fn receive_with_origin(&mut self, delivered: &[u8], now: Duration) -> Result<Option<Received>> {
         let mut from = None;
         let arrived = self.format.open(delivered, |digest| {
             let (key, to) = self.given.take_key(digest)?;
@@ -197,7 +257,8 @@ impl<F: PacketFormat> Engine<F> {
         };
         let reassembler = if from.is_some() { &mut self.answers } else { &mut self.reassembler };
         let Some(message) = reassembler.insert(&part, now)? else { return Ok(None) };
-        Ok(match Message::from_bytes(&message)? {
+        let answered_by = from.as_ref().map(|from| from.recipient.into());
+        let message = match Message::from_bytes(&message)? {
             Message::Plain(message) | Message::Reply(Reply::Data(message)) => {
                 Some(ReconstructedMessage { message, sender_tag: None })
             }
@@ -209,10 +270,9 @@ impl<F: PacketFormat> Engine<F> {
                 None
             }
             Message::Repliable { sender, content, reply_blocks } => {
-                for given_up in self.held.add(sender, reply_blocks, now) {
-                    self.unacknowledged.remove(given_up);
-                }
+                self.held.add(sender, reply_blocks, now);
                 self.serve(sender, now);
+                self.unacknowledged.give_up(self.held.make_room());
                 match content {
                     Repliable::Data(message) => {
                         Some(ReconstructedMessage { message, sender_tag: Some(AnonymousSenderTag(sender)) })
@@ -220,7 +280,8 @@ impl<F: PacketFormat> Engine<F> {
                     Repliable::MoreReplyBlocks | Repliable::Heartbeat => None,
                 }
             }
-        })
+        };
+        Ok(message.map(|message| Received { message, answered_by }))
     }
 
     /// Takes the network of a new epoch.
@@ -230,7 +291,7 @@ impl<F: PacketFormat> Engine<F> {
     pub fn set_topology(&mut self, topology: Topology, now: Duration) -> Result<()> {
         topology.check_gateway(self.address().gateway())?;
         let rotates = topology.rotation() != self.topology.rotation();
-        let earlier = std::mem::replace(&mut self.topology, topology);
+        let earlier = std::mem::replace(&mut self.topology, topology.mixing(!self.config.traffic.disable_mix_hops));
         if rotates {
             self.earlier_topology = Some(earlier);
             for tag in self.held.rotate(self.topology.rotation(), self.topology.epoch(), now) {
@@ -238,22 +299,6 @@ impl<F: PacketFormat> Engine<F> {
             }
         }
         Ok(())
-    }
-
-    /// A packet that is due, for the gateway to forward.
-    pub fn next_packet(&mut self, now: Duration) -> Option<ForwardRequest> {
-        self.repeat_lost(now);
-        self.repeat_requests(now);
-        if is_due(&mut self.cover, now, &mut self.rng) {
-            return self.cover_packet();
-        }
-        if self.departures.is_none() {
-            return self.queued_packet(now);
-        }
-        if is_due(&mut self.departures, now, &mut self.rng) {
-            return self.queued_packet(now).or_else(|| self.cover_packet());
-        }
-        None
     }
 
     fn terms(&self, target: Target, lane: TransmissionLane, retransmissions: Option<u32>) -> Terms {
@@ -272,7 +317,7 @@ impl<F: PacketFormat> Engine<F> {
         self.topology.check_gateway(super::ed25519::PublicKey(recipient.gateway))?;
         let terms = self.terms(Target::Address(recipient), lane, retransmissions);
         for part in self.cut(message, terms)? {
-            self.lanes.push(lane, part, Way::Route(recipient));
+            self.lanes.push(lane, Ready::Part(part, Way::Route(recipient)));
         }
         Ok(())
     }
@@ -282,7 +327,10 @@ impl<F: PacketFormat> Engine<F> {
         if bytes.len() > MOST_MESSAGE_BYTES {
             return Err(Error::MessageTooLong { got: bytes.len(), most: MOST_MESSAGE_BYTES });
         }
-        let parts = Fragments::new(&bytes, SIZE, &mut self.rng)?;
+        let traffic = &self.config.traffic;
+        let sizes = [traffic.primary_packet_size].into_iter().chain(traffic.secondary_packet_size).map(PacketSize::from);
+        let on_the_wire = |size: &PacketSize| size.fragment_len().map(|len| bytes.len().div_ceil(len) * size.packet_len()).ok();
+        let parts = Fragments::new(&bytes, sizes.min_by_key(on_the_wire).unwrap_or_default(), &mut self.rng)?;
         Ok(parts.map(|part| self.unacknowledged.insert(part, terms)).collect())
     }
 
@@ -327,35 +375,35 @@ impl<F: PacketFormat> Engine<F> {
         while let Some((part, block)) = self.held.next_answer(tag, now, |part| self.unacknowledged.get(part).is_some())
         {
             let lane = self.unacknowledged.get(part).map(|parcel| parcel.terms.lane);
-            self.lanes.push(lane.unwrap_or_default(), part, Way::ReplyBlock(block));
+            self.lanes.push(lane.unwrap_or_default(), Ready::Part(part, Way::ReplyBlock(block)));
         }
         while let Some((amount, block)) = self.held.next_request(tag, now) {
             let lane = TransmissionLane::ReplySurbRequest;
             let request = Reply::ReplyBlockRequest { recipient: Box::new(self.address), amount };
             let terms = self.terms(Target::Request(tag), lane, None);
             if let Ok([part]) = self.cut(&Message::Reply(request), terms).as_deref() {
-                self.lanes.push(lane, *part, Way::ReplyBlock(block));
+                self.lanes.push(lane, Ready::Part(*part, Way::ReplyBlock(block)));
             }
         }
     }
 
     /// Queues parts again whose acks have not come in time.
     fn repeat_lost(&mut self, now: Duration) {
-        while let Some((part, target)) = self.unacknowledged.next_lost(now) {
+        while let Some((part, Terms { target, lane, .. })) = self.unacknowledged.next_lost(now) {
             match target {
                 Target::Address(recipient) => {
-                    self.lanes.push(TransmissionLane::Retransmission, part, Way::Route(recipient));
+                    self.lanes.push(TransmissionLane::Retransmission, Ready::Part(part, Way::Route(recipient)));
                 }
                 Target::Answer(tag) => {
-                    if self.held.queue_first(tag, part, now) {
+                    if self.held.queue_first(tag, lane, part, now) {
                         self.serve(tag, now);
                     } else {
-                        self.unacknowledged.remove(part);
+                        self.unacknowledged.give_up([part]);
                     }
                 }
                 Target::Request(tag) => match self.held.take_block(tag, now) {
                     Some(block) => {
-                        self.lanes.push(TransmissionLane::ReplySurbRequest, part, Way::ReplyBlock(block));
+                        self.lanes.push(TransmissionLane::ReplySurbRequest, Ready::Part(part, Way::ReplyBlock(block)));
                     }
                     None => self.unacknowledged.remove(part),
                 },
@@ -369,87 +417,7 @@ impl<F: PacketFormat> Engine<F> {
         for tag in inspection.to_ask {
             self.serve(tag, now);
         }
-        for part in inspection.given_up {
-            self.unacknowledged.remove(part);
-        }
+        self.unacknowledged.give_up(inspection.given_up);
     }
 
-    fn queued_packet(&mut self, now: Duration) -> Option<ForwardRequest> {
-        while let Some((part, way)) = self.lanes.pop() {
-            match self.packet(part, way) {
-                Ok(Some((packet, travel))) => {
-                    self.unacknowledged.start_timer(part, now, self.patience(travel));
-                    return Some(packet);
-                }
-                Ok(None) => {}
-                Err(error) => {
-                    tracing::debug!(%error, "a packet cannot be made now; it is tried again as if it were lost");
-                    self.unacknowledged.start_timer(part, now, self.patience(Duration::ZERO));
-                }
-            }
-        }
-        None
-    }
-
-    /// The packet of a part, and how long nodes keep it and its ack. Nothing if the ack has come while the part waited to be
-    /// sent again.
-    fn packet(&mut self, part: FragmentId, way: Way) -> Result<Option<(ForwardRequest, Duration)>> {
-        let Some(parcel) = self.unacknowledged.get(part) else { return Ok(None) };
-        let made_for = match &way {
-            Way::Route(_) => self.topology.rotation(),
-            Way::ReplyBlock(block) => block.rotation,
-        };
-        // The gateway sends the ack on as a packet of the same rotation. Whoever gave the reply block may have heard of new
-        // keys before this client has: then nodes have to try both.
-        let topology = topology_of(made_for, &self.topology, self.earlier_topology.as_ref());
-        let rotation = if topology.rotation() == made_for { made_for } else { KeyRotation::Unknown };
-        let (delay, rng) = (self.config.acknowledgements.average_ack_delay, &mut self.rng);
-        let ack_route = topology.route(self.address.gateway, delay, rng)?;
-        let content = Content::Part(part, &parcel.bytes);
-        let delay = self.config.traffic.average_packet_delay;
-        let (packet, there) = match way {
-            Way::Route(recipient) => {
-                let route = self.topology.route(recipient.gateway, delay, rng)?;
-                (self.format.packet(content, &ack_route, &route, &recipient, rng)?, travel(&route))
-            }
-            // Its maker has chosen the delays.
-            Way::ReplyBlock(held) => (self.format.answer(content, &ack_route, held.keyed, rng)?, delay * 3),
-        };
-        Ok(Some((ForwardRequest { rotation, packet }, there + travel(&ack_route))))
-    }
-
-    /// A packet to this client that carries nothing.
-    fn cover_packet(&mut self) -> Option<ForwardRequest> {
-        self.make_cover().inspect_err(|error| tracing::debug!(%error, "no cover traffic")).ok()
-    }
-
-    fn make_cover(&mut self) -> Result<ForwardRequest> {
-        let (topology, own, rng) = (&self.topology, &self.address, &mut self.rng);
-        let ack_route = topology.route(own.gateway, self.config.acknowledgements.average_ack_delay, rng)?;
-        let route = topology.route(own.gateway, self.config.traffic.average_packet_delay, rng)?;
-        let packet = self.format.packet(Content::Cover, &ack_route, &route, own, rng)?;
-        Ok(ForwardRequest { rotation: topology.rotation(), packet })
-    }
-
-    /// How long to wait for the ack of a packet that nodes keep so long (4.8).
-    fn patience(&self, travel: Duration) -> Duration {
-        let settings = &self.config.acknowledgements;
-        let multiplier = Some(settings.ack_wait_multiplier).filter(|multiplier| (1.0..100.0).contains(multiplier));
-        travel.mul_f64(multiplier.unwrap_or(1.5)) + settings.ack_wait_addition
-    }
-}
-
-fn is_due(stream: &mut Option<Stream>, now: Duration, rng: &mut ChaCha20Rng) -> bool {
-    stream.as_mut().is_some_and(|stream| stream.take_due(now, rng))
-}
-
-/// The network whose keys a packet of this rotation is made for.
-fn topology_of<'t>(rotation: KeyRotation, current: &'t Topology, earlier: Option<&'t Topology>) -> &'t Topology {
-    let is_earlier = rotation != KeyRotation::Unknown && rotation != current.rotation();
-    earlier.filter(|earlier| is_earlier && earlier.rotation() == rotation).unwrap_or(current)
-}
-
-/// How long the nodes of a route keep a packet; the last one does not.
-fn travel(route: &[Hop]) -> Duration {
-    route.iter().rev().skip(1).map(|hop| hop.delay).sum()
 }

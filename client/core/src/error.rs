@@ -15,6 +15,9 @@ pub enum Error {
     /// Nobody with this tag has written, or all that was given to answer with is used up or outdated.
     #[error("nothing is left to answer {0} with: it has to write again")]
     UnknownSender(AnonymousSenderTag),
+    /// No more answers can wait, and most of those that do are for this sender.
+    #[error("too many answers wait for reply blocks of {0}: wait until their lane is shorter")]
+    Backlog(AnonymousSenderTag),
     /// More than recipients put together.
     #[error("a message has {most} bytes at most, not {got}: send it in parts")]
     MessageTooLong {

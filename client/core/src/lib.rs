@@ -8,8 +8,11 @@ pub mod config;
 pub mod ed25519;
 pub mod engine;
 mod error;
+#[cfg(not(target_arch = "wasm32"))]
+pub mod gateways;
 mod keys;
 mod messages;
+pub mod streams;
 pub mod topology;
 pub mod x25519;
 
@@ -17,4 +20,9 @@ pub use address::{AnonymousSenderTag, ClientIdentity, NodeIdentity, Recipient, R
 pub use config::DebugConfig;
 pub use error::{Error, Result};
 pub use keys::{ClientKeys, KeyFormatError};
-pub use messages::{IncludedSurbs, InputMessage, PacketType, ReconstructedMessage, TransmissionLane};
+pub use messages::{IncludedSurbs, InputMessage, MixPacket, PacketType, ReconstructedMessage, TransmissionLane};
+
+/// [`gateways`] under the path that programs for the published crate name.
+#[cfg(not(target_arch = "wasm32"))]
+#[allow(missing_docs, reason = "only a path")]
+pub mod client { pub mod base_client { pub mod storage { pub use crate::gateways as gateways_storage; } } }

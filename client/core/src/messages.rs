@@ -40,10 +40,28 @@ pub enum InputMessage {
         /// How often each of its packets is sent again; `None` is as often as the settings say.
         max_retransmissions: Option<u32>,
     },
+    /// Packets that the application has made. Each leaves once, in its turn.
+    Premade {
+        /// The packets.
+        msgs: Vec<MixPacket>,
+        /// The queue that they wait in.
+        lane: TransmissionLane,
+    },
+    /// Another message, with the type of its packets.
+    MessageWrapper {
+        /// The message.
+        message: Box<InputMessage>,
+        /// The type.
+        packet_type: PacketType,
+    },
 }
 
+/// A packet for a gateway to forward.
+pub type MixPacket = nym_packets::ForwardRequest;
+
 /// The one type of packets there is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum PacketType {
     /// Sphinx packets.
     #[default]
@@ -106,13 +124,42 @@ impl InputMessage {
         Self::Reply { recipient_tag: tag, data, lane, max_retransmissions: None }
     }
 
+    /// See [`Self::Premade`].
+    pub fn new_premade(msgs: Vec<MixPacket>, lane: TransmissionLane, _: PacketType) -> Self {
+        Self::Premade { msgs, lane }
+    }
+
+    /// See [`Self::MessageWrapper`].
+    pub fn new_wrapper(message: Self, packet_type: PacketType) -> Self {
+        Self::MessageWrapper { message: Box::new(message), packet_type }
+    }
+
+    /// The queue that it waits in.
+    pub fn lane(&self) -> &TransmissionLane {
+        match self {
+            Self::Regular { lane, .. } | Self::Anonymous { lane, .. } | Self::Reply { lane, .. } | Self::Premade { lane, .. } => lane,
+            Self::MessageWrapper { message, .. } => message.lane(),
+        }
+    }
+
     /// Limits how often each of its packets is sent again.
     #[must_use]
     pub fn with_max_retransmissions(mut self, most: u32) -> Self {
-        let (Self::Regular { max_retransmissions, .. }
-        | Self::Anonymous { max_retransmissions, .. }
-        | Self::Reply { max_retransmissions, .. }) = &mut self;
-        *max_retransmissions = Some(most);
+        self.set_max_retransmissions(most);
+        self
+    }
+
+    /// The same in place.
+    pub fn set_max_retransmissions(&mut self, most: u32) -> &mut Self {
+        match self {
+            Self::Regular { max_retransmissions, .. }
+            | Self::Anonymous { max_retransmissions, .. }
+            | Self::Reply { max_retransmissions, .. } => *max_retransmissions = Some(most),
+            Self::MessageWrapper { message, .. } => {
+                message.set_max_retransmissions(most);
+            }
+            Self::Premade { .. } => {}
+        }
         self
     }
 }

@@ -106,6 +106,11 @@ impl Topology {
         self.gateways.contains_key(&gateway.0).then_some(()).ok_or(Error::UnknownGateway(gateway))
     }
 
+    /// The same network, or one whose routes have nothing but their gateway.
+    pub(super) fn mixing(self, mixes: bool) -> Self {
+        if mixes { self } else { Self { layers: Default::default(), ..self } }
+    }
+
     /// A random mixnode of each layer, then the gateway, with random delays.
     pub(super) fn route(
         &self,

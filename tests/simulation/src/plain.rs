@@ -188,7 +188,7 @@ impl PacketFormat for Plain {
     ) -> Result<OutgoingPacket> {
         let (kind, part) = match content {
             Content::Part(_, part) => (Kind::Message, part),
-            Content::Cover => (Kind::Cover, [].as_slice()),
+            Content::Cover(_) => (Kind::Cover, [].as_slice()),
         };
         let header = on_route(self.header(kind, recipient.identity), route)?;
         let packet = [&header, self.ack(content, ack_route)?.as_slice(), part].concat();

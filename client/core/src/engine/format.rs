@@ -1,6 +1,5 @@
 //! Making packets and opening what arrives (4.3, 4.4): what takes a client nearly all its time, in one place.
 
-use super::SIZE;
 use crate::{ClientKeys, NodeIdentity, Result};
 use nym_packets::{
     Acknowledged, Destination, FragmentId, HeaderPlan, Hop, Identity, KeyedReplyBlock, Opened, OutgoingPacket,
@@ -59,7 +58,20 @@ pub enum Content<'c> {
     /// A part of a message, known by its id when its ack comes.
     Part(FragmentId, &'c [u8]),
     /// Nothing, which does not show.
-    Cover,
+    Cover(PacketSize),
+}
+
+impl Content<'_> {
+    /// A part fills the packet that it was cut for.
+    fn size(self) -> PacketSize {
+        match self {
+            Self::Cover(size) => size,
+            Self::Part(_, part) => {
+                let is_filled = |size: &PacketSize| size.fragment_len().is_ok_and(|len| len == part.len());
+                PacketSize::ALL.into_iter().find(is_filled).unwrap_or_default()
+            }
+        }
+    }
 }
 
 /// What has arrived, unless it was cover traffic.
@@ -98,7 +110,7 @@ impl Sphinx {
     fn ack(&self, content: Content<'_>, route: &[Hop], rng: &mut ChaCha20Rng) -> Result<Vec<u8>> {
         let subject = match content {
             Content::Part(id, _) => Acknowledged::Fragment(id),
-            Content::Cover => Acknowledged::Cover,
+            Content::Cover(_) => Acknowledged::Cover,
         };
         Ok(self.keys.ack_key().seal(subject, &plan(route, self.address.identity), rng)?)
     }
@@ -116,9 +128,9 @@ impl PacketFormat for Sphinx {
         let mut plaintext = self.ack(content, ack_route, rng)?;
         plaintext.extend(match content {
             Content::Part(_, part) => seal(part, &recipient.encryption, rng),
-            Content::Cover => seal_cover(SIZE, &recipient.encryption, rng)?,
+            Content::Cover(size) => seal_cover(size, &recipient.encryption, rng)?,
         });
-        Ok(ReplyBlock::new(&plan(route, recipient.identity), rng)?.into_packet(&plaintext, SIZE)?)
+        Ok(ReplyBlock::new(&plan(route, recipient.identity), rng)?.into_packet(&plaintext, content.size())?)
     }
 
     fn answer(
@@ -132,7 +144,7 @@ impl PacketFormat for Sphinx {
         if let Content::Part(_, part) = content {
             plaintext.extend(key.seal(part));
         }
-        Ok(block.into_packet(&plaintext, SIZE)?)
+        Ok(block.into_packet(&plaintext, content.size())?)
     }
 
     fn reply_blocks(&self, routes: &[Vec<Hop>], rng: &mut ChaCha20Rng) -> Result<Vec<ReplyBlock>> {

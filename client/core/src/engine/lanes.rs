@@ -1,48 +1,69 @@
-//! Queues of parts that are ready to leave.
+//! Queues that take turns.
 
-use super::held::HeldBlock;
 use crate::TransmissionLane;
-use nym_packets::{FragmentId, Recipient};
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound;
 
-/// How a part gets to where it should.
-#[derive(Debug)]
-pub(super) enum Way {
-    /// By a route that is still to be chosen.
-    Route(Recipient),
-    /// By somebody's reply block.
-    ReplyBlock(Box<HeldBlock>),
-}
-
 /// The queues, of which none is empty.
-#[derive(Debug, Default)]
-pub(super) struct Lanes {
-    queues: BTreeMap<TransmissionLane, VecDeque<(FragmentId, Way)>>,
+#[derive(Debug)]
+pub(super) struct Lanes<T> {
+    queues: BTreeMap<TransmissionLane, VecDeque<T>>,
     /// The one that had its turn.
     latest: Option<TransmissionLane>,
+    total: usize,
 }
 
-impl Lanes {
-    pub(super) fn push(&mut self, lane: TransmissionLane, part: FragmentId, way: Way) {
-        self.queues.entry(lane).or_default().push_back((part, way));
+impl<T> Default for Lanes<T> {
+    fn default() -> Self {
+        Self { queues: BTreeMap::new(), latest: None, total: 0 }
+    }
+}
+
+impl<T> Lanes<T> {
+    pub(super) fn push(&mut self, lane: TransmissionLane, item: T) {
+        self.queues.entry(lane).or_default().push_back(item);
+        self.total += 1;
     }
 
-    /// The first of the next queue.
-    pub(super) fn pop(&mut self) -> Option<(FragmentId, Way)> {
-        let behind = self.latest.map_or(Bound::Unbounded, Bound::Excluded);
-        let (&lane, _) = self.queues.range((behind, Bound::Unbounded)).chain(&self.queues).next()?;
-        self.latest = Some(lane);
+    pub(super) fn push_first(&mut self, lane: TransmissionLane, item: T) {
+        self.queues.entry(lane).or_default().push_front(item);
+        self.total += 1;
+    }
+
+    /// The first of the next queue. Requests for reply blocks do not wait for their turn: all other lanes may depend on them.
+    pub(super) fn pop(&mut self) -> Option<T> {
+        let mut lane = TransmissionLane::ReplySurbRequest;
+        if !self.queues.contains_key(&lane) {
+            let behind = self.latest.map_or(Bound::Unbounded, Bound::Excluded);
+            lane = *self.queues.range((behind, Bound::Unbounded)).chain(&self.queues).next()?.0;
+            self.latest = Some(lane);
+        }
         let queue = self.queues.get_mut(&lane)?;
-        let first = queue.pop_front();
+        let first = queue.pop_front()?;
         if queue.is_empty() {
             self.queues.remove(&lane);
         }
-        first
+        self.total -= 1;
+        Some(first)
+    }
+
+    /// Empties a queue, and returns how long it was.
+    pub(super) fn clear(&mut self, lane: TransmissionLane) -> usize {
+        let len = self.queues.remove(&lane).map_or(0, |queue| queue.len());
+        self.total -= len;
+        len
+    }
+
+    pub(super) fn take_all(&mut self) -> impl Iterator<Item = T> + use<T> {
+        std::mem::take(self).queues.into_values().flatten()
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.queues.is_empty()
+        self.total == 0
+    }
+
+    pub(super) fn total(&self) -> usize {
+        self.total
     }
 
     pub(super) fn len(&self, lane: TransmissionLane) -> usize {

@@ -2,7 +2,7 @@
 
 use crate::TransmissionLane;
 use nym_packets::{Fragment, FragmentId, Recipient, SenderTag};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
 /// After so many waits for the same ack the next are not longer any more.
@@ -35,17 +35,39 @@ pub(super) struct Parcel {
     timer: Option<Duration>,
 }
 
+/// What has happened to lanes.
+#[derive(Debug, Default)]
+pub struct LaneNews {
+    /// Packets that have not left yet, those that wait for reply blocks among them, where that has changed.
+    pub lengths: BTreeMap<TransmissionLane, usize>,
+    /// A packet of these was given up. Packets that were to be sent only once do not count.
+    pub broken: BTreeSet<TransmissionLane>,
+}
+
+#[derive(Default)]
+struct Lane {
+    parts: HashSet<FragmentId>,
+    unsent: usize,
+}
+
 /// All parts without acks.
 #[derive(Default)]
 pub(super) struct Unacknowledged {
     parcels: HashMap<FragmentId, Parcel>,
     timers: BTreeSet<(Duration, FragmentId)>,
+    lanes: HashMap<TransmissionLane, Lane>,
+    /// `None` as long as nobody asks for them: they would pile up.
+    news: Option<LaneNews>,
 }
 
 impl Unacknowledged {
     pub(super) fn insert(&mut self, part: Fragment, terms: Terms) -> FragmentId {
         self.remove(part.id);
         self.parcels.insert(part.id, Parcel { bytes: part.bytes, terms, sent: 0, timer: None });
+        self.change_lane(terms.lane, |lane| {
+            lane.parts.insert(part.id);
+            lane.unsent += 1;
+        });
         part.id
     }
 
@@ -54,8 +76,57 @@ impl Unacknowledged {
     }
 
     pub(super) fn remove(&mut self, part: FragmentId) {
-        if let Some(timer) = self.parcels.remove(&part).and_then(|parcel| parcel.timer) {
+        let Some(parcel) = self.parcels.remove(&part) else { return };
+        if let Some(timer) = parcel.timer {
             self.timers.remove(&(timer, part));
+        }
+        self.change_lane(parcel.terms.lane, |lane| {
+            lane.parts.remove(&part);
+            lane.unsent -= usize::from(parcel.sent == 0);
+        });
+    }
+
+    /// Removes parts that have not arrived.
+    pub(super) fn give_up(&mut self, parts: impl IntoIterator<Item = FragmentId>) {
+        for part in parts {
+            if let (Some(parcel), Some(news)) = (self.parcels.get(&part), &mut self.news)
+                && parcel.terms.retransmissions > 0
+            {
+                news.broken.insert(parcel.terms.lane);
+            }
+            self.remove(part);
+        }
+    }
+
+    /// Removes the parts of a lane, and returns the anonymous senders that they were for.
+    pub(super) fn drop_lane(&mut self, lane: TransmissionLane) -> BTreeSet<SenderTag> {
+        let mut senders = BTreeSet::new();
+        for part in self.lanes.get(&lane).map(|lane| lane.parts.clone()).unwrap_or_default() {
+            if let Some(Target::Answer(tag)) = self.get(part).map(|parcel| parcel.terms.target) {
+                senders.insert(tag);
+            }
+            self.remove(part);
+        }
+        senders
+    }
+
+    pub(super) fn unsent(&self, lane: TransmissionLane) -> usize {
+        self.lanes.get(&lane).map_or(0, |lane| lane.unsent)
+    }
+
+    pub(super) fn take_news(&mut self) -> LaneNews {
+        self.news.replace(LaneNews::default()).unwrap_or_default()
+    }
+
+    fn change_lane(&mut self, name: TransmissionLane, change: impl FnOnce(&mut Lane)) {
+        let lane = self.lanes.entry(name).or_default();
+        let before = lane.unsent;
+        change(lane);
+        if let Some(news) = self.news.as_mut().filter(|_| lane.unsent != before) {
+            news.lengths.insert(name, lane.unsent);
+        }
+        if lane.parts.is_empty() {
+            self.lanes.remove(&name);
         }
     }
 
@@ -72,6 +143,10 @@ impl Unacknowledged {
                 self.timers.remove(&(earlier, part));
             }
             self.timers.insert((timer, part));
+            if parcel.sent == 1 {
+                let lane = parcel.terms.lane;
+                self.change_lane(lane, |lane| lane.unsent -= 1);
+            }
         }
     }
 
@@ -80,16 +155,18 @@ impl Unacknowledged {
     }
 
     /// A part to be sent again. Those that were sent often enough are given up.
-    pub(super) fn next_lost(&mut self, now: Duration) -> Option<(FragmentId, Target)> {
+    pub(super) fn next_lost(&mut self, now: Duration) -> Option<(FragmentId, Terms)> {
         while let Some((_, part)) = self.timers.first().copied().filter(|(timer, _)| *timer <= now) {
             self.timers.pop_first();
             let Some(parcel) = self.parcels.get_mut(&part) else { continue };
             parcel.timer = None;
             if parcel.sent <= parcel.terms.retransmissions {
-                return Some((part, parcel.terms.target));
+                return Some((part, parcel.terms));
             }
-            tracing::warn!(sent = parcel.sent, "a part of a message is given up: no ack has come for it");
-            self.parcels.remove(&part);
+            if parcel.terms.retransmissions > 0 {
+                tracing::warn!(sent = parcel.sent, "a part of a message is given up: no ack has come for it");
+            }
+            self.give_up([part]);
         }
         None
     }

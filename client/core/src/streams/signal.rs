@@ -1,0 +1,46 @@
+//! What the ends of a stream tell each other besides data (`docs/protocol/clients-and-exit.md` 2.10).
+
+/// A kind of frame that published clients do not know, and drop.
+const KIND: [u8; 2] = 0x8003u16.to_le_bytes();
+
+/// In the place of the number of the frame that opens a stream, which published clients do not read: signals are understood.
+pub(super) const UNDERSTOOD: u32 = u32::from_be_bytes(*b"SIG1");
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Signal {
+    /// Frames of so much weight have been read in all. The first one acknowledges the opening.
+    Read(u64),
+    /// So many frames were written, and no more will be.
+    End(u64),
+    /// The same, and nothing is read any more.
+    Close(u64),
+    /// The stream has failed, or is refused.
+    Reset,
+}
+
+impl Signal {
+    pub(super) fn to_bytes(self, stream: u64) -> Vec<u8> {
+        let (tag, number) = match self {
+            Self::Read(weight) => (0, weight),
+            Self::End(frames) => (1, frames),
+            Self::Close(frames) => (2, frames),
+            Self::Reset => (3, 0),
+        };
+        [KIND.as_slice(), &stream.to_be_bytes(), &[tag], &number.to_be_bytes()].concat()
+    }
+
+    /// The stream and its signal.
+    pub(super) fn from_bytes(bytes: &[u8]) -> Option<(u64, Self)> {
+        let (stream, rest) = bytes.strip_prefix(&KIND)?.split_first_chunk()?;
+        let (tag, number) = rest.split_first()?;
+        let number = u64::from_be_bytes(number.try_into().ok()?);
+        let signal = match tag {
+            0 => Self::Read(number),
+            1 => Self::End(number),
+            2 => Self::Close(number),
+            3 => Self::Reset,
+            _ => return None,
+        };
+        Some((u64::from_be_bytes(*stream), signal))
+    }
+}
