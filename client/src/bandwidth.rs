@@ -35,9 +35,9 @@ pub use nym_ecash::{
 /// For a signer's answer.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// A client's ticketbooks, opened when they are first needed. Clones share them.
+/// A client's ticketbooks, opened when they are first needed. By default they are in memory. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Credentials {
+pub struct Credentials {
     /// Without one they are gone with the client.
     file: Option<PathBuf>,
     store: Arc<OnceCell<Store>>,
@@ -79,7 +79,8 @@ impl BandwidthAcquireClient {
         let network = Network::from(network);
         let unusable = |error: nyxd_client::ClientError| Error::BadValidatorDetails(error.to_string());
         let queries = Config::from_network(&network).and_then(QueryClient::connect).map_err(unusable)?;
-        let signer = Signer::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(|_| Error::InvalidMnemonic)?;
+        let invalid = |_| bip39::Mnemonic::parse_normalized(mnemonic).err().unwrap_or(bip39::Error::InvalidChecksum);
+        let signer = Signer::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?;
         let chain = SigningClient::new(queries, signer);
         let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&network, chain).map_err(unusable)?;
         let apis = HttpApis::new(PATIENCE).map_err(|error| Error::new_unsupported(error.to_string()))?;
@@ -92,9 +93,16 @@ impl BandwidthAcquireClient {
     /// # Errors
     /// [`Error::CredentialIssuanceError`], which says whether anything was paid, and what to do.
     pub async fn acquire(&self) -> Result<()> {
-        let mut progress = |step| tracing::info!(%step, "buying a ticketbook");
-        let bought = self.buyer.issue(&self.user, self.ticket_type, &mut progress).await;
-        bought.map(drop).map_err(|source| Error::CredentialIssuanceError { source: Box::new(source) })
+        self.buy().await
+    }
+
+    /// Boxed, so that it is compiled here and not in every program.
+    fn buy(&self) -> futures::future::BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let mut progress = |step| tracing::info!(%step, "buying a ticketbook");
+            let bought = self.buyer.issue(&self.user, self.ticket_type, &mut progress).await;
+            bought.map(drop).map_err(|source| Error::CredentialIssuanceError { source: Box::new(source) })
+        })
     }
 }
 
@@ -118,14 +126,14 @@ impl BandwidthImporter {
         self.credentials.store().await?.insert(ticketbook, TICKETBOOK_SIZE).await.map_err(stored)
     }
 
-    /// The tickets from `start` up to `end`, which is not included.
+    /// The tickets from `start` to `end`, **which is included**; the first has the number 0.
     ///
     /// # Errors
     /// [`Error::CredentialStorageError`].
     pub async fn import_partial_ticketbook(&self, ticketbook: &IssuedTicketBook, start: u32, end: u32) -> Result<()> {
         let spent_tickets = ticketbook.spent_tickets.max(start.into());
         let part = IssuedTicketBook { spent_tickets, ..ticketbook.clone() };
-        self.credentials.store().await?.insert(&part, end.into()).await.map_err(stored)
+        self.credentials.store().await?.insert(&part, (u64::from(end) + 1).min(TICKETBOOK_SIZE)).await.map_err(stored)
     }
 
     /// The quorum's key of an epoch.

@@ -97,16 +97,76 @@ pub enum Error {
     BadValidatorDetails(String),
     /// The words of an account are none.
     #[error("the mnemonic is not valid: give 12 or 24 English BIP-39 words")]
-    InvalidMnemonic,
+    InvalidMnemonic(#[from] bip39::Error),
     /// A file where the folder for a client's files should be.
     #[error("{} is a file: name the folder that keeps the client's files", .0.display())]
     ExpectedDirectory(PathBuf),
     /// Another client works with the same files.
     #[error("another client uses {}: end it, or give this one a folder of its own", .0.display())]
     StorageInUse(PathBuf),
-    /// A key file cannot be used.
+    /// The client's keys cannot be used.
+    #[error("{source}")]
+    KeyStorageError {
+        /// Why not.
+        source: Box<dyn std::error::Error + Send + Sync>,
+    },
+    /// Reply blocks cannot be stored.
+    #[error("the store of reply blocks: {source}")]
+    ReplyStorageError {
+        /// Why not.
+        source: Box<dyn std::error::Error + Send + Sync>,
+    },
+    /// A file holds another key than the one that is to be stored.
+    #[error("{} holds another key: move it away, or choose another folder", .0.display())]
+    DontOverwrite(PathBuf),
+    /// A store has no such registration.
     #[error(transparent)]
-    KeyStorageError(#[from] KeyFileError),
+    BadGateway(#[from] crate::mixnet::BadGateway),
+    /// A gateway without an address for clients.
+    #[error("the gateway names no address for clients: choose another one")]
+    GatewayWithUnknownEndpoint,
+    /// `setup_gateway` for the second time.
+    #[error("this client has its gateway already: connect it")]
+    ReregisteringGatewayNotSupported,
+    /// The program's provider gives no topology, or not in time.
+    #[error("the program's provider gives no topology: wait for one with `with_wait_for_initial_topology(true)`")]
+    NoTopologyProvided,
+    /// What the engine refuses and has no variant of its own here.
+    #[error(transparent)]
+    ClientCoreError(engine::Error),
+    /// For `?` in programs that return this error.
+    #[error(transparent)]
+    TomlSerializationError(#[from] toml::ser::Error),
+    /// For `?` in programs that return this error.
+    #[error(transparent)]
+    TomlDeserializationError(#[from] toml::de::Error),
+    /// For `?` in programs that return this error.
+    #[error(transparent)]
+    Bincode(#[from] bincode::Error),
+    /// For `?` in programs that return this error.
+    #[error(transparent)]
+    Ed25519RecoveryError(#[from] crate::mixnet::KeyFormatError),
+    /// Never returned; programs may name it.
+    #[error("a key of a gateway is there already")]
+    DontOverwriteGatewayKey(PathBuf),
+    /// Never returned; programs may name it.
+    #[error("there is no gateway to store")]
+    GatewayNotAvailableForWriting,
+    /// Never returned; programs may name it.
+    #[error("the client is not registered")]
+    FailedToTransitionToRegisteredState,
+    /// Never returned; programs may name it.
+    #[error("no key is agreed on with the gateway")]
+    NoGatewayKeySet,
+    /// Never returned; programs may name it.
+    #[error("the voucher cannot be read")]
+    InvalidVoucherBlob,
+    /// Never returned; programs may name it.
+    #[error("the client cannot begin with streams")]
+    StreamInitFailure,
+    /// Never returned; programs may name it.
+    #[error("the registry of tasks cannot be used")]
+    RegistryAccess(std::convert::Infallible),
     /// A file cannot be read or written.
     #[error(transparent)]
     File(#[from] FileError),
@@ -158,8 +218,15 @@ impl From<engine::Error> for Error {
             engine::Error::UnknownGateway(gateway) => Self::UnknownGateway(gateway),
             engine::Error::UnknownSender(tag) => Self::UnknownSender(tag),
             engine::Error::MessageTooLong { got, most } => Self::MessageTooLong { got, most },
+            engine::Error::Backlog(_) => Self::ClientCoreError(error),
             engine::Error::Packet(error) => Self::Packet(error),
         }
+    }
+}
+
+impl From<KeyFileError> for Error {
+    fn from(error: KeyFileError) -> Self {
+        Self::KeyStorageError { source: error.into() }
     }
 }
 

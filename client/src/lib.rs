@@ -1,8 +1,8 @@
 //! A client of the mixnet: it sends messages that nobody can follow, and is answered without saying who it is.
 //!
 //! Names and behaviour are those of the published SDK (`docs/protocol/clients-and-exit.md` 2), so that programs written for
-//! it compile; section numbers of packets and gateways are those of `docs/protocol/data-plane.md`. What it is not yet is
-//! listed in `client/README.md`.
+//! it compile; section numbers of packets and gateways are those of `docs/protocol/data-plane.md`. Every public item
+//! is listed in `client/README.md`.
 //!
 //! A program that writes to itself. The network is the one of the environment ([`mixnet::MixnetClientBuilder`] takes
 //! another); none is chosen silently.
@@ -32,9 +32,18 @@ pub mod bandwidth;
 pub mod client_pool;
 mod error;
 pub mod mixnet;
+mod shutdown;
+pub mod tcp_proxy;
 
+pub use config::{ForgetMe, RememberMe};
 pub use error::{Error, Result};
+pub use mixnet::transport::{
+    ErasedGatewayError, GatewayPacketRouter, GatewayReceiver, GatewaySender, GatewayTransceiver, LocalGateway,
+    LocalGatewayError, MockGateway, MockGatewayError, PacketRouter, RemoteGateway,
+};
+pub use mixnet::{NymApiTopologyProvider, NymApiTopologyProviderConfig, TopologyProvider, UserAgent};
 pub use nym_client_core::{DebugConfig, config};
 pub use nym_network::{
     ChainDetails, DenomDetails, DenomDetails as DenomDetailsOwned, NymContracts, NymNetworkDetails, ValidatorDetails,
 };
+pub use shutdown::{ShutdownToken, ShutdownTracker};

@@ -7,27 +7,55 @@
 mod bandwidth;
 mod builder;
 mod client;
+mod connecting;
 mod directory;
 mod driver;
+mod embedding;
 mod gateway;
 mod inbox;
+mod lanes;
 mod names;
 pub mod probe;
+mod provider;
 mod registrations;
 mod sender;
+mod sink;
 mod storage;
 pub mod stream;
 pub mod topology;
+pub mod transport;
 mod wallet;
+mod work;
 
-pub use builder::{DisconnectedMixnetClient, MixnetClientBuilder};
+pub use crate::bandwidth::{
+    Credentials as EphemeralCredentialStorage, Credentials as PersistentCredentialStorage,
+    IssuedTicketBook as StoredIssuedTicketbook,
+};
+pub use builder::{Config, MixnetClientBuilder};
 pub use client::MixnetClient;
 pub use names::resolve_recipient;
+pub use connecting::DisconnectedMixnetClient;
+pub use embedding::{
+    ClientRequest, ClientRequestSender, ClientStatsEvents, ClientStatsSender, ConnectionStatsEvent, DerivationMaterial,
+    EventReceiver, EventSender, GatewayConnection, MixTrafficEvent, MixnetClientEvent, RawFd, UserAgent,
+};
+pub use lanes::{ConnectionCommand, ConnectionCommandSender, LaneQueueLengths};
+pub use nym_client_core::gateways::{
+    ActiveGateway, BadGateway, GatewayDetails, GatewayPublishedData, GatewayRegistration,
+};
 pub use nym_client_core::{
-    AnonymousSenderTag, ClientIdentity, ClientKeys, IncludedSurbs, InputMessage, KeyFormatError, NodeIdentity,
-    PacketType, Recipient, RecipientFormattingError, ReconstructedMessage, TransmissionLane, ed25519, engine, x25519,
+    AnonymousSenderTag, ClientIdentity, ClientKeys, IncludedSurbs, InputMessage, KeyFormatError, MixPacket,
+    NodeIdentity, PacketType, Recipient, RecipientFormattingError, ReconstructedMessage, TransmissionLane, ed25519,
+    engine, x25519,
 };
 pub use nym_network::{ApiUrl, NymNetworkDetails};
+pub use nym_topology::{NymTopology, TopologyProvider};
+pub use provider::{NymApiTopologyProvider, NymApiTopologyProviderConfig};
 pub use sender::{MixnetClientSender, MixnetMessageSender};
-pub use storage::{Ephemeral, MixnetClientStorage, OnDiskPersistent, StoragePaths};
+pub use sink::{DefaultMixnetMessageSinkTranslator, MixnetMessageSink, MixnetMessageSinkTranslator};
+pub use storage::{
+    CombinedReplyStorage, CredentialStorage, EmptyReplyStorage, Ephemeral, GatewaysDetails, GatewaysDetailsStore,
+    InMemEphemeralKeys, KeyStore, MixnetClientStorage, OnDiskKeys, OnDiskPersistent, ReplyStorage, ReplyStorageBackend,
+    StoragePaths,
+};
 pub use stream::{MixnetListener, MixnetStream, StreamId};

@@ -37,6 +37,9 @@ pub use error::TopologyError;
 pub use follower::{Follower, Settings};
 pub use names::address_of;
 pub use provider_trait::{HardcodedTopologyProvider, TopologyProvider};
-pub use routing::{EntryDetails, EpochRewardedSet, EpochRewardedSet as CachedEpochRewardedSet, NymRouteProvider, NymTopology, NymTopologyError, NymTopologyMetadata, RoutingNode, SupportedRoles};
+pub use routing::{
+    EntryDetails, EpochRewardedSet, EpochRewardedSet as CachedEpochRewardedSet, NymRouteProvider, NymTopology,
+    NymTopologyError, NymTopologyMetadata, RoutingNode, SupportedRoles,
+};
 pub use sources::{ChainSource, Sources};
 pub use topology::{Confirmation, Node, Status, Topology, packet_key};

@@ -25,18 +25,24 @@ pub trait ToTopologyMetadata {
 
 impl HardcodedTopologyProvider {
     /// These nodes.
-    pub fn new(topology: NymTopology) -> Self { Self(topology) }
+    pub fn new(topology: NymTopology) -> Self {
+        Self(topology)
+    }
 
     /// The nodes of a JSON file.
     ///
     /// # Errors
     /// As [`NymTopology::new_from_file`].
-    pub fn new_from_file(path: impl AsRef<Path>) -> std::io::Result<Self> { NymTopology::new_from_file(path).map(Self) }
+    pub fn new_from_file(path: impl AsRef<Path>) -> std::io::Result<Self> {
+        NymTopology::new_from_file(path).map(Self)
+    }
 }
 
 #[async_trait]
 impl TopologyProvider for HardcodedTopologyProvider {
-    async fn get_new_topology(&mut self) -> Option<NymTopology> { Some(self.0.clone()) }
+    async fn get_new_topology(&mut self) -> Option<NymTopology> {
+        Some(self.0.clone())
+    }
 }
 
 impl ToTopologyMetadata for ListMetadata {

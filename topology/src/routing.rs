@@ -105,7 +105,11 @@ pub enum NymTopologyError {
 
 impl NymTopology {
     /// These nodes with these roles.
-    pub fn new(metadata: NymTopologyMetadata, rewarded_set: impl Into<EpochRewardedSet>, nodes: Vec<RoutingNode>) -> Self {
+    pub fn new(
+        metadata: NymTopologyMetadata,
+        rewarded_set: impl Into<EpochRewardedSet>,
+        nodes: Vec<RoutingNode>,
+    ) -> Self {
         let node_details = nodes.into_iter().map(|node| (node.node_id, node)).collect();
         Self { metadata, rewarded_set: rewarded_set.into(), node_details }
     }
@@ -137,25 +141,39 @@ impl NymTopology {
     }
 
     /// For which time it holds.
-    pub fn metadata(&self) -> NymTopologyMetadata { self.metadata }
+    pub fn metadata(&self) -> NymTopologyMetadata {
+        self.metadata
+    }
 
     /// Who has which role.
-    pub fn rewarded_set(&self) -> &EpochRewardedSet { &self.rewarded_set }
+    pub fn rewarded_set(&self) -> &EpochRewardedSet {
+        &self.rewarded_set
+    }
 
     /// All nodes that are described.
-    pub fn nodes(&self) -> impl Iterator<Item = &RoutingNode> { self.node_details.values() }
+    pub fn nodes(&self) -> impl Iterator<Item = &RoutingNode> {
+        self.node_details.values()
+    }
 
     /// Those that take clients.
-    pub fn entry_capable_nodes(&self) -> impl Iterator<Item = &RoutingNode> { self.nodes().filter(|node| node.supported_roles.mixnet_entry) }
+    pub fn entry_capable_nodes(&self) -> impl Iterator<Item = &RoutingNode> {
+        self.nodes().filter(|node| node.supported_roles.mixnet_entry)
+    }
 
     /// Those in a layer.
-    pub fn mixnodes(&self) -> impl Iterator<Item = &RoutingNode> { self.nodes().filter(|node| self.rewarded_set.layer(node.node_id).is_some()) }
+    pub fn mixnodes(&self) -> impl Iterator<Item = &RoutingNode> {
+        self.nodes().filter(|node| self.rewarded_set.layer(node.node_id).is_some())
+    }
 
     /// The one with this id.
-    pub fn find_node(&self, node_id: u32) -> Option<&RoutingNode> { self.node_details.get(&node_id) }
+    pub fn find_node(&self, node_id: u32) -> Option<&RoutingNode> {
+        self.node_details.get(&node_id)
+    }
 
     /// The one with this identity.
-    pub fn find_node_by_identity(&self, identity: ed25519::PublicKey) -> Option<&RoutingNode> { self.nodes().find(|node| node.identity_key == identity) }
+    pub fn find_node_by_identity(&self, identity: ed25519::PublicKey) -> Option<&RoutingNode> {
+        self.nodes().find(|node| node.identity_key == identity)
+    }
 
     /// Whether packets can pass.
     ///
@@ -193,27 +211,34 @@ impl NymTopologyMetadata {
 }
 
 impl Default for NymTopologyMetadata {
-    fn default() -> Self { Self::new(u32::MAX, 0, OffsetDateTime::now_utc()) }
+    fn default() -> Self {
+        Self::new(u32::MAX, 0, OffsetDateTime::now_utc())
+    }
 }
 
 impl EpochRewardedSet {
     /// The layer of a node that mixes, from 1 to 3.
     pub fn layer(&self, node_id: u32) -> Option<u8> {
-        (1..).zip([&self.layer1, &self.layer2, &self.layer3]).find_map(|(layer, ids)| ids.contains(&node_id).then_some(layer))
+        (1..)
+            .zip([&self.layer1, &self.layer2, &self.layer3])
+            .find_map(|(layer, ids)| ids.contains(&node_id).then_some(layer))
     }
 }
 
 impl From<RewardedSet> for EpochRewardedSet {
     fn from(set: RewardedSet) -> Self {
         let [entry_gateways, exit_gateways, layer1, layer2, layer3, standby] =
-            [set.entry_gateways, set.exit_gateways, set.layer1, set.layer2, set.layer3, set.standby].map(HashSet::from_iter);
+            [set.entry_gateways, set.exit_gateways, set.layer1, set.layer2, set.layer3, set.standby]
+                .map(HashSet::from_iter);
         Self { epoch_id: set.epoch_id, entry_gateways, exit_gateways, layer1, layer2, layer3, standby }
     }
 }
 
 impl RoutingNode {
     /// Who it is.
-    pub fn identity(&self) -> ed25519::PublicKey { self.identity_key }
+    pub fn identity(&self) -> ed25519::PublicKey {
+        self.identity_key
+    }
 
     fn of(node: &Node) -> Option<Self> {
         let roles = node.supported_roles;
@@ -228,7 +253,11 @@ impl RoutingNode {
             }),
             identity_key: ed25519::PublicKey::from_bytes(&node.identity).ok()?,
             sphinx_key: x25519::PublicKey::from_bytes(&node.packet_key?).ok()?,
-            supported_roles: SupportedRoles { mixnode: roles.mixnode, mixnet_entry: roles.entry, mixnet_exit: roles.exit_nr && roles.exit_ipr },
+            supported_roles: SupportedRoles {
+                mixnode: roles.mixnode,
+                mixnet_entry: roles.entry,
+                mixnet_exit: roles.exit_nr && roles.exit_ipr,
+            },
         })
     }
 }

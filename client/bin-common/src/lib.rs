@@ -1,5 +1,7 @@
 //! What programs written for the published SDK call of `nym-bin-common` (`docs/protocol/clients-and-exit.md` 2).
 
+pub mod build_information;
+
 /// A log on standard error.
 pub mod logging {
     use std::io::{IsTerminal, stderr};

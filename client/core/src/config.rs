@@ -199,14 +199,24 @@ impl Default for Traffic {
             average_packet_delay: Duration::from_millis(15),
             message_sending_average_delay: Duration::from_millis(20),
             disable_main_poisson_packet_distribution: false,
-            maximum_number_of_retransmissions: None, primary_packet_size: PacketSize::RegularPacket, secondary_packet_size: None, disable_mix_hops: false, packet_type: PacketType::Mix, use_legacy_sphinx_format: true, deterministic_route_selection: false,
+            maximum_number_of_retransmissions: None,
+            primary_packet_size: PacketSize::RegularPacket,
+            secondary_packet_size: None,
+            disable_mix_hops: false,
+            packet_type: PacketType::Mix,
+            use_legacy_sphinx_format: true,
+            deterministic_route_selection: false,
         }
     }
 }
 
 impl Default for CoverTraffic {
     fn default() -> Self {
-        Self { loop_cover_traffic_average_delay: Duration::from_millis(200), disable_loop_cover_traffic_stream: false, cover_traffic_primary_size_ratio: 0.7 }
+        Self {
+            loop_cover_traffic_average_delay: Duration::from_millis(200),
+            disable_loop_cover_traffic_stream: false,
+            cover_traffic_primary_size_ratio: 0.7,
+        }
     }
 }
 
@@ -227,7 +237,12 @@ impl Default for Topology {
             topology_resolution_timeout: Duration::from_secs(5),
             minimum_mixnode_performance: 50,
             minimum_gateway_performance: 50,
-            max_startup_gateway_waiting_period: Duration::from_secs(70 * 60), max_startup_network_waiting_period: Duration::from_secs(70 * 60), disable_refreshing: false, use_extended_topology: false, ignore_egress_epoch_role: true, ignore_ingress_epoch_role: true,
+            max_startup_gateway_waiting_period: Duration::from_secs(70 * 60),
+            max_startup_network_waiting_period: Duration::from_secs(70 * 60),
+            disable_refreshing: false,
+            use_extended_topology: false,
+            ignore_egress_epoch_role: true,
+            ignore_ingress_epoch_role: true,
         }
     }
 }
@@ -249,7 +264,9 @@ impl Default for ReplySurbs {
             maximum_reply_surb_rerequest_waiting_period: Duration::from_secs(10),
             maximum_reply_surbs_rerequests: 5,
             maximum_reply_surb_drop_waiting_period: Duration::from_secs(5 * 60),
-            maximum_reply_key_age: Duration::from_secs(24 * 3600), minimum_reply_surb_threshold_buffer: 0, surb_mix_hops: None,
+            maximum_reply_key_age: Duration::from_secs(24 * 3600),
+            minimum_reply_surb_threshold_buffer: 0,
+            surb_mix_hops: None,
         }
     }
 }

@@ -26,13 +26,13 @@ pub use unacknowledged::LaneNews;
 use super::topology::Topology;
 use super::{AnonymousSenderTag, ClientKeys, InputMessage, NodeIdentity, ReconstructedMessage, TransmissionLane};
 use crate::DebugConfig;
+use departure::{Ready, Way};
 use given::{Correspondent, Given};
 use held::Held;
-use departure::{Ready, Way};
 use lanes::Lanes;
 use nym_packets::{
-    FragmentId, Fragments, KeyedReplyBlock, Message, PacketSize, Reassembler,
-    Recipient, Repliable, Reply, ReplyBlocks, SenderTag,
+    FragmentId, Fragments, KeyedReplyBlock, Message, PacketSize, Reassembler, Recipient, Repliable, Reply, ReplyBlocks,
+    SenderTag,
 };
 use poisson::Stream;
 use rand_chacha::ChaCha20Rng;
@@ -328,8 +328,10 @@ impl<F: PacketFormat> Engine<F> {
             return Err(Error::MessageTooLong { got: bytes.len(), most: MOST_MESSAGE_BYTES });
         }
         let traffic = &self.config.traffic;
-        let sizes = [traffic.primary_packet_size].into_iter().chain(traffic.secondary_packet_size).map(PacketSize::from);
-        let on_the_wire = |size: &PacketSize| size.fragment_len().map(|len| bytes.len().div_ceil(len) * size.packet_len()).ok();
+        let sizes =
+            [traffic.primary_packet_size].into_iter().chain(traffic.secondary_packet_size).map(PacketSize::from);
+        let on_the_wire =
+            |size: &PacketSize| size.fragment_len().map(|len| bytes.len().div_ceil(len) * size.packet_len()).ok();
         let parts = Fragments::new(&bytes, sizes.min_by_key(on_the_wire).unwrap_or_default(), &mut self.rng)?;
         Ok(parts.map(|part| self.unacknowledged.insert(part, terms)).collect())
     }
@@ -419,5 +421,4 @@ impl<F: PacketFormat> Engine<F> {
         }
         self.unacknowledged.give_up(inspection.given_up);
     }
-
 }

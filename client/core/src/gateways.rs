@@ -94,21 +94,31 @@ pub enum BadGateway {
 
 impl GatewayRegistration {
     /// The gateway's identity.
-    pub fn gateway_id(&self) -> NodeIdentity { self.details.gateway_id() }
+    pub fn gateway_id(&self) -> NodeIdentity {
+        self.details.gateway_id()
+    }
 }
 
 impl From<GatewayDetails> for GatewayRegistration {
-    fn from(details: GatewayDetails) -> Self { Self { details, registration_timestamp: OffsetDateTime::now_utc() } }
+    fn from(details: GatewayDetails) -> Self {
+        Self { details, registration_timestamp: OffsetDateTime::now_utc() }
+    }
 }
 
 impl GatewayDetails {
     /// See [`RemoteGatewayDetails`].
-    pub fn new_remote(gateway_id: NodeIdentity, shared_key: Arc<SharedSymmetricKey>, published_data: GatewayPublishedData) -> Self {
+    pub fn new_remote(
+        gateway_id: NodeIdentity,
+        shared_key: Arc<SharedSymmetricKey>,
+        published_data: GatewayPublishedData,
+    ) -> Self {
         Self::Remote(RemoteGatewayDetails { gateway_id, shared_key, published_data })
     }
 
     /// See [`CustomGatewayDetails`].
-    pub fn new_custom(gateway_id: NodeIdentity, data: Option<Vec<u8>>) -> Self { Self::Custom(CustomGatewayDetails { gateway_id, data }) }
+    pub fn new_custom(gateway_id: NodeIdentity, data: Option<Vec<u8>>) -> Self {
+        Self::Custom(CustomGatewayDetails { gateway_id, data })
+    }
 
     /// The gateway's identity.
     pub fn gateway_id(&self) -> NodeIdentity {
@@ -129,5 +139,7 @@ impl GatewayDetails {
 
 impl GatewayPublishedData {
     /// Good for a week.
-    pub fn new(listeners: GatewayListeners) -> Self { Self { listeners, expiration_timestamp: OffsetDateTime::now_utc() + Duration::WEEK } }
+    pub fn new(listeners: GatewayListeners) -> Self {
+        Self { listeners, expiration_timestamp: OffsetDateTime::now_utc() + Duration::WEEK }
+    }
 }

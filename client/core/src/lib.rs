@@ -25,4 +25,10 @@ pub use messages::{IncludedSurbs, InputMessage, MixPacket, PacketType, Reconstru
 /// [`gateways`] under the path that programs for the published crate name.
 #[cfg(not(target_arch = "wasm32"))]
 #[allow(missing_docs, reason = "only a path")]
-pub mod client { pub mod base_client { pub mod storage { pub use crate::gateways as gateways_storage; } } }
+pub mod client {
+    pub mod base_client {
+        pub mod storage {
+            pub use crate::gateways as gateways_storage;
+        }
+    }
+}

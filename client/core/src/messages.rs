@@ -137,7 +137,10 @@ impl InputMessage {
     /// The queue that it waits in.
     pub fn lane(&self) -> &TransmissionLane {
         match self {
-            Self::Regular { lane, .. } | Self::Anonymous { lane, .. } | Self::Reply { lane, .. } | Self::Premade { lane, .. } => lane,
+            Self::Regular { lane, .. }
+            | Self::Anonymous { lane, .. }
+            | Self::Reply { lane, .. }
+            | Self::Premade { lane, .. } => lane,
             Self::MessageWrapper { message, .. } => message.lane(),
         }
     }

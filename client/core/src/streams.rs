@@ -127,7 +127,8 @@ impl Streams {
 
     /// Ready once the other end has said that it has the stream, which published clients never do.
     pub fn poll_acknowledged(&mut self, key: StreamKey, waker: &Waker) -> Poll<Result<(), StreamError>> {
-        self.with(key, |stream, _| stream.poll_acknowledged(waker)).unwrap_or(Poll::Ready(Err(StreamError::ClientEnded)))
+        self.with(key, |stream, _| stream.poll_acknowledged(waker))
+            .unwrap_or(Poll::Ready(Err(StreamError::ClientEnded)))
     }
 
     /// What the other end has written next, or `None` at the end.
@@ -137,7 +138,8 @@ impl Streams {
 
     /// Writes one frame, and returns how many bytes it has taken: all, up to 32 MiB.
     pub fn poll_write(&mut self, key: StreamKey, data: &[u8], waker: &Waker) -> Poll<Result<usize, StreamError>> {
-        self.with(key, |stream, orders| stream.poll_write(data, waker, orders)).unwrap_or(Poll::Ready(Err(StreamError::ClientEnded)))
+        self.with(key, |stream, orders| stream.poll_write(data, waker, orders))
+            .unwrap_or(Poll::Ready(Err(StreamError::ClientEnded)))
     }
 
     /// Whether the other end has said where it ends, and all before that has arrived.
@@ -182,7 +184,9 @@ impl Streams {
             let key = StreamKey { id: frame.stream, peer };
             match frame.kind {
                 StreamFrameKind::Open => self.take_opening(key, &frame, now),
-                StreamFrameKind::Data => self.arrive(key, now, |stream, _| stream.take_data(frame.sequence, frame.data)),
+                StreamFrameKind::Data => {
+                    self.arrive(key, now, |stream, _| stream.take_data(frame.sequence, frame.data))
+                }
             }
             self.make_room();
         } else {
@@ -233,7 +237,8 @@ impl Streams {
     /// Ends streams that were silent for `idle`, or miss a frame for too long. It is called every few seconds.
     pub fn inspect(&mut self, idle: Duration, now: Duration) {
         self.streams.values_mut().for_each(|stream| stream.inspect(idle, now, &mut self.orders));
-        let is_stale = |key: &StreamKey| self.streams.get(key).is_none_or(|stream| now.saturating_sub(stream.touched) >= idle);
+        let is_stale =
+            |key: &StreamKey| self.streams.get(key).is_none_or(|stream| now.saturating_sub(stream.touched) >= idle);
         let mut stale = Vec::new();
         for unowned in [&mut self.unopened, &mut self.unaccepted] {
             stale.extend(unowned.iter().copied().filter(is_stale));
@@ -258,7 +263,8 @@ impl Streams {
         self.unopened.remove(place);
         let is_theirs = |other: &&StreamKey| other.peer == key.peer;
         let theirs = self.streams.keys().filter(is_theirs).count() - self.unopened.iter().filter(is_theirs).count();
-        let refuses = self.refuses || theirs > MOST_OF_A_SENDER || self.streams.len() - self.unopened.len() > MOST_STREAMS;
+        let refuses =
+            self.refuses || theirs > MOST_OF_A_SENDER || self.streams.len() - self.unopened.len() > MOST_STREAMS;
         self.with(key, |stream, orders| {
             stream.has_signals |= frame.sequence == UNDERSTOOD;
             stream.signal(if refuses { Signal::Reset } else { Signal::Read(0) }, orders);
@@ -279,7 +285,9 @@ impl Streams {
         if matches!(key.peer, Peer::Opener(_)) && !self.streams.contains_key(&key) && !self.has_ended {
             self.insert(key, now);
             self.unopened.push_back(key);
-            if self.unopened.len() > MOST_UNOPENED && let Some(oldest) = self.unopened.pop_front() {
+            if self.unopened.len() > MOST_UNOPENED
+                && let Some(oldest) = self.unopened.pop_front()
+            {
                 self.remove(oldest);
             }
         }

@@ -10,6 +10,43 @@ pub use nym_network::{
     ValidatorDetails, variable as var_names,
 };
 
+/// The usual port for packets.
+pub const DEFAULT_MIX_LISTENING_PORT: u16 = 1789;
+/// The usual port for measurements of distance.
+pub const DEFAULT_VERLOC_LISTENING_PORT: u16 = 1790;
+/// The usual port for a gateway's clients.
+pub const DEFAULT_CLIENT_LISTENING_PORT: u16 = 9000;
+/// The usual port for what a node says of itself.
+pub const DEFAULT_NYM_NODE_HTTP_PORT: u16 = 8080;
+/// The usual port for the same of nodes of earlier releases.
+pub const DEFAULT_HTTP_API_LISTENING_PORT: u16 = 8000;
+/// The usual port for the websocket client.
+pub const DEFAULT_WEBSOCKET_LISTENING_PORT: u16 = 1977;
+/// The usual port for the SOCKS5 client.
+pub const DEFAULT_SOCKS5_LISTENING_PORT: u16 = 1080;
+/// The usual port for WireGuard.
+pub const WG_TUNNEL_PORT: u16 = 51822;
+/// The usual port for questions inside a WireGuard tunnel.
+pub const WG_METADATA_PORT: u16 = 51830;
+
+/// The live network, for programs that name its parts. Nothing else reads them.
+#[allow(missing_docs, reason = "as the variables of the same names")]
+pub mod mainnet {
+    pub const NETWORK_NAME: &str = "mainnet";
+    pub const BECH32_PREFIX: &str = "n";
+    pub const MIXNET_CONTRACT_ADDRESS: &str = "n17srjznxl9dvzdkpwpw24gg668wc73val88a6m5ajg6ankwvz9wtst0cznr";
+    pub const VESTING_CONTRACT_ADDRESS: &str = "n1nc5tatafv6eyq7llkr2gv50ff9e22mnf70qgjlv737ktmt4eswrq73f2nw";
+    pub const ECASH_CONTRACT_ADDRESS: &str = "n1r7s6aksyc6pqardx88k3rkgfagwvj4z4zum9mmz2sfk3zm2mha0sd4dnun";
+    pub const GROUP_CONTRACT_ADDRESS: &str = "n1e2zq4886zzewpvpucmlw8v9p7zv692f6yck4zjzxh699dkcmlrfqk2knsr";
+    pub const MULTISIG_CONTRACT_ADDRESS: &str = "n1txayqfz5g9qww3rlflpg025xd26m9payz96u54x4fe3s2ktz39xqk67gzx";
+    pub const COCONUT_DKG_CONTRACT_ADDRESS: &str = "n19604yflqggs9mk2z26mqygq43q2kr3n932egxx630svywd5mpxjsztfpvx";
+    pub const REWARDING_VALIDATOR_ADDRESS: &str = "n10yyd98e2tuwu0f7ypz9dy3hhjw7v772q6287gy";
+    pub const NYXD_URL: &str = "https://rpc.nymtech.net";
+    pub const NYXD_WS: &str = "wss://rpc.nymtech.net/websocket";
+    pub const NYM_API: &str = "https://validator.nymtech.net/api/";
+    pub const NYM_VPN_API: &str = "https://nymvpn.com/api/";
+}
+
 /// Whether the environment of this process names a network.
 pub fn env_configured() -> bool {
     std::env::var_os(var_names::CONFIGURED).is_some()

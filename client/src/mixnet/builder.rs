@@ -1,57 +1,65 @@
-//! From settings to a connected client.
+//! What a client is told before it connects.
 
-use super::bandwidth::top_up;
-use super::client::MixnetClient;
-use super::directory::{Directory, Gateway, Listing};
-use super::driver::Driver;
-use super::engine::Engine;
-use super::gateway::{Account, Connection};
-use super::inbox::{Counter, Inbox};
-use super::registrations::{GatewayChoice, Registrations};
-use super::storage::{Claim, Ephemeral, MixnetClientStorage, OnDiskPersistent, StoragePaths};
-use super::wallet::Wallet;
-use super::{ClientKeys, MixnetClientSender, NodeIdentity};
-use crate::bandwidth::{BandwidthAcquireClient, BandwidthImporter, Credentials, TicketType};
-use crate::{DebugConfig, Error, Result};
-use nym_ecash::SecretKeyUser;
-use nym_network::{Network, NetworkError, NymNetworkDetails};
-use rand::SeedableRng;
-use rand_chacha::ChaCha20Rng;
+use super::directory::Provider;
+use super::gateway::SocketCallback;
+use super::registrations::GatewayChoice;
+use super::transport::{GatewayTransceiver, Transceiver};
+use super::{
+    CredentialStorage, DerivationMaterial, DisconnectedMixnetClient, Ephemeral, EventSender, MixnetClientStorage,
+    OnDiskPersistent, StoragePaths,
+};
+use crate::config::{ForgetMe, RememberMe, StatsReporting};
+use crate::{DebugConfig, Result, ShutdownTracker, TopologyProvider, UserAgent};
+use nym_network::NymNetworkDetails;
+use parking_lot::Mutex;
+use std::fmt;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::watch;
-use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep};
-use zeroize::Zeroizing;
 
-/// Between looks for a network that is not there yet.
-const RETRY: Duration = Duration::from_secs(2);
-
-/// What a client is told.
-#[derive(Clone, Debug, Default)]
+/// What a client is told. A clone makes another client with the same settings.
+#[derive(Debug, Default)]
 pub struct MixnetClientBuilder<S = Ephemeral> {
     storage: S,
-    network: Option<NymNetworkDetails>,
-    gateway: Option<String>,
-    choice: GatewayChoice,
-    config: DebugConfig,
-    waits: bool,
-    pays: bool,
-    stream_idle_timeout: Option<Duration>,
+    pub(super) settings: Box<Settings>,
 }
 
-/// A client that is about to connect.
-#[derive(Debug)]
-pub struct DisconnectedMixnetClient<S = Ephemeral> {
-    storage: S,
-    network: NymNetworkDetails,
-    gateway: Option<NodeIdentity>,
-    choice: GatewayChoice,
-    config: DebugConfig,
-    waits: bool,
-    /// The ticketbooks of a client that pays.
-    credentials: Option<Credentials>,
-    stream_idle_timeout: Option<Duration>,
+/// The most common settings as a value, for [`MixnetClientBuilder::config`].
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// See [`MixnetClientBuilder::request_gateway`].
+    pub user_chosen_gateway: Option<String>,
+    /// By default the environment's.
+    pub network_details: NymNetworkDetails,
+    /// See [`MixnetClientBuilder::credentials_mode`].
+    pub enabled_credentials_mode: bool,
+    /// Settings that shape the traffic.
+    pub debug_config: DebugConfig,
+}
+
+/// All but the storage.
+#[derive(Clone, Default)]
+pub(super) struct Settings {
+    pub(super) network: Option<NymNetworkDetails>,
+    pub(super) gateway: Option<String>,
+    pub(super) choice: GatewayChoice,
+    pub(super) config: DebugConfig,
+    /// These two hold whether `config` is given before or after them.
+    pub(super) forget_me: Option<ForgetMe>,
+    pub(super) remember_me: Option<RememberMe>,
+    pub(super) waits_for_gateway: bool,
+    pub(super) waits_for_topology: bool,
+    pub(super) pays: bool,
+    pub(super) no_hostname: bool,
+    pub(super) stream_idle_timeout: Option<Duration>,
+    pub(super) derivation: Option<DerivationMaterial>,
+    pub(super) provider: Option<Provider>,
+    /// The first client that connects takes it.
+    pub(super) transceiver: Option<Arc<Mutex<Option<Transceiver>>>>,
+    pub(super) user_agent: Option<UserAgent>,
+    pub(super) shutdown: ShutdownTracker,
+    pub(super) events: Option<EventSender>,
+    pub(super) on_socket: Option<SocketCallback>,
 }
 
 impl MixnetClientBuilder {
@@ -84,8 +92,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
 
     /// Keeps what the client needs somewhere else.
     pub fn set_storage<T: MixnetClientStorage>(self, storage: T) -> MixnetClientBuilder<T> {
-        let Self { network, gateway, choice, config, waits, pays, stream_idle_timeout, .. } = self;
-        MixnetClientBuilder { storage, network, gateway, choice, config, waits, pays, stream_idle_timeout }
+        MixnetClientBuilder { storage, settings: self.settings }
     }
 
     /// The same for files.
@@ -96,7 +103,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// The network to connect to. Without this it is the environment's.
     #[must_use]
     pub fn network_details(mut self, network: NymNetworkDetails) -> Self {
-        self.network = Some(network);
+        self.settings.network = Some(network);
         self
     }
 
@@ -104,7 +111,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// random ones that takes the client. A stored client stays registered with those that it has used, and can go back to them.
     #[must_use]
     pub fn request_gateway(mut self, identity: String) -> Self {
-        self.gateway = Some(identity);
+        self.settings.gateway = Some(identity);
         self
     }
 
@@ -112,7 +119,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// those that it is registered with. **Its address changes then**, and stays the new one. The published SDK does not have this.
     #[must_use]
     pub fn with_gateway_fallback(mut self, may_move: bool) -> Self {
-        self.choice.may_move = may_move;
+        self.settings.choice.may_move = may_move;
         self
     }
 
@@ -120,29 +127,29 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// that let nothing else through; packets and deliveries are encrypted either way.
     #[must_use]
     pub fn force_tls(mut self, force_tls: bool) -> Self {
-        self.choice.force_tls = force_tls;
+        self.settings.choice.force_tls = force_tls;
         self
     }
 
     /// Settings that shape the traffic.
     #[must_use]
     pub fn debug_config(mut self, config: DebugConfig) -> Self {
-        self.config = config;
+        self.settings.config = config;
         self
     }
 
     /// Whether connecting waits for a network that is not there yet, instead of failing.
     #[must_use]
     pub fn with_wait_for_gateway(mut self, waits: bool) -> Self {
-        self.waits = waits;
+        self.settings.waits_for_gateway = waits;
         self
     }
 
-    /// The same as [`Self::with_wait_for_gateway`], for programs that know it by this name.
+    /// Whether it waits for a list of nodes that can carry packets. A gateway that fails is an error all the same.
     #[must_use]
-    pub fn with_wait_for_initial_topology(self, waits: bool) -> Self {
-        let waits = waits || self.waits;
-        self.with_wait_for_gateway(waits)
+    pub fn with_wait_for_initial_topology(mut self, waits: bool) -> Self {
+        self.settings.waits_for_topology = waits;
+        self
     }
 
     /// The client pays its gateway with tickets ([`crate::bandwidth`]). Without this it goes by the bandwidth that gateways give
@@ -155,211 +162,157 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// Whether the client pays its gateway with tickets.
     #[must_use]
     pub fn credentials_mode(mut self, pays: bool) -> Self {
-        self.pays = pays;
+        self.settings.pays = pays;
         self
     }
 
     /// After how much silence a stream ends; half an hour, if nothing is said.
     #[must_use]
     pub fn with_stream_idle_timeout(mut self, timeout: Duration) -> Self {
-        self.stream_idle_timeout = Some(timeout);
+        self.settings.stream_idle_timeout = Some(timeout);
         self
+    }
+
+    /// Nodes of the program's choice, the gateway among them. No network has to be named then, unless tickets are bought.
+    #[must_use]
+    pub fn custom_topology_provider(mut self, provider: Box<dyn TopologyProvider + Send + Sync>) -> Self {
+        self.settings.provider = Some(Arc::new(provider.into()));
+        self
+    }
+
+    /// A way to the gateway that is not the client's own websocket.
+    #[must_use]
+    pub fn custom_gateway_transceiver(mut self, transceiver: Box<dyn GatewayTransceiver + Send + Sync>) -> Self {
+        self.settings.transceiver = Some(Arc::new(Mutex::new(Some(transceiver))));
+        self
+    }
+
+    /// The client ends at once when the tracker's token is cancelled, and the tracker waits for it.
+    #[must_use]
+    pub fn custom_shutdown(mut self, shutdown: ShutdownTracker) -> Self {
+        self.settings.shutdown = shutdown;
+        self
+    }
+
+    /// Where the client tells that it has failed.
+    #[must_use]
+    pub fn event_tx(mut self, events: EventSender) -> Self {
+        self.settings.events = Some(events);
+        self
+    }
+
+    /// Is told of each socket to the gateway before it connects. Those to the chain and to nym-apis are not among them.
+    #[cfg(unix)]
+    #[must_use]
+    pub fn with_connection_fd_callback(mut self, callback: Arc<dyn Fn(super::RawFd) + Send + Sync>) -> Self {
+        self.settings.on_socket = Some(callback);
+        self
+    }
+
+    /// Derives the identity, unless the storage has keys.
+    #[must_use]
+    pub fn with_derivation_material(mut self, material: DerivationMaterial) -> Self {
+        self.settings.derivation = Some(material);
+        self
+    }
+
+    /// What the gateway is asked to forget when the client disconnects.
+    #[must_use]
+    pub fn with_forget_me(mut self, forget_me: ForgetMe) -> Self {
+        self.settings.forget_me = Some(forget_me);
+        self
+    }
+
+    /// What it is asked to count then.
+    #[must_use]
+    pub fn with_remember_me(mut self, remember_me: RememberMe) -> Self {
+        self.settings.remember_me = Some(remember_me);
+        self
+    }
+
+    /// What nym-apis are told of the program.
+    #[must_use]
+    pub fn with_user_agent(mut self, user_agent: UserAgent) -> Self {
+        self.settings.user_agent = Some(user_agent);
+        self
+    }
+
+    /// Whether clients are reached at a gateway that mixes in this epoch. They are, if nothing is said.
+    #[must_use]
+    pub fn with_ignore_epoch_roles(mut self, ignores: bool) -> Self {
+        self.settings.config.topology.ignore_egress_epoch_role = ignores;
+        self
+    }
+
+    /// Forbids to look a gateway's name up. Only [`Self::force_tls`] would, so the two are refused together.
+    #[must_use]
+    pub fn no_hostname(mut self, no_hostname: bool) -> Self {
+        self.settings.no_hostname = no_hostname;
+        self
+    }
+
+    /// Without effect: all nodes are always read.
+    #[must_use]
+    pub fn with_extended_topology(mut self, is_extended: bool) -> Self {
+        self.settings.config.topology.use_extended_topology = is_extended;
+        self
+    }
+
+    /// Without effect: see [`StatsReporting`].
+    #[must_use]
+    pub fn with_statistics_reporting(mut self, reporting: StatsReporting) -> Self {
+        self.settings.config.stats_reporting = reporting;
+        self
+    }
+
+    /// Without effect, as in the published SDK: registrations are in the storage.
+    #[must_use]
+    pub fn gateway_endpoint_config_path(self, _: impl AsRef<Path>) -> Self {
+        self
+    }
+
+    /// Four settings at once.
+    #[must_use]
+    pub fn config(mut self, config: Config) -> Self {
+        self.settings.gateway = config.user_chosen_gateway;
+        self.network_details(config.network_details)
+            .credentials_mode(config.enabled_credentials_mode)
+            .debug_config(config.debug_config)
     }
 
     /// Checks what was given.
     ///
     /// # Errors
-    /// [`Error::NoNetwork`], incomplete environments, a gateway that is no key.
+    /// [`Error::NoNetwork`](crate::Error::NoNetwork), incomplete environments, a gateway that is no key.
     pub fn build(self) -> Result<DisconnectedMixnetClient<S>> {
-        let Self { storage, network, gateway, choice, config, waits, pays, stream_idle_timeout } = self;
-        let gateway = gateway.map(|gateway| {
-            let unreadable =
-                |_| Error::new_unsupported(format!("{gateway:?} is no gateway: give its identity in base58"));
-            gateway.parse::<NodeIdentity>().map_err(unreadable)
-        });
-        let network = network.map_or_else(network_of_environment, Ok)?;
-        Ok(DisconnectedMixnetClient {
-            network,
-            gateway: gateway.transpose()?,
-            choice,
-            config,
-            waits,
-            credentials: pays.then(|| Credentials::new(storage.credential_database())),
-            stream_idle_timeout,
-            storage,
-        })
+        let credentials = self.storage.credential_store().ticketbooks().clone();
+        DisconnectedMixnetClient::new(*self.settings, Arc::new(self.storage), credentials)
     }
 }
 
-impl<S: MixnetClientStorage> DisconnectedMixnetClient<S> {
-    /// Makes the client's keys, if there are none yet.
-    ///
-    /// # Errors
-    /// Files that cannot be read or written.
-    #[allow(clippy::unused_async, reason = "programs await it")]
-    pub async fn setup_client_keys(&self) -> Result<()> {
-        self.storage.load_or_create_keys().map(drop)
-    }
-
-    /// What buys tickets for this client with the money of an account on the chain, which is named by its words.
-    ///
-    /// # Errors
-    /// [`Error::DisabledCredentialsMode`], [`Error::BadValidatorDetails`], [`Error::InvalidMnemonic`], unusable files.
-    pub async fn create_bandwidth_client(
-        &self,
-        mnemonic: String,
-        ticket_type: TicketType,
-    ) -> Result<BandwidthAcquireClient> {
-        let (mnemonic, credentials) = (Zeroizing::new(mnemonic), self.credentials()?);
-        let seed = Zeroizing::new(self.storage.load_or_create_keys()?.identity_keypair().private_key().to_bytes());
-        let user = SecretKeyUser::from_seed(&seed[..]);
-        BandwidthAcquireClient::new(self.network.clone(), &mnemonic, user, ticket_type, credentials).await
-    }
-
-    /// What takes ticketbooks that were bought elsewhere.
-    ///
-    /// # Errors
-    /// [`Error::DisabledCredentialsMode`].
-    pub fn begin_bandwidth_import(&self) -> Result<BandwidthImporter> {
-        Ok(BandwidthImporter::new(self.credentials()?.clone()))
-    }
-
-    fn credentials(&self) -> Result<&Credentials> {
-        self.credentials.as_ref().ok_or(Error::DisabledCredentialsMode)
-    }
-
-    /// Reads the network's nodes, registers with a gateway unless that was done before, and connects.
-    ///
-    /// # Errors
-    /// Every step has a deadline, and an error that names it.
-    pub async fn connect_to_mixnet(self) -> Result<MixnetClient> {
-        // Boxed: it would otherwise take its room on the stack of a program without optimisation, once for each call in the text.
-        Box::pin(self.connect()).await
-    }
-
-    async fn connect(self) -> Result<MixnetClient> {
-        let claim = self.storage.claim()?;
-        let (keys, known) = (self.storage.load_or_create_keys()?, self.storage.registrations()?);
-        let (topology, started) = (self.config.topology, Instant::now());
-        let mut directory = Directory::new(&self.network, topology, self.storage.topology_file())?;
-        let (listing, entry) = loop {
-            match self.find_gateway(&mut directory, &keys, &known).await {
-                Err(error) if self.waits && started.elapsed() < topology.max_startup_gateway_waiting_period => {
-                    tracing::info!(%error, "waiting for the network");
-                    sleep(RETRY).await;
-                }
-                found => break found?,
-            }
-        };
-        let Entry { account, mut connection } = entry;
-        let gateway = account.gateway.identity;
-        if known.active != Some(gateway) {
-            self.storage.change_registrations(&|known| known.active = Some(gateway))?;
-        }
-        // Only now that the gateway is chosen: a ticket is made out to one, and a row of bad ones shall not get one each.
-        let wallet =
-            self.credentials.map(|credentials| Arc::new(Wallet::new(credentials, gateway.to_bytes(), self.network)));
-        if wallet.is_some() {
-            connection = top_up(&account, connection, wallet.as_ref(), true).await?;
-        }
-        let mut client = start(keys, Entry { account, connection }, wallet, claim, directory, listing, self.config)?;
-        client.stream_idle_timeout = self.stream_idle_timeout.unwrap_or(client.stream_idle_timeout);
-        Ok(client)
-    }
-
-    /// The network's nodes, and the first gateway that takes the client. The error is that of the first choice.
-    async fn find_gateway(
-        &self,
-        directory: &mut Directory,
-        keys: &ClientKeys,
-        known: &Registrations,
-    ) -> Result<(Listing, Entry)> {
-        let (listing, mut failure) = (directory.read().await?, None);
-        for gateway in known.candidates(&listing, self.gateway, self.choice)? {
-            let identity = gateway.identity;
-            match self.enter(gateway, keys, known).await {
-                Ok(entry) => return Ok((listing, entry)),
-                Err(error) => {
-                    tracing::info!(gateway = %identity, %error, "a gateway does not take the client");
-                    failure.get_or_insert(error);
-                }
-            }
-        }
-        Err(failure.unwrap_or(Error::NoGatewayAvailable))
-    }
-
-    async fn enter(&self, gateway: Gateway, keys: &ClientKeys, known: &Registrations) -> Result<Entry> {
-        let (key, patience) = (known.key(gateway.identity), self.config.gateway_connection.gateway_response_timeout);
-        let mut account = Account::new(
-            keys.identity_keypair(),
-            gateway,
-            key,
-            Arc::new(self.storage.clone()),
-            patience,
-            self.choice.force_tls,
-        );
-        let mut connection = account.connect().await?;
-        if self.credentials.is_none() {
-            connection = top_up(&account, connection, None, true).await?;
-        }
-        Ok(Entry { account, connection })
+impl<S: MixnetClientStorage> Clone for MixnetClientBuilder<S> {
+    fn clone(&self) -> Self {
+        Self { storage: self.storage.for_another_client(), settings: self.settings.clone() }
     }
 }
 
-/// A client that a gateway has taken.
-struct Entry {
-    account: Account,
-    connection: Connection,
-}
-
-fn start(
-    keys: ClientKeys,
-    Entry { account, connection }: Entry,
-    wallet: Option<Arc<Wallet>>,
-    claim: Option<Claim>,
-    directory: Directory,
-    listing: Listing,
-    config: DebugConfig,
-) -> Result<MixnetClient> {
-    let identity = keys.identity_keypair();
-    let (started, rng) = (Instant::now(), ChaCha20Rng::from_entropy());
-    let gateway = account.gateway.identity;
-    let mut engine = Engine::new(keys, gateway, listing.topology.clone(), config, rng, Duration::ZERO)?;
-    if let Some(claim) = &claim
-        && let Some((replies, away)) = claim.take_replies()?
-    {
-        engine.restore_replies(&replies, away, Duration::ZERO);
+impl Default for Config {
+    fn default() -> Self {
+        Self {
+            user_chosen_gateway: None,
+            network_details: NymNetworkDetails::new_from_env(),
+            enabled_credentials_mode: false,
+            debug_config: DebugConfig::default(),
+        }
     }
-    let address = engine.address();
-
-    let (sender, requests) = MixnetClientSender::new();
-    let (deliveries, inbox) = Inbox::new();
-    let (listings, latest) = watch::channel(Arc::new(listing));
-    let (count, unacknowledged) = watch::channel(0);
-    let known = latest.clone();
-    let driver = Driver {
-        engine,
-        account,
-        wallet,
-        listings: latest,
-        requests,
-        deliveries,
-        counter: Counter::default(),
-        unacknowledged: count,
-        started,
-        claim,
-        leaving: sender.leaving.clone(),
-    };
-    let mut tasks = JoinSet::new();
-    tasks.spawn(driver.run(connection));
-    tasks.spawn(directory.follow(listings));
-    Ok(MixnetClient::new(address, identity, sender, inbox, unacknowledged, known, tasks))
 }
 
-fn network_of_environment() -> Result<NymNetworkDetails> {
-    match Network::from_process_env() {
-        Ok(network) => Ok(network.details),
-        Err(NetworkError::NotChosen) => Err(Error::NoNetwork),
-        Err(error) => Err(error.into()),
+impl fmt::Debug for Settings {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter
+            .debug_struct("Settings")
+            .field("network", &self.network)
+            .field("gateway", &self.gateway)
+            .finish_non_exhaustive()
     }
 }

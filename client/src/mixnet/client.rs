@@ -1,25 +1,33 @@
 //! A connected client.
 
-use super::directory::Listing;
+use super::directory::Listings;
 use super::ed25519::{KeyPair, Signature};
 use super::inbox::Inbox;
-use super::stream::{MixnetListener, MixnetStream, Streams};
-use super::{InputMessage, MixnetClientSender, MixnetMessageSender, Recipient, ReconstructedMessage};
-use crate::Result;
+use super::work::Handles;
+use super::{
+    ClientRequest, ClientRequestSender, ClientStatsEvents, ClientStatsSender, ConnectionCommandSender,
+    GatewayConnection, InputMessage, LaneQueueLengths, MixnetClientSender, MixnetListener, MixnetMessageSender,
+    MixnetStream, Recipient, ReconstructedMessage,
+};
+use crate::{DebugConfig, Error, Result, ShutdownToken};
 use async_trait::async_trait;
-use futures::Stream;
+use futures::{Stream, StreamExt};
+use nym_topology::{NymRouteProvider, NymTopology};
+use parking_lot::Mutex;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 use std::time::Duration;
-use tokio::sync::watch;
+use tokio::sync::{RwLock, RwLockReadGuard};
 use tokio::task::JoinSet;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
 
-/// How long [`MixnetClient::disconnect`] waits for what was sent last to arrive, and then for the gateway.
+/// How long [`MixnetClient::disconnect`] waits for what was sent last to arrive.
 const FAREWELL: Duration = Duration::from_secs(5);
-
-const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+/// How long the gateway and the store may take after that, or the gateway for a request.
+const PATIENCE: Duration = Duration::from_secs(15);
 
 /// A client of the mixnet. It ends when it is dropped; [`Self::disconnect`] lets it finish what it is sending.
 ///
@@ -27,17 +35,18 @@ const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 /// and come back meanwhile.
 #[derive(Debug)]
 pub struct MixnetClient {
-    address: Recipient,
-    identity: Arc<KeyPair>,
-    sender: MixnetClientSender,
-    /// Streams have another one.
-    inbox: Inbox,
-    streams: Option<Streams>,
-    pub(super) stream_idle_timeout: Duration,
-    /// Parts of messages that have not arrived yet.
-    unacknowledged: watch::Receiver<usize>,
-    listings: watch::Receiver<Arc<Listing>>,
-    tasks: JoinSet<()>,
+    pub(super) address: Recipient,
+    pub(super) identity: Arc<KeyPair>,
+    pub(super) config: Box<DebugConfig>,
+    pub(super) handles: Handles,
+    pub(super) has_listener: bool,
+    pub(super) listings: Arc<Listings>,
+    /// What was last shown of them.
+    pub(super) shown: Box<RwLock<NymRouteProvider>>,
+    pub(super) connection: Arc<Mutex<GatewayConnection>>,
+    /// Cancelled when the client ends, and ends it.
+    pub(super) ended: ShutdownToken,
+    pub(super) tasks: JoinSet<()>,
 }
 
 impl MixnetClient {
@@ -49,22 +58,9 @@ impl MixnetClient {
         super::MixnetClientBuilder::new_ephemeral().build()?.connect_to_mixnet().await
     }
 
-    pub(super) fn new(
-        address: Recipient,
-        identity: Arc<KeyPair>,
-        sender: MixnetClientSender,
-        inbox: Inbox,
-        unacknowledged: watch::Receiver<usize>,
-        listings: watch::Receiver<Arc<Listing>>,
-        tasks: JoinSet<()>,
-    ) -> Self {
-        let (streams, stream_idle_timeout) = (None, STREAM_IDLE_TIMEOUT);
-        Self { address, identity, sender, inbox, streams, stream_idle_timeout, unacknowledged, listings, tasks }
-    }
-
     /// False once it has given up on its gateway.
     pub(crate) fn is_running(&self) -> bool {
-        self.unacknowledged.has_changed().is_ok()
+        !self.ended.is_cancelled()
     }
 
     /// Where others reach this client.
@@ -74,7 +70,7 @@ impl MixnetClient {
 
     /// How far its list of the network's nodes can be believed, and how old it is.
     pub fn network_status(&self) -> nym_topology::Status {
-        self.listings.borrow().status
+        self.listings.current().status
     }
 
     /// Who the client is.
@@ -94,14 +90,33 @@ impl MixnetClient {
 
     /// Sends messages of this client, from other tasks.
     pub fn split_sender(&self) -> MixnetClientSender {
-        self.sender.clone()
+        self.handles.sender.clone()
     }
 
     /// The messages that have arrived, in their order; waits if there is none. `None` once the client has ended.
     ///
     /// Nothing is lost if this is dropped before it returns.
     pub async fn wait_for_messages(&mut self) -> Option<Vec<ReconstructedMessage>> {
-        self.inbox.next_all().await
+        let first = self.next().await?;
+        Some([first].into_iter().chain(self.handles.inbox.waiting().map(|received| received.message)).collect())
+    }
+
+    /// The next message that has come by a reply block which `peer` was given; all others are dropped. A client that talks to one
+    /// service anonymously reads this way: if it heeded messages to its address, the service could try out whose it is.
+    ///
+    /// `None` once the client has ended. Nothing is lost if this is dropped before it returns.
+    pub async fn next_answer_of(&mut self, peer: Recipient) -> Option<Vec<u8>> {
+        loop {
+            let received = self.next_with_origin().await?;
+            if received.answered_by == Some(peer) {
+                return Some(received.message.message);
+            }
+        }
+    }
+
+    /// The next message with whose reply block has brought it, for a client that talks to several services.
+    pub async fn next_with_origin(&mut self) -> Option<super::engine::Received> {
+        std::future::poll_fn(|context| self.handles.inbox.poll_next(context)).await
     }
 
     /// Calls a function with every message until the client ends.
@@ -116,46 +131,152 @@ impl MixnetClient {
     /// From then on the client has streams only: [`Self::wait_for_messages`] returns `None`, and messages are refused.
     ///
     /// # Errors
-    /// As [`MixnetMessageSender::send`].
+    /// [`Error::UnknownGateway`], [`Error::MessageSendingFailure`].
     pub async fn open_stream(&mut self, recipient: Recipient, surbs: Option<u32>) -> Result<MixnetStream> {
-        let sender = self.sender.clone();
-        self.streams().open(sender, recipient, surbs.unwrap_or(10)).await
+        self.leave_to_streams();
+        self.open_beside_messages(recipient, surbs.unwrap_or(10))
     }
 
     /// Takes the streams that others open. From then on the client has streams only, as after [`Self::open_stream`].
     ///
     /// # Errors
-    /// [`Error::ListenerAlreadyTaken`](crate::Error::ListenerAlreadyTaken).
+    /// [`Error::ListenerAlreadyTaken`].
     pub fn listener(&mut self) -> Result<MixnetListener> {
-        let sender = self.sender.clone();
-        self.streams().listener(sender)
+        self.leave_to_streams();
+        self.listen_beside_messages().map(|(listener, _)| listener)
     }
 
-    fn streams(&mut self) -> &mut Streams {
-        self.streams.get_or_insert_with(|| {
-            self.sender.leave_to_streams();
-            let inbox = std::mem::replace(&mut self.inbox, Inbox::ended());
-            let (streams, distributing) = Streams::new(inbox, self.stream_idle_timeout);
-            self.tasks.spawn(distributing);
-            streams
-        })
+    /// A stream of a new client that goes on with messages.
+    pub(crate) fn open_beside_messages(&mut self, recipient: Recipient, surbs: u32) -> Result<MixnetStream> {
+        if !self.is_running() {
+            return Err(Error::MessageSendingFailure);
+        }
+        self.listings.current().topology.check_gateway(recipient.gateway())?;
+        self.handles.streams.begin(&mut self.handles.inbox);
+        Ok(self.handles.streams.open(recipient, surbs))
     }
 
-    /// Ends the client. What was sent before has some seconds to arrive.
-    pub async fn disconnect(mut self) {
+    /// The listener of a client that goes on with messages, and those that have come so far.
+    pub(crate) fn listen_beside_messages(&mut self) -> Result<(MixnetListener, Vec<ReconstructedMessage>)> {
+        if std::mem::replace(&mut self.has_listener, true) {
+            return Err(Error::ListenerAlreadyTaken);
+        }
+        let Handles { streams, inbox, .. } = &mut self.handles;
+        Ok((
+            MixnetListener(streams.clone()),
+            streams.begin(inbox).into_iter().map(|received| received.message).collect(),
+        ))
+    }
+
+    fn leave_to_streams(&mut self) {
+        self.handles.sender.streams.store(true, Ordering::Relaxed);
+        self.handles.streams.begin(&mut std::mem::replace(&mut self.handles.inbox, Inbox::ended()));
+    }
+
+    /// Ends the client. What was sent before has some seconds to arrive; then the gateway is asked what the builder was told
+    /// about forgetting and remembering.
+    pub async fn disconnect(self) {
+        self.disconnect_within(FAREWELL).await;
+    }
+
+    /// The same with more or less time, up to a day, for what was sent before. It returns as soon as that has arrived.
+    pub async fn disconnect_within(mut self, patience: Duration) {
+        let patience = patience.min(Duration::from_secs(24 * 3600));
+        self.handles.leave.send_replace(Some(Instant::now() + patience));
         // Late or lost, the client ends all the same.
-        let _ = timeout(FAREWELL, self.unacknowledged.wait_for(|count| *count == 0)).await;
-        self.sender.leaving.notify_one();
-        let driver_ends = self.unacknowledged.wait_for(|_| false);
-        let _ = timeout(FAREWELL, driver_ends).await;
+        let _ = timeout(patience + PATIENCE, async { while self.tasks.join_next().await.is_some() {} }).await;
         self.tasks.shutdown().await;
+    }
+}
+
+/// For programs that choose their nodes.
+impl MixnetClient {
+    /// Uses these nodes from now on, whatever the network does. Without a node in each layer and the client's gateway **the
+    /// client ends**, with an error in its log: it does not go on by nodes that the program has not chosen.
+    pub async fn manually_overwrite_topology(&self, topology: NymTopology) {
+        if let Err(error) = self.listings.overwrite(topology, self.address.gateway(), &self.config.topology) {
+            tracing::error!(%error, "the client ends: it cannot use the topology that it was given");
+            self.ended.cancel();
+        }
+    }
+
+    /// Goes by the network again, at once.
+    pub fn restore_automatic_topology_refreshing(&self) {
+        self.listings.restore();
+    }
+
+    /// The nodes in use. Holding the result holds nothing up, but further calls show the same until it is dropped.
+    pub async fn read_current_route_provider(&self) -> Option<RwLockReadGuard<'_, NymRouteProvider>> {
+        if let Ok(mut shown) = self.shown.try_write() {
+            shown.topology.clone_from(&self.listings.current().nodes);
+            shown.ignore_egress_epoch_roles = self.config.topology.ignore_egress_epoch_role;
+        }
+        Some(self.shown.read().await)
+    }
+}
+
+/// For programs that embed a client.
+impl MixnetClient {
+    /// How much waits in each lane.
+    pub fn shared_lane_queue_lengths(&self) -> LaneQueueLengths {
+        self.handles.sender.shared_lane_queue_lengths()
+    }
+
+    /// Closes the lanes of connections, as [`MixnetClientSender::drop_lane`] does.
+    pub fn connection_command_sender(&self) -> ConnectionCommandSender {
+        self.handles.sender.commands.clone()
+    }
+
+    /// Is cancelled when the client ends, for whatever reason.
+    pub fn cancellation_token(&self) -> CancellationToken {
+        self.ended.inner().child_token()
+    }
+
+    /// The latest socket to the gateway.
+    pub fn gateway_connection(&self) -> GatewayConnection {
+        *self.connection.lock()
+    }
+
+    /// Takes requests for the gateway.
+    pub fn client_request_sender(&self) -> ClientRequestSender {
+        self.handles.for_gateway.clone()
+    }
+
+    /// Asks the gateway now to forget what the builder was told.
+    ///
+    /// # Errors
+    /// [`Error::MessageSendingFailure`].
+    pub async fn send_forget_me(&self) -> Result<()> {
+        self.ask(self.config.forget_me.into()).await
+    }
+
+    /// Asks the gateway now to count the session.
+    ///
+    /// # Errors
+    /// [`Error::MessageSendingFailure`].
+    pub async fn send_remember_me(&self) -> Result<()> {
+        self.ask(self.config.remember_me.into()).await
+    }
+
+    /// See [`ClientStatsSender`].
+    pub fn send_stats_event(&self, event: ClientStatsEvents) {
+        self.stats_events_reporter().report(event);
+    }
+
+    /// See [`ClientStatsSender`].
+    pub fn stats_events_reporter(&self) -> ClientStatsSender {
+        ClientStatsSender
+    }
+
+    async fn ask(&self, request: ClientRequest) -> Result<()> {
+        self.handles.for_gateway.send_timeout(request, PATIENCE).await.map_err(|_| Error::MessageSendingFailure)
     }
 }
 
 #[async_trait]
 impl MixnetMessageSender for MixnetClient {
     async fn send(&self, message: InputMessage) -> Result<()> {
-        self.sender.send(message).await
+        self.handles.sender.send(message).await
     }
 }
 
@@ -163,6 +284,6 @@ impl Stream for MixnetClient {
     type Item = ReconstructedMessage;
 
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<ReconstructedMessage>> {
-        self.inbox.poll_next(context)
+        self.handles.inbox.poll_next(context).map(|next| next.map(|received| received.message))
     }
 }

@@ -1,32 +1,55 @@
 //! The network's nodes, as the client sees them (4.10).
 
 use super::NodeIdentity;
-use super::topology::{Topology, percent, routes};
+use super::topology::{Topology, chosen_routes, percent, routes};
 use crate::{Error, Result, config};
+use nym_client_core::gateways::GatewayListeners;
 use nym_client_core::topology::working;
 use nym_network::NymNetworkDetails;
-use nym_topology::{Follower, Node, Settings, Sources, Status, TopologyError};
+use nym_topology::{
+    Confirmation, Follower, NymTopology, RoutingNode, Settings, Sources, Status, TopologyError, TopologyProvider,
+};
+use parking_lot::Mutex;
 use rand::seq::SliceRandom;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
 
 /// Between two looks whether an epoch has begun, at least.
 const SHORTEST_LOOK: Duration = Duration::from_secs(1);
+/// For a program's provider, which may ask several questions.
+const PROVIDER_PATIENCE: Duration = Duration::from_secs(60);
+
+/// A program's provider, which the clients of a pool share.
+pub(super) type Provider = Arc<tokio::sync::Mutex<Box<dyn TopologyProvider + Send + Sync>>>;
 
 /// Whoever tells of the network.
-#[derive(Debug)]
 pub(super) struct Directory {
-    follower: Follower,
+    source: Source,
     settings: config::Topology,
+}
+
+enum Source {
+    Network(Box<Follower>),
+    Program(Provider),
+}
+
+/// The listing that a client uses.
+#[derive(Debug)]
+pub(super) struct Listings {
+    used: watch::Sender<Arc<Listing>>,
+    /// The directory's latest one, while the program has put another in its place.
+    set_aside: Mutex<Option<Arc<Listing>>>,
 }
 
 /// What they say.
 #[derive(Debug)]
 pub(super) struct Listing {
     pub(super) topology: Topology,
+    pub(super) nodes: NymTopology,
     /// Those first that are said to work.
     gateways: Vec<Gateway>,
     working: usize,
@@ -48,15 +71,25 @@ impl Directory {
     ///
     /// # Errors
     /// Networks without a nym-api or a chain.
-    pub(super) fn new(network: &NymNetworkDetails, settings: config::Topology, file: Option<PathBuf>) -> Result<Self> {
+    pub(super) fn new(
+        network: &NymNetworkDetails,
+        settings: config::Topology,
+        file: Option<PathBuf>,
+        user_agent: Option<String>,
+    ) -> Result<Self> {
         let sources = Sources::of(network).map_err(|error| match error {
             TopologyError::NoSource => Error::NoNymAPIUrl,
             error => error.into(),
         })?;
         let refresh = settings.topology_refresh_rate.max(SHORTEST_LOOK);
         let request_timeout = settings.topology_resolution_timeout;
-        let settings_of_follower = Settings { look: refresh, refresh, request_timeout, file, ..Settings::default() };
-        Ok(Self { follower: Follower::new(sources, settings_of_follower)?, settings })
+        let settings_of_follower =
+            Settings { look: refresh, refresh, request_timeout, file, user_agent, ..Settings::default() };
+        Ok(Self { source: Source::Network(Box::new(Follower::new(sources, settings_of_follower)?)), settings })
+    }
+
+    pub(super) fn of_program(provider: Provider, settings: config::Topology) -> Self {
+        Self { source: Source::Program(provider), settings }
     }
 
     /// What there is now.
@@ -64,28 +97,82 @@ impl Directory {
     /// # Errors
     /// Nobody knows the network, or it cannot carry packets.
     pub(super) async fn read(&mut self) -> Result<Listing> {
-        Listing::new(&*self.follower.read().await?, &self.settings)
+        match &mut self.source {
+            Source::Network(follower) => Listing::new(&*follower.read().await?, &self.settings),
+            Source::Program(provider) => {
+                let nodes = timeout(PROVIDER_PATIENCE, async { provider.lock().await.get_new_topology().await }).await;
+                Listing::chosen(nodes.ok().flatten().ok_or(Error::NoTopologyProvided)?, &self.settings)
+            }
+        }
     }
 
     /// Hands out what is new, for ever.
-    pub(super) async fn follow(self, listings: watch::Sender<Arc<Listing>>) {
-        let Self { follower, settings } = self;
-        let tell = |topology: Arc<nym_topology::Topology>| match Listing::new(&topology, &settings) {
-            Ok(listing) => drop(listings.send_replace(Arc::new(listing))),
-            Err(error) => tracing::warn!(%error, "the network is not usable at the moment"),
-        };
-        follower.follow(|| false, tell).await;
+    pub(super) async fn follow(mut self, listings: Arc<Listings>) {
+        let settings = self.settings;
+        if let Source::Network(follower) = self.source {
+            return follower.follow(|| false, |network| listings.take(Listing::new(&network, &settings))).await;
+        }
+        loop {
+            sleep(settings.topology_refresh_rate.max(SHORTEST_LOOK)).await;
+            listings.take(self.read().await);
+        }
+    }
+}
+
+impl Listings {
+    pub(super) fn new(first: Listing) -> Self {
+        Self { used: watch::Sender::new(Arc::new(first)), set_aside: Mutex::new(None) }
+    }
+
+    pub(super) fn current(&self) -> Arc<Listing> {
+        self.used.borrow().clone()
+    }
+
+    pub(super) fn subscribe(&self) -> watch::Receiver<Arc<Listing>> {
+        self.used.subscribe()
+    }
+
+    pub(super) fn overwrite(&self, nodes: NymTopology, own: NodeIdentity, settings: &config::Topology) -> Result<()> {
+        let listing = Listing::chosen(nodes, settings)?;
+        listing.topology.check_gateway(own)?;
+        self.set_aside.lock().get_or_insert(self.used.send_replace(Arc::new(listing)));
+        Ok(())
+    }
+
+    pub(super) fn restore(&self) {
+        if let Some(listing) = self.set_aside.lock().take() {
+            self.used.send_replace(listing);
+        }
+    }
+
+    fn take(&self, listing: Result<Listing>) {
+        match (listing.map(Arc::new), &mut *self.set_aside.lock()) {
+            (Ok(listing), Some(set_aside)) => *set_aside = listing,
+            (Ok(listing), None) => drop(self.used.send_replace(listing)),
+            (Err(error), _) => tracing::warn!(%error, "the network is not usable at the moment"),
+        }
     }
 }
 
 impl Listing {
     fn new(network: &nym_topology::Topology, settings: &config::Topology) -> Result<Self> {
-        let topology = routes(network, settings)?;
-        let mut gateways: Vec<_> =
-            network.nodes.iter().filter(|node| node.packet_key.is_some() && Gateway::new(node).is_some()).collect();
-        let working = working(&mut gateways, |node| node.performance, percent(settings.minimum_gateway_performance));
-        let gateways = gateways.into_iter().filter_map(Gateway::new).collect();
-        Ok(Self { topology, gateways, working, status: network.status })
+        let (topology, nodes) = (routes(network, settings)?, NymTopology::from(network));
+        let gateways =
+            network.nodes.iter().filter_map(|node| Some((node, Gateway::new(nodes.find_node(node.node_id)?)?)));
+        let (mut eligible, others): (Vec<_>, Vec<_>) =
+            gateways.partition(|(node, _)| settings.ignore_ingress_epoch_role || !node.supported_roles.mixnode);
+        let working =
+            working(&mut eligible, |(node, _)| node.performance, percent(settings.minimum_gateway_performance));
+        let gateways = eligible.into_iter().chain(others).map(|(_, gateway)| gateway).collect();
+        Ok(Self { topology, nodes, gateways, working, status: network.status })
+    }
+
+    fn chosen(nodes: NymTopology, settings: &config::Topology) -> Result<Self> {
+        let (topology, metadata) = (chosen_routes(&nodes, settings)?, nodes.metadata());
+        let gateways: Vec<_> = nodes.entry_capable_nodes().filter_map(Gateway::new).collect();
+        let read_at = metadata.refreshed_at.unix_timestamp().try_into().unwrap_or(0);
+        let status = Status { epoch: metadata.absolute_epoch_id, confirmation: Confirmation::Program, read_at };
+        Ok(Self { topology, nodes, working: gateways.len(), gateways, status })
     }
 
     /// The gateways that are said to work, in random order.
@@ -99,11 +186,16 @@ impl Listing {
 }
 
 impl Gateway {
-    fn new(node: &Node) -> Option<Self> {
+    pub(super) fn new(node: &RoutingNode) -> Option<Self> {
         let entry = node.entry.as_ref()?;
-        let (port, tls) = (entry.ws_port, entry.hostname.clone().zip(entry.wss_port));
-        let addresses: Vec<_> = node.ip_addresses.iter().map(|ip| SocketAddr::new(*ip, port)).collect();
-        let identity = NodeIdentity::from_bytes(&node.identity).ok()?;
-        (!addresses.is_empty()).then_some(Self { identity, addresses, tls })
+        let (port, tls) = (entry.clients_ws_port, entry.hostname.clone().zip(entry.clients_wss_port));
+        let addresses: Vec<_> = entry.ip_addresses.iter().map(|ip| SocketAddr::new(*ip, port)).collect();
+        (!addresses.is_empty()).then_some(Self { identity: node.identity_key, addresses, tls })
+    }
+
+    /// As stores keep them.
+    pub(super) fn listeners(&self) -> Option<GatewayListeners> {
+        let mut urls = self.addresses.iter().filter_map(|address| format!("ws://{address}").parse().ok());
+        Some(GatewayListeners { primary: urls.next()?, fallback: urls.next() })
     }
 }

@@ -1,14 +1,12 @@
 //! Carries frames between the engine and the gateway, and looks for the gateway when it has gone away.
 
+use super::ClientRequest;
 use super::bandwidth::{Bandwidth, top_up};
 use super::directory::Listing;
-use super::engine::Engine;
 use super::gateway::{Account, Connection, Socket};
-use super::inbox::{Counter, Deliveries};
-use super::sender::Request;
-use super::storage::Claim;
 use super::wallet::Wallet;
-use crate::{Error, Result};
+use super::work::Work;
+use crate::Result;
 use futures::stream::{SplitSink, SplitStream};
 use futures::{FutureExt, SinkExt, StreamExt};
 use nym_node_requests::GatewayMessage;
@@ -17,15 +15,13 @@ use rand::rngs::OsRng;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Notify, mpsc, watch};
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_tungstenite::tungstenite::{Bytes, Message as Frame};
 
 /// Frames that wait for the network; then packets wait in the engine.
 const FRAMES: usize = 16;
-/// Parts of messages in the engine, about 26 MB, with which it takes no more messages.
-const MOST_PARTS: usize = 1 << 14;
 /// A gateway answers every packet. If it does not for so long, it is not there any more.
 const SILENCE: Duration = Duration::from_secs(30);
 /// After so long without a word the gateway is asked whether it is there.
@@ -33,57 +29,42 @@ const IDLE: Duration = Duration::from_secs(60);
 /// How long to look for a gateway that has gone away.
 const SEARCH: Duration = Duration::from_secs(15 * 60);
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
-/// When the engine has nothing to do.
-const LATER: Duration = Duration::from_secs(3600);
+/// For each of the gateway's last answers.
+const FAREWELL: Duration = Duration::from_secs(5);
 
-/// A client at work.
-pub(super) struct Driver {
-    pub(super) engine: Engine,
+/// A client at work on a websocket.
+pub(super) struct Driver<'w> {
+    pub(super) work: &'w mut Work,
     pub(super) account: Account,
     /// What the gateway is paid with.
     pub(super) wallet: Option<Arc<Wallet>>,
-    pub(super) listings: watch::Receiver<Arc<Listing>>,
-    pub(super) requests: mpsc::Receiver<Request>,
-    pub(super) deliveries: Deliveries,
-    /// Of the bytes that the application has not fetched.
-    pub(super) counter: Counter,
-    /// Parts of messages that have not arrived yet.
-    pub(super) unacknowledged: watch::Sender<usize>,
-    /// The engine's time zero.
-    pub(super) started: Instant,
-    /// On the storage.
-    pub(super) claim: Option<Claim>,
-    /// Notified when the client disconnects.
-    pub(super) leaving: Arc<Notify>,
+    pub(super) to_say: mpsc::Receiver<ClientRequest>,
+    /// Said when the client disconnects.
+    pub(super) last_word: Option<ClientRequest>,
 }
 
-impl Driver {
-    /// Works until the client disconnects or the gateway stays away.
-    pub(super) async fn run(mut self, mut connection: Connection) {
+impl Driver<'_> {
+    /// Works until the client disconnects.
+    ///
+    /// # Errors
+    /// The gateway stays away.
+    pub(super) async fn run(mut self, mut connection: Connection) -> Result<()> {
         while let Some(reason) = self.converse(connection).await {
             tracing::warn!(reason, "the connection to the gateway is lost");
-            connection = match self.reconnect().await {
-                None => return,
-                Some(Ok(connection)) => connection,
-                Some(Err(error)) => {
-                    tracing::error!(%error, "the client ends: its gateway has not come back for {SEARCH:?}");
-                    return;
-                }
-            };
+            let Some(found) = self.reconnect().await else { break };
+            connection = found?;
         }
+        Ok(())
     }
 
     /// Looks for the gateway, and takes messages meanwhile. `None` if the client disconnects.
     async fn reconnect(&mut self) -> Option<Result<Connection>> {
-        let Self { engine, account, wallet, listings, requests, unacknowledged, started, leaving, .. } = self;
-        let mut search = pin!(search(account, wallet.as_ref(), listings));
+        let listings = self.work.listings.clone();
+        let mut search = pin!(search(&mut self.account, self.wallet.as_ref(), &listings));
         loop {
             tokio::select! {
                 found = &mut search => return Some(found),
-                () = leaving.notified() => return None,
-                Some(request) = requests.recv(), if has_room(engine) => {
-                    queue(request, engine, unacknowledged, started.elapsed());
-                }
+                next = self.work.attend() => next.continue_value()?,
             }
         }
     }
@@ -102,10 +83,8 @@ impl Driver {
         let mut bandwidth = Bandwidth::new(key.clone(), self.wallet.clone(), bandwidth);
         let (mut heard, mut unanswered) = (Instant::now(), None);
         loop {
-            publish(&self.engine, &self.unacknowledged);
-            let now = self.started.elapsed();
-            let next = self.engine.deadline().unwrap_or(now + LATER);
-            let is_due = next <= now;
+            let next = self.work.due();
+            let is_due = next <= Instant::now();
             tokio::select! {
                 frame = incoming.next() => {
                     (heard, unanswered) = (Instant::now(), None);
@@ -123,7 +102,7 @@ impl Driver {
                 }
                 room = frames.reserve(), if is_due => {
                     let Ok(room) = room else { return Some("nothing can be written".to_owned()) };
-                    if let Some(packet) = self.engine.next_packet(self.started.elapsed()) {
+                    if let Some(packet) = self.work.next_packet() {
                         room.send(Frame::Binary(key.seal_request(&packet, ForwardForm::V2, &mut OsRng).into()));
                         unanswered.get_or_insert_with(Instant::now);
                     }
@@ -134,21 +113,16 @@ impl Driver {
                         room.send(Frame::Text(request.to_json().into()));
                     }
                 }
-                () = self.leaving.notified() => {
-                    confirm_deliveries(&frames, &mut incoming).await;
+                // Only this loop takes room, so it is still there.
+                Some(request) = self.to_say.recv(), if frames.capacity() > 2 => {
+                    let _ = frames.try_send(request.frame(&key));
+                }
+                next = self.work.attend() => if next.is_break() {
+                    self.take_leave(&key, &frames, &mut incoming).await;
                     return None;
-                }
+                },
                 () = bandwidth.paying() => {}
-                () = sleep_until(self.started + next), if !is_due => {}
-                Some(request) = self.requests.recv(), if has_room(&self.engine) => {
-                    queue(request, &mut self.engine, &self.unacknowledged, now);
-                }
-                Ok(()) = self.listings.changed() => {
-                    let topology = self.listings.borrow_and_update().topology.clone();
-                    if let Err(error) = self.engine.set_topology(topology, now) {
-                        tracing::warn!(%error, "the new list of nodes is not used");
-                    }
-                }
+                () = sleep_until(next), if !is_due => {}
                 () = sleep_until(heard + IDLE), if unanswered.is_none() => {
                     // A client without cover traffic would not notice that nothing can reach it any more.
                     heard = Instant::now();
@@ -161,27 +135,32 @@ impl Driver {
         }
     }
 
-    fn deliver(&mut self, key: &SessionKey, frame: &[u8]) {
-        let now = self.started.elapsed();
-        let delivered = key.open_push(frame).map_err(Into::into);
-        match delivered.and_then(|delivered| self.engine.receive(&delivered, now)) {
-            Ok(message) => {
-                if let Some(message) = message.and_then(|message| self.counter.admit(message)) {
-                    self.deliveries.push(message);
+    /// Late or unanswered, the client ends all the same.
+    async fn take_leave(&mut self, key: &SessionKey, frames: &mpsc::Sender<Frame>, incoming: &mut SplitStream<Socket>) {
+        let requests = Vec::from_iter(std::iter::from_fn(|| self.to_say.try_recv().ok()).chain(self.last_word));
+        let _ = timeout(FAREWELL, confirm_deliveries(frames, incoming)).await;
+        let asking = async {
+            for request in requests {
+                frames.send(request.frame(key)).await.ok()?;
+                loop {
+                    if let Frame::Text(text) = incoming.next().await?.ok()?
+                        && let Ok(GatewayMessage::EncryptedResponse(_)) = GatewayMessage::from_json(&text)
+                    {
+                        break;
+                    }
                 }
             }
-            Err(error) => tracing::debug!(%error, "something was delivered that is no message"),
+            Some(())
+        };
+        if timeout(FAREWELL, asking).await != Ok(Some(())) {
+            tracing::warn!("the gateway has not confirmed what it was asked to forget or to remember");
         }
     }
-}
 
-/// Here and not in `disconnect`, which programs need not call.
-impl Drop for Driver {
-    fn drop(&mut self) {
-        if let Some(claim) = &self.claim
-            && let Err(error) = claim.store_replies(&self.engine.save_replies(self.started.elapsed()))
-        {
-            tracing::warn!(%error, "reply blocks are not kept for the next start");
+    fn deliver(&mut self, key: &SessionKey, frame: &[u8]) {
+        match key.open_push(frame) {
+            Ok(delivered) => self.work.deliver(&delivered),
+            Err(error) => tracing::debug!(%error, "the gateway delivers something unreadable"),
         }
     }
 }
@@ -221,23 +200,6 @@ async fn search(
         sleep(pause).await;
         pause = (pause * 2).min(LONGEST_PAUSE);
     }
-}
-
-fn has_room(engine: &Engine) -> bool {
-    engine.unacknowledged() < MOST_PARTS
-}
-
-fn queue(request: Request, engine: &mut Engine, unacknowledged: &watch::Sender<usize>, now: Duration) {
-    let result = engine.send(request.message, now).map_err(Error::from);
-    // Whoever disconnects after this must see that there is something to wait for.
-    publish(engine, unacknowledged);
-    // The sender may not care.
-    let _ = request.queued.send(result);
-}
-
-fn publish(engine: &Engine, unacknowledged: &watch::Sender<usize>) {
-    let count = engine.unacknowledged();
-    unacknowledged.send_if_modified(|known| std::mem::replace(known, count) != count);
 }
 
 async fn write(mut sink: SplitSink<Socket, Frame>, mut queue: mpsc::Receiver<Frame>) {

@@ -3,18 +3,20 @@
 use super::directory::Gateway;
 use super::ed25519::KeyPair;
 use super::storage::Store;
+use super::{GatewayConnection, RawFd};
 use crate::{Error, Result};
 use futures::{SinkExt, StreamExt};
 use nym_node_requests::{
     Authentication, ClientMessage, ClientRegistration, GatewayMessage, HandshakePayload, PROTOCOL, REGISTERED,
 };
 use nym_packets::SessionKey;
+use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use std::borrow::BorrowMut;
 use std::fmt::Display;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream, lookup_host};
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{self, Bytes, Message as Frame};
@@ -35,16 +37,28 @@ const ASKING: &str = "asking the gateway for bandwidth";
 /// Boxed: the state of TLS is large, and many futures would hold a copy of its size.
 pub(super) type Socket = Box<WebSocketStream<MaybeTlsStream<TcpStream>>>;
 
+/// Is told of a socket before it connects.
+pub(super) type SocketCallback = Arc<dyn Fn(RawFd) + Send + Sync>;
+
+/// How a client goes to gateways.
+#[derive(Clone, Default)]
+pub(super) struct Access {
+    /// Keeps new registrations.
+    pub(super) store: Option<Arc<dyn Store>>,
+    /// For each step.
+    pub(super) patience: Duration,
+    pub(super) force_tls: bool,
+    pub(super) on_socket: Option<SocketCallback>,
+    pub(super) latest: Arc<Mutex<GatewayConnection>>,
+}
+
 /// A client at its gateway.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Account {
     pub(super) gateway: Gateway,
     identity: Arc<KeyPair>,
     key: Option<SessionKey>,
-    store: Arc<dyn Store>,
-    /// For each step.
-    patience: Duration,
-    force_tls: bool,
+    access: Access,
     /// Or registration, in seconds since the start of 1970. Gateways refuse an authentication of the same second.
     last_authentication: u64,
 }
@@ -68,15 +82,8 @@ struct Conversation<S = Socket> {
 
 impl Account {
     /// A client that has registered with the gateway before, or will.
-    pub(super) fn new(
-        identity: Arc<KeyPair>,
-        gateway: Gateway,
-        key: Option<SessionKey>,
-        store: Arc<dyn Store>,
-        patience: Duration,
-        force_tls: bool,
-    ) -> Self {
-        Self { gateway, identity, key, store, patience, force_tls, last_authentication: 0 }
+    pub(super) fn new(identity: Arc<KeyPair>, gateway: Gateway, key: Option<SessionKey>, access: Access) -> Self {
+        Self { gateway, identity, key, access, last_authentication: 0 }
     }
 
     /// Goes to the gateway. A client that it does not know, or not any more, registers first.
@@ -90,10 +97,12 @@ impl Account {
                 result => return result,
             }
         }
-        let connection = within(REGISTERING, self.patience, self.register()).await?;
+        let connection = within(REGISTERING, self.access.patience, self.register()).await?;
         let key = connection.key.clone();
         // The address does not depend on this key: without it the client registers once more. A full disk shall not end it.
-        if let Err(error) = self.store.change_registrations(&|known| known.insert(self.gateway.identity, &key)) {
+        if let Some(store) = &self.access.store
+            && let Err(error) = store.register(&self.gateway, &key).await
+        {
             tracing::warn!(%error, "the registration is not kept for the next start");
         }
         // A new client stays, which saves the three round trips of another connection. One that was here before is told only
@@ -135,14 +144,14 @@ impl Account {
             conversation.say(request).await?;
             conversation.answer().await
         };
-        let answer = within(ASKING, self.patience, asking).await;
+        let answer = within(ASKING, self.access.patience, asking).await;
         *early = conversation.early;
         answer
     }
 
     async fn authenticate(&mut self, key: SessionKey) -> Result<Connection> {
         self.last_authentication = self.next_authentication();
-        within(AUTHENTICATING, self.patience, self.authenticate_now(key)).await
+        within(AUTHENTICATING, self.access.patience, self.authenticate_now(key)).await
     }
 
     fn next_authentication(&self) -> u64 {
@@ -165,14 +174,14 @@ impl Account {
 
     async fn open(&self, stage: &'static str) -> Result<Conversation> {
         let mut result = Err(Error::NoGatewayAvailable);
-        let addresses = if self.force_tls {
+        let addresses = if self.access.force_tls {
             let (host, port) = self.gateway.tls.as_ref().ok_or(Error::NoTlsGateway)?;
             vec![format!("{host}:{port}")]
         } else {
             self.gateway.addresses.iter().map(ToString::to_string).collect()
         };
         for address in addresses {
-            result = within(CONNECTING, CONNECT_PATIENCE, open(address, self.force_tls)).await;
+            result = within(CONNECTING, CONNECT_PATIENCE, open(address, &self.access)).await;
             if result.is_ok() {
                 break;
             }
@@ -181,10 +190,44 @@ impl Account {
     }
 }
 
+impl Access {
+    pub(super) fn new(patience: Duration) -> Self {
+        Self { patience, ..Self::default() }
+    }
+
+    async fn dial(&self, host_and_port: &str) -> std::io::Result<TcpStream> {
+        let mut result = Err(std::io::ErrorKind::HostUnreachable.into());
+        for address in lookup_host(host_and_port).await? {
+            let Ok(socket) = (if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() })
+                .map_err(|error| result = Err(error))
+            else {
+                continue;
+            };
+            #[cfg(unix)]
+            {
+                let descriptor = std::os::fd::AsRawFd::as_raw_fd(&socket);
+                self.on_socket.iter().for_each(|tell| tell(descriptor));
+                self.latest.lock().gateway_ws_fd = Some(descriptor);
+            }
+            result = socket.connect(address).await;
+            if result.is_ok() {
+                break;
+            }
+        }
+        result
+    }
+}
+
+impl std::fmt::Debug for Access {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.debug_struct("Access").field("force_tls", &self.force_tls).finish_non_exhaustive()
+    }
+}
+
 /// A websocket at a host and port.
-async fn open(address: String, with_tls: bool) -> Result<Socket> {
+async fn open(address: String, access: &Access) -> Result<Socket> {
     let failed = |error: &dyn Display| Error::Gateway { stage: CONNECTING, reason: format!("{address}: {error}") };
-    let (scheme, connector) = if with_tls {
+    let (scheme, connector) = if access.force_tls {
         ("wss", Connector::Rustls(Arc::new(nyxd_client::system_trust().map_err(|error| failed(&error))?)))
     } else {
         ("ws", Connector::Plain)
@@ -192,7 +235,7 @@ async fn open(address: String, with_tls: bool) -> Result<Socket> {
     let config =
         WebSocketConfig::default().max_message_size(Some(LONGEST_MESSAGE)).max_frame_size(Some(LONGEST_MESSAGE));
     let opening = async {
-        let stream = TcpStream::connect(&address).await?;
+        let stream = access.dial(&address).await?;
         stream.set_nodelay(true)?;
         client_async_tls_with_config(format!("{scheme}://{address}/"), stream, Some(config), Some(connector)).await
     };

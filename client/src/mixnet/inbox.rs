@@ -1,79 +1,41 @@
 //! Messages that the application has not fetched yet.
 
-use super::ReconstructedMessage;
+use super::engine::Received;
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Bytes that wait at most; what comes then is lost.
 const MOST_BYTES: usize = 128 << 20;
 /// What a message costs besides its bytes.
-const OVERHEAD: usize = 128;
-
-/// The bytes that wait in all inboxes of a client.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Counter(Arc<AtomicUsize>);
-
-/// A message that is counted as long as it waits.
-pub(super) struct Waiting {
-    message: ReconstructedMessage,
-    cost: usize,
-    counter: Counter,
-}
+const OVERHEAD: usize = 256;
 
 /// Where messages are put.
-#[derive(Debug)]
-pub(super) struct Deliveries(UnboundedSender<Waiting>);
+pub(super) struct Deliveries {
+    messages: UnboundedSender<(Received, OwnedSemaphorePermit)>,
+    room: Arc<Semaphore>,
+}
 
 /// Where they are fetched.
-#[derive(Debug)]
-pub(super) struct Inbox(UnboundedReceiver<Waiting>);
-
-impl Counter {
-    /// Counts a message, unless too much waits already.
-    pub(super) fn admit(&self, message: ReconstructedMessage) -> Option<Waiting> {
-        let cost = message.message.len() + OVERHEAD;
-        if self.0.fetch_add(cost, Ordering::Relaxed) + cost > MOST_BYTES {
-            self.0.fetch_sub(cost, Ordering::Relaxed);
-            tracing::warn!("a message is lost: the application does not fetch those that are there");
-            return None;
-        }
-        Some(Waiting { message, cost, counter: self.clone() })
-    }
-}
-
-impl Waiting {
-    fn take(mut self) -> ReconstructedMessage {
-        let message = std::mem::take(&mut self.message.message);
-        ReconstructedMessage { message, sender_tag: self.message.sender_tag }
-    }
-}
-
-impl fmt::Debug for Waiting {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "Waiting({} bytes)", self.message.message.len())
-    }
-}
-
-impl Drop for Waiting {
-    fn drop(&mut self) {
-        self.counter.0.fetch_sub(self.cost, Ordering::Relaxed);
-    }
-}
+pub(super) struct Inbox(UnboundedReceiver<(Received, OwnedSemaphorePermit)>);
 
 impl Deliveries {
-    pub(super) fn push(&self, message: Waiting) {
-        // Nobody to fetch it: the client or the stream is about to end.
-        let _ = self.0.send(message);
+    pub(super) fn push(&self, received: Received) {
+        let cost = u32::try_from(received.message.message.len() + OVERHEAD).unwrap_or(u32::MAX);
+        match self.room.clone().try_acquire_many_owned(cost) {
+            // Nobody fetches it if the client has streams only, or is about to end.
+            Ok(room) => drop(self.messages.send((received, room))),
+            Err(_) => tracing::warn!("a message is lost: the application does not fetch those that are there"),
+        }
     }
 }
 
 impl Inbox {
     pub(super) fn new() -> (Deliveries, Self) {
-        let (sender, receiver) = unbounded_channel();
-        (Deliveries(sender), Self(receiver))
+        let (messages, receiver) = unbounded_channel();
+        (Deliveries { messages, room: Arc::new(Semaphore::new(MOST_BYTES)) }, Self(receiver))
     }
 
     /// One that nothing comes into any more.
@@ -81,16 +43,18 @@ impl Inbox {
         Self::new().1
     }
 
-    /// All messages that are there, or the next one; `None` once there will be no more.
-    pub(super) async fn next_all(&mut self) -> Option<Vec<ReconstructedMessage>> {
-        let mut messages = vec![self.0.recv().await?.take()];
-        while let Ok(message) = self.0.try_recv() {
-            messages.push(message.take());
-        }
-        Some(messages)
+    /// The messages that are there.
+    pub(super) fn waiting(&mut self) -> impl Iterator<Item = Received> {
+        std::iter::from_fn(|| self.0.try_recv().ok().map(|(received, _)| received))
     }
 
-    pub(super) fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<ReconstructedMessage>> {
-        self.0.poll_recv(context).map(|message| message.map(Waiting::take))
+    pub(super) fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<Received>> {
+        self.0.poll_recv(context).map(|next| next.map(|(received, _)| received))
+    }
+}
+
+impl fmt::Debug for Inbox {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "Inbox({} messages)", self.0.len())
     }
 }

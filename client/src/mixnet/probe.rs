@@ -5,9 +5,9 @@
 use super::bandwidth::top_up;
 use super::directory::Gateway;
 use super::engine::{Arrived, Content, PacketFormat, Sphinx, exponential};
-use super::gateway::{Account, Connection};
+use super::gateway::{Access, Account, Connection};
 use super::wallet::Wallet;
-use super::{ClientKeys, Ephemeral, NodeIdentity, NymNetworkDetails};
+use super::{ClientKeys, NodeIdentity, NymNetworkDetails};
 use crate::bandwidth::Credentials;
 use crate::{DebugConfig, Error, Result};
 use futures::{SinkExt, StreamExt};
@@ -73,7 +73,7 @@ impl Probe {
         let (identity, format) = (keys.identity_keypair(), Sphinx::new(keys, gateway));
         let wallet = tickets.map(|Tickets(store, network)| Arc::new(Wallet::new(store, gateway.to_bytes(), network)));
         let gateway = Gateway { identity: gateway, addresses: Vec::new(), tls: None };
-        let account = Account::new(identity, gateway, None, Arc::new(Ephemeral), PATIENCE, false);
+        let account = Account::new(identity, gateway, None, Access::new(PATIENCE));
         Self { account, format, wallet }
     }
 

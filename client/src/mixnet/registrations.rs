@@ -3,29 +3,17 @@
 use super::NodeIdentity;
 use super::directory::{Gateway, Listing};
 use crate::{Error, Result};
+use nym_client_core::gateways::GatewayRegistration;
 use nym_packets::SessionKey;
-use serde::{Deserialize, Serialize};
-use zeroize::Zeroize;
 
-/// Registrations that are kept; the oldest goes first.
-const MOST_KEPT: usize = 64;
 /// How many of the gateways that know the client are tried at a start, and how many others.
 const MOST_TRIED: usize = 4;
 
-/// What a client has agreed on with gateways, as it is stored.
-#[doc(hidden)]
-#[derive(Default, Serialize, Deserialize)]
-pub struct Registrations {
+/// What a client has agreed on with gateways.
+pub(super) struct Registrations {
     /// The gateway in the address that the client had last.
     pub(super) active: Option<NodeIdentity>,
-    /// The latest first.
-    gateways: Vec<Registration>,
-}
-
-#[derive(Serialize, Deserialize)]
-struct Registration {
-    gateway: NodeIdentity,
-    session_key: [u8; 32],
+    pub(super) gateways: Vec<GatewayRegistration>,
 }
 
 /// What a program says about gateways besides naming one.
@@ -37,25 +25,16 @@ pub(super) struct GatewayChoice {
 }
 
 impl Registrations {
-    /// Also the single registration that earlier releases have stored: the client keeps its address.
-    pub(super) fn read(json: &[u8]) -> serde_json::Result<Self> {
-        let single = |only: Registration| Self { active: Some(only.gateway), gateways: vec![only] };
-        serde_json::from_slice(json).map(single).or_else(|_| serde_json::from_slice(json))
+    fn gateways(&self) -> impl Iterator<Item = NodeIdentity> {
+        self.gateways.iter().map(GatewayRegistration::gateway_id)
     }
 
-    pub(super) fn gateways(&self) -> impl Iterator<Item = NodeIdentity> {
-        self.gateways.iter().map(|known| known.gateway)
+    pub(super) fn find(&self, gateway: NodeIdentity) -> Option<&GatewayRegistration> {
+        self.gateways.iter().find(|known| known.gateway_id() == gateway)
     }
 
     pub(super) fn key(&self, gateway: NodeIdentity) -> Option<SessionKey> {
-        let known = self.gateways.iter().find(|known| known.gateway == gateway)?;
-        Some(SessionKey::from_bytes(known.session_key))
-    }
-
-    pub(super) fn insert(&mut self, gateway: NodeIdentity, key: &SessionKey) {
-        self.gateways.retain(|known| known.gateway != gateway);
-        self.gateways.insert(0, Registration { gateway, session_key: *key.as_bytes() });
-        self.gateways.truncate(MOST_KEPT);
+        self.find(gateway)?.details.shared_key().cloned()
     }
 
     /// The gateways to try, in order: the requested or else the active one, those that know the client, random others.
@@ -87,11 +66,5 @@ impl Registrations {
             return Err(wanted.map_or(none, Error::UnknownGateway));
         }
         Ok(candidates.into_iter().cloned().collect())
-    }
-}
-
-impl Drop for Registration {
-    fn drop(&mut self) {
-        self.session_key.zeroize();
     }
 }

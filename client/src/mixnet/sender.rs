@@ -1,13 +1,15 @@
 //! How messages get into a client.
 
-use super::{AnonymousSenderTag, IncludedSurbs, InputMessage, PacketType, Recipient, TransmissionLane};
+use super::{
+    AnonymousSenderTag, ConnectionCommand, ConnectionCommandSender, IncludedSurbs, InputMessage, LaneQueueLengths,
+    PacketType, Recipient, TransmissionLane,
+};
 use crate::{Error, Result};
 use async_trait::async_trait;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio::sync::mpsc::{OwnedPermit, error::SendError};
-use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::sync::{broadcast, mpsc, oneshot};
 use tokio::time::timeout;
 
 /// How long a message waits for room behind others, or for the gateway to come back.
@@ -67,11 +69,12 @@ pub trait MixnetMessageSender {
 /// Sends the messages of a client, from any task. It does not keep the client going.
 #[derive(Clone, Debug)]
 pub struct MixnetClientSender {
-    requests: mpsc::Sender<Request>,
+    pub(super) requests: mpsc::Sender<Request>,
+    pub(super) commands: ConnectionCommandSender,
+    pub(super) lengths: LaneQueueLengths,
+    pub(super) broken: broadcast::WeakSender<TransmissionLane>,
     /// The client has streams, which are all that it sends.
-    streams: Arc<AtomicBool>,
-    /// Tells the driver that the client disconnects.
-    pub(super) leaving: Arc<Notify>,
+    pub(super) streams: Arc<AtomicBool>,
 }
 
 /// A message for the driver.
@@ -83,24 +86,25 @@ pub(super) struct Request {
 }
 
 impl MixnetClientSender {
-    pub(super) fn new() -> (Self, mpsc::Receiver<Request>) {
-        // The engine has the queues; this is the door.
-        let (requests, receiver) = mpsc::channel(1);
-        (Self { requests, streams: Arc::default(), leaving: Arc::default() }, receiver)
+    /// How much waits in each lane.
+    pub fn shared_lane_queue_lengths(&self) -> LaneQueueLengths {
+        self.lengths.clone()
     }
 
-    /// Refuses messages from now on, also those of other senders of the client.
-    pub(super) fn leave_to_streams(&self) {
-        self.streams.store(true, Ordering::Relaxed);
+    /// Forgets what has not arrived of the lane of a connection. Other lanes are shared, and stay as they are.
+    pub fn drop_lane(&self, lane: TransmissionLane) {
+        if let TransmissionLane::ConnectionId(id) = lane {
+            // A client that has ended has no lanes.
+            let _ = self.commands.unbounded_send(ConnectionCommand::Close(id));
+        }
     }
 
-    /// A place for one message.
-    pub(super) fn room(&self) -> impl Future<Output = Result<OwnedPermit<Request>, SendError<()>>> + Send + use<> {
-        self.requests.clone().reserve_owned()
+    /// Tells from now on of lanes of which a packet is given up, unless that was to be sent only once. It closes with the client.
+    pub fn broken_lanes(&self) -> broadcast::Receiver<TransmissionLane> {
+        self.broken.upgrade().map_or_else(|| broadcast::channel(1).1, |broken| broken.subscribe())
     }
 
-    /// Sends a message, that of a stream as well.
-    pub(super) async fn queue(&self, message: InputMessage) -> Result<()> {
+    async fn queue(&self, message: InputMessage) -> Result<()> {
         let (queued, answer) = oneshot::channel();
         let sending = async {
             self.requests.send(Request { message, queued }).await.map_err(|_| Error::MessageSendingFailure)?;

@@ -1,32 +1,24 @@
-//! Byte streams over the mixnet (`docs/protocol/clients-and-exit.md` 2.6): who opens one stays anonymous.
+//! Byte streams over the mixnet (`docs/protocol/clients-and-exit.md` 2.6, 2.10): who opens one stays anonymous.
 //!
-//! Frames travel as the data of messages. The one who opens a stream writes with reply blocks, the other one answers by
-//! them.
+//! What they decide is in [`nym_client_core::streams`]; here are the ends that applications hold.
 
-mod table;
-
-use super::inbox::Inbox;
-use super::sender::Request;
-use super::{AnonymousSenderTag, InputMessage, MixnetClientSender, Recipient, TransmissionLane};
-use crate::{Error, Result};
-use nym_packets::{StreamFrame, StreamFrameKind};
-use std::fmt;
+use super::Recipient;
+use super::engine::Received;
+use super::inbox::{Deliveries, Inbox};
+use nym_client_core::streams::{StreamKey, Streams};
+use parking_lot::Mutex;
 use std::future::poll_fn;
-use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
-use table::{End, Table};
+use std::{fmt, io};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::sync::mpsc::error::SendError;
-use tokio::sync::mpsc::{OwnedPermit, UnboundedReceiver};
-use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep};
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
 
-/// Between looks for idle streams.
-const SWEEP: Duration = Duration::from_secs(10);
-const SHORTEST_SWEEP: Duration = Duration::from_millis(10);
+pub use nym_client_core::streams::StreamError;
 
 /// The number of a stream, chosen at random by the one who opens it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -34,103 +26,144 @@ pub struct StreamId(u64);
 
 /// One end of a stream.
 ///
-/// Each write is a message of its own and comes out of one read, if the reader's buffer is large enough. The other end is
-/// not told when this one is dropped.
+/// Each write is a message of its own and comes out of one read, if the reader's buffer is large enough. Nothing is skipped: where
+/// a part is lost for good, reading fails with a [`StreamError`].
+///
+/// Between two clients of this SDK, writing waits while a megabyte is unread, `shutdown` ends one direction, and dropping ends
+/// both behind what was written. A published client hears nothing of that.
 pub struct MixnetStream {
-    id: StreamId,
-    peer: Peer,
-    sender: MixnetClientSender,
-    /// Numbers what is written.
-    sequence: u32,
-    incoming: Inbox,
+    key: StreamKey,
     /// What an earlier read has left of a message, from `read` on.
     message: Vec<u8>,
     read: usize,
-    room: Option<Room>,
-    /// Whether the latest write was accepted.
-    accepted: Option<oneshot::Receiver<Result<()>>>,
-    table: Arc<Table>,
+    pub(crate) resets_when_dropped: bool,
+    streams: Arc<SharedStreams>,
 }
 
-/// A place for a message on its way to the client.
-type Room = Pin<Box<dyn Future<Output = Result<OwnedPermit<Request>, SendError<()>>> + Send>>;
-
-/// Takes the streams that others open.
+/// Takes the streams that others open. Once it is dropped they are refused.
 #[derive(Debug)]
-pub struct MixnetListener {
-    opened: UnboundedReceiver<Opened>,
-    sender: MixnetClientSender,
-    table: Arc<Table>,
+pub struct MixnetListener(pub(super) Arc<SharedStreams>);
+
+/// The streams of a client, between its driver and the application.
+pub(super) struct SharedStreams {
+    pub(super) table: Mutex<Streams>,
+    /// Read and written under the table's lock, so that no message falls between inbox and table.
+    are_used: AtomicBool,
+    /// Tells the driver that there is something to send.
+    pub(super) ordered: Notify,
+    /// The time zero of table and engine.
+    pub(super) started: Instant,
 }
 
-/// Whom a stream leads to.
-#[derive(Clone, Copy, Debug)]
-enum Peer {
-    /// Somebody with an address, and how many reply blocks each message carries.
-    Recipient(Recipient, u32),
-    Sender(AnonymousSenderTag),
-}
-
-/// A stream that somebody has opened.
-#[derive(Debug)]
-pub(super) struct Opened {
-    id: StreamId,
-    sender: AnonymousSenderTag,
-    incoming: Inbox,
-}
-
-/// The streams of a client, once it has any.
-#[derive(Debug)]
-pub(super) struct Streams {
-    table: Arc<Table>,
-    opened: Option<UnboundedReceiver<Opened>>,
-}
-
-impl Streams {
-    /// Streams that are forgotten after so much silence, and the task that they need.
-    pub(super) fn new(inbox: Inbox, idle: Duration) -> (Self, impl Future<Output = ()> + Send + 'static) {
-        let (table, opened) = Table::new(idle);
-        let table = Arc::new(table);
-        let distributing = distribute(inbox, OpenTable(table.clone()), idle.clamp(SHORTEST_SWEEP, SWEEP));
-        (Self { table, opened: Some(opened) }, distributing)
-    }
-
-    pub(super) fn listener(&mut self, sender: MixnetClientSender) -> Result<MixnetListener> {
-        let opened = self.opened.take().ok_or(Error::ListenerAlreadyTaken)?;
-        Ok(MixnetListener { opened, sender, table: self.table.clone() })
-    }
-
-    pub(super) async fn open(&self, sender: MixnetClientSender, to: Recipient, surbs: u32) -> Result<MixnetStream> {
-        let id = StreamId::random();
-        // Answers may come before this returns.
-        let incoming = self.table.open(id, Instant::now());
-        let stream = MixnetStream::new(id, Peer::Recipient(to, surbs), sender, incoming, self.table.clone());
-        stream.sender.queue(stream.message(StreamFrameKind::Open, &[])).await?;
-        Ok(stream)
+impl MixnetListener {
+    /// The next stream that somebody has opened, also before this was called; `None` once the client has ended. Nothing is
+    /// lost if this is dropped before it returns.
+    pub async fn accept(&mut self) -> Option<MixnetStream> {
+        let key = poll_fn(|context| self.0.with(|table| table.poll_accept(context.waker()))).await?;
+        Some(self.0.stream(key))
     }
 }
 
-/// Ends all streams when the client ends, however it does.
-struct OpenTable(Arc<Table>);
-
-impl Drop for OpenTable {
+impl Drop for MixnetListener {
     fn drop(&mut self) {
-        self.0.close();
+        self.0.with(Streams::stop_listening);
     }
 }
 
-/// Hands every message to its stream.
-async fn distribute(mut inbox: Inbox, table: OpenTable, pause: Duration) {
-    let OpenTable(table) = &table;
-    loop {
-        tokio::select! {
-            messages = inbox.next_all() => {
-                let Some(messages) = messages else { return };
-                messages.into_iter().for_each(|message| table.receive(&message, Instant::now()));
+impl MixnetStream {
+    /// The stream's number, which both ends know.
+    pub fn id(&self) -> StreamId {
+        StreamId(self.key.id)
+    }
+
+    /// What an earlier read has left of a message, or else the next one. `None` once the stream has ended or failed, which
+    /// [`Self::is_complete`] tells apart.
+    pub async fn recv(&mut self) -> Option<Vec<u8>> {
+        poll_fn(|context| self.poll_message(context)).await.ok()?.then(|| {
+            let read = std::mem::take(&mut self.read);
+            std::mem::take(&mut self.message).split_off(read)
+        })
+    }
+
+    /// Whether the other end says in time that it has the stream. A published client never does. Writing need not wait for this.
+    ///
+    /// # Errors
+    /// The stream was refused, or has failed.
+    pub async fn acknowledged(&mut self, within: Duration) -> io::Result<bool> {
+        let answer = poll_fn(|context| self.streams.with(|table| table.poll_acknowledged(self.key, context.waker())));
+        timeout(within, answer).await.map_or(Ok(false), |answer| answer.map(|()| true).map_err(io_error))
+    }
+
+    /// Whether the other end has finished writing, and all of it has arrived. Reading also ends without an error after the idle
+    /// timeout and with the client, as programs for the published SDK expect; this is false then.
+    pub fn is_complete(&self) -> bool {
+        self.streams.with(|table| table.is_complete(self.key))
+    }
+
+    /// Breaks the stream off: what has not arrived is not sent any more, and the other end gets an error in the place of an end.
+    pub fn reset(mut self) {
+        self.resets_when_dropped = true;
+    }
+
+    /// Whether there is something to read, if that is known. Empty messages are none.
+    fn poll_message(&mut self, context: &mut Context<'_>) -> Poll<io::Result<bool>> {
+        while self.read == self.message.len() {
+            match ready!(self.streams.with(|table| table.poll_read(self.key, context.waker()))).map_err(io_error)? {
+                Some(message) => (self.message, self.read) = (message, 0),
+                None => return Poll::Ready(Ok(false)),
             }
-            () = sleep(pause) => {}
         }
-        table.sweep(Instant::now());
+        Poll::Ready(Ok(true))
+    }
+}
+
+impl AsyncRead for MixnetStream {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        if ready!(self.poll_message(context))? {
+            let rest = &self.message[self.read..];
+            let len = rest.len().min(buffer.remaining());
+            buffer.put_slice(&rest[..len]);
+            self.read += len;
+        }
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl AsyncWrite for MixnetStream {
+    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
+        if data.is_empty() {
+            return Poll::Ready(Ok(0));
+        }
+        self.streams.with(|table| table.poll_write(self.key, data, context.waker())).map_err(io_error)
+    }
+
+    /// Messages are on their way as soon as they are written.
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    /// Ends writing. Reading goes on.
+    fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(self.streams.with(|table| table.shut_down(self.key)).map_err(io_error))
+    }
+}
+
+impl Drop for MixnetStream {
+    fn drop(&mut self) {
+        if self.resets_when_dropped || std::thread::panicking() {
+            self.streams.with(|table| table.reset(self.key));
+        }
+        self.streams.with(|table| table.close(self.key));
+    }
+}
+
+impl fmt::Debug for MixnetStream {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "MixnetStream({}, {:?})", self.id(), self.key.peer)
     }
 }
 
@@ -163,122 +196,62 @@ impl fmt::Debug for StreamId {
     }
 }
 
-impl MixnetListener {
-    /// The next stream that somebody has opened, also before this was called; `None` once the client has ended. Nothing is
-    /// lost if this is dropped before it returns.
-    pub async fn accept(&mut self) -> Option<MixnetStream> {
-        let Opened { id, sender, incoming } = self.opened.recv().await?;
-        Some(MixnetStream::new(id, Peer::Sender(sender), self.sender.clone(), incoming, self.table.clone()))
-    }
-}
-
-impl MixnetStream {
-    fn new(id: StreamId, peer: Peer, sender: MixnetClientSender, incoming: Inbox, table: Arc<Table>) -> Self {
-        let (message, room, accepted) = (Vec::new(), None, None);
-        Self { id, peer, sender, sequence: 0, incoming, message, read: 0, room, accepted, table }
+impl SharedStreams {
+    pub(super) fn new() -> Self {
+        Self {
+            table: Mutex::default(),
+            are_used: AtomicBool::new(false),
+            ordered: Notify::new(),
+            started: Instant::now(),
+        }
     }
 
-    /// The stream's number, which both ends know.
-    pub fn id(&self) -> StreamId {
-        self.id
-    }
-
-    /// What an earlier read has left of a message, or else the next one. `None` once the stream has ended: it was silent for
-    /// too long, or the client is gone.
-    pub async fn recv(&mut self) -> Option<Vec<u8>> {
-        poll_fn(|context| self.poll_message(context)).await.then(|| {
-            let read = std::mem::take(&mut self.read);
-            std::mem::take(&mut self.message).split_off(read)
+    /// From now on frames go to streams, and so do those in the inbox. Returns its other messages.
+    pub(super) fn begin(&self, inbox: &mut Inbox) -> Vec<Received> {
+        self.with(|table| {
+            self.are_used.store(true, Ordering::Relaxed);
+            inbox.waiting().filter(|received| !table.receive(received, self.started.elapsed())).collect()
         })
     }
 
-    /// Whether there is something to read, if that is known. Empty messages are none.
-    fn poll_message(&mut self, context: &mut Context<'_>) -> Poll<bool> {
-        while self.read == self.message.len() {
-            match ready!(self.incoming.poll_next(context)) {
-                Some(message) => (self.message, self.read) = (message.message, 0),
-                None => return Poll::Ready(false),
-            }
-        }
-        Poll::Ready(true)
-    }
-
-    fn end(&self) -> End {
-        match self.peer {
-            Peer::Recipient(..) => End::Opener(self.id),
-            Peer::Sender(_) => End::Acceptor(self.id),
+    pub(super) fn deliver(&self, received: Received, otherwise: &Deliveries) {
+        let mut table = self.table.lock();
+        if !(self.are_used.load(Ordering::Relaxed) && table.receive(&received, self.started.elapsed())) {
+            otherwise.push(received);
         }
     }
 
-    fn message(&self, kind: StreamFrameKind, data: &[u8]) -> InputMessage {
-        let data = StreamFrame { stream: self.id.0, kind, sequence: self.sequence, data }.to_bytes();
-        let lane = TransmissionLane::ConnectionId(self.id.0);
-        match self.peer {
-            Peer::Recipient(recipient, surbs) => InputMessage::new_anonymous(recipient, data, surbs, lane, None),
-            Peer::Sender(tag) => InputMessage::new_reply(tag, data, lane, None),
+    pub(super) fn open(self: &Arc<Self>, to: Recipient, surbs: u32) -> MixnetStream {
+        self.stream(self.with(|table| table.open(StreamId::random().0, to, surbs, self.started.elapsed())))
+    }
+
+    fn stream(self: &Arc<Self>, key: StreamKey) -> MixnetStream {
+        MixnetStream { key, message: Vec::new(), read: 0, resets_when_dropped: false, streams: self.clone() }
+    }
+
+    fn with<T>(&self, work: impl FnOnce(&mut Streams) -> T) -> T {
+        let mut table = self.table.lock();
+        let result = work(&mut table);
+        if table.has_orders() {
+            self.ordered.notify_one();
         }
+        result
     }
 }
 
-impl AsyncRead for MixnetStream {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        if ready!(self.poll_message(context)) {
-            let rest = &self.message[self.read..];
-            let len = rest.len().min(buffer.remaining());
-            buffer.put_slice(&rest[..len]);
-            self.read += len;
-        }
-        Poll::Ready(Ok(()))
-    }
-}
-
-impl AsyncWrite for MixnetStream {
-    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
-        let this = self.get_mut();
-        if data.is_empty() {
-            return Poll::Ready(Ok(0));
-        }
-        if let Some(accepted) = &mut this.accepted {
-            let result = ready!(Pin::new(accepted).poll(context));
-            this.accepted = None;
-            result.unwrap_or(Err(Error::MessageSendingFailure)).map_err(io::Error::other)?;
-        }
-        let room = this.room.get_or_insert_with(|| Box::pin(this.sender.room()));
-        let room = ready!(room.as_mut().poll(context));
-        this.room = None;
-        let room = room.map_err(|_| io::Error::other(Error::MessageSendingFailure))?;
-        let (queued, accepted) = oneshot::channel();
-        room.send(Request { message: this.message(StreamFrameKind::Data, data), queued });
-        this.accepted = Some(accepted);
-        this.sequence = this.sequence.wrapping_add(1);
-        this.table.touch(this.end(), Instant::now());
-        Poll::Ready(Ok(data.len()))
-    }
-
-    /// Messages are on their way as soon as they are written.
-    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    /// Forgets the stream at this end.
-    fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.table.forget(self.end());
-        Poll::Ready(Ok(()))
-    }
-}
-
-impl Drop for MixnetStream {
-    fn drop(&mut self) {
-        self.table.forget(self.end());
-    }
-}
-
-impl fmt::Debug for MixnetStream {
+/// Without what they hold.
+impl fmt::Debug for SharedStreams {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "MixnetStream({}, {:?})", self.id, self.peer)
+        formatter.write_str("Streams")
     }
+}
+
+fn io_error(error: StreamError) -> io::Error {
+    let kind = match error {
+        StreamError::Reset => io::ErrorKind::ConnectionReset,
+        StreamError::Lost | StreamError::Overrun => io::ErrorKind::ConnectionAborted,
+        StreamError::Closed | StreamError::ClientEnded => io::ErrorKind::BrokenPipe,
+        StreamError::Idle => io::ErrorKind::TimedOut,
+    };
+    io::Error::new(kind, error)
 }

@@ -19,53 +19,91 @@ pub struct RememberMe {
 /// What a session was for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[allow(missing_docs, reason = "the names say which kind of client")]
-pub enum SessionType { Vpn, Mixnet, Wasm, Native, Socks5, #[default] Unknown }
+pub enum SessionType {
+    Vpn,
+    Mixnet,
+    Wasm,
+    Native,
+    Socks5,
+    #[default]
+    Unknown,
+}
 
 impl ForgetMe {
     /// `client` is its registration, its messages and **the bandwidth that it has paid for**; `stats` is that it was there.
-    pub fn new(client: bool, stats: bool) -> Self { Self { client, stats } }
+    pub fn new(client: bool, stats: bool) -> Self {
+        Self { client, stats }
+    }
 
     /// Both.
-    pub fn new_all() -> Self { Self::new(true, true) }
+    pub fn new_all() -> Self {
+        Self::new(true, true)
+    }
 
     /// The client.
-    pub fn new_client() -> Self { Self::new(true, false) }
+    pub fn new_client() -> Self {
+        Self::new(true, false)
+    }
 
     /// That it was there.
-    pub fn new_stats() -> Self { Self::new(false, true) }
+    pub fn new_stats() -> Self {
+        Self::new(false, true)
+    }
 
     /// Nothing.
-    pub fn new_none() -> Self { Self::default() }
+    pub fn new_none() -> Self {
+        Self::default()
+    }
 
     /// Whether anything is to be forgotten.
-    pub fn any(&self) -> bool { self.client || self.stats }
+    pub fn any(&self) -> bool {
+        self.client || self.stats
+    }
 
     /// Whether the client is.
-    pub fn client(&self) -> bool { self.client }
+    pub fn client(&self) -> bool {
+        self.client
+    }
 
     /// Whether its visit is.
-    pub fn stats(&self) -> bool { self.stats }
+    pub fn stats(&self) -> bool {
+        self.stats
+    }
 }
 
 impl RememberMe {
     /// With `stats` the session is counted.
-    pub fn new(stats: bool, session_type: SessionType) -> Self { Self { stats, session_type } }
+    pub fn new(stats: bool, session_type: SessionType) -> Self {
+        Self { stats, session_type }
+    }
 
     /// As that of a VPN.
-    pub fn new_vpn() -> Self { Self::new(true, SessionType::Vpn) }
+    pub fn new_vpn() -> Self {
+        Self::new(true, SessionType::Vpn)
+    }
 
     /// As that of a program.
-    pub fn new_mixnet() -> Self { Self::new(true, SessionType::Mixnet) }
+    pub fn new_mixnet() -> Self {
+        Self::new(true, SessionType::Mixnet)
+    }
 
     /// As that of the websocket client.
-    pub fn new_native() -> Self { Self::new(true, SessionType::Native) }
+    pub fn new_native() -> Self {
+        Self::new(true, SessionType::Native)
+    }
 
     /// Not at all.
-    pub fn new_none() -> Self { Self::default() }
+    pub fn new_none() -> Self {
+        Self::default()
+    }
 
     /// As what it is counted.
-    pub fn session_type(&self) -> SessionType { self.session_type }
+    pub fn session_type(&self) -> SessionType {
+        self.session_type
+    }
 
     /// Whether it is.
-    pub fn stats(&self) -> bool { self.stats }
+    pub fn stats(&self) -> bool {
+        self.stats
+    }
 }

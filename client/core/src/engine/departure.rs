@@ -101,7 +101,10 @@ impl<F: PacketFormat> Engine<F> {
         let ack_route = topology.route(own.gateway, self.config.acknowledgements.average_ack_delay, rng)?;
         let route = topology.route(own.gateway, self.config.traffic.average_packet_delay, rng)?;
         let (traffic, ratio) = (&self.config.traffic, self.config.cover_traffic.cover_traffic_primary_size_ratio);
-        let size = traffic.secondary_packet_size.filter(|_| rng.r#gen::<f64>() >= ratio).unwrap_or(traffic.primary_packet_size);
+        let size = traffic
+            .secondary_packet_size
+            .filter(|_| rng.r#gen::<f64>() >= ratio)
+            .unwrap_or(traffic.primary_packet_size);
         let packet = self.format.packet(Content::Cover(size.into()), &ack_route, &route, own, rng)?;
         Ok(ForwardRequest { rotation: topology.rotation(), packet })
     }

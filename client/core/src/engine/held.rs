@@ -20,7 +20,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 /// Bytes of a reply block with its key, of what else its message says, and of a message in a regular packet.
 const BLOCK_BYTES: usize = 460;
 const HEADER_BYTES: usize = 24;
-const PACKET_BYTES: usize = 1603;
+const PACKET_BYTES: usize = 1604;
 /// Between looks for requests that nobody answers.
 const INSPECTION: Duration = Duration::from_secs(5);
 /// Of a sender's last reply blocks so many are left for requests that have to be repeated.
@@ -137,8 +137,8 @@ impl Held {
         let patience = self.settings.maximum_reply_surb_rerequest_waiting_period;
         while self.waiting >= MOST_WAITING {
             let waiting = self.senders.iter_mut().filter(|(_, sender)| !sender.waiting.is_empty());
-            let (worst, sender) =
-                waiting.max_by_key(|(_, sender)| (now.saturating_sub(sender.heard) > patience, sender.waiting.total()))?;
+            let (worst, sender) = waiting
+                .max_by_key(|(_, sender)| (now.saturating_sub(sender.heard) > patience, sender.waiting.total()))?;
             if *worst == tag && given_up.is_empty() {
                 return None;
             }
@@ -167,7 +167,13 @@ impl Held {
     }
 
     /// The same for a part that got lost. False if its recipient is forgotten.
-    pub(super) fn queue_first(&mut self, tag: SenderTag, lane: TransmissionLane, part: FragmentId, now: Duration) -> bool {
+    pub(super) fn queue_first(
+        &mut self,
+        tag: SenderTag,
+        lane: TransmissionLane,
+        part: FragmentId,
+        now: Duration,
+    ) -> bool {
         let Some(sender) = self.senders.get_mut(&tag) else { return false };
         sender.start_waiting(now);
         sender.waiting.push_first(lane, part);
@@ -187,7 +193,8 @@ impl Held {
         if sender.blocks.len() <= sender.reserve {
             return None;
         }
-        let part = std::iter::from_fn(|| sender.waiting.pop()).inspect(|_| self.waiting -= 1).find(|part| is_wanted(*part))?;
+        let part =
+            std::iter::from_fn(|| sender.waiting.pop()).inspect(|_| self.waiting -= 1).find(|part| is_wanted(*part))?;
         let block = sender.blocks.pop_back()?;
         self.blocks -= 1;
         (sender.answered, sender.streak, sender.served) = (true, sender.streak(now) + 1, now);
@@ -205,7 +212,8 @@ impl Held {
         let good = sender.blocks.iter().filter(|block| keys.will_stay_good(block)).count() + sender.requested;
         // A download is asked ahead for, the further the longer it has lasted, so that its sender's schedule never idles.
         let ahead = (sender.streak(now) / 4).min(self.share / 2);
-        let stock = settings.minimum_reply_surb_storage_threshold.saturating_add(settings.minimum_reply_surb_threshold_buffer);
+        let stock =
+            settings.minimum_reply_surb_storage_threshold.saturating_add(settings.minimum_reply_surb_threshold_buffer);
         let needed = sender.waiting.total().min(MOST_ASKED_FOR) + ahead;
         let enough = needed + stock.min(self.share - ahead);
         if good >= enough || sender.requested > 0 && sender.blocks.len() <= LEFT_FOR_REPETITIONS {
@@ -331,7 +339,8 @@ impl CurrentKeys {
 
 /// The most blocks up to `most` that leave no room for another in the last packet of their message.
 fn filling_packets(most: usize) -> usize {
-    let packets = |blocks: usize| blocks.saturating_mul(BLOCK_BYTES).saturating_add(HEADER_BYTES).div_ceil(PACKET_BYTES);
+    let packets =
+        |blocks: usize| blocks.saturating_mul(BLOCK_BYTES).saturating_add(HEADER_BYTES).div_ceil(PACKET_BYTES);
     (1..=most).rev().take(4).find(|blocks| packets(blocks.saturating_add(1)) > packets(*blocks)).unwrap_or(most)
 }
 

@@ -50,9 +50,24 @@ pub(super) struct Stream {
 impl Stream {
     pub(super) fn new(key: StreamKey, lane: TransmissionLane, now: Duration) -> Self {
         Self {
-            key, lane, reply_blocks: 0, has_signals: false, incoming: Ordered::default(), gap: None, read: 0, told: 0, written: 0,
-            read_there: 0, frames: 0, unsent: Some(0), is_shut_down: false, is_closed_there: false, over: None, touched: now,
-            reader: None, writer: None,
+            key,
+            lane,
+            reply_blocks: 0,
+            has_signals: false,
+            incoming: Ordered::default(),
+            gap: None,
+            read: 0,
+            told: 0,
+            written: 0,
+            read_there: 0,
+            frames: 0,
+            unsent: Some(0),
+            is_shut_down: false,
+            is_closed_there: false,
+            over: None,
+            touched: now,
+            reader: None,
+            writer: None,
         }
     }
 
@@ -77,7 +92,10 @@ impl Stream {
             Signal::End(frames) | Signal::Close(frames) => self.incoming.end_at(frames),
             Signal::Reset => self.over = Some(StreamError::Reset),
         }
-        if matches!(signal, Signal::Close(_) | Signal::Reset) && !std::mem::replace(&mut self.is_closed_there, true) && self.frames > 0 {
+        if matches!(signal, Signal::Close(_) | Signal::Reset)
+            && !std::mem::replace(&mut self.is_closed_there, true)
+            && self.frames > 0
+        {
             orders.push_back(Order::DropLane(self.lane));
         }
         self.wake();
@@ -91,7 +109,11 @@ impl Stream {
         }
     }
 
-    pub(super) fn poll_read(&mut self, waker: &Waker, orders: &mut Orders) -> Poll<Result<Option<Vec<u8>>, StreamError>> {
+    pub(super) fn poll_read(
+        &mut self,
+        waker: &Waker,
+        orders: &mut Orders,
+    ) -> Poll<Result<Option<Vec<u8>>, StreamError>> {
         if let Some(frame) = self.incoming.pop() {
             self.read += weight(&frame);
             if self.read - self.told >= WINDOW / 4 && !self.incoming.is_complete() {
@@ -104,12 +126,19 @@ impl Stream {
             _ if self.incoming.is_complete() => Ok(None),
             None => return wait(&mut self.reader, waker),
             // These are the only ends that streams of the published SDK have, and its programs take them for no error.
-            Some(StreamError::Idle | StreamError::ClientEnded) => self.incoming.gap().map_or(Ok(None), |_| Err(StreamError::Lost)),
+            Some(StreamError::Idle | StreamError::ClientEnded) => {
+                self.incoming.gap().map_or(Ok(None), |_| Err(StreamError::Lost))
+            }
             Some(error) => Err(error),
         })
     }
 
-    pub(super) fn poll_write(&mut self, data: &[u8], waker: &Waker, orders: &mut Orders) -> Poll<Result<usize, StreamError>> {
+    pub(super) fn poll_write(
+        &mut self,
+        data: &[u8],
+        waker: &Waker,
+        orders: &mut Orders,
+    ) -> Poll<Result<usize, StreamError>> {
         if let Some(error) = self.over.or((self.is_shut_down || self.is_closed_there).then_some(StreamError::Closed)) {
             return Poll::Ready(Err(error));
         }
@@ -171,10 +200,12 @@ impl Stream {
 
     /// An opener signals before it knows that it is understood: it may be gone by the time that it would hear.
     pub(super) fn signal(&self, signal: Signal, orders: &mut Orders) {
-        let is_heard = self.has_signals || matches!(self.key.peer, Peer::Listener(_)) && !matches!(signal, Signal::Read(_));
+        let is_heard =
+            self.has_signals || matches!(self.key.peer, Peer::Listener(_)) && !matches!(signal, Signal::Read(_));
         if is_heard && self.over.is_none() && !self.is_closed_there {
             // An end follows its data; what concerns the other direction must not wait behind it.
-            let lane = if matches!(signal, Signal::End(_) | Signal::Close(_)) { self.lane } else { TransmissionLane::General };
+            let lane =
+                if matches!(signal, Signal::End(_) | Signal::Close(_)) { self.lane } else { TransmissionLane::General };
             orders.push_back(Order::Signal(self.message(signal.to_bytes(self.key.id), 0, lane)));
         }
     }

@@ -1,0 +1,3 @@
+//! What programs written for the published SDK call of `nym-credentials-interface` (`docs/protocol/clients-and-exit.md` 2.8).
+
+pub use nym_ecash::TicketType;

@@ -1,0 +1,386 @@
+//! From settings to a connected client.
+
+use super::bandwidth::top_up;
+use super::builder::Settings;
+use super::directory::{Directory, Gateway, Listing, Listings};
+use super::driver::Driver;
+use super::engine::Engine;
+use super::gateway::{Access, Account, Connection};
+use super::registrations::Registrations;
+use super::storage::{Keeper, Store};
+use super::transport::Transport;
+use super::wallet::Wallet;
+use super::work::Work;
+use super::{
+    ClientKeys, ClientRequest, Ephemeral, EventSender, MixTrafficEvent, MixnetClient, MixnetClientEvent, NodeIdentity,
+};
+use crate::bandwidth::{BandwidthAcquireClient, BandwidthImporter, Credentials, TicketType};
+use crate::{Error, Result};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use nym_ecash::SecretKeyUser;
+use nym_network::{Network, NetworkError, NymNetworkDetails};
+use rand::SeedableRng;
+use rand::rngs::OsRng;
+use rand_chacha::ChaCha20Rng;
+use std::fmt;
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::OnceCell;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+use zeroize::Zeroizing;
+
+/// Between looks for a network that is not there yet.
+const RETRY: Duration = Duration::from_secs(2);
+const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+
+/// A client that is about to connect.
+pub struct DisconnectedMixnetClient<S = Ephemeral>(pub(super) Box<Plan>, PhantomData<fn() -> S>);
+
+/// The same whatever the storage. Its long futures are boxed, so that they are compiled here and not in every program.
+pub(super) struct Plan {
+    pub(super) settings: Settings,
+    pub(super) network: NymNetworkDetails,
+    gateway: Option<NodeIdentity>,
+    store: Arc<dyn Store>,
+    access: Access,
+    credentials: Credentials,
+    /// A store that keeps nothing would give others each time.
+    keys: OnceCell<ClientKeys>,
+    /// What `setup_gateway` has agreed on.
+    registered: Option<Account>,
+}
+
+/// What carries a client's packets.
+enum Carrier {
+    Websocket(Box<Account>, Connection, Option<Arc<Wallet>>),
+    Program(Transport),
+}
+
+impl<S> DisconnectedMixnetClient<S> {
+    pub(super) fn new(settings: Settings, store: Arc<dyn Store>, credentials: Credentials) -> Result<Self> {
+        Ok(Self(Box::new(Plan::new(settings, store, credentials)?), PhantomData))
+    }
+
+    /// Makes the client's keys, if there are none yet.
+    ///
+    /// # Errors
+    /// Files that cannot be read or written.
+    pub async fn setup_client_keys(&self) -> Result<()> {
+        self.0.keys().await.map(drop)
+    }
+
+    /// Chooses a gateway and registers with it, unless the storage has that. Connecting does it, too.
+    ///
+    /// # Errors
+    /// [`Error::ReregisteringGatewayNotSupported`] the second time, and as [`Self::connect_to_mixnet`].
+    pub async fn setup_gateway(&mut self) -> Result<()> {
+        self.0.register().await
+    }
+
+    /// What buys tickets for this client with the money of an account on the chain, which is named by its words.
+    ///
+    /// # Errors
+    /// [`Error::DisabledCredentialsMode`], [`Error::BadValidatorDetails`], [`Error::InvalidMnemonic`], unusable files.
+    pub async fn create_bandwidth_client(
+        &self,
+        mnemonic: String,
+        ticket_type: TicketType,
+    ) -> Result<BandwidthAcquireClient> {
+        self.0.buyer(Zeroizing::new(mnemonic), ticket_type).await
+    }
+
+    /// What takes ticketbooks that were bought elsewhere.
+    pub fn begin_bandwidth_import(&self) -> BandwidthImporter {
+        BandwidthImporter::new(self.0.credentials.clone())
+    }
+
+    /// Reads the network's nodes, registers with a gateway unless that was done before, and connects.
+    ///
+    /// # Errors
+    /// Every step has a deadline, and an error that names it.
+    pub async fn connect_to_mixnet(self) -> Result<MixnetClient> {
+        self.0.connect().await
+    }
+}
+
+impl<S> fmt::Debug for DisconnectedMixnetClient<S> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_tuple("DisconnectedMixnetClient").field(&self.0.settings).finish()
+    }
+}
+
+impl Plan {
+    fn new(mut settings: Settings, store: Arc<dyn Store>, credentials: Credentials) -> Result<Self> {
+        let gateway = settings.gateway.as_ref().map(|gateway| {
+            let unreadable =
+                |_| Error::new_unsupported(format!("{gateway:?} is no gateway: give its identity in base58"));
+            gateway.parse::<NodeIdentity>().map_err(unreadable)
+        });
+        let network = match settings.network.clone().map_or_else(network_of_environment, Ok) {
+            Err(Error::NoNetwork) if settings.provider.is_some() => NymNetworkDetails::new_empty(),
+            network => network?,
+        };
+        if settings.no_hostname && settings.choice.force_tls {
+            return Err(Error::new_unsupported("TLS needs the gateway's name: leave out `no_hostname` or `force_tls`"));
+        }
+        let config = &mut settings.config;
+        config.forget_me = settings.forget_me.unwrap_or(config.forget_me);
+        config.remember_me = settings.remember_me.unwrap_or(config.remember_me);
+        if config.stats_reporting.enabled && config.stats_reporting.provider_address.is_some() {
+            tracing::warn!("a collector of statistics is named: this client sends it nothing");
+        }
+        let access = Access {
+            store: Some(store.clone()),
+            force_tls: settings.choice.force_tls,
+            on_socket: settings.on_socket.clone(),
+            ..Access::new(config.gateway_connection.gateway_response_timeout)
+        };
+        Ok(Self {
+            settings,
+            network,
+            gateway: gateway.transpose()?,
+            store,
+            access,
+            credentials,
+            keys: OnceCell::new(),
+            registered: None,
+        })
+    }
+
+    async fn keys(&self) -> Result<&ClientKeys> {
+        let fresh = || {
+            self.settings
+                .derivation
+                .as_ref()
+                .map_or_else(|| ClientKeys::generate_new(&mut OsRng), |material| material.keys())
+        };
+        self.keys.get_or_try_init(|| self.store.keys(fresh())).await
+    }
+
+    fn buyer(
+        &self,
+        mnemonic: Zeroizing<String>,
+        ticket_type: TicketType,
+    ) -> BoxFuture<'_, Result<BandwidthAcquireClient>> {
+        Box::pin(async move {
+            if !self.settings.pays {
+                return Err(Error::DisabledCredentialsMode);
+            }
+            let seed = Zeroizing::new(self.keys().await?.identity_keypair().private_key().to_bytes());
+            let user = SecretKeyUser::from_seed(&seed[..]);
+            BandwidthAcquireClient::new(self.network.clone(), &mnemonic, user, ticket_type, &self.credentials).await
+        })
+    }
+
+    fn register(&mut self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            if self.registered.is_some() {
+                return Err(Error::ReregisteringGatewayNotSupported);
+            }
+            if self.settings.transceiver.is_some() {
+                return Ok(());
+            }
+            let (_keeper, known) = (self.store.keeper()?, self.store.registrations().await?);
+            let mut directory = self.directory()?;
+            let listing = self.read(&mut directory).await?;
+            let wanted = self.gateway.or(known.active).filter(|wanted| known.key(*wanted).is_some());
+            let account = match wanted.and_then(|wanted| listing.gateway(wanted)) {
+                // Going there would fetch the client's messages, which nobody reads yet.
+                Some(gateway) => {
+                    self.store.activate(gateway, &known).await?;
+                    self.account(gateway.clone(), &known).await?
+                }
+                None => self.find_gateway(&mut directory, listing).await?.1,
+            };
+            (self.gateway, self.registered) = (Some(account.gateway.identity), Some(account));
+            Ok(())
+        })
+    }
+
+    pub(super) fn connect(self: Box<Self>) -> BoxFuture<'static, Result<MixnetClient>> {
+        Box::pin(async move {
+            let token = self.settings.shutdown.clone_shutdown_token();
+            token.run_until_cancelled(self.connect_now().boxed()).await.unwrap_or(Err(Error::MessageSendingFailure))
+        })
+    }
+
+    async fn connect_now(&self) -> Result<MixnetClient> {
+        let keeper = self.store.keeper()?;
+        self.keys().await?;
+        let mut directory = self.directory()?;
+        let listing = self.read(&mut directory).await?;
+        if let Some(transceiver) = &self.settings.transceiver {
+            let taken = || Error::new_unsupported("another client has this builder's transport: make one for each");
+            let transceiver = transceiver.lock().take().ok_or_else(taken)?;
+            self.access.latest.lock().gateway_ws_fd = transceiver.ws_fd();
+            let (gateway, carrier) = (transceiver.gateway_identity(), Carrier::Program(Transport::new(transceiver)?));
+            return self.start(gateway, carrier, keeper, directory, listing).await;
+        }
+        let (listing, account, mut connection) = self.find_gateway(&mut directory, listing).await?;
+        let gateway = account.gateway.identity;
+        // Only now that the gateway is chosen: a ticket is made out to one, and a row of bad ones shall not get one each.
+        let wallet = self
+            .settings
+            .pays
+            .then(|| Arc::new(Wallet::new(self.credentials.clone(), gateway.to_bytes(), self.network.clone())));
+        if wallet.is_some() {
+            connection = top_up(&account, connection, wallet.as_ref(), true).await?;
+        }
+        self.start(gateway, Carrier::Websocket(Box::new(account), connection, wallet), keeper, directory, listing).await
+    }
+
+    fn directory(&self) -> Result<Directory> {
+        let (settings, agent) =
+            (self.settings.config.topology, self.settings.user_agent.as_ref().map(ToString::to_string));
+        match self.settings.provider.clone() {
+            Some(provider) => Ok(Directory::of_program(provider, settings)),
+            None => Directory::new(&self.network, settings, self.store.topology_file(), agent),
+        }
+    }
+
+    /// The network's nodes, which are waited for if the program wants that.
+    async fn read(&self, directory: &mut Directory) -> Result<Listing> {
+        let (settings, periods, started) = (&self.settings, &self.settings.config.topology, Instant::now());
+        let for_topology = settings.waits_for_topology.then_some(periods.max_startup_network_waiting_period);
+        let patience = for_topology.max(self.patience_for_gateway());
+        loop {
+            match directory.read().await {
+                Ok(listing) => return Ok(listing),
+                Err(error) => pause(error, started, patience).await?,
+            }
+        }
+    }
+
+    fn patience_for_gateway(&self) -> Option<Duration> {
+        self.settings.waits_for_gateway.then_some(self.settings.config.topology.max_startup_gateway_waiting_period)
+    }
+
+    /// A gateway that has taken the client, and the latest listing.
+    async fn find_gateway(
+        &self,
+        directory: &mut Directory,
+        mut listing: Listing,
+    ) -> Result<(Listing, Account, Connection)> {
+        let (known, started) = (self.store.registrations().await?, Instant::now());
+        loop {
+            match self.try_gateways(&listing, &known).await {
+                Ok((account, connection)) => {
+                    self.store.activate(&account.gateway, &known).await?;
+                    return Ok((listing, account, connection));
+                }
+                Err(error) => pause(error, started, self.patience_for_gateway()).await?,
+            }
+            listing = directory.read().await.unwrap_or(listing);
+        }
+    }
+
+    /// The first that takes the client. The error is that of the first choice.
+    async fn try_gateways(&self, listing: &Listing, known: &Registrations) -> Result<(Account, Connection)> {
+        let mut failure = None;
+        for gateway in known.candidates(listing, self.gateway, self.settings.choice)? {
+            let mut account = self.account(gateway, known).await?;
+            let entered = match account.connect().await {
+                Ok(connection) if !self.settings.pays => top_up(&account, connection, None, true).await,
+                connected => connected,
+            };
+            match entered {
+                Ok(connection) => return Ok((account, connection)),
+                Err(error) => {
+                    tracing::info!(gateway = %account.gateway.identity, %error, "a gateway does not take the client");
+                    failure.get_or_insert(error);
+                }
+            }
+        }
+        Err(failure.unwrap_or(Error::NoGatewayAvailable))
+    }
+
+    async fn account(&self, gateway: Gateway, known: &Registrations) -> Result<Account> {
+        let (identity, key) = (self.keys().await?.identity_keypair(), known.key(gateway.identity));
+        let registered = self.registered.clone().filter(|account| account.gateway == gateway);
+        Ok(registered.unwrap_or_else(|| Account::new(identity, gateway, key, self.access.clone())))
+    }
+
+    async fn start(
+        &self,
+        gateway: NodeIdentity,
+        carrier: Carrier,
+        mut keeper: Keeper,
+        directory: Directory,
+        listing: Listing,
+    ) -> Result<MixnetClient> {
+        let (keys, Settings { config, shutdown, events, stream_idle_timeout, .. }) =
+            (self.keys().await?, self.settings.clone());
+        let mut engine = Engine::new(
+            keys.clone(),
+            gateway,
+            listing.topology.clone(),
+            config,
+            ChaCha20Rng::from_entropy(),
+            Duration::ZERO,
+        )?;
+        keeper.restore(&mut engine).await?;
+        let (address, listings) = (engine.address(), Arc::new(Listings::new(listing)));
+        let (mut work, handles, to_say) =
+            Work::new(engine, listings.subscribe(), keeper, stream_idle_timeout.unwrap_or(STREAM_IDLE_TIMEOUT));
+        let forget_me = config.forget_me.any().then_some(ClientRequest::from(config.forget_me));
+        let last_word = forget_me.or(config.remember_me.stats().then_some(config.remember_me.into()));
+
+        let (ended, mut tasks) = (shutdown.child_shutdown_token(), JoinSet::new());
+        let (token, ending) = (ended.clone(), ended.clone().drop_guard());
+        tasks.spawn(shutdown.track(Box::pin(async move {
+            let carrying = match carrier {
+                Carrier::Websocket(account, connection, wallet) => {
+                    Driver { work: &mut work, account: *account, wallet, to_say, last_word }.run(connection).boxed()
+                }
+                Carrier::Program(transport) => transport.run(&mut work, to_say, last_word).boxed(),
+            };
+            if let Some(Err(error)) = token.run_until_cancelled(carrying).await {
+                tracing::error!(%error, "the client ends: it does not get to its gateway any more");
+                if let Some(EventSender(events)) = events {
+                    // The program need not listen.
+                    let _ = events.unbounded_send(MixnetClientEvent::Traffic(MixTrafficEvent::FailedSendingSphinx));
+                }
+            }
+            work.finish().await;
+            drop(ending);
+        })));
+        if !config.topology.disable_refreshing {
+            let (token, following) = (ended.clone(), directory.follow(listings.clone()).boxed());
+            tasks.spawn(shutdown.track(async move { token.run_until_cancelled(following).await.unwrap_or_default() }));
+        }
+        let (identity, connection) = (keys.identity_keypair(), self.access.latest.clone());
+        Ok(MixnetClient {
+            address,
+            identity,
+            config: Box::new(config),
+            handles,
+            has_listener: false,
+            listings,
+            shown: Box::default(),
+            connection,
+            ended,
+            tasks,
+        })
+    }
+}
+
+/// Waits for the next attempt, or fails if there is no time for one.
+async fn pause(error: Error, started: Instant, patience: Option<Duration>) -> Result<()> {
+    if patience.is_none_or(|patience| started.elapsed() >= patience) {
+        return Err(error);
+    }
+    tracing::info!(%error, "waiting for the network");
+    sleep(RETRY).await;
+    Ok(())
+}
+
+pub(crate) fn network_of_environment() -> Result<NymNetworkDetails> {
+    match Network::from_process_env() {
+        Ok(network) => Ok(network.details),
+        Err(NetworkError::NotChosen) => Err(Error::NoNetwork),
+        Err(error) => Err(error.into()),
+    }
+}

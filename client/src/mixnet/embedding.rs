@@ -1,0 +1,195 @@
+//! What passes between a client and a program that embeds it, besides messages.
+
+use super::{ClientKeys, ed25519, x25519};
+use crate::bandwidth::TicketType;
+use crate::config::{ForgetMe, RememberMe, SessionType};
+use crate::{Error, Result};
+use futures::channel::mpsc::{UnboundedReceiver, UnboundedSender};
+use hkdf::Hkdf;
+use nym_node_requests::{ClientMessage, EncryptedRequest, Sealed};
+use nym_packets::{AckKey, SessionKey};
+use rand::rngs::OsRng;
+use sha2::{Digest, Sha256, Sha512};
+use std::fmt;
+use std::str::FromStr;
+use tokio_tungstenite::tungstenite::Message as Frame;
+use zeroize::Zeroizing;
+
+/// The number of a socket on Unix.
+pub type RawFd = std::ffi::c_int;
+
+/// Where a client tells its events.
+#[derive(Clone, Debug)]
+pub struct EventSender(pub UnboundedSender<MixnetClientEvent>);
+
+/// Where they come out.
+pub type EventReceiver = UnboundedReceiver<MixnetClientEvent>;
+
+/// What a client tells of itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MixnetClientEvent {
+    /// Of its packets.
+    Traffic(MixTrafficEvent),
+}
+
+/// What a client tells of its packets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MixTrafficEvent {
+    /// They cannot be given to the gateway any more, and the client ends.
+    FailedSendingSphinx,
+}
+
+/// The socket to the gateway, which a VPN has to keep out of its tunnel.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct GatewayConnection {
+    /// On Unix.
+    pub gateway_ws_fd: Option<RawFd>,
+}
+
+/// What a gateway can be asked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the types of the same names say it")]
+pub enum ClientRequest {
+    ForgetMe { client: bool, stats: bool },
+    RememberMe { session_type: SessionType },
+}
+
+/// Takes requests for the gateway.
+pub type ClientRequestSender = tokio::sync::mpsc::Sender<ClientRequest>;
+
+/// Writes events into the log, at level `debug`. This client sends statistics to nobody.
+#[derive(Clone, Debug)]
+pub struct ClientStatsSender;
+
+/// What a program wants counted.
+#[derive(Debug)]
+pub enum ClientStatsEvents {
+    /// Of its connections.
+    Connection(ConnectionStatsEvent),
+}
+
+/// What a program wants counted of its connections.
+#[derive(Debug)]
+pub enum ConnectionStatsEvent {
+    /// It has paid.
+    TicketSpent {
+        /// With what.
+        typ: TicketType,
+        /// With how many.
+        amount: u32,
+    },
+    /// The country of a WireGuard exit.
+    WgCountry(String),
+    /// The country of an exit of the mixnet.
+    MixCountry(String),
+}
+
+/// What nym-apis are told of a program: `application/version/platform/commit`. It sets the program's users apart from others.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the four parts")]
+pub struct UserAgent {
+    pub application: String,
+    pub version: String,
+    pub platform: String,
+    pub git_commit: String,
+}
+
+/// A secret from which identities are derived (`docs/protocol/clients-and-exit.md` 2.2). The key for messages stays random, so
+/// the address is not the same twice; what a gateway keeps for the identity, its bandwidth, is.
+#[derive(Clone)]
+pub struct DerivationMaterial {
+    master_key: Zeroizing<[u8; 32]>,
+    index: u32,
+    salt: Vec<u8>,
+}
+
+impl ClientRequest {
+    pub(super) fn frame(self, key: &SessionKey) -> Frame {
+        let request = match self {
+            Self::ForgetMe { client, stats } => EncryptedRequest::ForgetMe { client, stats },
+            Self::RememberMe { session_type } => {
+                EncryptedRequest::RememberMe { session_type: format!("{session_type:?}") }
+            }
+        };
+        Frame::Text(ClientMessage::EncryptedRequest(Sealed::new(&request, key, &mut OsRng)).to_json().into())
+    }
+}
+
+impl From<ForgetMe> for ClientRequest {
+    fn from(what: ForgetMe) -> Self {
+        Self::ForgetMe { client: what.client(), stats: what.stats() }
+    }
+}
+
+impl From<RememberMe> for ClientRequest {
+    fn from(what: RememberMe) -> Self {
+        Self::RememberMe { session_type: what.session_type() }
+    }
+}
+
+impl ClientStatsSender {
+    /// Logs an event.
+    pub fn report(&self, event: ClientStatsEvents) {
+        tracing::debug!(?event, "the program counts");
+    }
+}
+
+impl From<ConnectionStatsEvent> for ClientStatsEvents {
+    fn from(event: ConnectionStatsEvent) -> Self {
+        Self::Connection(event)
+    }
+}
+
+impl FromStr for UserAgent {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self> {
+        let parts = <[String; 4]>::try_from(Vec::from_iter(text.split('/').map(str::to_owned)));
+        let [application, version, platform, git_commit] = parts
+            .map_err(|_| Error::new_unsupported(format!("{text:?} is not application/version/platform/commit")))?;
+        Ok(Self { application, version, platform, git_commit })
+    }
+}
+
+impl From<nym_bin_common::build_information::BinaryBuildInformation> for UserAgent {
+    fn from(build: nym_bin_common::build_information::BinaryBuildInformation) -> Self {
+        let [application, version, platform, git_commit] =
+            [build.binary_name, build.build_version, build.cargo_triple, build.commit_sha].map(str::to_owned);
+        Self { application, version, platform, git_commit }
+    }
+}
+
+impl fmt::Display for UserAgent {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}/{}/{}/{:.7}", self.application, self.version, self.platform, self.git_commit)
+    }
+}
+
+impl DerivationMaterial {
+    /// For the identity with this index. The secret must be random: nothing here makes guessing slow.
+    pub fn new(master_key: impl AsRef<[u8]>, index: u32, salt: &[u8]) -> Self {
+        Self { master_key: Zeroizing::new(Sha256::digest(master_key).into()), index, salt: salt.to_vec() }
+    }
+
+    /// Which identity it is for.
+    pub fn index(&self) -> u32 {
+        self.index
+    }
+
+    /// For the next one.
+    #[must_use]
+    pub fn next(&self) -> Self {
+        Self { index: self.index.wrapping_add(1), ..self.clone() }
+    }
+
+    pub(super) fn keys(&self) -> ClientKeys {
+        let (derivation, mut seed) =
+            (Hkdf::<Sha512>::new(Some(&self.salt), &*self.master_key), Zeroizing::new([0; 32]));
+        derivation.expand(&self.index.to_be_bytes(), &mut *seed).expect("less than one block");
+        ClientKeys::new(
+            ed25519::KeyPair::from_private(&seed),
+            x25519::KeyPair::new(&mut OsRng),
+            AckKey::generate(&mut OsRng),
+        )
+    }
+}

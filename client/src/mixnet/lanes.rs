@@ -1,0 +1,58 @@
+//! How much waits in a client's lanes, so that whoever fills one can slow down.
+
+use super::TransmissionLane;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use tokio::sync::watch;
+
+/// Packets that have not left yet, those that wait for reply blocks among them. A message is counted by the time that sending it
+/// returns. Clones see the same.
+#[derive(Clone, Debug, Default)]
+pub struct LaneQueueLengths(Arc<Mutex<HashMap<TransmissionLane, watch::Sender<usize>>>>);
+
+/// What an application says of one of its connections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ConnectionCommand {
+    /// It is over: what waits in its lane is not sent.
+    Close(u64),
+}
+
+/// Takes [`ConnectionCommand`]s.
+pub type ConnectionCommandSender = futures::channel::mpsc::UnboundedSender<ConnectionCommand>;
+
+impl LaneQueueLengths {
+    /// Of one lane; `None` if nothing waits there.
+    pub fn get(&self, lane: &TransmissionLane) -> Option<usize> {
+        self.0.lock().get(lane).map(|length| *length.borrow())
+    }
+
+    /// Of all lanes.
+    pub fn total(&self) -> usize {
+        self.0.lock().values().map(|length| *length.borrow()).sum()
+    }
+
+    /// Returns when fewer than so many packets wait in a lane, or none, or the client has ended. It may be dropped at any time.
+    pub async fn wait_below(&self, lane: TransmissionLane, packets: usize) {
+        let length = self.0.lock().get(&lane).map(watch::Sender::subscribe);
+        if let Some(mut length) = length {
+            // An empty lane is removed, which ends the wait as well.
+            let _ = length.wait_for(|length| *length < packets).await;
+        }
+    }
+
+    pub(super) fn update(&self, changes: &BTreeMap<TransmissionLane, usize>) {
+        let mut lanes = self.0.lock();
+        for (lane, length) in changes {
+            if *length == 0 {
+                lanes.remove(lane);
+            } else {
+                lanes.entry(*lane).or_default().send_replace(*length);
+            }
+        }
+    }
+
+    pub(super) fn clear(&self) {
+        self.0.lock().clear();
+    }
+}

@@ -1,0 +1,209 @@
+//! The storage in a folder.
+
+use super::{GatewaysDetails, MixnetClientStorage, OnDiskKeys, ReplyStorage};
+use crate::bandwidth::Credentials;
+use crate::mixnet::NodeIdentity;
+use crate::{DebugConfig, Error, Result};
+use nym_keyfiles::{failed, owner_only};
+use std::fs::{self, File, TryLockError};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// Files of a [`StoragePaths`]. One client at a time has them; the system gives them free when its process ends, however
+/// it does.
+#[derive(Clone, Debug)]
+pub struct OnDiskPersistent {
+    keys: OnDiskKeys,
+    replies: ReplyStorage,
+    credentials: Credentials,
+    gateways: GatewaysDetails,
+    /// Locked as long as a clone of this is there.
+    lock: Arc<File>,
+    /// Clones share the lock, so it does not keep them apart.
+    one_client: Arc<Semaphore>,
+}
+
+/// The files, in the hands of the one client that runs with them.
+pub(in crate::mixnet) struct Claim {
+    _lock: Arc<File>,
+    _permit: OwnedSemaphorePermit,
+}
+
+/// The files of a client.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoragePaths {
+    /// The private identity key.
+    pub private_identity: PathBuf,
+    /// The public identity key.
+    pub public_identity: PathBuf,
+    /// The private key that messages are encrypted for.
+    pub private_encryption: PathBuf,
+    /// The public key that messages are encrypted for.
+    pub public_encryption: PathBuf,
+    /// The key that acks are known by.
+    pub ack_key: PathBuf,
+    /// The ticketbooks, in the form of `nym-cli ecash`.
+    pub credential_database_path: PathBuf,
+    /// Reply blocks and the keys of answers, from the end of one run to the start of the next.
+    pub reply_surb_database_path: PathBuf,
+    /// The gateways and the keys that were agreed on with them. A file of the same name with `.lock` behind it stands beside it.
+    pub gateway_registrations: PathBuf,
+}
+
+impl StoragePaths {
+    /// The usual files in a folder, which need not be there yet.
+    ///
+    /// # Errors
+    /// [`Error::ExpectedDirectory`].
+    pub fn new_from_dir(folder: impl AsRef<Path>) -> Result<Self> {
+        let folder = folder.as_ref();
+        if folder.is_file() {
+            return Err(Error::ExpectedDirectory(folder.to_owned()));
+        }
+        Ok(Self {
+            private_identity: folder.join("private_identity.pem"),
+            public_identity: folder.join("public_identity.pem"),
+            private_encryption: folder.join("private_encryption.pem"),
+            public_encryption: folder.join("public_encryption.pem"),
+            ack_key: folder.join("ack_key.pem"),
+            credential_database_path: folder.join("credentials_database.db"),
+            reply_surb_database_path: folder.join("replies.bin"),
+            gateway_registrations: folder.join("gateway_registration.json"),
+        })
+    }
+
+    /// Opens the files for a client.
+    ///
+    /// # Errors
+    /// [`Error::StorageInUse`], folders that cannot be made.
+    pub async fn initialise_default_persistent_storage(&self) -> Result<OnDiskPersistent> {
+        let path = in_its_folder(&extended(&self.gateway_registrations, ".lock"))?;
+        let lock = owner_only().create(true).truncate(false).write(true).open(&path).map_err(failed("open", &path))?;
+        match lock.try_lock() {
+            Ok(()) => Ok(OnDiskPersistent {
+                keys: self.on_disk_key_storage_spec(),
+                replies: self.default_persistent_fs_reply_backend().await?,
+                credentials: self.persistent_credential_storage().await?,
+                gateways: self.on_disk_gateway_details_storage().await?,
+                lock: Arc::new(lock),
+                one_client: Arc::new(Semaphore::new(1)),
+            }),
+            Err(TryLockError::WouldBlock) => Err(Error::StorageInUse(path.with_extension(""))),
+            Err(TryLockError::Error(error)) => Err(failed("lock", &path)(error).into()),
+        }
+    }
+
+    /// The same: no setting concerns the files.
+    ///
+    /// # Errors
+    /// As [`Self::initialise_default_persistent_storage`].
+    pub async fn initialise_persistent_storage(&self, _: &DebugConfig) -> Result<OnDiskPersistent> {
+        self.initialise_default_persistent_storage().await
+    }
+}
+
+/// The parts one by one, for a storage of one's own. No lock keeps two clients from using them, and they fail only if their
+/// folder cannot be made.
+impl StoragePaths {
+    /// The keys.
+    pub fn on_disk_key_storage_spec(&self) -> OnDiskKeys {
+        OnDiskKeys(self.clone())
+    }
+
+    /// The ticketbooks.
+    pub async fn persistent_credential_storage(&self) -> Result<Credentials> {
+        Ok(Credentials::new(Some(in_its_folder(&self.credential_database_path)?)))
+    }
+
+    /// The reply blocks.
+    pub async fn default_persistent_fs_reply_backend(&self) -> Result<ReplyStorage> {
+        in_its_folder(&self.reply_surb_database_path).map(ReplyStorage)
+    }
+
+    /// The registrations.
+    pub async fn on_disk_gateway_details_storage(&self) -> Result<GatewaysDetails> {
+        in_its_folder(&self.gateway_registrations).map(GatewaysDetails::in_file)
+    }
+
+    /// The database of ticketbooks with the files that may stand beside it.
+    pub fn credential_database_paths(&self) -> Vec<PathBuf> {
+        ["", "-shm", "-wal"].map(|ending| extended(&self.credential_database_path, ending)).into()
+    }
+
+    /// The file of reply blocks.
+    pub fn reply_surb_database_paths(&self) -> Vec<PathBuf> {
+        vec![self.reply_surb_database_path.clone()]
+    }
+
+    /// The file of registrations with its lock.
+    pub fn gateway_registrations_paths(&self) -> Vec<PathBuf> {
+        ["", ".lock"].map(|ending| extended(&self.gateway_registrations, ending)).into()
+    }
+}
+
+impl OnDiskPersistent {
+    /// The gateways that the client is registered with, the latest first.
+    /// [`request_gateway`](crate::mixnet::MixnetClientBuilder::request_gateway) chooses among them, or adds one.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn registered_gateways(&self) -> Result<Vec<NodeIdentity>> {
+        self.gateways.identities()
+    }
+
+    /// Keeps other clients away from the clones of this storage for as long as the result lives.
+    pub(in crate::mixnet) fn claim(&self) -> Result<Claim> {
+        let in_use = |_| Error::StorageInUse(self.keys.0.gateway_registrations.clone());
+        Ok(Claim { _lock: self.lock.clone(), _permit: self.one_client.clone().try_acquire_owned().map_err(in_use)? })
+    }
+
+    /// Where what is known of the network is kept.
+    pub(in crate::mixnet) fn topology_file(&self) -> PathBuf {
+        self.keys.0.gateway_registrations.with_file_name("topology.json")
+    }
+}
+
+impl MixnetClientStorage for OnDiskPersistent {
+    type KeyStore = OnDiskKeys;
+    type ReplyStore = ReplyStorage;
+    type CredentialStore = Credentials;
+    type GatewaysDetailsStore = GatewaysDetails;
+
+    fn into_runtime_stores(self) -> (ReplyStorage, Credentials, GatewaysDetails) {
+        (self.replies, self.credentials, self.gateways)
+    }
+
+    fn key_store(&self) -> &OnDiskKeys {
+        &self.keys
+    }
+
+    fn reply_store(&self) -> &ReplyStorage {
+        &self.replies
+    }
+
+    fn credential_store(&self) -> &Credentials {
+        &self.credentials
+    }
+
+    fn gateway_details_store(&self) -> &GatewaysDetails {
+        &self.gateways
+    }
+
+    fn files(&self) -> Option<&Self> {
+        Some(self)
+    }
+}
+
+fn in_its_folder(file: &Path) -> Result<PathBuf> {
+    if let Some(folder) = file.parent() {
+        fs::create_dir_all(folder).map_err(failed("create", folder))?;
+    }
+    Ok(file.to_owned())
+}
+
+fn extended(file: &Path, ending: &str) -> PathBuf {
+    let mut name = file.as_os_str().to_owned();
+    name.push(ending);
+    name.into()
+}

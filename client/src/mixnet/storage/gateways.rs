@@ -1,0 +1,234 @@
+//! Where a client's registrations with gateways are kept.
+
+use crate::mixnet::NodeIdentity;
+use crate::{Error, Result};
+use async_trait::async_trait;
+use nym_client_core::gateways::{
+    ActiveGateway, BadGateway, GatewayDetails, GatewayListeners, GatewayPublishedData, GatewayRegistration,
+};
+use nym_keyfiles::{read, write_private};
+use nym_packets::SessionKey;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::Arc;
+use time::OffsetDateTime;
+use zeroize::{Zeroize, Zeroizing};
+
+/// Registrations that are kept; the oldest goes first.
+const MOST_KEPT: usize = 64;
+
+/// Keeps registrations. Gateways are named by their identities in base58.
+#[async_trait]
+pub trait GatewaysDetailsStore {
+    /// Why it does not.
+    type StorageError: std::error::Error + From<BadGateway> + Send + Sync + 'static;
+
+    /// The one in the client's address.
+    async fn active_gateway(&self) -> Result<ActiveGateway, Self::StorageError>;
+
+    /// Makes a stored one that.
+    async fn set_active_gateway(&self, gateway_id: &str) -> Result<(), Self::StorageError>;
+
+    /// All of them.
+    async fn all_gateways(&self) -> Result<Vec<GatewayRegistration>, Self::StorageError>;
+
+    /// Their identities.
+    async fn all_gateways_identities(&self) -> Result<Vec<NodeIdentity>, Self::StorageError> {
+        Ok(self.all_gateways().await?.iter().map(GatewayRegistration::gateway_id).collect())
+    }
+
+    /// Whether there is one with this gateway.
+    async fn has_gateway_details(&self, gateway_id: &str) -> Result<bool, Self::StorageError>;
+
+    /// The one with this gateway.
+    async fn load_gateway_details(&self, gateway_id: &str) -> Result<GatewayRegistration, Self::StorageError>;
+
+    /// Keeps one, in the place of an earlier one with the same gateway.
+    async fn store_gateway_details(&self, details: &GatewayRegistration) -> Result<(), Self::StorageError>;
+
+    /// Notes where a gateway is now.
+    async fn update_gateway_published_data(
+        &self,
+        gateway_id: &NodeIdentity,
+        published: &GatewayPublishedData,
+    ) -> Result<(), Self::StorageError>;
+
+    /// Forgets one.
+    async fn remove_gateway_details(&self, gateway_id: &str) -> Result<(), Self::StorageError>;
+}
+
+/// Registrations in a file or, by default, in memory. Clones share them.
+#[derive(Clone, Default)]
+pub struct GatewaysDetails {
+    file: Option<PathBuf>,
+    content: Arc<Mutex<Content>>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Content {
+    active: Option<NodeIdentity>,
+    /// The latest first.
+    gateways: Vec<Entry>,
+}
+
+/// Times are Unix seconds.
+#[derive(Serialize, Deserialize)]
+struct Entry {
+    gateway: NodeIdentity,
+    session_key: Option<[u8; 32]>,
+    registered: Option<i64>,
+    /// With when they expire.
+    listeners: Option<(GatewayListeners, i64)>,
+    custom: Option<Vec<u8>>,
+}
+
+#[async_trait]
+impl GatewaysDetailsStore for GatewaysDetails {
+    type StorageError = Error;
+
+    async fn active_gateway(&self) -> Result<ActiveGateway> {
+        self.look(|content| {
+            let active = content.gateways.iter().find(|entry| Some(entry.gateway) == content.active);
+            Ok(ActiveGateway { registration: active.map(Entry::registration) })
+        })
+    }
+
+    async fn set_active_gateway(&self, gateway_id: &str) -> Result<()> {
+        self.change(|content| {
+            content.active = Some(content.entry(identity(gateway_id)?)?.gateway);
+            Ok(())
+        })
+    }
+
+    async fn all_gateways(&self) -> Result<Vec<GatewayRegistration>> {
+        self.look(|content| Ok(content.gateways.iter().map(Entry::registration).collect()))
+    }
+
+    async fn has_gateway_details(&self, gateway_id: &str) -> Result<bool> {
+        Ok(self.identities()?.contains(&identity(gateway_id)?))
+    }
+
+    async fn load_gateway_details(&self, gateway_id: &str) -> Result<GatewayRegistration> {
+        self.look(|content| Ok(content.entry(identity(gateway_id)?)?.registration()))
+    }
+
+    async fn store_gateway_details(&self, details: &GatewayRegistration) -> Result<()> {
+        self.change(|Content { gateways, .. }| {
+            gateways.retain(|entry| entry.gateway != details.gateway_id());
+            gateways.insert(0, Entry::of(details));
+            gateways.truncate(MOST_KEPT);
+            Ok(())
+        })
+    }
+
+    async fn update_gateway_published_data(
+        &self,
+        gateway_id: &NodeIdentity,
+        published: &GatewayPublishedData,
+    ) -> Result<()> {
+        self.change(|content| content.entry(*gateway_id).map(|entry| entry.listeners = Some(listeners(published))))
+    }
+
+    async fn remove_gateway_details(&self, gateway_id: &str) -> Result<()> {
+        let gateway = identity(gateway_id)?;
+        self.change(|content| {
+            content.gateways.retain(|entry| entry.gateway != gateway);
+            content.active.take_if(|active| *active == gateway);
+            Ok(())
+        })
+    }
+}
+
+impl GatewaysDetails {
+    pub(super) fn in_file(file: PathBuf) -> Self {
+        Self { file: Some(file), content: Arc::default() }
+    }
+
+    pub(super) fn identities(&self) -> Result<Vec<NodeIdentity>> {
+        self.look(|content| Ok(content.gateways.iter().map(|entry| entry.gateway).collect()))
+    }
+
+    fn look<T>(&self, look: impl FnOnce(&mut Content) -> Result<T>) -> Result<T> {
+        let mut content = self.content.lock();
+        if let Some(path) = &self.file {
+            let stored = read(path)?.map(|json| Content::read(&json)).transpose();
+            *content = stored
+                .map_err(|error| Error::Registration { path: path.clone(), reason: error.to_string() })?
+                .unwrap_or_default();
+        }
+        look(&mut content)
+    }
+
+    fn change(&self, change: impl FnOnce(&mut Content) -> Result<()>) -> Result<()> {
+        self.look(|content| {
+            change(content)?;
+            let Some(file) = &self.file else { return Ok(()) };
+            Ok(write_private(file, &Zeroizing::new(serde_json::to_vec(content).expect("keys are JSON")))?)
+        })
+    }
+}
+
+impl fmt::Debug for GatewaysDetails {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("GatewaysDetails").field("file", &self.file).finish_non_exhaustive()
+    }
+}
+
+impl Content {
+    /// Also the single registration that earlier releases have stored: the client keeps its address.
+    fn read(json: &[u8]) -> serde_json::Result<Self> {
+        let single = |only: Entry| Self { active: Some(only.gateway), gateways: vec![only] };
+        serde_json::from_slice(json).map(single).or_else(|_| serde_json::from_slice(json))
+    }
+
+    fn entry(&mut self, gateway: NodeIdentity) -> Result<&mut Entry> {
+        let entry = self.gateways.iter_mut().find(|entry| entry.gateway == gateway);
+        Ok(entry.ok_or_else(|| BadGateway::MissingSharedKey { gateway_id: gateway.to_string() })?)
+    }
+}
+
+impl Entry {
+    fn of(GatewayRegistration { details, registration_timestamp }: &GatewayRegistration) -> Self {
+        let (listeners, custom) = match details {
+            GatewayDetails::Remote(remote) => (Some(listeners(&remote.published_data)), None),
+            GatewayDetails::Custom(custom) => (None, custom.data.clone()),
+        };
+        let (session_key, registered) =
+            (details.shared_key().map(|key| *key.as_bytes()), Some(registration_timestamp.unix_timestamp()));
+        Self { gateway: details.gateway_id(), session_key, registered, listeners, custom }
+    }
+
+    fn registration(&self) -> GatewayRegistration {
+        let time = |seconds| OffsetDateTime::from_unix_timestamp(seconds).unwrap_or(OffsetDateTime::UNIX_EPOCH);
+        // Earlier releases have not stored where the gateway is; the next start does.
+        let nowhere =
+            || (GatewayListeners { primary: "ws://unknown.invalid".parse().expect("a URL"), fallback: None }, 0);
+        let details = match self.session_key {
+            None => GatewayDetails::new_custom(self.gateway, self.custom.clone()),
+            Some(key) => {
+                let (listeners, expiry) = self.listeners.clone().unwrap_or_else(nowhere);
+                let published = GatewayPublishedData { listeners, expiration_timestamp: time(expiry) };
+                GatewayDetails::new_remote(self.gateway, Arc::new(SessionKey::from_bytes(key)), published)
+            }
+        };
+        GatewayRegistration { details, registration_timestamp: time(self.registered.unwrap_or(0)) }
+    }
+}
+
+impl Drop for Entry {
+    fn drop(&mut self) {
+        self.session_key.zeroize();
+    }
+}
+
+fn listeners(published: &GatewayPublishedData) -> (GatewayListeners, i64) {
+    (published.listeners.clone(), published.expiration_timestamp.unix_timestamp())
+}
+
+fn identity(gateway_id: &str) -> Result<NodeIdentity, BadGateway> {
+    gateway_id
+        .parse()
+        .map_err(|source| BadGateway::MalformedGatewayIdentity { gateway_id: gateway_id.to_owned(), source })
+}

@@ -1,0 +1,162 @@
+//! Where a client's keys are kept.
+
+use super::StoragePaths;
+use crate::mixnet::{ClientKeys, ed25519, x25519};
+use crate::{Error, Result};
+use async_trait::async_trait;
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use nym_keyfiles::{ED25519, KeyFileError, X25519, failed, read, write_private, write_public};
+use nym_packets::{AckKey, SecretKey};
+use parking_lot::Mutex;
+use rand::rngs::OsRng;
+use rand::{CryptoRng, RngCore};
+use std::path::Path;
+use std::sync::Arc;
+use zeroize::Zeroizing;
+
+const ACK_TAG: &str = "AES-128-CTR ACKNOWLEDGEMENTS KEY";
+
+/// Keeps a client's keys.
+#[async_trait]
+pub trait KeyStore {
+    /// Why it does not.
+    type StorageError: std::error::Error + Send + Sync + 'static;
+
+    /// The keys. **After any error new ones are made and stored**: a store that may fail for a while must refuse to overwrite.
+    async fn load_keys(&self) -> Result<ClientKeys, Self::StorageError>;
+
+    /// Keeps new keys.
+    async fn store_keys(&self, keys: &ClientKeys) -> Result<(), Self::StorageError>;
+}
+
+/// Keys in memory, which clones share. By default there are none yet.
+#[derive(Clone, Debug, Default)]
+pub struct InMemEphemeralKeys(Arc<Mutex<Option<ClientKeys>>>);
+
+/// Keys in PEM files, which are never overwritten.
+#[derive(Clone, Debug)]
+pub struct OnDiskKeys(pub(super) StoragePaths);
+
+impl InMemEphemeralKeys {
+    /// With new keys.
+    pub fn new(rng: &mut (impl RngCore + CryptoRng)) -> Self {
+        Self(Arc::new(Mutex::new(Some(ClientKeys::generate_new(rng)))))
+    }
+}
+
+#[async_trait]
+impl KeyStore for InMemEphemeralKeys {
+    type StorageError = Error;
+
+    async fn load_keys(&self) -> Result<ClientKeys> {
+        self.0
+            .lock()
+            .clone()
+            .ok_or_else(|| Error::KeyStorageError { source: "there are no keys yet: call `setup_client_keys`".into() })
+    }
+
+    async fn store_keys(&self, keys: &ClientKeys) -> Result<()> {
+        *self.0.lock() = Some(keys.clone());
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl KeyStore for OnDiskKeys {
+    type StorageError = Error;
+
+    async fn load_keys(&self) -> Result<ClientKeys> {
+        ED25519.read_private(&self.0.private_identity)?;
+        self.complete(&ClientKeys::generate_new(&mut OsRng))
+    }
+
+    async fn store_keys(&self, keys: &ClientKeys) -> Result<()> {
+        if let Some(folder) = self.0.private_identity.parent() {
+            std::fs::create_dir_all(folder).map_err(failed("create", folder))?;
+        }
+        let kept = self.complete(keys)?;
+        if kept.identity_keypair().public_key() != keys.identity_keypair().public_key() {
+            return Err(Error::DontOverwrite(self.0.private_identity.clone()));
+        }
+        if kept.encryption_keypair().public_key() != keys.encryption_keypair().public_key() {
+            return Err(Error::DontOverwrite(self.0.private_encryption.clone()));
+        }
+        Ok(())
+    }
+}
+
+impl OnDiskKeys {
+    /// The keys that are there, with those of `fresh` for files that are missing.
+    fn complete(&self, fresh: &ClientKeys) -> Result<ClientKeys> {
+        let paths = &self.0;
+        // Each file is written whole or not at all: half a key, left by a full disk, would block the folder for good.
+        let path = &paths.private_identity;
+        if !path.exists() {
+            let key = Zeroizing::new(fresh.identity_keypair().private_key().to_bytes());
+            write_private(path, ED25519.private_pem(&key).as_bytes())?;
+        }
+        let identity = ed25519::KeyPair::from_private(&*ED25519.read_private(path)?);
+        keep_public(&paths.public_identity, ED25519.public_pem(&identity.public_key().to_bytes()).as_bytes())?;
+
+        let path = &paths.private_encryption;
+        if !path.exists() {
+            let key = Zeroizing::new(fresh.encryption_keypair().private_key().to_bytes());
+            write_private(path, X25519.private_pem(&key).as_bytes())?;
+        }
+        let encryption = x25519::KeyPair::from_private(SecretKey::from_bytes(*X25519.read_private(path)?));
+        keep_public(&paths.public_encryption, X25519.public_pem(&encryption.public_key().to_bytes()).as_bytes())?;
+
+        Ok(ClientKeys::new(identity, encryption, load_or_create_ack_key(&paths.ack_key, &fresh.ack_key())?))
+    }
+}
+
+/// Leaves a file alone that is as it should be: a client that has its files starts on a full disk, too.
+fn keep_public(path: &Path, content: &[u8]) -> Result<()> {
+    if read(path)?.is_none_or(|known| *known != content) {
+        write_public(path, content)?;
+    }
+    Ok(())
+}
+
+fn load_or_create_ack_key(path: &Path, fresh: &AckKey) -> Result<AckKey> {
+    let Some(text) = read(path)? else {
+        write_private(path, ack_key_text(fresh).as_bytes())?;
+        return Ok(fresh.clone());
+    };
+    let kind = "ack".to_owned();
+    let content = |reason| KeyFileError::Content { path: path.to_owned(), kind, reason };
+    Ok(ack_key_of_text(&text).ok_or_else(|| content("it is no PEM file of 16 bytes with the usual tag".to_owned()))?)
+}
+
+/// The published tag has hyphens, which the PEM library does not write or read.
+fn ack_key_text(key: &AckKey) -> Zeroizing<String> {
+    let body = Zeroizing::new(BASE64_STANDARD.encode(key.as_bytes()));
+    Zeroizing::new(format!("-----BEGIN {ACK_TAG}-----\n{}\n-----END {ACK_TAG}-----\n", *body))
+}
+
+fn ack_key_of_text(text: &[u8]) -> Option<AckKey> {
+    let mut lines = std::str::from_utf8(text).ok()?.lines().map(str::trim_end);
+    let is_begun = lines.next()?.strip_prefix("-----BEGIN ")?.strip_suffix("-----")? == ACK_TAG;
+    let key = Zeroizing::new(BASE64_STANDARD.decode(lines.next()?).ok()?);
+    let is_ended = lines.next()?.strip_prefix("-----END ")?.strip_suffix("-----")? == ACK_TAG;
+    let key = <[u8; 16]>::try_from(key.as_slice()).ok()?;
+    (is_begun && is_ended).then(|| AckKey::from_bytes(key))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
+
+    use super::*;
+
+    #[test]
+    fn ack_keys_have_the_published_form() {
+        let text = ack_key_text(&AckKey::from_bytes([0; 16]));
+        let begin = "-----BEGIN AES-128-CTR ACKNOWLEDGEMENTS KEY-----\n";
+        assert_eq!(*text, format!("{begin}AAAAAAAAAAAAAAAAAAAAAA==\n{}", begin.replace("BEGIN", "END")));
+        assert_eq!(ack_key_of_text(text.replace('\n', "\r\n").as_bytes()).unwrap().as_bytes(), &[0; 16]);
+        for broken in ["", "hello", &text[1..], &text.replace("AA==", "=="), &text.replace("ACKN", "KN")] {
+            assert!(ack_key_of_text(broken.as_bytes()).is_none(), "{broken}");
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Ways to a gateway that a program brings along, in the place of the client's websocket.
+
+mod ready_made;
+
+pub use ready_made::{LocalGateway, LocalGatewayError, MockGateway, MockGatewayError, RemoteGateway};
+
+use super::work::Work;
+use super::{ClientRequest, MixPacket, NodeIdentity, RawFd};
+use crate::{Error, Result};
+use async_trait::async_trait;
+use std::time::Duration;
+use tokio::sync::mpsc::{self, error::TrySendError};
+use tokio::task::coop::consume_budget;
+use tokio::time::{Instant, sleep_until, timeout};
+
+/// Deliveries that wait for the client, about 26 MB.
+const DELIVERIES: usize = 1 << 14;
+/// For a transport to take something.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// What the methods for requests and deliveries fail with.
+pub type GatewayClientError = Error;
+
+/// Any error of a transport.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub struct ErasedGatewayError(#[from] Box<dyn std::error::Error + Send + Sync>);
+
+/// Both directions. Registration, payment and coming back after a failure are its own business: at its first error the client
+/// ends.
+#[async_trait]
+pub trait GatewayTransceiver: GatewaySender + GatewayReceiver {
+    /// The gateway in the client's address.
+    fn gateway_identity(&self) -> NodeIdentity;
+
+    /// Its socket, if it has one.
+    fn ws_fd(&self) -> Option<RawFd>;
+
+    /// Hands the gateway a request.
+    async fn send_client_request(&mut self, message: ClientRequest) -> Result<(), GatewayClientError>;
+}
+
+/// Towards the mixnet.
+#[async_trait]
+pub trait GatewaySender {
+    /// Has a packet forwarded.
+    async fn send_mix_packet(&mut self, packet: MixPacket) -> Result<(), ErasedGatewayError>;
+
+    /// The same for several.
+    async fn batch_send_mix_packets(&mut self, packets: Vec<MixPacket>) -> Result<(), ErasedGatewayError> {
+        for packet in packets {
+            self.send_mix_packet(packet).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Towards the client.
+pub trait GatewayReceiver {
+    /// Is told once, before any packet, where deliveries go. A transport that only sends leaves this out.
+    fn set_packet_router(&mut self, _router: PacketRouter) -> Result<(), ErasedGatewayError> {
+        Ok(())
+    }
+}
+
+/// Takes what a gateway has unwrapped.
+pub trait GatewayPacketRouter {
+    /// Why it does not.
+    type Error: std::error::Error;
+
+    /// Parts of messages and acks, which their lengths tell apart.
+    fn route_received(&self, unwrapped: Vec<Vec<u8>>) -> Result<(), Self::Error> {
+        let (acks, parts) =
+            unwrapped.into_iter().partition(|bytes| bytes.len() == nym_packets::PacketSize::Ack.plaintext_len());
+        self.route_mixnet_messages(parts)?;
+        self.route_acks(acks)
+    }
+
+    /// Parts of messages.
+    fn route_mixnet_messages(&self, parts: Vec<Vec<u8>>) -> Result<(), Self::Error>;
+
+    /// Acks.
+    fn route_acks(&self, acks: Vec<Vec<u8>>) -> Result<(), Self::Error>;
+}
+
+/// The way into a client. It fails if the client has ended, or is far behind.
+#[derive(Clone, Debug)]
+pub struct PacketRouter(mpsc::Sender<Vec<u8>>);
+
+impl ErasedGatewayError {
+    /// Of an error, or a text.
+    pub fn new(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Self {
+        Self(error.into())
+    }
+}
+
+impl GatewayPacketRouter for PacketRouter {
+    type Error = GatewayClientError;
+
+    fn route_mixnet_messages(&self, parts: Vec<Vec<u8>>) -> Result<()> {
+        parts.into_iter().try_for_each(|part| self.0.try_send(part)).map_err(|error| match error {
+            TrySendError::Full(_) => failed("more is delivered than the client can open"),
+            TrySendError::Closed(_) => Error::MessageSendingFailure,
+        })
+    }
+
+    fn route_acks(&self, acks: Vec<Vec<u8>>) -> Result<()> {
+        self.route_mixnet_messages(acks)
+    }
+}
+
+pub(super) type Transceiver = Box<dyn GatewayTransceiver + Send + Sync>;
+
+/// A transport that delivers to a client.
+pub(super) struct Transport {
+    transceiver: Transceiver,
+    deliveries: mpsc::Receiver<Vec<u8>>,
+}
+
+impl Transport {
+    pub(super) fn new(mut transceiver: Transceiver) -> Result<Self> {
+        let (router, deliveries) = mpsc::channel(DELIVERIES);
+        transceiver.set_packet_router(PacketRouter(router)).map_err(failed)?;
+        Ok(Self { transceiver, deliveries })
+    }
+
+    /// Works until the client disconnects or the transport fails.
+    pub(super) async fn run(
+        mut self,
+        work: &mut Work,
+        mut to_say: mpsc::Receiver<ClientRequest>,
+        last_word: Option<ClientRequest>,
+    ) -> Result<()> {
+        loop {
+            let next = work.due();
+            let is_due = next <= Instant::now();
+            tokio::select! {
+                Some(delivered) = self.deliveries.recv() => work.deliver(&delivered),
+                Some(request) = to_say.recv() => self.say(request).await?,
+                () = consume_budget(), if is_due => if let Some(packet) = work.next_packet() {
+                    timeout(PATIENCE, self.transceiver.send_mix_packet(packet)).await.map_err(failed)?.map_err(failed)?;
+                },
+                () = sleep_until(next), if !is_due => {}
+                next = work.attend() => if next.is_break() { break },
+            }
+        }
+        for request in std::iter::from_fn(|| to_say.try_recv().ok()).chain(last_word) {
+            self.say(request).await?;
+        }
+        Ok(())
+    }
+
+    async fn say(&mut self, request: ClientRequest) -> Result<()> {
+        timeout(PATIENCE, self.transceiver.send_client_request(request)).await.map_err(failed)?
+    }
+}
+
+fn failed(reason: impl ToString) -> Error {
+    Error::Gateway { stage: "using the program's transport", reason: reason.to_string() }
+}

@@ -1,0 +1,169 @@
+//! The end that applications connect to.
+
+use super::session::{Link, REPLY_BLOCKS, Session, Socket};
+use crate::ShutdownToken;
+use crate::client_pool::ClientPool;
+use crate::mixnet::{MixnetClient, MixnetClientBuilder, Recipient};
+use anyhow::{Context, Result};
+use futures::future::BoxFuture;
+use nym_client_core::streams::Peer;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+use uuid::Uuid;
+
+/// Connections at a time, each with a client and its cover traffic. Further ones wait.
+const MOST_CONNECTIONS: usize = 64;
+/// A server that does not acknowledge a stream in this time is taken for a published one.
+const ACKNOWLEDGEMENT: Duration = Duration::from_secs(5);
+/// For the last bytes of a connection to arrive.
+const FAREWELL: Duration = Duration::from_secs(120);
+/// After the system has refused to accept.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// Carries the connections to a local port to a [`NymProxyServer`](super::NymProxyServer). Clones are the same proxy.
+#[derive(Clone, Debug)]
+pub struct NymProxyClient(Arc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
+    server: Recipient,
+    listener: TcpListener,
+    close_timeout: Duration,
+    builder: MixnetClientBuilder,
+    pool: ClientPool,
+    /// The server has acknowledged a stream, so further connections do not wait for that.
+    has_streams: AtomicBool,
+    ended: ShutdownToken,
+}
+
+impl NymProxyClient {
+    /// Listens at once. The network is that of the file `env`, or the environment's; for the rest see [`Self::with_builder`].
+    ///
+    /// # Errors
+    /// The port cannot be had, or the file not be used.
+    pub async fn new(
+        server: Recipient,
+        listen_address: &str,
+        listen_port: &str,
+        close_timeout_secs: u64,
+        env: Option<String>,
+        pool: usize,
+    ) -> Result<Self> {
+        let address = format!("{listen_address}:{listen_port}");
+        let listener = TcpListener::bind(&address).await.with_context(|| format!("cannot listen on {address}"))?;
+        Ok(Self::with_builder(server, listener, Duration::from_secs(close_timeout_secs), super::builder(env)?, pool))
+    }
+
+    /// On 127.0.0.1:8080, with 60 seconds and two clients in reserve.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub async fn new_with_defaults(server: Recipient, env: Option<String>) -> Result<Self> {
+        Self::new(server, "127.0.0.1", "8080", 60, env, 2).await
+    }
+
+    /// With `pool` clients of this builder in reserve. After an application has finished writing, the server may be silent for
+    /// `close_timeout`.
+    pub fn with_builder(
+        server: Recipient,
+        listener: TcpListener,
+        close_timeout: Duration,
+        builder: MixnetClientBuilder,
+        pool: usize,
+    ) -> Self {
+        let pool = ClientPool::with_builder(pool, builder.clone());
+        Self(Arc::new(Shared {
+            server,
+            listener,
+            close_timeout,
+            builder,
+            pool,
+            has_streams: false.into(),
+            ended: ShutdownToken::new(),
+        }))
+    }
+
+    /// Where it listens.
+    ///
+    /// # Errors
+    /// The system does not say.
+    pub fn local_addr(&self) -> std::io::Result<SocketAddr> {
+        self.0.listener.local_addr()
+    }
+
+    /// Works until [`Self::disconnect`].
+    ///
+    /// # Errors
+    /// No network is named.
+    pub async fn run(&self) -> Result<()> {
+        self.work().await
+    }
+
+    /// Ends the proxy, and resets its connections.
+    pub async fn disconnect(&self) {
+        self.0.ended.cancel();
+        self.0.pool.disconnect_pool().await;
+    }
+
+    /// Boxed, so that it is compiled here and not in every program.
+    fn work(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            self.0.builder.clone().build()?;
+            let (mut filling, mut connections) = (Box::pin(self.0.pool.start()), JoinSet::new());
+            loop {
+                tokio::select! {
+                    accepted = self.0.listener.accept(), if connections.len() < MOST_CONNECTIONS => match accepted {
+                        Ok((socket, _)) => drop(connections.spawn(self.0.clone().serve(Socket::new(socket)))),
+                        Err(error) => {
+                            tracing::warn!(%error, "a connection is not accepted");
+                            sleep(PAUSE).await;
+                        }
+                    },
+                    Some(served) = connections.join_next() => if let Err(error) = served? {
+                        tracing::warn!("a connection does not get to the server: {error:#}");
+                    },
+                    filled = &mut filling => return filled,
+                    () = self.0.ended.cancelled() => return Ok(()),
+                }
+            }
+        })
+    }
+}
+
+impl Shared {
+    async fn serve(self: Arc<Self>, socket: Socket) -> Result<()> {
+        let mut client = match self.pool.get_mixnet_client().await {
+            Some(client) => client,
+            None => self.builder.clone().build()?.connect_to_mixnet().await?,
+        };
+        let mut stream = client.open_beside_messages(self.server, REPLY_BLOCKS)?;
+        if self.has_streams.load(Ordering::Relaxed) || stream.acknowledged(ACKNOWLEDGEMENT).await? {
+            self.has_streams.store(true, Ordering::Relaxed);
+            Link::stream(stream).carry(Ok(socket), self.close_timeout).await;
+        } else {
+            tracing::warn!("the server acknowledges no stream: it is a published one, or slow, or not running");
+            stream.reset();
+            self.serve_by_messages(&mut client, socket).await;
+        }
+        client.disconnect_within(FAREWELL).await;
+        Ok(())
+    }
+
+    async fn serve_by_messages(&self, client: &mut MixnetClient, socket: Socket) {
+        let session = Session::new(Uuid::new_v4(), Peer::Listener(self.server), client.split_sender());
+        let taking = async {
+            while let Some(answer) = client.next_answer_of(self.server).await {
+                bincode::deserialize(&answer).into_iter().for_each(|message| session.take(message));
+            }
+        };
+        tokio::select! {
+            () = Link::Messages(session.clone()).carry(Ok(socket), self.close_timeout) => {}
+            () = taking => {}
+        }
+    }
+}

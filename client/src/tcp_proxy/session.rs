@@ -1,0 +1,200 @@
+//! One connection, at either end.
+
+use super::{Payload, ProxiedMessage};
+use crate::mixnet::{InputMessage, MixnetClientSender, MixnetMessageSender, MixnetStream, TransmissionLane};
+use anyhow::{Context, Result, bail, ensure};
+use nym_client_core::streams::{Ordered, Peer};
+use parking_lot::Mutex;
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
+use tokio::net::TcpStream;
+use tokio::sync::{Notify, watch};
+use tokio::time::timeout;
+use uuid::Uuid;
+
+/// Bytes of a message: twenty packets.
+const PIECE: usize = 32_000;
+/// Reply blocks with each message of a client. The server asks for more.
+pub(super) const REPLY_BLOCKS: u32 = 10;
+/// Silence in both directions that ends a connection.
+pub(super) const IDLE: Duration = Duration::from_secs(30 * 60);
+/// For messages of the published proxy: packets with which sending waits, and bytes that may wait to be written.
+const MOST_UNSENT: usize = 256;
+const MOST_UNWRITTEN: u64 = 4 << 20;
+
+/// The mixnet's side of a connection.
+pub(super) enum Link {
+    /// Both directions use it, each for one poll at a time.
+    Stream(Mutex<MixnetStream>),
+    Messages(Arc<Session>),
+}
+
+/// A connection by the messages of the published proxy.
+pub(super) struct Session {
+    id: Uuid,
+    peer: Peer,
+    lane: TransmissionLane,
+    sender: MixnetClientSender,
+    /// `None` once more has come than is kept.
+    incoming: Mutex<Option<Ordered>>,
+    arrived: Notify,
+}
+
+/// Resets the connection unless it has ended well, also when its task is dropped: a part must not look like the whole.
+pub(super) struct Socket {
+    tcp: TcpStream,
+    has_ended_well: bool,
+}
+
+impl Socket {
+    pub(super) fn new(socket: TcpStream) -> Self {
+        Self { tcp: socket, has_ended_well: false }
+    }
+}
+
+impl Drop for Socket {
+    fn drop(&mut self) {
+        if !self.has_ended_well {
+            // It may be gone already.
+            let _ = self.tcp.set_zero_linger();
+        }
+    }
+}
+
+impl Link {
+    pub(super) fn stream(mut stream: MixnetStream) -> Self {
+        stream.resets_when_dropped = true;
+        Self::Stream(Mutex::new(stream))
+    }
+
+    /// Carries both directions to their ends. Once the socket has ended, the other side may be silent for `linger`.
+    pub(super) async fn carry(self, socket: Result<Socket>, linger: Duration) {
+        let carried = async {
+            let mut socket = socket?;
+            self.copy(&mut socket.tcp, linger).await?;
+            socket.has_ended_well = true;
+            anyhow::Ok(())
+        };
+        match (carried.await.inspect_err(|error| tracing::info!("a connection is reset: {error:#}")), self) {
+            (Ok(()), Self::Stream(mut stream)) => stream.get_mut().resets_when_dropped = false,
+            (Err(_), Self::Messages(session)) => session.sender.drop_lane(session.lane),
+            _ => {}
+        }
+    }
+
+    async fn copy(&self, socket: &mut TcpStream, linger: Duration) -> Result<()> {
+        socket.set_nodelay(true)?;
+        let (mut reader, mut writer) = socket.split();
+        // Changes with every piece, and says how long the next may take.
+        let (progress, mut patience) = watch::channel(IDLE);
+        let outwards = async {
+            let (mut piece, mut number) = (vec![0; PIECE], 0u16);
+            loop {
+                let len = reader.read(&mut piece).await?;
+                self.send(&piece[..len], number).await?;
+                number = number.wrapping_add(1);
+                progress.send_replace(if len == 0 { linger } else { IDLE });
+                if len == 0 {
+                    return anyhow::Ok(());
+                }
+            }
+        };
+        let inwards = async {
+            while let Some(piece) = self.receive().await? {
+                writer.write_all(&piece).await?;
+                progress.send_modify(|_| {});
+            }
+            Ok(writer.shutdown().await?)
+        };
+        let silence = async {
+            loop {
+                let limit = *patience.borrow_and_update();
+                if timeout(limit, patience.changed()).await.is_err() {
+                    return limit;
+                }
+            }
+        };
+        tokio::select! {
+            carried = futures::future::try_join(outwards, inwards) => carried.map(drop),
+            limit = silence => bail!("nothing has passed for {limit:?}"),
+        }
+    }
+
+    /// An empty piece is the end.
+    async fn send(&self, piece: &[u8], number: u16) -> Result<()> {
+        match self {
+            Self::Messages(session) => session.send(piece, number).await?,
+            Self::Stream(stream) if piece.is_empty() => {
+                poll_fn(|context| Pin::new(&mut *stream.lock()).poll_shutdown(context)).await?
+            }
+            // It takes a piece of this size whole.
+            Self::Stream(stream) => {
+                poll_fn(|context| Pin::new(&mut *stream.lock()).poll_write(context, piece)).await.map(drop)?
+            }
+        }
+        Ok(())
+    }
+
+    /// `None` only if the other end has said that there is no more.
+    async fn receive(&self) -> Result<Option<Vec<u8>>> {
+        let stream = match self {
+            Self::Messages(session) => return session.receive().await,
+            Self::Stream(stream) => stream,
+        };
+        let mut room = vec![0; PIECE];
+        let mut piece = ReadBuf::new(&mut room);
+        poll_fn(|context| Pin::new(&mut *stream.lock()).poll_read(context, &mut piece)).await?;
+        let len = piece.filled().len();
+        ensure!(len > 0 || stream.lock().is_complete(), "the stream has ended without a word of its other end");
+        room.truncate(len);
+        Ok((len > 0).then_some(room))
+    }
+}
+
+impl Session {
+    pub(super) fn new(id: Uuid, peer: Peer, sender: MixnetClientSender) -> Arc<Self> {
+        let (lane, incoming) = (TransmissionLane::ConnectionId(rand::random()), Mutex::new(Some(Ordered::default())));
+        Arc::new(Self { id, peer, lane, sender, incoming, arrived: Notify::new() })
+    }
+
+    /// Takes a message. Clients count from 1, servers from 0.
+    pub(super) fn take(&self, message: ProxiedMessage) {
+        let told = message.message_id.wrapping_sub(matches!(self.peer, Peer::Opener(_)).into());
+        let mut incoming = self.incoming.lock();
+        if let Some(pieces) = incoming.as_mut().filter(|_| message.session_id == self.id)
+            && let Some(number) = pieces.number(told.into(), 16)
+        {
+            match message.message {
+                Payload::Data(piece) => pieces.insert(number, piece),
+                Payload::Close => pieces.end_at(number),
+            }
+        }
+        incoming.take_if(|pieces| pieces.weight() > MOST_UNWRITTEN);
+        self.arrived.notify_one();
+    }
+
+    async fn send(&self, piece: &[u8], number: u16) -> Result<()> {
+        let payload = if piece.is_empty() { Payload::Close } else { Payload::Data(piece.to_vec()) };
+        let number = number.wrapping_add(matches!(self.peer, Peer::Listener(_)).into());
+        let data = bincode::serialize(&ProxiedMessage::new(payload, self.id, number))?;
+        self.sender.shared_lane_queue_lengths().wait_below(self.lane, MOST_UNSENT).await;
+        let message = match self.peer {
+            Peer::Listener(server) => InputMessage::new_anonymous(server, data, REPLY_BLOCKS, self.lane, None),
+            Peer::Opener(tag) => InputMessage::new_reply(tag, data, self.lane, None),
+        };
+        Ok(self.sender.send(message).await?)
+    }
+
+    async fn receive(&self) -> Result<Option<Vec<u8>>> {
+        loop {
+            let next = self.incoming.lock().as_mut().map(|pieces| (pieces.pop(), pieces.is_complete()));
+            match next.context("the other end sends faster than this one reads")? {
+                (None, false) => self.arrived.notified().await,
+                (piece, _) => return Ok(piece),
+            }
+        }
+    }
+}
