@@ -18,11 +18,12 @@
 //! ```
 
 use crate::{Error, Result};
+use futures::future::BoxFuture;
 use nym_ecash::{SecretKeyUser, Stored, TICKETBOOK_SIZE};
 use nym_network::{Network, NymNetworkDetails};
 use nym_ticketbooks::{Buyer, HttpApis, Store, TicketbookError};
 use nyxd_client::{Config, QueryClient, QuorumContracts, Signer, SigningClient};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OnceCell;
@@ -49,22 +50,42 @@ impl Credentials {
     }
 
     pub(crate) async fn store(&self) -> Result<&Store> {
-        self.store.get_or_try_init(|| open(self.file.as_deref())).await.map_err(stored)
+        self.store.get_or_try_init(|| open(self.file.clone())).await
     }
 }
 
-async fn open(file: Option<&Path>) -> Result<Store, TicketbookError> {
-    match file {
-        Some(file) => Store::open(file).await,
-        None => Store::in_memory().await,
-    }
+fn open(file: Option<PathBuf>) -> BoxFuture<'static, Result<Store>> {
+    elsewhere(async move || match file {
+        Some(file) => Store::open(&file).await.map_err(stored),
+        None => Store::in_memory().await.map_err(stored),
+    })
+}
+
+/// Works on a thread of its own, until the result is there or is dropped. The store's futures cannot move between threads, and
+/// packets must go on while a ticket is computed.
+pub(crate) fn elsewhere<T: Send + 'static>(
+    work: impl AsyncFnOnce() -> Result<T> + Send + 'static,
+) -> BoxFuture<'static, Result<T>> {
+    let (wanted, unwanted) = tokio::sync::oneshot::channel::<()>();
+    let done = tokio::task::spawn_blocking(move || {
+        tokio::runtime::Handle::current().block_on(async {
+            tokio::select! {
+                done = work() => done,
+                _ = unwanted => Err(Error::MessageSendingFailure),
+            }
+        })
+    });
+    Box::pin(async move {
+        let _wanted = wanted;
+        done.await.unwrap_or(Err(Error::MessageSendingFailure))
+    })
 }
 
 /// Buys ticketbooks for a client, with the money of an account on the chain.
 #[derive(Debug)]
 pub struct BandwidthAcquireClient {
-    buyer: Buyer<SigningClient, HttpApis>,
-    user: SecretKeyUser,
+    buyer: Arc<Buyer<SigningClient, HttpApis>>,
+    user: Arc<SecretKeyUser>,
     ticket_type: TicketType,
 }
 
@@ -85,7 +106,7 @@ impl BandwidthAcquireClient {
         let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&network, chain).map_err(unusable)?;
         let apis = HttpApis::new(PATIENCE).map_err(|error| Error::new_unsupported(error.to_string()))?;
         let buyer = Buyer::new(credentials.store().await?.clone(), ecash, dkg, apis);
-        Ok(Self { buyer, user, ticket_type })
+        Ok(Self { buyer: Arc::new(buyer), user: Arc::new(user), ticket_type })
     }
 
     /// Buys a ticketbook of fifty tickets. A purchase that was interrupted is finished before another one is paid for.
@@ -97,10 +118,11 @@ impl BandwidthAcquireClient {
     }
 
     /// Boxed, so that it is compiled here and not in every program.
-    fn buy(&self) -> futures::future::BoxFuture<'_, Result<()>> {
-        Box::pin(async move {
+    fn buy(&self) -> BoxFuture<'_, Result<()>> {
+        let (buyer, user, ticket_type) = (self.buyer.clone(), self.user.clone(), self.ticket_type);
+        elsewhere(async move || {
             let mut progress = |step| tracing::info!(%step, "buying a ticketbook");
-            let bought = self.buyer.issue(&self.user, self.ticket_type, &mut progress).await;
+            let bought = buyer.issue(&user, ticket_type, &mut progress).await;
             bought.map(drop).map_err(|source| Error::CredentialIssuanceError { source: Box::new(source) })
         })
     }

@@ -33,13 +33,13 @@ pub use crate::bandwidth::{
 };
 pub use builder::{Config, MixnetClientBuilder};
 pub use client::MixnetClient;
-pub use names::resolve_recipient;
 pub use connecting::DisconnectedMixnetClient;
 pub use embedding::{
     ClientRequest, ClientRequestSender, ClientStatsEvents, ClientStatsSender, ConnectionStatsEvent, DerivationMaterial,
     EventReceiver, EventSender, GatewayConnection, MixTrafficEvent, MixnetClientEvent, RawFd, UserAgent,
 };
 pub use lanes::{ConnectionCommand, ConnectionCommandSender, LaneQueueLengths};
+pub use names::resolve_recipient;
 pub use nym_client_core::gateways::{
     ActiveGateway, BadGateway, GatewayDetails, GatewayPublishedData, GatewayRegistration,
 };

@@ -8,12 +8,13 @@ use super::{
     CredentialStorage, DerivationMaterial, DisconnectedMixnetClient, Ephemeral, EventSender, MixnetClientStorage,
     OnDiskPersistent, StoragePaths,
 };
+use crate::bandwidth::Credentials;
 use crate::config::{ForgetMe, RememberMe, StatsReporting};
 use crate::{DebugConfig, Result, ShutdownTracker, TopologyProvider, UserAgent};
 use nym_network::NymNetworkDetails;
 use parking_lot::Mutex;
 use std::fmt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -50,6 +51,7 @@ pub(super) struct Settings {
     pub(super) waits_for_gateway: bool,
     pub(super) waits_for_topology: bool,
     pub(super) pays: bool,
+    tickets: Option<Credentials>,
     pub(super) no_hostname: bool,
     pub(super) stream_idle_timeout: Option<Duration>,
     pub(super) derivation: Option<DerivationMaterial>,
@@ -176,8 +178,26 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// Nodes of the program's choice, the gateway among them. No network has to be named then, unless tickets are bought.
     #[must_use]
     pub fn custom_topology_provider(mut self, provider: Box<dyn TopologyProvider + Send + Sync>) -> Self {
-        self.settings.provider = Some(Arc::new(provider.into()));
+        self.settings.provider = Some(Provider::Asked(Arc::new(provider.into())));
         self
+    }
+
+    /// The nodes of a program that follows the network anyway, as a node does. Connecting waits until they can carry packets, and
+    /// until the gateway of [`Self::custom_gateway_transceiver`] is among them.
+    #[must_use]
+    pub fn follow_topology(
+        mut self,
+        network: tokio::sync::watch::Receiver<Option<Arc<nym_topology::Topology>>>,
+    ) -> Self {
+        self.settings.provider = Some(Provider::Followed(network));
+        self.with_wait_for_initial_topology(true)
+    }
+
+    /// The client pays with the ticketbooks in this file, whatever its storage: so do the clients of a pool.
+    #[must_use]
+    pub fn with_ticket_store(mut self, file: PathBuf) -> Self {
+        self.settings.tickets = Some(Credentials::new(Some(file)));
+        self.enable_credentials_mode()
     }
 
     /// A way to the gateway that is not the client's own websocket.
@@ -285,7 +305,8 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// # Errors
     /// [`Error::NoNetwork`](crate::Error::NoNetwork), incomplete environments, a gateway that is no key.
     pub fn build(self) -> Result<DisconnectedMixnetClient<S>> {
-        let credentials = self.storage.credential_store().ticketbooks().clone();
+        let credentials =
+            self.settings.tickets.as_ref().unwrap_or(self.storage.credential_store().ticketbooks()).clone();
         DisconnectedMixnetClient::new(*self.settings, Arc::new(self.storage), credentials)
     }
 }

@@ -73,6 +73,11 @@ impl MixnetClient {
         self.listings.current().status
     }
 
+    /// All that it knows of the network's nodes; `None` while it goes by nodes that the program has chosen.
+    pub fn network_nodes(&self) -> Option<Arc<nym_topology::Topology>> {
+        self.listings.current().network.clone()
+    }
+
     /// Who the client is.
     pub fn identity_keypair(&self) -> Arc<KeyPair> {
         self.identity.clone()

@@ -29,7 +29,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use zeroize::Zeroizing;
 
 /// Between looks for a network that is not there yet.
@@ -246,10 +246,13 @@ impl Plan {
         let (settings, periods, started) = (&self.settings, &self.settings.config.topology, Instant::now());
         let for_topology = settings.waits_for_topology.then_some(periods.max_startup_network_waiting_period);
         let patience = for_topology.max(self.patience_for_gateway());
+        let own = settings.transceiver.as_ref().and_then(|own| own.lock().as_ref().map(|own| own.gateway_identity()));
+        let with_own =
+            |listing: Listing| Ok(own.map_or(Ok(()), |own| listing.topology.check_gateway(own)).map(|()| listing)?);
         loop {
-            match directory.read().await {
+            match directory.read().await.and_then(with_own) {
                 Ok(listing) => return Ok(listing),
-                Err(error) => pause(error, started, patience).await?,
+                Err(error) => pause(directory, error, started, patience).await?,
             }
         }
     }
@@ -271,7 +274,7 @@ impl Plan {
                     self.store.activate(&account.gateway, &known).await?;
                     return Ok((listing, account, connection));
                 }
-                Err(error) => pause(error, started, self.patience_for_gateway()).await?,
+                Err(error) => pause(directory, error, started, self.patience_for_gateway()).await?,
             }
             listing = directory.read().await.unwrap_or(listing);
         }
@@ -368,12 +371,12 @@ impl Plan {
 }
 
 /// Waits for the next attempt, or fails if there is no time for one.
-async fn pause(error: Error, started: Instant, patience: Option<Duration>) -> Result<()> {
+async fn pause(directory: &mut Directory, error: Error, started: Instant, patience: Option<Duration>) -> Result<()> {
     if patience.is_none_or(|patience| started.elapsed() >= patience) {
         return Err(error);
     }
     tracing::info!(%error, "waiting for the network");
-    sleep(RETRY).await;
+    directory.pause(RETRY).await;
     Ok(())
 }
 

@@ -23,8 +23,12 @@ const SHORTEST_LOOK: Duration = Duration::from_secs(1);
 /// For a program's provider, which may ask several questions.
 const PROVIDER_PATIENCE: Duration = Duration::from_secs(60);
 
-/// A program's provider, which the clients of a pool share.
-pub(super) type Provider = Arc<tokio::sync::Mutex<Box<dyn TopologyProvider + Send + Sync>>>;
+/// How a program tells of the network. The clients of a pool share it.
+#[derive(Clone)]
+pub(super) enum Provider {
+    Asked(Arc<tokio::sync::Mutex<Box<dyn TopologyProvider + Send + Sync>>>),
+    Followed(watch::Receiver<Option<Arc<nym_topology::Topology>>>),
+}
 
 /// Whoever tells of the network.
 pub(super) struct Directory {
@@ -50,6 +54,8 @@ pub(super) struct Listings {
 pub(super) struct Listing {
     pub(super) topology: Topology,
     pub(super) nodes: NymTopology,
+    /// What it was made of, unless the program has chosen the nodes.
+    pub(super) network: Option<Arc<nym_topology::Topology>>,
     /// Those first that are said to work.
     gateways: Vec<Gateway>,
     working: usize,
@@ -98,8 +104,12 @@ impl Directory {
     /// Nobody knows the network, or it cannot carry packets.
     pub(super) async fn read(&mut self) -> Result<Listing> {
         match &mut self.source {
-            Source::Network(follower) => Listing::new(&*follower.read().await?, &self.settings),
-            Source::Program(provider) => {
+            Source::Network(follower) => Listing::new(follower.read().await?, &self.settings),
+            Source::Program(Provider::Followed(network)) => {
+                let network = network.borrow_and_update().clone().ok_or(Error::NoTopologyProvided)?;
+                Listing::new(network, &self.settings)
+            }
+            Source::Program(Provider::Asked(provider)) => {
                 let nodes = timeout(PROVIDER_PATIENCE, async { provider.lock().await.get_new_topology().await }).await;
                 Listing::chosen(nodes.ok().flatten().ok_or(Error::NoTopologyProvided)?, &self.settings)
             }
@@ -110,11 +120,20 @@ impl Directory {
     pub(super) async fn follow(mut self, listings: Arc<Listings>) {
         let settings = self.settings;
         if let Source::Network(follower) = self.source {
-            return follower.follow(|| false, |network| listings.take(Listing::new(&network, &settings))).await;
+            return follower.follow(|| false, |network| listings.take(Listing::new(network, &settings))).await;
         }
         loop {
-            sleep(settings.topology_refresh_rate.max(SHORTEST_LOOK)).await;
+            self.pause(settings.topology_refresh_rate.max(SHORTEST_LOOK)).await;
             listings.take(self.read().await);
+        }
+    }
+
+    /// Waits so long, or until there is something new if the source tells that.
+    pub(super) async fn pause(&mut self, longest: Duration) {
+        let Source::Program(Provider::Followed(network)) = &mut self.source else { return sleep(longest).await };
+        tokio::select! {
+            Ok(()) = network.changed() => {}
+            () = sleep(longest) => {}
         }
     }
 }
@@ -155,8 +174,8 @@ impl Listings {
 }
 
 impl Listing {
-    fn new(network: &nym_topology::Topology, settings: &config::Topology) -> Result<Self> {
-        let (topology, nodes) = (routes(network, settings)?, NymTopology::from(network));
+    fn new(network: Arc<nym_topology::Topology>, settings: &config::Topology) -> Result<Self> {
+        let (topology, nodes) = (routes(&network, settings)?, NymTopology::from(&*network));
         let gateways =
             network.nodes.iter().filter_map(|node| Some((node, Gateway::new(nodes.find_node(node.node_id)?)?)));
         let (mut eligible, others): (Vec<_>, Vec<_>) =
@@ -164,7 +183,7 @@ impl Listing {
         let working =
             working(&mut eligible, |(node, _)| node.performance, percent(settings.minimum_gateway_performance));
         let gateways = eligible.into_iter().chain(others).map(|(_, gateway)| gateway).collect();
-        Ok(Self { topology, nodes, gateways, working, status: network.status })
+        Ok(Self { topology, nodes, gateways, working, status: network.status, network: Some(network) })
     }
 
     fn chosen(nodes: NymTopology, settings: &config::Topology) -> Result<Self> {
@@ -172,7 +191,7 @@ impl Listing {
         let gateways: Vec<_> = nodes.entry_capable_nodes().filter_map(Gateway::new).collect();
         let read_at = metadata.refreshed_at.unix_timestamp().try_into().unwrap_or(0);
         let status = Status { epoch: metadata.absolute_epoch_id, confirmation: Confirmation::Program, read_at };
-        Ok(Self { topology, nodes, working: gateways.len(), gateways, status })
+        Ok(Self { topology, nodes, working: gateways.len(), gateways, status, network: None })
     }
 
     /// The gateways that are said to work, in random order.

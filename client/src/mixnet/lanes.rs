@@ -1,6 +1,7 @@
 //! How much waits in a client's lanes, so that whoever fills one can slow down.
 
 use super::TransmissionLane;
+use super::engine::LaneNews;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -9,7 +10,13 @@ use tokio::sync::watch;
 /// Packets that have not left yet, those that wait for reply blocks among them. A message is counted by the time that sending it
 /// returns. Clones see the same.
 #[derive(Clone, Debug, Default)]
-pub struct LaneQueueLengths(Arc<Mutex<HashMap<TransmissionLane, watch::Sender<usize>>>>);
+pub struct LaneQueueLengths {
+    unsent: Counts,
+    unacknowledged: Counts,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Counts(Arc<Mutex<HashMap<TransmissionLane, watch::Sender<usize>>>>);
 
 /// What an application says of one of its connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,16 +31,55 @@ pub type ConnectionCommandSender = futures::channel::mpsc::UnboundedSender<Conne
 impl LaneQueueLengths {
     /// Of one lane; `None` if nothing waits there.
     pub fn get(&self, lane: &TransmissionLane) -> Option<usize> {
-        self.0.lock().get(lane).map(|length| *length.borrow())
+        self.unsent.get(lane)
     }
 
     /// Of all lanes.
     pub fn total(&self) -> usize {
-        self.0.lock().values().map(|length| *length.borrow()).sum()
+        self.unsent.total()
     }
 
     /// Returns when fewer than so many packets wait in a lane, or none, or the client has ended. It may be dropped at any time.
     pub async fn wait_below(&self, lane: TransmissionLane, packets: usize) {
+        self.unsent.wait_below(lane, packets).await;
+    }
+
+    /// Packets of a lane without an ack, whether they have left or not.
+    pub fn unacknowledged(&self, lane: &TransmissionLane) -> usize {
+        self.unacknowledged.get(lane).unwrap_or(0)
+    }
+
+    /// The same of all lanes.
+    pub fn total_unacknowledged(&self) -> usize {
+        self.unacknowledged.total()
+    }
+
+    /// As [`Self::wait_below`] for these.
+    pub async fn wait_unacknowledged_below(&self, lane: TransmissionLane, packets: usize) {
+        self.unacknowledged.wait_below(lane, packets).await;
+    }
+
+    pub(super) fn update(&self, news: &LaneNews) {
+        self.unsent.update(&news.lengths);
+        self.unacknowledged.update(&news.unacknowledged);
+    }
+
+    pub(super) fn clear(&self) {
+        self.unsent.clear();
+        self.unacknowledged.clear();
+    }
+}
+
+impl Counts {
+    fn get(&self, lane: &TransmissionLane) -> Option<usize> {
+        self.0.lock().get(lane).map(|length| *length.borrow())
+    }
+
+    fn total(&self) -> usize {
+        self.0.lock().values().map(|length| *length.borrow()).sum()
+    }
+
+    async fn wait_below(&self, lane: TransmissionLane, packets: usize) {
         let length = self.0.lock().get(&lane).map(watch::Sender::subscribe);
         if let Some(mut length) = length {
             // An empty lane is removed, which ends the wait as well.
@@ -41,7 +87,7 @@ impl LaneQueueLengths {
         }
     }
 
-    pub(super) fn update(&self, changes: &BTreeMap<TransmissionLane, usize>) {
+    fn update(&self, changes: &BTreeMap<TransmissionLane, usize>) {
         let mut lanes = self.0.lock();
         for (lane, length) in changes {
             if *length == 0 {
@@ -52,7 +98,7 @@ impl LaneQueueLengths {
         }
     }
 
-    pub(super) fn clear(&self) {
+    fn clear(&self) {
         self.0.lock().clear();
     }
 }

@@ -8,7 +8,6 @@ use nyxd_client::{Config, QueryClient, chain_time, machine_time};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
-use tokio::runtime::Handle;
 use tokio::time::timeout;
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
@@ -65,8 +64,7 @@ impl Wallet {
         work: impl AsyncFnOnce(&Self) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let wallet = self.clone();
-        let done = tokio::task::spawn_blocking(move || Handle::current().block_on(work(&wallet))).await;
-        done.unwrap_or(Err(Error::MessageSendingFailure))
+        crate::bandwidth::elsewhere(async move || work(&wallet).await).await
     }
 
     async fn next_payment(&self) -> Result<Vec<u8>> {

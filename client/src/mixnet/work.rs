@@ -189,7 +189,7 @@ impl Work {
             // Nobody need listen.
             let _ = self.broken.send(*lane);
         }
-        self.lengths.update(&news.lengths);
+        self.lengths.update(&news);
     }
 
     fn now(&self) -> Duration {

@@ -38,8 +38,10 @@ pub(super) struct Parcel {
 /// What has happened to lanes.
 #[derive(Debug, Default)]
 pub struct LaneNews {
-    /// Packets that have not left yet, those that wait for reply blocks among them, where that has changed.
+    /// Packets that have not left yet, those that wait for reply blocks among them, where that may have changed.
     pub lengths: BTreeMap<TransmissionLane, usize>,
+    /// The same for packets without an ack, whether they have left or not.
+    pub unacknowledged: BTreeMap<TransmissionLane, usize>,
     /// A packet of these was given up. Packets that were to be sent only once do not count.
     pub broken: BTreeSet<TransmissionLane>,
 }
@@ -120,9 +122,9 @@ impl Unacknowledged {
 
     fn change_lane(&mut self, name: TransmissionLane, change: impl FnOnce(&mut Lane)) {
         let lane = self.lanes.entry(name).or_default();
-        let before = lane.unsent;
         change(lane);
-        if let Some(news) = self.news.as_mut().filter(|_| lane.unsent != before) {
+        if let Some(news) = &mut self.news {
+            news.unacknowledged.insert(name, lane.parts.len());
             news.lengths.insert(name, lane.unsent);
         }
         if lane.parts.is_empty() {
