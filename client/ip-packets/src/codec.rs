@@ -28,6 +28,11 @@ impl Bundler {
         }
         (!bundle.is_empty()).then(|| bundle.into())
     }
+
+    /// Whether there is another bundle even without further packets.
+    pub fn is_holding(&self) -> bool {
+        self.left.is_some()
+    }
 }
 
 /// The packets of a bundle. A last one that is cut short is left out.

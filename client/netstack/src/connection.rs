@@ -1,7 +1,7 @@
 //! One connection of TCP. Each has an interface of `smoltcp` to itself, so that a packet finds it without a search, it can
 //! have any address, and the stack decides whose turn it is.
 
-use crate::stack::{Ends, Settings};
+use crate::stack::{Ends, Settings, Waiting};
 use smoltcp::iface::{Config, Interface, SocketHandle, SocketSet, SocketStorage};
 use smoltcp::phy::{Device, DeviceCapabilities, Medium, RxToken, TxToken};
 use smoltcp::socket::tcp::{RecvError, Socket, SocketBuffer, State};
@@ -21,6 +21,8 @@ pub(crate) struct Connection {
     /// What was unread when both sides had ended. `smoltcp` would throw it away ten seconds later.
     rest: Option<VecDeque<u8>>,
     timed_out: bool,
+    failed: bool,
+    watchers: Waiting,
     owner: Owner,
 }
 
@@ -49,7 +51,17 @@ impl Connection {
         socket.set_keep_alive(Some(settings.keep_alive.into()));
         let mut sockets = SocketSet::new(vec![SocketStorage::EMPTY]);
         let handle = sockets.add(socket);
-        Self { interface, sockets, handle, settings, rest: None, timed_out: false, owner: Owner::Present }
+        Self {
+            interface,
+            sockets,
+            handle,
+            settings,
+            rest: None,
+            timed_out: false,
+            failed: false,
+            watchers: Waiting::default(),
+            owner: Owner::Present,
+        }
     }
 
     pub(crate) fn connect(&mut self, (local, peer): Ends) -> io::Result<()> {
@@ -64,10 +76,11 @@ impl Connection {
     /// Takes a segment, and gives the answer that is due at once.
     pub(crate) fn receive(&mut self, packet: &[u8], now: Duration) -> Option<Vec<u8>> {
         let mut wire = Wire::new(&self.settings, Some(packet));
+        let unfinished = self.socket().is_open() && self.socket().state() != State::LastAck;
         self.interface.poll_ingress_single(instant(now), &mut wire, &mut self.sockets);
         // After a reset during the handshake it would wait for another one without end.
-        if self.socket().is_listening() {
-            self.socket().abort();
+        if self.socket().is_listening() || (unfinished && self.socket().state() == State::Closed) {
+            self.fail();
         }
         if self.socket().state() == State::TimeWait && self.rest.is_none() {
             let mut rest = vec![0; self.socket().recv_queue()];
@@ -91,7 +104,10 @@ impl Connection {
         let was_open = self.socket().is_open();
         let mut wire = Wire::new(&self.settings, None);
         self.interface.poll_egress(instant(now), &mut wire, &mut self.sockets);
-        self.timed_out |= was_open && !self.socket().is_open();
+        if was_open && !self.socket().is_open() {
+            self.timed_out = true;
+            self.fail();
+        }
         wire.outgoing
     }
 
@@ -102,6 +118,16 @@ impl Connection {
             Owner::Gone(until) => Some(timer.map_or(until, |timer| timer.min(until))),
             Owner::Present | Owner::Leaving => timer,
         }
+    }
+
+    pub(crate) fn fail(&mut self) {
+        self.socket().abort();
+        self.failed = true;
+        self.watchers.wake();
+    }
+
+    pub(crate) fn poll_failed(&mut self, context: &Context<'_>) -> Poll<()> {
+        if self.failed { Poll::Ready(()) } else { self.watchers.wait(context) }
     }
 
     pub(crate) fn abandon(&mut self) {
@@ -130,6 +156,10 @@ impl Connection {
             }
             _ => Poll::Ready(Ok(())),
         }
+    }
+
+    pub(crate) fn poll_flushed(&mut self, context: &Context<'_>) -> Poll<io::Result<()>> {
+        if self.is_flushed() { Poll::Ready(Ok(())) } else { self.wait_to_write(context) }
     }
 
     pub(crate) fn poll_closed(&mut self, context: &Context<'_>) -> Poll<io::Result<()>> {

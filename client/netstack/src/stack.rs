@@ -147,8 +147,30 @@ impl Stack {
     }
 
     /// Sends a packet that was made elsewhere; `false` if too many wait and it is dropped.
-    pub fn send_packet(&self, packet: Vec<u8>) -> bool {
+    pub fn try_send_packet(&self, packet: Vec<u8>) -> bool {
         self.0.lock().queue(packet)
+    }
+
+    /// Sends a packet that was made elsewhere, as soon as the driver has made room for it.
+    pub async fn send_packet(&self, mut packet: Vec<u8>) {
+        poll_fn(|context| {
+            let state = &mut *self.0.lock();
+            if state.queued.len() >= MOST_QUEUED && state.closed.is_none() {
+                return state.senders.wait(context);
+            }
+            state.queue(mem::take(&mut packet));
+            Poll::Ready(())
+        })
+        .await;
+    }
+
+    /// Answers a segment of TCP with a reset, and ends its connection if it has one.
+    pub fn refuse(&self, packet: &Packet<'_>) {
+        let (Some(reset), state) = (packet.reset(), &mut *self.0.lock()) else { return };
+        if let Some(connection) = state.connections.get_mut(&(packet.destination, packet.source)) {
+            connection.fail();
+        }
+        state.queue(reset);
     }
 
     /// Whether peers have acknowledged all that was written, and no packet waits.
@@ -161,7 +183,7 @@ impl Stack {
     pub fn close(&self, reason: &str) {
         let state = &mut *self.0.lock();
         state.closed.get_or_insert_with(|| reason.to_owned());
-        state.connections.values_mut().for_each(|connection| connection.socket().abort());
+        state.connections.values_mut().for_each(Connection::fail);
         state.ports.values_mut().for_each(|port| port.readers.wake());
         state.senders.wake();
     }

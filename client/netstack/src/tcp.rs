@@ -83,9 +83,28 @@ impl TcpStream {
         Ok(self.ends.1)
     }
 
+    /// Returns when the peer has all that was written, or the connection has failed.
+    pub async fn acknowledged(&mut self) {
+        let _ = poll_fn(|context| self.with(|connection| connection.poll_flushed(context))).await;
+    }
+
     /// Returns when both sides have ended and all is acknowledged, or the connection has failed.
     pub async fn closed(&mut self) {
         let _ = poll_fn(|context| self.with(|connection| connection.poll_closed(context))).await;
+    }
+
+    /// Returns when the connection is reset, its peer stays silent or the stack is closed, also while nobody reads or writes.
+    /// It means nothing once the stream is dropped.
+    pub fn failed(&self) -> impl Future<Output = ()> + use<> {
+        let (stack, ends) = (self.stack.clone(), self.ends);
+        poll_fn(move |context| {
+            stack
+                .0
+                .lock()
+                .connections
+                .get_mut(&ends)
+                .map_or(Poll::Ready(()), |connection| connection.poll_failed(context))
+        })
     }
 
     /// Ends the connection at once, so that the peer gets an error. Its memory is free when this returns.

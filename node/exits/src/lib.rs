@@ -4,7 +4,9 @@
 //! [`Counters`] what it has done. Nothing here logs a destination.
 
 mod counters;
+pub mod flows;
 mod link;
+pub mod packet_router;
 pub mod policy;
 
 pub use counters::{Counted, Counters};

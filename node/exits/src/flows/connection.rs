@@ -1,0 +1,91 @@
+//! A client's TCP connection, continued by a socket. Each side sees an orderly end only if the other one has made one.
+
+use super::Outside;
+use super::places::Place;
+use futures::FutureExt;
+use futures::future::FusedFuture;
+use nym_netstack::Stack;
+use nym_netstack::packet::Packet;
+use socket2::SockRef;
+use std::io;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::net::{TcpSocket, TcpStream};
+use tokio::sync::oneshot;
+use tokio::time::timeout;
+
+/// Bytes that the kernel keeps for each direction. Left alone it would keep megabytes for a client that does not read.
+const KERNEL_BUFFER: u32 = 1 << 16;
+/// For a server to take what was acknowledged in its name before the client went away.
+const GRACE: Duration = Duration::from_secs(10);
+
+/// The client's opening is answered only when the server has answered ours.
+pub(super) async fn serve(
+    opening: Vec<u8>,
+    stack: Stack,
+    outside: Outside,
+    place: Place,
+    mut unwanted: oneshot::Receiver<()>,
+) {
+    let Ok(opening) = Packet::parse(&opening) else { return };
+    let server = tokio::select! {
+        server = timeout(outside.limits.connect_timeout, dial(opening.destination)) => server.ok().and_then(Result::ok),
+        () = place.lost() => None,
+        _ = &mut unwanted => return,
+    };
+    let both = server.and_then(|server| Some((stack.tcp_accept(&opening, outside.now()).ok()?, server)));
+    let Some((mut client, server)) = both else {
+        outside.counters.drop("unreachable");
+        stack.refuse(&opening);
+        return;
+    };
+    tokio::select! {
+        () = relay(&mut client, server) => {}
+        () = place.lost() => {}
+    }
+    client.reset(outside.now());
+}
+
+async fn dial(server: SocketAddr) -> io::Result<TcpStream> {
+    let socket = if server.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_recv_buffer_size(KERNEL_BUFFER)?;
+    socket.set_send_buffer_size(KERNEL_BUFFER)?;
+    socket.set_nodelay(true)?;
+    socket.set_keepalive(true)?;
+    // Dropping it resets the connection, until the client has ended its direction.
+    SockRef::from(&socket).set_linger(Some(Duration::ZERO))?;
+    socket.connect(server).await
+}
+
+async fn relay(client: &mut nym_netstack::TcpStream, mut server: TcpStream) {
+    let mut gone = pin!(client.failed());
+    let complete = {
+        let ((from_client, to_client), (from_server, mut to_server)) = (tokio::io::split(&mut *client), server.split());
+        let up = async {
+            pour(from_client, &mut to_server).await?;
+            SockRef::from(to_server.as_ref()).set_linger(None)
+        };
+        let mut up = pin!(up.fuse());
+        let complete = tokio::select! {
+            result = futures::future::try_join(&mut up, pour(from_server, to_client)) => result.is_ok(),
+            () = &mut gone => false,
+        };
+        if !up.is_terminated() && gone.now_or_never().is_some() {
+            let _ = timeout(GRACE, up).await;
+        }
+        complete
+    };
+    if complete {
+        client.closed().await;
+    } else {
+        // What a server says before it resets is often the reason.
+        let _ = timeout(GRACE, client.acknowledged()).await;
+    }
+}
+
+async fn pour(from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
+    tokio::io::copy_buf(&mut BufReader::with_capacity(4096, from), &mut to).await?;
+    to.shutdown().await
+}
