@@ -57,6 +57,11 @@ impl Chain {
         self.queries.config().rpc_url.as_str().trim_end_matches('/')
     }
 
+    /// REST and gRPC. Where a node elsewhere serves them is not known.
+    pub fn faces_url(&self) -> Option<&str> {
+        self.node.is_some().then(|| self.rpc_url())
+    }
+
     /// Websocket of the RPC.
     pub fn websocket_url(&self) -> String {
         format!("{}/websocket", self.rpc_url().replacen("http", "ws", 1))

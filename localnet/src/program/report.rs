@@ -48,6 +48,10 @@ struct Endpoints<'a> {
     rpc: &'a str,
     /// Websocket of the same RPC.
     websocket: String,
+    /// REST; `null` with `--node`.
+    rest: Option<&'a str>,
+    /// gRPC without TLS; `null` with `--node`.
+    grpc: Option<&'a str>,
     /// The first signer's API; nothing listens there with `--no-quorum`.
     nym_api: &'a str,
 }
@@ -115,6 +119,8 @@ pub fn write(network: &Network, walked_through: bool, file: &Path) -> Result<(),
         endpoints: Endpoints {
             rpc: network.chain.rpc_url(),
             websocket: network.chain.websocket_url(),
+            rest: network.chain.faces_url(),
+            grpc: network.chain.faces_url(),
             nym_api: network.nym_api(),
         },
         env_file: network.env_file(),
