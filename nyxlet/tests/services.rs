@@ -1,7 +1,13 @@
 //! What the chain answers from its records: the SDK's services about blocks and transactions, searches with order and
-//! pages, proofs.
+//! pages, proofs; REST and gRPC.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[path = "services/fuzz.rs"]
+mod fuzz;
+#[path = "services/grpc.rs"]
+mod grpc;
+#[path = "services/rest.rs"]
+mod rest;
 mod support;
 
 use std::net::SocketAddr;
@@ -78,7 +84,7 @@ fn services_about_blocks_and_transactions() {
     let set: GetLatestValidatorSetResponse = ask(address, &format!("{path}/GetLatestValidatorSet"), &request);
     assert_eq!((set.block_height, set.validators.len()), (3, 1));
     let config: ConfigResponse = ask(address, "/cosmos.base.node.v1beta1.Service/Config", &ConfigRequest {});
-    assert_eq!(config.minimum_gas_price, "0.025unym");
+    assert_eq!(config.minimum_gas_price, "0.025000000000000000unym");
 }
 
 #[test]

@@ -100,7 +100,7 @@ pub(super) fn answer(rpc: &Rpc, path: &str, request: &[u8]) -> Option<Result<Vec
         "/cosmos.base.tendermint.v1beta1.Service/GetLatestValidatorSet" => latest_validators(rpc, &tip, request),
         "/cosmos.base.tendermint.v1beta1.Service/GetValidatorSetByHeight" => validators_by_height(rpc, &tip, request),
         "/cosmos.base.node.v1beta1.Service/Config" => Ok(ConfigResponse {
-            minimum_gas_price: "0.025unym".into(),
+            minimum_gas_price: "0.025000000000000000unym".into(),
             pruning_keep_recent: "1".into(),
             pruning_interval: "1".into(),
             halt_height: 0,
@@ -170,7 +170,7 @@ fn get_block_with_txs(tip: &Tip, request: &[u8]) -> Result<Vec<u8>, ServiceError
     let page = request.pagination.unwrap_or_else(|| PageRequest { limit: PAGE, ..PageRequest::default() });
     let total = all.len() as u64;
     if page.offset >= total && total != 0 {
-        return Err(ServiceError::InvalidArgument(format!(
+        return Err(ServiceError::Plain(format!(
             "out of range: cannot paginate {total} txs with offset {} and limit {}",
             page.offset, page.limit
         )));

@@ -72,6 +72,7 @@ async function transact(sequence, messages, code = 0) {
   await mineUpTo(done.height);
   await mineUpTo((await eventually(`/cosmos/base/tendermint/v1beta1/blocks/${Number(done.height) + 1}`)).block.header.height);
   await compare("same", 200, path);
+  names.BEFORE = done.height - 1;
   if (code) return;
   await compare("same", 200, TXS, body);
   names.HEIGHT = done.height;
@@ -97,7 +98,7 @@ async function listedRequests() {
   const list = readFileSync(new URL("requests.txt", import.meta.url), "utf8").replace(/\$([A-Z]+)/g, (_, name) => names[name]);
   for (const line of list.split("\n").filter((line) => /^\w/.test(line))) await compare(...line.split(" "));
   const balances = `/cosmos/bank/v1beta1/balances/${RICH}`;
-  for (const [view, status, height] of [["same", 200, names.HEIGHT], ["code", 500, "x"], ["code", 500, -1], ["code", 500, 1e9]]) {
+  for (const [view, status, height] of [["same", 200, names.BEFORE], ["code", 500, "x"], ["code", 500, -1], ["code", 500, 1e9]]) {
     await compare(view, status, balances, undefined, { "x-cosmos-block-height": height });
   }
 }
