@@ -187,6 +187,23 @@ pub enum Error {
     /// Messages and streams do not go together.
     #[error("this client has streams: from then on they are all that it sends and receives")]
     StreamModeActive,
+    /// A proxy without its settings, or these without a proxy.
+    #[error("`socks5_config(…)` and `connect_to_mixnet_via_socks5()` go together: call both or neither")]
+    Socks5Config {
+        /// Whether the settings were given.
+        set: bool,
+    },
+    /// The proxy's port cannot be used.
+    #[error("the SOCKS proxy cannot listen on {address} ({source}): choose another address or port")]
+    Socks5Listener {
+        /// Where it should listen.
+        address: std::net::SocketAddr,
+        /// The system's words.
+        source: std::io::Error,
+    },
+    /// No exit fits the selector.
+    #[error("the network lists no network requester for '{0}': name one by its address, or other countries")]
+    NoNetworkRequester(String),
     /// A second listener.
     #[error("this client has a listener already: it takes all streams")]
     ListenerAlreadyTaken,

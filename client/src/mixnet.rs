@@ -11,6 +11,7 @@ mod connecting;
 mod directory;
 mod driver;
 mod embedding;
+mod exits;
 mod gateway;
 mod inbox;
 mod lanes;
@@ -20,6 +21,7 @@ mod provider;
 mod registrations;
 mod sender;
 mod sink;
+pub mod socks5;
 mod storage;
 pub mod stream;
 pub mod topology;
@@ -38,6 +40,7 @@ pub use embedding::{
     ClientRequest, ClientRequestSender, ClientStatsEvents, ClientStatsSender, ConnectionStatsEvent, DerivationMaterial,
     EventReceiver, EventSender, GatewayConnection, MixTrafficEvent, MixnetClientEvent, RawFd, UserAgent,
 };
+pub use exits::ExitKind;
 pub use lanes::{ConnectionCommand, ConnectionCommandSender, LaneQueueLengths};
 pub use names::resolve_recipient;
 pub use nym_client_core::gateways::{
@@ -53,6 +56,7 @@ pub use nym_topology::{NymTopology, TopologyProvider};
 pub use provider::{NymApiTopologyProvider, NymApiTopologyProviderConfig};
 pub use sender::{MixnetClientSender, MixnetMessageSender};
 pub use sink::{DefaultMixnetMessageSinkTranslator, MixnetMessageSink, MixnetMessageSinkTranslator};
+pub use socks5::{NetworkRequesterSelector, Socks5, Socks5MixnetClient};
 pub use storage::{
     CombinedReplyStorage, CredentialStorage, EmptyReplyStorage, Ephemeral, GatewaysDetails, GatewaysDetailsStore,
     InMemEphemeralKeys, KeyStore, MixnetClientStorage, OnDiskKeys, OnDiskPersistent, ReplyStorage, ReplyStorageBackend,

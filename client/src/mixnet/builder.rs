@@ -52,6 +52,7 @@ pub(super) struct Settings {
     pub(super) waits_for_topology: bool,
     pub(super) pays: bool,
     tickets: Option<Credentials>,
+    pub(super) socks5: Option<super::Socks5>,
     pub(super) no_hostname: bool,
     pub(super) stream_idle_timeout: Option<Duration>,
     pub(super) derivation: Option<DerivationMaterial>,

@@ -41,6 +41,7 @@ pub struct MixnetClient {
     pub(super) handles: Handles,
     pub(super) has_listener: bool,
     pub(super) listings: Arc<Listings>,
+    pub(super) nym_apis: Vec<url::Url>,
     /// What was last shown of them.
     pub(super) shown: Box<RwLock<NymRouteProvider>>,
     pub(super) connection: Arc<Mutex<GatewayConnection>>,

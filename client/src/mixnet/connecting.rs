@@ -102,6 +102,9 @@ impl<S> DisconnectedMixnetClient<S> {
     /// # Errors
     /// Every step has a deadline, and an error that names it.
     pub async fn connect_to_mixnet(self) -> Result<MixnetClient> {
+        if self.0.settings.socks5.is_some() {
+            return Err(Error::Socks5Config { set: true });
+        }
         self.0.connect().await
     }
 }
@@ -362,6 +365,7 @@ impl Plan {
             handles,
             has_listener: false,
             listings,
+            nym_apis: nym_topology::Sources::of(&self.network).map(|sources| sources.nym_apis).unwrap_or_default(),
             shown: Box::default(),
             connection,
             ended,

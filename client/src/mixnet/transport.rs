@@ -94,6 +94,19 @@ impl ErasedGatewayError {
     }
 }
 
+impl PacketRouter {
+    /// Takes parts and acks, and waits while the client is behind. The published SDK does not have this.
+    ///
+    /// # Errors
+    /// The client has ended.
+    pub async fn route_patiently(&self, unwrapped: Vec<Vec<u8>>) -> Result<()> {
+        for delivered in unwrapped {
+            self.0.send(delivered).await.map_err(|_| Error::MessageSendingFailure)?;
+        }
+        Ok(())
+    }
+}
+
 impl GatewayPacketRouter for PacketRouter {
     type Error = GatewayClientError;
 

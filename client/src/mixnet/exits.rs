@@ -1,0 +1,96 @@
+//! The exits that a network lists.
+
+use super::directory::Listings;
+use super::topology::percent;
+use super::{MixnetClient, Recipient};
+use futures::future::{BoxFuture, FutureExt};
+use nym_api_requests::NymApiClient;
+use nym_api_requests::directory::{DescribedNode, NodeRole};
+use nym_client_core::topology::working;
+use nym_node_requests::Exits;
+use nym_topology::Node;
+use rand::seq::SliceRandom;
+use std::collections::HashMap;
+use std::sync::Arc;
+use url::Url;
+
+/// What an exit does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExitKind {
+    /// It opens TCP connections.
+    NetworkRequester,
+    /// It routes IP packets.
+    IpPacketRouter,
+}
+
+/// Follows a client's list of nodes.
+pub(super) struct ExitDirectory {
+    listings: Arc<Listings>,
+    /// What a nym-api says in the place of nodes that sign nothing about their exits, by identity.
+    hearsay: HashMap<[u8; 32], Exits>,
+    minimum_performance: u8,
+}
+
+impl MixnetClient {
+    /// The exits of the client's network in random order, those first that have this role and are said to work. There are none
+    /// where the program has chosen the nodes. The published SDK does not have this.
+    pub fn exits(&self, kind: ExitKind) -> BoxFuture<'_, Vec<Recipient>> {
+        async move { ExitDirectory::of(self).await.list(kind, None) }.boxed()
+    }
+}
+
+impl ExitDirectory {
+    pub(super) async fn of(client: &MixnetClient) -> Self {
+        let is_needed = client.network_nodes().is_some_and(|network| network.nodes.iter().any(is_unsigned_exit));
+        let hearsay = if is_needed { hearsay(&client.nym_apis).await } else { HashMap::new() };
+        let minimum_performance = client.config.topology.minimum_gateway_performance;
+        Self { listings: client.listings.clone(), hearsay, minimum_performance }
+    }
+
+    /// Bonding a node is cheap, and a role is drawn by stake: so the role counts first.
+    pub(super) fn list(&self, kind: ExitKind, countries: Option<&[String]>) -> Vec<Recipient> {
+        let (listing, rng) = (self.listings.current(), &mut rand::thread_rng());
+        let nodes = listing.network.iter().flat_map(|network| &network.nodes);
+        let exits = nodes.filter_map(|node| Some((node, self.address(node, kind, countries)?)));
+        let reachable = exits.filter(|(_, address)| listing.topology.check_gateway(address.gateway()).is_ok());
+        let mut groups: [Vec<_>; 2] = reachable.partition(|(node, _)| node.role == NodeRole::ExitGateway).into();
+        for group in &mut groups {
+            let working = working(group, |(node, _)| node.performance, percent(self.minimum_performance));
+            group[..working].shuffle(rng);
+        }
+        groups.into_iter().flatten().map(|(_, address)| address).collect()
+    }
+
+    fn address(&self, node: &Node, kind: ExitKind, countries: Option<&[String]>) -> Option<Recipient> {
+        let exits = if is_unsigned_exit(node) { self.hearsay.get(&node.identity)? } else { &node.exits };
+        let address: Recipient = match kind {
+            ExitKind::NetworkRequester => exits.network_requester.as_ref()?.parse().ok()?,
+            ExitKind::IpPacketRouter => exits.ip_packet_router.as_ref()?.parse().ok()?,
+        };
+        let is_in = |country: &String| exits.location.as_ref().is_some_and(|its| its.eq_ignore_ascii_case(country));
+        let is_wanted = countries.is_none_or(|countries| countries.iter().any(is_in));
+        (is_wanted && address.gateway().to_bytes() == node.identity).then_some(address)
+    }
+}
+
+fn is_unsigned_exit(Node { exits, role, supported_roles, .. }: &Node) -> bool {
+    exits.is_empty() && (*role == NodeRole::ExitGateway || supported_roles.exit_nr || supported_roles.exit_ipr)
+}
+
+async fn hearsay(nym_apis: &[Url]) -> HashMap<[u8; 32], Exits> {
+    let exits = |DescribedNode { description: said, .. }| {
+        let exits = Exits {
+            network_requester: said.network_requester.map(|exit| exit.address),
+            ip_packet_router: said.ip_packet_router.map(|exit| exit.address),
+            location: said.auxiliary_details.location,
+        };
+        (said.host_information.keys.ed25519, exits)
+    };
+    for url in nym_apis {
+        match async { NymApiClient::new(url.clone())?.described_nodes().await }.await {
+            Ok(nodes) => return nodes.into_iter().map(exits).collect(),
+            Err(error) => tracing::warn!(%error, "a nym-api does not tell the network's exits"),
+        }
+    }
+    HashMap::new()
+}

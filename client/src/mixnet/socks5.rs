@@ -1,0 +1,222 @@
+//! A SOCKS proxy on this machine whose connections leave the mixnet at a network requester
+//! (`docs/protocol/clients-and-exit.md` 2.7 and 3, whose section numbers stand in this module).
+//!
+//! `proxy` takes a connection, `handshake` reads where it shall go, `session` has the exit open it, and [`relay`] carries its
+//! bytes.
+
+mod handshake;
+mod proxy;
+pub mod relay;
+mod selector;
+mod session;
+
+pub use selector::NetworkRequesterSelector;
+
+use super::connecting::Plan;
+use super::inbox::Inbox;
+use super::{DisconnectedMixnetClient, LaneQueueLengths, MixnetClient, MixnetClientBuilder, Recipient};
+use crate::{Error, Result};
+use futures::future::{BoxFuture, FutureExt};
+use nym_service_providers_common::interface::ProviderInterfaceVersion;
+use nym_service_providers_common::socks5::{Socks5ProtocolVersion, Versions};
+use nym_topology::{NymTopology, NymTopologyError};
+use proxy::Proxy;
+use selector::Candidates;
+use serde::{Deserialize, Serialize};
+use session::Manners;
+use std::fmt;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
+
+/// Where a proxy listens, and how it speaks to which exit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Socks5 {
+    /// Whoever reaches it can use it. With port 0 the system chooses one.
+    pub bind_address: SocketAddr,
+    /// The exit's address, or any other [`NetworkRequesterSelector`] as text.
+    pub provider_mix_address: String,
+    /// Of the envelope.
+    pub provider_interface_version: ProviderInterfaceVersion,
+    /// Of what is in it.
+    pub socks5_protocol_version: Socks5ProtocolVersion,
+    /// False tells the exit this client's address.
+    pub send_anonymously: bool,
+    /// How many reply blocks go with what.
+    pub socks5_debug: Socks5Debug,
+}
+
+/// Reply blocks that an exit gets without asking.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Socks5Debug {
+    /// With each new connection.
+    pub connection_start_surbs: u32,
+    /// With each message of one.
+    pub per_request_surbs: u32,
+}
+
+/// A client that is a proxy for SOCKS 4, 4a and 5. It ends when it is dropped, and its connections are reset.
+pub struct Socks5MixnetClient {
+    client: MixnetClient,
+    address: SocketAddr,
+    proxy: Arc<Proxy>,
+    serving: JoinSet<()>,
+}
+
+impl Socks5 {
+    /// At `127.0.0.1:1080`, anonymous and in the current versions. The published SDK's is neither.
+    pub fn new<S: Into<String>>(provider_mix_address: S) -> Self {
+        Self {
+            bind_address: (Ipv4Addr::LOCALHOST, 1080).into(),
+            provider_mix_address: provider_mix_address.into(),
+            provider_interface_version: Versions::CURRENT.interface,
+            socks5_protocol_version: Versions::CURRENT.protocol,
+            send_anonymously: true,
+            socks5_debug: Socks5Debug::default(),
+        }
+    }
+
+    /// The same for a choice of exits.
+    pub fn with_selector(selector: &NetworkRequesterSelector) -> Self {
+        Self::new(selector.to_string())
+    }
+}
+
+impl Default for Socks5Debug {
+    fn default() -> Self {
+        Self { connection_start_surbs: 20, per_request_surbs: 3 }
+    }
+}
+
+impl<S> MixnetClientBuilder<S> {
+    /// What [`DisconnectedMixnetClient::connect_to_mixnet_via_socks5`] needs.
+    #[must_use]
+    pub fn socks5_config(mut self, socks5: Socks5) -> Self {
+        self.settings.socks5 = Some(socks5);
+        self
+    }
+}
+
+impl<S> DisconnectedMixnetClient<S> {
+    /// Connects as a proxy. Whether the exit answers shows with the first connection.
+    ///
+    /// # Errors
+    /// [`Error::Socks5Config`], [`Error::Socks5Listener`], [`Error::NoNetworkRequester`], and as [`Self::connect_to_mixnet`].
+    pub async fn connect_to_mixnet_via_socks5(self) -> Result<Socks5MixnetClient> {
+        Socks5MixnetClient::start(self.0).await
+    }
+}
+
+impl Socks5MixnetClient {
+    /// A proxy at `127.0.0.1:1080` to this exit of the environment's network.
+    ///
+    /// # Errors
+    /// As [`DisconnectedMixnetClient::connect_to_mixnet_via_socks5`].
+    pub async fn connect_new<S: Into<String>>(provider_mix_address: S) -> Result<Self> {
+        Self::connect_with(provider_mix_address.into().parse()?, None).await
+    }
+
+    /// The same with a choice of exits, and maybe at another address.
+    ///
+    /// # Errors
+    /// As [`DisconnectedMixnetClient::connect_to_mixnet_via_socks5`].
+    pub async fn connect_with(selector: NetworkRequesterSelector, bind_address: Option<SocketAddr>) -> Result<Self> {
+        let mut socks5 = Socks5::with_selector(&selector);
+        socks5.bind_address = bind_address.unwrap_or(socks5.bind_address);
+        MixnetClientBuilder::new_ephemeral().socks5_config(socks5).build()?.connect_to_mixnet_via_socks5().await
+    }
+
+    fn start(mut plan: Box<Plan>) -> BoxFuture<'static, Result<Self>> {
+        async move {
+            let socks5 = plan.settings.socks5.take().ok_or(Error::Socks5Config { set: false })?;
+            let (selector, address) = (socks5.provider_mix_address.parse()?, socks5.bind_address);
+            // Before a ticket is spent.
+            let listener =
+                TcpListener::bind(address).await.map_err(|source| Error::Socks5Listener { address, source })?;
+            let (address, mut client) = (listener.local_addr()?, plan.connect().await?);
+            if !address.ip().is_loopback() {
+                tracing::warn!(%address, "whoever reaches the proxy can use it, and the way there is not encrypted");
+            }
+            let candidates = Candidates::new(selector, &client).await;
+            let first = candidates.best().ok_or(Error::NoNetworkRequester(socks5.provider_mix_address))?;
+            let manners = Manners {
+                sender: client.split_sender(),
+                versions: Versions {
+                    interface: socks5.provider_interface_version,
+                    protocol: socks5.socks5_protocol_version,
+                },
+                return_address: (!socks5.send_anonymously).then_some(*client.nym_address()),
+                blocks: socks5.socks5_debug,
+                config: *client.config,
+            };
+            let (proxy, mut serving) = (Arc::new(Proxy::new(manners, first, candidates)), JoinSet::new());
+            serving.spawn(proxy.clone().run(listener, std::mem::replace(&mut client.handles.inbox, Inbox::ended())));
+            Ok(Self { client, address, proxy, serving })
+        }
+        .boxed()
+    }
+
+    /// What applications are given. The `h` has them leave names to the exit.
+    pub fn socks5_url(&self) -> String {
+        format!("socks5h://{}", self.address)
+    }
+
+    /// Where the proxy listens.
+    pub fn local_address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// The client's own address in the mixnet.
+    pub fn nym_address(&self) -> &Recipient {
+        self.client.nym_address()
+    }
+
+    /// The exit that was chosen last.
+    pub fn network_requester(&self) -> Recipient {
+        self.proxy.latest().exit
+    }
+
+    /// Returns when the client has given up on its gateway, or was shut down.
+    pub async fn ended(&mut self) {
+        self.serving.join_next().await;
+    }
+
+    /// Resets the connections that are open, tells the exit, and ends the client.
+    pub async fn disconnect(mut self) {
+        self.proxy.leaving.notify_one();
+        self.ended().await;
+        self.client.disconnect().await;
+    }
+
+    /// As [`MixnetClient::shared_lane_queue_lengths`].
+    pub fn shared_lane_queue_lengths(&self) -> LaneQueueLengths {
+        self.client.shared_lane_queue_lengths()
+    }
+
+    /// As [`MixnetClient::manually_overwrite_topology`].
+    pub async fn manually_overwrite_topology(&self, topology: NymTopology) {
+        self.client.manually_overwrite_topology(topology).await;
+    }
+
+    /// As [`MixnetClient::restore_automatic_topology_refreshing`].
+    pub fn restore_automatic_topology_refreshing(&self) {
+        self.client.restore_automatic_topology_refreshing();
+    }
+
+    /// Returns at once: a client is not connected before it has routes, and never takes a topology without.
+    ///
+    /// # Errors
+    /// None; the published SDK has some.
+    #[allow(clippy::unused_async, reason = "programs await it")]
+    pub async fn wait_for_topology(&self, _timeout: Duration) -> Result<(), NymTopologyError> {
+        Ok(())
+    }
+}
+
+impl fmt::Debug for Socks5MixnetClient {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Socks5MixnetClient").field("address", &self.address).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,116 @@
+//! What an application says to a proxy before its own bytes: SOCKS 4, 4a and 5 (RFC 1928).
+
+use nym_service_providers_common::socks5::Failure;
+use std::io::{Error, Result};
+use std::net::SocketAddr;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+const CONNECT: u8 = 1;
+const NO_AUTHENTICATION: u8 = 0;
+const NO_METHOD: u8 = 0xff;
+const SUCCEEDED: u8 = 0;
+const UNSUPPORTED_COMMAND: u8 = 7;
+const UNSUPPORTED_ADDRESS: u8 = 8;
+const LONGEST_NAME: usize = 255;
+
+/// The version that an application speaks.
+#[derive(Clone, Copy)]
+pub(super) enum Socks {
+    Four,
+    Five,
+}
+
+/// Reads where the application wants to go, as `host:port`, and no byte more. Names are not resolved here.
+pub(super) async fn target(socket: &mut TcpStream) -> Result<(Socks, String)> {
+    let (socks, (command, target)) = match socket.read_u8().await? {
+        4 => (Socks::Four, request_4(socket).await?),
+        5 => (Socks::Five, request_5(socket).await?),
+        _ => return Err(Error::other("it does not speak SOCKS: give it the proxy as socks5h://")),
+    };
+    if command != CONNECT {
+        socks.reply(socket, UNSUPPORTED_COMMAND).await?;
+        return Err(Error::other("exits take no command but CONNECT"));
+    }
+    Ok((socks, target))
+}
+
+impl Socks {
+    /// Tells the application that it is connected, or why not.
+    pub(super) async fn answer(self, socket: &mut TcpStream, failure: Option<Failure>) -> Result<()> {
+        let code = failure.map_or(SUCCEEDED, |failure| match failure {
+            Failure::Reset | Failure::Overloaded | Failure::Lost => 1,
+            Failure::Forbidden => 2,
+            Failure::Silent => 3,
+            Failure::Unreachable => 4,
+            Failure::Refused => 5,
+            Failure::TimedOut => 6,
+        });
+        self.reply(socket, code).await
+    }
+
+    async fn reply(self, socket: &mut TcpStream, code: u8) -> Result<()> {
+        match self {
+            Self::Four => socket.write_all(&[0, if code == SUCCEEDED { 0x5a } else { 0x5b }, 0, 0, 127, 0, 0, 1]).await,
+            Self::Five => socket.write_all(&[5, code, 0, 1, 127, 0, 0, 1, 0, 0]).await,
+        }
+    }
+}
+
+async fn request_4(socket: &mut TcpStream) -> Result<(u8, String)> {
+    let (command, port, address) = (socket.read_u8().await?, socket.read_u16().await?, array(socket).await?);
+    let _user = terminated(socket).await?;
+    let target = match address {
+        [0, 0, 0, 1..=255] => named(terminated(socket).await?, port)?,
+        address => SocketAddr::from((address, port)).to_string(),
+    };
+    Ok((command, target))
+}
+
+async fn request_5(socket: &mut TcpStream) -> Result<(u8, String)> {
+    if !counted(socket).await?.contains(&NO_AUTHENTICATION) {
+        socket.write_all(&[5, NO_METHOD]).await?;
+        return Err(Error::other("it insists on authenticating: give it no name and password"));
+    }
+    socket.write_all(&[5, NO_AUTHENTICATION]).await?;
+    let [_version, command, _reserved, kind] = array(socket).await?;
+    let target = match kind {
+        1 => SocketAddr::from((array::<4>(socket).await?, socket.read_u16().await?)).to_string(),
+        3 => named(counted(socket).await?, socket.read_u16().await?)?,
+        4 => SocketAddr::from((array::<16>(socket).await?, socket.read_u16().await?)).to_string(),
+        _ => {
+            Socks::Five.reply(socket, UNSUPPORTED_ADDRESS).await?;
+            return Err(Error::other("its kind of address is not known"));
+        }
+    };
+    Ok((command, target))
+}
+
+fn named(host: Vec<u8>, port: u16) -> Result<String> {
+    let host = String::from_utf8(host).map_err(Error::other)?;
+    // Browsers give addresses as names, those of IPv6 without brackets.
+    Ok(host.parse().map_or_else(|_| format!("{host}:{port}"), |address| SocketAddr::new(address, port).to_string()))
+}
+
+async fn array<const N: usize>(socket: &mut TcpStream) -> Result<[u8; N]> {
+    let mut bytes = [0; N];
+    socket.read_exact(&mut bytes).await?;
+    Ok(bytes)
+}
+
+async fn counted(socket: &mut TcpStream) -> Result<Vec<u8>> {
+    let mut bytes = vec![0; socket.read_u8().await?.into()];
+    socket.read_exact(&mut bytes).await?;
+    Ok(bytes)
+}
+
+async fn terminated(socket: &mut TcpStream) -> Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    while bytes.len() <= LONGEST_NAME {
+        match socket.read_u8().await? {
+            0 => return Ok(bytes),
+            byte => bytes.push(byte),
+        }
+    }
+    Err(Error::other("a name in its request has no end"))
+}

@@ -1,0 +1,117 @@
+//! Takes the connections of applications, and gives each to the exit of the moment.
+
+use super::handshake;
+use super::selector::Candidates;
+use super::session::{Connection, Manners, Session};
+use crate::mixnet::Recipient;
+use crate::mixnet::inbox::Inbox;
+use nym_service_providers_common::socks5::Failure;
+use parking_lot::Mutex;
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Notify;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+/// Connections at a time; further ones wait. Exits of ours allow twice as many, since they learn of an end later.
+const MOST_CONNECTIONS: usize = 256;
+/// Exits that one connection is tried at, if they do not answer.
+const MOST_EXITS: usize = 3;
+const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(10);
+/// After the system has given no connection, mostly for want of files.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// For connections to tell the exit that they end.
+const FAREWELL: Duration = Duration::from_secs(2);
+
+/// What all connections share.
+pub(super) struct Proxy {
+    manners: Manners,
+    choice: Mutex<(Arc<Session>, Candidates)>,
+    pub(super) leaving: Notify,
+}
+
+impl Proxy {
+    /// Greets the first exit now, so that the first connection need not.
+    pub(super) fn new(manners: Manners, first: Recipient, candidates: Candidates) -> Self {
+        Self {
+            choice: Mutex::new((Session::begin(first, manners.clone()), candidates)),
+            manners,
+            leaving: Notify::new(),
+        }
+    }
+
+    /// Until the client ends.
+    pub(super) async fn run(self: Arc<Self>, listener: TcpListener, mut inbox: Inbox) {
+        let mut connections = JoinSet::new();
+        loop {
+            tokio::select! {
+                received = poll_fn(|context| inbox.poll_next(context)) => match received {
+                    Some(received) => self.latest().receive(&received),
+                    None => return,
+                },
+                () = self.leaving.notified() => break,
+                accepted = listener.accept(), if connections.len() < MOST_CONNECTIONS => match accepted {
+                    Ok((socket, _)) => drop(connections.spawn(self.clone().serve(socket))),
+                    Err(error) => {
+                        tracing::warn!(%error, "the proxy cannot take a connection");
+                        sleep(ACCEPT_PAUSE).await;
+                    }
+                },
+                Some(_) = connections.join_next() => {}
+            }
+        }
+        self.latest().reset_all(Failure::Reset);
+        let _ = timeout(FAREWELL, async { while connections.join_next().await.is_some() {} }).await;
+    }
+
+    pub(super) fn latest(&self) -> Arc<Session> {
+        self.choice.lock().0.clone()
+    }
+
+    async fn serve(self: Arc<Self>, mut socket: TcpStream) {
+        let (socks, target) = match timeout(HANDSHAKE_PATIENCE, handshake::target(&mut socket)).await {
+            Ok(Ok(request)) => request,
+            Ok(Err(error)) => return tracing::info!(%error, "an application is turned away"),
+            Err(_) => return,
+        };
+        let opened = self.open(&target).await;
+        // If the application has left, the relay notices it and tells the exit.
+        let _ = socks.answer(&mut socket, opened.as_ref().err().copied()).await;
+        match async { opened?.carry(socket).await }.await {
+            // Applications and servers do that all the time.
+            Ok(()) | Err(Failure::Reset) => {}
+            Err(failure) => tracing::warn!("a connection has failed: {failure}"),
+        }
+    }
+
+    async fn open(&self, target: &str) -> Result<Connection, Failure> {
+        let mut tried = Vec::new();
+        while tried.len() < MOST_EXITS
+            && let Some(session) = self.session().filter(|session| !tried.contains(&session.exit))
+        {
+            tried.push(session.exit);
+            match session.open(target.to_owned()).await {
+                Err(Failure::Silent) => {}
+                opened => return opened,
+            }
+        }
+        Err(Failure::Silent)
+    }
+
+    /// An exit is kept for as long as it answers: each further one is one more that sees the client's traffic.
+    fn session(&self) -> Option<Arc<Session>> {
+        let (session, candidates) = &mut *self.choice.lock();
+        if session.has_ended() {
+            *session = Session::begin(candidates.after(session.exit)?, self.manners.clone());
+        }
+        Some(session.clone())
+    }
+}
+
+impl Drop for Proxy {
+    fn drop(&mut self) {
+        self.latest().end();
+    }
+}

@@ -1,0 +1,106 @@
+//! Which exit a SOCKS client uses.
+
+use crate::mixnet::exits::ExitDirectory;
+use crate::mixnet::{ExitKind, MixnetClient, Recipient};
+use crate::{Error, Result};
+use std::fmt;
+use std::str::FromStr;
+
+/// The network requesters that a client may use. As text it is `any`, countries like `CH,IS`, or an address.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum NetworkRequesterSelector {
+    /// All that the client's network lists.
+    #[default]
+    Any,
+    /// Those whose operators say that they stand in one of these countries.
+    InCountries(Vec<String>),
+    /// This one, listed or not.
+    Exact(Box<Recipient>),
+}
+
+/// The exits that are left to a client.
+pub(super) struct Candidates {
+    selector: NetworkRequesterSelector,
+    directory: Option<ExitDirectory>,
+    /// Those that have fallen silent, the latest last.
+    silent: Vec<Recipient>,
+}
+
+impl NetworkRequesterSelector {
+    /// See [`Self::Any`].
+    pub fn any() -> Self {
+        Self::Any
+    }
+
+    /// See [`Self::InCountries`].
+    ///
+    /// # Errors
+    /// No country, or one that is not two letters (ISO 3166).
+    pub fn in_countries(countries: impl IntoIterator<Item = impl AsRef<str>>) -> Result<Self> {
+        let codes: Vec<_> = countries.into_iter().map(|code| code.as_ref().trim().to_ascii_uppercase()).collect();
+        let is_code = |code: &String| code.len() == 2 && code.bytes().all(|letter| letter.is_ascii_alphabetic());
+        if codes.is_empty() || !codes.iter().all(is_code) {
+            return Err(Error::new_unsupported(format!(
+                "{codes:?} are no countries: give two letters for each, like CH"
+            )));
+        }
+        Ok(Self::InCountries(codes))
+    }
+
+    /// See [`Self::Exact`].
+    ///
+    /// # Errors
+    /// [`Error::UnknownRecipient`].
+    pub fn exact(address: impl ToString) -> Result<Self> {
+        let text = address.to_string();
+        let address =
+            text.parse::<Recipient>().map_err(|error| Error::UnknownRecipient { text, reason: error.to_string() })?;
+        Ok(Self::Exact(Box::new(address)))
+    }
+}
+
+impl FromStr for NetworkRequesterSelector {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self> {
+        if text == "any" { Ok(Self::Any) } else { Self::in_countries(text.split(',')).or_else(|_| Self::exact(text)) }
+    }
+}
+
+impl fmt::Display for NetworkRequesterSelector {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Any => formatter.write_str("any"),
+            Self::InCountries(codes) => formatter.write_str(&codes.join(",")),
+            Self::Exact(address) => write!(formatter, "{address}"),
+        }
+    }
+}
+
+impl Candidates {
+    pub(super) async fn new(selector: NetworkRequesterSelector, client: &MixnetClient) -> Self {
+        let directory = match selector {
+            NetworkRequesterSelector::Exact(_) => None,
+            _ => Some(ExitDirectory::of(client).await),
+        };
+        Self { selector, directory, silent: Vec::new() }
+    }
+
+    /// The best that has not fallen silent, or else the one that did so first.
+    pub(super) fn best(&self) -> Option<Recipient> {
+        let countries = match &self.selector {
+            NetworkRequesterSelector::Exact(address) => return Some(**address),
+            NetworkRequesterSelector::InCountries(countries) => Some(&countries[..]),
+            NetworkRequesterSelector::Any => None,
+        };
+        let listed = self.directory.as_ref()?.list(ExitKind::NetworkRequester, countries);
+        listed.into_iter().min_by_key(|exit| self.silent.iter().position(|silent| silent == exit))
+    }
+
+    /// The best, now that this one has fallen silent.
+    pub(super) fn after(&mut self, silent: Recipient) -> Option<Recipient> {
+        self.silent.retain(|earlier| *earlier != silent);
+        self.silent.push(silent);
+        self.best()
+    }
+}

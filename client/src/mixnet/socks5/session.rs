@@ -1,0 +1,299 @@
+//! The conversation with one network requester, for as long as it answers (3.8).
+
+use super::Socks5Debug;
+use super::relay::{Inbound, KEEP_ALIVE, PACKET_BYTES, Peer, UPLOAD_WINDOW, WINDOW_STEP, relay};
+use crate::DebugConfig;
+use crate::mixnet::engine::Received;
+use crate::mixnet::{InputMessage, MixnetClientSender, MixnetMessageSender, Recipient, TransmissionLane};
+use async_trait::async_trait;
+use nym_service_providers_common::interface::{ControlResponse, Response, ResponseContent};
+use nym_service_providers_common::socks5::{
+    Connect, Failure, Greeting, Segment, Socks5Request, Socks5RequestContent, Socks5ResponseContent, Versions,
+};
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::sync::{MutexGuard, Notify, watch};
+use tokio::time::timeout;
+
+/// Times that an answer is waited for until the exit is given up: 8.2 s with the usual settings.
+const SILENCES: u32 = 5;
+/// Reply blocks of the first greeting. Published requesters keep ten back.
+const FIRST_BLOCKS: u32 = 13;
+/// Of other short messages: as many as fit into their one packet.
+const FITTING_BLOCKS: u32 = 3;
+/// Those that a step of the window has used up.
+const BLOCKS_PER_STEP: u32 = WINDOW_STEP / 1560;
+/// Bytes of a reply block, and of the headers around data.
+const BLOCK_BYTES: usize = 460;
+const HEADER_BYTES: usize = 44;
+/// Packets of a message with data, and those that wait before it is made.
+const PACKETS: usize = 16;
+const MOST_UNACKNOWLEDGED: usize = 256;
+/// Bytes that applications have not read. Then the connection with the most is reset: published requesters cannot be slowed.
+const MOST_BYTES: usize = 128 << 20;
+/// For the confirmation of a connection. The exit itself gives up after 30 s.
+const CONNECT_PATIENCE: Duration = Duration::from_secs(60);
+
+/// How a client speaks to any exit.
+#[derive(Clone)]
+pub(super) struct Manners {
+    pub(super) sender: MixnetClientSender,
+    pub(super) versions: Versions,
+    /// `None` for an anonymous client.
+    pub(super) return_address: Option<Recipient>,
+    pub(super) blocks: Socks5Debug,
+    pub(super) config: DebugConfig,
+}
+
+/// An exit, and the connections through it.
+pub(super) struct Session {
+    pub(super) exit: Recipient,
+    manners: Manners,
+    /// Of the greetings, and of the one lane of all connections.
+    number: u64,
+    kind: watch::Sender<Kind>,
+    connections: Mutex<HashMap<u64, Entry>>,
+    bytes: Arc<AtomicUsize>,
+    turn: tokio::sync::Mutex<()>,
+    heard: Notify,
+    used: Notify,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Unknown,
+    Published,
+    Ours,
+    Gone,
+}
+
+#[derive(Clone)]
+struct Entry {
+    inbound: Inbound,
+    /// The exit's run that has confirmed it.
+    run: watch::Sender<Option<u64>>,
+}
+
+/// A connection that the exit was asked for.
+pub(super) struct Connection {
+    session: Arc<Session>,
+    number: u64,
+    entry: Entry,
+    is_extended: bool,
+}
+
+impl Session {
+    /// Greets an exit, and watches it until [`Self::end`].
+    pub(super) fn begin(exit: Recipient, manners: Manners) -> Arc<Self> {
+        let session = Arc::new(Self {
+            exit,
+            manners,
+            number: rand::random(),
+            kind: watch::Sender::new(Kind::Unknown),
+            connections: Mutex::default(),
+            bytes: Arc::default(),
+            turn: tokio::sync::Mutex::default(),
+            heard: Notify::new(),
+            used: Notify::new(),
+        });
+        let watched = session.clone();
+        tokio::spawn(async move {
+            tokio::select! {
+                _ = watched.becomes(|kind| kind == Kind::Gone) => {}
+                () = watched.falls_silent() => {
+                    tracing::warn!(%exit, "the exit does not answer: its connections are reset");
+                    watched.end();
+                }
+            }
+        });
+        session
+    }
+
+    pub(super) fn end(&self) {
+        self.kind.send_replace(Kind::Gone);
+        self.reset_all(Failure::Silent);
+        self.manners.sender.drop_lane(self.lane());
+    }
+
+    pub(super) fn reset_all(&self, failure: Failure) {
+        self.connections.lock().values().for_each(|entry| entry.inbound.fail(failure));
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        *self.kind.borrow() == Kind::Gone
+    }
+
+    /// Has the exit connect. Only one of ours says whether it could.
+    pub(super) async fn open(self: Arc<Self>, target: String) -> Result<Connection, Failure> {
+        let kind = self.becomes(|kind| kind != Kind::Unknown).await;
+        let is_extended = kind == Kind::Ours && self.manners.versions == Versions::CURRENT;
+        let entry = Entry { inbound: Inbound::new(self.bytes.clone(), KEEP_ALIVE), run: watch::Sender::default() };
+        let connection =
+            Connection { session: self.clone(), number: rand::random(), entry: entry.clone(), is_extended };
+        self.connections.lock().insert(connection.number, entry.clone());
+        self.used.notify_one();
+
+        let return_address = self.manners.return_address.map(|address| Box::new(address.into()));
+        let connect = Connect { connection: connection.number, target, return_address, is_extended };
+        let turn = connection.turn().await;
+        self.request(Socks5RequestContent::Connect(connect), self.manners.blocks.connection_start_surbs).await?;
+        drop(turn);
+        if is_extended {
+            let mut run = entry.run.subscribe();
+            tokio::select! {
+                biased;
+                () = async { drop(run.wait_for(Option::is_some).await) } => {}
+                refused = timeout(CONNECT_PATIENCE, entry.inbound.refused()) => {
+                    let failure = refused.unwrap_or(Failure::TimedOut);
+                    if !entry.inbound.is_reset() {
+                        connection.send(Segment::Reset { sequence: 0, failure }).await?;
+                    }
+                    return Err(failure);
+                }
+            }
+        }
+        Ok(connection)
+    }
+
+    /// An anonymous client takes only what comes by the exit's reply blocks: a reaction to anything else would confirm a guess
+    /// of its address.
+    pub(super) fn receive(&self, received: &Received) {
+        let mut is_of_exit = received.answered_by == Some(self.exit);
+        if !is_of_exit && self.manners.return_address.is_none() {
+            return;
+        }
+        match Response::<Socks5Request>::try_from_bytes(&received.message.message).map(|response| response.content) {
+            Ok(ResponseContent::ProviderData(response)) => is_of_exit |= self.take(response.content).is_some(),
+            Ok(ResponseContent::Control(ControlResponse::Health)) if is_of_exit => self.turns_out(Kind::Published),
+            _ => {}
+        }
+        if is_of_exit && *self.kind.borrow() != Kind::Unknown {
+            self.heard.notify_one();
+        }
+    }
+
+    /// `None` unless it has a number that only the exit was told.
+    fn take(&self, content: Socks5ResponseContent) -> Option<()> {
+        let connections = self.connections.lock();
+        match content {
+            Socks5ResponseContent::Segment(number, segment) => {
+                connections.get(&number)?.inbound.take(segment);
+                if self.bytes.load(Ordering::Relaxed) > MOST_BYTES {
+                    connections.values().max_by_key(|entry| entry.inbound.bytes())?.inbound.fail(Failure::Overloaded);
+                }
+            }
+            Socks5ResponseContent::ConnectionError(number, reason) => {
+                connections.get(&number)?.inbound.fail(Failure::Reset);
+                tracing::debug!(?reason, "the exit gives a connection up");
+            }
+            Socks5ResponseContent::Confirmed { number, run } => {
+                if number == self.number {
+                    self.turns_out(Kind::Ours);
+                } else {
+                    connections.get(&number)?.run.send_replace(Some(run));
+                }
+                let forgotten = connections.values().filter(|entry| entry.run.borrow().is_some_and(|its| its != run));
+                forgotten.for_each(|entry| entry.inbound.fail(Failure::Reset));
+            }
+            Socks5ResponseContent::Query(_) => return None,
+        }
+        Some(())
+    }
+
+    fn turns_out(&self, new: Kind) {
+        self.kind.send_modify(|kind| *kind = if *kind == Kind::Gone { Kind::Gone } else { new });
+    }
+
+    async fn becomes(&self, is_wanted: impl Fn(Kind) -> bool) -> Kind {
+        self.kind.subscribe().wait_for(|kind| is_wanted(*kind)).await.map_or(Kind::Gone, |kind| *kind)
+    }
+
+    /// Acks come from its gateway, and a quiet server is no dead exit: so it is greeted whenever it is needed and says nothing.
+    async fn falls_silent(&self) {
+        let DebugConfig { traffic, acknowledgements, .. } = self.manners.config;
+        let delays = traffic.average_packet_delay + traffic.message_sending_average_delay;
+        let (patience, mut silences) = (acknowledgements.ack_wait_addition + 4 * delays, 0);
+        self.greet(FIRST_BLOCKS).await;
+        loop {
+            if timeout(patience, self.heard.notified()).await.is_ok() {
+                silences = 0;
+            } else if silences == 0 && self.connections.lock().is_empty() && *self.kind.borrow() != Kind::Unknown {
+                self.used.notified().await;
+            } else {
+                silences += 1;
+                if silences == SILENCES {
+                    return;
+                }
+                self.greet(FITTING_BLOCKS).await;
+            }
+        }
+    }
+
+    async fn greet(&self, blocks: u32) {
+        let greeting = Greeting(self.number).into_bytes();
+        let message = InputMessage::new_anonymous(self.exit, greeting, blocks, TransmissionLane::General, None);
+        if let Err(error) = self.manners.sender.send(message.with_max_retransmissions(0)).await {
+            tracing::warn!(%error, "the exit cannot be greeted");
+            self.end();
+        }
+    }
+
+    async fn request(&self, content: Socks5RequestContent, blocks: u32) -> Result<(), Failure> {
+        if self.has_ended() {
+            return Err(Failure::Silent);
+        }
+        let data = self.manners.versions.request(content);
+        let message = match self.manners.return_address {
+            None => InputMessage::new_anonymous(self.exit, data, blocks, self.lane(), None),
+            Some(_) => InputMessage::new_regular(self.exit, data, self.lane(), None),
+        };
+        self.manners.sender.send(message).await.map_err(|error| {
+            tracing::warn!(%error, "the exit cannot be written to");
+            self.end();
+            Failure::Silent
+        })
+    }
+
+    fn lane(&self) -> TransmissionLane {
+        TransmissionLane::ConnectionId(self.number)
+    }
+}
+
+impl Connection {
+    pub(super) async fn carry(&self, socket: TcpStream) -> Result<(), Failure> {
+        relay(socket, &self.entry.inbound, self, self.is_extended.then_some(UPLOAD_WINDOW)).await
+    }
+}
+
+#[async_trait]
+impl Peer for Connection {
+    async fn turn<'a>(&'a self) -> (MutexGuard<'a, ()>, usize) {
+        let (manners, lane, turn) = (&self.session.manners, self.session.lane(), self.session.turn.lock().await);
+        let lanes = manners.sender.shared_lane_queue_lengths();
+        lanes.wait_below(lane, PACKETS).await;
+        lanes.wait_unacknowledged_below(lane, MOST_UNACKNOWLEDGED).await;
+        let blocks = manners.return_address.map_or(manners.blocks.per_request_surbs as usize, |_| 0);
+        (turn, PACKETS * PACKET_BYTES - (HEADER_BYTES + blocks * BLOCK_BYTES) % PACKET_BYTES)
+    }
+
+    async fn send(&self, segment: Segment) -> Result<(), Failure> {
+        let Manners { blocks, config, .. } = &self.session.manners;
+        let blocks = match segment {
+            Segment::Data { .. } => blocks.per_request_surbs,
+            // With a schedule the exit asks for more than can leave. Without one, its asking would be all that takes time.
+            Segment::Window(_) if config.traffic.disable_main_poisson_packet_distribution => BLOCKS_PER_STEP,
+            Segment::Window(_) | Segment::Reset { .. } => FITTING_BLOCKS,
+        };
+        self.session.request(Socks5RequestContent::Segment(self.number, segment), blocks).await
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.session.connections.lock().remove(&self.number);
+    }
+}
