@@ -3,6 +3,7 @@
 
 mod arguments;
 mod doctor;
+mod exits;
 mod identity;
 mod ignored;
 mod maintenance;
@@ -12,6 +13,7 @@ mod settings;
 
 use anyhow::{Context, bail};
 use clap::{Args, Parser, Subcommand};
+use exits::{Alone, Kind};
 use identity::{Sign, bonding_information, node_details};
 use nym_program::Common;
 use run::Run;
@@ -30,6 +32,8 @@ pub(crate) enum Missing {
          --local for a test network"
     )]
     Network,
+    #[error("an exit needs a policy: give --exit-policy FILE, --upstream-exit-policy-url URL or --open-proxy")]
+    ExitPolicy,
 }
 
 /// A node of the mixnet.
@@ -52,6 +56,10 @@ pub(crate) struct Cli {
 enum Command {
     /// Serve until a signal; the first start makes keys and a configuration, and says how to bond the node
     Run(Box<Run>),
+    /// Be only an exit for SOCKS clients, at any gateway: no bond, no open port
+    NetworkRequester(Box<Alone>),
+    /// Be only an exit for IP packets, at any gateway: no bond, no open port
+    IpPacketRouter(Box<Alone>),
     /// What is needed to bond this node
     BondingInformation(Instance),
     /// Keys, roles and the operator's words, as JSON
@@ -92,12 +100,15 @@ impl Cli {
     pub(crate) async fn run(self) -> anyhow::Result<ExitCode> {
         match &self.command {
             Command::Run(run) if !run.init_only => self.common.start_service_log("info"),
+            Command::NetworkRequester(_) | Command::IpPacketRouter(_) => self.common.start_service_log("info"),
             _ => self.common.start_log("warn"),
         }
         let (env_file, output) = (self.config_env_file, self.common.output);
         let print_document = |document: Value| output.print(format!("{document:#}"), &document);
         match self.command {
             Command::Run(run) => run.run(env_file, output).await?,
+            Command::NetworkRequester(exit) => exit.run(Kind::NetworkRequester, env_file.as_deref(), output).await?,
+            Command::IpPacketRouter(exit) => exit.run(Kind::IpPacketRouter, env_file.as_deref(), output).await?,
             Command::BondingInformation(instance) => bonding_information(&instance, env_file.as_deref(), output)?,
             Command::NodeDetails(instance) => print_document(node_details(&instance)?),
             Command::Sign(sign) => print_document(sign.run()?),

@@ -49,6 +49,8 @@ pub struct Config {
     pub clients_file: Option<PathBuf>,
     /// How a gateway is paid; without this it takes no tickets.
     pub tickets: Option<Tickets>,
+    /// The exits in a gateway, one of a kind at most. They begin once the network lists it.
+    pub exits: Vec<nym_exits::Exit>,
     /// Who passes on what the network's nodes say. Packets go to these only.
     pub nym_apis: Vec<Url>,
     /// Who says which nodes there are; without it that is believed of nym-apis.
@@ -126,6 +128,7 @@ impl Config {
             clients_address: any_port,
             clients_file: None,
             tickets: None,
+            exits: Vec::new(),
             nym_apis: Vec::new(),
             chain: None,
             topology_file: None,

@@ -1,13 +1,16 @@
 //! What the node says of itself.
 
+use crate::ExitAddresses;
 use crate::config::{Config, Shown};
 use crate::packet_keys::{PacketKey, PacketKeys};
 use ed25519_dalek::SigningKey;
+use nym_exits::{Exit, Service};
 use nym_node_requests::{
-    AnnouncedPorts, Announcement, AuxiliaryDetails, BuildInformation, HostInformation, HostKeys, NodeDescription,
-    NoiseKey, Roles, Signed, SignedHostInformation, SphinxPublicKey, Websockets,
+    AnnouncedPorts, Announcement, AuxiliaryDetails, BuildInformation, Exits, HostInformation, HostKeys,
+    NodeDescription, NoiseKey, Roles, Signed, SignedHostInformation, SphinxPublicKey, Websockets,
 };
 use nym_packets::{NoiseVersion, PublicKey};
+use nym_sdk::mixnet::Recipient;
 use parking_lot::Mutex;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -27,6 +30,8 @@ pub(crate) struct Description {
     pub(crate) enforces_zk_nyms: bool,
     pub(crate) words: NodeDescription,
     pub(crate) shown: Shown,
+    pub(crate) network_requester: Option<(Recipient, Exit)>,
+    pub(crate) ip_packet_router: Option<(Recipient, Exit)>,
 }
 
 /// What has to be signed anew when the packet keys change.
@@ -40,6 +45,7 @@ pub(crate) struct Host {
     mix_port: u16,
     websockets: Websockets,
     roles: Roles,
+    exits: Exits,
     /// The last one: its time is when something changed.
     announced: Arc<Mutex<Option<Signed<Announcement>>>>,
 }
@@ -56,7 +62,7 @@ impl Host {
         let Self { mix_port, websockets, roles, .. } = *self;
         let signed_at = last.as_ref().map_or(0, |last| last.data.signed_at);
         let announcement =
-            Announcement { host: self.now(), mix_port, websockets, roles, signed_at, exits: Default::default() };
+            Announcement { host: self.now(), mix_port, websockets, roles, signed_at, exits: self.exits.clone() };
         if let Some(last) = last.as_ref().filter(|last| last.data == announcement) {
             return last.clone();
         }
@@ -106,7 +112,21 @@ impl Description {
         let announce_ports = AnnouncedPorts { verloc_port: None, mix_port: Some(mix_port) };
         let websockets = Websockets { ws_port: about.ws_port.unwrap_or(ws_port), wss_port: about.wss_port };
         let (mixnode_enabled, gateway_enabled) = (config.mode.mixes(), config.mode.has_clients());
-        let roles = Roles { mixnode_enabled, gateway_enabled, ..Roles::default() };
+        let (addresses, mut network_requester, mut ip_packet_router) = (ExitAddresses::of(&identity), None, None);
+        for exit in &config.exits {
+            match exit.service {
+                Service::NetworkRequester(_) => network_requester = Some((addresses.network_requester, exit.clone())),
+                Service::IpPacketRouter(_) => ip_packet_router = Some((addresses.ip_packet_router, exit.clone())),
+            }
+        }
+        let exits = Exits {
+            network_requester: network_requester.as_ref().map(|(address, _)| address.to_string()),
+            ip_packet_router: ip_packet_router.as_ref().map(|(address, _)| address.to_string()),
+            location: about.location.clone().filter(|_| !config.exits.is_empty()),
+        };
+        let (network_requester_enabled, ip_packet_router_enabled) =
+            (network_requester.is_some(), ip_packet_router.is_some());
+        let roles = Roles { mixnode_enabled, gateway_enabled, network_requester_enabled, ip_packet_router_enabled };
         let announced = Arc::default();
         Self {
             host: Host {
@@ -118,6 +138,7 @@ impl Description {
                 mix_port,
                 websockets,
                 roles,
+                exits,
                 announced,
             },
             build: build_information(),
@@ -131,7 +152,13 @@ impl Description {
             enforces_zk_nyms: config.tickets.as_ref().is_some_and(|tickets| tickets.enforce_zk_nyms),
             words: about.words.clone(),
             shown: about.shown,
+            network_requester,
+            ip_packet_router,
         }
+    }
+
+    pub(crate) fn exits(&self) -> impl Iterator<Item = &Exit> {
+        self.network_requester.iter().chain(&self.ip_packet_router).map(|(_, exit)| exit)
     }
 }
 

@@ -21,6 +21,12 @@ pub enum NodeError {
     /// Nobody could reach it.
     #[error("a node needs a public IP address that others reach it at")]
     NoPublicIp,
+    /// Exits are clients of their node.
+    #[error(
+        "exits run in a gateway: give --mode exit-gateway, or run one at somebody else's with `nym-node network-requester` or \
+         `nym-node ip-packet-router`"
+    )]
+    ExitWithoutGateway,
     /// No way to ask for the network's nodes.
     #[error(transparent)]
     Api(#[from] ClientError),

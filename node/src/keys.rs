@@ -1,7 +1,7 @@
 //! The node's keys and their files (5.6).
 
-use crate::NodeError;
 use crate::packet_keys::PacketKeys;
+use crate::{ExitAddresses, NodeError};
 use ed25519_dalek::SigningKey;
 use nym_keyfiles::{ED25519, KeyKind, X25519, create_private, write_public};
 use nym_packets::SecretKey;
@@ -39,6 +39,11 @@ impl NodeKeys {
     /// The public key for links to the node.
     pub fn link_key(&self) -> [u8; 32] {
         self.link.public_key().to_bytes()
+    }
+
+    /// Where the node's exits are reached if it runs them. Their keys follow from its identity.
+    pub fn exit_addresses(&self) -> ExitAddresses {
+        ExitAddresses::of(&self.identity)
     }
 
     /// The keys of a folder; those that are missing are made.

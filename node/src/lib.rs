@@ -2,7 +2,7 @@
 //!
 //! What it is: a mixnode, which takes a layer off every packet, keeps it for as long as its sender says and sends it on; or
 //! an entry gateway, which has clients on websockets, sends their packets and keeps for them what arrives, for tickets or for
-//! nothing. What it is not yet: an exit.
+//! nothing. A gateway can have `exits`, which are clients inside of it.
 //!
 //! A packet's way through a mixnode: `mixing/ingress` reads it from a connection, `mixing/processor` unwraps it,
 //! `router` decides, `mixing/delay` keeps it, `mixing/egress` sends it, and `data_plane` carries it between them. At a gateway `gateway/clients` keeps the message
@@ -26,6 +26,7 @@ mod counters;
 mod data_plane;
 mod description;
 mod error;
+mod exits;
 mod gateway;
 mod http;
 mod keys;
@@ -40,6 +41,7 @@ pub use config::{About, Config, Mode, Shown, Tickets};
 pub use counters::{Counters, DropReason, LoopCounts};
 pub use description::COMPATIBLE_RELEASE;
 pub use error::NodeError;
+pub use exits::ExitAddresses;
 pub use http::openapi_json;
 pub use keys::NodeKeys;
 pub use mixing::loss::Loss;

@@ -29,7 +29,7 @@ fn exit_of(error: &anyhow::Error) -> Exit {
         _ if error.is::<NetworkError>() => Exit::Network,
         _ if error.is::<SettingsError>() || error.is::<FileError>() => Exit::Input,
         _ => match error.downcast_ref() {
-            Some(Missing::Node(_)) => Exit::Input,
+            Some(Missing::Node(_) | Missing::ExitPolicy) => Exit::Input,
             Some(Missing::Network) => Exit::Network,
             None => Exit::Other,
         },

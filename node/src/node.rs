@@ -17,7 +17,7 @@ use crate::mixing::next_hops::NextHops;
 use crate::network::Network;
 use crate::packet_keys::{self, EVERY_ROTATION};
 use crate::router::Router;
-use crate::{NodeError, NodeKeys, http, standing};
+use crate::{NodeError, NodeKeys, exits, http, standing};
 use futures::future::BoxFuture;
 use nym_api_requests::{NymApiClient, ProviderClient};
 use nym_topology::Topology;
@@ -59,7 +59,7 @@ pub struct Node {
     is_stopping: watch::Sender<bool>,
     /// Takes packets of other nodes.
     ingress: JoinSet<()>,
-    /// The other sources of packets: clients and loops.
+    /// The other sources of packets: clients, exits and loops.
     sources: JoinSet<()>,
     tasks: JoinSet<()>,
 }
@@ -84,6 +84,9 @@ impl Node {
     async fn set_up(config: Config, keys: NodeKeys) -> Result<Self, NodeError> {
         if config.public_ips.is_empty() {
             return Err(NodeError::NoPublicIp);
+        }
+        if !config.exits.is_empty() && !config.mode.has_clients() {
+            return Err(NodeError::ExitWithoutGateway);
         }
         let (packets, mixnet_address) = listen("packets", config.mixnet_address).await?;
         let (requests, http_address) = listen("HTTP", config.http_address).await?;
@@ -150,6 +153,9 @@ impl Node {
         }
         if let Some(average) = Duration::from_secs(60).checked_div(config.loops_per_minute) {
             sources.spawn(loops::send(data_plane.clone(), average));
+        }
+        for exit in config.exits {
+            sources.spawn(exits::embed(exit, &keys.identity, data_plane.clone(), topology.clone()));
         }
         let is_stopping = watch::Sender::new(false);
         let port = Ingress::new(keys.link, next_hops.clone(), data_plane.clone(), is_stopping.subscribe());

@@ -4,11 +4,14 @@
 //! [`Counters`] what it has done. Nothing here logs a destination.
 
 mod counters;
+mod exit;
 pub mod flows;
 mod link;
 pub mod packet_router;
 pub mod policy;
+pub mod requester;
 
 pub use counters::{Counted, Counters};
+pub use exit::{Exit, Service};
 pub use link::{Answers, Client, Direct, DirectClient, Lane, Link};
 pub use policy::{Policy, Refusal};

@@ -4,6 +4,7 @@
 //! room: that bounds what a client costs, whatever its servers send, and keeps it out of the others' way.
 
 mod direct;
+mod mixnet;
 
 pub use direct::{Direct, DirectClient};
 

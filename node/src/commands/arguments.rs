@@ -1,5 +1,6 @@
 //! What may be set by arguments and variables.
 
+use super::exits::{ExitArguments, Kind};
 use super::settings::{Modes, Settings};
 use anyhow::bail;
 use clap::{Args, ValueEnum};
@@ -83,6 +84,11 @@ pub(super) struct Arguments {
     /// The port for clients that come with TLS, where a proxy offers it
     #[arg(long, env = "NYMNODE_ENTRY_ANNOUNCE_WSS_PORT", value_name = "PORT")]
     announce_wss_port: Option<u16>,
+    /// The exits that run in this gateway [default: both with --mode exit-gateway, else none]
+    #[arg(long, env = "NYMNODE_EXITS", value_enum, value_delimiter = ',')]
+    exits: Vec<Kind>,
+    #[command(flatten)]
+    exit: ExitArguments,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -95,19 +101,23 @@ enum ModeName {
     EntryGateway,
     /// Both: the network says in each epoch what it is used for
     Auto,
-    /// A gateway that is also to be an exit; it declares no exit services as long as it has none
+    /// A gateway that also reaches the internet for anybody, as far as its policy allows
     #[value(alias = "exit")]
     ExitGateway,
-    /// There are no exits yet
+    /// Refused with advice: directories list only the exits of gateways
     #[value(hide = true)]
     ExitProvidersOnly,
 }
 
 impl Arguments {
     pub(super) fn apply(self, settings: &mut Settings) -> anyhow::Result<()> {
-        let Settings { modes, host, mixnet, http, gateway_tasks, debug } = settings;
+        let Settings { modes, host, mixnet, http, gateway_tasks, service_providers, debug } = settings;
         if !self.mode.is_empty() {
             let has = |names: &[ModeName]| self.mode.iter().any(|mode| names.contains(mode));
+            // Whoever names a mode without exits shall not go on being one.
+            if !has(&[ModeName::ExitGateway]) {
+                service_providers.exits.clear();
+            }
             *modes = Modes {
                 mixnode: has(&[ModeName::Mixnode, ModeName::Auto]),
                 entry: has(&[ModeName::EntryGateway, ModeName::Auto, ModeName::ExitGateway]),
@@ -138,12 +148,14 @@ impl Arguments {
         set(&mut gateway_tasks.enforce_zk_nyms, self.enforce_zk_nyms);
         set(&mut gateway_tasks.announce_ws_port, self.announce_ws_port);
         set(&mut gateway_tasks.announce_wss_port, self.announce_wss_port);
+        set(&mut service_providers.exits, Some(self.exits).filter(|exits| !exits.is_empty()));
+        self.exit.apply(service_providers)?;
         debug.testnet |= self.local;
         Ok(())
     }
 }
 
-fn set<T>(setting: &mut T, given: Option<T>) {
+pub(super) fn set<T>(setting: &mut T, given: Option<T>) {
     if let Some(given) = given {
         *setting = given;
     }

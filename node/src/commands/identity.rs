@@ -93,6 +93,7 @@ pub(super) fn node_details(instance: &Instance) -> anyhow::Result<Value> {
     let config = settings.config(&data)?;
     let keys = NodeKeys::load_or_create(&data, &mut rand::rngs::OsRng)?;
     let link_key = bs58::encode(keys.link_key()).into_string();
+    let exits = keys.exit_addresses();
     let keys = keys.packet_keys();
     let key = |index: usize| {
         keys.get(index)
@@ -106,8 +107,8 @@ pub(super) fn node_details(instance: &Instance) -> anyhow::Result<Value> {
         "x25519_secondary_sphinx_key": key(1),
         "x25519_noise_key": link_key,
         "x25519_wireguard_key": null,
-        "exit_network_requester_address": null,
-        "exit_ip_packet_router_address": null,
+        "exit_network_requester_address": exits.network_requester.to_string(),
+        "exit_ip_packet_router_address": exits.ip_packet_router.to_string(),
         "exit_authenticator_address": null,
     }))
 }

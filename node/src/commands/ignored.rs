@@ -3,7 +3,7 @@
 use clap::{Arg, ArgMatches, Args, Command, Error, FromArgMatches, parser::ValueSource};
 
 /// Whoever builds one of these things takes its arguments out.
-const NAMES: [&str; 21] = [
+const NAMES: [&str; 17] = [
     "landing-page-assets-path",
     "enable-console-logging",
     "unsafe-disable-replay-protection",
@@ -16,10 +16,6 @@ const NAMES: [&str; 21] = [
     "verloc-announce-port",
     "upgrade-mode-attestation-url",
     "upgrade-mode-attester-public-key",
-    "upstream-exit-policy-url",
-    "open-proxy",
-    "nr-allow-local-ips",
-    "ipr-allow-local-ips",
     "lp-control-bind-address",
     "lp-control-announce-port",
     "lp-data-bind-address",

@@ -66,6 +66,7 @@ impl Run {
         let mnemonic = self.arguments.mnemonic.clone();
         self.arguments.apply(&mut settings)?;
         complete(&mut settings, env_file.as_deref())?;
+        let exits = settings.exits()?;
         if is_new || self.write_changes {
             settings.store(&file)?;
         }
@@ -91,7 +92,7 @@ impl Run {
         }
 
         let tickets = tickets(&settings, env_file.as_deref(), mnemonic.as_ref(), &data)?;
-        let mut node = Node::start(Config { tickets, ..settings.config(&data)? }, keys).await?;
+        let mut node = Node::start(Config { tickets, exits, ..settings.config(&data)? }, keys).await?;
         // From here on a signal is a stop in good order.
         let stop = stop_signal()?;
         if let Err(error) = notify_systemd() {
@@ -134,7 +135,9 @@ fn lock(data: &Path) -> anyhow::Result<File> {
 fn complete(settings: &mut Settings, env_file: Option<&Path>) -> anyhow::Result<()> {
     let is_local = settings.debug.testnet;
     if let Some(env_file) = env_file {
-        let (mixnet, network) = (&mut settings.mixnet, Network::read_env_file(env_file)?.details);
+        let network = Network::read_env_file(env_file)?;
+        settings.service_providers.complete(&network);
+        let (mixnet, network) = (&mut settings.mixnet, network.details);
         if mixnet.nym_api_urls.is_empty() {
             mixnet.nym_api_urls = network.nym_api_urls.into_iter().flatten().map(|api| api.url).collect();
         }
@@ -159,7 +162,7 @@ fn complete(settings: &mut Settings, env_file: Option<&Path>) -> anyhow::Result<
 }
 
 /// The address that this machine has towards the internet. Nothing is sent.
-fn own_address() -> Option<Ipv4Addr> {
+pub(super) fn own_address() -> Option<Ipv4Addr> {
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
     socket.connect((Ipv4Addr::new(192, 0, 2, 1), 9)).ok()?;
     match socket.local_addr().ok()?.ip() {

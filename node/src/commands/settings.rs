@@ -1,5 +1,6 @@
 //! `config/config.toml` of a node, with the names of the published one (5.6). An empty text and port 0 mean that nothing is set.
 
+use super::exits::Providers;
 use anyhow::{Context, bail};
 use nym_keyfiles::settings::{self, SettingsError, Unknown};
 use nym_keyfiles::{Secret, empty_is_none, write_private};
@@ -25,6 +26,7 @@ pub(super) struct Settings {
     pub(super) mixnet: Mixnet,
     pub(super) http: Http,
     pub(super) gateway_tasks: GatewayTasks,
+    pub(super) service_providers: Providers,
     pub(super) debug: Debugging,
 }
 
@@ -174,19 +176,18 @@ impl Settings {
         self.host.hostname.clone().or_else(|| self.host.public_ips.first().map(ToString::to_string))
     }
 
+    /// The exits that run in it, with their policy.
+    pub(super) fn exits(&self) -> anyhow::Result<Vec<nym_exits::Exit>> {
+        if !self.modes.entry && (self.modes.exit || !self.service_providers.exits.is_empty()) {
+            bail!(nym_node::NodeError::ExitWithoutGateway);
+        }
+        self.service_providers.exits(self.modes.exit, &self.host.public_ips)
+    }
+
     /// What the node is told. `data` is the folder of its keys and clients.
     pub(super) fn config(self, data: &Path) -> anyhow::Result<Config> {
-        let Self { modes, host, mixnet, http, gateway_tasks, debug } = self;
-        if modes.exit && modes.entry {
-            // Whoever chose it as an exit would get no answer.
-            tracing::warn!("this release has no exit services: the node works as a gateway and declares none");
-        }
+        let Self { modes, host, mixnet, http, gateway_tasks, debug, .. } = self;
         let mode = match modes {
-            Modes { exit: true, entry: false, .. } => {
-                bail!(
-                    "this release has no exit services: choose auto, mixnode or a gateway (modes in config.toml, or --mode)"
-                )
-            }
             Modes { mixnode: true, entry: true, .. } => Mode::Auto,
             Modes { mixnode: true, .. } => Mode::Mixnode,
             Modes { entry: true, .. } => Mode::EntryGateway,
@@ -210,6 +211,7 @@ impl Settings {
             clients_address: gateway_tasks.ws_bind_address,
             clients_file: Some(data.join("clients.redb")),
             tickets: None,
+            exits: Vec::new(),
             nym_apis: mixnet.nym_api_urls,
             chain,
             topology_file: Some(data.join("topology.json")),

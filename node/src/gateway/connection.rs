@@ -22,7 +22,7 @@ const LONGEST_MESSAGE: usize = 128 << 10;
 /// Bytes that are read at once. Every connection has so many, also an idle one.
 const READ_BUFFER: usize = 8 << 10;
 /// How long a client is not read after its packet has met a congested link. It slows a flood, not the usual 55 packets a second.
-const BACKPRESSURE: Duration = Duration::from_millis(5);
+pub(crate) const BACKPRESSURE: Duration = Duration::from_millis(5);
 const UPGRADE_PATIENCE: Duration = Duration::from_millis(1500);
 /// For each message until the client is there.
 const PATIENCE: Duration = Duration::from_secs(10);

@@ -169,7 +169,21 @@ fn render(told: &Told) -> String {
         let count = told.counters.dropped(reason);
         let _ = writeln!(text, "nym_node_packets_dropped{{reason=\"{}\"}} {count}", reason.name());
     }
+    told.description.exits().for_each(|exit| render_exit(exit, &mut text));
     text
+}
+
+fn render_exit(exit: &nym_exits::Exit, text: &mut String) {
+    let (prefix, counted) = (format!("nym_node_{}", exit.service.name()), exit.counters.all());
+    for (kind, values) in [("counter", counted.totals), ("gauge", counted.levels)] {
+        for (name, value) in values {
+            let _ = writeln!(text, "# TYPE {prefix}_{name} {kind}\n{prefix}_{name} {value}");
+        }
+    }
+    let _ = writeln!(text, "# TYPE {prefix}_dropped counter");
+    for (reason, count) in counted.dropped {
+        let _ = writeln!(text, "{prefix}_dropped{{reason=\"{reason}\"}} {count}");
+    }
 }
 
 #[cfg(test)]

@@ -3,10 +3,13 @@
 use super::State;
 use super::answer::{Missing, Output, OutputQuery, missing};
 use axum::response::Response;
-use nym_node_requests::{ClientInterfaces, Gateway, UsedExitPolicy, Websockets};
+use nym_exits::Exit;
+use nym_node_requests::{ClientInterfaces, Gateway, ServiceProvider, UsedExitPolicy, Websockets};
+use nym_sdk::mixnet::Recipient;
 use serde_json::json;
+use std::time::UNIX_EPOCH;
 
-const NO_EXIT: &str = "this node is no exit: it opens no connections and routes no packets for others";
+const NO_EXIT: &str = "this node runs no such exit";
 const NO_VPN: &str = "this node is no VPN";
 
 /// Nothing is said of mixing.
@@ -45,22 +48,33 @@ pub(super) async fn wireguard() -> Response {
 }
 
 /// Who opens connections for others.
-#[utoipa::path(get, path = "/network-requester", tag = "services", responses(Missing))]
-pub(super) async fn network_requester() -> Response {
-    missing(NO_EXIT)
+#[utoipa::path(get, path = "/network-requester", tag = "services", params(OutputQuery),
+    responses((status = 200, body = ServiceProvider), Missing))]
+pub(super) async fn network_requester(told: State, output: Output) -> Response {
+    provider(told.description.network_requester.as_ref(), output)
 }
 
 /// Where those connections may lead.
 #[utoipa::path(get, path = "/network-requester/exit-policy", tag = "services", params(OutputQuery),
     responses((status = 200, body = UsedExitPolicy)))]
-pub(super) async fn exit_policy(output: Output) -> Response {
-    output.write(&UsedExitPolicy::default())
+pub(super) async fn exit_policy(told: State, output: Output) -> Response {
+    let Some(Exit { policy, .. }) = told.description.exits().next() else {
+        return output.write(&UsedExitPolicy::default());
+    };
+    let (rules, read) = policy.rules();
+    output.write(&UsedExitPolicy {
+        enabled: true,
+        upstream_source: policy.upstream(),
+        last_updated: read.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs()),
+        policy: Some(json!(rules)),
+    })
 }
 
 /// Who routes IP packets for others.
-#[utoipa::path(get, path = "/ip-packet-router", tag = "services", responses(Missing))]
-pub(super) async fn ip_packet_router() -> Response {
-    missing(NO_EXIT)
+#[utoipa::path(get, path = "/ip-packet-router", tag = "services", params(OutputQuery),
+    responses((status = 200, body = ServiceProvider), Missing))]
+pub(super) async fn ip_packet_router(told: State, output: Output) -> Response {
+    provider(told.description.ip_packet_router.as_ref(), output)
 }
 
 /// Who lets clients into the VPN.
@@ -85,6 +99,15 @@ pub(super) async fn upgrade_mode_status() -> Response {
 #[utoipa::path(get, path = "/bridges/client-params", tag = "services", responses(Missing))]
 pub(super) async fn bridges() -> Response {
     missing("there are no bridges in front of this node")
+}
+
+fn provider(exit: Option<&(Recipient, Exit)>, output: Output) -> Response {
+    let Some((address, _)) = exit else { return missing(NO_EXIT) };
+    output.write(&ServiceProvider {
+        encoded_identity_key: address.identity().to_base58_string(),
+        encoded_x25519_key: address.encryption_key().to_base58_string(),
+        address: address.to_string(),
+    })
 }
 
 fn interfaces(told: &State) -> ClientInterfaces {

@@ -37,7 +37,7 @@ fn a_new_node_says_how_to_bond_it() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path().join("it's mine");
     assert!(refused(&folder, &["bonding-information"]).contains("`nym-node run` makes one"));
-    let said = ok(&folder, &[&NEW[..], &["--http-bind-address", "127.0.0.1:8081", "--open-proxy"]].concat());
+    let said = ok(&folder, &[&NEW[..], &["--http-bind-address", "127.0.0.1:8081", "--wireguard-enabled"]].concat());
     let key = folder.join("data/ed25519_identity").display().to_string().replace('\'', r"'\''");
     let command = format!(
         "nym-cli mixnet operators nymnode bond --host 127.0.0.1 --http-api-port 8081 --private-key '{key}' --amount 100nym"
@@ -73,7 +73,13 @@ fn mistakes_are_named() {
     assert!(refused(folder, &[&NEW[..], &["--location", "Poland"]].concat()).contains("two letters"));
 
     ok(folder, &NEW);
-    assert!(refused(folder, &["run", "--mode", "exit-providers-only", "--local"]).contains("no exit services"));
+    assert!(
+        refused(folder, &["run", "--mode", "exit-providers-only", "--local"]).contains("`nym-node network-requester`")
+    );
+    assert!(refused(folder, &["run", "--exits", "network-requester"]).contains("an exit needs a policy"));
+    let policy = folder.join("policy");
+    std::fs::write(&policy, "ExitPolicy accept *:443\nExitPolicy acept *:80").unwrap();
+    assert!(refused(folder, &["run", "--mode", "exit", "--exit-policy", policy.to_str().unwrap()]).contains("line 2"));
     let file = folder.join("config/config.toml");
     let settings = std::fs::read_to_string(&file).unwrap();
     std::fs::write(&file, settings.replace("public_ips", "public_ip")).unwrap();
@@ -193,11 +199,47 @@ async fn every_published_route_answers_in_its_form() {
 }
 
 #[tokio::test]
-async fn an_exit_gateway_declares_no_service_that_it_lacks() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = Process::start_as(folder.path(), "exit-gateway").await;
-    let roles: Roles = mixnet_rig::directory::ask(node.http_address, "roles").await;
-    assert_eq!(roles, Roles { gateway_enabled: true, ..Roles::default() });
+async fn an_exit_gateway_declares_the_exits_that_it_runs() {
+    for (flags, has_router) in [(&["--open-proxy"][..], true), (&["--open-proxy", "--exits=network-requester"], false)]
+    {
+        let folder = tempfile::tempdir().unwrap();
+        ok(folder.path(), &[&NEW[..], flags].concat());
+        let details: Value = serde_json::from_str(&ok(folder.path(), &["node-details"])).unwrap();
+        let node = Process::start_as(folder.path(), "exit-gateway").await;
+        let roles: Roles = mixnet_rig::directory::ask(node.http_address, "roles").await;
+        assert_eq!((roles.network_requester_enabled, roles.ip_packet_router_enabled), (true, has_router));
+        let ask = |route| mixnet_rig::directory::ask::<Value>(node.http_address, route);
+        assert_eq!(ask("network-requester").await["address"], details["exit_network_requester_address"]);
+        assert_eq!(ask("ip-packet-router").await["address"] == details["exit_ip_packet_router_address"], has_router);
+        assert_eq!(ask("network-requester/exit-policy").await["policy"]["rules"][0]["action"], "accept");
+        let metrics = reqwest::Client::new().get(format!("http://{}/api/v1/metrics/prometheus", node.http_address));
+        let metrics = metrics.bearer_auth("test").send().await.unwrap().text().await.unwrap();
+        assert!(metrics.contains("# TYPE nym_node_network_requester_dropped counter"), "{metrics}");
+    }
+}
+
+#[tokio::test]
+async fn an_exit_on_its_own_answers_and_keeps_its_address() {
+    use nym_sdk::mixnet::MixnetMessageSender;
+    use std::process::Stdio;
+    use tokio::io::{AsyncBufReadExt, BufReader};
+
+    let (network, folder) = (mixnet_rig::Network::start(2).await, tempfile::tempdir().unwrap());
+    let (mut client, mut addresses) = (network.connect(mixnet_rig::quiet()).await.unwrap(), Vec::new());
+    for kind in ["network-requester", "ip-packet-router", "network-requester"] {
+        let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_nym-node"));
+        command.args([kind, "--open-proxy", "--until-stdin-ends", "-o", "json", "--folder"]).arg(folder.path());
+        let mut exit = command.envs(network.variables()).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let line = BufReader::new(exit.stdout.take().unwrap()).lines().next_line().await.unwrap().unwrap();
+        let address = serde_json::from_str::<Value>(&line).unwrap()["address"].as_str().unwrap().parse().unwrap();
+        if kind == "network-requester" {
+            client.send_plain_message(address, [3, 0, 0]).await.unwrap();
+            assert_eq!(client.wait_for_messages().await.unwrap()[0].message, [3, 0, 0]);
+        }
+        assert!(exit.wait().await.unwrap().success());
+        addresses.push(address);
+    }
+    assert!(addresses[0] == addresses[2] && addresses[0] != addresses[1]);
 }
 
 #[tokio::test]

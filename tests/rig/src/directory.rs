@@ -4,12 +4,13 @@ use axum::extract::State;
 use axum::routing::get;
 use axum::{Json, Router};
 use nym_api_requests::directory::{
-    EntryDetails, KeyRotationInfo, ListMetadata, ListStatus, NodeList, NodeRole, NoiseKey, Paged, RewardedSet,
-    SemiSkimmedNode, SkimmedNode, SupportedRoles,
+    BondType, DescribedNode, EntryDetails, KeyRotationInfo, ListMetadata, ListStatus, NetworkRequester,
+    NodeDescription, NodeList, NodeRole, NoiseKey, Paged, RewardedSet, SemiSkimmedNode, ServiceAddress, SkimmedNode,
+    SupportedRoles,
 };
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::types::{Interval, KeyRotationState};
-use nym_node_requests::{AuxiliaryDetails, Roles, SignedHostInformation, Websockets};
+use nym_node_requests::{AuxiliaryDetails, HostInformation, Roles, SignedHostInformation, Websockets};
 use serde::de::DeserializeOwned;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -37,6 +38,7 @@ struct Answers {
     rotation: KeyRotationInfo,
     /// None until they have been described.
     nodes: watch::Sender<Vec<SemiSkimmedNode>>,
+    exits: watch::Sender<Vec<DescribedNode>>,
 }
 
 impl Directory {
@@ -53,7 +55,8 @@ impl Directory {
         let interval = (0..epoch).fold(first, |interval, _| interval.advanced());
         let state = KeyRotationState { validity_epochs: 24, initial_epoch_id: 0 };
         let rotation = KeyRotationInfo::new(&interval, state);
-        let answers = Arc::new(Answers { interval, rotation, nodes: watch::Sender::default() });
+        let answers =
+            Arc::new(Answers { interval, rotation, nodes: watch::Sender::default(), exits: watch::Sender::default() });
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
         let router = router(answers.clone());
@@ -70,11 +73,14 @@ impl Directory {
 
     /// The same without telling anybody yet.
     pub async fn ask(&mut self, nodes: &[SocketAddr]) {
-        let mut layers = (1..=3).cycle();
+        let (mut layers, mut exits) = ((1..=3).cycle(), Vec::new());
         self.listed.clear();
         for (node_id, address) in (1..).zip(nodes) {
-            self.listed.push(describe(node_id, *address, &mut layers).await);
+            let node = describe(node_id, *address, &mut layers).await;
+            exits.extend(describe_exit(&node.basic, *address).await);
+            self.listed.push(node);
         }
+        self.answers.exits.send_replace(exits);
     }
 
     /// Tells everybody.
@@ -99,6 +105,10 @@ fn router(answers: Arc<Answers>) -> Router {
         .route(
             "/v2/unstable/nym-nodes/semi-skimmed",
             get(async |State(answers): Asked| Json(answers.list(answers.nodes().await))),
+        )
+        .route(
+            "/v2/nym-nodes/described",
+            get(async |State(answers): Asked| Json(Paged::whole(answers.exits.borrow().clone()))),
         )
         .with_state(answers)
 }
@@ -157,11 +167,7 @@ async fn describe(node_id: u32, address: SocketAddr, layers: &mut impl Iterator<
             true => NodeRole::Mixnode { layer: layers.next().unwrap() },
             false => NodeRole::EntryGateway,
         },
-        supported_roles: SupportedRoles {
-            mixnode: roles.mixnode_enabled,
-            entry: roles.gateway_enabled,
-            ..SupportedRoles::default()
-        },
+        supported_roles: SupportedRoles::new(roles),
         entry: roles.gateway_enabled.then_some(entry),
         performance: Percent::hundred(),
     };
@@ -170,6 +176,28 @@ async fn describe(node_id: u32, address: SocketAddr, layers: &mut impl Iterator<
         x25519_pubkey: key.x25519_pubkey,
     };
     SemiSkimmedNode { basic, x25519_noise_versioned_key: keys.x25519_versioned_noise.map(noise_key) }
+}
+
+async fn describe_exit(node: &SkimmedNode, http: SocketAddr) -> Option<DescribedNode> {
+    let roles = Some(node.supported_roles).filter(|roles| roles.exit_nr || roles.exit_ipr)?;
+    let HostInformation { ip_address, hostname, keys } =
+        ask::<SignedHostInformation>(http, "host-information").await.data;
+    let requester = if roles.exit_nr { ask(http, "network-requester").await } else { None };
+    let description = NodeDescription {
+        last_polled: SystemTime::now().into(),
+        host_information: HostInformation { ip_address, hostname, keys: keys.into() },
+        declared_role: roles,
+        auxiliary_details: ask(http, "auxiliary-details").await,
+        build_information: ask(http, "build-information").await,
+        network_requester: requester
+            .map(|ServiceAddress { address }| NetworkRequester { address, uses_exit_policy: false }),
+        ip_packet_router: if roles.exit_ipr { ask(http, "ip-packet-router").await } else { None },
+        authenticator: None,
+        wireguard: None,
+        mixnet_websockets: ask(http, "gateway/client-interfaces/mixnet-websockets").await,
+        lewes_protocol: None,
+    };
+    Some(DescribedNode { node_id: node.node_id, contract_node_type: BondType::NymNode, description })
 }
 
 /// What a node answers.

@@ -133,6 +133,11 @@ impl Clients {
         }
     }
 
+    /// Whether anything waits for a client.
+    pub(crate) fn has_messages(&self, client: Identity) -> bool {
+        self.with_mailbox(client.to_bytes(), |mailbox, _| !mailbox.messages.is_empty()).unwrap_or(false)
+    }
+
     /// Whether a message is still in its mailbox.
     pub(crate) fn is_waiting(&self, id: MessageId) -> bool {
         self.with_mailbox(id.client, |mailbox, _| mailbox.find(id.number).is_some()).unwrap_or(false)

@@ -1,0 +1,125 @@
+//! From `host:port` to a socket. A name is resolved once, and only the addresses that were checked are connected to.
+
+use super::Settings;
+use crate::{Counters, Policy};
+use async_trait::async_trait;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use nym_service_providers_common::socks5::Failure;
+use std::io::{self, ErrorKind};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::{TcpSocket, TcpStream};
+use tokio::sync::{Semaphore, oneshot};
+use tokio::time::timeout;
+
+/// Threads that wait for the system's resolver.
+const MOST_LOOKUPS: usize = 128;
+const LONGEST_NAME: usize = 254;
+/// Addresses of each family that are tried.
+const MOST_ADDRESSES: usize = 2;
+/// Until the next address is tried as well (RFC 8305).
+const HEAD_START: Duration = Duration::from_millis(250);
+/// For each direction in the system, which would otherwise keep megabytes of a fast server.
+const SOCKET_BUFFER: u32 = 128 << 10;
+
+/// Knows the addresses of names.
+#[async_trait]
+pub trait Resolver: std::fmt::Debug + Send + Sync {
+    /// Those of a name, the best first; none if it is not known.
+    async fn resolve(&self, name: &str) -> Vec<IpAddr>;
+}
+
+/// The resolver of the operating system.
+#[derive(Debug)]
+pub struct SystemResolver(Arc<Semaphore>);
+
+pub(super) struct Dialler {
+    pub(super) policy: Policy,
+    pub(super) settings: Settings,
+    pub(super) counters: Counters,
+}
+
+impl Dialler {
+    /// `lookups` are those that the client may have at a time.
+    pub(super) async fn dial(&self, target: String, lookups: &Semaphore) -> Result<TcpStream, Failure> {
+        let dialled = timeout(self.settings.connect_timeout, self.try_dial(&target, lookups)).await;
+        dialled.unwrap_or(Err((Failure::TimedOut, "server_silent"))).map_err(|(failure, reason)| {
+            self.counters.drop(reason);
+            failure
+        })
+    }
+
+    async fn try_dial(&self, target: &str, lookups: &Semaphore) -> Result<TcpStream, (Failure, &'static str)> {
+        let (host, port) = split(target).ok_or((Failure::Unreachable, "malformed"))?;
+        let addresses = match host.parse() {
+            Ok(address) => vec![address],
+            Err(_) => {
+                let _place = lookups.acquire().await;
+                self.settings.resolver.resolve(host).await
+            }
+        };
+        let first = *addresses.first().ok_or((Failure::Unreachable, "unknown_name"))?;
+        for address in &addresses {
+            self.policy.check(*address, Some(port)).map_err(|refusal| (Failure::Forbidden, refusal.name()))?;
+        }
+        let (best, others): (Vec<IpAddr>, _) = addresses.iter().partition(|next| next.is_ipv4() == first.is_ipv4());
+        let in_turns: Vec<_> =
+            (0..MOST_ADDRESSES).flat_map(|rank| [best.get(rank), others.get(rank)]).flatten().copied().collect();
+        connect_any(&in_turns, port).await.map_err(|error| match error.kind() {
+            ErrorKind::ConnectionRefused => (Failure::Refused, "server_refuses"),
+            ErrorKind::ConnectionReset => (Failure::Reset, "reset"),
+            _ => (Failure::Unreachable, "server_unreachable"),
+        })
+    }
+}
+
+impl Default for SystemResolver {
+    fn default() -> Self {
+        Self(Arc::new(Semaphore::new(MOST_LOOKUPS)))
+    }
+}
+
+#[async_trait]
+impl Resolver for SystemResolver {
+    async fn resolve(&self, name: &str) -> Vec<IpAddr> {
+        let (name, place) = (name.to_owned(), self.0.clone().acquire_owned().await);
+        let (tell, told) = oneshot::channel();
+        // A lookup cannot be cancelled: it keeps its place to the end, on a thread that a stopping program does not wait for.
+        let _ = std::thread::Builder::new().spawn(move || {
+            let found = (name, 0).to_socket_addrs().into_iter().flatten();
+            let _ = tell.send(found.map(|address| address.ip()).collect());
+            drop(place);
+        });
+        told.await.unwrap_or_default()
+    }
+}
+
+fn split(target: &str) -> Option<(&str, u16)> {
+    let (host, port) = target.rsplit_once(':')?;
+    let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
+    (1..=LONGEST_NAME).contains(&host.len()).then_some((host, port.parse().ok()?))
+}
+
+async fn connect_any(addresses: &[IpAddr], port: u16) -> io::Result<TcpStream> {
+    let (mut untried, mut attempts) = (addresses.iter(), FuturesUnordered::new());
+    let mut failure = io::Error::from(ErrorKind::HostUnreachable);
+    loop {
+        attempts.extend(untried.next().map(|address| connect(SocketAddr::new(*address, port))));
+        match timeout(HEAD_START, attempts.next()).await {
+            Ok(Some(Ok(socket))) => return Ok(socket),
+            // A refusal says more than that this machine lacks one of the families.
+            Ok(Some(Err(error))) if failure.kind() != ErrorKind::ConnectionRefused => failure = error,
+            Ok(None) => return Err(failure),
+            Ok(Some(Err(_))) | Err(_) => {}
+        }
+    }
+}
+
+async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_recv_buffer_size(SOCKET_BUFFER)?;
+    socket.set_send_buffer_size(SOCKET_BUFFER)?;
+    socket.connect(address).await
+}

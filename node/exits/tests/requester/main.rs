@@ -1,0 +1,9 @@
+//! The network requester and its SOCKS client: bytes, policy, faults without Sphinx, and both on a mixnet of real nodes.
+#![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+mod faults;
+mod limits;
+mod mixnet;
+mod policy;
+mod rig;
+mod vectors;

@@ -1,0 +1,177 @@
+//! Applications, the SOCKS client, real nodes, and the requesters in them.
+
+use crate::rig::{bound, echo, endless, loopback, until};
+use mixnet_rig::directory::{Directory, ask};
+use mixnet_rig::{Network, quiet};
+use nym_exits::{Counters, Exit};
+use nym_node::{About, Config, Mode, Node, NodeKeys};
+use nym_node_requests::{Announcement, Signed};
+use nym_sdk::Error;
+use nym_sdk::mixnet::{NetworkRequesterSelector, Socks5, Socks5MixnetClient, StoragePaths};
+use nym_service_providers_common::interface::ProviderInterfaceVersion::Legacy;
+use rand::RngCore;
+use rand::rngs::OsRng;
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+/// Three mixnodes, a gateway for the client, and an exit in each country, which all count together.
+async fn network(countries: &[&str]) -> (Network, Counters) {
+    let (mut directory, exit) = (Directory::start().await, Exit::network_requester(loopback()));
+    let exits = countries.iter().map(|country| Config {
+        exits: vec![exit.clone()],
+        about: About { location: Some((*country).to_owned()), ..About::default() },
+        nym_apis: vec![directory.url.parse().unwrap()],
+        ..Config::local(Mode::EntryGateway)
+    });
+    let mut nodes = Vec::new();
+    for config in [Mode::Mixnode; 3].into_iter().chain([Mode::EntryGateway]).map(Config::local).chain(exits) {
+        nodes.push(Node::start(config, NodeKeys::generate(&mut OsRng)).await.unwrap());
+    }
+    directory.describe(&nodes.iter().map(Node::http_address).collect::<Vec<_>>()).await;
+    (Network { nodes, directory }, exit.counters)
+}
+
+async fn proxy(network: &Network, socks5: Socks5) -> Result<Socks5MixnetClient, Error> {
+    let gateway = bs58::encode(network.nodes[3].identity()).into_string();
+    let socks5 = Socks5 { bind_address: ([127, 0, 0, 1], 0).into(), ..socks5 };
+    let builder = quiet().network_details(network.details()).request_gateway(gateway).socks5_config(socks5);
+    builder.build()?.connect_to_mixnet_via_socks5().await
+}
+
+async fn say<const N: usize>(proxy: &Socks5MixnetClient, request: &[&[u8]]) -> (TcpStream, [u8; N]) {
+    let (mut socket, mut answer) = (TcpStream::connect(proxy.local_address()).await.unwrap(), [0; N]);
+    socket.write_all(&request.concat()).await.unwrap();
+    socket.read_exact(&mut answer).await.unwrap();
+    (socket, answer)
+}
+
+/// By SOCKS 5; the error is its code.
+async fn connect(proxy: &Socks5MixnetClient, server: SocketAddr) -> Result<TcpStream, u8> {
+    let SocketAddr::V4(server) = server else { panic!("{server}") };
+    match say::<12>(proxy, &[&[5, 1, 0, 5, 1, 0, 1], &server.ip().octets(), &server.port().to_be_bytes()]).await {
+        (socket, [5, 0, 5, 0, ..]) => Ok(socket),
+        (_, answer) => Err(answer[3]),
+    }
+}
+
+async fn echoes(mut socket: TcpStream, len: usize) {
+    let (mut sent, mut received) = (vec![0; len], Vec::new());
+    OsRng.fill_bytes(&mut sent);
+    let (mut reader, mut writer) = socket.split();
+    let writing = async { writer.write_all(&sent).await.and(writer.shutdown().await) };
+    tokio::try_join!(writing, reader.read_to_end(&mut received)).unwrap();
+    assert!(sent == received);
+}
+
+async fn is_reset(mut socket: TcpStream) {
+    assert_eq!(socket.read_to_end(&mut Vec::new()).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+}
+
+#[tokio::test]
+async fn every_version_of_socks_connects_or_says_why_not() {
+    let (network, counters) = network(&["CH"]).await;
+    let proxy = proxy(&network, Socks5::new("any")).await.unwrap();
+    let port = echo().port().to_be_bytes();
+    for target in [&b"\x7f\0\0\x01me\0"[..], b"\0\0\0\x01\0localhost\0"] {
+        let (socket, [0, 0x5a, ..]) = say::<8>(&proxy, &[&[4, 1], &port, target]).await else { panic!("refused") };
+        echoes(socket, 10).await;
+    }
+    echoes(say::<12>(&proxy, &[&[5, 2, 2, 0, 5, 1, 0, 3, 9], b"localhost", &port]).await.0, 10).await;
+
+    let (_closed, address) = bound();
+    assert_eq!(connect(&proxy, address).await.unwrap_err(), 5);
+    assert_eq!(say::<12>(&proxy, &[&[5, 1, 0, 5, 1, 0, 4], &[0xfd; 16], &port]).await.1[3], 2);
+    assert_eq!(say::<8>(&proxy, &[&[4, 1, 0, 80, 10, 0, 0, 1, 0]]).await.1[1], 0x5b);
+    assert_eq!(say::<12>(&proxy, &[&[5, 1, 0, 5, 3, 0, 1], &[0; 6]]).await.1[3], 7);
+    assert_eq!(say(&proxy, &[&[5, 1, 2]]).await.1, [5, 0xff]);
+
+    // Neither an application nor a client that leaves is waited for.
+    connect(&proxy, endless()).await.unwrap().read_u8().await.unwrap();
+    until(|| counters.get("connections") == 0).await;
+    let open = connect(&proxy, echo()).await.unwrap();
+    proxy.disconnect().await;
+    is_reset(open).await;
+    until(|| counters.get("connections") == 0).await;
+    assert_eq!(counters.dropped("silent_client"), 0);
+}
+
+#[tokio::test]
+async fn more_than_a_window_goes_each_way_through_a_mix_that_loses_packets() {
+    let (network, _) = network(&["CH"]).await;
+    let proxy = proxy(&network, Socks5::new("any")).await.unwrap();
+    let socket = connect(&proxy, echo()).await.unwrap();
+    network.nodes[1].loss().set(1, 1);
+    echoes(socket, 1_100_000).await;
+}
+
+#[tokio::test]
+async fn a_legacy_client_that_names_its_address_is_served() {
+    let (network, _) = network(&["CH"]).await;
+    let said: Signed<Announcement> = ask(network.nodes[4].http_address(), "announcement").await;
+    let mut socks5 = Socks5::new(said.data.exits.network_requester.unwrap());
+    (socks5.provider_interface_version, socks5.socks5_protocol_version, socks5.send_anonymously) =
+        (Legacy, Legacy, false);
+    let proxy = proxy(&network, socks5).await.unwrap();
+    echoes(connect(&proxy, echo()).await.unwrap(), 40_000).await;
+}
+
+#[tokio::test]
+async fn exits_are_chosen_by_country() {
+    let (network, _) = network(&["CH", "PL"]).await;
+    let of = |country| Socks5::with_selector(&NetworkRequesterSelector::in_countries(["is", country]).unwrap());
+    for (country, node) in ["ch", "PL"].into_iter().zip(&network.nodes[4..]) {
+        assert_eq!(
+            proxy(&network, of(country)).await.unwrap().network_requester().gateway().to_bytes(),
+            node.identity()
+        );
+    }
+    assert!(matches!(proxy(&network, of("DE")).await, Err(Error::NoNetworkRequester(_))));
+    assert!(NetworkRequesterSelector::in_countries(["Poland"]).is_err());
+}
+
+#[tokio::test]
+async fn a_killed_exit_resets_the_download_and_another_takes_the_next() {
+    let (mut network, _) = network(&["CH", "PL"]).await;
+    let proxy = proxy(&network, Socks5::new("any")).await.unwrap();
+    let mut download = connect(&proxy, endless()).await.unwrap();
+    download.read_exact(&mut [0; 20_000]).await.unwrap();
+    let first = proxy.network_requester();
+    network.nodes.retain(|node| node.identity() != first.gateway().to_bytes());
+    let killed = std::time::Instant::now();
+    is_reset(download).await;
+    #[allow(clippy::print_stdout, reason = "a measurement")]
+    {
+        println!("reset {:.1?} after the kill", killed.elapsed());
+    }
+    echoes(connect(&proxy, echo()).await.unwrap(), 10).await;
+    assert_ne!(proxy.network_requester(), first);
+}
+
+#[tokio::test]
+async fn an_exit_on_its_own_outlasts_a_quiet_server_and_its_restart_is_noticed() {
+    let (network, folder) = (Network::start(1).await, tempfile::tempdir().unwrap());
+    let exit = Exit::network_requester(loopback());
+    let start = async || loop {
+        // The files are free once the tasks of the earlier run have ended.
+        let paths = StoragePaths::new_from_dir(folder.path()).unwrap();
+        if let Ok(storage) = paths.initialise_default_persistent_storage().await {
+            let client =
+                network.connect(quiet().debug_config(exit.client_config()).set_storage(storage)).await.unwrap();
+            break (*client.nym_address(), tokio::spawn(exit.clone().serve(client)));
+        }
+        tokio::task::yield_now().await;
+    };
+    let (address, serving) = start().await;
+    let proxy = proxy(&network, Socks5::new(address.to_string())).await.unwrap();
+    let (waiting, forgotten) = (connect(&proxy, echo()).await.unwrap(), connect(&proxy, echo()).await.unwrap());
+    // As many greetings as silences after which an exit is given up.
+    let requests = exit.counters.get("requests");
+    until(|| exit.counters.get("requests") >= requests + 5).await;
+    echoes(waiting, 10).await;
+    serving.abort();
+    start().await;
+    echoes(connect(&proxy, echo()).await.unwrap(), 10).await;
+    is_reset(forgotten).await;
+}

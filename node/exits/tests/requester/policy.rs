@@ -1,0 +1,51 @@
+//! What is open and what is closed.
+
+use crate::rig::{server, until};
+use nym_exits::policy::ExitPolicy;
+use nym_exits::{Policy, Refusal};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+fn policy(rules: &[&str]) -> Policy {
+    Policy::new(rules.iter().flat_map(|rule| ["ExitPolicy ", rule, "\n"]).collect::<String>().parse().unwrap())
+}
+
+fn check(policy: &Policy, address: &str) -> Result<(), Refusal> {
+    policy.check(address.parse().unwrap(), Some(80))
+}
+
+#[test]
+fn wildcards_open_nothing_local() {
+    let open = policy(&["accept *:*", "accept *4:*", "accept *6:*", "accept 0.0.0.0/1:*"]);
+    let open = open.on_machine(&[[8, 8, 4, 4].into()]);
+    let local = "0.0.0.0 10.1.2.3 100.64.0.1 127.0.0.1 169.254.169.254 172.31.0.1 192.168.0.1 224.0.0.1 255.255.255.255 \
+        8.8.4.4 :: ::1 ::ffff:8.8.8.8 ::10.0.0.1 64:ff9b::a00:1 2001::1 2002:a00:1:: fd00::1 fe80::1 ff02::1";
+    for address in local.split(' ') {
+        assert_eq!(check(&open, address), Err(Refusal::Local), "{address}");
+        assert_eq!(check(&open.clone().allowing_local(true), address), Ok(()), "{address}");
+    }
+    assert_eq!(["8.8.8.8", "172.32.0.1", "2001:4860::1"].map(|address| check(&open, address)), [Ok(()); 3]);
+}
+
+#[test]
+fn a_rule_opens_the_local_network_that_it_names() {
+    let rules = policy(&["reject 10.0.0.1:*", "accept6 *:*", "accept 10.0.0.0/24:80", "accept ::ffff:0:0/96:*"]);
+    let addresses = ["10.0.0.2", "::ffff:10.0.0.2", "10.0.0.1", "::ffff:10.0.0.1", "10.0.1.1", "8.8.8.8"];
+    assert_eq!(addresses.map(|address| check(&rules, address).is_ok()), [true, true, false, false, false, false]);
+    let no_mail = policy(&["reject *:25", "accept *:*"]);
+    assert_eq!([None, Some(0), Some(25)].map(|port| no_mail.check([8; 4].into(), port).is_ok()), [true, false, false]);
+}
+
+#[tokio::test]
+async fn rules_from_elsewhere_are_awaited_and_open_nothing_local() {
+    let upstream = server(|mut socket| async move {
+        assert!(socket.read(&mut [0; 1024]).await.unwrap() > 0);
+        let page = b"HTTP/1.0 200 OK\r\n\r\nExitPolicy accept 10.0.0.0/8:*\nExitPolicy accept *:80";
+        socket.write_all(page).await.unwrap();
+    });
+    let policy = Policy::from_upstream(format!("http://me:secret@{upstream}/rules").parse().unwrap());
+    assert_eq!(policy.upstream(), format!("http://{upstream}/rules"));
+    assert_eq!(check(&policy, "8.8.8.8"), Err(Refusal::Rules));
+    tokio::spawn(policy.clone().follow());
+    until(|| policy.rules().0 != ExitPolicy::default()).await;
+    assert_eq!([check(&policy, "8.8.8.8"), check(&policy, "10.0.0.1")], [Ok(()), Err(Refusal::Local)]);
+}

@@ -1,0 +1,197 @@
+//! What an operator says about exits, and each of them on its own: `nym-node network-requester`, `nym-node ip-packet-router`.
+
+use super::Instance;
+use super::arguments::set;
+use anyhow::{Context, bail};
+use clap::{Args, ValueEnum};
+use nym_exits::policy::ExitPolicy;
+use nym_exits::{Exit, Policy, Service, packet_router};
+use nym_keyfiles::empty_is_none;
+use nym_keyfiles::settings::SettingsError;
+use nym_network::Network;
+use nym_program::{Format, end_of_stdin, stop_signal};
+use nym_sdk::mixnet::{MixnetClientBuilder, StoragePaths};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+use url::Url;
+
+/// `[service_providers]` of a node's configuration. Of the three sources of a policy the first that is set counts.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Providers {
+    /// Those that run; none means both with `modes.exit`.
+    pub(super) exits: Vec<Kind>,
+    exit_policy_file: PathBuf,
+    open_proxy: bool,
+    #[serde(with = "empty_is_none")]
+    upstream_exit_policy_url: Option<Url>,
+    network_requester: Requester,
+    ip_packet_router: Router,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Requester {
+    allow_local_ips: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Router {
+    #[serde(with = "empty_is_none")]
+    tun: Option<String>,
+    allow_local_ips: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Kind {
+    /// Opens TCP connections for SOCKS clients
+    NetworkRequester,
+    /// Routes IP packets
+    IpPacketRouter,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct ExitArguments {
+    /// Where exits may connect to: lines like `ExitPolicy accept *:443`. A private network opens only to a line that names it
+    #[arg(long, env = "NYMNODE_EXIT_POLICY", value_name = "FILE")]
+    exit_policy: Option<PathBuf>,
+    /// Exits connect to every public address and port
+    #[arg(long, env = "NYMNODE_OPEN_PROXY", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    open_proxy: Option<bool>,
+    /// Where exits read their policy every hour [default: EXIT_POLICY of the network's env file]
+    #[arg(long, env = "NYMNODE_UPSTREAM_EXIT_POLICY_URL", value_name = "URL")]
+    upstream_exit_policy_url: Option<Url>,
+    /// The network requester treats this machine and private networks like any other destination
+    #[arg(long, env = "NYMNODE_NR_ALLOW_LOCAL_IPS", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    nr_allow_local_ips: Option<bool>,
+    /// The same for the IP packet router
+    #[arg(long, env = "NYMNODE_IPR_ALLOW_LOCAL_IPS", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    ipr_allow_local_ips: Option<bool>,
+    /// A TUN device that was made for the IP packet router [default: a network stack of its own, which needs no rights]
+    #[arg(long, env = "NYMNODE_EXIT_TUN", value_name = "DEVICE")]
+    exit_tun: Option<String>,
+}
+
+/// An exit as a client of any gateway.
+#[derive(Debug, Args)]
+pub(super) struct Alone {
+    #[command(flatten)]
+    instance: Instance,
+    #[command(flatten)]
+    arguments: ExitArguments,
+    /// Its gateway, which is a part of its address [default: that of the last run, or any]
+    #[arg(long, value_name = "IDENTITY")]
+    gateway: Option<String>,
+    /// Pay the gateway with the tickets in credentials_database.db of the exit's folder
+    #[arg(long)]
+    enabled_credentials_mode: bool,
+    /// This machine's public addresses, which are closed like private ones [default: the one towards the internet]
+    #[arg(long, env = "NYMNODE_PUBLIC_IPS", value_delimiter = ',', value_name = "IP,…")]
+    public_ips: Vec<IpAddr>,
+    /// End when standard input does, as with a process that started this one
+    #[arg(long)]
+    until_stdin_ends: bool,
+}
+
+impl Alone {
+    pub(super) async fn run(mut self, kind: Kind, env_file: Option<&Path>, output: Format) -> anyhow::Result<()> {
+        let network = env_file.map_or_else(Network::from_process_env, Network::read_env_file)?;
+        let mut providers = Providers::default();
+        self.arguments.apply(&mut providers)?;
+        providers.complete(&network);
+        self.public_ips.extend(super::run::own_address().map(IpAddr::from));
+        let exit = providers.exit(kind, &self.public_ips)?;
+
+        let folder = self.instance.folder()?.join("data").join(exit.service.name());
+        let mut builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?)
+            .await?
+            .network_details(network.details)
+            .debug_config(exit.client_config())
+            .credentials_mode(self.enabled_credentials_mode);
+        if let Some(gateway) = self.gateway {
+            builder = builder.request_gateway(gateway);
+        }
+        let client = builder.build()?.connect_to_mixnet().await?;
+        let (stop, address, counters) = (stop_signal()?, client.nym_address().to_string(), exit.counters.clone());
+        output.print(
+            format!("the exit's folder is {}\nits address is {address}", folder.display()),
+            &json!({ "address": address, "folder": folder.to_string_lossy() }),
+        );
+        tokio::select! {
+            () = stop => {}
+            () = end_of_stdin(), if self.until_stdin_ends => {}
+            served = exit.serve(client) => {
+                served.context("the exit has failed")?;
+                bail!("the exit's gateway has stayed away: start it again, or name another with --gateway");
+            }
+        }
+        tracing::info!(counted = ?counters.all(), "stopping");
+        Ok(())
+    }
+}
+
+impl ExitArguments {
+    pub(super) fn apply(self, providers: &mut Providers) -> std::io::Result<()> {
+        // A policy that is given replaces one that was stored, of whichever kind.
+        if self.open_proxy == Some(true) || self.upstream_exit_policy_url.is_some() {
+            (providers.exit_policy_file, providers.open_proxy) = Default::default();
+        }
+        set(&mut providers.exit_policy_file, self.exit_policy.map(std::path::absolute).transpose()?);
+        set(&mut providers.open_proxy, self.open_proxy);
+        set(&mut providers.upstream_exit_policy_url, self.upstream_exit_policy_url.map(Some));
+        set(&mut providers.network_requester.allow_local_ips, self.nr_allow_local_ips);
+        set(&mut providers.ip_packet_router.allow_local_ips, self.ipr_allow_local_ips);
+        set(&mut providers.ip_packet_router.tun, self.exit_tun.map(|name| Some(name).filter(|name| !name.is_empty())));
+        Ok(())
+    }
+}
+
+impl Providers {
+    pub(super) fn complete(&mut self, network: &Network) {
+        if self.upstream_exit_policy_url.is_none() {
+            self.upstream_exit_policy_url.clone_from(&network.exit_policy);
+        }
+    }
+
+    /// Those that run in a node; `by_role` is whether its mode is that of an exit.
+    pub(super) fn exits(&self, by_role: bool, own: &[IpAddr]) -> anyhow::Result<Vec<Exit>> {
+        let runs = |kind: &&Kind| self.exits.contains(kind) || by_role && self.exits.is_empty();
+        Kind::value_variants().iter().filter(runs).map(|kind| self.exit(*kind, own)).collect()
+    }
+
+    fn exit(&self, kind: Kind, own: &[IpAddr]) -> anyhow::Result<Exit> {
+        let (service, allows_local) = match kind {
+            Kind::NetworkRequester => {
+                (Service::NetworkRequester(Default::default()), self.network_requester.allow_local_ips)
+            }
+            Kind::IpPacketRouter => {
+                let Router { tun, allow_local_ips } = self.ip_packet_router.clone();
+                (Service::IpPacketRouter(packet_router::Settings { tun, ..Default::default() }), allow_local_ips)
+            }
+        };
+        if allows_local {
+            tracing::warn!("anybody can reach this machine and its private networks through the {}", service.name());
+        }
+        Ok(Exit::new(service, self.policy()?.allowing_local(allows_local).on_machine(own)))
+    }
+
+    fn policy(&self) -> anyhow::Result<Policy> {
+        let path = &self.exit_policy_file;
+        if !path.as_os_str().is_empty() {
+            let rules =
+                std::fs::read_to_string(path).map_err(nym_keyfiles::failed("read", path))?.parse::<ExitPolicy>();
+            return Ok(Policy::new(
+                rules.map_err(|error| SettingsError::Syntax { path: path.clone(), reason: error.to_string() })?,
+            ));
+        }
+        match &self.upstream_exit_policy_url {
+            _ if self.open_proxy => Ok(Policy::new(ExitPolicy::open())),
+            Some(url) => Ok(Policy::from_upstream(url.clone())),
+            None => bail!(super::Missing::ExitPolicy),
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Exits as clients inside their gateway (3.11): a mailbox like every client's, but no socket, no tickets, and the node's own
+//! knowledge of the network.
+
+use crate::data_plane::DataPlane;
+use crate::gateway::clients::{Attachment, Clients};
+use crate::gateway::connection::BACKPRESSURE;
+use crate::mixing::egress::Load;
+use async_trait::async_trait;
+use ed25519_dalek::SigningKey;
+use futures::FutureExt;
+use nym_exits::{Exit, Link, Service};
+use nym_packets::{AckKey, Identity, SecretKey, SessionKey};
+use nym_sdk::mixnet::transport::{
+    ErasedGatewayError, GatewayReceiver, GatewaySender, GatewayTransceiver, PacketRouter,
+};
+use nym_sdk::mixnet::{
+    ClientKeys, ClientRequest, Ephemeral, KeyStore, MixPacket, MixnetClient, MixnetClientBuilder, MixnetClientStorage,
+    NodeIdentity, NymNetworkDetails, RawFd, Recipient, ed25519, x25519,
+};
+use nym_sdk::{DebugConfig, Error};
+use nym_topology::Topology;
+use rand::rngs::OsRng;
+use sha2::{Digest, Sha256};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use zeroize::Zeroizing;
+
+/// Where a node's exits are reached, if it runs them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ExitAddresses {
+    /// Opens TCP connections.
+    pub network_requester: Recipient,
+    /// Routes IP packets.
+    pub ip_packet_router: Recipient,
+}
+
+/// An exit's way to its gateway.
+struct Inside {
+    address: Recipient,
+    data_plane: Arc<DataPlane>,
+    attachment: Attachment,
+    delivering: JoinSet<()>,
+}
+
+impl ExitAddresses {
+    /// They follow from the node's identity, so there is no further key to keep.
+    pub fn of(identity: &SigningKey) -> Self {
+        Self {
+            network_requester: derive(identity, &Service::NetworkRequester(Default::default())).1,
+            ip_packet_router: derive(identity, &Service::IpPacketRouter(Default::default())).1,
+        }
+    }
+}
+
+/// Gives an exit its mailbox, and returns what serves it. That ends only if the exit fails.
+pub(crate) fn embed(
+    exit: Exit,
+    identity: &SigningKey,
+    data_plane: Arc<DataPlane>,
+    topology: watch::Receiver<Option<Arc<Topology>>>,
+) -> impl Future<Output = ()> + use<> {
+    let ((keys, address), name) = (derive(identity, &exit.service), exit.service.name());
+    let clients = &data_plane.router().clients;
+    if !clients.register(client_of(address), SessionKey::from_bytes(rand::random()), crate::unix_time()) {
+        tracing::error!(name, "an exit gets no messages: the gateway has no room for another client");
+    }
+    let attachment = clients.attach(client_of(address));
+    let inside = Inside { address, data_plane, attachment, delivering: JoinSet::new() };
+    let connecting = inside.connect(keys, exit.client_config(), topology);
+    let client = connecting
+        .map(move |client| client.inspect_err(|error| tracing::error!(name, %error, "an exit has no client")).ok());
+    exit.serve_link(Link::through(client.boxed()))
+        .map(move |served| served.unwrap_or_else(|error| tracing::error!(name, %error, "an exit has failed")))
+}
+
+impl Inside {
+    async fn connect(
+        self,
+        keys: ClientKeys,
+        mut config: DebugConfig,
+        topology: watch::Receiver<Option<Arc<Topology>>>,
+    ) -> Result<MixnetClient, Error> {
+        // An exit that nobody has written to costs nothing, and one that is not bonded yet does not complain.
+        while !self.data_plane.router().clients.has_messages(client_of(self.address)) {
+            self.attachment.called().await;
+        }
+        config.topology.max_startup_network_waiting_period = Duration::MAX;
+        let storage = Ephemeral::new();
+        storage.key_store().store_keys(&keys).await?;
+        let builder = MixnetClientBuilder::new_with_storage(storage)
+            .network_details(NymNetworkDetails::new_empty())
+            .debug_config(config)
+            .follow_topology(topology)
+            .custom_gateway_transceiver(Box::new(self));
+        builder.build()?.connect_to_mixnet().await
+    }
+}
+
+#[async_trait]
+impl GatewayTransceiver for Inside {
+    fn gateway_identity(&self) -> NodeIdentity {
+        self.address.gateway()
+    }
+
+    fn ws_fd(&self) -> Option<RawFd> {
+        None
+    }
+
+    async fn send_client_request(&mut self, _: ClientRequest) -> Result<(), Error> {
+        Err(Error::new_unsupported("an exit asks nothing of its own node"))
+    }
+}
+
+#[async_trait]
+impl GatewaySender for Inside {
+    async fn send_mix_packet(&mut self, packet: MixPacket) -> Result<(), ErasedGatewayError> {
+        if self.data_plane.inject(packet) == Load::Congested {
+            tokio::time::sleep(BACKPRESSURE).await;
+        }
+        Ok(())
+    }
+}
+
+impl GatewayReceiver for Inside {
+    fn set_packet_router(&mut self, router: PacketRouter) -> Result<(), ErasedGatewayError> {
+        let clients = self.data_plane.router().clients.clone();
+        self.delivering.spawn(deliver(clients, client_of(self.address), self.attachment.clone(), router));
+        Ok(())
+    }
+}
+
+/// While the exit is behind its mailbox fills, and what finds no room there is sent again.
+async fn deliver(clients: Arc<Clients>, client: Identity, attachment: Attachment, router: PacketRouter) {
+    while let Some((messages, count)) = clients.take(client, &attachment)
+        && router.route_patiently(messages).await.is_ok()
+    {
+        clients.confirm(client, &attachment, count);
+        attachment.called().await;
+    }
+}
+
+fn derive(node: &SigningKey, service: &Service) -> (ClientKeys, Recipient) {
+    let secret = |purpose: &str| -> Zeroizing<[u8; 32]> {
+        let label = format!("nym-node exit {} {purpose}", service.name());
+        Zeroizing::new(Sha256::new_with_prefix(label).chain_update(node.as_bytes()).finalize().into())
+    };
+    let identity = ed25519::KeyPair::from_private(&secret("identity"));
+    let encryption = x25519::KeyPair::from_private(SecretKey::from_bytes(*secret("encryption")));
+    let gateway = *ed25519::KeyPair::from_private(node.as_bytes()).public_key();
+    let address = Recipient::new(*identity.public_key(), *encryption.public_key(), gateway);
+    (ClientKeys::new(identity, encryption, AckKey::generate(&mut OsRng)), address)
+}
+
+fn client_of(address: Recipient) -> Identity {
+    nym_packets::Recipient::from(address).identity
+}
