@@ -9,8 +9,9 @@ use std::{
 };
 
 use ed25519_dalek::SigningKey;
+use nym_exits::{Exit, Policy};
 use nym_keyfiles::{ED25519, write_private};
-use nym_node::{About, Config, DropReason, Mode, NodeKeys, Shown, Tickets};
+use nym_node::{About, Config, DropReason, ExitAddresses, Mode, NodeKeys, Shown, Tickets};
 use nym_topology::Sources;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -31,8 +32,10 @@ const START_PATIENCE: Duration = Duration::from_secs(120);
 const ANSWER_PATIENCE: Duration = Duration::from_secs(5);
 /// Opens the metrics of a process. No secret: nodes listen on loopback, and their keys come from public words.
 const ACCESS_TOKEN: &str = "localnet";
+/// This machine, where the servers of tests are, and the public internet. Other private networks stay closed.
+const EXIT_POLICY: &str = "ExitPolicy accept 127.0.0.0/8:*\nExitPolicy accept [::1]:*\nExitPolicy accept *:*\n";
 
-/// A running node that can mix and have clients: its role on the chain says what it is used for. It ends when it is dropped.
+/// A running node that can mix, have clients and be an exit: its role on the chain says what it is used for. It ends when it is dropped.
 ///
 /// Its operator's account is paid for tickets. Packets may go to any address of this machine, so that nodes need no list of
 /// one another: they run before any signer does.
@@ -40,6 +43,7 @@ pub struct Node {
     name: String,
     identity: [u8; 32],
     addresses: Addresses,
+    exits: ExitAddresses,
     http: reqwest::Client,
     running: Running,
 }
@@ -69,6 +73,7 @@ impl Node {
     /// Starts an operator's node on ports that the system chooses, and waits until it answers.
     pub(crate) async fn start(network: &Network, operator: &Account, key: SigningKey) -> Result<Self, LocalnetError> {
         let (name, identity) = (operator.role.clone(), key.verifying_key().to_bytes());
+        let exits = ExitAddresses::of(&key);
         let home = network.path("nodes").join(&name);
         let (running, addresses) = if network.setup.processes && !network.setup.nodes_in_process {
             start_process(network, operator, &key, &home).await?
@@ -77,7 +82,7 @@ impl Node {
         };
         let http = reqwest::Client::builder().no_proxy().timeout(ANSWER_PATIENCE).build();
         let http = http.expect("these settings need nothing of the system");
-        let node = Self { name, identity, addresses, http, running };
+        let node = Self { name, identity, addresses, exits, http, running };
         if node.process().is_some() {
             // Whoever starts it again by hand finds it where the chain and its clients expect it.
             let clients = node.number("gateway/client-interfaces/mixnet-websockets", "/ws_port").await;
@@ -105,6 +110,11 @@ impl Node {
     /// Where it takes packets.
     pub fn mixnet_address(&self) -> SocketAddr {
         self.addresses.mixnet
+    }
+
+    /// Where its exits are reached.
+    pub fn exits(&self) -> ExitAddresses {
+        self.exits
     }
 
     /// The node itself, if it runs in this process.
@@ -186,7 +196,9 @@ async fn start_here(
     let about =
         About { accepted_terms: true, shown: Shown { system: true, hardware: true, crypto: true }, ..About::default() };
     let look = look(network);
-    let config = Config { clients_file, tickets, about, nym_apis, chain, look, ..Config::local(Mode::Auto) };
+    let policy = Policy::new(EXIT_POLICY.parse().expect("these are rules"));
+    let exits = vec![Exit::network_requester(policy.clone()), Exit::ip_packet_router(policy)];
+    let config = Config { clients_file, exits, tickets, about, nym_apis, chain, look, ..Config::local(Mode::Auto) };
     let node = nym_node::Node::start(config, NodeKeys::of(key)).await?;
     let addresses = Addresses { http: node.http_address(), mixnet: node.mixnet_address() };
     Ok((Running::Here(node), addresses))
@@ -225,9 +237,14 @@ fn write_config(network: &Network, home: &Path, [mixnet, http, clients]: [u16; 3
     let nym_apis = json!(Sources::of(&network.details()?)?.nym_apis);
     let (enforces, look) = (network.setup.enforce_zk_nyms, look(network).as_millis());
     let is_lenient = network.setup.compat_payments_without_coin_index_proof;
+    let policy = home.join("config/exit-policy.txt");
+    write_private(&policy, EXIT_POLICY.as_bytes())?;
+    let policy = json!(std::path::absolute(&policy).unwrap_or(policy).to_string_lossy());
     let text = format!(
         "modes.mixnode = true\n\
          modes.entry = true\n\
+         modes.exit = true\n\
+         service_providers.exit_policy_file = {policy}\n\
          host.accepted_operator_terms_and_conditions = true\n\
          host.public_ips = ['127.0.0.1']\n\
          mixnet.bind_address = '127.0.0.1:{mixnet}'\n\

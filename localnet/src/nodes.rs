@@ -81,6 +81,13 @@ async fn bond_one(network: &Network, operator: &Account, index: usize, keys: &Pa
     Ok(())
 }
 
+impl Network {
+    /// The exits of each node, in the order of the nodes. They reach this machine and the public internet.
+    pub fn exits(&self) -> Vec<nym_node::ExitAddresses> {
+        self.nodes.iter().map(Node::exits).collect()
+    }
+}
+
 impl Account {
     /// The identity key of this operator's node.
     pub fn node_identity(&self) -> SigningKey {

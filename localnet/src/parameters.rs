@@ -35,12 +35,12 @@ pub fn rewarded_set(parameters: Parameters, nodes: u32) -> Result<RewardedSetPar
     Ok(match parameters {
         Parameters::Mainnet => RewardedSetParams { entry_gateways: 80, exit_gateways: 100, mixnodes: 60, standby: 0 },
         Parameters::Local => {
-            // A third of the nodes mix, in three equal layers; what is left over stands by. The contract wants a place for an
-            // exit, which none of these nodes is yet. One place is spare, for a node of somebody who tries the network.
+            // A third of the nodes mix, in three equal layers; what is left over stands by. One of the gateways has the role
+            // of an exit. One place is spare, for a node of somebody who tries the network.
             let mixnodes = (nodes / 9).max(1) * 3;
-            let entry_gateways = 2 * (nodes - mixnodes).div_ceil(3).min((nodes - mixnodes) / 2);
-            let standby = nodes - mixnodes - entry_gateways + 1;
-            RewardedSetParams { entry_gateways, exit_gateways: 1, mixnodes, standby }
+            let gateways = 2 * (nodes - mixnodes).div_ceil(3).min((nodes - mixnodes) / 2);
+            let standby = nodes - mixnodes - gateways + 1;
+            RewardedSetParams { entry_gateways: gateways - 1, exit_gateways: 1, mixnodes, standby }
         }
     })
 }
@@ -155,7 +155,7 @@ mod tests {
             let set = rewarded_set(Parameters::Local, nodes).expect("enough nodes");
             assert!(set.entry_gateways > 0 && set.exit_gateways > 0 && set.mixnodes > 0, "{nodes}: {set:?}");
             assert_eq!(set.mixnodes % 3, 0);
-            assert_eq!(set.rewarded_set_size(), Some(nodes + 2), "a place for an exit and a spare one");
+            assert_eq!(set.rewarded_set_size(), Some(nodes + 1), "a spare place");
         }
         assert!(matches!(rewarded_set(Parameters::Local, 4), Err(LocalnetError::TooFewNodes(4))));
     }

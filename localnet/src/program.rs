@@ -3,6 +3,7 @@
 mod bandwidth;
 mod directory;
 mod epochs;
+mod fetch;
 mod invitation;
 mod layout;
 mod messages;
@@ -230,6 +231,7 @@ async fn walk(network: &mut Network, leaving: bool) -> Result<(), LocalnetError>
             let mut conversation = network.steps.run("send", messages::send(network)).await?;
             network.steps.run("reply", conversation.reply()).await?;
             network.steps.run("pay", bandwidth::pay(network, goes_on)).await?;
+            network.steps.run("fetch", fetch::fetch(network)).await?;
             if leaving && keys_change_next(network).await? {
                 let change = conversation.change_keys(network, next_epoch(network));
                 network.steps.run("packet keys", change).await?;

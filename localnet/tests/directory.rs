@@ -49,6 +49,13 @@ async fn clients_find_everything_that_they_need_to_send_packets() {
     assert_eq!(api.nodes().await.unwrap().nodes.data.len(), 5);
     let nodes = api.described_nodes().await.unwrap();
     assert_eq!(nodes.len(), 5);
+    for exits in network.exits() {
+        let gateway = exits.network_requester.gateway().to_bytes();
+        let said =
+            &nodes.iter().find(|node| node.description.host_information.keys.ed25519 == gateway).unwrap().description;
+        assert_eq!(said.network_requester.as_ref().unwrap().address, exits.network_requester.to_string());
+        assert_eq!(said.ip_packet_router.as_ref().unwrap().address, exits.ip_packet_router.to_string());
+    }
     // A node may ask to be asked, and nobody may in its name.
     let mut request = RefreshRequest::sign(&ed25519_dalek::SigningKey::from_bytes(&[5; 32]), 0);
     assert_eq!(code(&api.refresh_description(&request).await.unwrap_err()), Some(ErrorCode::UnknownNode));

@@ -53,7 +53,7 @@ fn read(file: &Path) -> Option<Value> {
 }
 
 /// Every step of a walk with a quorum, in order.
-const WALK: [&str; 39] = [
+const WALK: [&str; 40] = [
     "chain",
     "fund accounts",
     "mixnet contract",
@@ -85,6 +85,7 @@ const WALK: [&str; 39] = [
     "send",
     "reply",
     "pay",
+    "fetch",
     "epoch 2",
     "packet keys",
     "withdraw rewards",

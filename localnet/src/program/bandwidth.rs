@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::TryStreamExt;
 use nym_ecash::{TICKETBOOK_SIZE, TicketType};
-use nym_sdk::mixnet::{MixnetClient, MixnetMessageSender};
+use nym_sdk::mixnet::{DisconnectedMixnetClient, MixnetClientBuilder, MixnetMessageSender};
 use nyxd_client::AccountId;
 use tokio::time::Instant;
 
@@ -35,7 +35,7 @@ pub async fn pay(network: &Network, was_paid: bool) -> Result<((), Outcome), Loc
     let (price, height) = (quorum.ecash.default_deposit().await?.amount.u128(), network.queries().height().await?);
     let (deposits, earned) = (chain.balance(pool).await?, chain.balance(operator).await?);
 
-    let mut client = paying(network, &accounts.users[2], GATEWAY).await?;
+    let mut client = paying(network, client(network)?, &accounts.users[2], GATEWAY).await?.connect_to_mixnet().await?;
     let mut wrong = Vec::new();
     client.send_plain_message(*client.nym_address(), "paid for").await?;
     if next(&mut client).await.is_none_or(|message| message.message != b"paid for") {
@@ -61,12 +61,17 @@ pub async fn pay(network: &Network, was_paid: bool) -> Result<((), Outcome), Loc
 }
 
 /// A client that pays this gateway with tickets that it has just bought.
-pub async fn paying(network: &Network, payer: &Account, gateway: usize) -> Result<MixnetClient, LocalnetError> {
+pub async fn paying(
+    network: &Network,
+    builder: MixnetClientBuilder,
+    payer: &Account,
+    gateway: usize,
+) -> Result<DisconnectedMixnetClient, LocalnetError> {
     let gateway = bs58::encode(network.nodes[gateway].identity()).into_string();
-    let client = client(network)?.request_gateway(gateway).enable_credentials_mode().build()?;
+    let client = builder.request_gateway(gateway).enable_credentials_mode().build()?;
     let words = payer.mnemonic.to_string();
     client.create_bandwidth_client(words, TicketType::V1MixnetEntry).await?.acquire().await?;
-    Ok(client.connect_to_mixnet().await?)
+    Ok(client)
 }
 
 /// What an account has paid for its transactions after a block.

@@ -36,10 +36,10 @@ pub async fn complete(network: &Network) -> Result<((), Outcome), LocalnetError>
     }
 }
 
-/// What nodes are able to do: this network's own can mix and have clients, whether or not anybody has asked them yet; of others
+/// What nodes are able to do: this network's own can take every role, whether or not anybody has asked them yet; of others
 /// the first signer that answers knows it, or nobody.
 pub async fn offers(network: &Network) -> Result<Offers, LocalnetError> {
-    let own = SupportedRoles { mixnode: true, entry: true, exit_nr: false, exit_ipr: false };
+    let own = SupportedRoles { mixnode: true, entry: true, exit_nr: true, exit_ipr: true };
     let operators: BTreeSet<&str> =
         network.accounts.operators.iter().map(|operator| operator.address.as_ref()).collect();
     let bonds: Vec<_> = network.mixnet.nodes().try_collect().await?;

@@ -8,7 +8,10 @@ use nym_epochs::Transition;
 use nym_sdk::{
     DebugConfig, NymNetworkDetails,
     config::Topology,
-    mixnet::{AnonymousSenderTag, MixnetClient, MixnetClientBuilder, MixnetMessageSender, ReconstructedMessage},
+    mixnet::{
+        AnonymousSenderTag, DisconnectedMixnetClient, MixnetClient, MixnetClientBuilder, MixnetMessageSender,
+        ReconstructedMessage,
+    },
 };
 use tokio::time::{Instant, timeout};
 
@@ -103,10 +106,18 @@ impl Conversation {
 }
 
 async fn connect(network: &Network) -> Result<MixnetClient, LocalnetError> {
+    Ok(disconnected(network, client(network)?).await?.connect_to_mixnet().await?)
+}
+
+/// A client that has tickets where it needs them.
+pub async fn disconnected(
+    network: &Network,
+    builder: MixnetClientBuilder,
+) -> Result<DisconnectedMixnetClient, LocalnetError> {
     if network.setup.enforce_zk_nyms {
-        return paying(network, &network.accounts.users[2], GATEWAY).await;
+        return paying(network, builder, &network.accounts.users[2], GATEWAY).await;
     }
-    Ok(client(network)?.build()?.connect_to_mixnet().await?)
+    Ok(builder.build()?)
 }
 
 /// A client that notices at once when the chain's clock jumps to the next epoch.

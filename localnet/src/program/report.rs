@@ -35,6 +35,8 @@ struct Report<'a> {
     signers: Vec<SignerReport<'a>>,
     /// The nodes.
     nodes: Vec<NodeReport<'a>>,
+    /// The exits of each node, in the same order.
+    exits: Vec<ExitReport>,
     /// All that was done and checked.
     steps: Vec<Step>,
     /// True if every step held.
@@ -94,6 +96,13 @@ struct NodeReport<'a> {
     command: Option<&'a [String]>,
 }
 
+/// Addresses in the mixnet.
+#[derive(Serialize)]
+struct ExitReport {
+    network_requester: String,
+    ip_packet_router: String,
+}
+
 /// Finds out before the walk whether a file can be written.
 pub fn check_writable(file: &Path) -> Result<(), LocalnetError> {
     let failed = |source| LocalnetError::Write { file: file.into(), source };
@@ -129,6 +138,7 @@ pub fn write(network: &Network, walked_through: bool, file: &Path) -> Result<(),
         mnemonics: accounts().map(|(role, account)| (role, account.mnemonic.to_string())).collect(),
         signers: signers(network),
         nodes: network.nodes.iter().map(node).collect(),
+        exits: network.exits().iter().map(exit).collect(),
         steps: network.steps(),
         ok: walked_through && network.steps.check().is_ok(),
     };
@@ -166,6 +176,13 @@ fn node(node: &Node) -> NodeReport<'_> {
         pid: node.process().map(Process::pid),
         log: node.process().map(Process::log),
         command: node.command(),
+    }
+}
+
+fn exit(exits: &nym_node::ExitAddresses) -> ExitReport {
+    ExitReport {
+        network_requester: exits.network_requester.to_string(),
+        ip_packet_router: exits.ip_packet_router.to_string(),
     }
 }
 
