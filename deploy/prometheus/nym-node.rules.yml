@@ -55,4 +55,4 @@ groups:
         labels: { severity: notice }
         annotations:
           summary: "node {{ $labels.instance }} loses more of its own packets than its links explain"
-          what_to_do: "somebody may block what comes to it; if /scores of a nym-api shows no other bad node, ask your provider"
+          what_to_do: "somebody may block what comes to it; if the explorer shows no other bad node, ask your provider"

@@ -320,6 +320,13 @@ impl Network {
         self.signers.first().map_or(USUAL_NYM_API, |signer| signer.url().as_str())
     }
 
+    /// Where the explorer is: at the own chain, or else at the first signer.
+    pub fn explorer(&self) -> Option<String> {
+        let server =
+            if self.setup.node.is_none() { self.chain.rpc_url() } else { self.signers.first()?.url().as_str() };
+        Some(format!("{}/explorer/", server.trim_end_matches('/')))
+    }
+
     /// Stops the nodes and the signers, then the chain.
     pub async fn stop(mut self) {
         join_all(self.nodes.drain(..).map(Node::stop)).await;

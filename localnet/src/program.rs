@@ -187,7 +187,8 @@ async fn walk_then_turn(
     }
     result?;
     let Some(Invitation { env_file, commands, .. }) = &invitation else { return Ok(()) };
-    let mut advice = vec![String::new(), "Next, in another terminal:".to_owned()];
+    let explorer = network.explorer().map(|url| format!("open {url} or, ")).unwrap_or_default();
+    let mut advice = vec![String::new(), format!("Next, {explorer}in another terminal:")];
     advice.extend(commands.iter().map(|command| format!("$ {command}")));
     screen.say(
         &format!("env file {}\n{}\n", invitation::typed(env_file), advice.join("\n")),

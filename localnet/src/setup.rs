@@ -47,7 +47,7 @@ pub struct Setup {
     #[arg(long, value_name = "DURATION", value_parser = parse_pause, default_value = "30s")]
     pub monitor_rest: Duration,
 
-    /// Make nodes lose a share of their packets, for instance 3=0.3,4=1, and see their scores at /scores of any signer.
+    /// Make nodes lose a share of their packets, for instance 3=0.3,4=1, and see their scores in the explorer.
     #[arg(long, value_name = "NODE=SHARE", value_delimiter = ',')]
     pub lose: Vec<NodeLoss>,
 

@@ -242,6 +242,7 @@ fn config(account: &Account, address: SocketAddr, url: &Url, home: &Path, setup:
     config.base.mnemonic = Some(Secret::new(account.mnemonic.to_string()));
     // The localnet moves the chain's clock.
     config.base.chain_time = true;
+    config.base.explorer = true;
     config.network_monitor = crate::monitors::config(setup);
     // Nodes are on this machine.
     config.describe_cache.debug.allow_illegal_ips = true;

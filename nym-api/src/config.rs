@@ -116,6 +116,8 @@ pub struct Base {
     /// Reverse proxies in front of this signer: they speak for many, so that they have no share of connections and requests as
     /// other addresses do. Who is behind them is read from `X-Forwarded-For`.
     pub reverse_proxies: Vec<AddressRange>,
+    /// Whether the explorer is served at `/explorer/`. Browsers then ask the network's node, which `/v1/network/details` names.
+    pub explorer: bool,
     /// Token that opens the utility routes.
     #[serde(with = "empty_is_none")]
     pub utility_routes_bearer: Option<Secret>,
@@ -167,6 +169,7 @@ impl Default for Base {
             bind_address: SocketAddr::from(([0, 0, 0, 0], 8000)),
             metrics_address: None,
             reverse_proxies: [IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)].map(Into::into).into(),
+            explorer: false,
             utility_routes_bearer: None,
             mnemonic: None,
             chain_time: false,

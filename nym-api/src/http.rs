@@ -49,15 +49,21 @@ fn longest_body(route: &str) -> usize {
 }
 
 /// All routes; `/metrics` among them unless it has an address of its own.
-pub(crate) fn router(roles: Roles, status: Status, metrics: Metrics, with_metrics: bool) -> Router {
-    let pages = Router::new().route("/scores", get(pages::all)).route("/scores/{node_id}", get(pages::one));
-    let (api, document) = api().merge(pages.into()).with_state(Arc::new(roles)).split_for_parts();
+pub(crate) fn router(
+    roles: Roles,
+    status: Status,
+    metrics: Metrics,
+    with_metrics: bool,
+    with_explorer: bool,
+) -> Router {
+    let (api, document) = api().with_state(Arc::new(roles)).split_for_parts();
     let metrics_route = if with_metrics { metrics_router(metrics.clone()) } else { Router::new() };
     let cors = CorsLayer::new().allow_origin(Any).allow_methods([Method::GET, Method::POST]).allow_headers(Any);
     Router::new()
         .route("/", get(async || Redirect::to("/swagger")))
         .merge(SwaggerUi::new("/swagger").url("/api-docs/openapi.json", document))
         .merge(metrics_route)
+        .merge(pages::routes(with_explorer))
         .merge(api.layer(Extension(Arc::new(status))))
         .layer(DefaultBodyLimit::max(MAX_BODY))
         .layer(middleware::from_fn_with_state(limits::Limits::new(metrics), limits::bound))

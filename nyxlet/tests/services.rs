@@ -157,3 +157,16 @@ fn proof_holds(proof: &Value, data_hash: &Value) -> bool {
     let root = hex::encode_upper(root);
     root == proof["root_hash"] && root == *data_hash
 }
+
+#[test]
+fn the_explorer_is_served_and_nothing_beside_it() {
+    let chain = Nyxlet::start(Config::default()).unwrap();
+    let file = |name: &str| get(chain.address(), &format!("/explorer{name}"));
+    assert_eq!(file("").0, 303);
+    assert!(file("/").1.contains("<title>Nym explorer"));
+    assert!(file("/pages/nodes.js").1.contains("Bonded nodes"));
+    assert_eq!(file("/explorer.json").1, r#"{"rpc":"../"}"#);
+    for name in ["/../serve.mjs", "/%2e%2e/serve.mjs", "/pages", "/%ff"] {
+        assert_eq!(file(name).0, 404, "{name}");
+    }
+}

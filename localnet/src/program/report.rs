@@ -56,6 +56,8 @@ struct Endpoints<'a> {
     grpc: Option<&'a str>,
     /// The first signer's API; nothing listens there with `--no-quorum`.
     nym_api: &'a str,
+    /// The explorer's page, where something serves it.
+    explorer: Option<String>,
 }
 
 /// A signer of the quorum.
@@ -131,6 +133,7 @@ pub fn write(network: &Network, walked_through: bool, file: &Path) -> Result<(),
             rest: network.chain.faces_url(),
             grpc: network.chain.faces_url(),
             nym_api: network.nym_api(),
+            explorer: network.explorer(),
         },
         env_file: network.env_file(),
         contracts: &network.contracts,

@@ -3,7 +3,7 @@
 use localnet::{Network, Setup};
 use nym_api_requests::scores::{Confidence, Fault, Hundredths, Measurement, MonitorId, ReportBody};
 
-use super::{eventually, get, measuring};
+use super::{eventually, measuring};
 
 /// The third member comes back with one more report, in which this node is down; a forged one does not verify.
 async fn offer(network: &mut Network, epoch: u32, node: u32, is_forged: bool) {
@@ -56,7 +56,7 @@ async fn a_member_that_lies_comes_late_contradicts_itself_or_forges_is_named_by_
     offer(&mut network, 1, 1, true).await;
     is_named(&network, "invention").await;
 
-    // Its victim is paid all the same, and the page says so.
+    // Its victim is paid all the same, and the audit that the explorer reads says so.
     network.signer(3).stop().await;
     let epoch = localnet::next_epoch(&network).await.unwrap().epoch;
     // Nor does it undo the proof by taking another identity.
@@ -64,9 +64,10 @@ async fn a_member_that_lies_comes_late_contradicts_itself_or_forges_is_named_by_
     network.quorum_of(&network.signers[2].account).dkg.update_identity_key(&renamed).await.unwrap();
     let explained = network.published().await.unwrap().explain(1, Some(epoch)).await.unwrap();
     assert!(explained.differences.is_empty() && explained.explanation.listed > Hundredths::floor(0.9), "{explained}");
-    let nym = cosmwasm_std::Decimal::from_ratio(explained.paid.unwrap().operator.to_uint_floor(), 1_000_000_u32);
-    eventually("the page shows the reward", async || {
-        get(&network, "scores/1").await.contains(&format!("<td>{nym}<td>"))
+    let paid = format!(r#""operator":"{}""#, explained.paid.unwrap().operator);
+    let audit = network.signers[0].url().join(&format!("v1/epochs/{epoch}/audit")).unwrap();
+    eventually("the audit shows the reward", async || {
+        reqwest::get(audit.clone()).await.unwrap().text().await.unwrap().contains(&paid)
     })
     .await;
     network.discard().await.unwrap();

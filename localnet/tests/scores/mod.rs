@@ -111,18 +111,19 @@ async fn who_loses_packets_loses_score_and_nobody_else_does() {
     network.signer(1).stop().await;
     network.signer(1).start().await.unwrap();
     eventually("the new host is known", async || {
-        api.bonded_nodes().await.is_ok() && get(&network, "scores").await.contains("alert(1)")
+        api.bonded_nodes().await.is_ok() && get(&network, "v1/nym-nodes/bonded").await.contains("alert(1)")
     })
     .await;
     is_published(&network, lossy, score).await;
     for page in ["scores".to_owned(), format!("scores/{dead}")] {
         let page = get(&network, &page).await;
-        assert!(page.contains("&lt;script&gt;") && !page.contains("<script"), "{page}");
+        assert!(page.contains("<title>Nym explorer") && !page.contains("alert(1)"), "{page}");
     }
+    assert_eq!(json(&network, "explorer/explorer.json").await["api"], "../");
     network.discard().await.unwrap();
 }
 
-/// Lists, annotation, history and page say the same.
+/// Lists, annotation, history and explanation say the same.
 async fn is_published(network: &Network, node_id: u32, score: Hundredths) {
     let nodes = network.signers[0].api().skimmed_nodes().await.unwrap().nodes.data;
     assert_eq!(nodes.iter().find(|node| node.node_id == node_id).unwrap().performance, score.percent());
@@ -137,5 +138,5 @@ async fn is_published(network: &Network, node_id: u32, score: Hundredths) {
     assert_eq!(last(of_node("uptime-history", "").await)["uptime"], score.get());
     let date = format!("date={}", day["date"].as_str().unwrap());
     assert_eq!(of_node("historical-performance", &date).await["performance"], score.to_f64());
-    assert!(get(network, &format!("scores/{node_id}")).await.contains(&format!("score {score}")));
+    assert_eq!(json(network, &format!("v1/scores/nodes/{node_id}")).await["score"], score.get());
 }

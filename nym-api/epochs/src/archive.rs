@@ -1,15 +1,12 @@
 //! Sheets and audits on disk: a folder for each epoch.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use nym_keyfiles::{FileError, write_private};
-use nym_mixnet_contract::types::{EpochId, NodeId};
-use parking_lot::Mutex;
+use nym_mixnet_contract::types::EpochId;
 
-use crate::{Audit, Paid, Sheet};
+use crate::{Audit, Sheet};
 
 /// The file of an epoch's audit.
 const AUDIT: &str = "audit";
@@ -18,21 +15,15 @@ const AUDIT: &str = "audit";
 #[derive(Clone, Debug)]
 pub struct Archive {
     folder: PathBuf,
-    /// What was paid in the latest epochs that somebody has asked about.
-    paid: Arc<Mutex<BTreeMap<EpochId, Rewards>>>,
 }
-
-type Rewards = Arc<BTreeMap<NodeId, Paid>>;
 
 impl Archive {
     /// Epochs that are kept: 30 days of hours, as the monitors' reports.
     pub const EPOCHS: u32 = 720;
-    /// Epochs of which [`Self::paid`] answers from memory.
-    pub const RECENT: usize = 24;
 
     /// The archive in this folder, which is made when something is written.
     pub fn at(folder: PathBuf) -> Self {
-        Self { folder, paid: Arc::default() }
+        Self { folder }
     }
 
     /// The sheet with this hash; `None` if it is missing or damaged.
@@ -62,20 +53,6 @@ impl Archive {
     /// The same as JSON.
     pub fn audit_bytes(&self, epoch: EpochId) -> Option<Vec<u8>> {
         fs::read(self.file(epoch, AUDIT)).ok()
-    }
-
-    /// What the nodes got for an epoch that was audited.
-    pub fn paid(&self, epoch: EpochId) -> Option<Rewards> {
-        let mut known = self.paid.lock();
-        if let Some(paid) = known.get(&epoch) {
-            return Some(paid.clone());
-        }
-        let paid: Rewards = Arc::new(self.audit(epoch)?.rewards.into_iter().map(|paid| (paid.node_id, paid)).collect());
-        known.insert(epoch, paid.clone());
-        if known.len() > Self::RECENT {
-            known.pop_first();
-        }
-        Some(paid)
     }
 
     /// Keeps an audit instead of an earlier one of its epoch.

@@ -20,6 +20,7 @@ pub struct Banner {
     path: &'static str,
     prefix: &'static str,
     gas_price: &'static str,
+    explorer: String,
     chain_id: String,
     home: Option<String>,
     rest: String,
@@ -49,6 +50,7 @@ impl Banner {
             path: "m/44'/118'/0'/0/i",
             prefix: address::PREFIX,
             gas_price: AppOptions::GAS_PRICE,
+            explorer: format!("{}{}", handle.rpc_url(), nym_explorer::PATH),
             chain_id: handle.chain().genesis().chain_id.clone(),
             home: config.home.as_ref().map(|home| home.display().to_string()),
             rest: handle.rpc_url(),
@@ -89,6 +91,7 @@ impl fmt::Display for Banner {
         writeln!(out, "Gas price {}", self.gas_price)?;
         writeln!(out, "Chain id  {}", self.chain_id)?;
         writeln!(out, "Kept      {}", self.home.as_deref().unwrap_or("in memory"))?;
+        writeln!(out, "Explorer  {}", self.explorer)?;
         writeln!(out, "Control   nyxlet_warp, nyxlet_snapshot, nyxlet_setBalance, …: see --help")?;
         writeln!(out, "REST      {}", self.rest)?;
         writeln!(out, "gRPC      {}", self.grpc)?;

@@ -1,0 +1,5 @@
+// The explorer in Chromium, on one localnet. What it shows is held against what CosmJS reads.
+import "./browser/pages.mjs";
+import "./browser/staking.mjs";
+import "./browser/hostile.mjs";
+import "./browser/served.mjs";

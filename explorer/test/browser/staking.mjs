@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { Secp256k1HdWallet, chain, chainId, contracts, endpoints, isAccessible, mixnet, mnemonics, nextEpoch, part, press, shows, tamper, visit, written } from "./world.mjs";
+
+async function delegate(page, amount, outcome) {
+  await page.getByLabel("Amount in NYM").fill(amount);
+  await page.keyboard.press("Enter");
+  await shows(page.locator("dialog"), outcome);
+}
+
+test("a play key delegates, sees its reward after an epoch, claims it and undelegates", async (t) => {
+  const page = await visit(t, "#/node/1");
+  const dialog = page.locator("dialog");
+  await press(page, "Delegate");
+  await press(page, "Connect Keplr");
+  await shows(dialog, "has no Keplr");
+  await press(page, "Use a play key");
+  await delegate(page, "1,5", "no commas");
+  await delegate(page, "200000", "insufficient funds");
+  await isAccessible(page);
+  await delegate(page, "5000.000001", "Done.");
+  await page.getByRole("link", { name: "Your delegations" }).click();
+  await shows(page.locator("h1"), "Account");
+  const [address, delegations] = [page.url().split("/").at(-1), part(page, "Delegations")];
+  await shows(delegations, "Waiting for the end of the epoch", "5,000.000001 NYM");
+
+  await nextEpoch();
+  await nextEpoch();
+  const earned = async () => (await mixnet.query.getPendingDelegatorReward({ address, node_id: 1 })).amount_earned.amount;
+  const reward = await earned();
+  assert.ok(reward > 0);
+  await shows(delegations, `not yet claimed${written(reward)}`);
+
+  for (const action of ["Claim from node 1", "Undelegate from node 1"]) {
+    await press(page, action);
+    await press(page, "Sign and send");
+    await shows(dialog, "Done.");
+    await page.keyboard.press("Escape");
+  }
+  assert.equal(await earned(), "0");
+  await shows(part(page, "Claimed from delegations"), written(reward));
+  await nextEpoch();
+  await shows(delegations, "None in force");
+  await shows(part(page, "Holdings"), written((await chain.getBalance(address, "unym")).amount));
+});
+
+test("CosmJS behind Keplr's interface signs with a fee of its own, and a lost answer sends nothing twice", async (t) => {
+  const wallet = await Secp256k1HdWallet.fromMnemonic(mnemonics["user-2"], { prefix: "n" });
+  const [{ address, pubkey }] = await wallet.getAccounts();
+  const page = await visit(t, "#/node/2");
+  await page.exposeFunction("signAmino", (id, signer, document) => {
+    assert.equal(id, chainId);
+    return wallet.signAmino(signer, { ...document, memo: "<mine>", fee: { gas: "900000", amount: [{ amount: "45678", denom: "unym" }] } });
+  });
+  await page.evaluate((key) => {
+    window.keplr = { experimentalSuggestChain: async () => {}, enable: async () => {}, getKey: async () => key, signAmino };
+  }, { bech32Address: address, pubKey: [...pubkey] });
+  await tamper(page, "broadcast_tx_sync", async (ask) => void (await ask()));
+  await press(page, "Delegate");
+  await press(page, "Connect Keplr");
+  await delegate(page, "12.5", "Fee0.045678 NYM");
+  const waiting = (await mixnet.query.getPendingEpochEvents()).events.map(({ event }) => event.kind.delegate).filter((one) => one?.owner === address);
+  assert.deepEqual(waiting.map(({ node_id, amount }) => [node_id, amount.amount]), [[2, "12500000"]]);
+  await page.evaluate(() => dispatchEvent(new Event("keplr_keystorechange")));
+  await shows(page.locator("#wallet"), "Wallet");
+});
+
+test("on a chain of value money goes only to a contract that the site names", async (t) => {
+  const payee = async (named) => (await visit(t, "#/sources", { settings: { rpc: endpoints.rpc, contracts: named } }))
+    .evaluate(async () => (await import("./wallet/sending.js")).payee("nyx").catch(String));
+  assert.match(await payee({}), /Nothing is signed here/);
+  assert.equal(await payee({ mixnet: contracts.mixnet }), contracts.mixnet);
+});

@@ -1,0 +1,89 @@
+// A localnet whose epochs turn when a test says so, and a browser that may ask nobody else.
+import assert from "node:assert/strict";
+import { after } from "node:test";
+import { setTimeout } from "node:timers/promises";
+
+import axe from "axe-core";
+
+import { DirectSecp256k1HdWallet, Mixnet, Sender, connect } from "../../../schema/typescript/dist/index.js";
+import { startLocalnet } from "../../../tests/interop/js/localnet.mjs";
+import { serve } from "../../serve.mjs";
+import { go, launch } from "../chromium.mjs";
+
+export * from "../../../schema/typescript/dist/index.js";
+export { go };
+
+const PATIENCE_MS = 120_000;
+const { report, stop } = await startLocalnet(["--signers", "3", "--nodes", "7", "--signer-port", "0", "--lose", "3=0.3"]);
+export const { addresses, contracts, endpoints, mnemonics, chain_id: chainId } = report;
+export const chain = await connect(endpoints.rpc);
+export const mixnet = new Mixnet.QueryClient(chain, contracts.mixnet);
+const browser = await launch();
+after(() => browser.close().finally(stop));
+
+/** A page on a static server of its own, or at `site`. It must not throw, break its policy, or ask outside this machine. */
+export async function visit(t, hash, { settings = { rpc: endpoints.rpc }, site, before, ...options } = {}) {
+  const { url, server } = await serve(settings);
+  const page = await browser.newPage(options);
+  const faults = [];
+  page.setDefaultTimeout(PATIENCE_MS);
+  page.on("pageerror", (error) => faults.push(error.stack));
+  page.on("console", (message) => message.type() === "error" && !message.text().startsWith("Failed to load") && faults.push(message.text()));
+  page.on("request", (request) => new URL(request.url()).hostname !== "127.0.0.1" && faults.push(request.url()));
+  t.after(async () => {
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+    await page.close();
+    server.close();
+    assert.deepEqual(faults, []);
+  });
+  await before?.(page);
+  await go(page, (site ?? url) + hash);
+  return page;
+}
+
+export const part = (page, title) => page.locator(`section[aria-label="${title}"]`);
+export const press = (within, name) => within.getByRole("button", { name, exact: true }).click();
+export const sender = async (role) => Sender.connect(endpoints.rpc, await DirectSecp256k1HdWallet.fromMnemonic(mnemonics[role], { prefix: "n" }));
+export const written = (units) => `${(Number(units) / 1e6).toLocaleString("en", { maximumFractionDigits: 6 })} NYM`;
+export const fitsWindow = async (page) => assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${page.url()} is too wide`);
+
+/** Waits until all of these stand in it. */
+export async function shows(place, ...texts) {
+  for (const hasText of texts) {
+    await place.filter({ hasText }).waitFor().catch(async () => assert.fail(`no ${hasText} in: ${await place.allTextContents()}`));
+  }
+}
+
+export async function isAccessible(page) {
+  if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
+  const violations = await page.evaluate(async () => (await axe.run({ resultTypes: ["violations"], preload: false })).violations);
+  assert.deepEqual(violations.map(({ id, nodes }) => `${page.url()} ${id}: ${nodes[0].html}`), []);
+}
+
+export async function until(what, ask) {
+  for (const end = Date.now() + PATIENCE_MS; Date.now() < end; await setTimeout(300)) {
+    const answer = await ask();
+    if (answer) return answer;
+  }
+  assert.fail(`waited in vain for ${what}`);
+}
+
+/** Moves the clock, and the signers do the rest. */
+export async function nextEpoch() {
+  const epoch = async () => (await mixnet.query.getCurrentIntervalDetails()).interval.total_elapsed_epochs;
+  const before = await epoch();
+  await fetch(endpoints.rpc, { method: "POST", body: JSON.stringify({ id: 1, method: "nyxlet_warp", params: [3600] }) });
+  await until("the next epoch", async () => (await epoch()) > before);
+}
+
+/** Stands between the page and the real node. `change(ask)` gives a result, or nothing to lose the answer. */
+export async function tamper(page, method, change) {
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+  await page.route(`${endpoints.rpc}/`, async (route) => {
+    const call = JSON.parse(route.request().postData());
+    if (call.method !== method) return route.continue();
+    const ask = async (params = call.params) => (await (await route.fetch({ postData: { ...call, params } })).json()).result;
+    const result = await change(ask);
+    return result ? route.fulfill({ json: { result } }) : route.abort();
+  });
+}

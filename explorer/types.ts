@@ -1,0 +1,61 @@
+// The types that comments in `web/` name. Those of the contracts come from their schemas, by `scripts/typescript`.
+import type * as schema from "../schema/typescript/dist/index.js";
+
+declare global {
+  type Coin = schema.Mixnet.Coin;
+  type NodeDetails = schema.Mixnet.NymNodeDetails;
+  type Role = schema.Mixnet.Role;
+  type MixnetMessage = schema.Mixnet.ExecuteMsg;
+  type DealerProgress = schema.Dkg.DealerProgress;
+  type NameDetails = schema.Names.NameDetails;
+
+  interface Clients {
+    mixnet: schema.Mixnet.QueryClient;
+    dkg: schema.Dkg.QueryClient;
+    ecash: schema.Ecash.QueryClient;
+    multisig: schema.Multisig.QueryClient;
+    names: schema.Names.QueryClient;
+    services: schema.Services.QueryClient;
+  }
+  /** A client's lists, each as one array. */
+  type Lists<List> = {
+    [Name in keyof List]: List[Name] extends (...fields: infer Fields) => AsyncGenerator<infer Item> ? (...fields: Fields) => Promise<Item[]> : never;
+  };
+
+  type Reading = import("./web/read/reading.js").Reading;
+  type Message = import("./web/read/protobuf.js").Message;
+  type Transaction = ReturnType<typeof import("./web/read/transactions.js").transaction>;
+  type ChainEvent = { type: string; attributes: { key: string; value: string }[] };
+  type Outcome = { code: number; log: string; gas_used: string; events: ChainEvent[] | null };
+  type Fields = { [number: number]: string | number | bigint | Uint8Array | Fields | Fields[] | undefined };
+
+  /** What may stand in an element. All but nodes become text. */
+  type Content = Node | string | number | false | null | undefined | Content[];
+  type Page = { title: string; lead?: Content; parts: Content[] };
+  type Column<Row> = { head: string; cell: (row: Row) => Content; by?: (row: Row) => number | string; figure?: boolean };
+  /** What a reader has done to a table; it outlasts the table's rows. */
+  type TableState = { head?: string; descending?: boolean; shown?: number };
+
+  // Scores are in hundredths (docs/protocol/scores.md).
+  type Configuration = { score: number; behind: number | null; no_terms?: boolean; other_binary?: boolean };
+  type Score = { score: number | null; delivery: number | null; configuration: Configuration | null };
+  type Measurement = { fault?: string; direct?: number[]; via?: number; traffic?: { own: number[]; peers: number[] }; stress?: number; clock?: number };
+  type Explanation = Score & {
+    epoch: number;
+    listed: number;
+    history: Record<string, number>;
+    monitors: { monitor: string; mean: number | null; observations: { epoch: number; value: number | null; measurement: Measurement }[] }[];
+  };
+
+  /** What is signed, as amino JSON (docs/protocol/faces.md §7.1). */
+  type SignDoc = { account_number: string; chain_id: string; fee: { amount: Coin[]; gas: string }; memo: string; msgs: unknown[]; sequence: string };
+  type Signer = { address: string; publicKey: Uint8Array; sign(document: SignDoc): Promise<{ signed: SignDoc; signature: Uint8Array }> };
+  interface Window {
+    keplr?: {
+      experimentalSuggestChain(chain: unknown): Promise<void>;
+      enable(chainId: string): Promise<void>;
+      getKey(chainId: string): Promise<{ bech32Address: string; pubKey: Uint8Array }>;
+      signAmino(chainId: string, signer: string, document: SignDoc): Promise<{ signed: SignDoc; signature: { signature: string } }>;
+    };
+  }
+}

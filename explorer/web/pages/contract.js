@@ -1,0 +1,91 @@
+// `#/contract/ADDRESS`: any contract, with a box for queries and its raw state.
+import { hex, utf8 } from "../read/bytes.js";
+import { Refusal } from "../read/http.js";
+import { contracts } from "../read/reading.js";
+import { button, clip, form, h, input } from "../view/elements.js";
+import { coins } from "../view/format.js";
+import { ADDRESS, addressLink, expect, link, nameOf } from "../view/links.js";
+import { transactionPanel } from "../view/messages.js";
+import { pagedPanel, panel, reload } from "../view/panel.js";
+import { badge, facts, folded, json, readable } from "../view/parts.js";
+import { table } from "../view/table.js";
+
+const ENTRIES = 20;
+const OPERATIONS = ["Set", "Made", "Migrated", "Imported"];
+
+/** @param {string} address @returns {Page} */
+export default (address) => ({
+  title: "Contract",
+  lead: h("code", expect(address, ADDRESS, "address")),
+  parts: [
+    panel("What it is", (ask) => about(ask, address), { every: 30, half: true }),
+    queryBox(address),
+    pagedPanel("State", utf8(""), (ask, /** @type {Uint8Array} */ key) => state(ask, address, key)),
+    transactionPanel("Calls", { "execute._contract_address": address }),
+  ],
+});
+
+/** @param {Reading} ask @param {string} address */
+async function about(ask, address) {
+  const [answer, history, cw2, balances] = await Promise.all([
+    ask.wasm("ContractInfo", { 1: address }), ask.wasm("ContractHistory", { 1: address }), ask.selfDescription(address), ask.balances(address), contracts(),
+  ]);
+  const [info, name] = [answer.one(2), nameOf(address)];
+  const step = (/** @type {Message} */ entry) =>
+    folded(`${OPERATIONS[Number(entry.number(1))]} with code ${entry.number(2)} in block ${entry.one(3).number(1)}`, () => json(entry.text(4)));
+  return facts([
+    ["In this network", name && badge(`the ${name} contract`, "good")],
+    ["Label", info.text(4)],
+    ["Calls itself", clip(cw2.join(" "), 200)],
+    ["Code", link("contracts", info.number(1), `Code ${info.number(1)}`)],
+    ["Made by", addressLink(info.text(2))],
+    ["Admin", addressLink(info.text(3))],
+    ["Holds", coins(balances)],
+    ["History", history.all(1).map(step)],
+  ]);
+}
+
+/** @param {string} address */
+function queryBox(address) {
+  const box = input({ rows: "3", required: "" }, "textarea");
+  /** @param {string} name */
+  const offer = (name) => button(name, () => {
+    box.value = `{"${name}":{}}`;
+    reload(section);
+  }, "button.small");
+  /** A refusal is an answer, too. @param {unknown} error */
+  const refusal = (error) => (error instanceof Refusal ? error.message : Promise.reject(error));
+
+  const section = panel("Ask it", async (ask) => {
+    // A contract names its queries when it refuses one that it does not know.
+    const expected = (await ask.smart(address, '{"?":{}}').catch(refusal)).split("expected")[1] ?? "";
+    const names = [...expected.matchAll(/`(\w{1,80})`/g)].slice(0, 200).map(([, name]) => name);
+    const answer = box.value && (await ask.smart(address, box.value).then(json, async (error) => h("pre.bad", clip(await refusal(error), 400))));
+    return [answer, names.length > 0 && folded(`Its queries (${names.length})`, () => h("div.row", names.map(offer)))];
+  }, { every: 0, half: true });
+  section.firstChild?.after(form(() => reload(section), h("label.field", "Query, as JSON", box), h("div", h("button.primary", "Ask"))));
+  return section;
+}
+
+/** @param {Reading} ask @param {string} address @param {Uint8Array} key */
+async function state(ask, address, key) {
+  const page = await ask.wasm("AllContractState", { 1: address, 2: { 1: key, 3: ENTRIES } });
+  const value = (/** @type {string} */ text) => (text.length > 60 ? folded(h("code", clip(text, 60)), () => json(text)) : h("code", text));
+  const content = table(page.all(1), "It stores nothing.", [
+    { head: "Key", cell: (entry) => h("p", keyParts(entry.bytes(1)).map((part, at) => [at > 0 && h("span.quiet", " / "), keyPart(part)])) },
+    { head: "Value", cell: (entry) => value(readable(entry.bytes(2))) },
+  ]);
+  return { content, next: page.nextKey() };
+}
+
+/** All parts of a map's key but the last have two bytes of length before them. @param {Uint8Array} key @returns {Uint8Array[]} */
+function keyParts(key, most = 6) {
+  const end = 2 + key[1];
+  return most && key[0] === 0 && end > 2 && end < key.length ? [key.subarray(2, end), ...keyParts(key.subarray(end), most - 1)] : [key];
+}
+
+/** @param {Uint8Array} part */
+function keyPart(part) {
+  const text = [4, 8].includes(part.length) && part[0] === 0 ? String(BigInt(`0x${hex(part)}`)) : readable(part);
+  return ADDRESS.test(text) ? addressLink(text) : h("code", clip(text, 200));
+}

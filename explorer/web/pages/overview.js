@@ -1,0 +1,108 @@
+// `#/`: what the network does now.
+import { chainNow, head, headers } from "../read/blocks.js";
+import { absent } from "../read/http.js";
+import { ROLES, roles, stakeOf, sum } from "../read/mixnet.js";
+import { blockWithTransactions } from "../read/transactions.js";
+import { h, set } from "../view/elements.js";
+import { ago, count, duration, nym } from "../view/format.js";
+import { blockLink, link } from "../view/links.js";
+import { transactionTable } from "../view/messages.js";
+import { panel } from "../view/panel.js";
+import { figures, roleBadge } from "../view/parts.js";
+
+const TRANSACTIONS = 8;
+const BLOCKS_BACK = 100;
+const NODES_OF_A_ROLE = 11;
+
+/** @returns {Page} */
+export default () => ({
+  title: "Overview",
+  parts: [
+    panel("Chain", chain, { half: true, every: 2 }),
+    panel("Epoch", epoch, { half: true, every: 2 }),
+    panel("A packet's way in this epoch", route, { every: 10 }),
+    panel("Stake", stake, { half: true, every: 30 }),
+    panel("Quorum", quorum, { half: true, every: 30 }),
+    panel("Latest transactions", transactions),
+  ],
+});
+
+/** @param {Reading} ask */
+async function chain(ask) {
+  const tip = await head(ask);
+  const last = await headers(ask, Math.max(tip.earliest, tip.height - 19), tip.height);
+  const gaps = last.slice(1).map(({ time }, at) => last[at].time - time).sort((a, b) => a - b);
+  return figures(
+    ["Height", blockLink(tip.height), ago(tip.time)],
+    ["Block time", gaps.length ? `${(gaps[gaps.length >> 1] / 1000).toFixed(1)} s` : "–", `median of ${last.length} blocks`],
+    ["Chain id", tip.chainId],
+  );
+}
+
+/** @param {Reading} ask */
+async function epoch(ask) {
+  const mixnet = ask.query("mixnet");
+  const [{ interval }, params] = await Promise.all([mixnet.getCurrentIntervalDetails(), mixnet.getRewardingParams(), head(ask)]);
+  const length = interval.epoch_length.secs * 1000;
+  const end = Date.parse(interval.current_epoch_start) + length;
+  return figures(
+    ["Number", count(interval.total_elapsed_epochs), `${interval.current_epoch_id + 1} of ${interval.epochs_in_interval} in its interval`],
+    [end > chainNow() ? "Ends" : "Was due to end", ago(end), `lasts ${duration(length)}`],
+    ["Rewards", nym(params.interval.epoch_reward_budget, 0), "at most"],
+  );
+}
+
+/** @param {Reading} ask */
+async function route(ask) {
+  const assigned = [...(await roles(ask))];
+  return h("ol.route", [...ROLES.keys()].map((role) => {
+    const nodes = assigned.filter(([, its]) => its === role).map(([node]) => node);
+    const links = nodes.slice(0, NODES_OF_A_ROLE).map((node) => set(link("node", node, node), { "aria-label": `Node ${node}` }));
+    const more = nodes.length > links.length && link("nodes", ROLES.get(role) ?? "", `${nodes.length - links.length} more`);
+    return h("li.stack", h("div", roleBadge(role)), h("div.row", links, more, !nodes.length && h("span.quiet", "none")));
+  }));
+}
+
+/** @param {Reading} ask */
+async function stake(ask) {
+  const mixnet = ask.query("mixnet");
+  const [totals, { interval }] = await Promise.all([mixnet.getTotals().catch(absent), mixnet.getRewardingParams()]);
+  // The published contract keeps no totals.
+  const stakes = totals ? [totals.operators, totals.delegates] : (await ask.list("mixnet").getNymNodesDetailedPaged()).map(stakeOf);
+  return figures(
+    ["Bonded nodes", link("nodes", "", count(totals?.nodes ?? stakes.length))],
+    ["Staked", nym(sum(stakes), 0)],
+    ["Reward pool", nym(interval.reward_pool, 0)],
+  );
+}
+
+/** @param {Reading} ask */
+async function quorum(ask) {
+  const [{ in_service: keys, ceremony }, sold] = await Promise.all([ask.query("dkg").getKeyGenerations(), ask.query("ecash").getDepositsStatistics()]);
+  return figures(
+    ["Key generation", link("quorum", "", keys?.epoch_id ?? "none yet"), ceremony && "a ceremony runs"],
+    ["Signers needed", keys ? `${keys.threshold} of ${keys.verified_keys}` : "–"],
+    ["Ticketbooks sold", link("tickets", "", count(sold.total_deposits_made))],
+  );
+}
+
+/** Blocks of the last reading, by hash. @type {Map<string, Transaction[]>} */
+let read = new Map();
+
+/** From blocks, which a node without an index has as well. @param {Reading} ask */
+async function transactions(ask) {
+  const tip = await head(ask);
+  const oldest = Math.max(tip.earliest, tip.height - BLOCKS_BACK + 1);
+  const wanted = [];
+  for (let last = tip.height, found = 0; last >= oldest && found < TRANSACTIONS; last -= 20) {
+    for (const block of await headers(ask, Math.max(oldest, last - 19), last)) {
+      if (block.txs && found < TRANSACTIONS) wanted.push(block);
+      found += block.txs;
+    }
+  }
+  // A node shows a block a moment before its outcomes.
+  for (const [hash, [first]] of read) if (!first?.outcome) read.delete(hash);
+  read = new Map(await Promise.all(wanted.map(async ({ hash, height }) =>
+    /** @type {const} */ ([hash, read.get(hash) ?? (await blockWithTransactions(ask, height)).txs.reverse()]))));
+  return transactionTable([...read.values()].flat().slice(0, TRANSACTIONS), `None in the last ${BLOCKS_BACK} blocks.`);
+}

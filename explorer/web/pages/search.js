@@ -1,0 +1,47 @@
+// `#/search/TEXT`: everything that a text can mean. One meaning is opened at once.
+import { head } from "../read/blocks.js";
+import { base64, fromHex } from "../read/bytes.js";
+import { absent } from "../read/http.js";
+import { byHash } from "../read/transactions.js";
+import { clip, h } from "../view/elements.js";
+import { ADDRESS, HASH, NUMBER, link, pageOf, path } from "../view/links.js";
+import { panel } from "../view/panel.js";
+import { table } from "../view/table.js";
+
+/** @typedef {[page: string, argument: string | number, label: string]} Meaning */
+
+/** @param {string} text @returns {Page} */
+export default (text) => ({ title: "Search", lead: h("code", clip(text, 200)), parts: [panel("Found", (ask) => results(ask, text), { every: 0 })] });
+
+/** @param {Reading} ask @param {string} text */
+async function results(ask, text) {
+  const { hash } = location;
+  const found = await meanings(ask, text);
+  if (found.length === 1 && hash === location.hash) location.replace(path(found[0][0], found[0][1]));
+  const advice = "Nothing that this node keeps. Try a hash, a height, an address, a name, or a node's number, identity or host.";
+  return table(found, advice, [{ head: "It may mean", cell: (meaning) => link(...meaning) }]);
+}
+
+/** @param {Reading} ask @param {string} text @returns {Promise<Meaning[]>} */
+async function meanings(ask, text) {
+  const lower = text.toLowerCase();
+  const [hash, digits, node] = [lower.replace(/^0x/, ""), text.replaceAll(",", ""), lower.match(/^node ?(\d+)$/)?.[1]];
+  if (ADDRESS.test(lower)) return [[pageOf(lower), lower, "Address"]];
+  if (node) return [["node", node, "Node"]];
+  if (HASH.test(hash)) {
+    if (await byHash(ask, hash).catch(absent)) return [["tx", hash.toUpperCase(), "Transaction"]];
+    const found = await ask.rpc("block_by_hash", { hash: base64(fromHex(hash)) }, "blocks").catch(absent);
+    return found?.block ? [["block", found.block.header.height, "Block"]] : [];
+  }
+  const number = NUMBER.test(digits) ? Number(digits) : 0;
+  const [tip, bonds = [], name] = await Promise.all([
+    head(ask), ask.list("mixnet").getNymNodeBondsPaged().catch(absent), ask.query("names").byName({ name: lower }).catch(absent),
+  ]);
+  /** @type {Meaning[]} */
+  const found = bonds
+    .filter(({ node_id, node }) => (number ? node_id === number : node.identity_key.startsWith(text) || node.host.toLowerCase().includes(lower)))
+    .map(({ node_id, node }) => ["node", node_id, `Node ${node_id} at ${clip(node.host, 60)}`]);
+  if (number && number <= tip.height) found.unshift(["block", number, `Block ${number}`]);
+  if (name) found.unshift(["names", lower, `The name ${lower}`]);
+  return found;
+}

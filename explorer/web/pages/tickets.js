@@ -1,0 +1,78 @@
+// `#/tickets`: the chain knows what is sold and paid; only signers know what is spent.
+import { events } from "../read/transactions.js";
+import { coins, count, nym } from "../view/format.js";
+import { addressLink, blockLink, short, txLink } from "../view/links.js";
+import { pagedPanel, panel } from "../view/panel.js";
+import { figures } from "../view/parts.js";
+import { table } from "../view/table.js";
+
+const TICKETS_IN_A_BOOK = 50;
+
+/** @returns {Page} */
+export default () => ({
+  title: "Tickets",
+  lead: "Users buy ticketbooks and pay gateways with the tickets. The quorum pays the gateways from the deposits.",
+  parts: [
+    panel("Sold", sold, { half: true }),
+    panel("Paid", paid, { half: true }),
+    panel("Issued and spent, as one signer keeps it", days, { every: 15 }),
+    pagedPanel("Payments to providers", 1, payments, { half: true }),
+    panel("Caught spending twice", blacklist, { half: true, every: 60 }),
+  ],
+});
+
+/** @param {Reading} ask */
+async function sold(ask) {
+  const [deposits, price] = await Promise.all([ask.query("ecash").getDepositsStatistics(), ask.query("ecash").getRequiredDepositAmount()]);
+  const books = deposits.total_deposits_made;
+  return figures(
+    ["Ticketbooks", count(books), `${count(books * TICKETS_IN_A_BOOK)} tickets`],
+    ["Deposited", coins([deposits.total_deposited])],
+    ["Price", coins([price]), "a ticketbook"],
+  );
+}
+
+/** @param {Reading} ask */
+async function paid(ask) {
+  const pool = await ask.query("ecash").getPool();
+  return figures(
+    ["Tickets", count(pool.tickets_paid)],
+    ["To providers", coins([pool.total_paid])],
+    ["Left", coins([pool.left]), `for ${count(pool.tickets_payable)} tickets`],
+  );
+}
+
+/** @param {Reading} ask */
+async function days(ask) {
+  /** @type {[{ issued: { issuanceDate: string, count: number }[] }, { days: { spend_date: string, shard_entries: number, aggregate_entries: number }[] }]} */
+  const [{ issued }, { days }] = await Promise.all([ask.api("v1/ecash/issued-ticketbooks-count?per_page=100"), ask.api("v1/ecash/spent-tickets")]);
+  const spent = new Map(days.filter((day) => day.shard_entries || day.aggregate_entries).map((day) => [day.spend_date, day]));
+  const dates = new Set([...issued.map((books) => books.issuanceDate), ...spent.keys()]);
+  return table([...dates].sort().reverse(), "Nothing in the days that it keeps.", [
+    { head: "Day", cell: (day) => day },
+    { head: "Ticketbooks it signed", cell: (day) => count(issued.reduce((all, books) => all + (books.issuanceDate === day ? books.count : 0), 0)), figure: true },
+    { head: "Spent tickets it verified", cell: (day) => count(spent.get(day)?.shard_entries ?? "–"), figure: true },
+    { head: "Spent, by the quorum's lists", cell: (day) => count(spent.get(day)?.aggregate_entries ?? "–"), figure: true },
+  ]);
+}
+
+/** @param {Reading} ask @param {number} page */
+async function payments(ask, page) {
+  const { found, next } = await events(ask, "ecash", "ticket_payout", {}, page);
+  const content = table(found, "None that the index keeps.", [
+    { head: "Provider", cell: ({ event }) => addressLink(event.gateway) },
+    { head: "Tickets", cell: ({ event }) => count(event.tickets), figure: true },
+    { head: "Amount", cell: ({ event }) => nym(event.amount.replace("unym", "")), figure: true },
+    { head: "Transaction", cell: ({ tx }) => txLink(tx.hash), figure: true },
+  ]);
+  return { content, next };
+}
+
+/** @param {Reading} ask */
+async function blacklist(ask) {
+  return table(await ask.list("ecash").getBlacklistPaged(), "Nobody.", [
+    { head: "Key", cell: ({ public_key }) => short(public_key) },
+    { head: "Vote", cell: ({ info }) => info.proposal_id },
+    { head: "Blacklisted in block", cell: ({ info }) => (info.finalized_at_height ? blockLink(info.finalized_at_height) : "only proposed") },
+  ]);
+}

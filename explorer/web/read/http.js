@@ -1,0 +1,81 @@
+// Every request of the page: few at a time to a host, each with a deadline and a longest answer.
+const PATIENCE_MS = 15_000;
+const LONGEST_ANSWER = 32 << 20;
+const AT_ONCE = 6;
+
+/** The other side is there, and says no. */
+export class Refusal extends Error {}
+
+/** @param {unknown} error */
+export const reason = (error) =>
+  error instanceof TypeError || error instanceof SyntaxError || error instanceof RangeError
+    ? `An answer is not what it should be (${error.message.slice(0, 200)}).`
+    : String(error instanceof Error ? error.message : error).slice(0, 600);
+
+/** For `catch`, where a refusal means "there is none". A node that is away means no such thing. @param {unknown} error */
+export function absent(error) {
+  if (error instanceof Refusal) return undefined;
+  throw error;
+}
+
+/** @type {Map<string, { running: number, waiting: (() => void)[] }>} */
+const hosts = new Map();
+
+/** GET, or POST of a body. @param {URL} url @param {unknown} [body] @returns {Promise<any>} */
+export async function fetchJson(url, body) {
+  const host = hosts.get(url.host) ?? { running: 0, waiting: [] };
+  hosts.set(url.host, host);
+  // The latest first: the page that is open does not wait for one that was left.
+  if (host.running < AT_ONCE) host.running++;
+  else await new Promise((resolve) => host.waiting.push(() => resolve(undefined)));
+  try {
+    return await exchange(url, body);
+  } finally {
+    const next = host.waiting.pop();
+    if (next) next();
+    else host.running--;
+  }
+}
+
+/** @param {URL} url @param {unknown} body */
+async function exchange(url, body) {
+  const away = () => Promise.reject(new Error(`${url.host} does not answer, or does not let pages of other sites ask (CORS).`));
+  // Without a content type the browser needs no request beforehand.
+  const post = body ? { method: "POST", body: JSON.stringify(body) } : {};
+  const response = await fetch(url, { ...post, signal: AbortSignal.timeout(PATIENCE_MS) }).catch(away);
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  let text = "";
+  while (reader) {
+    const { done, value } = await reader.read().catch(away);
+    if (done) break;
+    text += value;
+    if (text.length > LONGEST_ANSWER) {
+      await reader.cancel();
+      throw new Error(`${url.host} answers with more than ${LONGEST_ANSWER >> 20} MB.`);
+    }
+  }
+  if (!response.ok) throw new (response.status === 404 && !body ? Refusal : Error)(`${url.host} answers with status ${response.status}.`);
+  return JSON.parse(text);
+}
+
+/** An address of the web that paths can be put behind. @param {string} text @param {string} [base] */
+export function endpoint(text, base) {
+  if (!text || !URL.canParse(text, base)) return undefined;
+  const url = new URL(text, base);
+  if (!url.pathname.endsWith("/")) url.pathname += "/";
+  return ["http:", "https:"].includes(url.protocol) ? url : undefined;
+}
+
+/** Shares an answer for a while; a failure is not kept. @template T @param {number} ms @param {() => Promise<T>} ask */
+export function remembered(ms, ask) {
+  /** @type {Promise<T>} */
+  let answer;
+  let until = 0;
+  return () => {
+    if (performance.now() < until) return answer;
+    until = Infinity;
+    answer = ask();
+    answer.then(() => (until = performance.now() + ms), () => (until = 0));
+    return answer;
+  };
+}

@@ -1,0 +1,43 @@
+// Links, and what they may carry. All of them lead to pages of the explorer.
+import { known } from "../read/reading.js";
+import { h, set } from "./elements.js";
+import { count } from "./format.js";
+
+export const ADDRESS = /^[a-z]{1,20}1(?:[02-9ac-hj-np-z]{38}|[02-9ac-hj-np-z]{58})$/;
+export const HASH = /^[0-9a-f]{64}$/i;
+export const NUMBER = /^\d{1,15}$/;
+
+/** A page's argument goes into queries: it has to be what it claims. @param {string} text @param {RegExp} form @param {string} what */
+export function expect(text, form, what) {
+  if (!form.test(text)) throw new Error(`This link has no ${what} in it. Try the search above.`);
+  return text;
+}
+
+/** @param {string} page @param {string | number} argument */
+export const path = (page, argument) => `#/${page}${argument === "" ? "" : "/"}${encodeURIComponent(argument)}`;
+
+/** @param {string} page @param {string | number} argument @param {Content} label */
+export const link = (page, argument, label) => set(h("a", label), { href: path(page, argument) });
+
+/** @param {string} text */
+export const short = (text) => set(h("code", text.length > 16 ? `${text.slice(0, 7)}…${text.slice(-5)}` : text), { title: text.slice(0, 200) });
+
+/** @param {number | string} height */
+export const blockLink = (height) => link("block", height, count(height));
+/** @param {string} hash */
+export const txLink = (hash) => link("tx", hash, short(hash));
+/** @param {number | string} id */
+export const nodeLink = (id) => link("node", id, `Node ${id}`);
+
+/** Which of the network's contracts it is. @param {string} address */
+export const nameOf = (address) => Object.keys(known).find((name) => known[name] === address);
+
+/** Contracts have the longer addresses. @param {string} address */
+export const pageOf = (address) => (address.length - address.lastIndexOf("1") > 50 ? "contract" : "account");
+
+/** @param {string} address @returns {Content} */
+export function addressLink(address, whole = false) {
+  if (!ADDRESS.test(address)) return address ? short(address) : "none";
+  const name = nameOf(address);
+  return link(pageOf(address), address, whole ? [h("code", address), name && ` (${name})`] : (name ?? short(address)));
+}

@@ -1,0 +1,100 @@
+// Transactions and their messages in words.
+import { search } from "../read/transactions.js";
+import { clip, h } from "./elements.js";
+import { coins, count, words } from "./format.js";
+import { addressLink, blockLink, txLink } from "./links.js";
+import { pagedPanel } from "./panel.js";
+import { badge, facts, json, readable } from "./parts.js";
+import { table } from "./table.js";
+
+/** @typedef {(message: Message, field: number) => Content} Shown */
+/** @typedef {Transaction["messages"][number]} Any */
+
+/** @satisfies {Record<string, Shown>} */
+const kinds = {
+  address: (message, field) => addressLink(message.text(field), true),
+  text: (message, field) => readable(message.bytes(field)),
+  number: (message, field) => message.number(field),
+  funds: (message, field) => coins(message.coins(field)),
+  document: (message, field) => json(message.text(field)),
+  size: (message, field) => `${count(message.bytes(field).length)} bytes`,
+  parties: (message, field) => table(message.all(field), "none", [
+    { head: "Account", cell: (party) => addressLink(party.text(1)) },
+    { head: "Amount", cell: (party) => coins(party.coins(2)) },
+  ]),
+};
+const { address, text, number, funds, document, size, parties } = kinds;
+const EXECUTE = "/cosmwasm.wasm.v1.MsgExecuteContract";
+const SEND = "/cosmos.bank.v1beta1.MsgSend";
+const INSTANTIATE = { Sender: address, Admin: address, Code: number, Label: text, Message: document, Funds: funds };
+const STAKING = { Delegator: address, Validator: text, Amount: funds };
+
+/** Fields in the order of their numbers. @type {Record<string, Record<string, Shown | null>>} */
+const FIELDS = {
+  [SEND]: { From: address, To: address, Amount: funds },
+  "/cosmos.bank.v1beta1.MsgMultiSend": { From: parties, To: parties },
+  [EXECUTE]: { Sender: address, Contract: address, Message: document, unused: null, Funds: funds },
+  "/cosmwasm.wasm.v1.MsgStoreCode": { Sender: address, Code: size },
+  "/cosmwasm.wasm.v1.MsgInstantiateContract": INSTANTIATE,
+  "/cosmwasm.wasm.v1.MsgInstantiateContract2": { ...INSTANTIATE, Salt: text },
+  "/cosmwasm.wasm.v1.MsgMigrateContract": { Sender: address, Contract: address, Code: number, Message: document },
+  "/cosmwasm.wasm.v1.MsgUpdateAdmin": { Sender: address, "New admin": address, Contract: address },
+  "/cosmwasm.wasm.v1.MsgClearAdmin": { Sender: address, unused: null, Contract: address },
+  "/cosmwasm.wasm.v1.MsgUpdateContractLabel": { Sender: address, "New label": text, Contract: address },
+  "/cosmos.staking.v1beta1.MsgDelegate": STAKING,
+  "/cosmos.staking.v1beta1.MsgUndelegate": STAKING,
+  "/cosmos.distribution.v1beta1.MsgWithdrawDelegatorReward": { Delegator: address, Validator: text },
+};
+
+/** Every field; those that are not known here by their numbers. @param {Any} message */
+export function messageFacts({ type, value }) {
+  const named = Object.entries(Object.hasOwn(FIELDS, type) ? FIELDS[type] : {});
+  const others = value.fields.filter(([field]) => !named[field - 1]?.[1]).slice(0, 100);
+  return facts([
+    ["Type", h("code", type)],
+    ...named.map(([name, show], at) => [name, orDamaged(() => show?.(value, at + 1))]),
+    ...others.map(([field, content]) => [`Field ${field}`, h("code", typeof content === "bigint" ? String(content) : readable(content))]),
+  ]);
+}
+
+/** What a message does. What a contract is told stands as code, so that it cannot pass for a payment. @param {Any} message @returns {Content} */
+export function action({ type, value }) {
+  if (type === EXECUTE) return h("code", clip(value.text(3).match(/"([^"]+)"/)?.[1] ?? "execute", 32));
+  if (type === SEND) return ["Send ", orDamaged(() => coins(value.coins(3)))];
+  return words(type.slice(-100).replace(/.*\.(Msg)?/, "").replace(/\B[A-Z]/g, (capital) => ` ${capital.toLowerCase()}`));
+}
+
+/** @param {Transaction} tx */
+export const outcomeBadge = ({ outcome }) => (!outcome ? badge("Not kept", "quiet") : outcome.code ? badge("Failed", "bad") : badge("Done", "good"));
+
+/** @param {Transaction[]} txs */
+export function transactionTable(txs, empty = "None that this node keeps.") {
+  /** @param {number} field @returns {(tx: Transaction) => Content} */
+  const party = (field) => ({ messages: [first] }) =>
+    first && Object.values(FIELDS[first.type] ?? {})[field - 1] === address && (field === 1 || [EXECUTE, SEND].includes(first.type))
+      ? addressLink(first.value.text(field))
+      : undefined;
+  return table(txs, empty, [
+    { head: "Transaction", cell: ({ hash }) => txLink(hash) },
+    { head: "What", cell: ({ messages: [first, ...more] }) => (first ? [action(first), more.length > 0 && h("span.quiet", ` and ${more.length} more`)] : "unreadable") },
+    { head: "From", cell: party(1) },
+    { head: "To", cell: party(2) },
+    { head: "Outcome", cell: outcomeBadge },
+    { head: "Block", cell: ({ height }) => blockLink(height), figure: true },
+  ]);
+}
+
+/** @param {string} title @param {Record<string, string>} wanted attributes of events */
+export const transactionPanel = (title, wanted) => pagedPanel(title, 1, async (ask, page) => {
+  const { txs, next } = await search(ask, wanted, page);
+  return { content: transactionTable(txs), next };
+});
+
+/** One bad message hides no other. @param {() => Content} show */
+function orDamaged(show) {
+  try {
+    return show();
+  } catch {
+    return h("span.bad", "damaged");
+  }
+}

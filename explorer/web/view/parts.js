@@ -1,0 +1,89 @@
+// Small things that pages are made of.
+import { hex, text } from "../read/bytes.js";
+import { ROLES } from "../read/mixnet.js";
+import { clip, h, set } from "./elements.js";
+import { coins, count, percent, words } from "./format.js";
+import { ADDRESS, addressLink, blockLink, link, nodeLink, pageOf } from "./links.js";
+import { table } from "./table.js";
+
+const LONGEST_JSON = 20_000;
+
+/** @typedef {"good" | "warn" | "bad" | "info" | "quiet"} Tone */
+
+/** Large numbers: name, value, and a remark. @param {Content[][]} list */
+export const figures = (...list) =>
+  h("dl.figures", list.map(([name, value, remark]) => h("div", h("dt", name), h("dd", value), remark && h("dd.quiet", remark))));
+
+/** Names and values; those without a value are left out. @param {Content[][]} list */
+export const facts = (list) => h("dl.facts", list.map(([name, value]) => (value || value === 0) && [h("dt", name), h("dd", value)]));
+
+/** @param {Content} label @param {Tone} tone */
+export const badge = (label, tone) => h(`span.badge.${tone}`, label);
+
+/** Content that is made when somebody opens it. @param {Content} summary @param {() => Content} content */
+export function folded(summary, content) {
+  const details = h("details", h("summary", summary));
+  details.addEventListener("toggle", () => details.append(h("div.stack", content())), { once: true });
+  return details;
+}
+
+/** @param {Role | undefined} role */
+export const roleBadge = (role) => (role ? badge(ROLES.get(role), role === "stb" ? "warn" : role.endsWith("g") ? "info" : "good") : badge("Not chosen", "quiet"));
+
+/** @param {number | null | undefined} value */
+export const hundredths = (value) => (value == null ? "–" : (value / 100).toFixed(2));
+
+/** @param {number} value in hundredths @returns {Tone} */
+export const toneOf = (value) => (value >= 90 ? "good" : value >= 50 ? "warn" : "bad");
+
+/** @param {number | null | undefined} value in hundredths */
+export const score = (value) => (value == null ? h("span.quiet", "not measured") : [sized(`span.meter.${toneOf(value)}`, value / 100), hundredths(value)]);
+
+/** @param {number} share */
+export const saturation = (share) => [sized(share > 1 ? "span.meter.bad" : "span.meter.info", share), percent(share)];
+
+/** @param {string} caption @param {{ label: string, share: number, tone: Tone }[]} bars */
+export function chart(caption, bars) {
+  const shown = bars.slice(-60);
+  const drawn = h("div.chart", shown.map(({ label, share, tone }) => set(sized(`span.${tone}`, share), { title: label })));
+  return shown.length > 1 && h("figure", set(drawn, { role: "img", "aria-label": shown.map((bar) => bar.label).join("; ") }), h("figcaption", caption));
+}
+
+/** All that data decides of a style: a number from 0 to 100. @param {string} selector @param {number} share */
+function sized(selector, share) {
+  const made = h(selector);
+  made.style.setProperty("--share", `${Math.round(Math.min(1, Math.max(0, share || 0)) * 100)}%`);
+  return made;
+}
+
+/** Indented, but never parsed: long numbers and repeated members stay as they were written. @param {string} source */
+export function json(source) {
+  let depth = 0;
+  const line = (/** @type {number} */ step) => `\n${"  ".repeat(Math.min(12, Math.max(0, (depth += step))))}`;
+  const tokens = source.slice(0, LONGEST_JSON).match(/"(?:[^"\\]|\\.)*"?|\{\}|\[\]|[{}[\],:]|[^\s"{}[\],:]+/g) ?? [];
+  const parts = tokens.map((token, at) => {
+    const inner = token.slice(1, -1);
+    if (token === "{" || token === "[") return token + line(1);
+    if (token === "}" || token === "]") return line(-1) + token;
+    if (token === ",") return token + line(0);
+    if (token === ":") return ": ";
+    if (ADDRESS.test(inner)) return link(pageOf(inner), inner, token);
+    return tokens[at + 1] === ":" ? h("span.info", token) : token;
+  });
+  return h("pre", parts, source.length > LONGEST_JSON && h("span.warn", `\n… and ${count(source.length - LONGEST_JSON)} characters more`));
+}
+
+/** As text if they are text. @param {Uint8Array} bytes */
+export const readable = (bytes) => (/(?![\n\t])[\p{Cc}\ufffd]/u.test(text(bytes)) ? `0x${clip(hex(bytes.subarray(0, 1001)), 2000)}` : text(bytes));
+
+/** @param {Awaited<ReturnType<typeof import("../read/mixnet.js").waiting>>} requests */
+export const waitingTable = (requests) => requests.length > 0 && [
+  h("h3", "Waiting for the end of the epoch"),
+  table(requests, "", [
+    { head: "Request", cell: ({ kind }) => badge(words(kind), "warn") },
+    { head: "Node", cell: ({ node_id }) => node_id && nodeLink(node_id) },
+    { head: "By", cell: ({ owner }) => (owner ? addressLink(owner) : "its operator") },
+    { head: "Amount", cell: ({ amount }) => amount && coins([amount]), figure: true },
+    { head: "Block", cell: ({ height }) => blockLink(height), figure: true },
+  ]),
+];

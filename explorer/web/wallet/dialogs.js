@@ -1,0 +1,137 @@
+// Connecting a wallet; delegating, claiming and undelegating with it.
+import { head, isLocal } from "../read/blocks.js";
+import { absent, reason } from "../read/http.js";
+import { Reading } from "../read/reading.js";
+import { button, element, fill, form, h, input, set } from "../view/elements.js";
+import { coins, parseNym } from "../view/format.js";
+import { blockLink, link, short, txLink } from "../view/links.js";
+import { reload } from "../view/panel.js";
+import { facts } from "../view/parts.js";
+import { keplr } from "./keplr.js";
+import { playKey } from "./play-key.js";
+import { Unsettled, payee, send } from "./sending.js";
+
+const PLAY_MONEY = "100000000000";
+
+/** It keeps the chain's id, so that a node cannot turn it to another chain later. @typedef {Signer & { chainId: string }} Wallet */
+/** Runs a step of a dialog, and shows what it gives or why it failed. @typedef {(step: () => Promise<Content>) => Promise<void>} Run */
+
+/** @type {Wallet | undefined} */
+let wallet;
+addEventListener("keplr_keystorechange", () => use(undefined));
+
+/** @param {string} address */
+export const isOwn = (address) => wallet?.address === address;
+
+export const openWallet = () => withWallet("Wallet", async (own) => [
+  facts(await standing(own)),
+  h("div.row", link("account", own.address, "Your delegations"), "·", link("nodes", "", "Choose a node")),
+  h("div", button("Disconnect", () => use(undefined))),
+]);
+
+/** @param {number} node_id @param {number} saturation */
+export function delegate(node_id, saturation) {
+  const amount = input({ inputmode: "decimal", required: "" });
+  offer(`Delegate to node ${node_id}`, { delegate: { node_id } }, [
+    h("p", "The stake joins the node when this epoch ends, and earns from the next one on."),
+    saturation >= 1 && h("p.warn", "This node is saturated: more stake only spreads its reward thinner."),
+    h("label.field", "Amount in NYM", amount),
+  ], () => [{ amount: String(parseNym(amount.value)), denom: "unym" }]);
+}
+
+/** @param {number} node_id */
+export const claim = (node_id) =>
+  offer(`Claim from node ${node_id}`, { withdraw_delegator_reward: { node_id } }, h("p", "What you have earned goes to your balance. The delegation stays."));
+
+/** @param {number} node_id */
+export const undelegate = (node_id) =>
+  offer(`Undelegate from node ${node_id}`, { undelegate: { node_id } }, h("p", "The stake and what it has earned come back when this epoch ends."));
+
+export const claimAsOperator = () =>
+  offer("Claim from your node", { withdraw_operator_reward: {} }, h("p", "What you have earned goes to your balance. The pledge stays."));
+
+/** @param {string} title @param {MixnetMessage} message @param {Content} explanation @param {() => Coin[]} funds */
+function offer(title, message, explanation, funds = () => []) {
+  /** @param {Wallet} own */
+  async function sign(own) {
+    try {
+      const tx = await send(own, message, funds());
+      document.querySelectorAll("section").forEach(reload);
+      return [
+        h("p.good", h("strong", "Done.")),
+        facts([["Transaction", txLink(tx.hash)], ["Block", blockLink(tx.height)], ["Fee", coins(tx.fee)]]),
+        link("account", own.address, "Your delegations"),
+      ];
+    } catch (error) {
+      // In place of the form, so that no second click sends it again.
+      if (error instanceof Unsettled) return h("p.warn", error.message, " ", txLink(error.hash));
+      throw error;
+    }
+  }
+  withWallet(title, async (own, run) => form(() => run(() => sign(own)),
+    facts([...(await standing(own)), ["Mixnet contract", h("code", await payee(own.chainId))]]), explanation, h("button.primary", "Sign and send")));
+}
+
+/** @param {Wallet} own */
+async function standing({ address, chainId }) {
+  const balances = await new Reading().balances(address);
+  return [["Chain", chainId], ["Account", h("code", address)], ["Balance", [coins(balances), isLocal(chainId) && h("p.quiet", "For test money only: send nothing of value here.")]]];
+}
+
+/** @param {string} title @param {(own: Wallet, run: Run) => Promise<Content>} content */
+function withWallet(title, content) {
+  const run = dialog(title);
+  run(async () => {
+    if (wallet) return content(wallet, run);
+    const { chainId } = await head(new Reading());
+    await payee(chainId);
+    const connect = (/** @type {(chainId: string) => Promise<Signer>} */ signer) => () => run(async () => {
+      const own = { ...(await signer(chainId)), chainId };
+      use(own);
+      return content(own, run);
+    });
+    return [
+      button("Connect Keplr", connect(keplr), "button.primary"),
+      isLocal(chainId) && [button("Use a play key", connect(fundedPlayKey)), h("p.quiet", "A play key gets test money, and is gone when this page is closed or loaded again.")],
+      h("p.quiet", "This page never asks for a mnemonic."),
+    ];
+  });
+}
+
+/** Only nyxlet makes money on request, and only for its own machine. Elsewhere the key starts with none. */
+async function fundedPlayKey() {
+  const key = playKey();
+  await new Reading().rpc("nyxlet_setBalance", { address: key.address, amount: PLAY_MONEY, denom: "unym" }, "control").catch(absent);
+  return key;
+}
+
+/** @param {Wallet | undefined} own */
+function use(own) {
+  wallet = own;
+  if (!own) document.querySelector("dialog")?.close();
+  fill(element("#wallet"), own ? short(own.address) : "Wallet");
+  if (location.hash.startsWith("#/account/")) document.querySelectorAll("section").forEach(reload);
+}
+
+/** @param {string} title @returns {Run} */
+function dialog(title) {
+  const [body, status] = [set(h("div.stack"), { tabindex: "-1" }), set(h("div"), { role: "status" })];
+  const frame = /** @type {HTMLDialogElement} */ (set(h("dialog"), { "aria-label": title }));
+  fill(frame, h("div.stack", h("h2", title), body, status, button("Close", () => frame.close())));
+  frame.addEventListener("close", () => frame.remove());
+  document.body.append(frame);
+  frame.showModal();
+  return async (step) => {
+    if (body.inert) return;
+    body.inert = true;
+    fill(status, "Waiting for the wallet and the chain…");
+    try {
+      fill(body, await step());
+      fill(status);
+    } catch (error) {
+      fill(status, h("p.problem", reason(error)));
+    }
+    body.inert = false;
+    (body.querySelector("input") ?? body).focus();
+  };
+}
