@@ -24,6 +24,9 @@ pub struct Report {
     pub addresses: BTreeMap<String, String>,
     /// Mnemonics by role.
     pub mnemonics: BTreeMap<String, String>,
+    /// Where clients leave the mixnet.
+    #[serde(default)]
+    pub exits: Vec<Exit>,
     /// Whether every step of the walk held.
     pub ok: bool,
 }
@@ -35,6 +38,15 @@ pub struct Endpoints {
     pub rpc: String,
     /// The first signer's API.
     pub nym_api: String,
+}
+
+/// The mixnet addresses of a node's exits.
+#[derive(Deserialize)]
+pub struct Exit {
+    /// For SOCKS.
+    pub network_requester: String,
+    /// For IP packets.
+    pub ip_packet_router: String,
 }
 
 /// A running localnet; stopped when dropped.
@@ -68,7 +80,7 @@ impl Localnet {
             .stdout(Stdio::null())
             .spawn()
             .context("cannot start target/release/localnet: run scripts/interop, which builds it")?;
-        let deadline = Instant::now() + Duration::from_secs(120);
+        let deadline = Instant::now() + Duration::from_secs(300);
         loop {
             // The report is written once, after the walk, by renaming: either absent or complete.
             if let Ok(text) = fs::read_to_string(&json) {
@@ -82,7 +94,7 @@ impl Localnet {
             }
             if Instant::now() > deadline {
                 let _ = child.kill();
-                bail!("localnet did not finish its walk within two minutes");
+                bail!("localnet did not finish its walk within five minutes");
             }
             std::thread::sleep(Duration::from_millis(50));
         }

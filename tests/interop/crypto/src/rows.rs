@@ -14,7 +14,7 @@ pub struct Row {
     pub peer: f64,
     /// What the figures are.
     pub unit: Unit,
-    /// How many times faster ours must be at least; for rates, the rate.
+    /// How many times faster ours must be at least; or the rate, or the latency.
     pub goal: f64,
 }
 
@@ -25,6 +25,8 @@ pub enum Unit {
     Milliseconds,
     /// Payments a second on one core: more is better, and the goal is a rate.
     PaymentsPerSecond,
+    /// Milliseconds that somebody waits: less is better, and the goal is a time.
+    Latency,
 }
 
 impl Row {
@@ -60,7 +62,7 @@ impl Row {
     /// How many times faster ours is.
     pub fn ratio(&self) -> f64 {
         match self.unit {
-            Unit::Milliseconds => self.peer / self.ours,
+            Unit::Milliseconds | Unit::Latency => self.peer / self.ours,
             Unit::PaymentsPerSecond => self.ours / self.peer,
         }
     }
@@ -70,6 +72,7 @@ impl Row {
         match self.unit {
             Unit::Milliseconds => self.ratio() >= self.goal,
             Unit::PaymentsPerSecond => self.ours >= self.goal,
+            Unit::Latency => self.ours < self.goal,
         }
     }
 
@@ -84,12 +87,13 @@ impl Row {
     /// The row of a Markdown table, see [`HEADER`].
     pub fn to_markdown(&self) -> String {
         let figure = |value: f64| match self.unit {
-            Unit::Milliseconds => format!("{value:.2} ms"),
+            Unit::Milliseconds | Unit::Latency => format!("{value:.2} ms"),
             Unit::PaymentsPerSecond => format!("{value:.0}/s"),
         };
         let goal = match self.unit {
             Unit::Milliseconds => format!("{}x", self.goal),
             Unit::PaymentsPerSecond => format!("{}/s", self.goal),
+            Unit::Latency => format!("< {:.0} ms", self.goal),
         };
         let holds = if self.holds() { "yes" } else { "NO" };
         format!(
@@ -108,7 +112,7 @@ pub const HEADER: &str = "| Work | ours | published crate | faster | goal | hold
 impl Unit {
     fn name(self) -> &'static str {
         match self {
-            Self::Milliseconds => "ms",
+            Self::Milliseconds | Self::Latency => "ms",
             Self::PaymentsPerSecond => "payments/s",
         }
     }

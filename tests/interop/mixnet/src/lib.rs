@@ -1,5 +1,7 @@
 //! Clients of both kinds as processes: one program, built with the published SDK and with ours (`client/examples/talk.rs`).
 
+mod web;
+
 use std::{
     path::{Path, PathBuf},
     process::Stdio,
@@ -12,6 +14,8 @@ use tokio::{
     process::{Child, ChildStdout, Command},
     time::timeout,
 };
+
+pub use web::{Download, WebServer};
 
 /// How long a client may take to connect, or for a megabyte to its destination and back.
 const PATIENCE: Duration = Duration::from_secs(300);
@@ -42,7 +46,7 @@ impl Sdk {
 
 /// A running client; stopped when dropped.
 pub struct Client {
-    /// Where others reach it.
+    /// Where others reach it: its address in the mixnet, or the URL of its proxy.
     pub address: String,
     program: Child,
     output: Lines<BufReader<ChildStdout>>,

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow};
-use interop_chain::Localnet;
+use interop_chain::{Exit, Localnet};
 use nym_credential_storage::persistent_storage::PersistentStorage;
 use nym_network_defaults::NymNetworkDetails;
 use nym_validator_client::{
@@ -41,7 +41,7 @@ impl Network {
         })
     }
 
-    /// One whose signers measure the nodes. On two cores that leaves no time for six clients.
+    /// One whose signers measure the nodes. On two cores that leaves no time for published clients.
     pub fn measured() -> Result<Self> {
         Ok(Self { localnet: Localnet::with(&["--signers", "2", "--nodes", "5", "--signer-port", "0"])? })
     }
@@ -69,6 +69,11 @@ impl Network {
     /// The first signer's API, which clients and nodes ask for the network.
     pub fn nym_api_url(&self) -> &str {
         &self.localnet.report.endpoints.nym_api
+    }
+
+    /// The first node through which clients leave the mixnet.
+    pub fn exit(&self) -> Result<&Exit> {
+        self.localnet.report.exits.first().context("the localnet has no exit")
     }
 
     /// The published client of that API.

@@ -1,8 +1,7 @@
 //! Prints how fast a client of ours is beside one with the published SDK: both take turns on one network of ours, nodes and
 //! all on this machine.
 //!
-//! `mixnet-bench [--json FILE]`. Packets leave as soon as they are made: with the usual pauses between packets, both would
-//! wait most of the time. The best of some rounds counts; it fails if a row misses its goal.
+//! `mixnet-bench client|applications [--json FILE]`. It fails if a row misses its goal.
 
 use std::{path::Path, time::Instant};
 
@@ -11,23 +10,35 @@ use interop_crypto::{
     report::{Report, this_machine},
     rows::{Row, Unit},
 };
-use interop_mixnet::{Client, Sdk};
+use interop_mixnet::{Client, Sdk, WebServer};
 use interop_quorum::Network;
 
-const BYTES: &str = "10000000";
+const BYTES: usize = 10_000_000;
+/// Bytes a second that can be sent to an anonymous client: it sends 50 packets a second with 1604 bytes each, and every 460 of
+/// these are a reply block, which carries one such packet back (`docs/protocol/data-plane.md` 4).
+const CARRIED_BY_REPLY_BLOCKS: f64 = 50.0 * 1604.0 / 460.0 * 1604.0;
 
 #[tokio::main]
 async fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let json = match &arguments[..] {
-        [] => None,
-        [option, file] if option == "--json" => Some(Path::new(file)),
-        _ => bail!("mixnet-bench takes --json FILE or nothing"),
+    let (group, json) = match &arguments[..] {
+        [group] => (group, None),
+        [group, option, file] if option == "--json" => (group, Some(Path::new(file))),
+        _ => bail!("mixnet-bench takes a group and, if wanted, --json FILE"),
     };
     let network = Network::start()?;
-    let description = network.description().await?;
     let mut report = Report::new("Whole network", this_machine());
+    match group.as_str() {
+        "client" => client(&network, &mut report).await?,
+        "applications" => applications(&network, &mut report).await?,
+        _ => bail!("the groups are client and applications"),
+    }
+    report.finish(json)
+}
 
+/// Packets leave as soon as they are made: with the usual pauses between packets, both would wait most of the time.
+async fn client(network: &Network, report: &mut Report) -> Result<()> {
+    let description = network.description().await?;
     let start = async |sdk| {
         let started = Instant::now();
         Client::start(sdk, &["--at-once", &description]).await?;
@@ -35,13 +46,41 @@ async fn main() -> Result<()> {
     };
     report.add(compare("a client from its start until it is connected", 2.0, 30, start).await?);
     let send = async |sdk| {
-        let mut client = Client::start(sdk, &["--at-once", &description, BYTES]).await?;
+        let mut client = Client::start(sdk, &["--at-once", &description, &BYTES.to_string()]).await?;
         let sent = Instant::now();
         client.arrived().await?;
         Ok(milliseconds(sent))
     };
     report.add(compare("10 MB from a client to itself", 1.5, 3, send).await?);
-    report.finish(json)
+    Ok(())
+}
+
+/// Pages through SOCKS5, anonymously.
+async fn applications(network: &Network, report: &mut Report) -> Result<()> {
+    let description = network.description().await?;
+    let at_once = ["--at-once", &description, "anonymous-socks5", &network.exit()?.network_requester];
+    let as_usual = &at_once[1..];
+    let (small, large) = (WebServer::start(1000).await?, WebServer::start(BYTES).await?);
+
+    let first_byte = async |sdk| {
+        let (proxy, mut times) = (Client::start(sdk, as_usual).await?, Vec::new());
+        for _ in 0..15 {
+            times.push(small.fetch(&proxy.address).await?.first_byte);
+        }
+        times.sort();
+        Ok(times[times.len() / 2].as_secs_f64() * 1000.0)
+    };
+    report.add(Row { unit: Unit::Latency, ..compare("the first byte of a page, median", 600.0, 1, first_byte).await? });
+
+    let download = async |sdk, arguments| {
+        let proxy = Client::start(sdk, arguments).await?;
+        Ok(large.fetch(&proxy.address).await?.whole.as_secs_f64() * 1000.0)
+    };
+    let goal = 1000.0 * BYTES as f64 / (0.9 * CARRIED_BY_REPLY_BLOCKS);
+    let row = compare("10 MB, at 90 % of what reply blocks carry", goal, 1, async |sdk| download(sdk, as_usual).await);
+    report.add(Row { unit: Unit::Latency, ..row.await? });
+    report.add(compare("10 MB without pauses", 1.5, 1, async |sdk| download(sdk, &at_once).await).await?);
+    Ok(())
 }
 
 /// The best of some rounds, in which both take turns.

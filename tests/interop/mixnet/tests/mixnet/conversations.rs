@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use futures::future::try_join_all;
 use interop_mixnet::{Client, Sdk};
 use interop_quorum::Network;
 use tokio::process::Command;
@@ -13,21 +12,22 @@ const MEGABYTE: &str = "1000000";
 /// Published clients write to themselves, ask ours and are answered without saying who they are; ours asks, too.
 pub async fn between_published_clients_and_ours(network: &Network) -> Result<()> {
     let details = network.description().await?;
+    // One after the other. A published client takes a third of an old core, and on cores that are full it sends everything
+    // again for ever, which fills them more.
+    talk(Sdk::Published, &[&details, MEGABYTE]).await?;
+
     let ours = Client::start(Sdk::Ours, &[&details]).await?;
+    talk(Sdk::Published, &[&details, MEGABYTE, &ours.address]).await?;
+    ensure!(from_npm(network, &ours.address).await?, "the client from npm did not get through");
+    drop(ours);
+
     let published = Client::start(Sdk::Published, &[&details]).await?;
-    let talks = [
-        (Sdk::Published, vec![details.as_str(), MEGABYTE]),
-        (Sdk::Published, vec![&details, MEGABYTE, &ours.address]),
-        (Sdk::Ours, vec![&details, MEGABYTE, &published.address]),
-    ];
-    // At the same time: they wait most of it.
-    let talks = talks.into_iter().map(|(sdk, arguments)| async move {
-        let said = || format!("{sdk:?} with {:?}", &arguments[1..]);
-        Client::start(sdk, &arguments).await.with_context(said)?.ended().await.with_context(said)
-    });
-    let (_, browser) = tokio::try_join!(try_join_all(talks), from_npm(network, &ours.address))?;
-    ensure!(browser, "the client from npm did not get through");
-    Ok(())
+    talk(Sdk::Ours, &[&details, MEGABYTE, &published.address]).await
+}
+
+async fn talk(sdk: Sdk, arguments: &[&str]) -> Result<()> {
+    let said = || format!("{sdk:?} with {:?}", &arguments[1..]);
+    Client::start(sdk, arguments).await.with_context(said)?.ended().await.with_context(said)
 }
 
 /// The published client for browsers: `scripts/interop` installs it.

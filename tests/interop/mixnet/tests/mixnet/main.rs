@@ -1,6 +1,7 @@
-//! `nym-sdk`, `nym-api-requests`, `nym-node-requests` and `@nymproject/nym-client-wasm-node`, unmodified, on a mixnet of
-//! ours.
+//! `nym-sdk`, `nym-api-requests`, `nym-node-requests`, `nym-ip-packet-client` and
+//! `@nymproject/nym-client-wasm-node`, unmodified, on a mixnet of ours.
 
+mod applications;
 mod conversations;
 mod explorers;
 mod nodes;
@@ -23,5 +24,8 @@ async fn published_clients_live_on_our_mixnet() -> Result<()> {
     explorers::answers_are_read(&network).await.context("routes for explorers")?;
     nodes::answers_are_read(&network).await.context("routes of nodes")?;
     conversations::between_published_clients_and_ours(&network).await.context("conversations")?;
-    tickets::are_bought_and_spent(&network).await.context("tickets")
+    tickets::are_bought_and_spent(&network).await.context("tickets")?;
+    applications::streams_are_echoed(&network).await.context("streams")?;
+    applications::a_page_comes_by_socks(&network).await.context("SOCKS5")?;
+    applications::a_datagram_is_answered(&network).await.context("IP packets")
 }
