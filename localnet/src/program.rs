@@ -7,6 +7,7 @@ mod fetch;
 mod invitation;
 mod layout;
 mod messages;
+mod playground;
 mod quorum;
 mod report;
 mod scores;
@@ -36,6 +37,7 @@ use crate::{
 pub use epochs::{appoint_rewarders, next_epoch};
 use invitation::Invitation;
 pub(crate) use messages::client_of;
+use playground::Playground;
 use screen::Screen;
 use traffic::Meter;
 
@@ -182,14 +184,20 @@ async fn walk_then_turn(
     };
     // Before the report, which others wait for.
     let invitation = (result.is_ok() && !options.once).then(|| Invitation::write(network)).transpose()?;
+    let has_playground = invitation.is_some() && !network.signers.is_empty();
+    let served = if has_playground { Some(Playground::start(network).await?) } else { None };
+    let playground = served.as_ref().map(|served| served.url.as_str());
     if let Some(file) = &options.json {
-        report::write(network, result.is_ok(), file)?;
+        report::write(network, result.is_ok(), playground, file)?;
     }
     result?;
     let Some(Invitation { env_file, commands, .. }) = &invitation else { return Ok(()) };
     let explorer = network.explorer().map(|url| format!("open {url} or, ")).unwrap_or_default();
     let mut advice = vec![String::new(), format!("Next, {explorer}in another terminal:")];
     advice.extend(commands.iter().map(|command| format!("$ {command}")));
+    if let Some(url) = playground {
+        advice[0] = format!("A client in the browser: {url}");
+    }
     screen.say(
         &format!("env file {}\n{}\n", invitation::typed(env_file), advice.join("\n")),
         &json!({ "env_file": env_file.to_string_lossy(), "next": commands }),

@@ -14,7 +14,7 @@ use nym_keyfiles::Secret;
 use nym_network::NymNetworkDetails;
 use nym_program::{Exit, Format};
 use nym_sdk::mixnet::{
-    AnonymousSenderTag, MixnetClient, MixnetClientBuilder, MixnetClientStorage, MixnetMessageSender, Recipient,
+    AnonymousSenderTag, MixnetClient, MixnetClientBuilder, MixnetClientStorage, MixnetMessageSender,
     ReconstructedMessage, StoragePaths, resolve_recipient,
 };
 use serde::Deserialize;

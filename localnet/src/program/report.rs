@@ -46,6 +46,8 @@ struct Report<'a> {
 /// Where the network answers.
 #[derive(Serialize)]
 struct Endpoints<'a> {
+    /// The page with a client for browsers, while a network with signers runs.
+    playground: Option<&'a str>,
     /// JSON-RPC over HTTP.
     rpc: &'a str,
     /// Websocket of the same RPC.
@@ -123,11 +125,17 @@ pub fn remove(file: &Path) -> Result<(), LocalnetError> {
 
 /// Writes what was asked for with `--json`. A step that ended with an error is not in the list: `walked_through` says
 /// whether there was one.
-pub fn write(network: &Network, walked_through: bool, file: &Path) -> Result<(), LocalnetError> {
+pub fn write(
+    network: &Network,
+    walked_through: bool,
+    playground: Option<&str>,
+    file: &Path,
+) -> Result<(), LocalnetError> {
     let accounts = || network.accounts.all().map(|account| (account.role.as_str(), account));
     let report = Report {
         chain_id: network.chain.id(),
         endpoints: Endpoints {
+            playground,
             rpc: network.chain.rpc_url(),
             websocket: network.chain.websocket_url(),
             rest: network.chain.faces_url(),

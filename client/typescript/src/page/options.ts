@@ -1,0 +1,92 @@
+// What the packages take and tell, on both sides of the worker.
+
+/** Which network, and how far its list of nodes is checked. */
+export interface NetworkOptions {
+  /** A nym-api, or several that are tried in turn. There is no default. */
+  nymApiUrl?: string | string[];
+  /** RPC of the chain; of several, two have to agree. Used with `mixnetContract`. */
+  nyxdUrl?: string | string[];
+  /** With it, only nodes that the chain lists count, and only with what they have signed. */
+  mixnetContract?: string;
+  /** Reaches the gateway by `wss://` only. Default: true for the tunnel, and on https pages. */
+  forceTls?: boolean;
+}
+
+/** What every client takes. Defaults come from `globalThis.nymNetwork`, so that a page can aim programs that know no such option. */
+export interface CommonOptions extends NetworkOptions {
+  /** The name under which keys and registration are stored. */
+  clientId?: string;
+  /** Encrypts them. */
+  storagePassphrase?: string;
+  /** This gateway and no other, by its identity. */
+  preferredGateway?: string;
+  /** For the whole start, for each connection, and for each silence of a server that should answer. Default: 60000. */
+  connectTimeoutMs?: number;
+  /** The Rust SDK's `DebugConfig` in camel case, times in milliseconds: `{traffic: {averagePacketDelayMs: 50}}`. */
+  clientOverride?: Record<string, Record<string, number | boolean | string | undefined> | undefined>;
+  /** Tells the console about gateways and lists of nodes. */
+  debug?: boolean;
+  /** Is told of every packet that is not cover traffic. */
+  onTrace?: (trace: Trace) => void;
+}
+
+/** For `start` of the `sdk` package. */
+export interface ClientOpts extends CommonOptions {
+  /** Without effect: the nearest gateway would tell where its client is. */
+  latencyBasedSelection?: boolean;
+}
+
+/** For `setupMixTunnel`. */
+export interface SetupMixTunnelOpts extends CommonOptions {
+  /** The address of an IP packet router. Default: a random one, and another when it falls silent. */
+  preferredIpr?: string;
+  /** Packets leave as soon as they are made: faster, and visible. */
+  disablePoissonTraffic?: boolean;
+  /** No second stream of packets that carry nothing. */
+  disableCoverTraffic?: boolean;
+  /** Reply blocks that go with the first message to the router. */
+  openReplySurbs?: number;
+  /** Reply blocks that go with each later one. */
+  dataReplySurbs?: number;
+  /** `ip:port`. Default: 8.8.8.8:53. */
+  primaryDns?: string;
+  /** `ip:port`. Default: 1.1.1.1:53, and none if `primaryDns` is given. */
+  fallbackDns?: string;
+  /** For each of the two. Default: 30000. */
+  dnsTimeoutMs?: number;
+  /** Between two signs of life on an idle connection. Default: 10000. */
+  tcpKeepaliveMs?: number;
+  /** Bytes that a connection holds in each direction. Default: 65535. */
+  tcpBufferSize?: number;
+  /** Default: 5. */
+  maxRedirects?: number;
+  /** Certificates in PEM that are trusted besides Mozilla's. */
+  rootCertificates?: string[];
+  /** For a whole `mixFetch`. Default: 600000. */
+  requestTimeoutMs?: number;
+  /** The longest body, also when decompressed, and the longest websocket message. Default: 64 MiB. */
+  maxResponseBytes?: number;
+}
+
+/** A node of the network; gateways have websockets. */
+export interface TracedNode {
+  id: number;
+  identity: string;
+  address: string;
+  layer?: number;
+  websockets: string[];
+}
+
+/** A node on a route, and how long it was told to keep the packet. */
+export interface TracedHop {
+  address: string;
+  delayMs: number;
+}
+
+/** What a client knows of its own packets. Nodes report nothing. */
+export type Trace =
+  | { kind: "network"; checkedBy: string; gateway: string; nodes: TracedNode[] }
+  /** `route` is empty where somebody else's reply block hides it. */
+  | { kind: "sent"; packet: string; route: TracedHop[]; ackRoute: TracedHop[] }
+  | { kind: "acknowledged"; packet: string }
+  | { kind: "received" };

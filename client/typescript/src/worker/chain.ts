@@ -1,0 +1,73 @@
+// What the mixnet contract says: who is bonded, and what for.
+import { concat, decode, encode, fromLatin1 } from "../bytes.js";
+import { MOST_PAGES, ask } from "./asking.js";
+import { firstOf, reasonOf } from "./waiting.js";
+
+export interface Registry {
+  identities: Record<number, string>;
+  layers: number[][];
+  gateways: number[];
+  rotation: number;
+  epochSeconds: number;
+}
+
+/** What the only endpoint says, or what two say alike. A block may come between their answers, so they have three tries. */
+export function readRegistry(endpoints: string[], contract: string, signal: AbortSignal): Promise<Registry> {
+  if (endpoints.length === 1) return read(endpoints[0], contract, signal);
+  return firstOf([1, 2, 3], "", () => {
+    const said = new Set<string>();
+    const confirmations = endpoints.map(async (endpoint) => {
+      const registry = await read(endpoint, contract, signal);
+      if (said.has(JSON.stringify(registry))) return registry;
+      said.add(JSON.stringify(registry));
+      throw new Error(`nobody confirms ${endpoint}`);
+    });
+    return Promise.any(confirmations).catch(({ errors }) => {
+      throw new Error(`no two endpoints of the chain agree: ${errors.map(reasonOf).join("; ")}`);
+    });
+  });
+}
+
+async function read(endpoint: string, contract: string, signal: AbortSignal): Promise<Registry> {
+  const query = (message: object) => queryContract(endpoint, contract, message, signal);
+  const role = async (role: string): Promise<number[]> => (await query({ get_role_assignment: { role } })).nodes;
+  const bonds = async () => {
+    const identities: Registry["identities"] = {};
+    for (let page = 0, start_after; page < MOST_PAGES && start_after !== null; page++) {
+      const { nodes, start_next_after } = await query({ get_nym_node_bonds_paged: { limit: 100, start_after } });
+      for (const bond of nodes) identities[bond.node_id] = bond.node.identity_key;
+      start_after = start_next_after ?? null;
+    }
+    return identities;
+  };
+  const [identities, layers, gateways, { rotation_id }, { interval }] = await Promise.all([
+    bonds(),
+    Promise.all(["l1", "l2", "l3"].map(role)),
+    Promise.all(["eg", "xg"].map(role)),
+    query({ get_key_rotation_id: {} }),
+    query({ get_current_interval_details: {} }),
+  ]);
+  return {
+    identities,
+    layers,
+    gateways: gateways.flat(),
+    rotation: rotation_id,
+    epochSeconds: interval.epoch_length.secs,
+  };
+}
+
+/** Both protobuf messages consist of strings only, which is not worth a library. */
+async function queryContract(endpoint: string, contract: string, message: object, signal: AbortSignal): Promise<any> {
+  const varint = (value: number): number[] => (value < 128 ? [value] : [(value & 127) | 128, ...varint(value >> 7)]);
+  const fields = [contract, JSON.stringify(message)].map(encode);
+  const request = concat(fields.flatMap((field, index) => [[((index + 1) << 3) | 2], varint(field.length), field]));
+  const data = Array.from(request, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const params = { path: "/cosmwasm.wasm.v1.Query/SmartContractState", data, prove: false };
+  const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "abci_query", params });
+  const { result, error } = await ask(endpoint, signal, { method: "POST", body });
+  if (!result?.response.value)
+    throw new Error(`${endpoint} knows no mixnet contract ${contract}: ${result?.response.log ?? error?.message}`);
+  const answer = fromLatin1(atob(result.response.value));
+  const endOfLength = answer.findIndex((byte, index) => index > 0 && byte < 128);
+  return JSON.parse(decode(answer.subarray(endOfLength + 1)));
+}

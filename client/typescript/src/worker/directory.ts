@@ -1,0 +1,151 @@
+// The network's nodes. README.md says who is trusted for what.
+import type { NetworkOptions } from "../page/options.js";
+import { ask, askList } from "./asking.js";
+import { readRegistry } from "./chain.js";
+import type { Core } from "./core.js";
+import { firstOf } from "./waiting.js";
+
+export interface Node {
+  id: number;
+  identity: string;
+  layer?: number;
+  /** Where it takes packets. */
+  address: string;
+  packetKey: string;
+  /** In percent. */
+  performance: number;
+  /** Where it takes clients. */
+  websockets: string[];
+  /** The address of its packet router, if it has signed one. */
+  router?: string;
+}
+
+export interface Listing {
+  nodes: Node[];
+  rotation: number;
+  epochSeconds: number;
+  checkedBy: "nobody" | "one endpoint of the chain" | "two endpoints of the chain";
+}
+
+const NO_NETWORK = "no network is named: give the option nymApiUrl, or set globalThis.nymNetwork";
+const EVERY_ROTATION = 2 ** 32 - 1;
+
+export class Directory {
+  private readonly apis: string[];
+  private readonly endpoints: string[];
+  private readonly contract?: string;
+
+  constructor(
+    { nymApiUrl = [], nyxdUrl = [], mixnetContract }: NetworkOptions,
+    private readonly core: Core,
+  ) {
+    this.apis = [nymApiUrl].flat().map((url) => url.replace(/\/$/, ""));
+    this.endpoints = [...new Set([nyxdUrl].flat())];
+    this.contract = mixnetContract;
+    if (this.contract && this.endpoints.length === 0)
+      throw new Error("mixnetContract is read on the chain: give nyxdUrl too");
+  }
+
+  /** Reads the network, and hands it to the core, which refuses one that carries no packets. */
+  read(signal: AbortSignal): Promise<Listing> {
+    return firstOf(this.apis, NO_NETWORK, async (api) => {
+      const listing = await (this.contract ? this.checked(api, this.contract, signal) : this.believed(api, signal));
+      this.core.call("client.network", listing);
+      return listing;
+    });
+  }
+
+  /** Addresses of packet routers at listed gateways, in the order to try them. */
+  async routers({ nodes }: Listing, signal: AbortSignal): Promise<string[]> {
+    if (this.contract) return this.choose(nodes.filter((node) => node.router)).map((node) => node.router!);
+    return firstOf(this.apis, NO_NETWORK, async (api) => {
+      const { items } = await askList(`${api}/v2/nym-nodes/described`, signal);
+      const addresses = new Map<number, string>(
+        items.map((node) => [node.node_id, node.description.ip_packet_router?.address]),
+      );
+      const exits = nodes.filter((node) => addresses.get(node.id)?.endsWith(`@${node.identity}`));
+      return this.choose(exits).map((node) => addresses.get(node.id)!);
+    });
+  }
+
+  /** Those that are said to work, in random order. */
+  choose(nodes: Node[]): Node[] {
+    const performances = nodes.map((node) => node.performance);
+    return this.core.call<number[]>("client.choose", { performances }).value.map((index) => nodes[index]);
+  }
+
+  private async checked(api: string, contract: string, signal: AbortSignal): Promise<Listing> {
+    const [{ identities, layers, gateways, rotation, epochSeconds }, { items }] = await Promise.all([
+      readRegistry(this.endpoints, contract, signal),
+      askList(`${api}/v1/nym-nodes/announced`, signal),
+    ]);
+    const announced = new Map(items.map((node) => [node.node_id, node]));
+    const nodes = Object.entries(identities).flatMap(([number, identity]) => {
+      const id = Number(number);
+      const { said = null, performance } = announced.get(id) ?? {};
+      const signed = this.core.call<any>("client.verify", { identity, said }).value;
+      if (!signed) return [];
+      const { keys, hostname, ip_address } = signed.host;
+      const told = [keys.primary_x25519_sphinx_key, keys.pre_announced_x25519_sphinx_key];
+      const packetKey = told.find((key) => [rotation, EVERY_ROTATION].includes(key?.rotation_id))?.public_key;
+      const layer = layers.findIndex((layer) => layer.includes(id)) + 1 || undefined;
+      const entry = signed.roles.gateway_enabled || gateways.includes(id) ? { hostname, ...signed.websockets } : null;
+      return usable(
+        { id, identity, layer, packetKey, performance, router: signed.exits?.ip_packet_router },
+        ip_address,
+        signed.mix_port,
+        entry,
+      );
+    });
+    // Otherwise a nym-api could choose the route by leaving out all nodes but its friends.
+    for (const role of [...layers, gateways]) {
+      const [known, bonded] = [
+        nodes.filter((node) => role.includes(node.id)).length,
+        role.filter((id) => identities[id]).length,
+      ];
+      if (2 * known < bonded)
+        throw new Error(
+          `${api} has signed descriptions of only ${known} of ${bonded} nodes of a role: name another nym-api`,
+        );
+    }
+    return {
+      nodes,
+      rotation,
+      epochSeconds,
+      checkedBy: this.endpoints.length > 1 ? "two endpoints of the chain" : "one endpoint of the chain",
+    };
+  }
+
+  private async believed(api: string, signal: AbortSignal): Promise<Listing> {
+    const [{ items, rotation }, { epoch_duration }] = await Promise.all([
+      askList(`${api}/v2/unstable/nym-nodes/skimmed`, signal),
+      ask(`${api}/v1/epoch/key-rotation-info`, signal),
+    ]);
+    const nodes = items.flatMap((node) => {
+      const { node_id: id, ed25519_identity_pubkey: identity, x25519_sphinx_pubkey: packetKey, performance } = node;
+      const layer = (node.role ?? node.epoch_role).Mixnode?.layer;
+      return usable({ id, identity, layer, packetKey, performance }, node.ip_addresses, node.mix_port, node.entry);
+    });
+    return { nodes, rotation, epochSeconds: epoch_duration.secs, checkedBy: "nobody" };
+  }
+}
+
+type Entry = { hostname: string | null; ws_port: number; wss_port: number | null };
+
+/** The node, if it has an address and a key. Its performance comes as a fraction. */
+function usable(
+  node: Omit<Node, "address" | "websockets">,
+  ips: string[],
+  mixPort: number,
+  entry: Entry | null,
+): Node[] {
+  if (ips.length === 0 || !node.packetKey) return [];
+  const websockets = entry ? ips.slice(0, 2).map((ip) => `ws://${socketAddress(ip, entry.ws_port)}`) : [];
+  if (entry?.wss_port && /^[\w.-]+$/.test(entry.hostname ?? ""))
+    websockets.push(`wss://${entry.hostname}:${entry.wss_port}`);
+  return [
+    { ...node, address: socketAddress(ips[0], mixPort), performance: Math.round(100 * node.performance), websockets },
+  ];
+}
+
+export const socketAddress = (ip: string, port: number) => (ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`);

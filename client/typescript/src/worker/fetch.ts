@@ -1,0 +1,132 @@
+// What `fetch` adds to HTTP: redirects, decompression, connections that are used again.
+import { collect, digest, type Bytes } from "../bytes.js";
+import type { MixFetchResponseInit } from "../page/tunnel-types.js";
+import { Connection } from "./connection.js";
+import { exchange, readBody, type Head } from "./http.js";
+import type { Tunnel } from "./tunnel.js";
+
+export interface FetchRequest {
+  url: string;
+  method: string;
+  headers: [string, string][];
+  body: Bytes;
+  redirect?: RequestRedirect;
+  integrity?: string;
+}
+
+const IDEMPOTENT = ["GET", "HEAD", "OPTIONS", "PUT", "DELETE"];
+const OF_ORIGIN = ["authorization", "cookie", "host", "proxy-authorization"];
+const OF_BODY = ["content-encoding", "content-language", "content-location", "content-type"];
+const IDLE_MS = 30_000;
+const MOST_IDLE = 16;
+
+/** A new connection costs two round trips through the mixnet. */
+const idle = new Set<{ origin: string; connection: Connection }>();
+
+export async function fetchThrough(
+  tunnel: Tunnel,
+  request: FetchRequest,
+  signal: AbortSignal,
+): Promise<MixFetchResponseInit> {
+  let { method, body } = request;
+  let url = new URL(request.url);
+  const headers = new Headers(request.headers);
+  // Callers leave decompression to `fetch`, so only that is asked for which can be undone here.
+  if (headers.has("accept-encoding"))
+    headers.set("accept-encoding", /gzip/.test(headers.get("accept-encoding")!) ? "gzip" : "identity");
+
+  for (let redirects = 0; ; redirects++) {
+    if (!/^https?:$/.test(url.protocol)) throw new Error(`mixFetch takes http and https, not ${url.protocol}`);
+    const [head, content] = await ask(tunnel, method, url, headers, body, signal);
+    const { status, statusText } = head;
+    const location = head.headers.get("location");
+    if (![301, 302, 303, 307, 308].includes(status) || location === null || request.redirect === "manual") {
+      const plain = await decompress(content, head, tunnel.settings.maxResponseBytes);
+      if (request.integrity) await checkIntegrity(plain, request.integrity);
+      return {
+        status,
+        statusText,
+        headers: [...head.headers],
+        body: plain,
+        url: url.href.split("#")[0],
+        redirected: redirects > 0,
+      };
+    }
+    const next = new URL(location, url);
+    if (request.redirect === "error") throw new Error(`${url} redirects, which the request forbids`);
+    if (redirects >= tunnel.settings.maxRedirects) throw new Error(`more than ${redirects} redirects (maxRedirects)`);
+    if (url.protocol === "https:" && next.protocol !== "https:")
+      throw new Error(`${url} redirects to ${next}, which the exit could read`);
+    if (next.origin !== url.origin) OF_ORIGIN.forEach((name) => headers.delete(name));
+    if (status <= 303 && method !== "HEAD") {
+      [method, body] = ["GET", new Uint8Array()];
+      OF_BODY.forEach((name) => headers.delete(name));
+    }
+    url = next;
+  }
+}
+
+async function ask(
+  tunnel: Tunnel,
+  method: string,
+  url: URL,
+  headers: Headers,
+  body: Bytes,
+  signal: AbortSignal,
+): Promise<[Head, Bytes]> {
+  // A server may close an idle connection while the request travels. So what cannot be repeated takes a new one.
+  let mayRepeat = IDEMPOTENT.includes(method);
+  for (;;) {
+    const connection = (mayRepeat && takeIdle(url.origin)) || (await Connection.open(tunnel, url, signal));
+    connection.signal = signal;
+    try {
+      const head = await exchange(connection, method, url, headers, body);
+      mayRepeat = false;
+      if (head.status === 101) throw new Error(`${url.host} switches protocols: use MixWebSocket`);
+      const content = await readBody(connection, method, head, tunnel.settings.maxResponseBytes);
+      if (head.persists && idle.size < MOST_IDLE) keep(url.origin, connection);
+      else connection.close();
+      return [head, content];
+    } catch (error) {
+      mayRepeat &&= connection.isLost;
+      connection.close();
+      if (!mayRepeat) throw error;
+      mayRepeat = false;
+    }
+  }
+}
+
+function keep(origin: string, connection: Connection) {
+  const entry = { origin, connection };
+  idle.add(entry);
+  setTimeout(() => idle.delete(entry) && connection.close(), IDLE_MS);
+}
+
+function takeIdle(origin: string): Connection | undefined {
+  for (const entry of idle) {
+    if (entry.origin !== origin) continue;
+    idle.delete(entry);
+    if (entry.connection.isQuiet()) return entry.connection;
+    entry.connection.close();
+  }
+  return undefined;
+}
+
+async function decompress(body: Bytes, { headers }: Head, most: number): Promise<Bytes> {
+  const coding = headers.get("content-encoding")?.toLowerCase();
+  if (body.length === 0 || (coding !== "gzip" && coding !== "deflate")) return body;
+  // In small parts: each is blown up whole before anybody can count.
+  let offset = 0;
+  const parts = new ReadableStream({
+    pull: (to) => (offset < body.length ? to.enqueue(body.subarray(offset, (offset += 4096))) : to.close()),
+  });
+  return collect(parts.pipeThrough(new DecompressionStream(coding)), most);
+}
+
+/** The strongest hash that is named counts. */
+async function checkIntegrity(body: Bytes, integrity: string) {
+  const bits = [512, 384].find((bits) => integrity.includes(`sha${bits}-`)) ?? 256;
+  const found = `sha${bits}-${await digest(`SHA-${bits}`, body)}`;
+  if (!integrity.split(/\s+/).includes(found))
+    throw new Error(`the response has the hash ${found}, not that of the request's integrity`);
+}

@@ -1,0 +1,201 @@
+// Carries frames between the engine and the gateway, follows the network, and looks for the gateway when it has gone away.
+import type { Bytes } from "../bytes.js";
+import type { CommonOptions, Trace } from "../page/options.js";
+import type { Core } from "./core.js";
+import { Directory, type Listing, type Node } from "./directory.js";
+import { CLAIM, LOW_BANDWIDTH, enter, type Link } from "./gateway.js";
+import type { Account, Store } from "./storage.js";
+import { Changes, firstOf, pause, reasonOf, within } from "./waiting.js";
+
+export type Settings = CommonOptions & { trace: boolean };
+/** `answeredBy` was given the reply block that has brought the message. */
+type Origin = { senderTag: string | null; answeredBy: string | null };
+type OnMessage = (bytes: Bytes, origin: Origin) => void;
+
+export const CONNECT_MS = 60_000;
+
+const GATEWAYS_TRIED = 4;
+const ENTERING_MS = 12_000;
+/** After so long without a word the gateway is asked whether it is there, and after as long again it is not. */
+const SILENCE_MS = 20_000;
+const SEARCH_MS = 15 * 60_000;
+const CLAIM_PAUSE_MS = 10_000;
+/** A gateway answers every packet. With so many open, the line or this device is behind, and packets wait in the engine. */
+const MOST_UNANSWERED = 32;
+/** Packets that are made before anything else gets its turn. */
+const BURST = 2;
+
+export class Mixnet {
+  readonly directory: Directory;
+  /** After every turn of the engine. */
+  readonly changes = new Changes();
+  listing!: Listing;
+  private readonly refreshMs: number;
+  private link?: Link;
+  private timer?: number;
+  private unanswered = 0;
+  private isWoken = false;
+  /** A turn queues behind what has arrived: otherwise a slow device sends more for each delivery than it gets to read. */
+  private readonly waking = new MessageChannel();
+
+  /** The client lives until `ending` is aborted, and aborts it when it cannot go on. */
+  constructor(
+    readonly core: Core,
+    private readonly store: Store,
+    private readonly settings: Settings,
+    readonly ending: AbortController,
+  ) {
+    const config = engineSettings(settings.clientOverride ?? {});
+    this.refreshMs = core.call<number>("new.client", { config, trace: settings.trace }, store.account.secret).value;
+    this.directory = new Directory(settings, core);
+    this.waking.port1.onmessage = () => {
+      this.isWoken = false;
+      try {
+        this.turn();
+      } catch (error) {
+        ending.abort(error);
+      }
+    };
+    ending.signal.addEventListener("abort", () => {
+      this.waking.port1.close();
+      this.link?.close();
+      this.changes.notify();
+    });
+  }
+
+  /** Returns the client's address. Messages come after that. */
+  async start(signal: AbortSignal, onMessage: OnMessage): Promise<string> {
+    this.listing = await this.directory.read(signal);
+    const { preferredGateway, forceTls } = this.settings;
+    const usable = this.listing.nodes.filter((node) => this.urls(node).length > 0);
+    const own = usable.filter((node) => node.identity === (preferredGateway ?? this.store.account.gateway));
+    const candidates = preferredGateway ? own : [...new Set([...own, ...this.directory.choose(usable)])];
+    const none = `the network lists no gateway ${preferredGateway ?? "for clients"}${forceTls ? " that offers TLS: see forceTls" : ""}`;
+    await firstOf(candidates.slice(0, GATEWAYS_TRIED), none, (node) => this.connect(node, signal));
+    const address = this.core.call<string>("client.start", { gateway: this.store.account.gateway }).value;
+    setTimeout(() =>
+      Promise.all([this.stayConnected(onMessage), this.followNetwork()]).catch((error) => this.ending.abort(error)),
+    );
+    return address;
+  }
+
+  /** Has the engine look whether there is something to do. */
+  wake() {
+    if (this.isWoken) return;
+    this.isWoken = true;
+    this.waking.port2.postMessage(null);
+  }
+
+  note(what: string, error: unknown) {
+    if (this.settings.debug) console.log(`mixnet: ${what}: ${reasonOf(error)}`);
+  }
+
+  private turn() {
+    const socket = this.link?.socket;
+    const hasRoom = () => socket?.readyState === WebSocket.OPEN && this.unanswered < MOST_UNANSWERED;
+    const tunnelMs = this.core.call<number | undefined>("tunnel.turn").value ?? Infinity;
+    for (let made = 0; made < BURST && hasRoom(); made++) {
+      const { bytes } = this.core.call("client.packet");
+      if (bytes.length === 0) break;
+      socket?.send(bytes);
+      this.unanswered++;
+    }
+    const { value } = this.core.call<{ waitMs: number | null; traces: Trace[] }>("client.status");
+    for (const data of value.traces) postMessage({ topic: "trace", data });
+    clearTimeout(this.timer);
+    const waitMs = hasRoom() ? Math.min(value.waitMs ?? Infinity, tunnelMs, 1000) : 250;
+    this.timer = setTimeout(() => this.wake(), Math.ceil(waitMs));
+    this.changes.notify();
+  }
+
+  private urls(node: Node): string[] {
+    return node.websockets.filter((url) => !this.settings.forceTls || url.startsWith("wss:"));
+  }
+
+  private async connect(node: Node, outer: AbortSignal) {
+    const known = this.store.account;
+    // What is stored stays until another gateway has taken the client.
+    const account: Account = known.gateway === node.identity ? known : { secret: known.secret, gateway: node.identity };
+    const patience = Number(this.settings.clientOverride?.gatewayConnection?.gatewayResponseTimeoutMs ?? ENTERING_MS);
+    this.link = await firstOf(this.urls(node), "the gateway takes no clients any more", (url) =>
+      within(patience, `entering at ${url}`, outer, (signal) => enter(url, account, this.core, signal)),
+    );
+    Object.assign(known, account);
+    await this.store.save();
+  }
+
+  private async stayConnected(onMessage: OnMessage) {
+    while (this.link) {
+      await this.converse(this.link, onMessage).catch((error) => this.note("the gateway is lost", error));
+      this.link.close();
+      this.link = undefined;
+      await within(SEARCH_MS, "waiting for the gateway to come back", this.ending.signal, async (signal) => {
+        for (let ms = 250; !this.link; ms = Math.min(2 * ms, 30_000)) {
+          await pause(ms, signal);
+          signal.throwIfAborted();
+          const node = this.listing.nodes.find((node) => node.identity === this.store.account.gateway);
+          if (node) await this.connect(node, signal).catch((error) => this.note("the gateway is not back yet", error));
+        }
+      });
+    }
+  }
+
+  private async converse(link: Link, onMessage: OnMessage) {
+    let [silences, claimed] = [0, performance.now()];
+    this.unanswered = 0;
+    const watch = setInterval(() => {
+      // Pages cannot send a ping.
+      if (++silences === 2) link.say({ type: "supportedProtocol" });
+      if (silences > 2) link.close();
+    }, SILENCE_MS);
+    try {
+      for (this.wake(); ; silences = 0) {
+        const frame = await link.next(this.ending.signal);
+        if (frame instanceof Uint8Array) {
+          const { value, bytes } = this.core.call<Origin | undefined>("client.deliver", {}, frame);
+          if (value) onMessage(bytes, value);
+          this.wake();
+        }
+        const bandwidth = frame.remaining_bandwidth ?? frame.error?.out_of_bandwidth?.available;
+        if (bandwidth !== undefined && this.unanswered-- === MOST_UNANSWERED) this.wake();
+        if (bandwidth < LOW_BANDWIDTH && performance.now() > claimed + CLAIM_PAUSE_MS) {
+          claimed = performance.now();
+          link.say(CLAIM);
+        }
+      }
+    } finally {
+      clearInterval(watch);
+    }
+  }
+
+  private async followNetwork() {
+    const { signal } = this.ending;
+    while (!signal.aborted) {
+      const { nodes, checkedBy, epochSeconds } = this.listing;
+      if (this.settings.trace)
+        postMessage({
+          topic: "trace",
+          data: { kind: "network", nodes, checkedBy, gateway: this.store.account.gateway },
+        });
+      await pause(Math.max(1000, Math.min(this.refreshMs, (epochSeconds * 1000) / 4)), signal);
+      try {
+        this.listing = await this.directory.read(signal);
+      } catch (error) {
+        this.note("the last list of nodes serves on", error);
+      }
+    }
+  }
+}
+
+/** `clientOverride` as the engine's `DebugConfig` spells it. */
+function engineSettings(override: object): object {
+  const given = Object.entries(override).filter(([, value]) => value != null);
+  return Object.fromEntries(
+    given.map(([key, value]) => {
+      const name = key.replace(/Ms$/, "").replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+      if (key.endsWith("Ms"))
+        return [name, { secs: Math.floor(value / 1000), nanos: Math.floor((value % 1000) * 1e6) }];
+      return [name, typeof value === "object" ? engineSettings(value) : value];
+    }),
+  );
+}

@@ -1,0 +1,146 @@
+// A client at an IP packet router, and the names that it has learnt there.
+import type { SetupMixTunnelOpts } from "../page/options.js";
+import { Core } from "./core.js";
+import { CONNECT_MS, Mixnet } from "./mixnet.js";
+import { openStore } from "./storage.js";
+import { firstOf, within } from "./waiting.js";
+
+const DEFAULTS = {
+  clientId: "smolmix-wasm",
+  forceTls: true,
+  connectTimeoutMs: CONNECT_MS,
+  dnsTimeoutMs: 30_000,
+  requestTimeoutMs: 600_000,
+  tcpKeepaliveMs: 10_000,
+  tcpBufferSize: 65_535,
+  maxRedirects: 5,
+  maxResponseBytes: 64 << 20,
+  rootCertificates: [] as string[],
+};
+/** For one router of several. */
+const JOINING_MS = 12_000;
+const LEAVING_MS = 2000;
+const MOST_NAMES = 1024;
+
+export class Tunnel {
+  readonly ended: AbortSignal;
+  private readonly names = new Map<string, { addresses: string[]; until: number }>();
+  private router?: string;
+  private rejoining?: Promise<void>;
+  private handles = 0;
+
+  private constructor(
+    readonly mixnet: Mixnet,
+    readonly settings: SetupMixTunnelOpts & typeof DEFAULTS,
+  ) {
+    this.ended = mixnet.ending.signal;
+  }
+
+  static open(options: SetupMixTunnelOpts & { trace: boolean }, ending: AbortController): Promise<Tunnel> {
+    const clientOverride = {
+      ...options.clientOverride,
+      traffic: {
+        disableMainPoissonPacketDistribution: options.disablePoissonTraffic,
+        ...options.clientOverride?.traffic,
+      },
+      coverTraffic: {
+        disableLoopCoverTrafficStream: options.disableCoverTraffic,
+        ...options.clientOverride?.coverTraffic,
+      },
+    };
+    const settings = { ...DEFAULTS, ...options, clientOverride };
+    let stage = "loading the client";
+    return within(settings.connectTimeoutMs, "setting the tunnel up", ending.signal, async (signal) => {
+      const [core, store] = await Promise.all([
+        Core.load(ending),
+        openStore(settings.clientId, settings.storagePassphrase, ending.signal),
+      ]);
+      core.call("new.tunnel", settings);
+      const tunnel = new Tunnel(new Mixnet(core, store, settings, ending), settings);
+      stage = "entering the mixnet";
+      await tunnel.mixnet.start(signal, (message, { answeredBy }) => {
+        // Not what comes to the address: a router could try whether one that it guesses leads into this tunnel.
+        if (answeredBy && answeredBy === tunnel.router) core.call("tunnel.receive", {}, message);
+      });
+      stage = "asking a packet router for addresses";
+      await tunnel.join(signal);
+      return tunnel;
+    }).catch((error) => Promise.reject(new Error(`${stage}: ${error.message}`)));
+  }
+
+  /** Gives the addresses back, if the router hears it soon. */
+  async leave() {
+    await within(LEAVING_MS, "leaving", this.ended, async (signal) => {
+      this.act("leave");
+      await this.mixnet.changes.until(signal, () => !this.isJoined());
+    }).catch(() => {});
+  }
+
+  /** One address at least. */
+  async resolve(name: string, outer: AbortSignal): Promise<string[]> {
+    const known = this.names.get(name);
+    if (known && Date.now() < known.until) return known.addresses;
+    const patience = this.settings.connectTimeoutMs + 2 * this.settings.dnsTimeoutMs;
+    const [id, [addresses, ttlMs]] = await within(patience, `resolving ${name}`, outer, (signal) =>
+      this.begin<[string[], number]>("resolve", { name }, signal),
+    );
+    this.close(id);
+    if (this.names.size >= MOST_NAMES) this.names.clear();
+    this.names.set(name, { addresses, until: Date.now() + ttlMs });
+    return addresses;
+  }
+
+  /** Makes a handle, which the caller closes, and waits for what comes of it. A router that was lost is replaced first. */
+  async begin<T>(method: "resolve" | "connect", args: object, signal: AbortSignal): Promise<[number, T]> {
+    if (!this.isJoined()) {
+      const rejoin = () =>
+        within(this.settings.connectTimeoutMs, "finding a packet router", this.ended, (signal) => this.join(signal));
+      await (this.rejoining ??= rejoin().finally(() => (this.rejoining = undefined)));
+    }
+    signal.throwIfAborted();
+    const id = ++this.handles;
+    this.act(method, { id, ...args });
+    try {
+      return [
+        id,
+        await this.mixnet.changes.until(signal, () => this.mixnet.core.call<T>("tunnel.outcome", { id }).value),
+      ];
+    } catch (error) {
+      this.close(id);
+      throw error;
+    }
+  }
+
+  close(id: number) {
+    if (!this.ended.aborted) this.act("close", { id });
+  }
+
+  private async join(outer: AbortSignal) {
+    const { directory, listing, changes, core } = this.mixnet;
+    const { preferredIpr } = this.settings;
+    const routers = preferredIpr ? [preferredIpr] : await directory.routers(listing, outer);
+    // The one that was lost comes last, and what it has said of names goes with it.
+    routers.sort((one, other) => Number(one === this.router) - Number(other === this.router));
+    this.names.clear();
+    await firstOf(routers, "the network lists no IP packet router: name one with preferredIpr", (router) =>
+      within(routers.length > 1 ? JOINING_MS : Infinity, `the packet router ${router}`, outer, (signal) => {
+        this.act("join", { router: (this.router = router) });
+        return changes.until(signal, () => core.call<boolean>("tunnel.isJoined").value);
+      }),
+    );
+  }
+
+  private isJoined(): boolean {
+    try {
+      return this.mixnet.core.call<boolean>("tunnel.isJoined").value;
+    } catch (error) {
+      this.mixnet.note("the tunnel has no router", error);
+      return false;
+    }
+  }
+
+  private act(method: string, args?: object) {
+    this.mixnet.core.call(`tunnel.${method}`, args);
+    this.mixnet.wake();
+  }
+}

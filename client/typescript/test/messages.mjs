@@ -1,0 +1,147 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { network, newPage, site, watchSockets } from "./support.mjs";
+
+/** With a client `nym` that is not started, and `roundTrip`, which starts it, writes to itself, stops, and returns its address. */
+async function pageWithClient(t, page) {
+  page ??= await newPage(t, ["sdk"]);
+  await page.evaluate(async () => {
+    window.nym = await createNymMixnetClient();
+    window.next = (subscribe) => new Promise((resolve) => subscribe(({ args }) => resolve(args)));
+    window.roundTrip = async (options) => {
+      await nym.client.start(options);
+      const [recipient, arrival] = [
+        await nym.client.selfAddress(),
+        next(nym.events.subscribeToTextMessageReceivedEvent),
+      ];
+      await nym.client.send({ payload: { message: recipient }, recipient });
+      const { payload } = await arrival;
+      await nym.client.stop();
+      return payload;
+    };
+  });
+  return [page, (options) => page.evaluate((options) => roundTrip(options), options)];
+}
+
+/** Changes the stored record, and returns what it was. */
+function changeStored(page, change) {
+  return page.evaluate(async (change) => {
+    const done = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
+    const clients = (await done(indexedDB.open("nym-clients")))
+      .transaction("clients", "readwrite")
+      .objectStore("clients");
+    const stored = await done(clients.get("nym-mixnet-client"));
+    await done(clients.put({ ...stored, ...change }, "nym-mixnet-client"));
+    return stored;
+  }, change);
+}
+
+export function messages() {
+  test("two clients exchange text and an anonymous answer of many packets", async (t) => {
+    const [page] = await pageWithClient(t);
+    const got = await page.evaluate(async () => {
+      const bob = await (await import("/packages/sdk-full-fat/index.js")).createNymMixnetClient();
+      await Promise.all([nym.client.start(), bob.client.start({ clientId: "bob" })]);
+      nym.client.send({ payload: { message: "grüß dich", headers: "h" }, recipient: bob.client.selfAddress() });
+      const [raw, text] = await Promise.all(
+        [bob.events.subscribeToRawMessageReceivedEvent, bob.events.subscribeToTextMessageReceivedEvent].map(next),
+      );
+      const message = crypto.getRandomValues(new Uint8Array(40_000));
+      bob.client.replyWithSurb({ senderTag: text.senderTag, payload: { message } });
+      const answer = await next(nym.events.subscribeToBinaryMessageReceivedEvent);
+      return [
+        new TextDecoder().decode(raw.payload),
+        text.payload,
+        text.headers,
+        String(answer.payload) === String(message),
+      ];
+    });
+    assert.deepEqual(got, [
+      '\0\0\0\0\0\0\0\x27{"mimeType":"text/plain","headers":"h"}grüß dich',
+      "grüß dich",
+      "h",
+      true,
+    ]);
+    await assert.rejects(
+      page.evaluate(() => nym.client.send({ payload: { message: "" }, recipient: "bob" })),
+      /recipient 'bob' is malformed/,
+    );
+    await assert.rejects(
+      page.evaluate(async () => (await createNymMixnetClient()).client.start({ clientId: "bob" })),
+      /runs already/,
+    );
+  });
+
+  test("a client keeps its address, and a registration that went bad heals", async (t) => {
+    const [page, roundTrip] = await pageWithClient(t);
+    const address = await roundTrip();
+    const { sessionKey } = await changeStored(page, {});
+    assert.equal(await roundTrip(), address);
+    assert.deepEqual((await changeStored(page, { sessionKey: Array(32).fill(7) })).sessionKey, sessionKey);
+    assert.equal(await roundTrip(), address);
+    await changeStored(page, { gateway: "one that has left" });
+    assert.equal((await roundTrip()).split("@")[0], address.split("@")[0]);
+    await changeStored(page, { secret: "rubbish" });
+    assert.notEqual(await roundTrip(), address);
+  });
+
+  test("a passphrase hides the keys, and a wrong one costs no address", async (t) => {
+    const [page, roundTrip] = await pageWithClient(t);
+    const address = await roundTrip({ storagePassphrase: "right" });
+    assert.deepEqual(Object.keys(await changeStored(page, {})), ["salt", "iv", "sealed"]);
+    for (const storagePassphrase of ["wrong", undefined])
+      await assert.rejects(roundTrip({ storagePassphrase }), /another storagePassphrase/);
+    assert.equal(await roundTrip({ storagePassphrase: "right" }), address);
+  });
+
+  test("a message arrives though the gateway's connection breaks and its sender stops at once", async (t) => {
+    const [page] = await pageWithClient(t);
+    await watchSockets(page);
+    await page.evaluate(async () => {
+      window.bob = await createNymMixnetClient();
+      await Promise.all([nym.client.start(), bob.client.start({ clientId: "bob" })]);
+    });
+    await page.workers()[0].evaluate(() => sockets.at(-1).close());
+    const { payload } = await page.evaluate(() => {
+      nym.client.send({ payload: { message: "last words" }, recipient: bob.client.selfAddress() });
+      nym.client.stop();
+      return next(bob.events.subscribeToTextMessageReceivedEvent);
+    });
+    assert.equal(payload, "last words");
+  });
+
+  test("no network is chosen silently, and a nym-api that lies or hangs is an error", async (t) => {
+    const [page, roundTrip] = await pageWithClient(t);
+    await page.evaluate(() => delete window.nymNetwork);
+    await assert.rejects(roundTrip(), /no network is named/);
+    await roundTrip({ nymApiUrl: [`${site}nothing`, ...network.nymApiUrl] });
+    await assert.rejects(roundTrip({ ...network, forceTls: true }), /offers TLS/);
+    await roundTrip({ ...network, nyxdUrl: [network.nyxdUrl, network.nyxdUrl.replace("127.0.0.1", "localhost")] });
+    await assert.rejects(roundTrip({ ...network, nyxdUrl: [network.nyxdUrl, site] }), /no two endpoints/);
+
+    await page.route("**/announced", async (route) => {
+      const response = await route.fetch();
+      const json = await response.json();
+      for (const { said } of json.data) said.data.host.ip_address = ["127.6.6.6"];
+      await route.fulfill({ response, json });
+    });
+    await assert.rejects(roundTrip(network), /signed descriptions of only 0/);
+    await page.route("**/announced", () => {});
+    await assert.rejects(roundTrip({ ...network, connectTimeoutMs: 500 }), /took more than 500 ms/);
+  });
+
+  for (const name of ["sdk-commonjs", "sdk-full-fat-commonjs"]) {
+    test(`${name} carries a message`, async (t) => {
+      const page = await newPage(t, []);
+      await page.evaluate(async (name) => {
+        history.replaceState(null, "", `/packages/${name}/`);
+        const module = {};
+        new Function("module", await (await fetch("index.js")).text())(module);
+        Object.assign(window, module.exports);
+      }, name);
+      const [, roundTrip] = await pageWithClient(t, page);
+      assert.match(await roundTrip(), /@/);
+    });
+  }
+}

@@ -1,0 +1,69 @@
+//! Serves what `scripts/browser` has built, and tells it of this network.
+
+use std::{
+    io,
+    net::Ipv4Addr,
+    path::{Component, Path, PathBuf},
+};
+
+use axum::{
+    Json, Router,
+    extract::State,
+    http::{StatusCode, Uri, header::CONTENT_TYPE},
+    response::{Html, IntoResponse, Response},
+    routing::get,
+};
+use serde_json::json;
+use tokio::{net::TcpListener, task::JoinSet};
+
+use crate::{error::LocalnetError, network::Network};
+
+const INDEX: &str = "index.html";
+const EXAMPLE: &str = "<h1>Hello, whoever you are</h1>\n";
+const NOT_BUILT: &str = "The playground is not built yet. Run scripts/browser, then load this page again.\n";
+
+/// A web server on this machine, until it is dropped.
+pub struct Playground {
+    pub url: String,
+    _serving: JoinSet<io::Result<()>>,
+}
+
+impl Playground {
+    /// Files are read when they are asked for, so they may be built later. They lie beside the contracts.
+    pub async fn start(network: &Network) -> Result<Self, LocalnetError> {
+        let failed =
+            |error: io::Error| LocalnetError::Start { name: "the playground".into(), reason: error.to_string() };
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(failed)?;
+        let url = format!("http://{}/", listener.local_addr().map_err(failed)?);
+        let options = json!({
+            "nymApiUrl": network.signers.iter().map(|signer| signer.url().as_str()).collect::<Vec<_>>(),
+            "nyxdUrl": network.chain.rpc_url(),
+            "mixnetContract": network.contracts.get("mixnet"),
+            "forceTls": false,
+        });
+        let routes = Router::new()
+            .route("/network.json", get(Json(json!({ "options": options, "example": format!("{url}hello") }))))
+            .route("/hello", get(Html(EXAMPLE)))
+            .fallback(get(file))
+            .with_state(network.setup.contracts.with_file_name("browser").join("site"));
+        let mut serving = JoinSet::new();
+        serving.spawn(axum::serve(listener, routes).into_future());
+        Ok(Self { url, _serving: serving })
+    }
+}
+
+async fn file(State(site): State<PathBuf>, uri: Uri) -> Response {
+    let path = Path::new(uri.path().strip_prefix('/').filter(|path| !path.is_empty()).unwrap_or(INDEX));
+    let is_inside = path.components().all(|part| matches!(part, Component::Normal(_)));
+    let kind = match path.extension().and_then(|extension| extension.to_str()).filter(|_| is_inside) {
+        Some("html") => "text/html; charset=utf-8",
+        Some("js") => "text/javascript; charset=utf-8",
+        Some("css") => "text/css",
+        _ => return StatusCode::NOT_FOUND.into_response(),
+    };
+    match tokio::fs::read(site.join(path)).await {
+        Ok(content) => ([(CONTENT_TYPE, kind)], content).into_response(),
+        Err(_) if path == Path::new(INDEX) => (StatusCode::NOT_FOUND, NOT_BUILT).into_response(),
+        Err(_) => StatusCode::NOT_FOUND.into_response(),
+    }
+}
