@@ -43,10 +43,10 @@ pub(super) async fn accept(listener: TcpListener, rpc: Arc<Rpc>, mut stop: watch
         .route("/websocket", any(upgrade))
         .fallback(uri)
         .layer(cors)
-        .with_state(rpc.clone());
+        .with_state(rpc.clone())
+        .merge(nym_explorer::router(nym_explorer::Host::Chain));
     let patience = rpc.patience();
     let mut connections = JoinSet::new();
-    let router = router.merge(nym_explorer::router(nym_explorer::Host::Chain));
     loop {
         let Ok(permit) = rpc.connections.clone().acquire_owned().await else { return };
         let (stream, peer) = tokio::select! {
