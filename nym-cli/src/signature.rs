@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
 use nyxd_client::{PublicKey, QueryClient, Signer, parse_address, verify_signature};
 use serde::Serialize;
 
@@ -28,6 +29,18 @@ pub fn sign(signer: &Signer, message: &str) -> Result<Signed, CliError> {
         public_key: signer.public_key(),
         signature_as_hex: hex::encode_upper(signer.sign(message.as_bytes())?),
     })
+}
+
+/// What a wallet signs in place of a text (ADR-36, `docs/protocol/faces.md §7.4`): a transaction that no chain takes. Its
+/// signer is derived from the key, so that nobody signs in another's name.
+///
+/// # Errors
+/// For a key or a prefix that gives no address.
+pub fn wallet_document(key: &PublicKey, prefix: &str, text: &str) -> Result<String, CliError> {
+    const NO_CHAIN: &str = r#""account_number":"0","chain_id":"","fee":{"amount":[],"gas":"0"},"memo":"""#;
+    let signer = key.account_id(prefix).map_err(|reason| CliError::value("the prefix", prefix, reason))?;
+    let value = format!(r#"{{"data":"{}","signer":"{signer}"}}"#, BASE64.encode(text));
+    Ok(format!(r#"{{{NO_CHAIN},"msgs":[{{"type":"sign/MsgSignData","value":{value}}}],"sequence":"0"}}"#))
 }
 
 /// A signature that holds.
@@ -63,10 +76,11 @@ pub async fn resolve_key(
 /// Checks a signature that was made by [`sign`].
 ///
 /// # Errors
-/// [`CliError::Value`] when the signature does not hold or is not 64 bytes in hex.
-pub fn verify(key: &PublicKey, signature_hex: &str, message: &str) -> Result<Verified, CliError> {
-    let refused = |reason: &str| CliError::value("the signature", signature_hex, reason);
-    let signature = hex::decode(signature_hex.trim()).map_err(|_| refused("it is not hex"))?;
+/// [`CliError::Value`] when the signature does not hold or is not 64 bytes in hex or, as wallets give it, in base64.
+pub fn verify(key: &PublicKey, written: &str, message: &str) -> Result<Verified, CliError> {
+    let refused = |reason: &str| CliError::value("the signature", written, reason);
+    let signature = hex::decode(written.trim()).or_else(|_| BASE64.decode(written.trim()));
+    let signature = signature.map_err(|_| refused("it is not hex, nor base64"))?;
     if verify_signature(key, message.as_bytes(), &signature)? {
         return Ok(Verified { valid: true });
     }
@@ -76,10 +90,19 @@ pub fn verify(key: &PublicKey, signature_hex: &str, message: &str) -> Result<Ver
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::{sign, verify};
+    use super::{sign, verify, wallet_document};
     use nyxd_client::{PublicKey, Signer};
 
     const WORDS: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
+
+    #[test]
+    fn a_text_is_signed_as_by_a_wallet() {
+        let of_cosmjs = "d5gjRVN8v2BZ5GrJ9klaJsmzVvbY4gMyFRC3AEDQ+FFPdBPbwqfP9h5he7FUCdWPCXevX7FjKGIEVSquqWN6Qw==";
+        let key = Signer::from_mnemonic(WORDS, 0, "n").unwrap().public_key();
+        for (prefix, text, holds) in [("n", "hello", true), ("n", "hallo", false), ("cosmos", "hello", false)] {
+            assert_eq!(verify(&key, of_cosmjs, &wallet_document(&key, prefix, text).unwrap()).is_ok(), holds);
+        }
+    }
 
     #[test]
     fn a_signature_holds_for_its_text_and_key_only() {

@@ -9,30 +9,40 @@ pub(super) enum Command {
     Sign {
         /// The text
         message: String,
+        /// As wallets sign a text (Keplr's signArbitrary)
+        #[arg(long)]
+        adr36: bool,
     },
     /// Check a signature; one that does not hold is a failure
     Verify {
         /// The key as JSON, or an address whose key the chain knows
         public_key_or_address: String,
-        /// The signature, hex
+        /// The signature, hex or base64
         signature: String,
         /// The text
         message: String,
+        /// As wallets sign a text (Keplr's signArbitrary)
+        #[arg(long)]
+        adr36: bool,
     },
 }
 
 impl Command {
     pub(super) async fn run(self, session: &Session) -> Ran {
+        let prefix = match session.network() {
+            Ok(network) => network.details.chain_details.bech32_account_prefix,
+            Err(_) => nym_network::ChainDetails::nyx().bech32_account_prefix,
+        };
         match self {
-            Self::Sign { message } => {
-                let prefix = match session.network() {
-                    Ok(network) => network.details.chain_details.bech32_account_prefix,
-                    Err(_) => nym_network::ChainDetails::nyx().bech32_account_prefix,
-                };
-                Output::json(&signature::sign(&session.secret.signer(&prefix)?, &message)?)
+            Self::Sign { message, adr36 } => {
+                let signer = session.secret.signer(&prefix)?;
+                let message =
+                    if adr36 { signature::wallet_document(&signer.public_key(), &prefix, &message)? } else { message };
+                Output::json(&signature::sign(&signer, &message)?)
             }
-            Self::Verify { public_key_or_address, signature, message } => {
+            Self::Verify { public_key_or_address, signature, message, adr36 } => {
                 let key = signature::resolve_key(&public_key_or_address, || session.queries()).await?;
+                let message = if adr36 { signature::wallet_document(&key, &prefix, &message)? } else { message };
                 Output::of(&signature::verify(&key, &signature, &message)?)
             }
         }
