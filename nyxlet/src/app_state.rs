@@ -3,7 +3,7 @@
 //!
 //! Read are the accounts, the bank, the wasm module, and of the transactions that create validators what they move:
 //! staking, governance, IBC and the rest have no counterpart here and are left out. An account that vests is an account
-//! like others: all that it has can be spent. Public keys of other kinds than secp256k1 are left out.
+//! like others: all that it has can be spent. Public keys of other kinds than secp256k1 and multisig are left out.
 
 mod auth;
 mod bank;

@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
 use cosmos_sdk_proto::{
     Any,
-    cosmos::{auth::v1beta1::Params, crypto::secp256k1},
+    cosmos::{
+        auth::v1beta1::Params,
+        crypto::{multisig::LegacyAminoPubKey, secp256k1},
+    },
 };
 use prost::{Message, Name};
 use serde::Deserialize;
@@ -120,8 +123,13 @@ fn read_account(account: &Value) -> Result<LoadedAccount, AppStateError> {
     })
 }
 
-/// A secp256k1 key out of its JSON.
+/// A secp256k1 key or a multisig key out of its JSON.
 pub(super) fn public_key(key: &Value) -> Option<Any> {
+    if key["@type"] == LegacyAminoPubKey::type_url() {
+        let public_keys = key["public_keys"].as_array()?.iter().map(public_key).collect::<Option<_>>()?;
+        let threshold = key["threshold"].as_u64()?.try_into().ok()?;
+        return Any::from_msg(&LegacyAminoPubKey { threshold, public_keys }).ok();
+    }
     if key.get("@type")?.as_str()? != secp256k1::PubKey::type_url() {
         return None;
     }

@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
-use cosmos_sdk_proto::cosmos::bank::v1beta1::Metadata;
+use cosmos_sdk_proto::{Any, cosmos::bank::v1beta1::Metadata};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 
-use super::{AppState, AuthState, BankState, LoadedAccount, LoadedCode, LoadedContract, WasmState};
+use super::{AppState, AuthState, BankState, LoadedAccount, LoadedCode, LoadedContract, LoadedState, WasmState};
 use crate::{
     app::{App, AppError, BlockInfo},
     clock::Nanos,
     error::SdkError,
     modules::auth::secp256k1_key,
+    tx::multisig_key,
     wasm::service::proto::{AbsoluteTxPosition, AccessConfig, ContractCodeHistoryEntry, HistoryOperation},
 };
 
@@ -44,11 +45,22 @@ fn document(last: &BlockInfo, state: &AppState) -> Json {
         "chain_id" => last.chain_id,
         "genesis_time" => Nanos(last.time_nanos.cast_signed()).rfc3339(),
         "initial_height" => last.height + 1,
-        "app_state" => object! {
-            "auth" => auth(&state.auth)?,
-            "bank" => bank(&state.bank)?,
-            "wasm" => state.wasm.as_ref().map(wasm).transpose()?,
-        }?,
+        "app_state" => modules(state)?,
+    }
+}
+
+impl AppState {
+    /// With the text that a genesis document keeps of it.
+    pub(crate) fn into_loaded(self) -> serde_json::Result<LoadedState> {
+        Ok(LoadedState { text: modules(&self)?.get().into(), state: self.into() })
+    }
+}
+
+fn modules(state: &AppState) -> Json {
+    object! {
+        "auth" => auth(&state.auth)?,
+        "bank" => bank(&state.bank)?,
+        "wasm" => state.wasm.as_ref().map(wasm).transpose()?,
     }
 }
 
@@ -75,12 +87,10 @@ fn account(account: &LoadedAccount) -> Json {
         account_number: String,
         sequence: String,
     }
-    let key = account.public_key.as_ref().and_then(secp256k1_key);
-    let key = key.map(|key| object! { "@type" => "/cosmos.crypto.secp256k1.PubKey", "key" => BASE64.encode(key) });
     let base = Base {
         kind: account.module.is_none().then_some("/cosmos.auth.v1beta1.BaseAccount"),
         address: &account.address,
-        pub_key: key.transpose()?,
+        pub_key: account.public_key.as_ref().map(public_key).transpose()?,
         account_number: account.number.to_string(),
         sequence: account.sequence.to_string(),
     };
@@ -90,6 +100,17 @@ fn account(account: &LoadedAccount) -> Json {
         "base_account" => base,
         "name" => module.name,
         "permissions" => module.permissions,
+    }
+}
+
+fn public_key(key: &Any) -> Json {
+    let Some(several) = multisig_key(key) else {
+        return object! { "@type" => key.type_url, "key" => secp256k1_key(key).map(|key| BASE64.encode(key)) };
+    };
+    object! {
+        "@type" => key.type_url,
+        "threshold" => several.threshold,
+        "public_keys" => list(&several.public_keys, public_key)?,
     }
 }
 

@@ -1,9 +1,14 @@
 //! What every transaction passes before its messages run, in wasmd's order; each step reads and pays as there.
 
-use cosmos_sdk_proto::{Any, cosmos::tx::v1beta1::SignerInfo};
+use cosmos_sdk_proto::{
+    Any,
+    cosmos::{auth::v1beta1::Params, tx::v1beta1::SignerInfo},
+};
 
 use super::{
-    Impersonated, Tx, fee, signature,
+    Impersonated, Tx, fee,
+    multisig::{self, Signed, multisig_key},
+    signature,
     signature::{SignerData, VerifiedSignatures},
 };
 use crate::{
@@ -30,9 +35,12 @@ const SIMULATION_KEY: [u8; 33] = [
     0x74, 0xb6, 0x1a, 0x1a, 0xaa, 0x25, 0x82, 0x34, 0x40, 0x37, 0x15, 0x1e, 0x14, 0x3a,
 ];
 
-/// Length of an amino-encoded secp256k1 key with a signature, plus the 6 bytes that the SDK adds: what a signature that
-/// is still missing in a simulation will take.
-const SIMULATED_SIGNATURE: u64 = 106 + 6;
+/// What a signature that is still missing in a simulation will take beside its key: 66 bytes in amino, and 6 that the
+/// SDK adds.
+const SIMULATED_SIGNATURE: u64 = 66 + 6;
+
+/// A secp256k1 key as a field in amino.
+const SIMULATED_KEY: u64 = 40;
 
 /// What the checks need besides the state.
 pub struct AnteOptions<'a> {
@@ -61,6 +69,8 @@ pub fn run(ctx: &Context, tx: &Tx, options: &AnteOptions<'_>) -> (Context, ExecR
 pub fn verify_ahead(ctx: &Context, tx: &Tx, verified: &VerifiedSignatures) {
     let Ok(signers) = tx.signers(&ctx.router) else { return };
     for (index, (info, signer)) in tx.auth_info.signer_infos.iter().zip(&signers).enumerate() {
+        // How many members a multisig key may have is not checked yet.
+        let Ok(signed @ Signed::Single { .. }) = Signed::of(tx, index) else { continue };
         let Ok(Some(account)) = auth::account(ctx, signer) else { continue };
         if let Some(key) = account.public_key().or(info.public_key.as_ref()) {
             let signer = SignerData {
@@ -70,7 +80,7 @@ pub fn verify_ahead(ctx: &Context, tx: &Tx, verified: &VerifiedSignatures) {
                 sequence: info.sequence,
             };
             // An invalid signature is found again by the check, which reports it.
-            let _ = verified.verify(&ctx.router, tx, index, signer);
+            let _ = verified.verify(&ctx.router, tx, &signed, signer);
         }
     }
 }
@@ -176,19 +186,21 @@ fn require_short_memo(ctx: &Context, tx: &Tx) -> ExecResult<()> {
 }
 
 fn pay_for_size(ctx: &Context, tx: &Tx, signers: &[Vec<u8>]) -> ExecResult<()> {
-    let price = auth::params(ctx)?.tx_size_cost_per_byte;
+    let Params { tx_size_cost_per_byte: price, tx_sig_limit, .. } = auth::params(ctx)?;
     ctx.gas.consume(price.saturating_mul(tx.length as u64), "txSize")?;
     if ctx.mode != ExecMode::Simulate {
         return Ok(());
     }
     for (index, signer) in signers.iter().enumerate() {
-        let present = index < tx.auth_info.signer_infos.len()
-            && mode(tx, index).is_some()
-            && tx.signatures.get(index).is_some_and(|signature| !signature.is_empty());
-        if !present {
-            auth::account(ctx, signer)?;
-            ctx.gas.consume(price.saturating_mul(SIMULATED_SIGNATURE), "txSize")?;
+        if Signed::of(tx, index)?.is_complete() {
+            continue;
         }
+        let account = auth::account(ctx, signer)?;
+        let of_several = account.as_ref().and_then(Account::public_key).filter(|key| multisig_key(key).is_some());
+        let size = of_several.and_then(multisig::amino_bytes).map_or(SIMULATED_KEY + SIMULATED_SIGNATURE, |key| {
+            (prost::encoding::bytes::encoded_len(1, &key) as u64 + SIMULATED_SIGNATURE).saturating_mul(tx_sig_limit)
+        });
+        ctx.gas.consume(price.saturating_mul(size), "txSize")?;
     }
     Ok(())
 }
@@ -226,21 +238,21 @@ fn set_public_keys(ctx: &Context, tx: &Tx, signers: &[Vec<u8>], impersonated: &[
             let signer = address::encode(signer_at(signers, index)?);
             ctx.events.emit(event("tx", [("acc_seq", format!("{signer}/{sequence}"))]));
         }
-        let Some(_) = mode(tx, index) else {
-            return Err(SdkError::unregistered("got empty SignatureData").into());
-        };
-        let signature = tx.signatures.get(index).map(Vec::as_slice).unwrap_or_default();
-        ctx.events.emit(event("tx", [("signature", STANDARD.encode(signature))]));
+        for signature in Signed::of(tx, index)?.into_listed()? {
+            ctx.events.emit(event("tx", [("signature", STANDARD.encode(signature))]));
+        }
     }
     Ok(())
 }
 
 fn require_few_signatures(ctx: &Context, tx: &Tx) -> ExecResult<()> {
     let limit = auth::params(ctx)?.tx_sig_limit;
-    let count = tx.auth_info.signer_infos.iter().filter(|info| info.public_key.is_some()).count() as u64;
-    if count > limit {
-        // The node stops counting at the first key too many.
-        return Err(Root::TooManySignatures.wrap(format!("signatures: {}, limit: {limit}", limit + 1)).into());
+    let mut count = 0;
+    for key in tx.auth_info.signer_infos.iter().filter_map(|info| info.public_key.as_ref()) {
+        count += multisig::count_keys(key);
+        if count > limit {
+            return Err(Root::TooManySignatures.wrap(format!("signatures: {count}, limit: {limit}")).into());
+        }
     }
     Ok(())
 }
@@ -250,24 +262,32 @@ fn pay_for_signatures(ctx: &Context, tx: &Tx, signers: &[Vec<u8>], impersonated:
     for index in 0..tx.auth_info.signer_infos.len() {
         let signer = signer_at(signers, index)?;
         let account = require_account(ctx, signer)?;
-        let kind = account.public_key().map(|key| key.type_url.as_str());
-        match kind {
-            Some("/cosmos.crypto.secp256k1.PubKey") => {
-                ctx.gas.consume(params.sig_verify_cost_secp256k1, "ante verify: secp256k1")?;
-            }
-            None if ctx.mode == ExecMode::Simulate || impersonated.contains(&signer) => {
-                ctx.gas.consume(params.sig_verify_cost_secp256k1, "ante verify: secp256k1")?;
-            }
-            Some("/cosmos.crypto.ed25519.PubKey") => {
-                ctx.gas.consume(params.sig_verify_cost_ed25519, "ante verify: ed25519")?;
-            }
-            other => {
-                let text = format!("unrecognized public key type: {}", other.unwrap_or("<nil>"));
-                return Err(Root::InvalidPubKey.wrap(text).into());
-            }
-        }
+        let signed = Signed::of(tx, index)?;
+        let stands_in = match account.public_key() {
+            None if ctx.mode == ExecMode::Simulate => true,
+            _ => impersonated.contains(&signer),
+        };
+        let stand_in = stands_in.then(simulation_key);
+        pay_for_key(ctx, &params, stand_in.as_ref().or(account.public_key()), &signed)?;
     }
     Ok(())
+}
+
+fn pay_for_key(ctx: &Context, params: &Params, key: Option<&Any>, signed: &Signed) -> ExecResult<()> {
+    if let Some(key) = key.and_then(multisig_key) {
+        let Signed::Multi(members) = signed else {
+            let text = "expected *signing.MultiSignatureData, got, *signing.SingleSignatureData";
+            return Err(SdkError::unregistered(text).into());
+        };
+        let marked = members.marked(&key.public_keys)?;
+        return marked.into_iter().try_for_each(|(_, key, signed)| pay_for_key(ctx, params, Some(key), signed));
+    }
+    let (cost, what) = match key.map_or("<nil>", |key| &key.type_url) {
+        "/cosmos.crypto.secp256k1.PubKey" => (params.sig_verify_cost_secp256k1, "ante verify: secp256k1"),
+        "/cosmos.crypto.ed25519.PubKey" => (params.sig_verify_cost_ed25519, "ante verify: ed25519"),
+        other => return Err(Root::InvalidPubKey.wrap(format!("unrecognized public key type: {other}")).into()),
+    };
+    Ok(ctx.gas.consume(cost, what)?)
 }
 
 fn verify(
@@ -300,9 +320,10 @@ fn verify(
             let (number, chain_id) = (account.number(), ctx.block.chain_id.as_str());
             let sequence = account.sequence();
             let signer = SignerData { key, chain_id, account_number: number, sequence };
-            verified.verify(&ctx.router, tx, index, signer).map_err(|reason| {
+            let signed = Signed::of(tx, index)?;
+            verified.verify(&ctx.router, tx, &signed, signer).map_err(|reason| {
                 let failed = "signature verification failed; please verify account number";
-                Root::Unauthorized.wrap(if signature::is_amino(tx, index) {
+                Root::Unauthorized.wrap(if signed.is_all_in(signature::AMINO) {
                     format!("{failed} ({number}), sequence ({sequence}) and chain-id ({chain_id})")
                 } else {
                     format!("{failed} ({number}) and chain-id ({chain_id}): ({reason})")
@@ -328,13 +349,7 @@ fn require_account(ctx: &Context, address: &[u8]) -> ExecResult<Account> {
 }
 
 fn signer_at(signers: &[Vec<u8>], index: usize) -> ExecResult<&[u8]> {
-    signers.get(index).map(Vec::as_slice).ok_or_else(|| {
-        ExecError::Panic(format!("runtime error: index out of range [{index}] with length {}", signers.len()))
-    })
-}
-
-fn mode(tx: &Tx, index: usize) -> Option<&cosmos_sdk_proto::cosmos::tx::v1beta1::mode_info::Sum> {
-    tx.auth_info.signer_infos.get(index)?.mode_info.as_ref()?.sum.as_ref()
+    multisig::at(signers, index).map(Vec::as_slice)
 }
 
 fn simulation_key() -> Any {

@@ -4,7 +4,7 @@ use std::collections::{HashSet, VecDeque};
 
 use cosmos_sdk_proto::{
     Any,
-    cosmos::tx::v1beta1::{SignDoc, mode_info},
+    cosmos::{crypto::multisig::LegacyAminoPubKey, tx::v1beta1::SignDoc},
 };
 use parking_lot::Mutex;
 use prost::Message;
@@ -12,14 +12,17 @@ use ripemd::Ripemd160;
 use secp256k1::{Message as Prehash, PublicKey, SECP256K1, ecdsa::Signature};
 use sha2::{Digest, Sha256};
 
-use super::{Tx, amino};
+use super::{
+    Tx, amino,
+    multisig::{self, Members, Signed, multisig_key},
+};
 use crate::{app::Router, modules::auth::secp256k1_key};
 
 /// `SIGN_MODE_DIRECT`.
 const DIRECT: i32 = 1;
 
 /// `SIGN_MODE_LEGACY_AMINO_JSON`.
-const AMINO: i32 = 127;
+pub(super) const AMINO: i32 = 127;
 
 /// How many verified signatures are remembered between entry and delivery.
 const REMEMBERED: usize = 1 << 16;
@@ -43,41 +46,75 @@ pub(super) struct SignerData<'a> {
     pub(super) sequence: u64,
 }
 
-/// Whether the signature number `index` is one over amino JSON.
-pub(super) fn is_amino(tx: &Tx, index: usize) -> bool {
-    let mode = tx.auth_info.signer_infos.get(index).and_then(|info| info.mode_info.as_ref()?.sum.as_ref());
-    matches!(mode, Some(mode_info::Sum::Single(single)) if single.mode == AMINO)
-}
+/// The hash of what is signed in a mode.
+type Hasher<'a> = &'a dyn Fn(i32) -> Result<[u8; 32], String>;
 
 impl VerifiedSignatures {
-    /// Verifies the signature number `index` of a transaction by the key, or remembers that it did.
+    /// Verifies what a transaction brings for a signer, or remembers that it did.
     ///
     /// # Errors
     /// The text that the node puts into the error.
-    pub(super) fn verify(&self, router: &Router, tx: &Tx, index: usize, signer: SignerData<'_>) -> Result<(), String> {
-        let SignerData { key, chain_id, account_number, .. } = signer;
-        let signature = tx.signatures.get(index).map(Vec::as_slice).unwrap_or_default();
-        let mode = tx.auth_info.signer_infos.get(index).and_then(|info| info.mode_info.as_ref()?.sum.as_ref());
-        let document = match mode {
-            Some(mode_info::Sum::Single(single)) if single.mode == DIRECT => sign_bytes(tx, chain_id, account_number),
-            Some(mode_info::Sum::Single(single)) if single.mode == AMINO => {
-                amino::sign_bytes(tx, router, chain_id, account_number, signer.sequence)?
-            }
-            Some(mode_info::Sum::Single(single)) => return Err(unsupported(single.mode)),
-            Some(mode_info::Sum::Multi(_)) => return Err("expected multisig.PubKey, got *secp256k1.PubKey".into()),
-            None => return Err("unexpected SignatureData <nil>".into()),
+    pub(super) fn verify(
+        &self,
+        router: &Router,
+        tx: &Tx,
+        signed: &Signed,
+        signer: SignerData<'_>,
+    ) -> Result<(), String> {
+        let SignerData { key, chain_id, account_number, sequence } = signer;
+        let hash: Hasher<'_> = &|mode| {
+            let document = match mode {
+                DIRECT => sign_bytes(tx, chain_id, account_number),
+                AMINO => amino::sign_bytes(tx, router, chain_id, account_number, sequence)?,
+                other => return Err(unsupported(other)),
+            };
+            Ok(Sha256::digest(document).into())
         };
-        let hash: [u8; 32] = Sha256::digest(&document).into();
-        let id: [u8; 32] =
-            Sha256::new().chain_update(hash).chain_update(&key.value).chain_update(signature).finalize().into();
+        match signed {
+            Signed::Single { mode, signature } if self.holds(key, &hash(*mode)?, signature) => Ok(()),
+            Signed::Single { .. } => Err("unable to verify single signer signature".into()),
+            Signed::Multi(members) => {
+                self.verify_members(&multisig_key(key).ok_or("expected <nil>, got *secp256k1.PubKey")?, members, hash)
+            }
+            Signed::Missing => Err("unexpected SignatureData <nil>".into()),
+        }
+    }
+
+    /// Every marked member's signature must hold, also those beyond the threshold.
+    fn verify_members(&self, key: &LegacyAminoPubKey, members: &Members, hash: Hasher<'_>) -> Result<(), String> {
+        let (least, most) = (key.threshold as usize, key.public_keys.len());
+        if members.size() != most {
+            return Err(format!("bit array size is incorrect, expecting: {most}"));
+        }
+        if !(least..=most).contains(&members.signed.len()) {
+            return Err(format!("signature size is incorrect {}", members.signed.len()));
+        }
+        let marked = members.marked(&key.public_keys).map_err(|error| error.to_string())?;
+        if marked.len() < least {
+            return Err(format!("not enough signatures set, have {}, expected {least}", marked.len()));
+        }
+        marked.into_iter().try_for_each(|(place, key, signed)| match signed {
+            Signed::Single { mode, signature } if self.holds(key, &hash(*mode)?, signature) => Ok(()),
+            Signed::Single { .. } | Signed::Missing => Err(format!("unable to verify signature at index {place}")),
+            Signed::Multi(inner) => {
+                let key = multisig_key(key).ok_or_else(|| format!("unable to parse pubkey of index {place}"))?;
+                self.verify_members(&key, inner, hash)
+            }
+        })
+    }
+
+    fn holds(&self, key: &Any, hash: &[u8; 32], signature: &[u8]) -> bool {
+        // With the key's length: else the end of one key could pass for the beginning of a signature by another.
+        let id = Sha256::new().chain_update(hash).chain_update(key.value.len().to_be_bytes());
+        let id: [u8; 32] = id.chain_update(&key.value).chain_update(signature).finalize().into();
         if self.0.lock().set.contains(&id) {
-            return Ok(());
+            return true;
         }
-        if !is_valid(key, &hash, signature) {
-            return Err("unable to verify single signer signature".into());
+        let valid = is_valid(key, hash, signature);
+        if valid {
+            self.remember(id);
         }
-        self.remember(id);
-        Ok(())
+        valid
     }
 
     fn remember(&self, id: [u8; 32]) {
@@ -105,8 +142,11 @@ pub(super) fn sign_bytes(tx: &Tx, chain_id: &str, account_number: u64) -> Vec<u8
     .encode_to_vec()
 }
 
-/// The address of a secp256k1 public key: RIPEMD-160 of its SHA-256. `None` for another kind of key.
+/// The address of a secp256k1 key or of a multisig key; `None` for another kind.
 pub(super) fn address_of(key: &Any) -> Option<Vec<u8>> {
+    if multisig_key(key).is_some() {
+        return Some(Sha256::digest(multisig::amino_bytes(key)?)[..20].to_vec());
+    }
     let key = secp256k1_key(key)?;
     (key.len() == 33).then(|| Ripemd160::digest(Sha256::digest(&key)).to_vec())
 }

@@ -110,16 +110,9 @@ impl Object {
         Some(self.value(name, serde_json::from_slice(json).ok()?))
     }
 
+    /// A node shows an empty object whatever the permission is (`docs/protocol/faces.md §7.2`).
     fn access(self, name: &str, config: Option<&AccessConfig>) -> Self {
-        let Some(config) = config else { return self };
-        let mut object = Map::new();
-        if config.permission != 0 {
-            object.insert("permission".into(), json!(config.permission));
-        }
-        if !config.addresses.is_empty() {
-            object.insert("addresses".into(), json!(config.addresses));
-        }
-        self.value(name, Value::Object(object))
+        if config.is_some() { self.value(name, json!({})) } else { self }
     }
 }
 

@@ -1,0 +1,170 @@
+//! Accounts of several keys, of which so many must sign (`docs/protocol/faces.md §7.3`). A member is a secp256k1 key or
+//! such an account again.
+
+use cosmos_sdk_proto::{
+    Any,
+    cosmos::{
+        crypto::multisig::{
+            LegacyAminoPubKey,
+            v1beta1::{CompactBitArray, MultiSignature},
+        },
+        tx::v1beta1::{ModeInfo, mode_info::Sum},
+    },
+};
+use prost::{Message, Name, encoding};
+
+use super::Tx;
+use crate::{
+    error::{ExecError, ExecResult, SdkError},
+    modules::auth::secp256k1_key,
+};
+
+/// What amino puts before a key of several.
+const AMINO_MULTISIG: [u8; 4] = [0x22, 0xc1, 0xf7, 0xe2];
+/// What it puts before a secp256k1 key, the length included.
+const AMINO_SECP256K1: [u8; 5] = [0xeb, 0x5a, 0xe9, 0x87, 33];
+
+/// How deep signatures may be nested. Their events double with each level, before any key is looked at.
+const MOST_LEVELS: u8 = 4;
+
+/// Threshold and members; `None` for another kind of key.
+pub fn multisig_key(key: &Any) -> Option<LegacyAminoPubKey> {
+    (key.type_url == LegacyAminoPubKey::type_url()).then(|| Message::decode(&key.value[..]).ok()).flatten()
+}
+
+/// A key in amino's binary form; `None` if it is of an unknown kind, or a member is.
+pub(super) fn amino_bytes(key: &Any) -> Option<Vec<u8>> {
+    let Some(LegacyAminoPubKey { threshold, public_keys }) = multisig_key(key) else {
+        return secp256k1_key(key).filter(|key| key.len() == 33).map(|key| [&AMINO_SECP256K1, &key[..]].concat());
+    };
+    let mut bytes = AMINO_MULTISIG.to_vec();
+    if threshold != 0 {
+        encoding::uint32::encode(1, &threshold, &mut bytes);
+    }
+    for member in &public_keys {
+        encoding::bytes::encode(2, &amino_bytes(member)?, &mut bytes);
+    }
+    Some(bytes)
+}
+
+/// Of how many single keys a key is made.
+pub(super) fn count_keys(key: &Any) -> u64 {
+    multisig_key(key).map_or(1, |key| key.public_keys.iter().map(count_keys).sum())
+}
+
+/// What a transaction brings for one signer, or for one member.
+pub(super) enum Signed {
+    /// No mode is named for it.
+    Missing,
+    Single {
+        mode: i32,
+        signature: Vec<u8>,
+    },
+    Multi(Members),
+}
+
+/// Which members have signed, and what each of them brings.
+pub(super) struct Members {
+    marks: CompactBitArray,
+    pub(super) signed: Vec<Signed>,
+}
+
+impl Signed {
+    /// That of the signer number `index`.
+    pub(super) fn of(tx: &Tx, index: usize) -> ExecResult<Self> {
+        let mode = tx.auth_info.signer_infos.get(index).and_then(|info| info.mode_info.as_ref());
+        Self::read(mode, tx.signatures.get(index).cloned().unwrap_or_default(), 0)
+    }
+
+    fn read(mode: Option<&ModeInfo>, signature: Vec<u8>, level: u8) -> ExecResult<Self> {
+        let multi = match mode.and_then(|mode| mode.sum.as_ref()) {
+            None => return Ok(Self::Missing),
+            Some(Sum::Single(single)) => return Ok(Self::Single { mode: single.mode, signature }),
+            Some(Sum::Multi(multi)) => multi,
+        };
+        if level == MOST_LEVELS {
+            return Err(SdkError::unregistered(format!("nest multisig keys at most {MOST_LEVELS} deep")).into());
+        }
+        let list = MultiSignature::decode(&signature[..]).map_err(|error| SdkError::unregistered(error.to_string()))?;
+        // Nobody signs these bytes: whoever passes them on could pad them until the gas runs out.
+        if list.encoded_len() != signature.len() {
+            return Err(SdkError::unregistered("rejecting unrecognized fields found in MultiSignature").into());
+        }
+        let count = list.signatures.len();
+        if multi.mode_infos.len() > count {
+            return Err(out_of_range(count, count));
+        }
+        let signed = list
+            .signatures
+            .into_iter()
+            .enumerate()
+            .map(|(at, one)| Self::read(multi.mode_infos.get(at), one, level + 1));
+        let marks = multi.bitarray.clone().unwrap_or_default();
+        Ok(Self::Multi(Members { marks, signed: signed.collect::<ExecResult<_>>()? }))
+    }
+
+    /// Whether no signature is left out, as simulations may do.
+    pub(super) fn is_complete(&self) -> bool {
+        match self {
+            Self::Missing => false,
+            Self::Single { signature, .. } => !signature.is_empty(),
+            Self::Multi(members) => !members.signed.is_empty() && members.signed.iter().all(Self::is_complete),
+        }
+    }
+
+    /// Whether all of it is signed in one mode.
+    pub(super) fn is_all_in(&self, wanted: i32) -> bool {
+        match self {
+            Self::Missing => false,
+            Self::Single { mode, .. } => *mode == wanted,
+            Self::Multi(members) => members.signed.iter().all(|one| one.is_all_in(wanted)),
+        }
+    }
+
+    /// What events name: each member's signature, and after them the list of all that went before.
+    pub(super) fn into_listed(self) -> Result<Vec<Vec<u8>>, SdkError> {
+        match self {
+            Self::Missing => Err(SdkError::unregistered("got empty SignatureData")),
+            Self::Single { signature, .. } => Ok(vec![signature]),
+            Self::Multi(members) => {
+                let mut list = MultiSignature::default();
+                for one in members.signed {
+                    list.signatures.extend(one.into_listed()?);
+                }
+                list.signatures.push(list.encode_to_vec());
+                Ok(list.signatures)
+            }
+        }
+    }
+}
+
+impl Members {
+    /// For how many members there is a mark, set or not.
+    pub(super) fn size(&self) -> usize {
+        let bits = self.marks.elems.len() * 8;
+        match self.marks.extra_bits_stored as usize {
+            0 => bits,
+            extra => bits.saturating_add(extra).saturating_sub(8),
+        }
+    }
+
+    /// Place, key and signature of each member that is marked. The first member has the highest bit.
+    pub(super) fn marked<'a>(&'a self, keys: &'a [Any]) -> ExecResult<Vec<(usize, &'a Any, &'a Signed)>> {
+        let mut marked = Vec::new();
+        for place in 0..self.size() {
+            if at(&self.marks.elems, place / 8)? & (0x80 >> (place % 8)) != 0 {
+                marked.push((place, at(keys, place)?, at(&self.signed, marked.len())?));
+            }
+        }
+        Ok(marked)
+    }
+}
+
+/// An item, or the panic of a node that looks for it.
+pub(super) fn at<T>(items: &[T], index: usize) -> ExecResult<&T> {
+    items.get(index).ok_or_else(|| out_of_range(index, items.len()))
+}
+
+fn out_of_range(index: usize, length: usize) -> ExecError {
+    ExecError::Panic(format!("runtime error: index out of range [{index}] with length {length}"))
+}
