@@ -1,5 +1,6 @@
 //! The chain: transactions wait, blocks are produced on a thread of their own, readers look at the last committed block.
 
+pub(crate) mod audience;
 pub mod block;
 mod control;
 mod mempool;
@@ -32,6 +33,7 @@ use crate::{
     genesis_doc::GenesisDoc,
     store::{Db, Snapshot, StoreError},
 };
+use audience::{Audience, Listener};
 use control::Command;
 use mempool::Mempool;
 use producer::Producer;
@@ -132,6 +134,7 @@ pub(crate) struct Shared {
     pub(crate) mempool: Mempool,
     tip: RwLock<Tip>,
     blocks: broadcast::Sender<Arc<CommittedBlock>>,
+    audience: Audience,
     mining: Mutex<Mining>,
     clock: Mutex<ChainClock>,
     stopped: Mutex<Option<String>>,
@@ -205,6 +208,7 @@ impl Chain {
             mempool: Mempool::new(limits),
             tip: RwLock::new(Tip { block: Arc::new(block), snapshot }),
             blocks: broadcast::Sender::new(BLOCKS_IN_FLIGHT),
+            audience: Audience::default(),
             mining: Mutex::new(mining),
             clock: Mutex::new(clock),
             stopped: Mutex::new(None),
@@ -263,6 +267,11 @@ impl Chain {
     /// Blocks as they are committed.
     pub fn subscribe(&self) -> broadcast::Receiver<Arc<CommittedBlock>> {
         self.shared.blocks.subscribe()
+    }
+
+    /// A listener for those blocks only that carry certain values.
+    pub(crate) fn listen(&self) -> Listener {
+        self.shared.audience.join()
     }
 
     /// Checks a transaction and queues it for a block when the check answers with code 0. Blocks the thread for the

@@ -5,7 +5,7 @@ use std::{
     path::PathBuf,
 };
 
-use crate::{chain::Mining, clock::Nanos, mnemonic::PUBLIC_MNEMONIC};
+use crate::{chain::Mining, clock::Nanos, fork::Fork, mnemonic::PUBLIC_MNEMONIC};
 
 /// The denominations that every account of the mnemonic gets.
 pub const DENOMS: [&str; 2] = ["unym", "unyx"];
@@ -32,6 +32,10 @@ pub struct Config {
     /// `genesis.json`. Without a [`Config::chain_id`] its id goes on, too, unless it is a public network's; accounts of
     /// the mnemonic are funded on top of it.
     pub load_state: Option<PathBuf>,
+    /// Contracts of a running chain that a new chain begins with, in place of [`Config::load_state`].
+    pub fork: Option<Fork>,
+    /// The base units that the last funded account sends to whoever asks at `/credit`; `None` is no faucet.
+    pub faucet: Option<u128>,
     /// The time of the first block; `None` is now, or just after the time of a loaded state that is ahead.
     pub genesis_time: Option<Nanos>,
     /// Who else may call the control methods.
@@ -51,6 +55,8 @@ impl Default for Config {
             rpc: SocketAddr::from((Ipv4Addr::LOCALHOST, 0)),
             home: None,
             load_state: None,
+            fork: None,
+            faucet: None,
             genesis_time: None,
             controllers: Controllers::default(),
             limits: RpcLimits::default(),

@@ -7,10 +7,11 @@
 
 mod number;
 pub mod query;
+mod scan;
 mod search;
 mod write;
 
-pub use search::{search_blocks, search_txs};
+pub use search::{Found, search_blocks, search_txs};
 pub use write::write_events;
 
 use crate::store::Table;

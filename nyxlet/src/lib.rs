@@ -24,6 +24,7 @@ pub mod chain;
 pub mod clock;
 pub mod config;
 pub mod error;
+mod fork;
 pub mod gas;
 pub mod genesis_doc;
 pub mod index;
@@ -37,6 +38,7 @@ pub mod wasm;
 
 pub use self::{
     config::{Config, Controllers, RpcLimits},
+    fork::Fork,
     nyxlet::{Handle, Nyxlet, NyxletError},
     rpc::{RpcStartError, control_methods},
 };

@@ -33,6 +33,7 @@ pub enum MnemonicError {
 }
 
 /// An account of a mnemonic.
+#[derive(Clone)]
 pub struct DerivedAccount {
     /// Its place in the derivation path.
     pub index: u32,

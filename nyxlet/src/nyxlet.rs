@@ -8,12 +8,12 @@ use tokio::{runtime::Runtime, sync::watch};
 use crate::{
     app::{App, AppOptions, GenesisAccount},
     app_state::NodeGenesis,
-    chain::{Chain, ChainError, Limits, Production, Start},
+    chain::{Chain, ChainError, Limits, Production, Start, record},
     clock::Nanos,
     config::{Config, DENOMS},
     genesis_doc::GenesisDoc,
     mnemonic::{DerivedAccount, MAX_ACCOUNTS, MnemonicError, derive_accounts},
-    rpc::{self, RpcStartError},
+    rpc::{self, Faucet, RpcStartError},
     store::{Db, StoreError},
     wasm::Wasm,
 };
@@ -48,6 +48,9 @@ pub enum NyxletError {
         /// What is wrong.
         reason: String,
     },
+    /// The contracts to begin with.
+    #[error("the contracts cannot be fetched: {0}")]
+    Fork(String),
     /// The database.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -78,12 +81,12 @@ impl Nyxlet {
     /// # Errors
     /// [`NyxletError`].
     pub fn start(config: Config) -> Result<Handle, NyxletError> {
-        let loaded = config.load_state.as_deref().map(load_state).transpose()?;
+        let mut loaded = config.load_state.as_deref().map(load_state).transpose()?;
         let chain_id = id_of_new_chain(&config, loaded.as_ref());
         if chain_id.is_empty() || chain_id.len() > 50 {
             return Err(NyxletError::ChainId(chain_id));
         }
-        if config.accounts == 0 && loaded.is_none() || config.accounts > MAX_ACCOUNTS {
+        if config.accounts == 0 && (loaded.is_none() || config.faucet.is_some()) || config.accounts > MAX_ACCOUNTS {
             return Err(NyxletError::AccountCount(config.accounts));
         }
         if config.balance.checked_mul(u128::from(config.accounts)).is_none() {
@@ -100,6 +103,12 @@ impl Nyxlet {
             Some(home) => Db::open(home)?,
             None => Db::memory(),
         };
+        if let Some(fork) = &config.fork {
+            match record::load_genesis(&db.snapshot()?)? {
+                Some(_) => tracing::warn!("the home holds a chain already, which goes on: no contract is fetched"),
+                None => loaded = Some(fork.fetch(&accounts).map_err(NyxletError::Fork)?),
+            }
+        }
         let app = App::open(db.clone(), app_options(&config)?)?;
         let (chain, production) = Chain::start(Start {
             db,
@@ -125,7 +134,8 @@ impl Nyxlet {
             .build()
             .map_err(NyxletError::Runtime)?;
         let (stop, stopped) = watch::channel(false);
-        runtime.spawn(rpc::serve(listener, address, chain.clone(), config.limits, config.controllers, stopped));
+        let faucet = config.faucet.zip(accounts.last()).map(|(amount, payer)| Faucet::new(payer.clone(), amount));
+        runtime.spawn(rpc::serve(listener, address, chain.clone(), config.limits, config.controllers, faucet, stopped));
         Ok(Handle { accounts, address, chain: Some(chain), stop, runtime: Some(runtime), production: Some(production) })
     }
 }

@@ -7,6 +7,7 @@ mod blocks;
 mod caller;
 mod control;
 mod faces;
+mod faucet;
 mod go_json;
 mod http;
 mod info;
@@ -28,6 +29,7 @@ use tokio::{
     sync::{Semaphore, watch},
 };
 
+pub(crate) use self::faucet::Faucet;
 pub use self::routes::control_methods;
 use crate::{
     chain::Chain,
@@ -57,6 +59,7 @@ pub(crate) struct Rpc {
     chain: Chain,
     limits: RpcLimits,
     controllers: Controllers,
+    faucet: Option<Arc<Faucet>>,
     address: SocketAddr,
     /// The genesis in pieces, encoded.
     genesis_chunks: Vec<String>,
@@ -94,6 +97,7 @@ pub(crate) async fn serve(
     chain: Chain,
     limits: RpcLimits,
     controllers: Controllers,
+    faucet: Option<Faucet>,
     stop: watch::Receiver<bool>,
 ) {
     let listener = match TcpListener::from_std(listener) {
@@ -111,6 +115,7 @@ pub(crate) async fn serve(
         chain,
         limits,
         controllers,
+        faucet: faucet.map(Arc::new),
         address,
     });
     http::accept(listener, rpc, stop).await;

@@ -3,8 +3,16 @@
 
 #[path = "control/accounts.rs"]
 mod accounts;
+#[path = "control/at_home.rs"]
+mod at_home;
 #[path = "control/callers.rs"]
 mod callers;
+#[path = "control/events.rs"]
+mod events;
+#[path = "control/kills.rs"]
+mod kills;
+#[path = "control/multisig.rs"]
+mod multisig;
 #[path = "control/program.rs"]
 mod program;
 #[path = "control/snapshots.rs"]

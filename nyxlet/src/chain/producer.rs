@@ -338,6 +338,7 @@ impl Producer {
         }
 
         let block = Arc::new(block);
+        shared.audience.tell(&block);
         for (index, listener) in listeners.into_iter().enumerate() {
             if let Some(listener) = listener {
                 let _ = listener.send(Included { block: block.clone(), index });

@@ -1,6 +1,8 @@
 //! How blocks stand in the database, and how they are read back. Everything a block adds is part of the same batch as
 //! the state it leaves.
 
+use std::ops::RangeInclusive;
+
 use bytes::Bytes;
 use prost::Message;
 use tendermint_proto::v0_38::{
@@ -149,6 +151,25 @@ pub fn last_block(snapshot: &Snapshot) -> Result<Option<BlockRecord>, StoreError
 /// The database cannot be read.
 pub fn load_block(snapshot: &Snapshot, height: u64) -> Result<Option<BlockRecord>, StoreError> {
     snapshot.get(BLOCKS, &height.to_be_bytes())?.map(|value| decode(&value)).transpose()
+}
+
+/// The heights in a range that have a block, each with the number of its transactions.
+///
+/// # Errors
+/// The database cannot be read.
+pub fn tx_counts(snapshot: &Snapshot, heights: RangeInclusive<u64>) -> Result<Vec<(u64, u32)>, StoreError> {
+    /// Of a [`BlockRecord`], whose other fields are skipped.
+    #[derive(Message)]
+    struct Count {
+        #[prost(uint32, tag = "6")]
+        num_txs: u32,
+    }
+    let (start, end) = (heights.start().to_be_bytes(), heights.end().saturating_add(1).to_be_bytes());
+    let counts = snapshot.range(BLOCKS, Some(&start), Some(&end), Order::Ascending)?.map(|entry| {
+        let (height, record) = entry?;
+        Ok((height.as_ref().try_into().map_or(0, u64::from_be_bytes), decode::<Count>(&record)?.num_txs))
+    });
+    counts.collect()
 }
 
 /// The height of the block with a hash.

@@ -1,50 +1,59 @@
 //! Searching the index.
 
-use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use tendermint_proto::v0_38::abci::Event;
 
 use super::{
-    BLOCK_EVENTS, MAX_KEY_VALUE, TX_EVENTS,
+    BLOCK_EVENTS, TX_EVENTS,
     number::Number,
     query::{Argument, Condition, Operator, Query},
-    tag_prefix, value_prefix,
+    scan::Scan,
 };
 use crate::{
-    chain::record::{TxPlace, find_tx, load_block, load_tx},
-    store::{Order, Snapshot, StoreError, Table},
+    chain::record::{TxPlace, find_tx, load_block, load_tx, tx_counts},
+    store::{Snapshot, StoreError},
 };
 
-/// One event of one transaction or block: height, index of the transaction, ordinal of the event.
-type Place = (u64, u32, u32);
+/// What a search has found: heights, each with the indexes of its transactions.
+#[derive(Default)]
+pub struct Found(Vec<(u64, Vec<u32>)>);
+
+impl Found {
+    /// How many transactions.
+    pub fn total(&self) -> usize {
+        self.0.iter().map(|(_, indexes)| indexes.len()).sum()
+    }
+
+    /// At most `limit` of them after the first `skipped`, from the newest on or from the oldest.
+    pub fn page(&self, descending: bool, skipped: usize, limit: usize) -> Vec<TxPlace> {
+        let all =
+            self.0.iter().flat_map(|(height, indexes)| indexes.iter().map(|&index| TxPlace { height: *height, index }));
+        if descending { all.rev().skip(skipped).take(limit).collect() } else { all.skip(skipped).take(limit).collect() }
+    }
+}
 
 /// The transactions that match, in the order of the chain.
 ///
 /// # Errors
 /// The database cannot be read.
-pub fn search_txs(snapshot: &Snapshot, query: &Query, last_height: u64) -> Result<Vec<TxPlace>, StoreError> {
+pub fn search_txs(snapshot: &Snapshot, query: &Query, last_height: u64) -> Result<Found, StoreError> {
     if let Some(hash) = query.0.iter().find(|condition| condition.tag == "tx.hash") {
-        let Argument::Text(hash) = &hash.argument else { return Ok(Vec::new()) };
-        let Ok(hash) = hex::decode(hash) else { return Ok(Vec::new()) };
-        return Ok(find_tx(snapshot, &hash)?.into_iter().collect());
+        let Argument::Text(hash) = &hash.argument else { return Ok(Found::default()) };
+        let Ok(hash) = hex::decode(hash) else { return Ok(Found::default()) };
+        return Ok(Found(find_tx(snapshot, &hash)?.iter().map(|place| (place.height, vec![place.index])).collect()));
     }
-    let Some((heights, conditions)) = Heights::split(query, "tx.height", "Tx") else { return Ok(Vec::new()) };
+    let Some((heights, conditions)) = Heights::split(query, "tx.height", "Tx") else { return Ok(Found::default()) };
     let heights = heights.up_to(last_height);
     if conditions.is_empty() {
-        let mut all = Vec::new();
-        for height in heights.first..=heights.last {
-            let count = load_block(snapshot, height)?.map_or(0, |block| block.num_txs);
-            all.extend((0..count).map(|index| TxPlace { height, index }));
-        }
-        return Ok(all);
+        let blocks = tx_counts(snapshot, heights)?.into_iter().filter(|(_, count)| *count > 0);
+        return Ok(Found(blocks.map(|(height, count)| (height, (0..count).collect())).collect()));
     }
     let events_of = |height, index| -> Result<Vec<Event>, StoreError> {
         let tx = load_tx(snapshot, TxPlace { height, index })?;
         Ok(tx.and_then(|tx| tx.result).map(|result| result.events).unwrap_or_default())
     };
-    let places = intersect(snapshot, TX_EVENTS, &conditions, heights, &events_of)?;
-    let unique: BTreeSet<TxPlace> = places.into_iter().map(|(height, index, _)| TxPlace { height, index }).collect();
-    Ok(unique.into_iter().collect())
+    Scan { snapshot, table: TX_EVENTS, heights, events_of: &events_of }.matching(conditions).map(Found)
 }
 
 /// The heights of the blocks that match, ascending.
@@ -55,14 +64,13 @@ pub fn search_blocks(snapshot: &Snapshot, query: &Query, last_height: u64) -> Re
     let Some((heights, conditions)) = Heights::split(query, "block.height", "NewBlock") else { return Ok(Vec::new()) };
     let heights = heights.up_to(last_height);
     if conditions.is_empty() {
-        return Ok((heights.first..=heights.last).collect());
+        return Ok(tx_counts(snapshot, heights)?.into_iter().map(|(height, _)| height).collect());
     }
     let events_of = |height, _| -> Result<Vec<Event>, StoreError> {
         Ok(load_block(snapshot, height)?.map(|block| block.events).unwrap_or_default())
     };
-    let places = intersect(snapshot, BLOCK_EVENTS, &conditions, heights, &events_of)?;
-    let unique: BTreeSet<u64> = places.into_iter().map(|(height, ..)| height).collect();
-    Ok(unique.into_iter().collect())
+    let found = Scan { snapshot, table: BLOCK_EVENTS, heights, events_of: &events_of }.matching(conditions)?;
+    Ok(found.into_iter().map(|(height, _)| height).collect())
 }
 
 /// A range of heights, both ends included.
@@ -117,104 +125,9 @@ impl Heights {
         Some(())
     }
 
-    fn up_to(self, last: u64) -> Self {
-        Self { first: self.first, last: self.last.min(last) }
+    fn up_to(self, last: u64) -> RangeInclusive<u64> {
+        self.first..=self.last.min(last)
     }
-
-    fn contain(self, height: u64) -> bool {
-        (self.first..=self.last).contains(&height)
-    }
-}
-
-/// The events that meet all conditions.
-fn intersect(
-    snapshot: &Snapshot,
-    table: Table,
-    conditions: &[&Condition],
-    heights: Heights,
-    events_of: &dyn Fn(u64, u32) -> Result<Vec<Event>, StoreError>,
-) -> Result<BTreeSet<Place>, StoreError> {
-    let mut found: Option<BTreeSet<Place>> = None;
-    for condition in conditions {
-        let places = places_of(snapshot, table, condition, heights, events_of)?;
-        let both = match found {
-            None => places,
-            Some(earlier) => earlier.intersection(&places).copied().collect(),
-        };
-        if both.is_empty() {
-            return Ok(both);
-        }
-        found = Some(both);
-    }
-    Ok(found.unwrap_or_default())
-}
-
-/// The events that meet one condition.
-fn places_of(
-    snapshot: &Snapshot,
-    table: Table,
-    condition: &Condition,
-    heights: Heights,
-    events_of: &dyn Fn(u64, u32) -> Result<Vec<Event>, StoreError>,
-) -> Result<BTreeSet<Place>, StoreError> {
-    let mut places = BTreeSet::new();
-    let tag = tag_prefix(&condition.tag);
-    let entries = match (&condition.operator, &condition.argument) {
-        // The node's index compares texts here, also when the query gives a number.
-        (Operator::Equal, Argument::Text(value) | Argument::Number(value)) => {
-            let prefix = value_prefix(&condition.tag, value);
-            let start = [&prefix[..], &heights.first.to_be_bytes()].concat();
-            let end = [&prefix[..], &heights.last.saturating_add(1).to_be_bytes()].concat();
-            snapshot.range(table, Some(&start), Some(&end), Order::Ascending)?
-        }
-        _ => snapshot.prefix(table, &tag, Order::Ascending)?,
-    };
-    for entry in entries {
-        let (key, value) = entry?;
-        let Some((length, key_value, height)) = split_key(&key, tag.len()) else { continue };
-        if !heights.contain(height) {
-            continue;
-        }
-        let cut = length > MAX_KEY_VALUE;
-        if !cut && !accepts(condition, &String::from_utf8_lossy(key_value)) {
-            continue;
-        }
-        for place in value.chunks_exact(8) {
-            let (index, ordinal) = place.split_at(4);
-            let (Ok(index), Ok(ordinal)) = (index.try_into(), ordinal.try_into()) else { continue };
-            let (index, ordinal) = (u32::from_be_bytes(index), u32::from_be_bytes(ordinal));
-            if !cut || event_accepts(condition, events_of(height, index)?.get(ordinal as usize)) {
-                places.insert((height, index, ordinal));
-            }
-        }
-    }
-    Ok(places)
-}
-
-/// The length of the whole value, the value as it stands in the key, and the height.
-fn split_key(key: &[u8], tag_length: usize) -> Option<(usize, &[u8], u64)> {
-    let (length, rest) = key.get(tag_length..)?.split_first_chunk::<4>()?;
-    let (value, height) = rest.split_last_chunk::<8>()?;
-    Some((usize::try_from(u32::from_be_bytes(*length)).ok()?, value, u64::from_be_bytes(*height)))
-}
-
-/// The index's own comparison: texts are equal as texts, ranges hold for whole values that are numbers.
-fn accepts(condition: &Condition, value: &str) -> bool {
-    match (&condition.operator, &condition.argument) {
-        (Operator::Equal, Argument::Text(wanted) | Argument::Number(wanted)) => value == wanted,
-        (Operator::Contains | Operator::Exists, _) => condition.holds(value),
-        (_, Argument::Number(_)) => Number::parse(value).is_some() && condition.holds(value),
-        // The node's index knows no moments.
-        _ => false,
-    }
-}
-
-fn event_accepts(condition: &Condition, event: Option<&Event>) -> bool {
-    event.is_some_and(|event| {
-        event.attributes.iter().any(|attribute| {
-            format!("{}.{}", event.r#type, attribute.key) == condition.tag && accepts(condition, &attribute.value)
-        })
-    })
 }
 
 #[cfg(test)]
@@ -277,7 +190,7 @@ mod tests {
 
     fn found(query: &str) -> Vec<(u64, u32)> {
         let places = search_txs(&chain(), &Query::parse(query).unwrap(), 3).unwrap();
-        places.into_iter().map(|place| (place.height, place.index)).collect()
+        places.page(false, 0, usize::MAX).into_iter().map(|place| (place.height, place.index)).collect()
     }
 
     #[test]

@@ -9,6 +9,7 @@ mod state;
 use cosmos_sdk_proto::Any;
 
 pub use super::coins::Coin;
+pub use genesis::default_metadata;
 pub use msg::require_send_enabled;
 pub use send::{burn_coins, mint_coins, overwrite_balance, send_coins, send_to_module};
 pub use state::{all_balances, balance, supply};

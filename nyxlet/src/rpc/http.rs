@@ -8,7 +8,7 @@ use axum::{
     extract::{Request, State, WebSocketUpgrade},
     http::{HeaderValue, Method, StatusCode, header},
     response::{IntoResponse, Response},
-    routing::any,
+    routing::{any, post},
 };
 use futures::StreamExt as _;
 use hyper::server::conn::http1;
@@ -28,6 +28,7 @@ use super::{
     Rpc,
     caller::{Caller, Peer},
     faces::{self, grpc, keplr},
+    faucet,
     jsonrpc::{self, Begun, RpcError, URI_ID},
     routes,
     slow_client::WriteDeadline,
@@ -40,6 +41,7 @@ pub(super) async fn accept(listener: TcpListener, rpc: Arc<Rpc>, mut stop: watch
     let router = Router::new()
         .route("/", any(root))
         .route("/keplr.json", any(keplr::suggestion))
+        .route("/credit", post(faucet::credit))
         .route("/websocket", any(upgrade))
         .fallback(uri)
         .layer(cors)
@@ -178,6 +180,8 @@ async fn upgrade(State(rpc): State<Arc<Rpc>>, caller: Caller, upgrade: WebSocket
     let Ok(permit) = rpc.connections.clone().try_acquire_owned() else {
         return (StatusCode::SERVICE_UNAVAILABLE, "too many connections\n").into_response();
     };
+    // Requests are short, and the whole buffer is cleared at each look for one.
+    let upgrade = upgrade.read_buffer_size(4 << 10);
     upgrade.max_message_size(rpc.limits.body_bytes).max_frame_size(rpc.limits.body_bytes).on_upgrade(
         move |socket| async move {
             websocket::serve(rpc, caller, socket).await;

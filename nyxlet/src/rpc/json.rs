@@ -50,9 +50,12 @@ impl Serialize for Base64OrNull<'_> {
 
 /// Writes a value as Go's encoder does.
 pub(super) fn to_raw(value: &impl Serialize) -> Result<Box<RawValue>, serde_json::Error> {
-    let text =
-        String::from_utf8(go_json::try_to_vec(value)?).map_err(<serde_json::Error as serde::ser::Error>::custom)?;
-    RawValue::from_string(text)
+    RawValue::from_string(to_text(value)?)
+}
+
+/// The same as a text.
+pub(super) fn to_text(value: &impl Serialize) -> Result<String, serde_json::Error> {
+    String::from_utf8(go_json::try_to_vec(value)?).map_err(serde::ser::Error::custom)
 }
 
 #[cfg(test)]

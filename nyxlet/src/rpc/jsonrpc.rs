@@ -96,8 +96,19 @@ pub(super) fn batch_to_json(responses: &[Response]) -> String {
     }
 }
 
+/// An answer with a result, written in one pass.
+pub(super) fn result_to_json(id: &Id, result: &impl Serialize) -> String {
+    #[derive(Serialize)]
+    struct Success<'a, T> {
+        jsonrpc: &'static str,
+        id: &'a Id,
+        result: T,
+    }
+    serialize(&Success { jsonrpc: "2.0", id, result })
+}
+
 fn serialize(value: &impl Serialize) -> String {
-    super::json::to_raw(value).map_or_else(|_| String::new(), |raw| raw.get().to_owned())
+    json::to_text(value).unwrap_or_default()
 }
 
 /// A request; one without id is a notification and gets no answer.

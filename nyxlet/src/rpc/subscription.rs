@@ -1,7 +1,7 @@
 //! What subscriptions see of a committed block: one message for the block, its header and its events each, and one for
 //! every transaction.
 
-use std::collections::BTreeMap;
+use std::{ops::Range, sync::Arc};
 
 use serde::{Serialize, Serializer, ser::SerializeStruct as _};
 use tendermint_proto::v0_38::abci::{Event, TxResult};
@@ -9,41 +9,93 @@ use tendermint_proto::v0_38::abci::{Event, TxResult};
 use super::{
     answers::{AbciEvent, BlockIdJson, BlockJson, HeaderJson, TerseExecResult, finalize_block},
     json::{Base64, Text},
-    jsonrpc::{Answer, answer},
+    jsonrpc::{Id, result_to_json},
 };
 use crate::{
-    chain::{CommittedBlock, TxHash},
-    index::query::Query,
+    chain::{
+        CommittedBlock, TxHash,
+        audience::{EVERYTHING, News},
+    },
+    index::query::{Argument, Operator, Query},
 };
 
-/// The messages of a block that match a query.
-pub(super) fn matching(block: &CommittedBlock, text: &str, query: &Query) -> Vec<Answer> {
-    let mut answers = Vec::new();
-    let mut offer = |data: EventData<'_>| {
-        let tags = data.tags();
-        let pairs =
-            tags.iter().flat_map(|(tag, values)| values.iter().map(move |value| (tag.as_str(), value.as_str())));
-        if query.matches(pairs) {
-            answers.push(answer(&EventMessage { query: text, data, events: &tags }));
-        }
-    };
-    offer(EventData::NewBlock(block));
-    offer(EventData::NewBlockHeader(block));
-    offer(EventData::NewBlockEvents(block));
-    for (tx, hash) in block.txs.iter().zip(&block.hashes) {
-        offer(EventData::Tx(tx, hash));
+/// A query of a client.
+pub(super) struct Subscription {
+    pub(super) id: Id,
+    pub(super) text: String,
+    pub(super) query: Query,
+    /// A value that whatever matches must carry.
+    pub(super) value: Arc<str>,
+}
+
+impl Subscription {
+    pub(super) fn new(id: Id, text: String, query: Query) -> Self {
+        let of_events = query.0.iter().filter(|condition| !["tm.event", "tx.height"].contains(&condition.tag.as_str()));
+        let values = of_events.filter_map(|condition| match (condition.operator, &condition.argument) {
+            (Operator::Equal, Argument::Text(value)) => Some(value.as_str()),
+            _ => None,
+        });
+        // The longest is likely the rarest: an address or a hash.
+        let value = values.max_by_key(|value| value.len()).unwrap_or(EVERYTHING).into();
+        Self { id, text, query, value }
     }
-    answers
+
+    /// The parts of a block that may match.
+    pub(super) fn candidates<'a>(&self, news: &'a News) -> Vec<EventData<'a>> {
+        let block = &*news.block;
+        let whole = [EventData::NewBlock(block), EventData::NewBlockHeader(block), EventData::NewBlockEvents(block)];
+        let txs =
+            news.txs_with(&self.value).iter().map(|&index| EventData::Tx(&block.txs[index], &block.hashes[index]));
+        let kinds = || self.query.0.iter().filter(|condition| condition.tag == "tm.event");
+        whole.into_iter().chain(txs).filter(|data| kinds().all(|kind| kind.holds(data.name()))).collect()
+    }
+
+    /// What the client is sent of one of them, if it matches.
+    pub(super) fn message(&self, data: EventData<'_>) -> Option<String> {
+        let events = data.tags();
+        let matches = self.query.matches(events.pairs());
+        matches.then(|| result_to_json(&self.id, &EventMessage { query: &self.text, data, events }))
+    }
 }
 
 #[derive(Serialize)]
 struct EventMessage<'a> {
     query: &'a str,
     data: EventData<'a>,
-    events: &'a BTreeMap<String, Vec<String>>,
+    events: Tags,
 }
 
-enum EventData<'a> {
+/// Tags with their values, as parts of one text: a transfer has some thirty.
+#[derive(Default)]
+struct Tags {
+    text: String,
+    parts: Vec<(Range<usize>, Range<usize>)>,
+}
+
+impl Tags {
+    fn add(&mut self, kind: &str, key: &str, value: &str) {
+        let start = self.text.len();
+        self.text.extend([kind, ".", key, value]);
+        let between = self.text.len() - value.len();
+        self.parts.push((start..between, between..self.text.len()));
+    }
+
+    fn pairs(&self) -> impl Iterator<Item = (&str, &str)> + Clone {
+        self.parts.iter().map(|(tag, value)| (&self.text[tag.clone()], &self.text[value.clone()]))
+    }
+}
+
+impl Serialize for Tags {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut pairs: Vec<_> = self.pairs().collect();
+        pairs.sort_by_key(|(tag, _)| *tag);
+        let by_tag = pairs.chunk_by(|one, next| one.0 == next.0);
+        serializer.collect_map(by_tag.map(|same| (same[0].0, same.iter().map(|pair| pair.1).collect::<Vec<_>>())))
+    }
+}
+
+/// What one message is about.
+pub(super) enum EventData<'a> {
     NewBlock(&'a CommittedBlock),
     NewBlockHeader(&'a CommittedBlock),
     NewBlockEvents(&'a CommittedBlock),
@@ -61,8 +113,8 @@ impl EventData<'_> {
     }
 
     /// All attribute values by tag.
-    fn tags(&self) -> BTreeMap<String, Vec<String>> {
-        let mut tags: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    fn tags(&self) -> Tags {
+        let mut tags = Tags::default();
         let events: &[Event] = match self {
             EventData::NewBlock(block) | EventData::NewBlockEvents(block) => &block.record.events,
             EventData::NewBlockHeader(_) => &[],
@@ -70,14 +122,13 @@ impl EventData<'_> {
         };
         for event in events.iter().filter(|event| !event.r#type.is_empty()) {
             for attribute in event.attributes.iter().filter(|attribute| !attribute.key.is_empty()) {
-                tags.entry(format!("{}.{}", event.r#type, attribute.key)).or_default().push(attribute.value.clone());
+                tags.add(&event.r#type, &attribute.key, &attribute.value);
             }
         }
-        let mut add = |tag: &str, value: String| tags.entry(tag.to_owned()).or_default().push(value);
-        add("tm.event", self.name().to_owned());
+        tags.add("tm", "event", self.name());
         if let EventData::Tx(tx, hash) = self {
-            add("tx.hash", hex::encode_upper(hash));
-            add("tx.height", tx.height.to_string());
+            tags.add("tx", "hash", &hex::encode_upper(hash));
+            tags.add("tx", "height", &tx.height.to_string());
         }
         tags
     }

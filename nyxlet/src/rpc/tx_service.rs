@@ -136,23 +136,21 @@ fn get_txs_event(tip: &Tip, request: &[u8]) -> Result<Vec<u8>, ServiceError> {
     }
     let failed = |error: String| ServiceError::Internal(format!("failed to search for txs: {error}"));
     let query = Query::parse(&text).map_err(|error| failed(error.to_string()))?;
-    let mut places = search_txs(&tip.snapshot, &query, tip.height())?;
-    if request.order_by() == OrderBy::Desc {
-        places.reverse();
-    }
+    let places = search_txs(&tip.snapshot, &query, tip.height())?;
+    let descending = request.order_by() == OrderBy::Desc;
     let limit = match request.limit {
         0 => PAGE,
         limit => limit.min(PAGE),
     };
     let page = request.page.max(1);
-    let total = places.len() as u64;
+    let total = places.total() as u64;
     let pages = total.div_ceil(limit).max(1);
     if page > pages {
         return Err(failed(format!("page should be within [1, {pages}] range, given {page}")));
     }
     let start = usize::try_from((page - 1) * limit).unwrap_or(usize::MAX);
     let (mut txs, mut tx_responses) = (Vec::new(), Vec::new());
-    for place in places.iter().skip(start).take(usize::try_from(limit).unwrap_or(usize::MAX)) {
+    for place in &places.page(descending, start, usize::try_from(limit).unwrap_or(usize::MAX)) {
         if let Some(result) = record::load_tx(&tip.snapshot, *place)? {
             let (tx, response) = tx_response(&tip.snapshot, &result)?;
             txs.push(tx);

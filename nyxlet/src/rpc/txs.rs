@@ -106,18 +106,16 @@ pub(super) fn tx_search(rpc: &Arc<Rpc>, params: &Params<'_>) -> Answer {
     let prove = params.boolean("prove").map_err(RpcError::invalid_params)?.unwrap_or_default();
     let query = Query::parse(&text).map_err(RpcError::internal)?;
     let tip = rpc.chain.tip();
-    let mut places = read(search_txs(&tip.snapshot, &query, tip.height()))?;
-    if descending(params, Descending::WhenTold)? {
-        places.reverse();
-    }
-    let Page { start, end } = page_bounds(params, places.len())?;
+    let places = read(search_txs(&tip.snapshot, &query, tip.height()))?;
+    let descending = descending(params, Descending::WhenTold)?;
+    let Page { start, end } = page_bounds(params, places.total())?;
     let mut txs = Vec::with_capacity(end - start);
-    for place in &places[start..end] {
-        if let Some(tx) = read(record::load_tx(&tip.snapshot, *place))? {
+    for place in places.page(descending, start, end - start) {
+        if let Some(tx) = read(record::load_tx(&tip.snapshot, place))? {
             txs.push(found(&tip.snapshot, &tx, prove)?);
         }
     }
-    answer(&TxSearch { txs, total_count: Text(places.len()) })
+    answer(&TxSearch { txs, total_count: Text(places.total()) })
 }
 
 #[derive(Serialize)]

@@ -3,9 +3,10 @@
 use std::{sync::Arc, time::Duration};
 
 use axum::extract::ws::{Message, WebSocket};
+use futures::SinkExt as _;
 use serde_json::json;
 use tokio::{
-    sync::broadcast::error::RecvError,
+    task::coop::consume_budget,
     time::{Instant, MissedTickBehavior, interval_at, timeout},
 };
 
@@ -14,9 +15,13 @@ use super::{
     caller::Caller,
     jsonrpc::{Answer, Begun, Id, Request, Response, RpcError, answer, parse_body},
     params::Params,
-    routes, subscription,
+    routes,
+    subscription::Subscription,
 };
-use crate::index::query::Query;
+use crate::{
+    chain::audience::{Listener, News},
+    index::query::Query,
+};
 
 /// A ping goes out this often; a client that answers nothing within [`SILENCE`] is cut off.
 const PING: Duration = Duration::from_secs(27);
@@ -25,12 +30,6 @@ const SILENCE: Duration = Duration::from_secs(60);
 
 /// A client went away or does not take what it is sent.
 struct Gone;
-
-struct Subscription {
-    id: Id,
-    text: String,
-    query: Query,
-}
 
 /// What a request on a websocket leads to.
 enum Wanted {
@@ -44,7 +43,7 @@ enum Wanted {
 
 /// Serves a websocket until the client goes.
 pub(super) async fn serve(rpc: Arc<Rpc>, caller: Caller, mut socket: WebSocket) {
-    let mut blocks = rpc.chain.subscribe();
+    let mut listener = rpc.chain.listen();
     let mut subscriptions: Vec<Subscription> = Vec::new();
     let mut ping = interval_at(Instant::now() + PING, PING);
     ping.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -56,40 +55,28 @@ pub(super) async fn serve(rpc: Arc<Rpc>, caller: Caller, mut socket: WebSocket) 
                 match message {
                     Some(Ok(Message::Text(text))) => {
                         let request = text.to_string();
-                        answer_request(&rpc, caller, &mut socket, &mut subscriptions, request).await
+                        answer_request(&rpc, caller, &mut socket, &mut subscriptions, &mut listener, request).await
                     }
                     Some(Ok(Message::Binary(bytes))) => {
                         let request = String::from_utf8_lossy(&bytes).into_owned();
-                        answer_request(&rpc, caller, &mut socket, &mut subscriptions, request).await
+                        answer_request(&rpc, caller, &mut socket, &mut subscriptions, &mut listener, request).await
                     }
                     Some(Ok(Message::Ping(_) | Message::Pong(_))) => Ok(()),
                     Some(Ok(Message::Close(_)) | Err(_)) | None => Err(Gone),
                 }
             }
-            block = blocks.recv() => match block {
-                Ok(block) => {
-                    let mut sent = Ok(());
-                    for one in &subscriptions {
-                        for answer in subscription::matching(&block, &one.text, &one.query) {
-                            sent = send(&rpc, &mut socket, &Response::new(Some(one.id.clone()), answer)).await;
-                            if sent.is_err() {
-                                break;
-                            }
-                        }
-                        if sent.is_err() {
-                            break;
-                        }
-                    }
-                    sent
+            news = listener.hear() => match news {
+                Some(news) => tell(&rpc, &mut socket, &subscriptions, &listener, &news).await,
+                None => {
+                    listener = rpc.chain.listen();
+                    cancel_all(&rpc, &mut socket, &mut subscriptions, "slow client").await
                 }
-                Err(RecvError::Lagged(_)) => cancel_all(&rpc, &mut socket, &mut subscriptions, "slow client").await,
-                Err(RecvError::Closed) => Err(Gone),
             },
             _ = ping.tick() => {
                 if heard.elapsed() > SILENCE {
                     Err(Gone)
                 } else {
-                    send_message(&rpc, &mut socket, Message::Ping(Default::default())).await
+                    in_time(&rpc, socket.send(Message::Ping(Default::default()))).await
                 }
             }
         };
@@ -97,6 +84,29 @@ pub(super) async fn serve(rpc: Arc<Rpc>, caller: Caller, mut socket: WebSocket) 
             return;
         }
     }
+}
+
+/// Sends what matches of a block, in as few writes as may be.
+async fn tell(
+    rpc: &Rpc,
+    socket: &mut WebSocket,
+    subscriptions: &[Subscription],
+    listener: &Listener,
+    news: &News,
+) -> Result<(), Gone> {
+    for one in subscriptions {
+        for candidate in one.candidates(news) {
+            if listener.is_cut_off() {
+                return Ok(());
+            }
+            if let Some(message) = one.message(candidate) {
+                in_time(rpc, socket.feed(Message::Text(message.into()))).await?;
+            }
+            // A query that matches nothing of a large block must not keep the thread either.
+            consume_budget().await;
+        }
+    }
+    in_time(rpc, socket.flush()).await
 }
 
 async fn cancel_all(
@@ -117,6 +127,7 @@ async fn answer_request(
     caller: Caller,
     socket: &mut WebSocket,
     subscriptions: &mut Vec<Subscription>,
+    listener: &mut Listener,
     request: String,
 ) -> Result<(), Gone> {
     let working = rpc.clone();
@@ -150,6 +161,7 @@ async fn answer_request(
             Response::new(Some(id), answer)
         }
     };
+    listener.wait_for(subscriptions.iter().map(|one| one.value.clone()).collect());
     send(rpc, socket, &response).await
 }
 
@@ -190,17 +202,17 @@ fn subscribe(rpc: &Rpc, subscriptions: &mut Vec<Subscription>, id: Id, text: Str
     if subscriptions.iter().any(|one| one.query == query) {
         return Err(RpcError::internal("already subscribed"));
     }
-    subscriptions.push(Subscription { id, text, query });
+    subscriptions.push(Subscription::new(id, text, query));
     answer(&json!({}))
 }
 
 async fn send(rpc: &Rpc, socket: &mut WebSocket, response: &Response) -> Result<(), Gone> {
-    send_message(rpc, socket, Message::Text(response.to_json().into())).await
+    in_time(rpc, socket.send(Message::Text(response.to_json().into()))).await
 }
 
-async fn send_message(rpc: &Rpc, socket: &mut WebSocket, message: Message) -> Result<(), Gone> {
+async fn in_time(rpc: &Rpc, write: impl Future<Output = Result<(), axum::Error>>) -> Result<(), Gone> {
     let patience = Duration::from_secs(rpc.limits.client_seconds);
-    match timeout(patience, socket.send(message)).await {
+    match timeout(patience, write).await {
         Ok(Ok(())) => Ok(()),
         Ok(Err(_)) | Err(_) => Err(Gone),
     }

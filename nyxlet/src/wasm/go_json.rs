@@ -54,6 +54,13 @@ struct GoFormatter;
 
 impl Formatter for GoFormatter {
     fn write_string_fragment<W: io::Write + ?Sized>(&mut self, writer: &mut W, fragment: &str) -> io::Result<()> {
+        // Hardly any text needs it, and without an early end many bytes are looked at at once. Both separators begin with E2.
+        if !fragment
+            .bytes()
+            .fold(false, |found, byte| found | (byte == b'<') | (byte == b'>') | (byte == b'&') | (byte == 0xe2))
+        {
+            return writer.write_all(fragment.as_bytes());
+        }
         let mut rest = fragment;
         while let Some(at) = rest.find(['<', '>', '&', '\u{2028}', '\u{2029}']) {
             let (plain, tail) = rest.split_at(at);

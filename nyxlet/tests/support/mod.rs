@@ -8,6 +8,7 @@ pub mod puppet;
 use std::{
     io::{Read as _, Write as _},
     net::{SocketAddr, TcpStream},
+    sync::LazyLock,
     time::Duration,
 };
 
@@ -25,8 +26,9 @@ use serde_json::{Value, json};
 
 /// The address and key of an account of the public mnemonic.
 pub fn account(index: usize) -> DerivedAccount {
+    static FUNDED: LazyLock<Vec<DerivedAccount>> = LazyLock::new(|| derive_accounts(PUBLIC_MNEMONIC, 10).unwrap());
     let count = u32::try_from(index + 1).unwrap();
-    derive_accounts(PUBLIC_MNEMONIC, count).unwrap().pop().unwrap()
+    FUNDED.get(index).cloned().unwrap_or_else(|| derive_accounts(PUBLIC_MNEMONIC, count).unwrap().pop().unwrap())
 }
 
 /// A signed transfer of `amount` unym from one account of the public mnemonic, whose account number is its index, to

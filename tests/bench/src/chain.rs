@@ -1,5 +1,7 @@
 //! The chain's rows.
 
+mod events;
+
 use std::{fs, path::Path, time::Instant};
 
 use anyhow::{Context, Result};
@@ -36,6 +38,8 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
         start(&nyxlet).await?,
         executions(&nyxlet, &cw20, peer).await?,
         sends(&nyxlet, peer).await?,
+        events::subscribers(&nyxlet).await?,
+        events::search(&nyxlet).await?,
         many_keys(&nyxlet).await?,
         snapshot_and_revert(&nyxlet).await?,
         idle_memory(&nyxlet, &options.contracts).await?,

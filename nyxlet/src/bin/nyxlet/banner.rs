@@ -10,6 +10,7 @@ use nyxlet::{
     modules::bank,
 };
 use serde::Serialize;
+use serde_json::json;
 
 /// The chain as it is, which in an old home is not what the options say.
 #[derive(Serialize)]
@@ -21,6 +22,7 @@ pub struct Banner {
     prefix: &'static str,
     gas_price: &'static str,
     explorer: String,
+    faucet: Option<&'static str>,
     chain_id: String,
     home: Option<String>,
     rest: String,
@@ -51,6 +53,7 @@ impl Banner {
             prefix: address::PREFIX,
             gas_price: AppOptions::GAS_PRICE,
             explorer: format!("{}{}", handle.rpc_url(), nym_explorer::PATH),
+            faucet: config.faucet.and(Some("/credit")),
             chain_id: handle.chain().genesis().chain_id.clone(),
             home: config.home.as_ref().map(|home| home.display().to_string()),
             rest: handle.rpc_url(),
@@ -58,6 +61,15 @@ impl Banner {
             rpc: handle.rpc_url(),
             websocket: handle.websocket_url(),
         })
+    }
+
+    /// As JSON, with the secret key of each account in hex.
+    pub fn with_keys(&self, handle: &Handle) -> String {
+        let mut all = json!(self);
+        for (index, account) in handle.accounts().iter().enumerate() {
+            all["accounts"][index]["private_key"] = hex::encode(account.secret.as_slice()).into();
+        }
+        format!("{all:#}\n")
     }
 
     fn write_accounts(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -89,6 +101,9 @@ impl fmt::Display for Banner {
         writeln!(out, "Path      {}", self.path)?;
         writeln!(out, "Prefix    {}", self.prefix)?;
         writeln!(out, "Gas price {}", self.gas_price)?;
+        if let Some(path) = self.faucet {
+            writeln!(out, r#"Faucet    POST {path} {{"address":"n1…","denom":"unym"}}"#)?;
+        }
         writeln!(out, "Chain id  {}", self.chain_id)?;
         writeln!(out, "Kept      {}", self.home.as_deref().unwrap_or("in memory"))?;
         writeln!(out, "Explorer  {}", self.explorer)?;

@@ -8,9 +8,9 @@ use std::{
     process::ExitCode,
 };
 
-use nym_keyfiles::{FileError, failed, write_public};
+use nym_keyfiles::{FileError, failed, write_private, write_public};
 use nym_program::Exit;
-use nyxlet::{Config, Nyxlet, NyxletError, app::AppError, app_state};
+use nyxlet::{Config, Nyxlet, NyxletError, app::AppError, app_state, chain::Chain};
 use serde_json::json;
 
 use self::{banner::Banner, options::Options};
@@ -53,6 +53,11 @@ fn run(options: &Options) -> Result<(), Failure> {
     let signals = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let stopped = signals.block_on(async { nym_program::stop_signal() })?;
     let hung_up = signals.block_on(async { nym_program::hangup() })?;
+    if let Some(file) = &options.config_out {
+        require_plain(file, "--config-out, like chain.json")?;
+        write_private(file, Banner::new(&config, &handle)?.with_keys(&handle).as_bytes())
+            .map_err(Failure::ConfigOut)?;
+    }
     if !options.quiet {
         let banner = Banner::new(&config, &handle)?;
         options.common.output.print(&banner, &json!(banner));
@@ -63,6 +68,7 @@ fn run(options: &Options) -> Result<(), Failure> {
         tokio::select! {
             () = stopped => {}
             () = hung_up => {}
+            () = keep_dumping(options, handle.chain()) => {}
         }
     });
 
@@ -70,18 +76,48 @@ fn run(options: &Options) -> Result<(), Failure> {
     let chain = handle.chain().clone();
     drop(handle);
     if let Some(file) = &options.dump_state {
-        write_public(file, app_state::dump(chain.app())?.get().as_bytes())?;
+        dump(&chain, file)?;
         tracing::info!("the state is written; go on with --load-state {}", file.display());
+    }
+    Ok(())
+}
+
+/// The file is replaced at one stroke, so that a kill leaves a whole dump.
+fn dump(chain: &Chain, file: &Path) -> Result<(), Failure> {
+    Ok(write_public(file, app_state::dump(chain.app())?.get().as_bytes())?)
+}
+
+/// Never ends: a disk that is full for a while is no reason to lose the chain.
+async fn keep_dumping(options: &Options, chain: &Chain) {
+    let (Some(file), Some(interval)) = (&options.dump_state, options.state_interval) else {
+        return std::future::pending().await;
+    };
+    let mut written = None;
+    loop {
+        tokio::time::sleep(interval).await;
+        // Not the height, which comes again after a revert.
+        let last = chain.tip().block.block_id.clone();
+        if last != written {
+            match dump(chain, file) {
+                Ok(()) => written = last,
+                Err(error) => tracing::error!("{error}"),
+            }
+        }
+    }
+}
+
+/// A device or a link would be replaced, not written to.
+fn require_plain(file: &Path, option: &'static str) -> Result<(), Failure> {
+    let names_folder = file.to_string_lossy().ends_with(std::path::is_separator);
+    if names_folder || file.symlink_metadata().is_ok_and(|found| !found.is_file()) {
+        return Err(Failure::NoFile(file.to_owned(), option));
     }
     Ok(())
 }
 
 /// Found out at the end, it would cost the state. An earlier dump stays as it is until then.
 fn require_writable(file: &Path) -> Result<(), Failure> {
-    let names_folder = file.to_string_lossy().ends_with(std::path::is_separator);
-    if names_folder || file.symlink_metadata().is_ok_and(|found| !found.is_file()) {
-        return Err(Failure::NoFile(file.to_owned()));
-    }
+    require_plain(file, "--dump-state, like state.json")?;
     let trial = file.with_extension(format!("trial-{}", std::process::id()));
     write_public(&trial, &[]).map_err(|error| failed("write", file)(error.source))?;
     Ok(std::fs::remove_file(&trial).map_err(failed("remove", &trial))?)
@@ -103,8 +139,10 @@ enum Failure {
     State(#[from] AppError),
     #[error("{0}; choose another --dump-state")]
     Dump(#[from] FileError),
-    #[error("{} is no plain file; name one with --dump-state, like state.json", .0.display())]
-    NoFile(PathBuf),
+    #[error("{} is no plain file; name one with {}", .0.display(), .1)]
+    NoFile(PathBuf, &'static str),
+    #[error("{0}; choose another --config-out")]
+    ConfigOut(FileError),
     #[error("--home is not empty, and a chain in it would overwrite {}; choose a new --home or another --dump-state", .0.display())]
     OtherChain(PathBuf),
     #[error("signals cannot be waited for: {0}; free resources and start again")]
@@ -117,10 +155,13 @@ impl Failure {
             Self::Start(NyxletError::ChainId(_) | NyxletError::AccountCount(_) | NyxletError::Balance { .. }) => {
                 Exit::Usage
             }
+            Self::Start(NyxletError::Fork(_)) => Exit::Node,
             Self::Start(NyxletError::Mnemonic(_)) => Exit::Secret,
-            Self::Start(NyxletError::LoadState { .. }) | Self::Dump(_) | Self::NoFile(_) | Self::OtherChain(_) => {
-                Exit::Input
-            }
+            Self::Start(NyxletError::LoadState { .. })
+            | Self::Dump(_)
+            | Self::ConfigOut(_)
+            | Self::NoFile(..)
+            | Self::OtherChain(_) => Exit::Input,
             Self::Start(_) | Self::State(_) | Self::Signals(_) => Exit::Other,
         }
     }

@@ -2,13 +2,16 @@
 
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
+    num::NonZeroU128,
     path::PathBuf,
     time::Duration,
 };
 
 use clap::Parser;
 use nym_program::Common;
-use nyxlet::{Config, Controllers, chain::Mining, clock::Nanos, control_methods, mnemonic::PUBLIC_MNEMONIC};
+use nyxlet::{
+    Config, Controllers, Fork, RpcLimits, chain::Mining, clock::Nanos, control_methods, mnemonic::PUBLIC_MNEMONIC,
+};
 use url::{Origin, Url};
 
 /// A Nym chain in one process: real contracts, the RPC of a CometBFT node, block time under your control.
@@ -64,6 +67,28 @@ pub struct Options {
     /// Write the state into this file when the program is stopped (Ctrl-C, SIGTERM, a closed terminal).
     #[arg(long, value_name = "FILE")]
     pub dump_state: Option<PathBuf>,
+    /// With --dump-state: write it every so many seconds, too, if there are new blocks.
+    #[arg(long, value_name = "SECONDS", value_parser = parse_seconds, requires = "dump_state")]
+    pub state_interval: Option<Duration>,
+    /// Begin with contracts of a running wasmd chain, read from this JSON-RPC: code, storage, history and balance.
+    #[arg(long, value_name = "URL", requires = "fork_contract", conflicts_with = "load_state")]
+    fork_url: Option<Url>,
+    /// A contract to take from --fork-url. Repeatable: name those that it calls, too.
+    #[arg(long, value_name = "ADDRESS", requires = "fork_url")]
+    fork_contract: Vec<String>,
+    /// Take them as they were after this block, not after the latest.
+    #[arg(long, value_name = "HEIGHT", requires = "fork_url")]
+    fork_height: Option<u64>,
+    /// Write endpoints, addresses and secret keys into this file as JSON, once the chain answers.
+    #[arg(long, value_name = "FILE")]
+    pub config_out: Option<PathBuf>,
+    /// Send so many base units (1000 NYM without a number) from the last account to whoever POSTs
+    /// {"address":"n1…","denom":"unym"} to /credit.
+    #[arg(long, value_name = "AMOUNT", num_args = 0..=1, default_missing_value = "1000000000")]
+    faucet: Option<NonZeroU128>,
+    /// The most connections at one time, websockets included. Keep it below `ulimit -n`.
+    #[arg(long, value_name = "COUNT", default_value_t = RpcLimits::default().connections, value_parser = parse_connections)]
+    max_connections: usize,
     /// Time of a new chain's first block, in RFC 3339; now without it. With --no-mining later blocks follow it at the
     /// interval that nyxlet_mine is given.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
@@ -87,7 +112,11 @@ impl Options {
         Config {
             chain_id: self.chain_id.clone(),
             mnemonic: self.mnemonic.clone(),
-            accounts: self.accounts.unwrap_or(if self.load_state.is_some() { 0 } else { 10 }),
+            accounts: self.accounts.unwrap_or(if self.load_state.is_some() {
+                self.faucet.is_some().into()
+            } else {
+                10
+            }),
             balance: self.balance,
             mining,
             rpc: self.rpc.unwrap_or(SocketAddr::new(self.host, self.port)),
@@ -95,7 +124,13 @@ impl Options {
             home: self.home.clone(),
             load_state: self.load_state.clone(),
             genesis_time: self.genesis_time,
-            ..Config::default()
+            fork: self.fork_url.clone().map(|url| Fork {
+                url,
+                contracts: self.fork_contract.iter().cloned().collect(),
+                height: self.fork_height,
+            }),
+            faucet: self.faucet.map(NonZeroU128::get),
+            limits: RpcLimits { connections: self.max_connections, ..RpcLimits::default() },
         }
     }
 }
@@ -119,6 +154,10 @@ Clients:
 fn parse_seconds(text: &str) -> Result<Duration, String> {
     let seconds = text.parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
     seconds.filter(|duration| !duration.is_zero()).ok_or_else(|| "give a number of seconds above 0".into())
+}
+
+fn parse_connections(text: &str) -> Result<usize, String> {
+    text.parse().ok().filter(|count| (10..=1_000_000).contains(count)).ok_or_else(|| "give 10 to 1000000".into())
 }
 
 fn parse_time(text: &str) -> Result<Nanos, String> {

@@ -54,10 +54,13 @@ pub(super) fn write(ctx: &Context, genesis: &Genesis) -> ExecResult<()> {
     }
     match loaded {
         Some(bank) => bank.metadata.iter().try_for_each(|metadata| set_metadata(ctx, metadata)),
-        None => [("unym", "nym"), ("unyx", "nyx")]
-            .iter()
-            .try_for_each(|(base, display)| set_metadata(ctx, &metadata(base, display))),
+        None => default_metadata().iter().try_for_each(|metadata| set_metadata(ctx, metadata)),
     }
+}
+
+/// What the denoms of a new chain are called.
+pub fn default_metadata() -> Vec<Metadata> {
+    vec![metadata("unym", "nym"), metadata("unyx", "nyx")]
 }
 
 pub(super) fn export(ctx: &Context) -> ExecResult<BankState> {

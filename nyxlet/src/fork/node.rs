@@ -1,0 +1,125 @@
+//! Questions to the node that a fork comes from. `nyxd-client` would bring all of Nym's contracts into this crate.
+
+use std::time::Duration;
+
+use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use cosmos_sdk_proto::cosmos::base::query::v1beta1::{PageRequest, PageResponse};
+use prost::Message;
+use reqwest::{StatusCode, header::CONTENT_TYPE};
+use serde_json::{Value, json};
+use url::Url;
+
+use crate::{clock::Nanos, wasm::service::proto_query::QueryPagedByAddressRequest};
+
+/// How long one answer may take.
+const PATIENCE: Duration = Duration::from_secs(60);
+/// The bytes of one answer, and of all together.
+const LARGEST_ANSWER: usize = 32 << 20;
+const ALL_ANSWERS: usize = 1 << 30;
+/// The entries of a page: wasmd gives no more.
+const PAGE: u64 = 100;
+/// Seconds to wait each time that a public node asks for fewer requests.
+const PAUSES: [u64; 6] = [1, 2, 4, 8, 16, 32];
+
+/// A node's state after one block.
+pub(super) struct Node {
+    http: reqwest::Client,
+    url: Url,
+    pub(super) height: u64,
+    received: usize,
+}
+
+impl Node {
+    pub(super) async fn at(url: Url, height: Option<u64>) -> Result<Self, String> {
+        let http = reqwest::Client::builder().timeout(PATIENCE).build().map_err(unreachable)?;
+        let mut node = Self { http, url, height: 0, received: 0 };
+        // `status` names a block already before its state can be asked about.
+        let info = node.call("abci_info", json!({})).await?;
+        let latest = info["response"]["last_block_height"].as_str().and_then(|text| text.parse::<u64>().ok());
+        let latest = latest.filter(|latest| *latest < 1 << 62).ok_or_else(strange)?;
+        node.height = height.unwrap_or(latest);
+        if !(1..=latest).contains(&node.height) {
+            return Err(format!("the node's last block is {latest}; give a --fork-height from 1 to that"));
+        }
+        Ok(node)
+    }
+
+    pub(super) async fn block_time(&mut self) -> Result<Nanos, String> {
+        let commit = self.call("commit", json!({ "height": self.height.to_string() })).await?;
+        commit["signed_header"]["header"]["time"].as_str().and_then(Nanos::parse_rfc3339).ok_or_else(strange)
+    }
+
+    /// All pages of a list whose request is an address, which may be empty, and a page.
+    pub(super) async fn list<Page: Message + Default, T>(
+        &mut self,
+        path: &str,
+        address: &str,
+        split: impl Fn(Page) -> (Vec<T>, Option<PageResponse>),
+    ) -> Result<Vec<T>, String> {
+        let (mut all, mut key) = (Vec::new(), Vec::new());
+        loop {
+            let pagination = Some(PageRequest { key: key.clone(), limit: PAGE, ..PageRequest::default() });
+            let request = QueryPagedByAddressRequest { address: address.into(), pagination };
+            let (items, page) = split(self.ask(path, &request).await?);
+            let next = page.unwrap_or_default().next_key;
+            if items.len() as u64 > PAGE || !next.is_empty() && next <= key {
+                return Err(strange());
+            }
+            all.extend(items);
+            if next.is_empty() {
+                return Ok(all);
+            }
+            key = next;
+        }
+    }
+
+    pub(super) async fn ask<T: Message + Default>(&mut self, path: &str, request: &impl Message) -> Result<T, String> {
+        let (data, height) = (hex::encode(request.encode_to_vec()), self.height.to_string());
+        let result = self.call("abci_query", json!({ "path": path, "data": data, "height": height })).await?;
+        let response = &result["response"];
+        if response["code"] != 0 {
+            return Err(refused(&response["log"]));
+        }
+        let value = BASE64.decode(response["value"].as_str().unwrap_or_default()).ok();
+        value.filter(|_| response["height"] == height).and_then(|value| T::decode(&value[..]).ok()).ok_or_else(strange)
+    }
+
+    async fn call(&mut self, method: &str, params: Value) -> Result<Value, String> {
+        let request = json!({ "jsonrpc": "2.0", "id": 1, "method": method, "params": params }).to_string();
+        let mut pauses = PAUSES.into_iter();
+        let mut response = loop {
+            let post = self.http.post(self.url.clone()).header(CONTENT_TYPE, "application/json");
+            let response = post.body(request.clone()).send().await.map_err(unreachable)?;
+            match pauses.next().filter(|_| response.status() == StatusCode::TOO_MANY_REQUESTS) {
+                Some(seconds) => tokio::time::sleep(Duration::from_secs(seconds)).await,
+                None => break response.error_for_status().map_err(unreachable)?,
+            }
+        };
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
+            body.extend_from_slice(&chunk);
+            self.received += chunk.len();
+            if body.len() > LARGEST_ANSWER || self.received > ALL_ANSWERS {
+                return Err("the node sends too much; name fewer contracts, or --load-state an export".into());
+            }
+        }
+        let mut answer: Value = serde_json::from_slice(&body).map_err(|_| strange())?;
+        match answer.get("error") {
+            Some(error) => Err(refused(error)),
+            None => answer.get_mut("result").map(Value::take).ok_or_else(strange),
+        }
+    }
+}
+
+/// Without the URL, which may hold a provider's key.
+fn unreachable(error: reqwest::Error) -> String {
+    format!("{}; check --fork-url", nym_program::sentence(&error.without_url()))
+}
+
+fn refused(reason: &Value) -> String {
+    format!("the node says {:.400}; check --fork-contract, and that the node keeps this height", reason.to_string())
+}
+
+fn strange() -> String {
+    "the answer is not that of a wasmd node; give its JSON-RPC (port 26657) as --fork-url".into()
+}
