@@ -15,7 +15,8 @@ async function nyxd(t) {
   await once(probe.close(), "close");
   const script = (...words) => run(here("../../../scripts/nyxd"), [...words, "--home", folder], { NYXD_MNEMONIC: WORDS });
   t.after(() => script("stop"));
-  return (await script("start", "--accounts", "1", "--rpc-port", `${port}`)).trim();
+  // Heights cost gas by their length, which from here on stays the same on both chains.
+  return (await script("start", "--initial-height", "100000", "--accounts", "1", "--rpc-port", `${port}`)).trim();
 }
 
 test("a node of the production chain", async (t) => {

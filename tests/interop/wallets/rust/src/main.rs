@@ -32,7 +32,11 @@ fn main() -> Result<(), Box<dyn Error>> {
     let code = daemon.upload(&Group)?.uploaded_code_id()?;
     let made = daemon.instantiate(code, &json!({ "admin": me, "members": [] }), Some("a group"), None, &[])?;
     let group = made.instantiated_contract_address()?;
-    daemon.execute(&json!({ "update_members": { "add": [{ "addr": me, "weight": 5 }], "remove": [] } }), &[], &group)?;
+    daemon.execute(
+        &json!({ "update_members": { "add": [{ "addr": me, "weight": 5 }], "remove": [] } }),
+        &[],
+        &group,
+    )?;
     println!("{}", daemon.query::<_, Value>(&json!({ "total_weight": {} }), &group)?);
     Ok(())
 }
