@@ -4,6 +4,7 @@
 //! in [`engine`], which opens no connection and keeps no time; the driver around it carries frames between the engine
 //! and the gateway.
 
+mod address_book;
 mod bandwidth;
 mod builder;
 mod client;
@@ -33,6 +34,7 @@ pub use crate::bandwidth::{
     Credentials as EphemeralCredentialStorage, Credentials as PersistentCredentialStorage,
     IssuedTicketBook as StoredIssuedTicketbook,
 };
+pub use address_book::AddressBook;
 pub use builder::{Config, MixnetClientBuilder};
 pub use client::MixnetClient;
 pub use connecting::DisconnectedMixnetClient;

@@ -19,7 +19,7 @@ use nyxd_client::{Ledger, ecash::Ecash};
 use serde::Serialize;
 
 pub use client_config::ClientFiles;
-pub use files::Encoded;
+pub use nym_ticketbooks::Encoded;
 pub use payee::{SignerAnswer, StatedPayee, sign_payee_statement, state_payee};
 
 use crate::{CliError, Receipt, output::once_sent, session::AnyLedger};

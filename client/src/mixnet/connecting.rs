@@ -80,6 +80,11 @@ impl<S> DisconnectedMixnetClient<S> {
         self.0.register().await
     }
 
+    /// The gateway that was requested, or that [`Self::setup_gateway`] has chosen. The published SDK does not have this.
+    pub fn gateway(&self) -> Option<NodeIdentity> {
+        self.0.gateway
+    }
+
     /// What buys tickets for this client with the money of an account on the chain, which is named by its words.
     ///
     /// # Errors

@@ -77,6 +77,11 @@ impl Probe {
         Self { account, format, wallet }
     }
 
+    /// From now on the gateway is reached by `wss://` only, at this host and port.
+    pub fn force_tls(&mut self, host: String, port: u16) {
+        (self.account.gateway.tls, self.account.access.force_tls) = (Some((host, port)), true);
+    }
+
     /// Connects to the gateway's websocket in order to receive, which costs nothing.
     ///
     /// # Errors

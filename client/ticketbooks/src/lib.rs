@@ -28,6 +28,7 @@ mod acquisition;
 mod apis;
 pub mod collection;
 mod deposit;
+mod encoded;
 mod error;
 mod exchange;
 mod progress;
@@ -37,6 +38,7 @@ pub mod store;
 
 pub use acquisition::{Buyer, Deadlines, Recovered};
 pub use apis::{Apis, HttpApis};
+pub use encoded::Encoded;
 pub use error::{Result, TicketbookError};
 pub use exchange::{ALL_TICKETS, Include, Tickets};
 pub use progress::Progress;

@@ -1,0 +1,48 @@
+//! Names that have been looked up.
+
+use super::{Recipient, resolve_recipient};
+use crate::Result;
+use futures::future::BoxFuture;
+use nym_network::NymNetworkDetails;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+/// How long a name may still lead to an address that its owner has replaced.
+const KEPT_FOR: Duration = Duration::from_secs(10 * 60);
+
+/// Reads addresses and names, and remembers names for ten minutes: a look at the chain before every message would be slow, and
+/// would tell the chain's endpoints when one is sent. The published SDK does not have this.
+#[derive(Debug)]
+pub struct AddressBook {
+    network: NymNetworkDetails,
+    names: Mutex<HashMap<String, (Recipient, Instant)>>,
+}
+
+impl AddressBook {
+    /// For the names of this network.
+    pub fn new(network: NymNetworkDetails) -> Self {
+        Self { network, names: Mutex::default() }
+    }
+
+    /// The address that a text is or names.
+    ///
+    /// # Errors
+    /// [`Error::UnknownRecipient`](crate::Error::UnknownRecipient).
+    pub fn resolve<'a>(&'a self, address_or_name: &'a str) -> BoxFuture<'a, Result<Recipient>> {
+        Box::pin(async move {
+            if let Some(address) = address_or_name.parse().ok().or_else(|| self.remembered(address_or_name)) {
+                return Ok(address);
+            }
+            let address = resolve_recipient(address_or_name, &self.network).await?;
+            self.names.lock().insert(address_or_name.to_owned(), (address, Instant::now()));
+            Ok(address)
+        })
+    }
+
+    fn remembered(&self, name: &str) -> Option<Recipient> {
+        let mut names = self.names.lock();
+        names.retain(|_, (_, since)| since.elapsed() < KEPT_FOR);
+        names.get(name).map(|(address, _)| *address)
+    }
+}
