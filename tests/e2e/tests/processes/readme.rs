@@ -84,12 +84,17 @@ async fn start_localnet(command: &str, folder: &Path) -> (Process, Value) {
 
 /// A shell that types the commands, and writes what they say to the file `screen`.
 fn shell(steps: &[Step], rpc: &str, folder: &Path) -> std::process::Command {
-    let listeners = [(); 5].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let [http, mixnet, clients, signer, metrics] = listeners.map(|listener| listener.local_addr().unwrap());
+    let listeners = [(); 7].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    let [http, mixnet, clients, signer, metrics, socks, proxy] =
+        listeners.map(|listener| listener.local_addr().unwrap());
     let mut script =
         "exec >>screen 2>&1\nshopt -s expand_aliases\nset -eu\ntrap 'kill $(jobs -p) || true' EXIT\n".to_owned();
     script.extend(steps.iter().map(|step| format!("echo; echo '{SEPARATOR}'\n{}\n", step.command)));
     let script = script
+        .replace("socks5 run", &format!("socks5 run --port {}", socks.port()))
+        .replace("127.0.0.1:1080", &socks.to_string())
+        .replace("--port 8090", &format!("--port {}", proxy.port()))
+        .replace("127.0.0.1:8090", &proxy.to_string())
         .replace("--host 127.0.0.1", &format!("--host 127.0.0.1 --http-api-port {}", http.port()))
         .replace("127.0.0.1:26657", rpc)
         .replace("127.0.0.1:8100", &signer.to_string())

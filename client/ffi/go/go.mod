@@ -1,0 +1,3 @@
+module nymffi/go-nym
+
+go 1.21

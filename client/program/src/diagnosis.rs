@@ -1,0 +1,117 @@
+//! Where a connection fails: each thing on its way is tried by itself, in the order in which a client needs them.
+
+mod packets;
+mod report;
+
+use crate::Global;
+use crate::config::Config;
+use crate::error::{Error, Result};
+use crate::query::Question;
+use crate::setup::{Connection, Setup, base58};
+use clap::Args;
+use futures::future::join_all;
+use nym_program::sentence;
+use nym_sdk::mixnet::ExitKind;
+use nym_topology::{ChainSource, Follower, Settings, Sources};
+use report::{Outcome, Report, Stage};
+use std::time::Duration;
+use url::Url;
+
+#[derive(Args)]
+pub struct Diagnose {
+    /// The exit's address or name [default: a random one of the network]
+    #[arg(short, long, value_name = "ADDRESS")]
+    provider: Option<String>,
+    /// How long each answer is waited for
+    #[arg(long, default_value = "10s", value_name = "DURATION", value_parser = humantime::parse_duration)]
+    timeout: Duration,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+struct Diagnosis {
+    setup: Setup,
+    patience: Duration,
+    report: Report,
+}
+
+impl Diagnose {
+    pub async fn run(self, global: &Global) -> Result<()> {
+        let setup = self.connection.setup(global, Config::default(), None).await?;
+        let sources = Sources::of(&setup.network)?;
+        let mut diagnosis = Diagnosis { setup, patience: self.timeout, report: Report::new(global.common.output) };
+        diagnosis.walk(sources, self.provider).await;
+        diagnosis.report.finish()
+    }
+}
+
+impl Diagnosis {
+    /// `None` where a failure leaves no way to go on.
+    async fn walk(&mut self, sources: Sources, provider: Option<String>) -> Option<()> {
+        self.chain(sources.chain.as_ref()).await;
+        self.nym_apis(&sources.nym_apis).await;
+        let read = async { self.follower(sources)?.read().await }.await;
+        let topology = self.report.unless_failed(Stage::Nodes, read.map_err(|error| sentence(&error)))?;
+        self.report.tried(Stage::Nodes, vec![Ok(format!("{} nodes; {}", topology.nodes.len(), topology.status))]);
+        let gateway = self.packets(&topology).await?;
+        self.setup.config.client.gateway = Some(base58(&gateway));
+        self.exit(provider).await;
+        Some(())
+    }
+
+    async fn chain(&mut self, chain: Option<&ChainSource>) {
+        let Some(chain) = chain else {
+            return self
+                .report
+                .skipped(Stage::Chain, "the network names no mixnet contract, so its nym-apis are believed");
+        };
+        let asked = chain.endpoints.iter().map(async |url| {
+            let alone = ChainSource { endpoints: vec![url.clone()], ..chain.clone() };
+            let epoch = async { self.follower(Sources { nym_apis: Vec::new(), chain: Some(alone) })?.rotation().await };
+            of_source(url, epoch.await.map(|epoch| format!("is in epoch {}", epoch.current_absolute_epoch_id)))
+        });
+        let outcomes = join_all(asked).await;
+        self.report.tried(Stage::Chain, outcomes);
+    }
+
+    async fn nym_apis(&mut self, urls: &[Url]) {
+        if urls.is_empty() {
+            return self.report.skipped(Stage::NymApi, "the network names none, so each node is asked itself");
+        }
+        let asked = urls.iter().map(async |url| {
+            let list = async { self.follower(Sources { nym_apis: vec![url.clone()], chain: None })?.read().await };
+            of_source(url, list.await.map(|list| format!("lists {} nodes", list.nodes.len())))
+        });
+        let outcomes = join_all(asked).await;
+        self.report.tried(Stage::NymApi, outcomes);
+    }
+
+    async fn exit(&mut self, provider: Option<String>) {
+        let ping = async {
+            let mut client = self.setup.connect().await?;
+            let address = match provider {
+                Some(provider) => Some(self.setup.resolve(&provider).await?),
+                None => client.exits(ExitKind::NetworkRequester).await.first().copied(),
+            };
+            let Some(address) = address else { return Ok(None) };
+            Ok(Some((address, Question::Ping.ask(&mut client, address, self.patience).await)))
+        };
+        let outcome = match ping.await {
+            Ok(None) => return self.report.skipped(Stage::Exit, "the network lists none: name one with --provider"),
+            Ok(Some((address, Ok(answer)))) => Ok(format!("{address} {}", answer.text())),
+            Ok(Some((address, Err(error)))) => Err(format!("{address}: {}", sentence(&error))),
+            Err(Error::Connection(error)) => Err(format!("no client to ask it with: {error}")),
+            Err(error) => Err(sentence(&error)),
+        };
+        self.report.tried(Stage::Exit, vec![outcome]);
+    }
+
+    fn follower(&self, sources: Sources) -> Result<Follower, nym_topology::TopologyError> {
+        Follower::new(sources, Settings { request_timeout: self.patience, ..Settings::default() })
+    }
+}
+
+fn of_source(url: &Url, answer: Result<String, nym_topology::TopologyError>) -> Outcome {
+    let source = url.origin().ascii_serialization();
+    answer.map(|answer| format!("{source} {answer}")).map_err(|error| format!("{source}: {}", sentence(&error)))
+}

@@ -1,0 +1,100 @@
+//! What a diagnosis finds: printed line by line, or at the end as JSON.
+
+use crate::error::{Error, Result};
+use nym_program::Format;
+use serde_json::{Value, json};
+use std::fmt;
+
+/// What was seen of one endpoint or node, good or bad.
+pub type Outcome = Result<String, String>;
+
+#[derive(Clone, Copy)]
+pub enum Stage {
+    Chain,
+    NymApi,
+    Nodes,
+    Gateway,
+    Layer(u8),
+    Route,
+    Exit,
+}
+
+pub struct Report {
+    output: Format,
+    findings: Vec<Value>,
+    first_failure: Option<Stage>,
+}
+
+impl Report {
+    pub fn new(output: Format) -> Self {
+        Self { output, findings: Vec::new(), first_failure: None }
+    }
+
+    /// A stage fails if nothing of it works; clients get around the rest.
+    pub fn tried(&mut self, stage: Stage, outcomes: Vec<Outcome>) {
+        let works = outcomes.iter().any(Result::is_ok);
+        if !works {
+            self.first_failure.get_or_insert(stage);
+        }
+        for outcome in outcomes {
+            match outcome {
+                Ok(detail) => self.note(stage, "ok", &detail),
+                Err(detail) => self.note(stage, if works { "warning" } else { "failed" }, &detail),
+            }
+        }
+    }
+
+    pub fn unless_failed<T>(&mut self, stage: Stage, result: Result<T, String>) -> Option<T> {
+        result.map_err(|reason| self.tried(stage, vec![Err(reason)])).ok()
+    }
+
+    pub fn skipped(&mut self, stage: Stage, reason: &str) {
+        self.note(stage, "skipped", reason);
+    }
+
+    pub fn finish(self) -> Result<()> {
+        if self.output == Format::Json {
+            let fails_at = self.first_failure.map(|stage| stage.to_string());
+            self.output.print("", &json!({"fails_at": fails_at, "findings": self.findings}));
+        }
+        self.first_failure
+            .map_or(Ok(()), |stage| Err(Error::Failed(format!("it fails at {stage}: {}", stage.remedy()))))
+    }
+
+    fn note(&mut self, stage: Stage, verdict: &str, detail: &str) {
+        // Parts of it are the words of strangers.
+        let (stage, detail) = (stage.to_string(), detail.replace(char::is_control, " "));
+        if self.output == Format::Text {
+            self.output.print(format!("{verdict:8} {stage:8} {detail}"), &Value::Null);
+        }
+        self.findings.push(json!({"stage": stage, "verdict": verdict, "detail": detail}));
+    }
+}
+
+impl Stage {
+    fn remedy(self) -> &'static str {
+        match self {
+            Self::Chain => "check this machine's connection, or name other endpoints with --nyxd-urls",
+            Self::NymApi => "check this machine's connection, or name others with --nym-apis",
+            Self::Nodes => "try again after the next epoch has begun, or with other endpoints",
+            Self::Gateway => "take another with --gateway, or give --credentials-store if it wants tickets",
+            Self::Layer(_) => "if every layer fails, take another gateway; else the next epoch brings other nodes",
+            Self::Route => "nodes that work do not reach each other; the next epoch brings others",
+            Self::Exit => "the mixnet works; take another exit with --provider",
+        }
+    }
+}
+
+impl fmt::Display for Stage {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::Chain => "chain",
+            Self::NymApi => "nym-api",
+            Self::Nodes => "nodes",
+            Self::Gateway => "gateway",
+            Self::Layer(layer) => return write!(formatter, "layer {layer}"),
+            Self::Route => "route",
+            Self::Exit => "exit",
+        })
+    }
+}

@@ -1,0 +1,92 @@
+//! What can go wrong, what to do about it, and its exit code.
+
+use nym_keyfiles::settings::SettingsError;
+use nym_keyfiles::{FileError, KeyFileError};
+use nym_network::NetworkError;
+use nym_program::Exit;
+use nym_ticketbooks::TicketbookError;
+use nym_topology::TopologyError;
+use std::io;
+use std::path::PathBuf;
+use std::time::Duration;
+
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("{0}")]
+    Usage(&'static str),
+    #[error("{what} cannot be used: {reason}")]
+    Value { what: String, reason: String },
+    #[error("there is no client in {}: make it with `init`, or run one without --id", .0.display())]
+    NoClient(PathBuf),
+    #[error("this client is not registered with {0}: use `add-gateway --set-active`")]
+    NotRegistered(String),
+    #[error("cannot listen on {address}: {reason}; choose another port, or 0 for any that is free")]
+    Listen { address: String, reason: io::Error },
+    #[error("{0}; `nym-client diagnose` says where a connection fails")]
+    Connection(nym_sdk::Error),
+    #[error("the exit has not answered within {0:?}: check its address, or take another one")]
+    Silent(Duration),
+    #[error("{0}")]
+    Failed(String),
+    #[error(transparent)]
+    Client(nym_sdk::Error),
+    #[error(transparent)]
+    Network(#[from] NetworkError),
+    #[error(transparent)]
+    Topology(#[from] TopologyError),
+    #[error(transparent)]
+    Settings(#[from] SettingsError),
+    #[error(transparent)]
+    File(#[from] FileError),
+    #[error(transparent)]
+    Key(#[from] KeyFileError),
+    #[error(transparent)]
+    Tickets(Box<TicketbookError>),
+    #[error(transparent)]
+    System(#[from] io::Error),
+}
+
+impl Error {
+    pub fn value(what: impl Into<String>, reason: impl std::fmt::Display) -> Self {
+        Self::Value { what: what.into(), reason: reason.to_string() }
+    }
+
+    /// The client has given up on its gateway.
+    pub fn ended() -> Self {
+        Self::Client(nym_sdk::Error::MessageSendingFailure)
+    }
+
+    pub fn exit(&self) -> Exit {
+        use nym_sdk::Error as Sdk;
+        match self {
+            Self::Usage(_) => Exit::Usage,
+            Self::Network(_) | Self::Client(Sdk::NoNymAPIUrl) => Exit::Network,
+            Self::Key(_) | Self::Client(Sdk::KeyStorageError { .. }) => Exit::Secret,
+            Self::Connection(_) | Self::Topology(_) | Self::Silent(_) => Exit::Node,
+            Self::Value { .. } | Self::Settings(_) | Self::File(_) | Self::Tickets(_) => Exit::Input,
+            Self::Client(Sdk::UnknownRecipient { .. }) => Exit::Input,
+            Self::NoClient(_) | Self::NotRegistered(_) | Self::Client(Sdk::UnknownGateway(_)) => Exit::NotFound,
+            Self::Listen { .. } | Self::Failed(_) | Self::Client(_) | Self::System(_) => Exit::Other,
+        }
+    }
+}
+
+impl From<nym_sdk::Error> for Error {
+    fn from(error: nym_sdk::Error) -> Self {
+        use nym_sdk::Error::{Deadline, Directory, Gateway, GatewayRefused, Topology};
+        match error {
+            Deadline { .. } | Directory(_) | Gateway { .. } | GatewayRefused(_) | Topology(_) => {
+                Self::Connection(error)
+            }
+            _ => Self::Client(error),
+        }
+    }
+}
+
+impl From<TicketbookError> for Error {
+    fn from(error: TicketbookError) -> Self {
+        Self::Tickets(Box::new(error))
+    }
+}

@@ -1,0 +1,209 @@
+//! The commands that the SOCKS5 client and the websocket client have alike.
+
+use crate::config::Config;
+use crate::error::{Error, Result};
+use crate::home::{Home, Kind};
+use crate::setup::{Connection, Setup, base58, tls};
+use crate::{Global, tickets};
+use clap::{Args, Subcommand};
+use nym_keyfiles::{ED25519, X25519, failed};
+use nym_program::Format;
+use nym_sdk::mixnet::{NodeIdentity, OnDiskPersistent};
+use serde_json::{Value, json};
+use std::net::SocketAddr;
+
+/// What one of the two clients has of its own.
+pub trait Service: Args {
+    const KIND: Kind;
+
+    /// Puts what is given into a configuration.
+    fn configure(self, config: &mut Config) -> Result<()>;
+
+    /// Works until a signal.
+    async fn serve(setup: Setup, output: Format) -> Result<()>;
+}
+
+#[derive(Subcommand)]
+pub enum Command<S: Service> {
+    /// Runs a client until it is stopped
+    Run {
+        /// The client that init has made [default: one with new keys, of which nothing is kept]
+        #[arg(long)]
+        id: Option<String>,
+        #[command(flatten)]
+        options: S,
+        #[command(flatten)]
+        connection: Connection,
+    },
+    /// Makes a client that keeps its address, network and options, or changes the options of one
+    Init {
+        #[command(flatten)]
+        client: Id,
+        #[command(flatten)]
+        options: S,
+        #[command(flatten)]
+        connection: Connection,
+    },
+    /// A client's ticketbooks, which gateways are paid with
+    #[command(subcommand)]
+    Ecash(tickets::Command),
+    /// The gateways that a client is registered with
+    ListGateways(Id),
+    /// Registers a client with one more gateway
+    AddGateway {
+        #[command(flatten)]
+        client: Id,
+        /// Uses it from now on, which changes the client's address
+        #[arg(long)]
+        set_active: bool,
+        #[command(flatten)]
+        connection: Connection,
+    },
+    /// Uses another of a client's gateways from now on, which changes its address
+    SwitchGateway {
+        #[command(flatten)]
+        client: Id,
+        /// Its identity
+        #[arg(long, alias = "gateway-id", value_name = "BASE58")]
+        gateway: NodeIdentity,
+    },
+    /// The program's version
+    BuildInfo,
+}
+
+#[derive(Args)]
+pub struct Id {
+    /// The client's name on this machine
+    #[arg(long)]
+    pub id: String,
+}
+
+impl<S: Service> Command<S> {
+    pub async fn run(self, global: &Global) -> Result<()> {
+        let (output, open) = (global.common.output, |id: String| Home::open(S::KIND, &id));
+        let (text, json) = match self {
+            Self::Run { id, options, connection } => {
+                let (storage, mut config) = match id.map(open).transpose()? {
+                    Some(home) => (Some(home.storage().await?), home.config),
+                    None => (None, Config::default()),
+                };
+                options.configure(&mut config)?;
+                return S::serve(connection.setup(global, config, storage).await?, output).await;
+            }
+            Self::Init { client, options, connection } => {
+                let mut home = Home::open_or_new(S::KIND, &client.id)?;
+                options.configure(&mut home.config)?;
+                init(S::KIND, home, connection, global).await?
+            }
+            Self::Ecash(command) => command.run(S::KIND, global).await?,
+            Self::ListGateways(client) => list(&open(client.id)?).await?,
+            Self::AddGateway { client, set_active, connection } => {
+                let mut home = open(client.id)?;
+                let gateway = add(&home, connection, global).await?;
+                if set_active {
+                    switch(&mut home, gateway).await?;
+                }
+                list(&home).await?
+            }
+            Self::SwitchGateway { client, gateway } => {
+                let mut home = open(client.id)?;
+                switch(&mut home, gateway).await?;
+                list(&home).await?
+            }
+            Self::BuildInfo => {
+                let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
+                (format!("{name} {version}"), json!({"binary_name": name, "build_version": version}))
+            }
+        };
+        output.print(text, &json);
+        Ok(())
+    }
+}
+
+async fn init(kind: Kind, mut home: Home, connection: Connection, global: &Global) -> Result<(String, Value)> {
+    let storage = home.storage().await?;
+    let setup = connection.setup(global, home.config.clone(), Some(storage.clone())).await?;
+    if let Some(provider) = &setup.config.socks5.provider_mix_address {
+        setup.resolve(provider).await?;
+    }
+    let gateway = register(&setup, storage).await?;
+    let topology = setup.topology().await.ok();
+    home.config = setup.config;
+    home.config.client.gateway = Some(gateway.to_string());
+    home.save()?;
+
+    let node = topology.iter().flat_map(|topology| &topology.nodes).find(|node| node.identity == gateway.to_bytes());
+    let listeners = node.map(|node| listeners(node, home.config.client.force_tls)).unwrap_or_default();
+    let registrations = &home.paths.gateway_registrations;
+    let registered =
+        registrations.metadata().and_then(|file| file.modified()).map_err(failed("read", registrations))?;
+    let (Config { client, socks5, socket, .. }, [identity, encryption]) = (&home.config, keys(&home)?);
+    let address = format!("{identity}.{encryption}@{gateway}");
+    let mut json = json!({
+        "version": client.version, "id": client.id, "identity_key": identity, "encryption_key": encryption,
+        "gateway_id": client.gateway, "gateway_listener": listeners.first(), "fallback_listener": listeners.get(1),
+        "gateway_registration": humantime::format_rfc3339_seconds(registered).to_string(),
+        "address": address, "client_address": address,
+    });
+    match kind {
+        Kind::Socks5 => json["socks5_listening_address"] = json!(socks5.bind_address),
+        Kind::Websocket => json["client_listening_port"] = json!(socket.listening_port),
+    }
+    Ok((format!("address   {address}\nsettings  {}\nstart it with: run --id {}", home.file.display(), client.id), json))
+}
+
+/// The URLs at which the client calls a gateway.
+fn listeners(gateway: &nym_topology::Node, force_tls: bool) -> Vec<String> {
+    let Some(entry) = &gateway.entry else { return Vec::new() };
+    match tls(gateway) {
+        Some((host, port)) if force_tls => vec![format!("wss://{host}:{port}")],
+        _ => gateway.ip_addresses.iter().map(|ip| format!("ws://{}", SocketAddr::new(*ip, entry.ws_port))).collect(),
+    }
+}
+
+async fn add(home: &Home, connection: Connection, global: &Global) -> Result<NodeIdentity> {
+    let storage = home.storage().await?;
+    let known = storage.registered_gateways()?;
+    let (is_named, wants_nearest) = (connection.gateway.is_some(), connection.latency_based_selection);
+    let mut setup = connection.setup(global, home.config.clone(), Some(storage.clone())).await?;
+    if wants_nearest {
+        setup.config.client.gateway = Some(setup.nearest_gateway(&known).await?);
+    } else if !is_named {
+        let other = setup.gateways(&*setup.topology().await?, &known).first().map(|(node, _)| base58(&node.identity));
+        let none = || Error::Failed("the client is registered with every gateway that it may use".to_owned());
+        setup.config.client.gateway = Some(other.ok_or_else(none)?);
+    }
+    register(&setup, storage).await
+}
+
+/// Neither spends a ticket nor fetches messages.
+async fn register(setup: &Setup, storage: OnDiskPersistent) -> Result<NodeIdentity> {
+    // A client that does not pay would ask for free bandwidth, and be refused where gateways want tickets.
+    let mut client = setup.builder()?.enable_credentials_mode().set_storage(storage).build()?;
+    client.setup_gateway().await?;
+    Ok(client.gateway().ok_or(nym_sdk::Error::NoGatewayAvailable)?)
+}
+
+async fn switch(home: &mut Home, gateway: NodeIdentity) -> Result<()> {
+    if !home.storage().await?.registered_gateways()?.contains(&gateway) {
+        return Err(Error::NotRegistered(gateway.to_string()));
+    }
+    home.config.client.gateway = Some(gateway.to_string());
+    home.save()
+}
+
+async fn list(home: &Home) -> Result<(String, Value)> {
+    let (active, [identity, encryption]) = (home.config.gateway()?, keys(home)?);
+    let gateways = home.storage().await?.registered_gateways()?.into_iter().map(|gateway| {
+        let (is_active, address) = (Some(gateway) == active, format!("{identity}.{encryption}@{gateway}"));
+        let line = if is_active { format!("{gateway}  in use, as {address}") } else { gateway.to_string() };
+        (line, json!({"identity": gateway.to_string(), "active": is_active, "address": address}))
+    });
+    let (lines, objects): (Vec<_>, Vec<_>) = gateways.unzip();
+    Ok((lines.join("\n"), objects.into()))
+}
+
+/// The public keys of identity and encryption.
+fn keys(Home { paths, .. }: &Home) -> Result<[String; 2]> {
+    Ok([base58(&ED25519.read_public(&paths.public_identity)?), base58(&X25519.read_public(&paths.public_encryption)?)])
+}

@@ -1,0 +1,208 @@
+//! From options and a configuration to a client of the mixnet: what all commands share.
+
+use crate::Global;
+use crate::config::Config;
+use crate::error::{Error, Result};
+use clap::Args;
+use futures::{StreamExt, stream::FuturesUnordered};
+use nym_network::{ApiUrl, NetworkChoice, NetworkError, NymNetworkDetails, ValidatorDetails};
+use nym_sdk::mixnet::{AddressBook, MixnetClient, MixnetClientBuilder, NodeIdentity, OnDiskPersistent, Recipient};
+use nym_topology::{Follower, HardcodedTopologyProvider, Node, Settings, Sources, Topology};
+use rand::seq::SliceRandom;
+use std::net::SocketAddr;
+use std::path::{PathBuf, absolute};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::timeout;
+use url::Url;
+
+/// Gateways among which the nearest is taken. Each of them sees the client's IP address.
+const MEASURED: usize = 20;
+const MEASURING: Duration = Duration::from_secs(10);
+
+#[derive(Args, Default)]
+#[command(next_help_heading = "Connection")]
+pub struct Connection {
+    /// The gateway's identity [default: the client's own, or a random one]
+    #[arg(short, long, alias = "gateway-id", value_name = "BASE58")]
+    pub gateway: Option<NodeIdentity>,
+    /// Takes the nearest of some gateways, which tells whoever knows the address roughly where the client is
+    #[arg(long, conflicts_with = "gateway")]
+    pub latency_based_selection: bool,
+    /// Reaches the gateway by wss:// only
+    #[arg(long)]
+    force_tls_gateway: bool,
+    /// Pays the gateway with the client's own ticketbooks (see ecash)
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    enabled_credentials_mode: Option<bool>,
+    /// Pays the gateway with the ticketbooks of this store (see nym-cli ecash)
+    #[arg(long, value_name = "FILE")]
+    credentials_store: Option<PathBuf>,
+    /// No cover traffic: faster, and whoever watches the connection sees when something is sent
+    #[arg(long)]
+    no_cover: bool,
+    /// Replaces the network's nym-apis
+    #[arg(long, value_delimiter = ',', value_name = "URL,…")]
+    nym_apis: Vec<Url>,
+    /// Replaces the endpoints of the network's chain
+    #[arg(long, value_delimiter = ',', value_name = "URL,…")]
+    nyxd_urls: Vec<Url>,
+    /// A file of nodes, for this run: it is outdated with their next keys
+    #[arg(long, hide = true)]
+    custom_mixnet: Option<PathBuf>,
+}
+
+/// All that a client needs to connect.
+pub struct Setup {
+    pub config: Config,
+    pub network: NymNetworkDetails,
+    pub storage: Option<OnDiskPersistent>,
+    pub file_of_nodes: Option<PathBuf>,
+}
+
+impl Connection {
+    /// What is given wins over the configuration.
+    pub async fn setup(self, global: &Global, mut config: Config, storage: Option<OnDiskPersistent>) -> Result<Setup> {
+        let client = &mut config.client;
+        if global.config_env_file.is_some() || global.network.is_some() {
+            client.env_file = global.config_env_file.as_ref().map(absolute).transpose()?;
+            client.network.clone_from(&global.network);
+        }
+        for (given, urls) in [(self.nym_apis, &mut client.nym_api_urls), (self.nyxd_urls, &mut client.nyxd_urls)] {
+            if !given.is_empty() {
+                *urls = given;
+            }
+        }
+        client.gateway = self.gateway.map(|gateway| gateway.to_string()).or(client.gateway.take());
+        client.force_tls |= self.force_tls_gateway;
+        client.no_cover |= self.no_cover;
+        client.credentials_store =
+            self.credentials_store.map(absolute).transpose()?.or(client.credentials_store.take());
+        if let Some(pays) = self.enabled_credentials_mode {
+            if pays && storage.is_none() && client.credentials_store.is_none() {
+                return Err(Error::Usage(
+                    "a client without --id has no ticketbooks of its own: give --credentials-store",
+                ));
+            }
+            client.disabled_credentials_mode = !pays;
+        }
+        let network = match network(&config) {
+            Err(Error::Network(NetworkError::NotChosen)) if self.custom_mixnet.is_some() => {
+                NymNetworkDetails::new("custom")
+            }
+            network => network?,
+        };
+        let mut setup = Setup { network, config, storage, file_of_nodes: self.custom_mixnet };
+        if self.latency_based_selection && setup.config.client.gateway.is_none() {
+            setup.config.client.gateway = Some(setup.nearest_gateway(&[]).await?);
+        }
+        Ok(setup)
+    }
+}
+
+impl Setup {
+    /// Without the storage.
+    pub fn builder(&self) -> Result<MixnetClientBuilder> {
+        let client = &self.config.client;
+        let mut builder = MixnetClientBuilder::new_ephemeral()
+            .network_details(self.network.clone())
+            .debug_config(self.config.traffic()?)
+            .force_tls(client.force_tls)
+            .credentials_mode(!client.disabled_credentials_mode);
+        if let Some(gateway) = &client.gateway {
+            builder = builder.request_gateway(gateway.clone());
+        }
+        if let Some(store) = &client.credentials_store {
+            builder = builder.with_ticket_store(store.clone());
+        }
+        if let Some(file) = &self.file_of_nodes {
+            let nodes = HardcodedTopologyProvider::new_from_file(file).map_err(nym_keyfiles::failed("read", file))?;
+            builder = builder.custom_topology_provider(Box::new(nodes));
+        }
+        Ok(builder)
+    }
+
+    pub async fn connect(&self) -> Result<MixnetClient> {
+        Ok(match self.storage.clone() {
+            Some(storage) => self.builder()?.set_storage(storage).build()?.connect_to_mixnet().await?,
+            None => self.builder()?.build()?.connect_to_mixnet().await?,
+        })
+    }
+
+    pub async fn resolve(&self, address_or_name: &str) -> Result<Recipient> {
+        Ok(AddressBook::new(self.network.clone()).resolve(address_or_name).await?)
+    }
+
+    pub async fn topology(&self) -> Result<Arc<Topology>> {
+        Ok(Follower::new(Sources::of(&self.network)?, Settings::default())?.read().await?)
+    }
+
+    /// The gateways that this client may use, with their websockets: in random order, but those last that are said to fail.
+    pub fn gateways<'t>(&self, topology: &'t Topology, except: &[NodeIdentity]) -> Vec<(&'t Node, SocketAddr)> {
+        let suitable = topology.nodes.iter().filter_map(|node| {
+            let entry = node.entry.as_ref().filter(|_| tls(node).is_some() || !self.config.client.force_tls)?;
+            let websocket = SocketAddr::new(*node.ip_addresses.first()?, entry.ws_port);
+            except.iter().all(|known| known.to_bytes() != node.identity).then_some((node, websocket))
+        });
+        let mut gateways = Vec::from_iter(suitable);
+        gateways.shuffle(&mut rand::thread_rng());
+        gateways.sort_by_key(|(node, _)| node.performance.value().is_zero());
+        gateways
+    }
+
+    /// The identity of the one that takes a connection first.
+    pub async fn nearest_gateway(&self, except: &[NodeIdentity]) -> Result<String> {
+        let topology = self.topology().await?;
+        let calls = self.gateways(&topology, except).into_iter().take(MEASURED);
+        let calls =
+            calls.map(async |(node, websocket)| (node, timeout(MEASURING, TcpStream::connect(websocket)).await));
+        let mut calls = FuturesUnordered::from_iter(calls);
+        while let Some((node, call)) = calls.next().await {
+            if matches!(call, Ok(Ok(_))) {
+                return Ok(base58(&node.identity));
+            }
+        }
+        Err(Error::Connection(nym_sdk::Error::new_unsupported("no gateway takes a connection")))
+    }
+}
+
+pub async fn listen(host: &str, port: u16) -> Result<TcpListener> {
+    TcpListener::bind((host, port)).await.map_err(|reason| Error::Listen { address: format!("{host}:{port}"), reason })
+}
+
+/// The host and port at which a gateway takes `wss://`.
+pub fn tls(gateway: &Node) -> Option<(String, u16)> {
+    gateway.entry.as_ref().and_then(|entry| entry.hostname.clone().zip(entry.wss_port))
+}
+
+pub fn base58(key: &[u8; 32]) -> String {
+    bs58::encode(key).into_string()
+}
+
+fn network(Config { client, .. }: &Config) -> Result<NymNetworkDetails> {
+    let variables =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let choice = NetworkChoice {
+        env_file: client.env_file.clone(),
+        network: client.network.clone(),
+        ..NetworkChoice::default()
+    };
+    let mut network = match choice.resolve(&variables.collect()) {
+        Err(NetworkError::NotChosen) if !client.nym_api_urls.is_empty() => {
+            tracing::warn!("only nym-apis are named, so their list of nodes is not checked against a chain: give -c");
+            NymNetworkDetails::new("custom")
+        }
+        network => network?.details,
+    };
+    let mut apis = client.nym_api_urls.clone();
+    if apis.is_empty() {
+        apis.extend(network.nym_apis().cloned());
+    }
+    if !client.nyxd_urls.is_empty() {
+        let endpoints = client.nyxd_urls.iter().map(|url| ValidatorDetails::new(url.as_str(), None, None));
+        network.endpoints = endpoints.collect::<Result<_, _>>()?;
+    }
+    network.endpoints.iter_mut().for_each(|endpoint| endpoint.api_url = None);
+    Ok(network.with_nym_api_urls(apis.into_iter().map(ApiUrl::plain).collect()))
+}

@@ -1,0 +1,127 @@
+//! Ticketbooks that were bought elsewhere, into a client's store.
+
+use crate::Global;
+use crate::error::{Error, Result};
+use crate::home::{Home, Kind};
+use crate::management::Id;
+use crate::setup::Connection;
+use clap::{Args, Subcommand};
+use nym_ecash::{
+    AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EcashDay, EpochVerificationKey,
+    ImportableTicketBook, IssuedTicketBook, Stored,
+};
+use nym_network::NymNetworkDetails;
+use nym_ticketbooks::{ALL_TICKETS, Encoded, Store, TicketbookError};
+use nyxd_client::{Config, QueryClient, chain_time, machine_time};
+use serde_json::{Value, json};
+use std::path::PathBuf;
+use std::time::Duration;
+
+const PATIENCE: Duration = Duration::from_secs(2);
+
+#[derive(Subcommand)]
+pub enum Command {
+    /// Takes what nym-cli ecash issue-ticket-book has written; nobody else may spend from it afterwards
+    ImportTicketBook {
+        #[command(flatten)]
+        import: Import,
+        /// It is a bare ticketbook, whose public data was imported before
+        #[arg(long)]
+        standalone: bool,
+        #[arg(long, hide = true, conflicts_with = "standalone")]
+        full: bool,
+    },
+    /// Takes the quorum's signatures on the numbers of tickets
+    ImportCoinIndexSignatures(Import),
+    /// Takes the quorum's signatures on the days of an expiration date
+    ImportExpirationDateSignatures(Import),
+    /// Takes the quorum's key of an epoch
+    ImportMasterVerificationKey(Import),
+    /// The ticketbooks, and what is left of them
+    ShowTicketBooks(Id),
+}
+
+#[derive(Args)]
+pub struct Import {
+    #[command(flatten)]
+    client: Id,
+    /// A file with the bytes or their base58
+    #[arg(long, value_name = "FILE", aliases = ["credential-path", "signatures-path", "key-path"])]
+    path: Option<PathBuf>,
+    /// Base58, which other users of this machine can read in its list of processes
+    #[arg(long, value_name = "BASE58", aliases = ["credential-data", "signatures-data", "key-data"], conflicts_with = "path")]
+    data: Option<String>,
+    #[arg(long = "version", hide = true)]
+    revision: Option<u8>,
+}
+
+impl Command {
+    pub async fn run(self, kind: Kind, global: &Global) -> Result<(String, Value)> {
+        let (Self::ImportTicketBook { import: Import { client, .. }, .. }
+        | Self::ImportCoinIndexSignatures(Import { client, .. })
+        | Self::ImportExpirationDateSignatures(Import { client, .. })
+        | Self::ImportMasterVerificationKey(Import { client, .. })
+        | Self::ShowTicketBooks(client)) = &self;
+        let Home { config, paths, .. } = Home::open(kind, &client.id)?;
+        let store =
+            Store::open(config.client.credentials_store.as_ref().unwrap_or(&paths.credential_database_path)).await?;
+        let epoch = match self {
+            Self::ShowTicketBooks(_) => return show(&store).await,
+            Self::ImportTicketBook { import, standalone, .. } => {
+                let data = import.encoded()?.read()?;
+                if config.client.disabled_credentials_mode && config.client.credentials_store.is_none() {
+                    tracing::warn!("this client spends no tickets yet: give init or run --enabled-credentials-mode");
+                }
+                let network = Connection::default().setup(global, config, None).await?.network;
+                let today = EcashDay::containing(now(network).await).map_err(TicketbookError::from)?;
+                if standalone {
+                    store.import_ticketbook(&data, import.revision::<IssuedTicketBook>(), ALL_TICKETS, today).await?;
+                } else {
+                    store.import_bundle(&data, import.revision::<ImportableTicketBook>(), ALL_TICKETS, today).await?;
+                }
+                return show(&store).await;
+            }
+            Self::ImportCoinIndexSignatures(import) => {
+                let revision = import.revision::<AggregatedCoinIndicesSignatures>();
+                store.import_coin_index_signatures(&import.encoded()?.read()?, revision).await?.epoch_id
+            }
+            Self::ImportExpirationDateSignatures(import) => {
+                let revision = import.revision::<AggregatedExpirationDateSignatures>();
+                store.import_expiration_date_signatures(&import.encoded()?.read()?, revision).await?.epoch_id
+            }
+            Self::ImportMasterVerificationKey(import) => {
+                let revision = import.revision::<EpochVerificationKey>();
+                store.import_master_verification_key(&import.encoded()?.read()?, revision).await?.epoch_id
+            }
+        };
+        Ok((format!("imported for epoch {epoch}"), json!({"epoch_id": epoch})))
+    }
+}
+
+impl Import {
+    fn revision<T: Stored>(&self) -> u8 {
+        self.revision.unwrap_or(T::REVISION)
+    }
+
+    fn encoded(&self) -> Result<Encoded> {
+        let given = self.path.clone().map(Encoded::File).or(self.data.clone().map(Encoded::Argument));
+        given.ok_or(Error::Usage("name what is to be imported with --path or --data"))
+    }
+}
+
+/// Tickets are dated by the chain's clock, which on a local network may be far ahead of the machine's.
+async fn now(network: NymNetworkDetails) -> i64 {
+    let Ok(chain) = Config::from_network(&network.into()).and_then(QueryClient::connect) else { return machine_time() };
+    tokio::time::timeout(PATIENCE, chain_time(&chain)).await.ok().and_then(Result::ok).unwrap_or_else(machine_time)
+}
+
+async fn show(store: &Store) -> Result<(String, Value)> {
+    let books = store.ticketbooks().await?.into_iter().map(|book| {
+        let (kind, left, expiration) = (book.ticket_type.to_string(), book.left(), book.expiration.to_string());
+        let line = format!("{kind} ticketbook: {left} tickets left, valid until {expiration}");
+        (line, json!({"id": book.id, "type": kind, "tickets_left": left, "expiration": expiration}))
+    });
+    let (lines, objects): (Vec<_>, Vec<_>) = books.unzip();
+    let none = "no ticketbooks: nym-cli ecash issue-ticket-book buys one";
+    Ok((if lines.is_empty() { none.to_owned() } else { lines.join("\n") }, objects.into()))
+}
