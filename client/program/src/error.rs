@@ -16,6 +16,8 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub enum Error {
     #[error("{0}")]
     Usage(&'static str),
+    #[error("no network is named: give its env file with -c, or --network mainnet")]
+    NoNetwork,
     #[error("{what} cannot be used: {reason}")]
     Value { what: String, reason: String },
     #[error("there is no client in {}: make it with `init`, or run one without --id", .0.display())]
@@ -62,7 +64,7 @@ impl Error {
         use nym_sdk::Error as Sdk;
         match self {
             Self::Usage(_) => Exit::Usage,
-            Self::Network(_) | Self::Client(Sdk::NoNymAPIUrl) => Exit::Network,
+            Self::NoNetwork | Self::Network(_) | Self::Client(Sdk::NoNymAPIUrl) => Exit::Network,
             Self::Key(_) | Self::Client(Sdk::KeyStorageError { .. }) => Exit::Secret,
             Self::Connection(_) | Self::Topology(_) | Self::Silent(_) => Exit::Node,
             Self::Value { .. } | Self::Settings(_) | Self::File(_) | Self::Tickets(_) => Exit::Input,

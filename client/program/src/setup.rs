@@ -91,6 +91,7 @@ impl Connection {
             Err(Error::Network(NetworkError::NotChosen)) if self.custom_mixnet.is_some() => {
                 NymNetworkDetails::new("custom")
             }
+            Err(Error::Network(NetworkError::NotChosen)) => return Err(Error::NoNetwork),
             network => network?,
         };
         let mut setup = Setup { network, config, storage, file_of_nodes: self.custom_mixnet };
