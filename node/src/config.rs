@@ -63,7 +63,8 @@ pub struct Config {
     pub encrypts_links: bool,
     /// Packets that the node sends to itself through others, on average; 0 for none.
     pub loops_per_minute: u32,
-    /// Packets may also go to any address that is not of the public internet: for test networks.
+    /// Packets may also go to any address that is not of the public internet, and of web pages only those from
+    /// loopback may be clients: for test networks.
     pub local: bool,
     /// What its operator has it say.
     pub about: About,

@@ -184,7 +184,7 @@ impl Node {
                 enforces_tickets,
                 registrations: Gateway::registration_limit(),
             });
-            sources.spawn(connection::listen(listener, gateway, data_plane.clone()));
+            sources.spawn(connection::listen(listener, gateway, data_plane.clone(), config.local));
         }
         let told = http::Told {
             description,

@@ -12,8 +12,11 @@ use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
+use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
+use tokio_tungstenite::tungstenite::http::{HeaderValue, StatusCode, header::ORIGIN};
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message, protocol::WebSocketConfig};
-use tokio_tungstenite::{WebSocketStream, accept_async_with_config};
+use tokio_tungstenite::{WebSocketStream, accept_hdr_async_with_config};
+use url::{Host, Url};
 
 /// Connections at a time.
 const MOST_CONNECTIONS: usize = 8192;
@@ -31,20 +34,31 @@ const IDLE: Duration = Duration::from_secs(120);
 /// For answers and messages that the client does not read.
 const WRITE_PATIENCE: Duration = Duration::from_secs(30);
 
-/// Has clients for ever.
-pub(crate) async fn listen(listener: TcpListener, gateway: Arc<Gateway>, data_plane: Arc<DataPlane>) {
+/// Has clients for ever. A `local` gateway takes no web pages of other machines: a browser lets every page open a websocket,
+/// and the exits of a test network lead to all that listens on loopback.
+pub(crate) async fn listen(listener: TcpListener, gateway: Arc<Gateway>, data_plane: Arc<DataPlane>, local: bool) {
     accept(listener, MOST_CONNECTIONS, std::future::pending(), |stream, address| {
-        serve(stream, address, gateway.clone(), data_plane.clone())
+        serve(stream, address, gateway.clone(), data_plane.clone(), local)
     })
     .await;
 }
 
-async fn serve(stream: TcpStream, address: SocketAddr, gateway: Arc<Gateway>, data_plane: Arc<DataPlane>) {
+#[allow(clippy::result_large_err, reason = "the library says what a refusal is")]
+async fn serve(stream: TcpStream, address: SocketAddr, gateway: Arc<Gateway>, data_plane: Arc<DataPlane>, local: bool) {
+    let check = |request: &Request, response: Response| {
+        if !local || request.headers().get(ORIGIN).is_none_or(is_of_this_machine) {
+            return Ok(response);
+        }
+        let mut refusal = ErrorResponse::new(Some("this is a test network: serve the page from localhost".to_owned()));
+        *refusal.status_mut() = StatusCode::FORBIDDEN;
+        Err(refusal)
+    };
     let config = WebSocketConfig::default()
         .read_buffer_size(READ_BUFFER)
         .max_message_size(Some(LONGEST_MESSAGE))
         .max_frame_size(Some(LONGEST_MESSAGE));
-    let Ok(Ok(socket)) = timeout(UPGRADE_PATIENCE, accept_async_with_config(stream, Some(config))).await else {
+    let Ok(Ok(socket)) = timeout(UPGRADE_PATIENCE, accept_hdr_async_with_config(stream, check, Some(config))).await
+    else {
         tracing::debug!(%address, "a connection became no websocket");
         return;
     };
@@ -54,6 +68,16 @@ async fn serve(stream: TcpStream, address: SocketAddr, gateway: Arc<Gateway>, da
         Ok(()) => tracing::debug!(%address, "a client's connection is closed"),
         Err(error) => tracing::debug!(%address, %error, "a client's connection broke off"),
     }
+}
+
+/// `null` is not: any page gets that origin by a sandboxed frame.
+fn is_of_this_machine(origin: &HeaderValue) -> bool {
+    Url::parse(origin.to_str().unwrap_or_default()).is_ok_and(|url| match url.host() {
+        Some(Host::Domain(name)) => name == "localhost",
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(address)) => address.is_loopback(),
+        None => false,
+    })
 }
 
 struct Connection {

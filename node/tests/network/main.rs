@@ -19,6 +19,8 @@ use std::net::SocketAddr;
 use std::path::Path;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio_tungstenite::client_async;
+use tokio_tungstenite::tungstenite::{self, client::IntoClientRequest};
 use url::Url;
 
 /// Mixnodes by layer, then the gateway.
@@ -85,6 +87,31 @@ async fn round_trip(client: Client) -> Client {
 async fn a_message_comes_back_with_its_ack() {
     let network = Network::start().await;
     round_trip(Client::register(&network.directory.nodes).await).await;
+}
+
+#[tokio::test]
+async fn a_test_network_takes_no_web_pages_of_other_machines() {
+    let (local, public) = (Network::start().await, Network::listed(|_| {}).await);
+    for (network, origin, expected) in [
+        (&local, "http://localhost:3000", 101),
+        (&local, "http://127.0.0.1:3000", 101),
+        (&local, "https://[::1]", 101),
+        (&local, "https://site.example", 403),
+        (&local, "http://localhost.site.example", 403),
+        (&local, "http://192.168.0.1", 403),
+        (&local, "null", 403),
+        (&public, "https://site.example", 101),
+    ] {
+        let gateway = Client::register(&network.directory.nodes).await.gateway;
+        let mut request = format!("ws://{gateway}/").into_client_request().unwrap();
+        request.headers_mut().insert("origin", origin.parse().unwrap());
+        let status = match client_async(request, TcpStream::connect(gateway).await.unwrap()).await {
+            Ok((_, response)) => Some(response.status().as_u16()),
+            Err(tungstenite::Error::Http(response)) => Some(response.status().as_u16()),
+            Err(_) => None,
+        };
+        assert_eq!(status, Some(expected), "{origin}");
+    }
 }
 
 #[tokio::test]
