@@ -143,6 +143,7 @@ export function tunnel() {
     for (const wrong of [{ preferredIpr: "nobody" }, { primaryDns: "8.8.8.8" }, { rootCertificates: ["none"] }]) {
       await assert.rejects(setUp(page, wrong), new RegExp(Object.keys(wrong)[0]));
     }
+    await assert.rejects(setUp(page, { nymApiUrl: network.nymApiUrl, forceTls: null }), /that offers TLS/);
     assert.equal(await state(), "connecting");
     await watchSockets(page);
     await setUp(page);

@@ -41,7 +41,7 @@ export class Remote<S extends Service> {
 
   /** Options as they can cross over: with the page's defaults, whole URLs, and no function. */
   settings<O extends CommonOptions>(options?: O): O & { trace: boolean } {
-    const given = Object.fromEntries(Object.entries(options ?? {}).filter(([, value]) => value !== undefined));
+    const given = Object.fromEntries(Object.entries(options ?? {}).filter(([, value]) => value != null));
     // Two networks are never mixed.
     const { onTrace, ...all } = { ...(given.nymApiUrl ? {} : Reflect.get(globalThis, "nymNetwork")), ...given };
     if (onTrace) this.listeners.set("trace", onTrace);
