@@ -7,6 +7,12 @@ use crate::clock::Nanos;
 /// The longest query that is accepted, in bytes.
 pub const MAX_QUERY_LENGTH: usize = 512;
 
+/// Whether a query can name a type of event. Others get no tags: a contract pays once for a long type, and each
+/// attribute's tag would repeat it.
+pub(crate) fn can_name(kind: &str) -> bool {
+    (1..=MAX_QUERY_LENGTH).contains(&kind.len())
+}
+
 /// Why a text is no query, in the words of a CometBFT node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use tendermint_proto::v0_38::abci::{Event, TxResult};
 
-use super::{BLOCK_EVENTS, TX_EVENTS, value_prefix};
+use super::{BLOCK_EVENTS, TX_EVENTS, query::can_name, value_prefix};
 use crate::store::{Table, WriteBatch};
 
 /// Adds the events of a block and of its transactions to a batch. One entry holds all places of a value in the block,
@@ -33,7 +33,7 @@ struct Entries {
 
 impl Entries {
     fn add(&mut self, tx_index: u32, ordinal: usize, event: &Event) {
-        if event.r#type.is_empty() {
+        if !can_name(&event.r#type) {
             return;
         }
         for attribute in event.attributes.iter().filter(|attribute| attribute.index && !attribute.key.is_empty()) {

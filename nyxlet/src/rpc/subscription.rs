@@ -16,7 +16,7 @@ use crate::{
         CommittedBlock, TxHash,
         audience::{EVERYTHING, News},
     },
-    index::query::{Argument, Operator, Query},
+    index::query::{Argument, Operator, Query, can_name},
 };
 
 /// A query of a client.
@@ -120,7 +120,7 @@ impl EventData<'_> {
             EventData::NewBlockHeader(_) => &[],
             EventData::Tx(tx, _) => tx.result.as_ref().map(|result| result.events.as_slice()).unwrap_or_default(),
         };
-        for event in events.iter().filter(|event| !event.r#type.is_empty()) {
+        for event in events.iter().filter(|event| can_name(&event.r#type)) {
             for attribute in event.attributes.iter().filter(|attribute| !attribute.key.is_empty()) {
                 tags.add(&event.r#type, &attribute.key, &attribute.value);
             }

@@ -198,6 +198,11 @@ fn subscribe(rpc: &Rpc, subscriptions: &mut Vec<Subscription>, id: Id, text: Str
     if subscriptions.len() >= most {
         return Err(RpcError::internal(format!("max_subscriptions_per_client {most} reached")));
     }
+    // Ids are kept, and each may be as long as a request.
+    let length = |id: &Id| if let Id::Text(text) = id { text.len() } else { 0 };
+    if length(&id) + subscriptions.iter().map(|one| length(&one.id)).sum::<usize>() > rpc.limits.body_bytes {
+        return Err(RpcError::internal("give subscriptions shorter ids"));
+    }
     let query = Query::parse(&text).map_err(|error| RpcError::internal(format!("failed to parse query: {error}")))?;
     if subscriptions.iter().any(|one| one.query == query) {
         return Err(RpcError::internal("already subscribed"));

@@ -80,6 +80,11 @@ impl Tx {
         }
         fields::reject_unknown(&raw.auth_info_bytes, &fields::AUTH_INFO, router)?;
         let auth_info = AuthInfo::decode(&raw.auth_info_bytes[..]).map_err(|error| error.to_string())?;
+        // A key that is given twice is merged: the type of one with the content of the other, which nobody has looked into.
+        let merged = auth_info.encode_to_vec();
+        if merged != raw.auth_info_bytes {
+            fields::reject_unknown(&merged, &fields::AUTH_INFO, router)?;
+        }
         Ok(Self {
             body,
             auth_info,

@@ -150,3 +150,29 @@ fn a_search_finds_the_same_whichever_condition_leads() {
         assert_eq!(page(true, 1, 3), expected.into_iter().rev().skip(1).take(3).collect::<Vec<_>>(), "{query}");
     }
 }
+
+#[test]
+fn the_ids_of_a_client_are_bounded_together() {
+    let limits = RpcLimits { body_bytes: 10_000, ..RpcLimits::default() };
+    let chain = Nyxlet::start(Config { limits, ..Config::default() }).unwrap();
+    let mut client = Client::of(&chain);
+    for (query, refusal) in [("a.b=1", None), ("a.b=2", Some("give subscriptions shorter ids"))] {
+        let request = json!({ "id": "x".repeat(6_000), "method": "subscribe", "params": [query] });
+        client.0.send(request.to_string().into()).unwrap();
+        assert_eq!(client.hear()["error"]["data"].as_str(), refusal);
+    }
+}
+
+#[test]
+fn a_type_that_no_query_can_name_is_not_indexed() {
+    for (length, expected) in [(500, 1), (513, 0)] {
+        let (db, mut batch, kind) = (Db::memory(), WriteBatch::new(), "e".repeat(length));
+        let events = vec![event(kind.as_str(), [("a", "1".to_owned())])];
+        let result = Some(ExecTxResult { events, ..ExecTxResult::default() });
+        write_events(&mut batch, 1, &[TxResult { result, ..TxResult::default() }], &[]);
+        db.commit(batch).unwrap();
+        let mut query = Query::parse("e.a=1").unwrap();
+        query.0[0].tag = format!("{kind}.a");
+        assert_eq!(search_txs(&db.snapshot().unwrap(), &query, 1).unwrap().total(), expected);
+    }
+}

@@ -74,3 +74,21 @@ fn two_of_three_must_sign_also_after_a_dump() {
     call(chain, "nyxlet_impersonateAccount", json!([ADDRESS]));
     succeed(chain, &transfer(1, 0, &[5], 0));
 }
+
+#[test]
+fn a_key_in_two_halves_does_not_escape_the_limit_of_depth() {
+    let field = |value: Vec<u8>| {
+        let mut bytes = Vec::new();
+        prost::encoding::bytes::encode(1, &value, &mut bytes);
+        bytes
+    };
+    let key = |public_keys: Vec<Any>| Any::from_msg(&LegacyAminoPubKey { threshold: 0, public_keys }).unwrap();
+    let Any { type_url, value } = (0..100).fold(key(Vec::new()), |inner, _| key(vec![inner]));
+    // In a transfer, the place of the members is that of a text.
+    let halves = [Any { type_url: "/cosmos.bank.v1beta1.MsgSend".into(), value }, Any { type_url, value: Vec::new() }];
+    let mut tx = TxRaw::decode(&transfer(0, 0b110, &[0, 1], 1)[..]).unwrap();
+    tx.auth_info_bytes = field(halves.map(|half| field(half.encode_to_vec())).concat());
+    let running = Nyxlet::start(Config::default()).unwrap();
+    let answer = broadcast(running.address(), &tx.encode_to_vec());
+    assert!(answer["log"].as_str().unwrap().contains("recursion limit reached"), "{answer}");
+}

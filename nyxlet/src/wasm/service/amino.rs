@@ -107,7 +107,7 @@ impl Object {
     }
 
     fn inline(self, name: &str, json: &[u8]) -> Option<Self> {
-        Some(self.value(name, serde_json::from_slice(json).ok()?))
+        Some(self.value(name, plain_value(json)?))
     }
 
     /// A node shows an empty object whatever the permission is (`docs/protocol/faces.md §7.2`).
@@ -116,12 +116,34 @@ impl Object {
     }
 }
 
+/// A stranger's JSON. `Value` takes an object with a name of `serde_json`'s own for the JSON in its text, and counts the
+/// depth anew there: another message would pass under the same signature, and a deep one would overflow the stack.
+fn plain_value(json: &[u8]) -> Option<Value> {
+    let mut rest = json;
+    while let Some(start) = rest.iter().position(|byte| *byte == b'"') {
+        let mut texts = serde_json::Deserializer::from_slice(&rest[start..]).into_iter::<String>();
+        if texts.next()?.ok()?.starts_with("$serde_json::private::") {
+            return None;
+        }
+        rest = &rest[start + texts.byte_offset()..];
+    }
+    serde_json::from_slice(json).ok()
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
     use super::*;
     use crate::wasm::service::proto::{MsgExecuteContract, MsgPinCodes};
+
+    #[test]
+    fn no_message_is_shown_as_another() {
+        let shown = |msg: &str| json(&Msg::Execute(MsgExecuteContract { msg: msg.into(), ..Default::default() }));
+        assert!(shown(r#"{"a\"":{"$b":"1"}}"#).is_some());
+        assert_eq!(shown(r#"{"a\"":{"$serde_json::private::RawValue":"1"}}"#), None);
+        assert_eq!(shown(r#"{"\u0024serde_json::private::RawValue":"1"}"#), None);
+    }
 
     #[test]
     fn a_call_shows_its_message_inline_and_its_coins_even_when_there_are_none() {
