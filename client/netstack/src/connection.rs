@@ -20,6 +20,8 @@ pub(crate) struct Connection {
     settings: Settings,
     /// What was unread when both sides had ended. `smoltcp` would throw it away ten seconds later.
     rest: Option<VecDeque<u8>>,
+    /// When the peer last sent anything. The timeout of `smoltcp` overlooks keep-alives, all that a slow reader sends.
+    heard: Option<Duration>,
     timed_out: bool,
     failed: bool,
     watchers: Waiting,
@@ -47,7 +49,6 @@ impl Connection {
         socket.set_nagle_enabled(false);
         // Acknowledgements wait for the driver's next turn anyway, where one stands for all that has come.
         socket.set_ack_delay(None);
-        socket.set_timeout(Some(settings.timeout.into()));
         socket.set_keep_alive(Some(settings.keep_alive.into()));
         let mut sockets = SocketSet::new(vec![SocketStorage::EMPTY]);
         let handle = sockets.add(socket);
@@ -57,6 +58,7 @@ impl Connection {
             handle,
             settings,
             rest: None,
+            heard: None,
             timed_out: false,
             failed: false,
             watchers: Waiting::default(),
@@ -76,6 +78,7 @@ impl Connection {
     /// Takes a segment, and gives the answer that is due at once.
     pub(crate) fn receive(&mut self, packet: &[u8], now: Duration) -> Option<Vec<u8>> {
         let mut wire = Wire::new(&self.settings, Some(packet));
+        self.heard = Some(now);
         let unfinished = self.socket().is_open() && self.socket().state() != State::LastAck;
         self.interface.poll_ingress_single(instant(now), &mut wire, &mut self.sockets);
         // After a reset during the handshake it would wait for another one without end.
@@ -101,23 +104,27 @@ impl Connection {
         {
             self.socket().abort();
         }
-        let was_open = self.socket().is_open();
-        let mut wire = Wire::new(&self.settings, None);
-        self.interface.poll_egress(instant(now), &mut wire, &mut self.sockets);
-        if was_open && !self.socket().is_open() {
+        if self.end_of_patience(now).is_some_and(|end| now >= end) {
             self.timed_out = true;
             self.fail();
         }
+        let mut wire = Wire::new(&self.settings, None);
+        self.interface.poll_egress(instant(now), &mut wire, &mut self.sockets);
         wire.outgoing
     }
 
     pub(crate) fn next_deadline(&mut self, now: Duration) -> Option<Duration> {
         let timer = self.interface.poll_at(instant(now), &self.sockets);
         let timer = timer.map(|at| Duration::from_micros(at.total_micros().try_into().unwrap_or(0)));
-        match self.owner {
-            Owner::Gone(until) => Some(timer.map_or(until, |timer| timer.min(until))),
-            Owner::Present | Owner::Leaving => timer,
-        }
+        let abandoned = if let Owner::Gone(until) = self.owner { Some(until) } else { None };
+        [timer, abandoned, self.end_of_patience(now)].into_iter().flatten().min()
+    }
+
+    fn end_of_patience(&mut self, now: Duration) -> Option<Duration> {
+        /// A peer that has no room is asked only once in a minute.
+        const WITH_DATA: Duration = Duration::from_secs(75);
+        let least = if self.socket().send_queue() > 0 { WITH_DATA } else { Duration::ZERO };
+        self.socket().is_open().then(|| *self.heard.get_or_insert(now) + self.settings.timeout.max(least))
     }
 
     pub(crate) fn fail(&mut self) {

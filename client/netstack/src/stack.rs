@@ -29,7 +29,7 @@ pub struct Settings {
     pub tcp_buffer: u16,
     /// After so much silence a connection asks whether its peer is there; at most a third of the timeout.
     pub keep_alive: Duration,
-    /// A connection fails whose peer is silent for so long, also while it is opened.
+    /// A connection fails whose peer is silent for so long, also while it is opened; after 75 s at least while data waits.
     pub timeout: Duration,
     /// Connections at a time, with those that are being closed.
     pub connections: usize,
