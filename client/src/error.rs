@@ -2,6 +2,8 @@
 
 use crate::mixnet::topology::TopologyError;
 use crate::mixnet::{AnonymousSenderTag, NodeIdentity, engine};
+use nym_ip_packet_requests::session::End;
+use nym_ip_packet_requests::v9::response::ConnectFailureReason;
 use nym_keyfiles::{FileError, KeyFileError};
 use nym_network::NetworkError;
 use nym_node_requests::GatewayProtocolError;
@@ -204,6 +206,33 @@ pub enum Error {
     /// No exit fits the selector.
     #[error("the network lists no network requester for '{0}': name one by its address, or other countries")]
     NoNetworkRequester(String),
+    /// The network lists no packet router.
+    #[error("the network lists no IP packet router: name one by its address")]
+    NoPacketRouter,
+    /// A nym-api does not tell which routers there are.
+    #[error("the network's nodes cannot be read: {0}")]
+    GatewayDirectoryError(#[from] nym_api_requests::ClientError),
+    /// A packet router has not answered a request for addresses.
+    #[error("{}", End::NoAnswer)]
+    IPRConnectResponseTimeout,
+    /// It has refused.
+    #[error("{}", End::Denied(.0.clone()))]
+    ConnectDenied(ConnectFailureReason),
+    /// It has fallen silent.
+    #[error("{}", End::Silent)]
+    IprSilent,
+    /// It has ended the tunnel.
+    #[error("the packet router has ended the tunnel: build a new one")]
+    IprTunnelDisconnected,
+    /// Its message is of another version.
+    #[error("{0}")]
+    IPRMessageVersionCheckFailed(String),
+    /// The client below a tunnel has ended.
+    #[error("the tunnel's client of the mixnet has ended: build a new tunnel")]
+    IPRClientStreamClosed,
+    /// A tunnel is used after its end.
+    #[error("the tunnel has ended: build a new one")]
+    IprStreamClientNotConnected,
     /// A second listener.
     #[error("this client has a listener already: it takes all streams")]
     ListenerAlreadyTaken,

@@ -31,6 +31,8 @@
 pub mod bandwidth;
 pub mod client_pool;
 mod error;
+pub mod ip_packet_client;
+pub mod ipr_wrapper;
 pub mod mixnet;
 mod shutdown;
 pub mod tcp_proxy;

@@ -130,7 +130,8 @@ impl Session {
         }
     }
 
-    /// Takes a message from the mixnet; those that are not of this session are ignored.
+    /// Takes a message that has come by a reply block which the router was given. By one that came to the client's address the
+    /// router could try out whose tunnel this is. Messages of other sessions are ignored.
     pub fn receive(&mut self, message: &[u8], now: Duration) {
         if let Ok(frame) = StreamFrame::from_bytes(message)
             && frame.stream == self.id

@@ -41,7 +41,7 @@ fn in_its_role<P>(node: Node<P>, settings: &config::Topology) -> Node<P> {
     Node { takes_clients: node.takes_clients && (settings.ignore_egress_epoch_role || node.layer.is_none()), ..node }
 }
 
-pub(super) fn percent(value: u8) -> Percent {
+pub(crate) fn percent(value: u8) -> Percent {
     Percent::from_percentage_value(value.into()).unwrap_or(Percent::hundred())
 }
 

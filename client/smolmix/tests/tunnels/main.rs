@@ -1,0 +1,35 @@
+//! Tunnels from end to end: messages, network stack, packet router, `IpMixStream` and `smolmix`.
+#![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+mod direct;
+mod flows;
+mod kernel;
+mod mixnet;
+mod names;
+mod requests;
+mod servers;
+mod stack;
+mod wire;
+
+use std::time::Duration;
+
+/// Only a test that fails waits so long.
+const LONG: Duration = Duration::from_secs(120);
+
+async fn soon<T>(work: impl Future<Output = T>) -> T {
+    tokio::time::timeout(LONG, work).await.expect("this waits for ever")
+}
+
+async fn until(holds: impl Fn() -> bool) {
+    soon(async {
+        while !holds() {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    })
+    .await;
+}
+
+/// Bytes in which a shift or a swap shows.
+fn counting(len: usize) -> Vec<u8> {
+    (0u32..).flat_map(u32::to_le_bytes).take(len).collect()
+}

@@ -1,0 +1,30 @@
+//! DNS through a router.
+
+use crate::direct::Router;
+use crate::{LONG, servers};
+use smolmix::Resolver;
+use std::io::ErrorKind::{InvalidData, InvalidInput, NotFound};
+
+#[tokio::test]
+async fn names_are_resolved_and_wrong_answers_are_not_believed() {
+    let stack = Router::new().sockets().await;
+    let refusing = servers::udp(servers::V4, |asked| vec![[&asked[..2], &[0x81, 0x85], &asked[4..]].concat()]).await;
+    let resolver = Resolver { servers: vec![refusing, servers::dns().await], timeout: LONG };
+    for (name, expected) in [
+        ("Example.ORG.", Ok("127.0.0.1")),
+        ("[2001:db8::1]", Ok("2001:db8::1")),
+        ("six.test", Ok("::1")),
+        ("alias.test", Ok("::1")),
+        ("long.test", Ok("192.0.2.9")),
+        ("forged.test", Ok("127.0.0.1")),
+        ("none.test", Err(NotFound)),
+        ("stray.test", Err(NotFound)),
+        ("circle.test", Err(InvalidData)),
+        ("broken.test", Err(InvalidData)),
+        ("two..dots", Err(InvalidInput)),
+        (&"a.".repeat(128), Err(InvalidInput)),
+    ] {
+        let found = resolver.resolve(&stack, name).await.map(|found| found.addresses[0].to_string());
+        assert_eq!(found.as_deref().map_err(|error| error.kind()), expected, "{name}");
+    }
+}

@@ -1,0 +1,118 @@
+//! Two stacks in a time of their own.
+
+use crate::counting;
+use futures::FutureExt;
+use nym_netstack::packet::Packet;
+use nym_netstack::{Settings, Stack, TcpStream};
+use rand::{Rng, SeedableRng, rngs::StdRng};
+use std::io::ErrorKind;
+use std::pin::pin;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+struct Pair {
+    stacks: [Stack; 2],
+    now: Duration,
+    /// Arrival, receiver, packet.
+    travelling: Vec<(Duration, usize, Vec<u8>)>,
+    loss: f64,
+    rng: StdRng,
+}
+
+impl Pair {
+    fn connected(server: &str, seed: u8) -> (Self, TcpStream, TcpStream) {
+        let stacks = [seed, !seed]
+            .map(|seed| Stack::new([10, 0, 0, 2].into(), "fc00::2".parse().unwrap(), Settings::default(), [seed; 32]));
+        let (now, rng) = (Duration::ZERO, StdRng::seed_from_u64(seed.into()));
+        let mut pair = Self { stacks: stacks.clone(), now, travelling: Vec::new(), loss: 0.0, rng };
+        let mut connecting = pin!(stacks[0].tcp_connect(server.parse().unwrap()));
+        assert!(connecting.as_mut().now_or_never().is_none());
+        let server = stacks[1].tcp_accept(&Packet::parse(&stacks[0].transmit(now).unwrap()).unwrap(), now).unwrap();
+        let client = pair.run(connecting).unwrap();
+        (pair, client, server)
+    }
+
+    fn run<T>(&mut self, work: impl Future<Output = T>) -> T {
+        let mut work = pin!(work);
+        loop {
+            if let Some(result) = work.as_mut().now_or_never() {
+                return result;
+            }
+            assert!(self.now < Duration::from_secs(3600), "this waits for ever");
+            self.step();
+        }
+    }
+
+    fn step(&mut self) {
+        for (stack, receiver) in self.stacks.iter().zip([1, 0]) {
+            while let Some(packet) = stack.transmit(self.now) {
+                let copies = if self.rng.gen_bool(self.loss) { 0 } else { 1 + u8::from(self.rng.gen_bool(self.loss)) };
+                for _ in 0..copies {
+                    self.travelling.push((
+                        self.now + Duration::from_millis(self.rng.gen_range(20..200)),
+                        receiver,
+                        packet.clone(),
+                    ));
+                }
+            }
+        }
+        let timers = self.stacks.iter().filter_map(|stack| stack.next_deadline(self.now));
+        let next =
+            timers.chain(self.travelling.iter().map(|(at, ..)| *at)).min().unwrap_or(self.now + Duration::from_secs(1));
+        assert!(next > self.now, "a driver would spin");
+        self.now = next;
+        for (_, receiver, packet) in self.travelling.extract_if(.., |(at, ..)| *at <= next) {
+            self.stacks[receiver].receive(&packet, next);
+        }
+    }
+
+    fn wait(&mut self, seconds: u64) {
+        let end = self.now + Duration::from_secs(seconds);
+        while self.now < end {
+            self.step();
+        }
+    }
+}
+
+#[test]
+fn bytes_are_exact_when_packets_are_lost_doubled_and_out_of_order() {
+    let sent = counting(150_000);
+    for (seed, server) in (0..60).zip(["192.0.2.1:80", "[2001:db8::1]:80"].into_iter().cycle()) {
+        let (mut pair, client, server) = Pair::connected(server, seed);
+        pair.loss = 0.05;
+        let exchange = async |stream| {
+            let ((mut from, mut to), mut received) = (tokio::io::split(stream), Vec::new());
+            let writing = async { to.write_all(&sent).await.and(to.shutdown().await) };
+            futures::future::try_join(writing, from.read_to_end(&mut received)).await.unwrap();
+            assert!(received == sent);
+        };
+        pair.run(futures::future::join(exchange(client), exchange(server)));
+    }
+}
+
+#[test]
+fn a_reader_may_take_its_time() {
+    // One fits into the reader's buffer, so that the connection is over; the other fills it.
+    for len in [1000, 100_000] {
+        let (mut pair, mut client, mut server) = Pair::connected("192.0.2.1:80", 0);
+        pair.run(client.shutdown()).unwrap();
+        pair.wait(300);
+        pair.run(server.write_all(&counting(len))).unwrap();
+        pair.run(server.shutdown()).unwrap();
+        pair.wait(600);
+        let mut received = Vec::new();
+        pair.run(client.read_to_end(&mut received)).unwrap();
+        assert!(received == counting(len));
+    }
+}
+
+#[test]
+fn silence_is_an_error() {
+    let (mut pair, mut client, _server) = Pair::connected("192.0.2.1:80", 0);
+    pair.loss = 1.0;
+    assert_eq!(pair.run(client.read_u8()).unwrap_err().kind(), ErrorKind::TimedOut);
+    let stack = pair.stacks[0].clone();
+    assert_eq!(pair.run(stack.tcp_connect(client.peer_addr().unwrap())).unwrap_err().kind(), ErrorKind::TimedOut);
+    let unresolved = pair.run(smolmix::Resolver::default().resolve(&stack, "example.org")).unwrap_err();
+    assert_eq!(unresolved.to_string(), "the DNS server 1.1.1.1:53 does not answer");
+}

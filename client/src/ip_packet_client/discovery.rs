@@ -1,0 +1,60 @@
+//! The packet routers that one nym-api tells of. It has to be believed: a connected client knows better, by
+//! [`MixnetClient::exits`](crate::mixnet::MixnetClient::exits).
+
+use super::current::MIN_RELEASE_VERSION;
+use crate::mixnet::topology::percent;
+use crate::mixnet::{ApiUrl, Recipient, ed25519};
+use crate::{Error, Result};
+use nym_api_requests::directory::DescribedNode;
+use nym_http_api_client::Client;
+use rand::seq::SliceRandom;
+use std::collections::HashMap;
+
+/// A router and how well its node works.
+#[derive(Clone, Debug)]
+pub struct IprWithPerformance {
+    /// Where it is reached.
+    pub address: Recipient,
+    /// Its node.
+    pub identity: ed25519::PublicKey,
+    /// In percent.
+    pub performance: u8,
+}
+
+/// A client of the first of these.
+///
+/// # Errors
+/// [`Error::NoNymAPIUrl`], [`Error::GatewayDirectoryError`].
+pub fn create_nym_api_client(nym_api_urls: Vec<ApiUrl>) -> Result<Client> {
+    Ok(Client::builder(&nym_api_urls.first().ok_or(Error::NoNymAPIUrl)?.url)?.build()?)
+}
+
+/// All routers that speak version 9.
+///
+/// # Errors
+/// [`Error::GatewayDirectoryError`].
+pub async fn retrieve_exit_nodes_with_performance(client: Client) -> Result<Vec<IprWithPerformance>> {
+    let nodes = client.nodes().await?.nodes.data;
+    let performances: HashMap<_, _> = nodes.iter().map(|node| (node.basic.node_id, node.basic.performance)).collect();
+    let router = |DescribedNode { node_id, description: said, .. }| {
+        let performance = *performances.get(&node_id)?;
+        (MIN_RELEASE_VERSION <= said.build_information.build_version.parse().ok()?).then_some(IprWithPerformance {
+            address: said.ip_packet_router?.address.parse().ok()?,
+            identity: ed25519::PublicKey::from_bytes(&said.host_information.keys.ed25519).ok()?,
+            performance: (0..=100).rfind(|whole| percent(*whole) <= performance)?,
+        })
+    };
+    Ok(client.described_nodes().await?.into_iter().filter_map(router).collect())
+}
+
+/// One of them, drawn by performance; any one where nothing has been measured yet.
+///
+/// # Errors
+/// [`Error::NoPacketRouter`], [`Error::GatewayDirectoryError`].
+pub async fn get_best_ipr(client: Client) -> Result<Recipient> {
+    let routers = retrieve_exit_nodes_with_performance(client).await?;
+    let rng = &mut rand::thread_rng();
+    let drawn =
+        routers.choose_weighted(rng, |router| u64::from(router.performance)).ok().or_else(|| routers.choose(rng));
+    drawn.map(|router| router.address).ok_or(Error::NoPacketRouter)
+}
