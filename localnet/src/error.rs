@@ -58,6 +58,10 @@ pub enum LocalnetError {
     #[error("a client of the mixnet: {0}")]
     Mixnet(#[from] nym_sdk::Error),
 
+    /// A tunnel cannot be built.
+    #[error("a tunnel through the mixnet: {0}")]
+    Tunnel(#[from] smolmix::SmolmixError),
+
     /// The network's description names nobody who tells of its nodes.
     #[error(transparent)]
     Topology(#[from] nym_topology::TopologyError),

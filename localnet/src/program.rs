@@ -241,6 +241,7 @@ async fn walk(network: &mut Network, leaving: bool) -> Result<(), LocalnetError>
             network.steps.run("reply", conversation.reply()).await?;
             network.steps.run("pay", bandwidth::pay(network, goes_on)).await?;
             network.steps.run("fetch", fetch::fetch(network)).await?;
+            network.steps.run("tunnel", fetch::tunnel(network)).await?;
             if leaving && keys_change_next(network).await? {
                 let change = conversation.change_keys(network, next_epoch(network));
                 network.steps.run("packet keys", change).await?;

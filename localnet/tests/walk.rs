@@ -53,7 +53,7 @@ fn read(file: &Path) -> Option<Value> {
 }
 
 /// Every step of a walk with a quorum, in order.
-const WALK: [&str; 40] = [
+const WALK: [&str; 41] = [
     "chain",
     "fund accounts",
     "mixnet contract",
@@ -86,6 +86,7 @@ const WALK: [&str; 40] = [
     "reply",
     "pay",
     "fetch",
+    "tunnel",
     "epoch 2",
     "packet keys",
     "withdraw rewards",

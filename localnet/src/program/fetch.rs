@@ -37,6 +37,14 @@ pub async fn fetch(network: &Network) -> Result<((), Outcome), LocalnetError> {
     Ok(((), server.get("SOCKS5", connect(proxy.local_address(), server.address.port())).await))
 }
 
+/// The same page by IP packets, through a router that the client finds.
+pub async fn tunnel(network: &Network) -> Result<((), Outcome), LocalnetError> {
+    let client = disconnected(network, client(network)?).await?.connect_to_mixnet().await?;
+    let (tunnel, server) = (smolmix::Tunnel::builder().client(client).build().await?, WebServer::start().await?);
+    let connection = async { tunnel.tcp_connect(server.address).await.map_err(io::Error::other) };
+    Ok(((), server.get("a packet router", connection).await))
+}
+
 impl WebServer {
     pub async fn start() -> Result<Self, LocalnetError> {
         let failed = |error: io::Error| LocalnetError::Start { name: "a web server".into(), reason: error.to_string() };
