@@ -1,6 +1,22 @@
 //! Clients of the mixnet: their engines in virtual time, and whole clients on a network of real nodes.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+mod answers;
+mod embedding;
 mod engine;
+mod examples;
 mod network;
+mod streams;
+mod tcp_proxy;
 mod tls;
+mod world;
+
+/// Every place has a number of its own, so that nothing can be missing, twice or out of order.
+fn numbered(len: usize) -> Vec<u8> {
+    (0u32..).flat_map(u32::to_le_bytes).take(len).collect()
+}
+
+/// Fails a test that would wait for ever.
+async fn in_time<T>(work: impl Future<Output = T>) -> T {
+    tokio::time::timeout(std::time::Duration::from_secs(240), work).await.expect("it does not come")
+}

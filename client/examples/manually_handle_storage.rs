@@ -1,0 +1,78 @@
+//! A storage put together from a key store of the program and ready parts: two runs have one address.
+//!
+//! The network is the one of the environment (`client/README.md`, Examples).
+#![allow(clippy::print_stdout, reason = "an example")]
+
+use anyhow::{Result, ensure};
+use async_trait::async_trait;
+use nym_sdk::mixnet::{
+    ClientKeys, EmptyReplyStorage, EphemeralCredentialStorage, GatewaysDetails, KeyStore, MixnetClientBuilder,
+    MixnetClientStorage,
+};
+use std::io;
+use std::sync::{Arc, OnceLock};
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let (stores, mut addresses) = (Stores::default(), Vec::new());
+    for _ in 0..2 {
+        let client = MixnetClientBuilder::new_with_storage(stores.clone()).build()?.connect_to_mixnet().await?;
+        addresses.push(*client.nym_address());
+        client.disconnect().await;
+    }
+    ensure!(addresses[0] == addresses[1], "the address has changed");
+    println!("both runs were {}", addresses[0]);
+    Ok(())
+}
+
+/// Stands for the system's key chain, or a table of the program's database.
+#[derive(Clone, Default)]
+struct Vault(Arc<OnceLock<ClientKeys>>);
+
+#[async_trait]
+impl KeyStore for Vault {
+    type StorageError = io::Error;
+
+    async fn load_keys(&self) -> io::Result<ClientKeys> {
+        self.0.get().cloned().ok_or(io::ErrorKind::NotFound.into())
+    }
+
+    async fn store_keys(&self, keys: &ClientKeys) -> io::Result<()> {
+        self.0.set(keys.clone()).map_err(|_| io::ErrorKind::AlreadyExists.into())
+    }
+}
+
+#[derive(Clone, Default)]
+struct Stores {
+    keys: Vault,
+    replies: EmptyReplyStorage,
+    credentials: EphemeralCredentialStorage,
+    gateways: GatewaysDetails,
+}
+
+impl MixnetClientStorage for Stores {
+    type KeyStore = Vault;
+    type ReplyStore = EmptyReplyStorage;
+    type CredentialStore = EphemeralCredentialStorage;
+    type GatewaysDetailsStore = GatewaysDetails;
+
+    fn into_runtime_stores(self) -> (EmptyReplyStorage, EphemeralCredentialStorage, GatewaysDetails) {
+        (self.replies, self.credentials, self.gateways)
+    }
+
+    fn key_store(&self) -> &Vault {
+        &self.keys
+    }
+
+    fn reply_store(&self) -> &EmptyReplyStorage {
+        &self.replies
+    }
+
+    fn credential_store(&self) -> &EphemeralCredentialStorage {
+        &self.credentials
+    }
+
+    fn gateway_details_store(&self) -> &GatewaysDetails {
+        &self.gateways
+    }
+}

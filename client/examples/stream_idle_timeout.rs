@@ -1,0 +1,20 @@
+//! A stream on which nothing is said ends by itself.
+//!
+//! The network is the one of the environment (`client/README.md`, Examples).
+#![allow(clippy::print_stdout, reason = "an example")]
+
+use anyhow::Result;
+use nym_sdk::mixnet::MixnetClientBuilder;
+use std::time::Duration;
+use tokio::io::AsyncReadExt;
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let builder = MixnetClientBuilder::new_ephemeral().with_stream_idle_timeout(Duration::from_secs(1));
+    let mut client = builder.build()?.connect_to_mixnet().await?;
+    let mut stream = client.open_stream(*client.nym_address(), None).await?;
+    let bytes = stream.read(&mut [0; 100]).await?;
+    println!("the stream has ended after {bytes} bytes; ended by the other side: {}", stream.is_complete());
+    client.disconnect().await;
+    Ok(())
+}

@@ -1,0 +1,20 @@
+//! A client has messages or streams: with the first stream or listener it refuses messages.
+//!
+//! The network is the one of the environment (`client/README.md`, Examples).
+#![allow(clippy::print_stdout, reason = "an example")]
+
+use anyhow::{Result, bail};
+use nym_sdk::Error;
+use nym_sdk::mixnet::{MixnetClient, MixnetMessageSender};
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let mut client = MixnetClient::connect_new().await?;
+    let _listener = client.listener()?;
+    match client.send_plain_message(*client.nym_address(), "a message").await {
+        Err(refusal @ Error::StreamModeActive) => println!("refused: {refusal}"),
+        other => bail!("unexpected: {other:?}"),
+    }
+    client.disconnect().await;
+    Ok(())
+}

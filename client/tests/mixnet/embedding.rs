@@ -1,0 +1,208 @@
+//! What programs bring along: topologies, stores, transports, hooks.
+
+use crate::{in_time, numbered};
+use futures::StreamExt;
+use futures::channel::{mpsc, oneshot};
+use mixnet_rig::{Network, details, quiet, quiet_config};
+use nym_sdk::config::PacketSize;
+use nym_sdk::mixnet::{
+    AnonymousSenderTag, DerivationMaterial, Ephemeral, EventSender, GatewaysDetailsStore, IncludedSurbs, InputMessage,
+    KeyStore, MixTrafficEvent, MixnetClient, MixnetClientEvent, MixnetClientStorage, MixnetMessageSender,
+    MixnetMessageSink, PacketType, StoragePaths, TransmissionLane,
+};
+use nym_sdk::{
+    Error, ForgetMe, LocalGateway, NymApiTopologyProvider, RemoteGateway, ShutdownTracker, TopologyProvider,
+};
+use nym_topology::{Confirmation, HardcodedTopologyProvider, NymTopology};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpListener;
+
+const LANE: TransmissionLane = TransmissionLane::ConnectionId(1);
+
+async fn nodes(network: &Network) -> NymTopology {
+    let nym_api = nym_http_api_client::Client::builder(&network.directory.url).unwrap().build().unwrap();
+    NymApiTopologyProvider::new(quiet_config().topology, Vec::new(), nym_api).get_new_topology().await.unwrap()
+}
+
+async fn answers_itself(client: &mut MixnetClient, len: usize) {
+    client.send_plain_message(*client.nym_address(), numbered(len)).await.unwrap();
+    let question = in_time(client.next()).await.unwrap();
+    client.send_reply(question.sender_tag.unwrap(), question.message).await.unwrap();
+    assert!(in_time(client.next()).await.unwrap().message == numbered(len));
+}
+
+#[tokio::test]
+async fn a_client_needs_nothing_but_a_file_of_nodes_and_takes_a_transport() {
+    let network = Network::start(1).await;
+    let (nodes, file) = (nodes(&network).await, tempfile::NamedTempFile::new().unwrap());
+    let mut json = serde_json::to_value(&nodes).unwrap();
+    json.as_object_mut().unwrap().remove("metadata").unwrap();
+    std::fs::write(&file, json.to_string()).unwrap();
+    let (storage, provider) = (Ephemeral::new(), HardcodedTopologyProvider::new_from_file(&file).unwrap());
+    let builder = || quiet().set_storage(storage.clone()).custom_topology_provider(Box::new(provider.clone()));
+    builder().build().unwrap().setup_client_keys().await.unwrap();
+    let keys = storage.key_store().load_keys().await.unwrap();
+    let gateway = RemoteGateway::connect(&keys, nodes.entry_capable_nodes().next().unwrap()).await.unwrap();
+    let client = builder().custom_gateway_transceiver(Box::new(gateway)).build().unwrap();
+    answers_itself(&mut client.connect_to_mixnet().await.unwrap(), 10).await;
+}
+
+#[tokio::test]
+async fn packets_of_a_local_transport_can_be_sent_by_another_client_and_its_failure_is_told() {
+    let network = Network::start(1).await;
+    let mut other = network.connect(quiet()).await.unwrap();
+    let ((packets, mut made), (router, _told), (events, mut heard)) =
+        (mpsc::channel(1), oneshot::channel(), mpsc::unbounded());
+    let (gateway, mut config) = (LocalGateway::new(other.nym_address().gateway(), packets, router), quiet_config());
+    config.traffic.secondary_packet_size = Some(PacketSize::ExtendedPacket8);
+    let builder =
+        quiet().debug_config(config).custom_gateway_transceiver(Box::new(gateway)).event_tx(EventSender(events));
+    let client = network.connect(builder).await.unwrap();
+    for (len, size) in [(100, nym_packets::PacketSize::Regular), (7000, nym_packets::PacketSize::Extended8)] {
+        let message = InputMessage::new_regular(*other.nym_address(), numbered(len), LANE, None);
+        client.send(InputMessage::new_wrapper(message, PacketType::Mix).with_max_retransmissions(0)).await.unwrap();
+        let packet = in_time(made.next()).await.unwrap();
+        assert_eq!(packet.packet.packet.len(), size.packet_len());
+        other.send(InputMessage::new_premade(vec![packet], LANE, PacketType::Mix)).await.unwrap();
+        assert!(in_time(other.next()).await.unwrap().message == numbered(len));
+    }
+    drop(made);
+    client.send_plain_message(*other.nym_address(), "in vain").await.unwrap();
+    assert_eq!(in_time(heard.next()).await, Some(MixnetClientEvent::Traffic(MixTrafficEvent::FailedSendingSphinx)));
+    in_time(client.cancellation_token().cancelled()).await;
+}
+
+#[tokio::test]
+async fn large_packets_pass_without_mixnodes() {
+    let (mut network, mut config) = (Network::start(1).await, quiet_config());
+    network.nodes.drain(..3);
+    (config.traffic.primary_packet_size, config.traffic.disable_mix_hops) = (PacketSize::ExtendedPacket32, true);
+    answers_itself(&mut network.connect(quiet().debug_config(config)).await.unwrap(), 100_000).await;
+}
+
+#[tokio::test]
+async fn an_overwritten_topology_holds_until_it_is_taken_back() {
+    let network = Network::start(2).await;
+    let all = nodes(&network).await;
+    let at = |id| quiet().request_gateway(all.find_node(id).unwrap().identity().to_string());
+    let (mut client, other) = (network.connect(at(4)).await.unwrap(), network.connect(at(5)).await.unwrap());
+    let without = |id| {
+        NymTopology::new(
+            all.metadata(),
+            all.rewarded_set().clone(),
+            all.nodes().filter(|node| node.node_id != id).cloned().collect(),
+        )
+    };
+    client.manually_overwrite_topology(without(5)).await;
+    assert_eq!(client.network_status().confirmation, Confirmation::Program);
+    assert!(matches!(client.send_plain_message(*other.nym_address(), "").await, Err(Error::UnknownGateway(_))));
+    client.restore_automatic_topology_refreshing();
+    client.send_plain_message(*other.nym_address(), "").await.unwrap();
+    client.manually_overwrite_topology(without(2)).await;
+    assert_eq!(in_time(client.next()).await, None);
+}
+
+#[tokio::test]
+async fn a_gateway_is_set_up_once_and_forgets_when_it_is_asked_to() {
+    let (network, storage) = (Network::start(1).await, Ephemeral::new());
+    let builder = || quiet().set_storage(storage.clone()).network_details(network.details());
+    let key = async || {
+        let active = storage.gateway_details_store().active_gateway().await.unwrap().registration.unwrap();
+        *active.details.shared_key().unwrap().as_bytes()
+    };
+    let mut client = builder().with_forget_me(ForgetMe::new_client()).build().unwrap();
+    client.setup_gateway().await.unwrap();
+    assert!(matches!(client.setup_gateway().await, Err(Error::ReregisteringGatewayNotSupported)));
+    let agreed = key().await;
+    let client = client.connect_to_mixnet().await.unwrap();
+    assert_eq!(key().await, agreed);
+    client.disconnect().await;
+    // An authentication that is not of a later second would lead to a new registration, too.
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    network.connect(builder()).await.unwrap();
+    assert_ne!(key().await, agreed);
+}
+
+#[tokio::test]
+async fn a_damaged_key_is_not_replaced() {
+    let folder = tempfile::tempdir().unwrap();
+    let paths = StoragePaths::new_from_dir(&folder).unwrap();
+    std::fs::write(&paths.private_identity, "damaged").unwrap();
+    let builder = quiet().set_storage(paths.initialise_default_persistent_storage().await.unwrap());
+    let refused = builder.network_details(details("http://127.0.0.1:1")).build().unwrap().setup_client_keys().await;
+    assert!(matches!(refused, Err(Error::KeyStorageError { .. })), "{refused:?}");
+    assert_eq!(std::fs::read(&paths.private_identity).unwrap(), b"damaged");
+}
+
+#[tokio::test]
+async fn hooks_give_the_identity_see_the_socket_and_end_the_client() {
+    let (network, tracker, seen) = (Network::start(1).await, ShutdownTracker::default(), Arc::new(OnceLock::new()));
+    let socket = seen.clone();
+    let builder = quiet()
+        .custom_shutdown(tracker.clone())
+        .with_connection_fd_callback(Arc::new(move |fd| socket.set(fd).unwrap()));
+    let material = DerivationMaterial::new("secret", 1, b"salt").next();
+    let mut client = network.connect(builder.with_derivation_material(material)).await.unwrap();
+    // By Python's hashlib and hmac.
+    assert_eq!(client.identity_keypair().private_key().to_bytes()[..8], [114, 195, 69, 86, 124, 226, 5, 101]);
+    assert_eq!(client.gateway_connection().gateway_ws_fd, Some(*seen.get().unwrap()));
+    in_time(tracker.shutdown()).await;
+    assert_eq!(futures::FutureExt::now_or_never(client.next()), Some(None));
+}
+
+#[tokio::test]
+async fn nym_apis_are_told_the_user_agent() {
+    let nym_api = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let builder = quiet().network_details(details(&format!("http://{}", nym_api.local_addr().unwrap())));
+    tokio::spawn(
+        builder.with_user_agent("shop/1.0/linux/0123456789".parse().unwrap()).build().unwrap().connect_to_mixnet(),
+    );
+    let ((mut connection, _), mut request) = (in_time(nym_api.accept()).await.unwrap(), String::new());
+    while !request.ends_with("\r\n\r\n") {
+        request.push(connection.read_u8().await.unwrap().into());
+    }
+    assert!(request.contains("user-agent: shop/1.0/linux/0123456\r\n"), "{request}");
+}
+
+#[tokio::test]
+async fn a_sink_sends_what_is_written_and_lanes_show_what_waits() {
+    let network = Network::start(1).await;
+    let (visitor, mut server) = (network.connect(quiet()).await.unwrap(), network.connect(quiet()).await.unwrap());
+    let mut sink =
+        MixnetMessageSink::new_recipient_sink(visitor.split_sender(), *server.nym_address(), IncludedSurbs::new(4));
+    sink.write_all(b"hello").await.unwrap();
+    drop(sink);
+    let (message, tag) = in_time(server.next()).await.unwrap().into_inner();
+    assert_eq!(message, b"hello");
+    visitor.disconnect().await;
+
+    let mut sink = MixnetMessageSink::new_reply_sink(server.split_sender(), AnonymousSenderTag::from_bytes([0; 16]));
+    sink.write_all(b"to nobody").await.unwrap();
+    assert!(sink.flush().await.unwrap_err().to_string().contains("nothing is left to answer"));
+
+    // Of ten packets two get reply blocks.
+    let lengths = server.shared_lane_queue_lengths();
+    server.send(InputMessage::new_reply(tag.unwrap(), numbered(16_000), LANE, None)).await.unwrap();
+    in_time(lengths.wait_unacknowledged_below(LANE, 9)).await;
+    assert_eq!(lengths.get(&LANE), Some(8));
+    server.split_sender().drop_lane(LANE);
+    in_time(lengths.wait_below(LANE, 1)).await;
+    assert_eq!(lengths.get(&LANE), None);
+}
+
+/// It only has to compile: programs buy and import in tasks.
+fn _tickets_move_between_threads(
+    client: nym_sdk::mixnet::DisconnectedMixnetClient,
+    book: nym_sdk::bandwidth::IssuedTicketBook,
+) {
+    tokio::spawn(async move {
+        client.begin_bandwidth_import().import_partial_ticketbook(&book, 0, 9).await?;
+        client
+            .create_bandwidth_client(String::new(), nym_sdk::bandwidth::TicketType::V1MixnetEntry)
+            .await?
+            .acquire()
+            .await
+    });
+}

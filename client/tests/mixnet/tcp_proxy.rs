@@ -1,0 +1,121 @@
+//! TCP through both ends of the proxy, and each end with the messages of a published other.
+
+use crate::{in_time, numbered};
+use futures::StreamExt;
+use mixnet_rig::{Network, quiet};
+use nym_sdk::mixnet::{MixnetMessageSender, Recipient};
+use nym_sdk::tcp_proxy::{MessageBuffer, NymProxyClient, NymProxyServer, Payload, ProxiedMessage};
+use std::io::ErrorKind;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+
+/// A service, and the address of the server before it.
+async fn service(network: &Network) -> (TcpListener, Recipient) {
+    let service = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut server = NymProxyServer::with_client(
+        &service.local_addr().unwrap().to_string(),
+        network.connect(quiet()).await.unwrap(),
+    );
+    let address = *server.nym_address();
+    tokio::spawn(async move { server.run_with_shutdown().await });
+    (service, address)
+}
+
+/// It answers when a question has ended, with the same.
+pub async fn echo(network: &Network) -> Recipient {
+    let (service, address) = service(network).await;
+    tokio::spawn(async move {
+        while let Ok((mut connection, _)) = service.accept().await {
+            tokio::spawn(async move {
+                let question = all_of(&mut connection).await?;
+                connection.write_all(&question).await
+            });
+        }
+    });
+    address
+}
+
+async fn connect(network: &Network, server: Recipient) -> TcpStream {
+    let (listener, builder) =
+        (TcpListener::bind("127.0.0.1:0").await.unwrap(), quiet().network_details(network.details()));
+    let proxy = NymProxyClient::with_builder(server, listener, Duration::from_secs(240), builder, 0);
+    let connection = TcpStream::connect(proxy.local_addr().unwrap()).await.unwrap();
+    tokio::spawn(async move { proxy.run().await });
+    connection
+}
+
+async fn all_of(connection: &mut TcpStream) -> std::io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    in_time(connection.read_to_end(&mut bytes)).await.map(|_| bytes)
+}
+
+/// As `docs/protocol/clients-and-exit.md` 2.7 has it.
+fn published(data: Option<&[u8]>, session: [u8; 16], number: u16) -> Vec<u8> {
+    let payload =
+        data.map_or(vec![1, 0, 0, 0], |data| [[0; 4].as_slice(), &(data.len() as u64).to_le_bytes(), data].concat());
+    [payload.as_slice(), &16u64.to_le_bytes(), &session, &number.to_le_bytes()].concat()
+}
+
+#[tokio::test]
+async fn a_connection_carries_all_bytes_and_both_ends() {
+    let network = Network::start(1).await;
+    let (mut connection, bytes) = (connect(&network, echo(&network).await).await, numbered(200_000));
+    connection.write_all(&bytes).await.unwrap();
+    connection.shutdown().await.unwrap();
+    assert!(all_of(&mut connection).await.unwrap() == bytes);
+}
+
+#[tokio::test]
+async fn a_service_that_breaks_off_does_not_look_as_if_it_had_finished() {
+    let network = Network::start(1).await;
+    let (service, address) = service(&network).await;
+    let mut connection = connect(&network, address).await;
+    let (mut served, _) = in_time(service.accept()).await.unwrap();
+    served.write_all(b"half").await.unwrap();
+    in_time(connection.read_exact(&mut [0; 4])).await.unwrap();
+    served.set_zero_linger().unwrap();
+    drop(served);
+    assert_eq!(all_of(&mut connection).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+}
+
+#[tokio::test]
+async fn the_server_takes_the_messages_of_a_published_client_in_any_order() {
+    let network = Network::start(1).await;
+    let (server, client) = (echo(&network).await, network.connect(quiet()).await.unwrap());
+    for (data, number) in [(None, 3), (Some(b"two".as_slice()), 2), (Some(b"one ".as_slice()), 1)] {
+        client.send_plain_message(server, published(data, [5; 16], number)).await.unwrap();
+    }
+    let mut answers: Vec<_> = in_time(client.take(2).map(|answer| answer.message).collect()).await;
+    answers.sort();
+    assert_eq!(answers, [published(Some(b"one two"), [5; 16], 0), published(None, [5; 16], 1)]);
+
+    let application = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (_, mut writer) = TcpStream::connect(application.local_addr().unwrap()).await.unwrap().into_split();
+    let mut buffer = MessageBuffer::new();
+    for (answer, ends) in answers.iter().rev().zip([false, true]) {
+        buffer.push(bincode::deserialize(answer).unwrap());
+        assert_eq!(buffer.tick(&mut writer).await.unwrap(), ends);
+    }
+    drop(writer);
+    assert_eq!(all_of(&mut application.accept().await.unwrap().0).await.unwrap(), b"one two");
+}
+
+#[tokio::test]
+async fn the_client_falls_back_for_a_published_server() {
+    let network = Network::start(1).await;
+    let mut server = network.connect(quiet()).await.unwrap();
+    let mut connection = connect(&network, *server.nym_address()).await;
+    connection.write_all(b"ping").await.unwrap();
+    let (question, tag) = loop {
+        let (bytes, tag) = in_time(server.next()).await.unwrap().into_inner();
+        if let Ok(question) = bincode::deserialize::<ProxiedMessage>(&bytes) {
+            break (question, tag.unwrap());
+        }
+    };
+    assert_eq!((question.message_id, question.message), (1, Payload::Data(b"ping".to_vec())));
+    for (data, number) in [(None, 1), (Some(b"pong".as_slice()), 0)] {
+        server.send_reply(tag, published(data, question.session_id.into_bytes(), number)).await.unwrap();
+    }
+    assert_eq!(all_of(&mut connection).await.unwrap(), b"pong");
+}
