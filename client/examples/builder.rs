@@ -1,6 +1,6 @@
 //! A client with settings of its own writes to itself.
 //!
-//! The network is the one of the environment (`client/README.md`, Examples).
+//! The first argument is the network's env file; without one the network is the environment's.
 #![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::{Context, Result};
@@ -11,6 +11,9 @@ use std::time::Duration;
 
 #[tokio::main]
 async fn main() -> Result<()> {
+    if let Some(env_file) = std::env::args().nth(1) {
+        nym_network_defaults::setup_env(Some(env_file));
+    }
     let mut config = DebugConfig::default();
     // Longer delays mix a packet with more others.
     config.traffic.average_packet_delay = Duration::from_millis(50);

@@ -1,7 +1,7 @@
 //! A client that goes by a list of the program: of what one nym-api says, the mixnodes that lose nothing.
 //! Whoever takes other routes than everybody else is easier to follow.
 //!
-//! The network is the one of the environment (`client/README.md`, Examples).
+//! The first argument is the network's env file; without one the network is the environment's.
 #![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::{Context, Result};
@@ -14,6 +14,9 @@ use nym_validator_client::nym_api::NymApiClientExt;
 
 #[tokio::main]
 async fn main() -> Result<()> {
+    if let Some(env_file) = std::env::args().nth(1) {
+        nym_network_defaults::setup_env(Some(env_file));
+    }
     let nym_api = Client::builder(std::env::var("NYM_API").context("set NYM_API")?)?.build()?;
     let builder = MixnetClientBuilder::new_ephemeral().custom_topology_provider(Box::new(OnlyTheBest(nym_api)));
     let mut client = builder.build()?.connect_to_mixnet().await?;

@@ -1,6 +1,6 @@
 //! A storage put together from a key store of the program and ready parts: two runs have one address.
 //!
-//! The network is the one of the environment (`client/README.md`, Examples).
+//! The first argument is the network's env file; without one the network is the environment's.
 #![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::{Result, ensure};
@@ -14,6 +14,9 @@ use std::sync::{Arc, OnceLock};
 
 #[tokio::main]
 async fn main() -> Result<()> {
+    if let Some(env_file) = std::env::args().nth(1) {
+        nym_network_defaults::setup_env(Some(env_file));
+    }
     let (stores, mut addresses) = (Stores::default(), Vec::new());
     for _ in 0..2 {
         let client = MixnetClientBuilder::new_with_storage(stores.clone()).build()?.connect_to_mixnet().await?;

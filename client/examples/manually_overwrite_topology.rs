@@ -1,6 +1,6 @@
 //! A running client is held to one node in each layer, as one would to test these nodes.
 //!
-//! The network is the one of the environment (`client/README.md`, Examples).
+//! The first argument is the network's env file; without one the network is the environment's.
 #![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::{Context, Result};
@@ -10,6 +10,9 @@ use nym_topology::NymTopology;
 
 #[tokio::main]
 async fn main() -> Result<()> {
+    if let Some(env_file) = std::env::args().nth(1) {
+        nym_network_defaults::setup_env(Some(env_file));
+    }
     let mut client = MixnetClient::connect_new().await?;
     let all = client.read_current_route_provider().await.context("no topology")?.topology.clone();
     let roles = all.rewarded_set();

@@ -1,6 +1,6 @@
 //! Two streams at once to a server that answers in capitals when a question has ended.
 //!
-//! The network is the one of the environment (`client/README.md`, Examples).
+//! The first argument is the network's env file; without one the network is the environment's.
 #![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::Result;
@@ -9,6 +9,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 #[tokio::main]
 async fn main() -> Result<()> {
+    if let Some(env_file) = std::env::args().nth(1) {
+        nym_network_defaults::setup_env(Some(env_file));
+    }
     let (mut client, mut server) = tokio::try_join!(MixnetClient::connect_new(), MixnetClient::connect_new())?;
     let mut listener = server.listener()?;
     tokio::spawn(async move {

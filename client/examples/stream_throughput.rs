@@ -1,6 +1,6 @@
-//! How long one write takes to arrive: `stream_throughput [BYTES]`, 1 MiB if nothing is said.
+//! How long one write takes to arrive: `stream_throughput [ENV_FILE [BYTES]]`, 1 MiB if nothing is said.
 //!
-//! The network is the one of the environment (`client/README.md`, Examples).
+//! The first argument is the network's env file; without one the network is the environment's.
 #![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::{Context, Result, ensure};
@@ -10,7 +10,10 @@ use tokio::io::AsyncWriteExt;
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let len = std::env::args().nth(1).map_or(Ok(1 << 20), |bytes| bytes.parse())?;
+    if let Some(env_file) = std::env::args().nth(1) {
+        nym_network_defaults::setup_env(Some(env_file));
+    }
+    let len = std::env::args().nth(2).map_or(Ok(1 << 20), |bytes| bytes.parse())?;
     let bytes: Vec<u8> = (0u32..).flat_map(u32::to_le_bytes).take(len).collect();
     let mut client = MixnetClient::connect_new().await?;
     let mut listener = client.listener()?;

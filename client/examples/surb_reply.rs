@@ -1,6 +1,6 @@
 //! An answer to a sender of whom nothing is known but a tag.
 //!
-//! The network is the one of the environment (`client/README.md`, Examples).
+//! The first argument is the network's env file; without one the network is the environment's.
 #![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::{Context, Result};
@@ -9,6 +9,9 @@ use nym_sdk::mixnet::{IncludedSurbs, MixnetClient, MixnetMessageSender};
 
 #[tokio::main]
 async fn main() -> Result<()> {
+    if let Some(env_file) = std::env::args().nth(1) {
+        nym_network_defaults::setup_env(Some(env_file));
+    }
     let mut client = MixnetClient::connect_new().await?;
     // Each reply block (SURB) carries one packet of the answer. Who needs more asks for them.
     client.send_message(*client.nym_address(), "who am I?", IncludedSurbs::new(5)).await?;

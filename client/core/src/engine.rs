@@ -250,7 +250,7 @@ impl<F: PacketFormat> Engine<F> {
         let part = match arrived? {
             Some(Arrived::Part(part)) => part,
             Some(Arrived::Ack(id)) => {
-                self.unacknowledged.remove(id);
+                self.unacknowledged.acknowledge(id, now);
                 return Ok(None);
             }
             None => return Ok(None),

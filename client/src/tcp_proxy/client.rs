@@ -18,8 +18,8 @@ use uuid::Uuid;
 
 /// Connections at a time, each with a client and its cover traffic. Further ones wait.
 const MOST_CONNECTIONS: usize = 64;
-/// A server that does not acknowledge a stream in this time is taken for a published one.
-const ACKNOWLEDGEMENT: Duration = Duration::from_secs(5);
+/// For a server to acknowledge a stream, at least.
+const ACKNOWLEDGEMENT: Duration = Duration::from_secs(2);
 /// For the last bytes of a connection to arrive.
 const FAREWELL: Duration = Duration::from_secs(120);
 /// After the system has refused to accept.
@@ -68,7 +68,7 @@ impl NymProxyClient {
     }
 
     /// With `pool` clients of this builder in reserve. After an application has finished writing, the server may be silent for
-    /// `close_timeout`.
+    /// `close_timeout`. One that acknowledges no stream in a sixth of that is taken for a published one.
     pub fn with_builder(
         server: Recipient,
         listener: TcpListener,
@@ -142,7 +142,9 @@ impl Shared {
             None => self.builder.clone().build()?.connect_to_mixnet().await?,
         };
         let mut stream = client.open_beside_messages(self.server, REPLY_BLOCKS)?;
-        if self.has_streams.load(Ordering::Relaxed) || stream.acknowledged(ACKNOWLEDGEMENT).await? {
+        if self.has_streams.load(Ordering::Relaxed)
+            || stream.acknowledged(ACKNOWLEDGEMENT.max(self.close_timeout / 6)).await?
+        {
             self.has_streams.store(true, Ordering::Relaxed);
             Link::stream(stream).carry(Ok(socket), self.close_timeout).await;
         } else {

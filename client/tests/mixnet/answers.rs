@@ -81,3 +81,12 @@ fn a_short_answer_overtakes_a_long_one_whose_lane_can_be_dropped() {
     assert!(world.clients[VISITOR].received.is_empty() && world.clients[EXIT].engine.is_done());
     assert_eq!(world.clients[EXIT].broken, []);
 }
+
+#[test]
+fn a_slow_line_is_not_filled_with_repetitions() {
+    let mut world = World::new(4, &[quiet_config(); 2]);
+    world.line.0 = std::time::Duration::from_millis(10);
+    world.send(EXIT, InputMessage::new_regular(world.address(VISITOR), vec![0; 1_600_000], LANE, None));
+    world.run(600);
+    assert_eq!((world.clients[VISITOR].received.len(), world.clients[EXIT].sent), (1, 998));
+}

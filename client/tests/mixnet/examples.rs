@@ -1,7 +1,6 @@
 //! The examples as programs. `cargo test --workspace` builds them.
 
 use crate::in_time;
-use futures::StreamExt;
 use mixnet_rig::Network;
 use std::collections::BTreeSet;
 use tokio::process::Command;
@@ -11,6 +10,7 @@ const ELSEWHERE: [&str; 4] = ["bandwidth", "control_requests", "ipr_tunnel", "so
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_example_does_what_it_says() {
+    let _alone = crate::BUSY.lock().await;
     let (network, folder) = (Network::start(1).await, tempfile::tempdir().unwrap());
     let [env, files] =
         [network.env_file(folder.path()), folder.path().join("client")].map(|path| path.display().to_string());
@@ -20,7 +20,7 @@ async fn every_example_does_what_it_says() {
         ("builder", &[], "received: built to measure"),
         ("builder_with_storage", &[&env, &files], "a message has reached"),
         ("client_pool", &[&env], "the stream says: welcome"),
-        ("custom_topology_provider", &[], "received: by the best"),
+        ("custom_topology_provider", &[&env], "received: by the best"),
         ("manually_handle_storage", &[], "both runs were"),
         ("manually_overwrite_topology", &[], "received: by one route"),
         ("parallel_sending_and_receiving", &[], "received: message 5"),
@@ -29,7 +29,7 @@ async fn every_example_does_what_it_says() {
         ("stream_idle_timeout", &[], "ended after 0 bytes; ended by the other side: false"),
         ("stream_mode_guard", &[], "refused: this client has streams"),
         ("stream_simple_read_write", &[], "answers: ONE, TWO"),
-        ("stream_throughput", &["50000"], "50000 bytes have arrived"),
+        ("stream_throughput", &[&env, "50000"], "50000 bytes have arrived"),
         ("surb_reply", &[], "answer: to me you are"),
         ("talk", &[&json, "3000"], "3000"),
         ("tcp_proxy_multistream", &[&echo, &env, "0"], "echoes: one, two"),
@@ -42,7 +42,7 @@ async fn every_example_does_what_it_says() {
     }
 
     let built = std::env::current_exe().unwrap().parent().unwrap().with_file_name("examples");
-    let run = async |&(name, arguments, expected): &(&str, &[&str], &str)| {
+    for &(name, arguments, expected) in examples {
         let mut command = Command::new(built.join(name));
         if name != "sandbox" && !arguments.contains(&env.as_str()) {
             command.envs(network.variables());
@@ -54,6 +54,5 @@ async fn every_example_does_what_it_says() {
             output.status.success() && String::from_utf8_lossy(&output.stdout).contains(expected),
             "{name}: {output:?}"
         );
-    };
-    futures::stream::iter(examples).for_each_concurrent(3, run).await;
+    }
 }

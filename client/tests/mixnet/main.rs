@@ -20,3 +20,6 @@ fn numbered(len: usize) -> Vec<u8> {
 async fn in_time<T>(work: impl Future<Output = T>) -> T {
     tokio::time::timeout(std::time::Duration::from_secs(240), work).await.expect("it does not come")
 }
+
+/// Held by the tests that keep a core busy with packets: side by side they would mostly repeat late ones.
+static BUSY: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());

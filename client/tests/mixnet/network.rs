@@ -45,6 +45,7 @@ async fn a_client_writes_to_itself_and_answers() {
 
 #[tokio::test]
 async fn a_megabyte_goes_each_way() {
+    let _alone = crate::BUSY.lock().await;
     let network = Network::start(2).await;
     let mut clients = Vec::new();
     for node in &network.directory.nodes[3..] {

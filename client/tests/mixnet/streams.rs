@@ -205,6 +205,7 @@ fn nothing_is_waited_for_of_a_published_listener() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_hundred_streams_at_once_lose_nothing() {
+    let _alone = crate::BUSY.lock().await;
     let network = Network::start(1).await;
     let [mut client, mut server] = [network.connect(quiet()).await.unwrap(), network.connect(quiet()).await.unwrap()];
     let (mut listener, mut tasks) = (server.listener().unwrap(), JoinSet::new());

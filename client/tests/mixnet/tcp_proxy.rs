@@ -36,10 +36,10 @@ pub async fn echo(network: &Network) -> Recipient {
     address
 }
 
-async fn connect(network: &Network, server: Recipient) -> TcpStream {
+async fn connect(network: &Network, server: Recipient, close_timeout: u64) -> TcpStream {
     let (listener, builder) =
         (TcpListener::bind("127.0.0.1:0").await.unwrap(), quiet().network_details(network.details()));
-    let proxy = NymProxyClient::with_builder(server, listener, Duration::from_secs(240), builder, 0);
+    let proxy = NymProxyClient::with_builder(server, listener, Duration::from_secs(close_timeout), builder, 0);
     let connection = TcpStream::connect(proxy.local_addr().unwrap()).await.unwrap();
     tokio::spawn(async move { proxy.run().await });
     connection
@@ -60,7 +60,7 @@ fn published(data: Option<&[u8]>, session: [u8; 16], number: u16) -> Vec<u8> {
 #[tokio::test]
 async fn a_connection_carries_all_bytes_and_both_ends() {
     let network = Network::start(1).await;
-    let (mut connection, bytes) = (connect(&network, echo(&network).await).await, numbered(200_000));
+    let (mut connection, bytes) = (connect(&network, echo(&network).await, 1800).await, numbered(200_000));
     connection.write_all(&bytes).await.unwrap();
     connection.shutdown().await.unwrap();
     assert!(all_of(&mut connection).await.unwrap() == bytes);
@@ -70,7 +70,7 @@ async fn a_connection_carries_all_bytes_and_both_ends() {
 async fn a_service_that_breaks_off_does_not_look_as_if_it_had_finished() {
     let network = Network::start(1).await;
     let (service, address) = service(&network).await;
-    let mut connection = connect(&network, address).await;
+    let mut connection = connect(&network, address, 1800).await;
     let (mut served, _) = in_time(service.accept()).await.unwrap();
     served.write_all(b"half").await.unwrap();
     in_time(connection.read_exact(&mut [0; 4])).await.unwrap();
@@ -105,7 +105,7 @@ async fn the_server_takes_the_messages_of_a_published_client_in_any_order() {
 async fn the_client_falls_back_for_a_published_server() {
     let network = Network::start(1).await;
     let mut server = network.connect(quiet()).await.unwrap();
-    let mut connection = connect(&network, *server.nym_address()).await;
+    let mut connection = connect(&network, *server.nym_address(), 1).await;
     connection.write_all(b"ping").await.unwrap();
     let (question, tag) = loop {
         let (bytes, tag) = in_time(server.next()).await.unwrap().into_inner();

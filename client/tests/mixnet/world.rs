@@ -22,6 +22,8 @@ pub struct World {
     pub now: Duration,
     /// The share of packets and acks that get lost.
     pub loss: f64,
+    /// How long each packet takes on the one line that all share, and when that is free.
+    pub line: (Duration, Duration),
     arrivals: BTreeMap<(Duration, u32), ([u8; 32], Vec<u8>)>,
     topology: Topology,
     gateway: nym_packets::Identity,
@@ -58,6 +60,7 @@ impl World {
             clients: Vec::new(),
             now: Duration::ZERO,
             loss: 0.0,
+            line: Default::default(),
             arrivals: BTreeMap::new(),
             topology,
             gateway,
@@ -131,13 +134,15 @@ impl World {
     /// Three mixnodes with the usual delays, and 60 ms of wires, each way.
     fn carry(&mut self, from: [u8; 32], packet: &[u8]) {
         let Some((to, rest)) = packet.split_first_chunk() else { return };
-        let ((id, content), mut time) = (rest.split_at(FragmentId::LEN), self.now);
+        self.line.1 = self.line.1.max(self.now) + self.line.0;
+        let ((id, content), mut time) = (rest.split_at(FragmentId::LEN), self.line.1);
         for arrival in [(*to, content.to_vec()), (from, [&[ACK], id].concat())] {
             if self.rng.gen_bool(self.loss) {
                 return;
             }
-            time +=
-                (0..3).map(|_| exponential(Duration::from_millis(15), &mut self.rng) + Duration::from_millis(20)).sum();
+            time += (0..3)
+                .map(|_| exponential(Duration::from_millis(15), &mut self.rng) + Duration::from_millis(20))
+                .sum::<Duration>();
             self.arrivals.insert((time, self.rng.r#gen()), arrival);
         }
     }

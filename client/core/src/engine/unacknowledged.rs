@@ -7,6 +7,8 @@ use std::time::Duration;
 
 /// After so many waits for the same ack the next are not longer any more.
 const MOST_DOUBLINGS: u32 = 5;
+/// A longer round trip counts as this one: whoever holds an ack back must not stop the repetitions for others.
+const LONGEST_ROUND_TRIP: Duration = Duration::from_secs(10);
 
 /// Where a part has to go.
 #[derive(Clone, Copy, Debug)]
@@ -30,8 +32,9 @@ pub(super) struct Terms {
 pub(super) struct Parcel {
     pub(super) bytes: Vec<u8>,
     pub(super) terms: Terms,
-    /// How often it was sent.
+    /// How often it was sent, and when last.
     sent: u32,
+    left: Duration,
     timer: Option<Duration>,
 }
 
@@ -58,6 +61,8 @@ pub(super) struct Unacknowledged {
     parcels: HashMap<FragmentId, Parcel>,
     timers: BTreeSet<(Duration, FragmentId)>,
     lanes: HashMap<TransmissionLane, Lane>,
+    /// That of the latest ack of a part that was sent once.
+    round_trip: Duration,
     /// `None` as long as nobody asks for them: they would pile up.
     news: Option<LaneNews>,
 }
@@ -65,7 +70,7 @@ pub(super) struct Unacknowledged {
 impl Unacknowledged {
     pub(super) fn insert(&mut self, part: Fragment, terms: Terms) -> FragmentId {
         self.remove(part.id);
-        self.parcels.insert(part.id, Parcel { bytes: part.bytes, terms, sent: 0, timer: None });
+        self.parcels.insert(part.id, Parcel { bytes: part.bytes, terms, sent: 0, left: Duration::ZERO, timer: None });
         self.change_lane(terms.lane, |lane| {
             lane.parts.insert(part.id);
             lane.unsent += 1;
@@ -86,6 +91,13 @@ impl Unacknowledged {
             lane.parts.remove(&part);
             lane.unsent -= usize::from(parcel.sent == 0);
         });
+    }
+
+    pub(super) fn acknowledge(&mut self, part: FragmentId, now: Duration) {
+        if let Some(parcel) = self.parcels.get(&part).filter(|parcel| parcel.sent == 1) {
+            self.round_trip = now.saturating_sub(parcel.left).min(LONGEST_ROUND_TRIP);
+        }
+        self.remove(part);
     }
 
     /// Removes parts that have not arrived.
@@ -140,7 +152,7 @@ impl Unacknowledged {
     pub(super) fn start_timer(&mut self, part: FragmentId, now: Duration, patience: Duration) {
         if let Some(parcel) = self.parcels.get_mut(&part) {
             let timer = now + patience * (1 << parcel.sent.min(MOST_DOUBLINGS));
-            parcel.sent += 1;
+            (parcel.sent, parcel.left) = (parcel.sent + 1, now);
             if let Some(earlier) = parcel.timer.replace(timer) {
                 self.timers.remove(&(earlier, part));
             }
@@ -161,7 +173,12 @@ impl Unacknowledged {
         while let Some((_, part)) = self.timers.first().copied().filter(|(timer, _)| *timer <= now) {
             self.timers.pop_first();
             let Some(parcel) = self.parcels.get_mut(&part) else { continue };
-            parcel.timer = None;
+            // Where all acks are late, packets stand in a queue, and repeating them would make it longer.
+            parcel.timer = Some(parcel.left + 2 * self.round_trip).filter(|later| *later > now);
+            if let Some(later) = parcel.timer {
+                self.timers.insert((later, part));
+                continue;
+            }
             if parcel.sent <= parcel.terms.retransmissions {
                 return Some((part, parcel.terms));
             }

@@ -36,6 +36,11 @@ async fn the_examples_run_as_the_readme_says_and_survive_a_full_disk() {
         assert!(log.contains("missing.env") && log.contains("no network is named"), "{log}");
     }
 
+    network.make_keys().await.unwrap();
+    let words = &network.accounts.users[0].mnemonic;
+    let payer = format!("export NYM_ENV_PATH='{}' MNEMONIC='{words}';", env_file.display());
+    assert_eq!(example(&payer, "bandwidth", &[&network.path("payer")]).await.unwrap(), "received: paid for\n");
+
     let stored = async |disk| example(disk, "builder_with_storage", &[&env_file, &folder]).await;
     let log = stored(FULL_DISK).await.unwrap_err();
     assert!(log.contains("cannot write") && log.contains("private_identity.pem"), "{log}");
