@@ -8,6 +8,7 @@
 //! A message is cut into parts. Each part waits in a lane, leaves in a packet, and leaves again with growing pauses until
 //! its ack has come. Answers need a reply block of the sender for each packet, and wait until there is one.
 
+mod answers;
 mod departure;
 mod format;
 mod given;
@@ -26,6 +27,7 @@ pub use unacknowledged::LaneNews;
 use super::topology::Topology;
 use super::{AnonymousSenderTag, ClientKeys, InputMessage, NodeIdentity, ReconstructedMessage, TransmissionLane};
 use crate::DebugConfig;
+use answers::Answers;
 use departure::{Ready, Way};
 use given::{Correspondent, Given};
 use held::Held;
@@ -72,9 +74,7 @@ pub struct Engine<F = Sphinx> {
     earlier_topology: Option<Topology>,
     rng: ChaCha20Rng,
     reassembler: Reassembler,
-    /// Parts that came by reply blocks never meet those sent to the address: whether they fit together would tell that both
-    /// lead to one client.
-    answers: Reassembler,
+    answers: Answers,
     unacknowledged: Unacknowledged,
     lanes: Lanes<Ready>,
     given: Given,
@@ -131,7 +131,7 @@ impl<F: PacketFormat> Engine<F> {
             earlier_topology: None,
             rng,
             reassembler: Reassembler::default(),
-            answers: Reassembler::default(),
+            answers: Answers::default(),
             unacknowledged: Unacknowledged::default(),
             lanes: Lanes::default(),
             given: Given::new(config.reply_surbs.maximum_reply_key_age),
@@ -255,8 +255,11 @@ impl<F: PacketFormat> Engine<F> {
             }
             None => return Ok(None),
         };
-        let reassembler = if from.is_some() { &mut self.answers } else { &mut self.reassembler };
-        let Some(message) = reassembler.insert(&part, now)? else { return Ok(None) };
+        let message = match &from {
+            Some(from) => self.answers.insert(from.tag, &part, now)?,
+            None => self.reassembler.insert(&part, now)?,
+        };
+        let Some(message) = message else { return Ok(None) };
         let answered_by = from.as_ref().map(|from| from.recipient.into());
         let message = match Message::from_bytes(&message)? {
             Message::Plain(message) | Message::Reply(Reply::Data(message)) => {
@@ -269,6 +272,8 @@ impl<F: PacketFormat> Engine<F> {
                 }
                 None
             }
+            // Whoever could plant blocks this way would know the client by the address at which they are used.
+            Message::Repliable { .. } if from.is_some() => None,
             Message::Repliable { sender, content, reply_blocks } => {
                 self.held.add(sender, reply_blocks, now);
                 self.serve(sender, now);

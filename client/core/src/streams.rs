@@ -247,10 +247,11 @@ impl Streams {
         stale.into_iter().for_each(|key| self.remove(key));
     }
 
-    /// Ends all streams and the listener. What has arrived can still be read.
-    pub fn end(&mut self) {
+    /// Ends all streams and the listener. What has arrived can still be read; then readers get an error if the client `has_failed`.
+    pub fn end(&mut self, has_failed: bool) {
+        let error = if has_failed { StreamError::Lost } else { StreamError::ClientEnded };
         self.has_ended = true;
-        self.streams.values_mut().for_each(|stream| stream.end(StreamError::ClientEnded));
+        self.streams.values_mut().for_each(|stream| stream.end(error));
         self.listener.take().into_iter().for_each(Waker::wake);
     }
 

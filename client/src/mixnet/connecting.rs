@@ -348,7 +348,9 @@ impl Plan {
                 }
                 Carrier::Program(transport) => transport.run(&mut work, to_say, last_word).boxed(),
             };
-            if let Some(Err(error)) = token.run_until_cancelled(carrying).await {
+            let carried = token.run_until_cancelled(carrying).await;
+            if let Some(Err(error)) = carried {
+                work.fail();
                 tracing::error!(%error, "the client ends: it does not get to its gateway any more");
                 if let Some(EventSender(events)) = events {
                     // The program need not listen.

@@ -5,6 +5,7 @@ use super::engine::LaneNews;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::watch;
 
 /// Packets that have not left yet, those that wait for reply blocks among them. A message is counted by the time that sending it
@@ -16,7 +17,10 @@ pub struct LaneQueueLengths {
 }
 
 #[derive(Clone, Debug, Default)]
-struct Counts(Arc<Mutex<HashMap<TransmissionLane, watch::Sender<usize>>>>);
+struct Counts {
+    lanes: Arc<Mutex<HashMap<TransmissionLane, watch::Sender<usize>>>>,
+    total: Arc<AtomicUsize>,
+}
 
 /// What an application says of one of its connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,15 +76,15 @@ impl LaneQueueLengths {
 
 impl Counts {
     fn get(&self, lane: &TransmissionLane) -> Option<usize> {
-        self.0.lock().get(lane).map(|length| *length.borrow())
+        self.lanes.lock().get(lane).map(|length| *length.borrow())
     }
 
     fn total(&self) -> usize {
-        self.0.lock().values().map(|length| *length.borrow()).sum()
+        self.total.load(Ordering::Relaxed)
     }
 
     async fn wait_below(&self, lane: TransmissionLane, packets: usize) {
-        let length = self.0.lock().get(&lane).map(watch::Sender::subscribe);
+        let length = self.lanes.lock().get(&lane).map(watch::Sender::subscribe);
         if let Some(mut length) = length {
             // An empty lane is removed, which ends the wait as well.
             let _ = length.wait_for(|length| *length < packets).await;
@@ -88,8 +92,10 @@ impl Counts {
     }
 
     fn update(&self, changes: &BTreeMap<TransmissionLane, usize>) {
-        let mut lanes = self.0.lock();
+        let mut lanes = self.lanes.lock();
         for (lane, length) in changes {
+            let before = lanes.get(lane).map_or(0, |length| *length.borrow());
+            self.total.store(self.total() + length - before, Ordering::Relaxed);
             if *length == 0 {
                 lanes.remove(lane);
             } else {
@@ -99,6 +105,7 @@ impl Counts {
     }
 
     fn clear(&self) {
-        self.0.lock().clear();
+        self.total.store(0, Ordering::Relaxed);
+        self.lanes.lock().clear();
     }
 }

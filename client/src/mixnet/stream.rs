@@ -95,9 +95,13 @@ impl MixnetStream {
     }
 
     /// Whether the other end has finished writing, and all of it has arrived. Reading also ends without an error after the idle
-    /// timeout and with the client, as programs for the published SDK expect; this is false then.
+    /// timeout and when the program ends the client, as programs for the published SDK expect; this is false then.
     pub fn is_complete(&self) -> bool {
         self.streams.with(|table| table.is_complete(self.key))
+    }
+
+    pub(crate) fn peer(&self) -> nym_client_core::streams::Peer {
+        self.key.peer
     }
 
     /// Breaks the stream off: what has not arrived is not sent any more, and the other end gets an error in the place of an end.

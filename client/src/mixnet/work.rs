@@ -149,6 +149,11 @@ impl Work {
         ControlFlow::Continue(())
     }
 
+    /// The client ends, and the program has not asked for that.
+    pub(super) fn fail(&self) {
+        self.streams.table.lock().end(true);
+    }
+
     /// Saves what the next run needs.
     pub(super) async fn finish(mut self) {
         let now = self.now();
@@ -201,7 +206,7 @@ impl Work {
 impl Drop for Work {
     fn drop(&mut self) {
         self.lengths.clear();
-        self.streams.table.lock().end();
+        self.streams.table.lock().end(false);
         let (now, Some(keeper)) = (self.now(), self.keeper.take()) else { return };
         // Files are written at once, also when the runtime ends. A store that has to wait gets a task.
         let mut saving = keeper.save(&mut self.engine, now);

@@ -10,7 +10,7 @@ use nym_client_core::streams::Peer;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -146,7 +146,8 @@ impl Shared {
             || stream.acknowledged(ACKNOWLEDGEMENT.max(self.close_timeout / 6)).await?
         {
             self.has_streams.store(true, Ordering::Relaxed);
-            Link::stream(stream).carry(Ok(socket), self.close_timeout).await;
+            let active = Instant::now().into();
+            Link::stream(stream).carry(Ok(socket), self.close_timeout, &active).await;
         } else {
             tracing::warn!("the server acknowledges no stream: it is a published one, or slow, or not running");
             stream.reset();
@@ -158,13 +159,14 @@ impl Shared {
 
     async fn serve_by_messages(&self, client: &mut MixnetClient, socket: Socket) {
         let session = Session::new(Uuid::new_v4(), Peer::Listener(self.server), client.split_sender());
+        let active = Instant::now().into();
         let taking = async {
             while let Some(answer) = client.next_answer_of(self.server).await {
                 bincode::deserialize(&answer).into_iter().for_each(|message| session.take(message));
             }
         };
         tokio::select! {
-            () = Link::Messages(session.clone()).carry(Ok(socket), self.close_timeout) => {}
+            () = Link::Messages(session.clone()).carry(Ok(socket), self.close_timeout, &active) => {}
             () = taking => {}
         }
     }

@@ -10,18 +10,23 @@ use dashmap::DashSet;
 use futures::StreamExt;
 use futures::future::BoxFuture;
 use nym_client_core::streams::Peer;
+use parking_lot::Mutex;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 use tokio::sync::{RwLock, mpsc, watch};
-use tokio::task::JoinSet;
+use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;
 use uuid::Uuid;
 
-/// Connections at a time, and of these by the published proxy's messages. Further ones are refused.
+/// Connections at a time, and of these by the published proxy's messages.
 const MOST_CONNECTIONS: usize = 1000;
 const MOST_SESSIONS: usize = 128;
+/// Proxy clients have a tag for each connection.
+const MOST_OF_A_SENDER: usize = 16;
+/// A connection that has been silent for so long gives its place to a new one, if there is no other.
+const DISPENSABLE: Duration = Duration::from_secs(30);
 /// Sessions that have ended and are remembered, so that a late message does not begin them anew.
 const MOST_ENDED: usize = 1024;
 const CONNECT_PATIENCE: Duration = Duration::from_secs(10);
@@ -41,9 +46,17 @@ pub struct NymProxyServer {
 #[derive(Default)]
 struct Connections {
     tasks: JoinSet<Uuid>,
-    /// With the one sender that may write into each.
-    sessions: HashMap<Uuid, (AnonymousSenderTag, Arc<Session>)>,
+    places: HashMap<Uuid, Place>,
     ended: VecDeque<Uuid>,
+}
+
+struct Place {
+    /// The only one who may write into it.
+    peer: Peer,
+    /// Unless it is a stream.
+    session: Option<Arc<Session>>,
+    active: Arc<Mutex<Instant>>,
+    task: AbortHandle,
 }
 
 impl NymProxyServer {
@@ -129,22 +142,16 @@ impl NymProxyServer {
             early.iter().for_each(|message| self.take(message, &mut connections));
             loop {
                 tokio::select! {
-                    Some(stream) = listener.accept() => if connections.tasks.len() < MOST_CONNECTIONS {
-                        self.serve(Uuid::new_v4(), Link::stream(stream), &mut connections);
-                    } else {
-                        stream.reset();
-                    },
+                    Some(stream) = listener.accept() => {
+                        self.serve(Uuid::new_v4(), stream.peer(), Link::stream(stream), &mut connections);
+                    }
                     message = self.client.next() => {
                         self.take(&message.context("the server's client has ended")?, &mut connections);
                     }
-                    Some(id) = connections.tasks.join_next() => {
-                        let id = id?;
-                        self.open.remove(&id);
-                        if connections.sessions.remove(&id).is_some() {
-                            connections.ended.push_front(id);
-                            connections.ended.truncate(MOST_ENDED);
-                        }
-                    }
+                    // One that was aborted is forgotten already.
+                    Some(ended) = connections.tasks.join_next() => if let Ok(id) = ended {
+                        self.forget(id, &mut connections);
+                    },
                     _ = self.stop.1.recv() => break,
                 }
             }
@@ -159,29 +166,57 @@ impl NymProxyServer {
         else {
             return;
         };
-        let id = message.session_id;
-        let has_room = connections.sessions.len() < MOST_SESSIONS && connections.tasks.len() < MOST_CONNECTIONS;
-        if has_room && !self.open.contains(&id) && !connections.ended.contains(&id) {
-            let session = Session::new(id, Peer::Opener(tag), self.client.split_sender());
-            connections.sessions.insert(id, (tag, session.clone()));
-            self.serve(id, Link::Messages(session), connections);
+        let (id, peer) = (message.session_id, Peer::Opener(tag));
+        if !connections.places.contains_key(&id) && !connections.ended.contains(&id) {
+            self.serve(id, peer, Link::Messages(Session::new(id, peer, self.client.split_sender())), connections);
         }
         if !self.latest.is_closed() {
             self.latest.send_replace(Some((message.clone(), tag)));
         }
-        if let Some((_, session)) = connections.sessions.get(&id).filter(|(owner, _)| *owner == tag) {
+        if let Some(Place { session: Some(session), .. }) =
+            connections.places.get(&id).filter(|place| place.peer == peer)
+        {
             session.take(message);
         }
     }
 
-    fn serve(&self, id: Uuid, link: Link, connections: &mut Connections) {
-        let upstream = self.upstream.clone();
-        self.open.insert(id);
-        connections.tasks.spawn(async move {
+    /// A stream for which there is no room is reset.
+    fn serve(&self, id: Uuid, peer: Peer, link: Link, connections: &mut Connections) {
+        let session = if let Link::Messages(session) = &link { Some(session.clone()) } else { None };
+        if !self.make_room(peer, session.is_some(), connections) {
+            return;
+        }
+        let active = Arc::new(Mutex::new(Instant::now()));
+        let (upstream, noted) = (self.upstream.clone(), active.clone());
+        let task = connections.tasks.spawn(async move {
             let socket =
                 timeout(CONNECT_PATIENCE, TcpStream::connect(&upstream)).await.unwrap_or_else(|late| Err(late.into()));
-            link.carry(socket.map(Socket::new).with_context(|| format!("cannot connect to {upstream}")), IDLE).await;
+            link.carry(socket.map(Socket::new).with_context(|| format!("cannot connect to {upstream}")), IDLE, &noted)
+                .await;
             id
         });
+        self.open.insert(id);
+        connections.places.insert(id, Place { peer, session, active, task });
+    }
+
+    fn make_room(&self, peer: Peer, is_session: bool, connections: &mut Connections) -> bool {
+        let alike = connections.places.iter().filter(|(_, place)| place.session.is_some() == is_session);
+        if alike.clone().filter(|(_, place)| place.peer == peer).count() >= MOST_OF_A_SENDER {
+            return false;
+        }
+        if alike.clone().count() < if is_session { MOST_SESSIONS } else { MOST_CONNECTIONS - MOST_SESSIONS } {
+            return true;
+        }
+        let quietest = alike.map(|(id, place)| (place.active.lock().elapsed(), *id)).max();
+        let Some((_, id)) = quietest.filter(|(silence, _)| *silence >= DISPENSABLE) else { return false };
+        self.forget(id, connections);
+        true
+    }
+
+    fn forget(&self, id: Uuid, connections: &mut Connections) {
+        self.open.remove(&id);
+        connections.places.remove(&id).into_iter().for_each(|place| place.task.abort());
+        connections.ended.push_front(id);
+        connections.ended.truncate(MOST_ENDED);
     }
 }

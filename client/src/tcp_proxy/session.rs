@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
@@ -71,10 +71,11 @@ impl Link {
     }
 
     /// Carries both directions to their ends. Once the socket has ended, the other side may be silent for `linger`.
-    pub(super) async fn carry(self, socket: Result<Socket>, linger: Duration) {
+    /// `active` is set whenever something passes.
+    pub(super) async fn carry(self, socket: Result<Socket>, linger: Duration, active: &Mutex<Instant>) {
         let carried = async {
             let mut socket = socket?;
-            self.copy(&mut socket.tcp, linger).await?;
+            self.copy(&mut socket.tcp, linger, active).await?;
             socket.has_ended_well = true;
             anyhow::Ok(())
         };
@@ -85,7 +86,7 @@ impl Link {
         }
     }
 
-    async fn copy(&self, socket: &mut TcpStream, linger: Duration) -> Result<()> {
+    async fn copy(&self, socket: &mut TcpStream, linger: Duration, active: &Mutex<Instant>) -> Result<()> {
         socket.set_nodelay(true)?;
         let (mut reader, mut writer) = socket.split();
         // Changes with every piece, and says how long the next may take.
@@ -111,6 +112,7 @@ impl Link {
         };
         let silence = async {
             loop {
+                *active.lock() = Instant::now();
                 let limit = *patience.borrow_and_update();
                 if timeout(limit, patience.changed()).await.is_err() {
                     return limit;

@@ -1,8 +1,9 @@
 //! What an exit needs of its engine: long answers at full speed, and many senders of whom none harms the others.
 
-use crate::world::World;
+use crate::world::{ANSWER, World};
 use mixnet_rig::quiet_config;
 use nym_client_core::{AnonymousSenderTag, DebugConfig, Error, InputMessage, TransmissionLane};
+use nym_packets::{FragmentId, Fragments, Message, PacketSize, Reassembler, Repliable, Reply, SenderTag};
 
 const EXIT: usize = 0;
 const VISITOR: usize = 1;
@@ -89,4 +90,32 @@ fn a_slow_line_is_not_filled_with_repetitions() {
     world.send(EXIT, InputMessage::new_regular(world.address(VISITOR), vec![0; 1_600_000], LANE, None));
     world.run(600);
     assert_eq!((world.clients[VISITOR].received.len(), world.clients[EXIT].sent), (1, 998));
+}
+
+#[test]
+fn services_can_neither_put_an_answer_together_nor_plant_reply_blocks() {
+    let mut world = World::new(5, &[quiet_config(); 3]);
+    let (services, now) = ([1, 2].map(|service| world.address(service)), world.now);
+    let visitor = &mut world.clients[0].engine;
+    let mut blocks_for = |service: usize| {
+        visitor.send(InputMessage::new_anonymous(services[service], Vec::new(), 3, LANE, None), now).unwrap();
+        let packet = visitor.next_packet(now).unwrap().packet.packet;
+        let message = Reassembler::default().insert(&packet[32 + FragmentId::LEN + 1..], now).unwrap().unwrap();
+        let Ok(Message::Repliable { reply_blocks, .. }) = Message::from_bytes(&message) else { panic!("no blocks") };
+        reply_blocks
+    };
+    let reply_blocks = blocks_for(0);
+    let mut blocks = [0, 1].map(|service| blocks_for(service).into_blocks());
+    let mut arrives = |message: &Message, by: &[usize]| {
+        let bytes = message.to_bytes();
+        Fragments::new(&bytes, PacketSize::Regular, &mut rand::rngs::OsRng).unwrap().zip(by).any(|(part, service)| {
+            let digest = blocks[*service].pop().unwrap().key.digest();
+            visitor.receive(&[&[ANSWER], digest.as_slice(), &part.bytes].concat(), now).unwrap().is_some()
+        })
+    };
+    let answer = Message::Reply(Reply::Data(vec![0; 2000]));
+    assert!(arrives(&answer, &[0, 0]) && !arrives(&answer, &[0, 1]));
+    arrives(&Message::Repliable { sender: SenderTag([1; 16]), content: Repliable::Heartbeat, reply_blocks }, &[1]);
+    let planted = InputMessage::new_reply(AnonymousSenderTag::from_bytes([1; 16]), Vec::new(), LANE, None);
+    assert!(matches!(visitor.send(planted, now), Err(Error::UnknownSender(_))));
 }

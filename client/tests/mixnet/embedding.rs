@@ -189,7 +189,7 @@ async fn a_sink_sends_what_is_written_and_lanes_show_what_waits() {
     assert_eq!(lengths.get(&LANE), Some(8));
     server.split_sender().drop_lane(LANE);
     in_time(lengths.wait_below(LANE, 1)).await;
-    assert_eq!(lengths.get(&LANE), None);
+    assert_eq!((lengths.get(&LANE), lengths.total()), (None, 0));
 }
 
 /// It only has to compile: programs buy and import in tasks.

@@ -100,12 +100,14 @@ fn both_write(seed: u64, loss: f64, retransmissions: u32, lens: &[usize]) {
             }
         }
     }
-    world.wait(IDLE);
+    (0..2).for_each(|_| world.wait(IDLE));
     let must_arrive = loss == 0.0 || loss < 0.1 && retransmissions == 10;
     for (end, ..) in ends {
         let ((read, ending), is_complete) = (world.read(end), world.clients[end.0].streams.is_complete(end.1));
         assert!(ending.is_some() && bytes.starts_with(&read));
         assert!(is_complete || !must_arrive, "{ending:?}");
+        // Who has heard no signal cannot know that the other end would say where it ends.
+        assert!(is_complete || ending != Some(Ok(())) || end.0 == OPENER);
         assert!(!is_complete || read == bytes && ending == Some(Ok(())));
     }
 }
@@ -144,6 +146,20 @@ fn the_other_end_hears_of_closing_resetting_and_refusing() {
     let opener = world.open();
     world.run(10);
     assert_eq!(world.read(opener).1, Some(Err(StreamError::Reset)));
+}
+
+#[test]
+fn silence_is_an_end_only_if_the_other_end_confirms_it() {
+    for (loss, ending) in [(0.0, Ok(())), (1.0, Err(StreamError::Lost))] {
+        let (mut world, opener, listener) = connected();
+        world.loss = loss;
+        assert!(world.write(listener, b"the tail").is_ready());
+        for _ in 0..2 {
+            world.run(600);
+            world.wait(IDLE);
+        }
+        assert_eq!(world.read(opener).1, Some(ending));
+    }
 }
 
 #[test]

@@ -119,3 +119,15 @@ async fn the_client_falls_back_for_a_published_server() {
     }
     assert_eq!(all_of(&mut connection).await.unwrap(), b"pong");
 }
+
+#[tokio::test]
+async fn one_sender_does_not_get_all_places() {
+    let network = Network::start(1).await;
+    let (server, mut greedy, mut reads) =
+        (echo(&network).await, network.connect(quiet()).await.unwrap(), tokio::task::JoinSet::new());
+    for _ in 0..17 {
+        let mut stream = greedy.open_stream(server, Some(3)).await.unwrap();
+        reads.spawn(async move { stream.read_u8().await.unwrap_err().kind() });
+    }
+    assert_eq!(in_time(reads.join_next()).await.unwrap().unwrap(), ErrorKind::ConnectionReset);
+}

@@ -15,7 +15,7 @@ use std::time::Duration;
 /// A packet is its recipient's identity, the id for its ack, and what is delivered, which begins with one of these.
 const ACK: u8 = 0;
 const PART: u8 = 1;
-const ANSWER: u8 = 2;
+pub const ANSWER: u8 = 2;
 
 pub struct World {
     pub clients: Vec<Client>,

@@ -63,6 +63,11 @@ impl Ordered {
         self.end.is_some_and(|end| self.expected >= end)
     }
 
+    /// How many have come without a gap.
+    pub(super) fn arrived(&self) -> u64 {
+        self.expected
+    }
+
     /// The number of a piece that is known to be missing.
     pub fn gap(&self) -> Option<u64> {
         (!self.is_complete() && (self.end.is_some() || !self.early.is_empty())).then_some(self.expected)

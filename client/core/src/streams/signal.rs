@@ -16,6 +16,8 @@ pub(super) enum Signal {
     Close(u64),
     /// The stream has failed, or is refused.
     Reset,
+    /// The stream ends for its silence, after so many frames. It is answered with the same.
+    Idle(u64),
 }
 
 impl Signal {
@@ -25,6 +27,7 @@ impl Signal {
             Self::End(frames) => (1, frames),
             Self::Close(frames) => (2, frames),
             Self::Reset => (3, 0),
+            Self::Idle(frames) => (4, frames),
         };
         [KIND.as_slice(), &stream.to_be_bytes(), &[tag], &number.to_be_bytes()].concat()
     }
@@ -39,6 +42,7 @@ impl Signal {
             1 => Self::End(number),
             2 => Self::Close(number),
             3 => Self::Reset,
+            4 => Self::Idle(number),
             _ => return None,
         };
         Some((u64::from_be_bytes(*stream), signal))

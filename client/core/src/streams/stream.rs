@@ -17,6 +17,8 @@ const MOST_UNSENT: usize = 256;
 const LONGEST_FRAME: usize = 32 << 20;
 /// For a frame that is known to be missing: longer than its sender goes on repeating it.
 const GAP_PATIENCE: Duration = Duration::from_secs(7 * 60);
+/// For the other end to confirm that its silence was no loss.
+const CONFIRMATION: Duration = Duration::from_secs(30);
 
 type Orders = VecDeque<Order>;
 
@@ -42,6 +44,8 @@ pub(super) struct Stream {
     is_shut_down: bool,
     is_closed_there: bool,
     pub(super) over: Option<StreamError>,
+    /// Until when that confirmation is waited for.
+    doubt: Option<Duration>,
     pub(super) touched: Duration,
     reader: Option<Waker>,
     writer: Option<Waker>,
@@ -65,6 +69,7 @@ impl Stream {
             is_shut_down: false,
             is_closed_there: false,
             over: None,
+            doubt: None,
             touched: now,
             reader: None,
             writer: None,
@@ -83,13 +88,18 @@ impl Stream {
     }
 
     pub(super) fn take_signal(&mut self, signal: Signal, orders: &mut Orders) {
-        if self.over.is_some() {
+        if self.over.is_some() && self.doubt.is_none() {
             return;
         }
         self.has_signals = true;
         match signal {
             Signal::Read(weight) => self.read_there = self.read_there.max(weight),
             Signal::End(frames) | Signal::Close(frames) => self.incoming.end_at(frames),
+            Signal::Idle(frames) => {
+                self.signal(Signal::Idle(self.frames), orders);
+                let has_all = self.incoming.arrived() == frames;
+                (self.over, self.doubt) = (Some(if has_all { StreamError::Idle } else { StreamError::Lost }), None);
+            }
             Signal::Reset => self.over = Some(StreamError::Reset),
         }
         if matches!(signal, Signal::Close(_) | Signal::Reset)
@@ -125,6 +135,7 @@ impl Stream {
         Poll::Ready(match self.over {
             _ if self.incoming.is_complete() => Ok(None),
             None => return wait(&mut self.reader, waker),
+            Some(StreamError::Idle) if self.doubt.is_some() => return wait(&mut self.reader, waker),
             // These are the only ends that streams of the published SDK have, and its programs take them for no error.
             Some(StreamError::Idle | StreamError::ClientEnded) => {
                 self.incoming.gap().map_or(Ok(None), |_| Err(StreamError::Lost))
@@ -177,7 +188,7 @@ impl Stream {
     }
 
     pub(super) fn end(&mut self, error: StreamError) {
-        self.over.get_or_insert(error);
+        self.over = if self.doubt.take().is_some() { Some(StreamError::Lost) } else { self.over.or(Some(error)) };
         self.wake();
     }
 
@@ -193,8 +204,12 @@ impl Stream {
         self.gap = self.incoming.gap().map(|missing| self.gap.filter(|gap| gap.0 == missing).unwrap_or((missing, now)));
         if self.gap.is_some_and(|(_, since)| now.saturating_sub(since) >= GAP_PATIENCE) {
             self.fail(StreamError::Lost, orders);
-        } else if now.saturating_sub(self.touched) >= idle {
+        } else if self.doubt.is_some_and(|until| now >= until) {
+            self.end(StreamError::Lost);
+        } else if self.over.is_none() && now.saturating_sub(self.touched) >= idle {
+            self.signal(Signal::Idle(self.frames), orders);
             self.end(StreamError::Idle);
+            self.doubt = self.has_signals.then_some(now + CONFIRMATION);
         }
     }
 
