@@ -167,6 +167,9 @@ pub enum Error {
     #[error("the client cannot begin with streams")]
     StreamInitFailure,
     /// Never returned; programs may name it.
+    #[error("the packet router answers with something else: {0}")]
+    UnexpectedResponseType(String),
+    /// Never returned; programs may name it.
     #[error("the SOCKS5 proxy has not started")]
     Socks5NotStarted,
     /// Never returned; programs may name it.
