@@ -82,6 +82,18 @@ impl Exit {
 }
 
 impl Service {
+    /// Lowers its limits to so many sockets. True if they were higher.
+    pub fn keep_within(&mut self, sockets: usize) -> bool {
+        let lower = |limit: &mut usize, most: usize| std::mem::replace(limit, most.min(*limit)) > most;
+        match self {
+            // While it connects, each has up to four.
+            Self::NetworkRequester(settings) => lower(&mut settings.most_connections, sockets / 4),
+            Self::IpPacketRouter(packet_router::Settings { limits, .. }) => {
+                lower(&mut limits.most_connections, sockets / 2) | lower(&mut limits.most_datagram_flows, sockets / 2)
+            }
+        }
+    }
+
     /// In metrics, and in the names of keys and folders.
     pub fn name(&self) -> &'static str {
         match self {

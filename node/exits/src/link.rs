@@ -100,6 +100,14 @@ impl Lane {
         self.carrier.backlog(lane).unacknowledged < MOST_UNACKNOWLEDGED && self.carrier.send(message).await
     }
 
+    pub(crate) fn unacknowledged(&self) -> usize {
+        self.carrier.backlog(self.lane).unacknowledged
+    }
+
+    pub(crate) async fn below(&self, unacknowledged: usize) {
+        self.carrier.below(self.lane, unacknowledged, unacknowledged).await;
+    }
+
     /// Whether the client keeps up with its answers.
     pub fn has_room(&self) -> bool {
         self.carrier.backlog(self.lane).room() > 0

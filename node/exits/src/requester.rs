@@ -4,6 +4,7 @@
 
 mod connection;
 mod dialling;
+mod flight;
 mod table;
 
 pub use dialling::{Resolver, SystemResolver};
@@ -43,6 +44,8 @@ pub struct Settings {
     pub most_bytes: usize,
     /// The same of one client.
     pub most_bytes_per_client: usize,
+    /// Requests with a return address, which may be somebody else's, are dropped. Published clients name one by default.
+    pub anonymous_only: bool,
     /// For resolving a name and connecting.
     pub connect_timeout: Duration,
     /// Between signs of life on a quiet connection. Less than the usual minute is for tests: clients go by that.
@@ -58,6 +61,7 @@ impl Default for Settings {
             most_connections_per_client: 512,
             most_bytes: 128 << 20,
             most_bytes_per_client: 16 << 20,
+            anonymous_only: false,
             connect_timeout: Duration::from_secs(30),
             keep_alive: KEEP_ALIVE,
             resolver: Arc::new(SystemResolver::default()),
@@ -128,12 +132,17 @@ impl Requester {
     async fn connect(&mut self, tag: Option<AnonymousSenderTag>, versions: Versions, connect: Connect) -> Taken {
         let Connect { connection: number, target, return_address, is_extended } = connect;
         let named = return_address.map(|address| Client::At((*address).into()));
+        let is_named = named.is_some();
+        if is_named && self.dialler.settings.anonymous_only {
+            return Err("return_address");
+        }
         let (client, key) = (named.or(tag.map(Client::Anonymous)).ok_or("unanswerable")?, (tag, number));
         if self.table.has(key) {
             return Err("duplicate_connection");
         }
         let (lane, counters) = (self.answers.to(client), self.counters.clone());
-        let connection = Connection { number, versions, run: is_extended.then_some(self.run), lane, counters };
+        let connection =
+            Connection { number, versions, run: is_extended.then_some(self.run), is_named, lane, counters };
         let Some(place) = self.table.admit(key, client) else {
             connection.refuse(Failure::Overloaded).await;
             return Err("too_many_connections");

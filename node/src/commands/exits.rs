@@ -5,7 +5,7 @@ use super::arguments::set;
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use nym_exits::policy::ExitPolicy;
-use nym_exits::{Exit, Policy, Service, packet_router};
+use nym_exits::{Exit, Policy, Service, packet_router, requester};
 use nym_keyfiles::empty_is_none;
 use nym_keyfiles::settings::SettingsError;
 use nym_network::Network;
@@ -34,6 +34,7 @@ pub(super) struct Providers {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 struct Requester {
+    anonymous_only: bool,
     allow_local_ips: bool,
 }
 
@@ -71,6 +72,9 @@ pub(super) struct ExitArguments {
     /// The same for the IP packet router
     #[arg(long, env = "NYMNODE_IPR_ALLOW_LOCAL_IPS", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     ipr_allow_local_ips: Option<bool>,
+    /// The network requester serves no client that names a return address, as published ones do by default
+    #[arg(long, env = "NYMNODE_NR_ANONYMOUS_ONLY", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    nr_anonymous_only: Option<bool>,
     /// A TUN device that was made for the IP packet router [default: a network stack of its own, which needs no rights]
     #[arg(long, env = "NYMNODE_EXIT_TUN", value_name = "DEVICE")]
     exit_tun: Option<String>,
@@ -144,6 +148,7 @@ impl ExitArguments {
         set(&mut providers.open_proxy, self.open_proxy);
         set(&mut providers.upstream_exit_policy_url, self.upstream_exit_policy_url.map(Some));
         set(&mut providers.network_requester.allow_local_ips, self.nr_allow_local_ips);
+        set(&mut providers.network_requester.anonymous_only, self.nr_anonymous_only);
         set(&mut providers.ip_packet_router.allow_local_ips, self.ipr_allow_local_ips);
         set(&mut providers.ip_packet_router.tun, self.exit_tun.map(|name| Some(name).filter(|name| !name.is_empty())));
         Ok(())
@@ -164,15 +169,28 @@ impl Providers {
     }
 
     fn exit(&self, kind: Kind, own: &[IpAddr]) -> anyhow::Result<Exit> {
-        let (service, allows_local) = match kind {
+        let (mut service, allows_local) = match kind {
             Kind::NetworkRequester => {
-                (Service::NetworkRequester(Default::default()), self.network_requester.allow_local_ips)
+                let Requester { anonymous_only, allow_local_ips } = self.network_requester;
+                (
+                    Service::NetworkRequester(requester::Settings { anonymous_only, ..Default::default() }),
+                    allow_local_ips,
+                )
             }
             Kind::IpPacketRouter => {
                 let Router { tun, allow_local_ips } = self.ip_packet_router.clone();
                 (Service::IpPacketRouter(packet_router::Settings { tun, ..Default::default() }), allow_local_ips)
             }
         };
+        // A third for each exit: the rest is for the node's links and clients.
+        let files = nym_admission::most_files(&std::fs::read_to_string("/proc/self/limits").unwrap_or_default());
+        if files.is_some_and(|files| service.keep_within(files / 3)) {
+            tracing::warn!(
+                files,
+                "the {} takes fewer connections for want of files: `ulimit -n 65536`",
+                service.name()
+            );
+        }
         if allows_local {
             tracing::warn!("anybody can reach this machine and its private networks through the {}", service.name());
         }

@@ -147,9 +147,8 @@ async fn converse(stream: TcpStream, router: Router, peer: Peer, patience: Durat
 
 /// How many connections fit beside the other files that a process may open, by Linux's description of its limits.
 fn most_connections(limits: &str) -> usize {
-    let line = limits.lines().find_map(|line| line.strip_prefix("Max open files"));
-    let files = line.and_then(|line| line.split_whitespace().next()?.parse::<usize>().ok());
-    files.map_or(CONNECTIONS, |files| files.saturating_sub(OTHER_FILES).clamp(16, CONNECTIONS))
+    nym_admission::most_files(limits)
+        .map_or(CONNECTIONS, |files| files.saturating_sub(OTHER_FILES).clamp(16, CONNECTIONS))
 }
 
 #[cfg(test)]

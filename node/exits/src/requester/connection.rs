@@ -2,17 +2,21 @@
 
 use super::FEW_RETRANSMISSIONS;
 use super::dialling::Dialler;
-use super::table::Place;
+use super::table::{Place, Turns};
 use crate::{Counters, Lane};
 use async_trait::async_trait;
 use nym_sdk::mixnet::socks5::relay::{DOWNLOAD_WINDOW, PACKET_BYTES, Peer, relay};
 use nym_service_providers_common::socks5::{Failure, Segment, Socks5ResponseContent, Versions};
-use tokio::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+use tokio::sync::MutexGuard;
+use tokio::time::sleep;
 
 /// Packets of a message with data. Nothing of it can be read before the slowest has come.
 const PACKETS: usize = 8;
 /// Around data in an answer, padding included.
 const HEADER_BYTES: usize = 24;
+/// For each packet to a return address, which nobody has proved to be the client's own: 400 kB a second.
+const NAMED_PACE: Duration = Duration::from_millis(4);
 
 /// How a client is told about a connection.
 pub(super) struct Connection {
@@ -20,6 +24,8 @@ pub(super) struct Connection {
     pub(super) versions: Versions,
     /// The requester's, if the connection is an extended one.
     pub(super) run: Option<u64>,
+    /// Answers go to a return address.
+    pub(super) is_named: bool,
     pub(super) lane: Lane,
     pub(super) counters: Counters,
 }
@@ -27,7 +33,7 @@ pub(super) struct Connection {
 /// One that has a server, and takes turns with the others of its client.
 struct Open<'a> {
     connection: &'a Connection,
-    turn: &'a Mutex<()>,
+    turns: &'a Turns,
 }
 
 impl Connection {
@@ -46,7 +52,7 @@ impl Connection {
         {
             return self.counters.drop("unanswerable");
         }
-        let open = Open { connection: self, turn: &turns.sending };
+        let open = Open { connection: self, turns: &turns };
         let Err(failure) = relay(socket, &inbound, &open, self.run.map(|_| DOWNLOAD_WINDOW)).await else { return };
         match failure {
             // Counted where it was decided.
@@ -85,14 +91,24 @@ impl Connection {
 #[async_trait]
 impl Peer for Open<'_> {
     async fn turn<'a>(&'a self) -> (MutexGuard<'a, ()>, usize) {
-        let turn = self.turn.lock().await;
-        (turn, self.connection.lane.room().await.min(PACKETS) * PACKET_BYTES - HEADER_BYTES)
+        let turn = self.turns.sending.lock().await;
+        let lane = &self.connection.lane;
+        let limit = self.turns.flight.lock().limit(lane.unacknowledged());
+        lane.below(limit).await;
+        (turn, lane.room().await.min(PACKETS) * PACKET_BYTES - HEADER_BYTES)
     }
 
     async fn send(&self, segment: Segment) -> Result<(), Failure> {
         let connection = self.connection;
-        if let Segment::Data { data, .. } = &segment {
+        if let Segment::Data { data, .. } = &segment
+            && !data.is_empty()
+        {
+            let packets = (data.len() + HEADER_BYTES).div_ceil(PACKET_BYTES);
+            self.turns.flight.lock().add(packets);
             connection.counters.add("bytes_to_clients", data.len());
+            if connection.is_named {
+                sleep(NAMED_PACE * u32::try_from(packets).expect("a turn has few")).await;
+            }
         }
         let is_sent = connection.tell(Socks5ResponseContent::Segment(connection.number, segment), None).await;
         is_sent.then_some(()).ok_or(Failure::Silent)

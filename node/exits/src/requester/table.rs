@@ -1,10 +1,12 @@
 //! Which connections there are, whose they are, and the limits on both.
 
+use super::flight::Flight;
 use super::{Settings, Taken};
 use crate::{Client, Counters};
 use nym_sdk::mixnet::AnonymousSenderTag;
 use nym_sdk::mixnet::socks5::relay::Inbound;
 use nym_service_providers_common::socks5::{Failure, Segment};
+use std::cmp::Reverse;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -43,6 +45,7 @@ pub(super) struct Place {
 pub(super) struct Turns {
     pub(super) sending: Mutex<()>,
     pub(super) lookups: Semaphore,
+    pub(super) flight: parking_lot::Mutex<Flight>,
 }
 
 struct Holdings {
@@ -69,14 +72,23 @@ impl Table {
             return None;
         }
         if self.owners.len() >= self.settings.most_connections {
-            let most = self.clients.values_mut().map(|holdings| &mut holdings.connections).max_by_key(|its| its.len());
+            // A newcomer always gets one, or as many identities as there are places would close the exit for good.
+            let most = self
+                .clients
+                .values_mut()
+                .max_by_key(|its| (its.connections.len(), Reverse(its.turns.flight.lock().used)));
+            let most = most.map(|its| &mut its.connections).filter(|most| held == 0 || most.len() > held + 1)?;
             // It has an owner until its task has ended, so that its number is not given again before.
-            let (_, displaced) = most.filter(|most| most.len() > held + 1)?.extract_if(|_, _| true).next()?;
+            let (_, displaced) = most.extract_if(|_, _| true).next()?;
             displaced.fail(Failure::Overloaded);
             self.counters.drop("displaced");
         }
         let holdings = self.clients.entry(client).or_insert_with(|| {
-            let turns = Arc::new(Turns { sending: Mutex::default(), lookups: Semaphore::new(LOOKUPS) });
+            let turns = Arc::new(Turns {
+                sending: Mutex::default(),
+                lookups: Semaphore::new(LOOKUPS),
+                flight: Flight::new().into(),
+            });
             Holdings { connections: HashMap::new(), turns }
         });
         holdings.connections.insert(key, inbound.clone());

@@ -146,7 +146,7 @@ async fn malformed_requests_of_every_version_are_counted_and_harm_nobody() {
     assert_eq!(rig.counters.dropped("malformed"), count);
     client.connect(1, echo(), true).await;
     client.send(1, Segment::Window(u64::MAX)).await;
-    client.send(1, data(u64::MAX, b"far ahead", true)).await;
+    client.send(1, data(u64::MAX, b"far ahead", false)).await;
     client.send(1, data(0, b"fine", true)).await;
     assert_eq!(client.read_to_end().await.unwrap(), b"fine");
     assert_eq!(rig.counters.dropped("duplicate_connection"), 1);

@@ -1,6 +1,6 @@
 //! What one client can cost.
 
-use crate::rig::{Rig, data, endless, mute, until};
+use crate::rig::{Rig, data, echo, endless, mute, until};
 use nym_exits::requester::Settings;
 use nym_sdk::mixnet::socks5::relay::DOWNLOAD_WINDOW;
 use nym_service_providers_common::socks5::{Failure, Segment, Socks5ResponseContent as Answer};
@@ -59,6 +59,28 @@ async fn ten_thousand_connections_of_one_client_leave_room_for_others() {
     );
     assert!(rig.direct.backlog() <= 2 * 2048);
     rig.serves_others().await;
+}
+
+#[tokio::test]
+async fn when_each_has_one_place_the_idlest_gives_way() {
+    let rig = Rig::start(Settings { most_connections: 2, ..Settings::default() });
+    let (busy, idle) = (rig.client(), rig.client());
+    busy.open(1, echo()).await;
+    idle.open(1, mute()).await;
+    busy.send(1, data(0, b"a", false)).await;
+    busy.answer().await;
+    rig.serves_others().await;
+    busy.send(1, data(1, b"b", true)).await;
+    assert_eq!(busy.read_to_end().await.unwrap(), b"b");
+    assert_eq!(idle.read_to_end().await, Err(Failure::Overloaded));
+}
+
+#[tokio::test]
+async fn an_operator_can_refuse_return_addresses() {
+    let rig = Rig::start(Settings { anonymous_only: true, ..Settings::default() });
+    rig.client().0.send(crate::vectors::bytes("connect_with_return_address")).await;
+    rig.serves_others().await;
+    assert_eq!(rig.counters.dropped("return_address"), 1);
 }
 
 #[tokio::test]

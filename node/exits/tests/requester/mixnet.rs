@@ -1,13 +1,14 @@
 //! Applications, the SOCKS client, real nodes, and the requesters in them.
 
-use crate::rig::{bound, echo, endless, loopback, until};
+use crate::rig::{Rig, bound, echo, endless, loopback, server, until};
+use futures::StreamExt;
 use mixnet_rig::directory::{Directory, ask};
 use mixnet_rig::{Network, quiet};
 use nym_exits::{Counters, Exit};
 use nym_node::{About, Config, Mode, Node, NodeKeys};
 use nym_node_requests::{Announcement, Signed};
 use nym_sdk::Error;
-use nym_sdk::mixnet::{NetworkRequesterSelector, Socks5, Socks5MixnetClient, StoragePaths};
+use nym_sdk::mixnet::{MixnetMessageSender, NetworkRequesterSelector, Socks5, Socks5MixnetClient, StoragePaths};
 use nym_service_providers_common::interface::ProviderInterfaceVersion::Legacy;
 use rand::RngCore;
 use rand::rngs::OsRng;
@@ -22,6 +23,8 @@ async fn network(countries: &[&str]) -> (Network, Counters) {
     let exits = countries.iter().map(|country| Config {
         exits: vec![exit.clone()],
         about: About { location: Some((*country).to_owned()), ..About::default() },
+        // The other nodes have no list of keys.
+        encrypts_links: false,
         nym_apis: vec![directory.url.parse().unwrap()],
         ..Config::local(Mode::EntryGateway)
     });
@@ -174,4 +177,67 @@ async fn an_exit_on_its_own_outlasts_a_quiet_server_and_its_restart_is_noticed()
     start().await;
     echoes(connect(&proxy, echo()).await.unwrap(), 10).await;
     is_reset(forgotten).await;
+}
+
+/// The published requester is no crate. This is ours behind a filter that knows the published messages only.
+#[tokio::test]
+async fn a_requester_that_overlooks_the_greeting_hears_nothing_of_ours() {
+    let (network, requester) = (Network::start(1).await, Rig::start(Default::default()).client().0);
+    let (mut front, mut tag) = (network.connect(quiet()).await.unwrap(), None);
+    let proxy = proxy(&network, Socks5::new(front.nym_address().to_string())).await.unwrap();
+    let filter = async {
+        loop {
+            tokio::select! {
+                Some(request) = front.next() => {
+                    tag = request.sender_tag;
+                    match request.message[..] {
+                        [3, 0, question, ..] => requester.send(vec![3, 0, question]).await,
+                        [3, 1, 3, 0 | 1, ..] => requester.send(request.message).await,
+                        _ => panic!("not published: {request:?}"),
+                    }
+                }
+                answer = requester.receive() => front.send_reply(tag.unwrap(), answer).await.unwrap(),
+            }
+        }
+    };
+    tokio::select! {
+        () = filter => {}
+        () = async { echoes(connect(&proxy, echo()).await.unwrap(), 70_000).await } => {}
+    }
+}
+
+/// `cargo test --workspace` builds them.
+#[tokio::test]
+async fn the_examples_find_an_exit_and_curl_gets_a_page() {
+    let (network, _) = network(&["CH"]).await;
+    let web = server(|mut socket| async move {
+        assert!(socket.read(&mut [0; 1024]).await.unwrap() > 0);
+        socket.write_all(b"HTTP/1.0 200 OK\r\n\r\na page").await.unwrap();
+    });
+    let (built, url) = (
+        std::env::current_exe().unwrap().parent().unwrap().with_file_name("examples"),
+        format!("http://localhost:{}/", web.port()),
+    );
+    for (name, argument, said) in [("socks5", Some(url), "a page"), ("control_requests", None, "nym-network-requester")]
+    {
+        let output = tokio::process::Command::new(built.join(name)).args(argument).envs(network.variables()).output();
+        let output = output.await.expect("`scripts/quick build --examples` makes it");
+        assert!(output.status.success() && String::from_utf8_lossy(&output.stdout).contains(said), "{output:?}");
+    }
+}
+
+#[tokio::test]
+async fn foreign_web_pages_do_not_get_to_the_exits_of_a_local_network() {
+    let network = Network::start(1).await;
+    let port = network.directory.nodes[3].entry.as_ref().unwrap().ws_port;
+    for (origin, status) in [("http://localhost:81", b"101"), ("https://localhost.example", b"403"), ("null", b"403")] {
+        let (mut socket, mut answer) = (TcpStream::connect(("127.0.0.1", port)).await.unwrap(), [0; 12]);
+        let request = format!(
+            "GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
+             Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nOrigin: {origin}\r\n\r\n"
+        );
+        socket.write_all(request.as_bytes()).await.unwrap();
+        socket.read_exact(&mut answer).await.unwrap();
+        assert!(answer.ends_with(status), "{origin}");
+    }
 }

@@ -25,7 +25,7 @@ fn text(name: &str) -> String {
     vector(name).as_str().unwrap().to_owned()
 }
 
-fn bytes(name: &str) -> Vec<u8> {
+pub fn bytes(name: &str) -> Vec<u8> {
     hex::decode(text(name)).unwrap()
 }
 
