@@ -1,6 +1,7 @@
 //! One connection of TCP. Each has an interface of `smoltcp` to itself, so that a packet finds it without a search, it can
 //! have any address, and the stack decides whose turn it is.
 
+use crate::packet::Packet;
 use crate::stack::{Ends, Settings, Waiting};
 use smoltcp::iface::{Config, Interface, SocketHandle, SocketSet, SocketStorage};
 use smoltcp::phy::{Device, DeviceCapabilities, Medium, RxToken, TxToken};
@@ -22,6 +23,10 @@ pub(crate) struct Connection {
     rest: Option<VecDeque<u8>>,
     /// When the peer last sent anything. The timeout of `smoltcp` overlooks keep-alives, all that a slow reader sends.
     heard: Option<Duration>,
+    /// The sequence number that was last asked of the peer.
+    expected: Option<i32>,
+    /// Nothing more is written.
+    ending: bool,
     timed_out: bool,
     failed: bool,
     watchers: Waiting,
@@ -59,6 +64,8 @@ impl Connection {
             settings,
             rest: None,
             heard: None,
+            expected: None,
+            ending: false,
             timed_out: false,
             failed: false,
             watchers: Waiting::default(),
@@ -76,7 +83,20 @@ impl Connection {
     }
 
     /// Takes a segment, and gives the answer that is due at once.
-    pub(crate) fn receive(&mut self, packet: &[u8], now: Duration) -> Option<Vec<u8>> {
+    pub(crate) fn receive(&mut self, packet: &Packet<'_>, now: Duration) -> Option<Vec<u8>> {
+        // `smoltcp` can panic at a number from the far side of the circle.
+        let sequence = packet.segment()?.seq_number().0;
+        let is_near = self.expected.is_some_and(|expected| sequence.wrapping_sub(expected).unsigned_abs() < 1 << 30);
+        if !is_near && !matches!(self.socket().state(), State::Listen | State::SynSent) {
+            return None;
+        }
+        // It also takes the end of a segment whose data it has cut to the window.
+        let Some(parts) = packet.split_end() else { return self.process(packet.bytes, now) };
+        let [to_data, to_end] = parts.map(|part| self.process(&part, now));
+        to_end.or(to_data)
+    }
+
+    fn process(&mut self, packet: &[u8], now: Duration) -> Option<Vec<u8>> {
         let mut wire = Wire::new(&self.settings, Some(packet));
         self.heard = Some(now);
         let unfinished = self.socket().is_open() && self.socket().state() != State::LastAck;
@@ -91,10 +111,13 @@ impl Connection {
             let _ = self.socket().recv_slice(&mut rest);
             self.rest = Some(rest.into());
         }
-        wire.outgoing
+        wire.outgoing.inspect(|sent| self.note(sent))
     }
 
     pub(crate) fn transmit(&mut self, now: Duration) -> Option<Vec<u8>> {
+        if self.ending {
+            self.end();
+        }
         if self.owner == Owner::Leaving {
             self.owner = Owner::Gone(now + self.settings.timeout);
         }
@@ -110,7 +133,20 @@ impl Connection {
         }
         let mut wire = Wire::new(&self.settings, None);
         self.interface.poll_egress(instant(now), &mut wire, &mut self.sockets);
-        wire.outgoing
+        wire.outgoing.inspect(|sent| self.note(sent))
+    }
+
+    fn note(&mut self, sent: &[u8]) {
+        let sent = Packet::parse(sent).ok().and_then(|packet| packet.segment());
+        self.expected = sent.filter(|sent| sent.ack() && !sent.rst()).map(|sent| sent.ack_number().0).or(self.expected);
+    }
+
+    /// As the second to end, `smoltcp` overlooks that a window opens. So that end waits until the data has arrived.
+    fn end(&mut self) {
+        self.ending = true;
+        if self.socket().state() != State::CloseWait || self.socket().send_queue() == 0 {
+            self.socket().close();
+        }
     }
 
     pub(crate) fn next_deadline(&mut self, now: Duration) -> Option<Duration> {
@@ -138,7 +174,7 @@ impl Connection {
     }
 
     pub(crate) fn abandon(&mut self) {
-        self.socket().close();
+        self.end();
         self.owner = Owner::Leaving;
     }
 
@@ -193,6 +229,9 @@ impl Connection {
     }
 
     pub(crate) fn poll_write(&mut self, context: &Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
+        if self.ending {
+            return self.failure(ErrorKind::BrokenPipe, "this direction of the connection has ended");
+        }
         match self.socket().send_slice(data) {
             Ok(0) if !data.is_empty() => self.wait_to_write(context),
             Ok(len) => Poll::Ready(Ok(len)),
@@ -208,7 +247,7 @@ impl Connection {
         if !self.socket().is_open() && self.socket().send_queue() > 0 {
             return self.failure(ErrorKind::BrokenPipe, "the connection ended before all was sent");
         }
-        self.socket().close();
+        self.end();
         Poll::Ready(Ok(()))
     }
 

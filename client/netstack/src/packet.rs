@@ -98,10 +98,31 @@ impl<'p> Packet<'p> {
         sound.then_some(Self { source, destination, content, bytes }).ok_or(Unreadable::Malformed)
     }
 
+    pub(crate) fn segment(&self) -> Option<TcpPacket<&'p [u8]>> {
+        let Content::Tcp { segment, .. } = self.content else { return None };
+        TcpPacket::new_checked(segment).ok()
+    }
+
+    /// A segment that has both data and an end, as one packet for each.
+    pub(crate) fn split_end(&self) -> Option<[Vec<u8>; 2]> {
+        let whole = self.segment().filter(|segment| segment.fin() && !segment.payload().is_empty())?;
+        let (from, to, bytes) = (self.source.ip(), self.destination.ip(), whole.as_ref());
+        let part = |len, sequence, ends| {
+            write(from, to, IpProtocol::Tcp, len, |room| {
+                room.copy_from_slice(&bytes[..len]);
+                let mut part = TcpPacket::new_unchecked(room);
+                part.set_seq_number(sequence);
+                part.set_fin(ends);
+                part.fill_checksum(&from.into(), &to.into());
+            })
+        };
+        let end = part(usize::from(whole.header_len()), whole.seq_number() + whole.payload().len(), true)?;
+        Some([part(bytes.len(), whole.seq_number(), false)?, end])
+    }
+
     /// The packet that tells the sender of a segment that there is no such connection (RFC 9293, 3.10.7.1).
     pub fn reset(&self) -> Option<Vec<u8>> {
-        let Content::Tcp { segment, .. } = self.content else { return None };
-        let refused = TcpPacket::new_checked(segment).ok().filter(|segment| !segment.rst())?;
+        let refused = self.segment().filter(|segment| !segment.rst())?;
         let (from, to) = (self.destination, self.source);
         write(from.ip(), to.ip(), IpProtocol::Tcp, TCP_HEADER_LEN, |bytes| {
             let mut reset = TcpPacket::new_unchecked(bytes);

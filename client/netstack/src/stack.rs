@@ -103,7 +103,7 @@ impl Stack {
         match packet.content {
             Content::Tcp { .. } => {
                 let answer = match state.connections.get_mut(&(packet.destination, packet.source)) {
-                    Some(connection) => connection.receive(packet.bytes, now),
+                    Some(connection) => connection.receive(&packet, now),
                     None => packet.reset(),
                 };
                 if let Some(answer) = answer {
@@ -185,6 +185,7 @@ impl Stack {
         state.closed.get_or_insert_with(|| reason.to_owned());
         state.connections.values_mut().for_each(Connection::fail);
         state.ports.values_mut().for_each(|port| port.readers.wake());
+        state.wake_driver();
         state.senders.wake();
     }
 

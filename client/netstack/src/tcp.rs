@@ -45,7 +45,7 @@ impl Stack {
     pub fn tcp_accept(&self, opening: &Packet<'_>, now: Duration) -> io::Result<TcpStream> {
         self.open(&mut self.0.lock(), (opening.destination, opening.source), |connection| {
             connection.socket().listen(opening.destination).map_err(io::Error::other)?;
-            connection.receive(opening.bytes, now);
+            connection.receive(opening, now);
             Ok(())
         })
     }

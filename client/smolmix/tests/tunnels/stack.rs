@@ -116,3 +116,33 @@ fn silence_is_an_error() {
     let unresolved = pair.run(smolmix::Resolver::default().resolve(&stack, "example.org")).unwrap_err();
     assert_eq!(unresolved.to_string(), "the DNS server 1.1.1.1:53 does not answer");
 }
+
+/// A client that has got so many bytes and an end, whatever its window says, and then a number from the far side.
+fn overrun(len: usize) -> TcpStream {
+    let (mut pair, client, mut server) = Pair::connected("192.0.2.1:80", 0);
+    pair.run(server.write_all(b"x")).unwrap();
+    let model = pair.stacks[1].transmit(pair.now).unwrap();
+    for (offset, len, ends) in [(0, 60_000, false), (60_000, len - 60_000, true), (i32::MIN + 65_535, 0, false)] {
+        let mut packet = model.clone();
+        packet.resize(40 + len, 0);
+        let mut ip = smoltcp::wire::Ipv4Packet::new_unchecked(&mut packet);
+        ip.set_total_len((40 + len).try_into().unwrap());
+        ip.fill_checksum();
+        let (from, to) = (ip.src_addr().into(), ip.dst_addr().into());
+        let mut segment = smoltcp::wire::TcpPacket::new_unchecked(ip.payload_mut());
+        segment.set_seq_number(smoltcp::wire::TcpSeqNumber(segment.seq_number().0.wrapping_add(offset)));
+        segment.set_fin(ends);
+        segment.fill_checksum(&from, &to);
+        pair.stacks[0].receive(&packet, pair.now);
+    }
+    client
+}
+
+#[test]
+fn an_end_counts_only_after_all_data_and_odd_numbers_harm_nobody() {
+    for (len, has_ended) in [(65_535, true), (65_536, false)] {
+        let mut read = Vec::new();
+        let end = overrun(len).read_to_end(&mut read).now_or_never().map(Result::unwrap);
+        assert_eq!((read.len(), end.is_some()), (65_535, has_ended));
+    }
+}
