@@ -20,5 +20,6 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     assert!(back == sent);
     println!("{} bytes have come back", back.len());
     tunnel.shutdown().await;
-    Ok(())
+    // Its network stack spins from now on without yielding, and the runtime would wait for it.
+    std::process::exit(0)
 }
