@@ -14,6 +14,7 @@ use nym_ip_packet_requests::IpPair;
 use nym_ip_packet_requests::v8::request::IpPacketRequestData;
 use nym_ip_packet_requests::v8::response::ControlResponse;
 use nym_sdk::mixnet::{AnonymousSenderTag, ReconstructedMessage};
+use parking_lot::Mutex;
 use rand::seq::SliceRandom;
 use std::collections::{HashMap, VecDeque};
 use std::io;
@@ -28,8 +29,9 @@ use tunnel::Tunnel;
 
 /// Messages that wait for a tunnel's task.
 const MOST_WAITING: usize = 256;
-/// A full router gives a newcomer the place of a client that has sent no packet for so long.
-const DISPENSABLE: Duration = Duration::from_secs(30);
+/// A full router gives a newcomer the place of a client that has had no packet carried, or none for so long. Quiet
+/// connections send keep-alives more often.
+const DISPENSABLE: Duration = Duration::from_secs(60);
 
 /// How a router works.
 #[derive(Clone, Debug)]
@@ -102,7 +104,8 @@ struct Router {
 
 struct Connected {
     tunnel: mpsc::Sender<Asked>,
-    last_packet: Instant,
+    since: Instant,
+    last_packet: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Router {
@@ -133,31 +136,30 @@ impl Router {
             }
             return self.tell(tag, asked.way, asked.answer(None)).await;
         };
-        if carries_packets {
-            client.last_packet = Instant::now();
-        }
         if client.tunnel.try_send(asked).is_err() {
             self.shared.counters.drop("overloaded");
         }
     }
 
-    fn client(&mut self, tag: AnonymousSenderTag) -> Option<&mut Connected> {
-        self.clients.get_mut(&tag).filter(|client| !client.tunnel.is_closed())
+    fn client(&self, tag: AnonymousSenderTag) -> Option<&Connected> {
+        self.clients.get(&tag).filter(|client| !client.tunnel.is_closed())
     }
 
     fn connect(&mut self, tag: AnonymousSenderTag, asked: &Asked) -> Option<()> {
         self.clients.remove(&tag);
         if self.clients.len() >= self.shared.settings.most_clients {
-            let idlest = self.clients.iter().min_by_key(|(_, client)| client.last_packet);
-            let (&idlest, _) = idlest.filter(|(_, client)| client.last_packet.elapsed() >= DISPENSABLE)?;
+            let idlest = self.clients.iter().min_by_key(|(_, client)| (*client.last_packet.lock(), client.since));
+            let (&idlest, _) =
+                idlest.filter(|(_, client)| client.last_packet.lock().is_none_or(|at| at.elapsed() >= DISPENSABLE))?;
             self.clients.remove(&idlest);
         }
         let number = self.free.pop_front()?;
         let (sender, requests) = mpsc::channel(MOST_WAITING);
         let tunnel =
             Tunnel::new(self.shared.clone(), self.answers.to(Client::Anonymous(tag)), addresses(number), asked);
+        let last_packet = tunnel.last_packet.clone();
         self.leases.insert(self.tasks.spawn(tunnel.run(requests)).id(), (tag, number));
-        self.clients.insert(tag, Connected { tunnel: sender, last_packet: Instant::now() });
+        self.clients.insert(tag, Connected { tunnel: sender, since: Instant::now(), last_packet });
         self.shared.counters.set("clients", self.clients.len());
         Some(())
     }

@@ -96,7 +96,10 @@ async fn spoofed_and_malformed_packets_reach_no_server() {
     assert!(matches!(client.event().await, Event::Notice(notice) if notice.to_string().contains("source")));
 
     let whole = datagram(own, to, b"spoilt").unwrap();
-    client.send((0..whole.len()).map(|len| whole[..len].to_vec())).await;
+    for len in 0..whole.len() {
+        // The first one spoils its bundle.
+        client.send(vec![whole[..len].to_vec(); 10]).await;
+    }
     // A first fragment, a later one, options, another protocol.
     for (place, byte) in [(6, 0x20), (7, 1), (0, 0x46), (9, 47)] {
         let mut packet = whole.clone();
@@ -135,9 +138,15 @@ async fn local_destinations_are_closed_unless_the_policy_names_them() {
 }
 
 #[tokio::test]
-async fn a_full_router_says_so_and_has_room_when_a_client_leaves() {
+async fn a_full_router_keeps_the_tunnels_that_are_used() {
     let router = Router::with(LOOPBACK, Settings { most_clients: 1, ..Settings::default() });
-    let mut first = router.client().await;
+    let mut squatter = router.client().await;
+    squatter.send([Vec::new()]).await;
+    assert!(matches!(squatter.event().await, Event::Notice(_)));
+    let (mut first, server) = (router.client().await, servers::udp(V4, |data| vec![data.to_vec()]).await);
+    assert!(matches!(squatter.event().await, Event::Ended(End::Dismissed(_))));
+    first.send(datagram((first.ips.ipv4, 9).into(), server, b"in use")).await;
+    first.packet().await;
     assert_eq!(router.stranger().event().await, Event::Ended(End::Denied(ConnectFailureReason::NoAvailableIp)));
     first.line.send(first.session.disconnect(Duration::ZERO).message).await;
     assert_eq!(first.event().await, Event::Ended(End::Closed));

@@ -9,11 +9,12 @@ use nym_ip_packet_requests::codec::{Bundler, unbundle};
 use nym_ip_packet_requests::order::Order;
 use nym_ip_packet_requests::v8::request::IpPacketRequestData;
 use nym_ip_packet_requests::v8::response::{DataResponse, IpPacketResponseData, UnrequestedDisconnectReason};
-use nym_netstack::packet::Packet;
+use nym_netstack::packet::{Packet, Unreadable};
+use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 /// Messages in one direction before the other has its turn.
 const TURN: usize = 32;
@@ -34,6 +35,8 @@ pub(super) struct Tunnel {
     next_notice: Duration,
     /// The request with which the client has left.
     farewell: Option<Asked>,
+    /// When one was last sent on.
+    pub(super) last_packet: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Tunnel {
@@ -43,7 +46,19 @@ impl Tunnel {
             device.attach(ips, flows.stack());
         }
         let (incoming, bundler, next_notice) = (Order::new(first.sequence), Bundler::default(), Duration::ZERO);
-        Self { shared, lane, ips, flows, way: first.way, incoming, sequence: 1, bundler, next_notice, farewell: None }
+        Self {
+            shared,
+            lane,
+            ips,
+            flows,
+            way: first.way,
+            incoming,
+            sequence: 1,
+            bundler,
+            next_notice,
+            farewell: None,
+            last_packet: Arc::default(),
+        }
     }
 
     /// Until the client leaves, is silent, or the router drops the sender.
@@ -104,7 +119,12 @@ impl Tunnel {
         if let IpPacketRequestData::Data(data) = asked.request {
             for packet in unbundle(data.ip_packets) {
                 match self.forward(&packet) {
-                    Ok(()) => self.shared.counters.add("bytes_from_clients", packet.len()),
+                    Ok(()) => {
+                        *self.last_packet.lock() = Some(Instant::now());
+                        self.shared.counters.add("bytes_from_clients", packet.len());
+                    }
+                    // Zeroes alone would be a thousand such packets.
+                    Err(dropped @ Dropped::Unreadable(Unreadable::Malformed)) => return self.report(dropped).await,
                     Err(dropped) => self.report(dropped).await,
                 }
             }
@@ -136,9 +156,11 @@ impl Tunnel {
 
     async fn report(&mut self, dropped: Dropped) {
         self.shared.counters.drop(dropped.name());
-        if self.now() >= self.next_notice && self.lane.has_room() {
+        if self.now() >= self.next_notice {
             self.next_notice = self.now() + NOTICE_PAUSE;
-            self.send(self.way, notice(dropped).into()).await;
+            if self.lane.has_room() {
+                self.send(self.way, notice(dropped).into()).await;
+            }
         }
     }
 
