@@ -201,7 +201,7 @@ fn network(Config { client, .. }: &Config) -> Result<NymNetworkDetails> {
         apis.extend(network.nym_apis().cloned());
     }
     if !client.nyxd_urls.is_empty() {
-        let endpoints = client.nyxd_urls.iter().map(|url| ValidatorDetails::new(url.as_str(), None, None));
+        let endpoints = client.nyxd_urls.iter().map(|url| ValidatorDetails::parse(url.as_str(), None, None));
         network.endpoints = endpoints.collect::<Result<_, _>>()?;
     }
     network.endpoints.iter_mut().for_each(|endpoint| endpoint.api_url = None);

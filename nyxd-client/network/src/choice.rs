@@ -45,7 +45,7 @@ impl NetworkChoice {
             (None, None) if environment.contains_key(variable::CONFIGURED) => Self::from_environment(environment)?,
             (None, None) => match &self.overrides.nyxd_url {
                 Some(url) => NymNetworkDetails::new("custom")
-                    .with_validator_endpoint(ValidatorDetails::new(url, None, None)?)
+                    .with_validator_endpoint(ValidatorDetails::parse(url, None, None)?)
                     .into(),
                 None => return Err(NetworkError::NotChosen),
             },
@@ -66,7 +66,7 @@ impl Overrides {
     pub(crate) fn apply(&self, network: &mut Network) -> Result<(), NetworkError> {
         if let Some(url) = &self.nyxd_url {
             let api_url = network.details.first_endpoint().and_then(|endpoint| endpoint.api_url.clone());
-            let endpoint = ValidatorDetails { api_url, ..ValidatorDetails::new(url, None, None)? };
+            let endpoint = ValidatorDetails { api_url, ..ValidatorDetails::parse(url, None, None)? };
             network.details.endpoints = vec![endpoint];
         }
         if let Some(url) = &self.nym_api_url {

@@ -178,18 +178,66 @@ impl NymNetworkDetails {
         self
     }
 
+    /// The same in place.
+    pub fn set_nym_api_urls(&mut self, urls: Vec<ApiUrl>) {
+        self.nym_api_urls = Some(urls);
+    }
+
+    /// Replaces the VPN service's API. Text that is no URL is treated as by [`ValidatorDetails::new`].
+    #[must_use]
+    pub fn with_nym_vpn_api_url<S: Into<String>>(self, url: Option<S>) -> Self {
+        Self { nym_vpn_api_url: url.map(url_or_nowhere), ..self }
+    }
+
+    /// Replaces the list of VPN APIs.
+    #[must_use]
+    pub fn with_nym_vpn_api_urls(self, nym_vpn_api_urls: Option<Vec<ApiUrl>>) -> Self {
+        Self { nym_vpn_api_urls, ..self }
+    }
+
+    /// Replaces the mix denom with one that has no larger unit.
+    #[must_use]
+    pub fn with_base_mix_denom(self, base: impl Into<String>) -> Self {
+        let base = base.into();
+        self.with_mix_denom(DenomDetails::new(base.clone(), base, 0))
+    }
+
+    /// Replaces the stake denom with one that has no larger unit.
+    #[must_use]
+    pub fn with_base_stake_denom(self, base: impl Into<String>) -> Self {
+        let base = base.into();
+        self.with_stake_denom(DenomDetails::new(base.clone(), base, 0))
+    }
+
     /// The first endpoint, which programs use unless told otherwise.
     pub fn first_endpoint(&self) -> Option<&ValidatorDetails> {
         self.endpoints.first()
     }
 }
 
+/// The environment's network, where the published crate takes the live one.
+impl Default for NymNetworkDetails {
+    fn default() -> Self {
+        Self::new_from_env()
+    }
+}
+
 impl ValidatorDetails {
+    /// As [`Self::parse`], for programs written for the published crate. An error goes to standard error, and leaves an address
+    /// that nothing connects to.
+    pub fn new<S: Into<String>>(nyxd_url: S, api_url: Option<S>, websocket_url: Option<S>) -> Self {
+        Self {
+            nyxd_url: url_or_nowhere(nyxd_url),
+            websocket_url: websocket_url.map(url_or_nowhere),
+            api_url: api_url.map(url_or_nowhere),
+        }
+    }
+
     /// An endpoint from its addresses.
     ///
     /// # Errors
     /// [`NetworkError::Url`] for a string that is no URL.
-    pub fn new(nyxd_url: &str, api_url: Option<&str>, websocket_url: Option<&str>) -> Result<Self, NetworkError> {
+    pub fn parse(nyxd_url: &str, api_url: Option<&str>, websocket_url: Option<&str>) -> Result<Self, NetworkError> {
         Ok(Self {
             nyxd_url: parse_url(nyxd_url)?,
             websocket_url: websocket_url.map(parse_url).transpose()?,
@@ -203,6 +251,14 @@ impl ApiUrl {
     pub fn plain(url: Url) -> Self {
         Self { url, front_hosts: None }
     }
+}
+
+#[allow(clippy::print_stderr, reason = "the published signatures have no place for an error")]
+fn url_or_nowhere(text: impl Into<String>) -> Url {
+    parse_url(&text.into()).unwrap_or_else(|error| {
+        eprintln!("{error}");
+        Url::parse("invalid://not-a-url/").expect("this one is")
+    })
 }
 
 pub(crate) fn parse_url(value: &str) -> Result<Url, NetworkError> {

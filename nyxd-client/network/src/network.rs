@@ -57,7 +57,7 @@ impl Network {
     /// # Errors
     /// [`NetworkError::Url`] for an address that is no URL.
     pub fn local(nyxd_url: &str, nym_api_url: &str) -> Result<Self, NetworkError> {
-        let endpoint = ValidatorDetails::new(nyxd_url, Some(nym_api_url), None)?;
+        let endpoint = ValidatorDetails::parse(nyxd_url, Some(nym_api_url), None)?;
         let apis = endpoint.api_url.clone().map(ApiUrl::plain).into_iter().collect();
         Ok(Self::from(NymNetworkDetails::new("localnet").with_validator_endpoint(endpoint).with_nym_api_urls(apis)))
     }
@@ -328,7 +328,7 @@ mod tests {
         let mut network = Network::local("http://127.0.0.1:26657", "http://127.0.0.1:8000/").unwrap();
         network.details.contracts =
             NymContracts { mixnet_contract_address: Some("n1mix".into()), ..NymContracts::default() };
-        let witness = ValidatorDetails::new("https://rpc.example/", None, None).unwrap();
+        let witness = ValidatorDetails::parse("https://rpc.example/", None, None).unwrap();
         network.details = network.details.with_additional_validator_endpoint(witness);
         network.other_variables.insert("DKG_TIME_CONFIGURATION".into(), "60 30 # x".into());
         network
