@@ -1,4 +1,4 @@
-//! Serde of bytes that JSON has as text.
+//! Serde of bytes that JSON has as text, and of members that are not read.
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serializer};
@@ -34,4 +34,13 @@ pub(crate) mod base64 {
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
         STANDARD.decode(String::deserialize(deserializer)?).map_err(D::Error::custom)
     }
+}
+
+/// Skips a member that nothing here reads. A stranger's JSON must not become a `Value`: that takes an object with a name of
+/// `serde_json`'s own for the JSON in its text, and counts the depth anew there, until the stack overflows.
+///
+/// # Errors
+/// If it is malformed.
+pub fn unread<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<serde_json::Value>, D::Error> {
+    Option::<serde::de::IgnoredAny>::deserialize(deserializer).map(|_| None)
 }

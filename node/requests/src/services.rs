@@ -60,7 +60,8 @@ pub struct UsedExitPolicy {
     pub upstream_source: String,
     /// When it was read, in Unix seconds.
     pub last_updated: u64,
-    /// Its rules.
+    /// Its rules. They are written, not read.
+    #[serde(default, deserialize_with = "crate::unread")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Value>))]
     pub policy: Option<serde_json::Value>,
 }

@@ -189,3 +189,14 @@ fn host_information_is_signed_in_the_published_order() {
     );
     assert!(serde_json::to_string(&signed).unwrap().starts_with(&text));
 }
+
+/// Every nym-api reads this of every node that says it is an exit.
+#[test]
+fn a_policy_nested_without_end_overflows_no_stack() {
+    let policy = (0..300).fold("1".to_owned(), |inner, _| {
+        let text = inner.replace('\\', r"\u005c").replace('"', r"\u0022");
+        format!(r#"{}{{"$serde_json::private::RawValue":"{text}"}}{}"#, "[".repeat(100), "]".repeat(100))
+    });
+    let answer = format!(r#"{{"enabled":true,"upstream_source":"","last_updated":0,"policy":{policy}}}"#);
+    assert_eq!(serde_json::from_str::<nym_node_requests::UsedExitPolicy>(&answer).unwrap().policy, None);
+}

@@ -117,7 +117,7 @@ const SUBSCRIPTION: &str = r#"{"jsonrpc":"2.0","id":1,"method":"subscribe","para
 /// What the node says: first whether it subscribes, then a transaction each time.
 #[derive(Deserialize)]
 struct Notification {
-    error: Option<serde_json::Value>,
+    error: Option<tendermint_rpc::response_error::ResponseError>,
     result: Option<Event>,
 }
 

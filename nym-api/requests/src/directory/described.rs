@@ -63,6 +63,7 @@ pub struct NodeDescription {
     pub mixnet_websockets: Websockets,
     /// Its registration protocol for VPNs; none is collected yet.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Value>))]
+    #[serde(default, deserialize_with = "nym_node_requests::unread")]
     pub lewes_protocol: Option<serde_json::Value>,
 }
 

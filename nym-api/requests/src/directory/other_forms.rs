@@ -50,6 +50,7 @@ pub struct SemiSkimmedNodeV3 {
     pub build_version: String,
     /// Its registration protocol for VPNs; none is collected yet.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Value>))]
+    #[serde(default, deserialize_with = "nym_node_requests::unread")]
     pub lp: Option<serde_json::Value>,
 }
 
