@@ -190,7 +190,6 @@ fn host_information_is_signed_in_the_published_order() {
     assert!(serde_json::to_string(&signed).unwrap().starts_with(&text));
 }
 
-/// Every nym-api reads this of every node that says it is an exit.
 #[test]
 fn a_policy_nested_without_end_overflows_no_stack() {
     let policy = (0..300).fold("1".to_owned(), |inner, _| {
