@@ -23,6 +23,9 @@ const FIRST_REPLY_BLOCKS: u32 = 20;
 /// Bytes that an anonymous message has in one packet, and that a reply block takes of them.
 const ROOM: usize = 1581;
 const REPLY_BLOCK_LEN: usize = 460;
+/// Bytes of a router's message: the longest packet of IP, and room to spare. The mixnet would bring 64 MiB, and all that waits
+/// behind this is counted in frames and packets.
+const LONGEST_MESSAGE: usize = 68 << 10;
 /// Pings in a row that a router may leave unanswered.
 const PINGS: u32 = 4;
 /// A tunnel without packets for so long is pinged only so often. Routers forget a client after a minute.
@@ -131,9 +134,10 @@ impl Session {
     }
 
     /// Takes a message that has come by a reply block which the router was given. By one that came to the client's address the
-    /// router could try out whose tunnel this is. Messages of other sessions are ignored.
+    /// router could try out whose tunnel this is. Messages of other sessions, and overlong ones, are ignored.
     pub fn receive(&mut self, message: &[u8], now: Duration) {
-        if let Ok(frame) = StreamFrame::from_bytes(message)
+        if message.len() <= LONGEST_MESSAGE
+            && let Ok(frame) = StreamFrame::from_bytes(message)
             && frame.stream == self.id
             && self.state != State::Ended
             && let Ok(response) = IpPacketResponse::from_bytes(frame.data)

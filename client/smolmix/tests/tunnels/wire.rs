@@ -107,3 +107,16 @@ fn a_session_stays_alive_and_notices_a_dead_router_within_ten_seconds() {
     let (now, end) = from_fn(|| Some(next(&mut session))).find(|(_, event)| !matches!(event, Event::Send(_))).unwrap();
     assert_eq!((now - heard, end), (Duration::from_secs(9), Event::Ended(End::Silent)));
 }
+
+#[test]
+fn a_router_cannot_fill_the_memory_with_long_bundles() {
+    let mut session = Session::new(ID, Patience::default(), START);
+    session.receive(&framed(ID, 0, &vector("connect_success_v9")), START);
+    assert!(matches!(session.poll(START), Some(Event::Connected { .. })));
+    let longest = MultiIpPacketCodec::bundle_one_packet(vec![0; 65_535].into());
+    for (packets, is_taken) in [(2, false), (1, true)] {
+        let response = v9::new_ip_packet_response(longest.repeat(packets).into());
+        session.receive(&framed(ID, 1, &response.to_bytes().unwrap()), START);
+        assert_eq!(session.poll(START).is_some(), is_taken);
+    }
+}
