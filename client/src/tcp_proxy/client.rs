@@ -1,9 +1,9 @@
 //! The end that applications connect to.
 
-use super::session::{Link, REPLY_BLOCKS, Session, Socket};
+use super::session::{IDLE, Link, REPLY_BLOCKS, Session, Socket};
 use crate::ShutdownToken;
 use crate::client_pool::ClientPool;
-use crate::mixnet::{MixnetClient, MixnetClientBuilder, Recipient};
+use crate::mixnet::{MixnetClient, MixnetClientBuilder, MixnetStream, Recipient};
 use anyhow::{Context, Result};
 use futures::future::BoxFuture;
 use nym_client_core::streams::Peer;
@@ -68,7 +68,8 @@ impl NymProxyClient {
     }
 
     /// With `pool` clients of this builder in reserve. After an application has finished writing, the server may be silent for
-    /// `close_timeout`. One that acknowledges no stream in a sixth of that is taken for a published one.
+    /// `close_timeout`. One that acknowledges no stream in a sixth of that, nor before the application writes, is taken for a
+    /// published one.
     pub fn with_builder(
         server: Recipient,
         listener: TcpListener,
@@ -142,9 +143,7 @@ impl Shared {
             None => self.builder.clone().build()?.connect_to_mixnet().await?,
         };
         let mut stream = client.open_beside_messages(self.server, REPLY_BLOCKS)?;
-        if self.has_streams.load(Ordering::Relaxed)
-            || stream.acknowledged(ACKNOWLEDGEMENT.max(self.close_timeout / 6)).await?
-        {
+        if self.has_streams.load(Ordering::Relaxed) || self.is_acknowledged(&mut stream, &socket).await? {
             self.has_streams.store(true, Ordering::Relaxed);
             let active = Instant::now().into();
             Link::stream(stream).carry(Ok(socket), self.close_timeout, &active).await;
@@ -155,6 +154,23 @@ impl Shared {
         }
         client.disconnect_within(FAREWELL).await;
         Ok(())
+    }
+
+    /// By messages a server hears of a connection only with the application's first bytes. Until then giving the stream up gains
+    /// nothing, and a service that speaks first would never be reached.
+    async fn is_acknowledged(&self, stream: &mut MixnetStream, socket: &Socket) -> std::io::Result<bool> {
+        if stream.acknowledged(ACKNOWLEDGEMENT.max(self.close_timeout / 6)).await? {
+            return Ok(true);
+        }
+        tokio::select! {
+            biased;
+            // A published server leaves the stream silent until it ends.
+            late = stream.acknowledged(IDLE) => match late {
+                Err(error) if error.kind() == std::io::ErrorKind::TimedOut => Ok(false),
+                late => late,
+            },
+            () = socket.speaks() => Ok(false),
+        }
     }
 
     async fn serve_by_messages(&self, client: &mut MixnetClient, socket: Socket) {

@@ -53,6 +53,12 @@ impl Socket {
     pub(super) fn new(socket: TcpStream) -> Self {
         Self { tcp: socket, has_ended_well: false }
     }
+
+    /// Returns when there is something to read, be it the end or an error.
+    pub(super) async fn speaks(&self) {
+        let mut first = [0u8; 1];
+        let _ = self.tcp.peek(&mut first).await;
+    }
 }
 
 impl Drop for Socket {

@@ -3,6 +3,7 @@
 use crate::{in_time, numbered};
 use futures::StreamExt;
 use mixnet_rig::{Network, quiet};
+use nym_packets::{StreamFrame, StreamFrameKind};
 use nym_sdk::mixnet::{MixnetMessageSender, Recipient};
 use nym_sdk::tcp_proxy::{MessageBuffer, NymProxyClient, NymProxyServer, Payload, ProxiedMessage};
 use std::io::ErrorKind;
@@ -130,4 +131,21 @@ async fn one_sender_does_not_get_all_places() {
         reads.spawn(async move { stream.read_u8().await.unwrap_err().kind() });
     }
     assert_eq!(in_time(reads.join_next()).await.unwrap().unwrap(), ErrorKind::ConnectionReset);
+}
+
+#[tokio::test]
+async fn a_service_that_speaks_first_is_heard_though_its_server_is_late() {
+    let network = Network::start(1).await;
+    let mut server = network.connect(quiet()).await.unwrap();
+    let mut connection = connect(&network, *server.nym_address(), 1).await;
+    let (opening, tag) = in_time(server.next()).await.unwrap().into_inner();
+    let stream = StreamFrame::from_bytes(&opening).unwrap().stream;
+    // The lateness itself: the client's patience has begun before, and any longer will do.
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    let acknowledgement = [[0x80u8, 3].as_slice(), &stream.to_be_bytes(), &[0; 9]].concat();
+    let greeting = StreamFrame { stream, kind: StreamFrameKind::Data, sequence: 0, data: b"!" }.to_bytes();
+    for message in [acknowledgement, greeting] {
+        server.send_reply(tag.unwrap(), message).await.unwrap();
+    }
+    assert_eq!(in_time(connection.read_u8()).await.unwrap(), b'!');
 }
