@@ -7,6 +7,8 @@ export interface Registry {
   identities: Record<number, string>;
   layers: number[][];
   gateways: number[];
+  /** Those of them that have the role of an exit. */
+  exits: number[];
   rotation: number;
   epochSeconds: number;
 }
@@ -51,6 +53,7 @@ async function read(endpoint: string, contract: string, signal: AbortSignal): Pr
     identities,
     layers,
     gateways: gateways.flat(),
+    exits: gateways[1],
     rotation: rotation_id,
     epochSeconds: interval.epoch_length.secs,
   };

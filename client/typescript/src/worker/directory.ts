@@ -22,6 +22,8 @@ export interface Node {
 
 export interface Listing {
   nodes: Node[];
+  /** The nodes to which the chain gives the role of an exit. */
+  exits?: number[];
   rotation: number;
   epochSeconds: number;
   checkedBy: "nobody" | "one endpoint of the chain" | "two endpoints of the chain";
@@ -56,8 +58,13 @@ export class Directory {
   }
 
   /** Addresses of packet routers at listed gateways, in the order to try them. */
-  async routers({ nodes }: Listing, signal: AbortSignal): Promise<string[]> {
-    if (this.contract) return this.choose(nodes.filter((node) => node.router)).map((node) => node.router!);
+  async routers({ nodes, exits: drawn = [] }: Listing, signal: AbortSignal): Promise<string[]> {
+    if (this.contract) {
+      const exits = nodes.filter((node) => node.router?.endsWith(`@${node.identity}`));
+      // Bonding a node is cheap, and a role is drawn by stake: so the role counts first.
+      const groups = [true, false].map((hasRole) => exits.filter((node) => drawn.includes(node.id) === hasRole));
+      return groups.flatMap((group) => this.choose(group)).map((node) => node.router!);
+    }
     return firstOf(this.apis, NO_NETWORK, async (api) => {
       const { items } = await askList(`${api}/v2/nym-nodes/described`, signal);
       const addresses = new Map<number, string>(
@@ -75,7 +82,7 @@ export class Directory {
   }
 
   private async checked(api: string, contract: string, signal: AbortSignal): Promise<Listing> {
-    const [{ identities, layers, gateways, rotation, epochSeconds }, { items }] = await Promise.all([
+    const [{ identities, layers, gateways, exits, rotation, epochSeconds }, { items }] = await Promise.all([
       readRegistry(this.endpoints, contract, signal),
       askList(`${api}/v1/nym-nodes/announced`, signal),
     ]);
@@ -110,6 +117,7 @@ export class Directory {
     }
     return {
       nodes,
+      exits,
       rotation,
       epochSeconds,
       checkedBy: this.endpoints.length > 1 ? "two endpoints of the chain" : "one endpoint of the chain",
