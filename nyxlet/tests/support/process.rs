@@ -37,7 +37,7 @@ impl Process {
             assert_ne!(output.read_line(&mut process.banner).unwrap(), 0, "{}", process.said());
         }
         let (_, rest) = process.banner.split_once("http://").unwrap();
-        process.address = rest.split(['"', '\n']).next().unwrap().parse().unwrap();
+        process.address = rest.split(['"', '\n', '/']).next().unwrap().parse().unwrap();
         process
     }
 
