@@ -64,6 +64,10 @@ pub struct Setup {
 impl Connection {
     /// What is given wins over the configuration.
     pub async fn setup(self, global: &Global, mut config: Config, storage: Option<OnDiskPersistent>) -> Result<Setup> {
+        if let Some(store) = self.credentials_store.as_ref().filter(|store| matches!(store.try_exists(), Ok(false))) {
+            let reason = format!("there is no store at {}; check the path, or see `nym-cli ecash`", store.display());
+            return Err(Error::value("--credentials-store", reason));
+        }
         let client = &mut config.client;
         if global.config_env_file.is_some() || global.network.is_some() {
             client.env_file = global.config_env_file.as_ref().map(absolute).transpose()?;

@@ -73,6 +73,13 @@ impl Rule {
         matches!(self.action, Action::Accept | Action::Accept6)
     }
 
+    /// Whether it is about all addresses and all ports.
+    pub fn matches_everything(&self) -> bool {
+        matches!(self.action, Action::Accept | Action::Reject)
+            && self.network().is_none()
+            && self.pattern.ports == ALL_PORTS
+    }
+
     /// The addresses that it is about; `None` for `*`.
     pub fn network(&self) -> Option<IpNet> {
         self.pattern.ip_pattern.0

@@ -101,14 +101,14 @@ impl Driver<'_> {
                     }
                 }
                 room = frames.reserve(), if is_due => {
-                    let Ok(room) = room else { return Some("nothing can be written".to_owned()) };
+                    let Ok(room) = room else { return why_ended(&mut writer).await };
                     if let Some(packet) = self.work.next_packet() {
                         room.send(Frame::Binary(key.seal_request(&packet, ForwardForm::V2, &mut OsRng).into()));
                         unanswered.get_or_insert_with(Instant::now);
                     }
                 }
                 room = frames.reserve(), if bandwidth.is_ready() => {
-                    let Ok(room) = room else { return Some("nothing can be written".to_owned()) };
+                    let Ok(room) = room else { return why_ended(&mut writer).await };
                     if let Some(request) = bandwidth.request() {
                         room.send(Frame::Text(request.to_json().into()));
                     }
@@ -199,6 +199,14 @@ async fn search(
         }
         sleep(pause).await;
         pause = (pause * 2).min(LONGEST_PAUSE);
+    }
+}
+
+/// `None` if the writer was cancelled: the runtime ends with the program, and the gateway is not lost.
+async fn why_ended(writer: &mut JoinSet<()>) -> Option<String> {
+    match writer.join_next().await {
+        Some(Err(error)) if error.is_cancelled() => None,
+        _ => Some("nothing can be written".to_owned()),
     }
 }
 

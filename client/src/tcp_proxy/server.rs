@@ -191,6 +191,9 @@ impl NymProxyServer {
         let task = connections.tasks.spawn(async move {
             let socket =
                 timeout(CONNECT_PATIENCE, TcpStream::connect(&upstream)).await.unwrap_or_else(|late| Err(late.into()));
+            if let Err(error) = &socket {
+                tracing::warn!(%upstream, %error, "a visitor is turned away: the service takes no connection");
+            }
             link.carry(socket.map(Socket::new).with_context(|| format!("cannot connect to {upstream}")), IDLE, &noted)
                 .await;
             id

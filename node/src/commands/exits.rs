@@ -194,22 +194,45 @@ impl Providers {
         if allows_local {
             tracing::warn!("anybody can reach this machine and its private networks through the {}", service.name());
         }
-        Ok(Exit::new(service, self.policy()?.allowing_local(allows_local).on_machine(own)))
+        let policy = self.policy(&service)?;
+        Ok(Exit::new(service, policy.allowing_local(allows_local).on_machine(own)))
     }
 
-    fn policy(&self) -> anyhow::Result<Policy> {
+    fn policy(&self, service: &Service) -> anyhow::Result<Policy> {
         let path = &self.exit_policy_file;
         if !path.as_os_str().is_empty() {
             let rules =
                 std::fs::read_to_string(path).map_err(nym_keyfiles::failed("read", path))?.parse::<ExitPolicy>();
-            return Ok(Policy::new(
-                rules.map_err(|error| SettingsError::Syntax { path: path.clone(), reason: error.to_string() })?,
-            ));
+            let rules =
+                rules.map_err(|error| SettingsError::Syntax { path: path.clone(), reason: error.to_string() })?;
+            tracing::info!("the {} has the exit policy of {}", service.name(), path.display());
+            warn_of_mistakes(&rules);
+            return Ok(Policy::new(rules));
         }
         match &self.upstream_exit_policy_url {
-            _ if self.open_proxy => Ok(Policy::new(ExitPolicy::open())),
-            Some(url) => Ok(Policy::from_upstream(url.clone())),
+            _ if self.open_proxy => {
+                tracing::info!("the {} is an open proxy: its exit policy accepts everything", service.name());
+                Ok(Policy::new(ExitPolicy::open()))
+            }
+            Some(url) => {
+                let policy = Policy::from_upstream(url.clone());
+                tracing::info!("the {} has the exit policy of {}", service.name(), policy.upstream());
+                Ok(policy)
+            }
             None => bail!(super::Missing::ExitPolicy),
         }
+    }
+}
+
+fn warn_of_mistakes(policy: &ExitPolicy) {
+    let mut rest = policy.rules.iter().skip_while(|rule| !rule.matches_everything());
+    if let (Some(all), Some(next)) = (rest.next(), rest.next()) {
+        // `accept *:*` leaves local addresses to later rules.
+        let scope = if all.accepts() { " on public addresses" } else { "" };
+        tracing::warn!("the rules from `{next}` on have no effect{scope}: put them before `{all}`");
+    }
+    let decisive = policy.rules.iter().find(|rule| rule.accepts() || rule.matches_everything());
+    if decisive.is_none_or(|rule| !rule.accepts()) {
+        tracing::warn!("the exit policy opens nothing: begin it with a rule like `ExitPolicy accept *:443`");
     }
 }

@@ -53,7 +53,7 @@ pub mod variable {
 /// Nothing is expanded.
 ///
 /// # Errors
-/// [`NetworkError::Line`] with the number and text of the first line that is none of these.
+/// [`NetworkError::Line`] with the number of the first line that is none of these.
 pub fn parse_variables(text: &str, source_name: &str) -> Result<BTreeMap<String, String>, NetworkError> {
     let mut variables = BTreeMap::new();
     for (index, raw) in text.lines().enumerate() {
@@ -69,7 +69,7 @@ pub fn parse_variables(text: &str, source_name: &str) -> Result<BTreeMap<String,
             .filter(|(name, _)| is_name(name))
             .and_then(|(name, value)| Some((name, unquote(value)?)));
         let Some((name, value)) = parsed else {
-            return Err(NetworkError::Line { source_name: source_name.into(), line: index + 1, text: raw.into() });
+            return Err(NetworkError::Line { source_name: source_name.into(), line: index + 1 });
         };
         variables.entry(name.to_owned()).or_insert(value);
     }
@@ -158,7 +158,7 @@ mod tests {
     fn a_line_that_is_no_assignment_is_named() {
         for bad in ["nonsense", "=x", "A B=1", "A=\"open", "A='open", "A=\"x\" y", "1A=2"] {
             let error = parse_variables(&format!("OK=1\n{bad}\n"), "my.env").unwrap_err().to_string();
-            assert!(error.starts_with("line 2 of my.env"), "{bad}: {error}");
+            assert_eq!(error, "line 2 of my.env is not of the form NAME=value", "{bad}");
         }
     }
 

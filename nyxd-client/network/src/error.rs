@@ -55,15 +55,13 @@ pub enum NetworkError {
         /// What is wrong with it.
         reason: String,
     },
-    /// A line of an env file is not `NAME=value`.
-    #[error("line {line} of {source_name} is not of the form NAME=value: {text:?}")]
+    /// A line of an env file is not `NAME=value`. Its text is left out: it may be a secret.
+    #[error("line {line} of {source_name} is not of the form NAME=value")]
     Line {
         /// Where the text came from.
         source_name: String,
         /// Line number, from 1.
         line: usize,
-        /// The line.
-        text: String,
     },
     /// A file could not be read or written.
     #[error("cannot {action} {}: {reason}", path.display())]

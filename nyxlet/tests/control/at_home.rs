@@ -64,6 +64,13 @@ fn a_contract_of_another_chain_goes_on_here() {
 fn settings_are_written_at_the_start_and_the_state_at_intervals() {
     let folder = tempdir().unwrap();
     let read = |name| Some(serde_json::from_slice::<Value>(&fs::read(folder.path().join(name)).ok()?).unwrap());
+    for (words, advice) in [
+        ("-p 0 --load-state state --config-out ./state", "another --config-out"),
+        ("-p 0 --fork-url localhost:1 --fork-contract n1", "http:// or https://"),
+    ] {
+        let output = typed(folder.path(), words).output().unwrap();
+        assert!(String::from_utf8_lossy(&output.stderr).contains(advice), "{output:?}");
+    }
     let process = Process::start(folder.path(), "-q -p 0 --config-out config --dump-state state --state-interval 0.01");
     let config = read("config").unwrap();
     assert_eq!(config["rpc"], format!("http://{}", process.address));

@@ -18,6 +18,8 @@ struct Members {
     recipient: Option<String>,
     sender_tag: Option<String>,
     reply_surbs: Option<u32>,
+    /// Of older clients. Ignored, it would leave them waiting for a reply that cannot come.
+    with_reply_surb: Option<bool>,
     connection_id: Option<u64>,
     message: Option<String>,
     message_base64: Option<String>,
@@ -67,6 +69,9 @@ fn request(members: Members) -> Result<Request, Refusal> {
     let recipient = short(members.recipient, "an address or a name as recipient");
     let connection = members.connection_id.ok_or_else(|| missing("connectionId"));
     let to = match members.r#type.as_str() {
+        "send" if members.with_reply_surb == Some(true) => {
+            return Err(Kind::Malformed.because("send takes no withReplySurb: use sendAnonymous with replySurbs"));
+        }
         "send" => Destination::Recipient { text: recipient?, reply_blocks: None },
         "sendAnonymous" => {
             let blocks = members.reply_surbs.ok_or_else(|| missing("replySurbs"))?;

@@ -68,6 +68,7 @@ async fn mistakes_are_told_with_their_exit_codes() {
         ("socks5 run --id nobody", 10, "init"),
         ("socks5 init --id ../up", 2, "slashes"),
         ("socks5 init --id me --countries Narnia", 9, "--countries"),
+        ("socks5 run --credentials-store typo.db", 9, "no store at typo.db"),
         ("websocket run --host 0.0.0.0", 2, "--token-file"),
         ("websocket run --enabled-credentials-mode true", 2, "--credentials-store"),
         ("websocket run -p 0 --nym-apis http://127.0.0.1:1", 5, "diagnose"),

@@ -34,6 +34,7 @@ async fn messages_wait_for_a_program_and_go_to_all_that_are_there() {
 
     for (mut request, kind) in [
         (json!({"type": "dance"}), "unknown request"),
+        (json!({"type": "send", "recipient": address, "message": "", "withReplySurb": true}), "malformed request"),
         (json!({"type": "send", "recipient": 1}), "malformed request"),
         (json!({"type": "send", "recipient": address}), "malformed request"),
         (json!({"type": "reply", "senderTag": "z".repeat(1 << 20), "message": ""}), "malformed request"),

@@ -48,6 +48,11 @@ fn run(options: &Options) -> Result<(), Failure> {
     options.dump_state.as_deref().map(require_writable).transpose()?;
     let config = options.config();
     options.dump_state.as_deref().map(|file| require_same_chain(&config, file)).transpose()?;
+    if let Some(file) = &options.config_out
+        && config.load_state.iter().chain(&options.dump_state).any(|state| is_one_file(state, file))
+    {
+        return Err(Failure::StateFile(file.clone()));
+    }
     let handle = Nyxlet::start(config.clone())?;
     // Before the banner: whoever has read it may stop the program at once, and expects the dump.
     let signals = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -127,8 +132,14 @@ fn require_writable(file: &Path) -> Result<(), Failure> {
 fn require_same_chain(config: &Config, dump: &Path) -> Result<(), Failure> {
     let (Some(home), Some(load)) = (&config.home, &config.load_state) else { return Ok(()) };
     let is_used = home.read_dir().is_ok_and(|mut entries| entries.next().is_some());
-    let is_one_file = matches!((load.canonicalize(), dump.canonicalize()), (Ok(load), Ok(dump)) if load == dump);
-    if is_used && is_one_file { Err(Failure::OtherChain(dump.to_owned())) } else { Ok(()) }
+    if is_used && load.exists() && is_one_file(load, dump) { Err(Failure::OtherChain(dump.to_owned())) } else { Ok(()) }
+}
+
+/// However they are spelled, and also if it is yet to be written.
+fn is_one_file(first: &Path, second: &Path) -> bool {
+    let planned = |file: &Path| Some(Path::new(".").join(file.parent()?).canonicalize().ok()?.join(file.file_name()?));
+    let [first, second] = [first, second].map(|file| file.canonicalize().ok().or_else(|| planned(file)));
+    first.is_some() && first == second
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -143,6 +154,8 @@ enum Failure {
     NoFile(PathBuf, &'static str),
     #[error("{0}; choose another --config-out")]
     ConfigOut(FileError),
+    #[error("{} is the file of the chain's state; choose another --config-out", .0.display())]
+    StateFile(PathBuf),
     #[error("--home is not empty, and a chain in it would overwrite {}; choose a new --home or another --dump-state", .0.display())]
     OtherChain(PathBuf),
     #[error("signals cannot be waited for: {0}; free resources and start again")]
@@ -160,6 +173,7 @@ impl Failure {
             Self::Start(NyxletError::LoadState { .. })
             | Self::Dump(_)
             | Self::ConfigOut(_)
+            | Self::StateFile(_)
             | Self::NoFile(..)
             | Self::OtherChain(_) => Exit::Input,
             Self::Start(_) | Self::State(_) | Self::Signals(_) => Exit::Other,

@@ -71,7 +71,7 @@ pub struct Options {
     #[arg(long, value_name = "SECONDS", value_parser = parse_seconds, requires = "dump_state")]
     pub state_interval: Option<Duration>,
     /// Begin with contracts of a running wasmd chain, read from this JSON-RPC: code, storage, history and balance.
-    #[arg(long, value_name = "URL", requires = "fork_contract", conflicts_with = "load_state")]
+    #[arg(long, value_name = "URL", value_parser = parse_url, requires = "fork_contract", conflicts_with = "load_state")]
     fork_url: Option<Url>,
     /// A contract to take from --fork-url. Repeatable: name those that it calls, too.
     #[arg(long, value_name = "ADDRESS", requires = "fork_url")]
@@ -173,6 +173,11 @@ fn parse_address(text: &str) -> Result<SocketAddr, String> {
     let port = text.strip_prefix("localhost:").or(text.strip_prefix(':')).unwrap_or(text);
     let address = port.parse::<u16>().map(|port| (Ipv4Addr::LOCALHOST, port).into()).or_else(|_| text.parse());
     address.map_err(|_| "give a port like 26657, or an address with one like 127.0.0.1:26657".into())
+}
+
+fn parse_url(text: &str) -> Result<Url, String> {
+    let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+    url.ok_or_else(|| "give a URL with http:// or https:// in front, like http://127.0.0.1:26657".into())
 }
 
 fn parse_origin(text: &str) -> Result<Origin, String> {
