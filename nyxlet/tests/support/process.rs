@@ -33,7 +33,7 @@ impl Process {
         let child = command.stdout(Stdio::piped()).stderr(std::fs::File::create(&log).unwrap()).spawn().unwrap();
         let mut process = Self { child, address: ([0; 4], 0).into(), banner: String::new(), log };
         let mut output = BufReader::new(process.child.stdout.take().unwrap());
-        while !process.banner.contains("http://") {
+        while !process.banner.lines().any(|line| line.contains("http://") && !line.starts_with("Explorer")) {
             assert_ne!(output.read_line(&mut process.banner).unwrap(), 0, "{}", process.said());
         }
         let (_, rest) = process.banner.split_once("http://").unwrap();

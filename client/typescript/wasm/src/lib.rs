@@ -42,7 +42,7 @@ enum Call {
 enum New {
     /// The bytes are its secret keys. Answers how often the network is to be read, in milliseconds.
     Client {
-        config: DebugConfig,
+        config: Box<DebugConfig>,
         trace: bool,
     },
     Tunnel(tunnel::Options),
@@ -75,7 +75,7 @@ impl State {
         match (call, &mut self.client, &mut self.tunnel) {
             (Call::New(new), client, tunnel) => match *new {
                 New::Client { config, trace } => {
-                    *client = Some(Client::new(bytes, config, trace)?);
+                    *client = Some(Client::new(bytes, *config, trace)?);
                     value(milliseconds(config.topology.topology_refresh_rate))
                 }
                 New::Tunnel(options) => {
