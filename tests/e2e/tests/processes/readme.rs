@@ -96,7 +96,7 @@ fn shell(steps: &[Step], rpc: &str, folder: &Path) -> std::process::Command {
         .replace("--port 8090", &format!("--port {}", proxy.port()))
         .replace("127.0.0.1:8090", &proxy.to_string())
         .replace("--host 127.0.0.1", &format!("--host 127.0.0.1 --http-api-port {}", http.port()))
-        .replace("127.0.0.1:26657", rpc)
+        .replace("127.0.0.1:26657", rpc.trim_start_matches("http://").trim_end_matches('/'))
         .replace("127.0.0.1:8100", &signer.to_string())
         .replace("127.0.0.1:8101", &metrics.to_string());
     fs::write(folder.join("walk.sh"), script + "echo\n").unwrap();
