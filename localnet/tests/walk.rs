@@ -205,7 +205,8 @@ fn the_screen_fits_its_window_and_what_it_suggests_works() {
     };
     let first = board(9);
     terminal.until(|window| window.lines().next() != first.lines().next());
-    for (columns, lines, nodes) in [(100, 12, 4), (62, 12, 3), (80, 24, 9)] {
+    // In 62 columns the head and the explorer's address take two lines each.
+    for (columns, lines, nodes) in [(100, 12, 4), (62, 12, 2), (80, 24, 9)] {
         terminal.resize(columns, lines);
         board(nodes);
     }
