@@ -142,7 +142,7 @@ async fn a_service_that_speaks_first_is_heard_though_its_server_is_late() {
     let stream = StreamFrame::from_bytes(&opening).unwrap().stream;
     // The lateness itself: the client's patience has begun before, and any longer will do.
     tokio::time::sleep(Duration::from_secs(2)).await;
-    let acknowledgement = [[0x80u8, 3].as_slice(), &stream.to_be_bytes(), &[0; 9]].concat();
+    let acknowledgement = [[3u8, 0x80].as_slice(), &stream.to_be_bytes(), &[0; 9]].concat();
     let greeting = StreamFrame { stream, kind: StreamFrameKind::Data, sequence: 0, data: b"!" }.to_bytes();
     for message in [acknowledgement, greeting] {
         server.send_reply(tag.unwrap(), message).await.unwrap();
