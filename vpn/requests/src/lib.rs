@@ -1,0 +1,1 @@
+//! What clients of the VPN and its gateways say to each other.

@@ -1,0 +1,1 @@
+//! WireGuard for both ends of a path of two hops.
