@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::task::JoinSet;
 
 /// Jobs that may wait per worker; beyond it callers are told to come back.
 const WAITING_PER_WORKER: usize = 256;
@@ -37,7 +38,7 @@ impl Workers {
         }
     }
 
-    /// Waits for a free worker.
+    /// Waits for a free worker. Whoever has begun to wait must go on, or drop the future.
     ///
     /// # Errors
     /// [`Busy`] if too many wait already.
@@ -53,8 +54,11 @@ impl Workers {
     /// # Errors
     /// [`Busy`] if too many wait already, or the computation panicked (which is logged).
     pub async fn run<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> Result<T, Busy> {
-        let worker = self.acquire().await?;
-        worker.run(job).await
+        // A worker goes to the first who waits, polled or not. A caller that puts this future aside and computes something else
+        // would wait for itself for ever, so the waiting has a task of its own, which ends when the caller gives up.
+        let (workers, mut task) = (self.clone(), JoinSet::new());
+        task.spawn(async move { workers.acquire().await?.run(job).await });
+        task.join_next().await.and_then(Result::ok).unwrap_or(Err(Busy))
     }
 }
 
@@ -97,6 +101,17 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
     use super::*;
+
+    #[tokio::test]
+    async fn a_job_that_its_caller_has_put_aside_keeps_no_worker() {
+        let workers = Workers::new(1);
+        let held = workers.acquire().await.unwrap();
+        let mut aside = std::pin::pin!(workers.run(|| 1));
+        assert!(futures::poll!(&mut aside).is_pending());
+        drop(held);
+        let next = tokio::time::timeout(std::time::Duration::from_secs(60), workers.run(|| 2)).await;
+        assert_eq!((next, aside.await), (Ok(Ok(2)), Ok(1)));
+    }
 
     #[tokio::test]
     async fn the_queue_is_bounded_and_recovers() {
