@@ -114,7 +114,7 @@ impl Prompt {
                 reason: nyxd_client::innermost(&error),
             })?,
         };
-        let builder = client_of(network.clone());
+        let builder = client_of(network.clone(), nym_sdk::config::Traffic::default());
         let client = match &self.folder {
             Some(folder) => {
                 let storage = StoragePaths::new_from_dir(folder)?.initialise_default_persistent_storage().await?;

@@ -7,7 +7,7 @@ use futures::future::join_all;
 use nym_epochs::Transition;
 use nym_sdk::{
     DebugConfig, NymNetworkDetails,
-    config::Topology,
+    config::{Topology, Traffic},
     mixnet::{
         AnonymousSenderTag, DisconnectedMixnetClient, MixnetClient, MixnetClientBuilder, MixnetMessageSender,
         ReconstructedMessage,
@@ -120,15 +120,17 @@ pub async fn disconnected(
     Ok(builder.build()?)
 }
 
-/// A client that notices at once when the chain's clock jumps to the next epoch.
+/// A client of the walk. It has delays and loops of cover, but does not fill a schedule: all hops are on this machine, where
+/// three full schedules take most of a slow core, and a machine that cannot keep up with them never catches up.
 pub fn client(network: &Network) -> Result<MixnetClientBuilder, LocalnetError> {
-    Ok(client_of(network.details()?))
+    let traffic = Traffic { disable_main_poisson_packet_distribution: true, ..Traffic::default() };
+    Ok(client_of(network.details()?, traffic))
 }
 
-/// The same for a localnet in another process.
-pub fn client_of(network: NymNetworkDetails) -> MixnetClientBuilder {
+/// A client that notices at once when the chain's clock jumps to the next epoch.
+pub fn client_of(network: NymNetworkDetails, traffic: Traffic) -> MixnetClientBuilder {
     let topology = Topology { topology_refresh_rate: Duration::from_secs(1), ..Topology::default() };
-    let config = DebugConfig { topology, ..DebugConfig::default() };
+    let config = DebugConfig { topology, traffic, ..DebugConfig::default() };
     MixnetClientBuilder::new_ephemeral().network_details(network).debug_config(config)
 }
 
