@@ -61,8 +61,15 @@ impl Host {
         let mut last = self.announced.lock();
         let Self { mix_port, websockets, roles, .. } = *self;
         let signed_at = last.as_ref().map_or(0, |last| last.data.signed_at);
-        let announcement =
-            Announcement { host: self.now(), mix_port, websockets, roles, signed_at, exits: self.exits.clone() };
+        let announcement = Announcement {
+            host: self.now(),
+            mix_port,
+            websockets,
+            roles,
+            signed_at,
+            exits: self.exits.clone(),
+            vpn: None,
+        };
         if let Some(last) = last.as_ref().filter(|last| last.data == announcement) {
             return last.clone();
         }

@@ -19,6 +19,8 @@ const ANSWER_PATIENCE: Duration = Duration::from_secs(5);
 const PATIENCE: Duration = Duration::from_secs(15);
 /// Longest answer; what nodes say is below 1 KiB. All of it is in the lists, and nobody shall make them long.
 const LONGEST_ANSWER: usize = 2 << 10;
+/// The same for all that a node signs, with exits and VPN.
+const LONGEST_ANNOUNCEMENT: usize = 3 << 10;
 /// Most addresses of a node, and the longest name that a host can have.
 const MOST_ADDRESSES: usize = 8;
 const LONGEST_NAME: usize = 253;
@@ -120,7 +122,8 @@ impl Asker {
     /// # Errors
     /// As [`Asker::verified`].
     pub async fn signed(&self, found: &Found, bonded: &str) -> Result<(SignedDescription, Announcement), AskingError> {
-        if let Ok(announcement) = self.get::<Signed<Announcement>>(&found.base, "announcement").await {
+        let asked = self.get_up_to::<Signed<Announcement>>(LONGEST_ANNOUNCEMENT, &found.base, "announcement");
+        if let Ok(announcement) = asked.await {
             let said = SignedDescription::Whole(announcement);
             if let Ok(announcement) = self.verified(&said, bonded) {
                 return Ok((said, announcement));

@@ -164,6 +164,7 @@ impl Descriptions {
             noise_key: host.keys.x25519_versioned_noise,
             entry: supported_roles.entry.then(|| EntryDetails { hostname: host.hostname.clone(), ws_port, wss_port }),
             exits: said.exits.clone(),
+            vpn: said.vpn.clone(),
             performance: performances.get(performances.len() / 2).copied().unwrap_or(Percent::hundred()),
         }
     }
@@ -221,7 +222,7 @@ mod tests {
         let host = HostInformation { ip_address: vec![address(at)], hostname: None, keys };
         let (websockets, roles) = (Websockets { ws_port: 9000, wss_port: None }, Roles::default());
         let announcement =
-            Announcement { host, mix_port: 1789, websockets, roles, signed_at, exits: Default::default() };
+            Announcement { host, mix_port: 1789, websockets, roles, signed_at, exits: Default::default(), vpn: None };
         SignedDescription::Whole(Signed::new(announcement, &key(node_id)))
     }
 

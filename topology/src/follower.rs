@@ -5,10 +5,11 @@ use crate::chain::{Chain, Epoch};
 use crate::descriptions::Descriptions;
 use crate::known::{Known, Stored};
 use crate::topology::now;
-use crate::{Confirmation, Sources, Status, Topology, TopologyError};
+use crate::{Confirmation, Node, Sources, Status, Topology, TopologyError};
 use futures::future::{join, join_all};
 use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo, KeyRotationProgress};
 use nym_api_requests::{ClientError, NymApiClient};
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -31,6 +32,8 @@ pub struct Settings {
     pub local: bool,
     /// What nym-apis are told of the program, in the place of what all others tell.
     pub user_agent: Option<String>,
+    /// [`Node::vpn`] is wanted. Only in networks without the chain does that take a further question.
+    pub with_vpn: bool,
 }
 
 /// Reads the network's nodes, and remembers them.
@@ -61,6 +64,7 @@ impl Default for Settings {
             file: None,
             local: false,
             user_agent: None,
+            with_vpn: false,
         }
     }
 }
@@ -282,7 +286,10 @@ impl Follower {
                     Ok(list) => {
                         self.listed = Some(epoch);
                         let status = Status { epoch, confirmation: Confirmation::NymApi, read_at: now() };
-                        let nodes = list.nodes.data.into_iter().map(Into::into).collect();
+                        let mut nodes: Vec<Node> = list.nodes.data.into_iter().map(Into::into).collect();
+                        if self.settings.with_vpn {
+                            add_vpn(&mut nodes, &announced_by(api).await);
+                        }
                         return Ok(Topology { rotation, nodes, status });
                     }
                     Err(error) => failure = error.into(),
@@ -311,6 +318,14 @@ impl Follower {
             }
         }
         self.known = Some(stored.known);
+    }
+}
+
+/// Takes what the listed identities have signed.
+fn add_vpn(nodes: &mut [Node], announced: &[AnnouncedNode]) {
+    let said: HashMap<_, _> = announced.iter().map(|node| (node.node_id, &node.said)).collect();
+    for node in nodes {
+        node.vpn = said.get(&node.node_id).and_then(|said| said.verified(&node.identity)?.vpn);
     }
 }
 

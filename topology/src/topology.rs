@@ -2,7 +2,7 @@
 
 use nym_api_requests::directory::{EntryDetails, KeyRotationInfo, NodeRole, NoiseKey, SemiSkimmedNode, SupportedRoles};
 use nym_contracts_common::Percent;
-use nym_node_requests::{Exits, HostKeys};
+use nym_node_requests::{Exits, HostKeys, Vpn};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
@@ -47,6 +47,8 @@ pub struct Node {
     pub entry: Option<EntryDetails>,
     /// The exits that it has signed for; published nodes sign for none.
     pub exits: Exits,
+    /// What it has signed as a gateway of the VPN.
+    pub vpn: Option<Vpn>,
     /// How much of what it is given it delivers: what nym-apis say, the middle of them. Nobody has proved it.
     pub performance: Percent,
 }
@@ -103,6 +105,7 @@ impl From<SemiSkimmedNode> for Node {
             packet_key: Some(basic.x25519_sphinx_pubkey),
             next_packet_key: None,
             exits: Default::default(),
+            vpn: None,
             noise_key: x25519_noise_versioned_key,
             entry: basic.entry,
             performance: basic.performance,

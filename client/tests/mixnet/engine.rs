@@ -94,6 +94,7 @@ impl World {
             packet_key,
             next_packet_key: None,
             exits: Default::default(),
+            vpn: None,
             noise_key: None,
             entry: (node_id > 3).then_some(EntryDetails { hostname: None, ws_port: 9000, wss_port: None }),
             performance: Percent::hundred(),

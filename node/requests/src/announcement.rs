@@ -1,6 +1,6 @@
 //! All that others need to reach a node, as one thing that it has signed (5.7).
 
-use crate::{HostInformation, Roles, Signed, Websockets};
+use crate::{HostInformation, Roles, Signed, Vpn, Websockets};
 use ed25519_dalek::VerifyingKey;
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +26,9 @@ pub struct Announcement {
     /// Left out by nodes that are no exits.
     #[serde(default, skip_serializing_if = "Exits::is_empty")]
     pub exits: Exits,
+    /// Left out by nodes that are no gateways of the VPN.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub vpn: Option<Vpn>,
 }
 
 /// The exits in a node, by their addresses in the mixnet.
@@ -51,6 +54,7 @@ impl Exits {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[allow(clippy::large_enum_variant, reason = "the large one is the usual one")]
 pub enum SignedDescription {
     /// Everything.
     Whole(Signed<Announcement>),
@@ -81,6 +85,7 @@ impl Announcement {
             roles: Roles::default(),
             signed_at: 0,
             exits: Exits::default(),
+            vpn: None,
         }
     }
 }

@@ -27,7 +27,7 @@ pub struct Signed<T> {
     /// Of the identity key, over the compact JSON of the data.
     #[serde(with = "base58")]
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
-    signature: [u8; 64],
+    pub(crate) signature: [u8; 64],
 }
 
 /// Where a node is and which keys it has.

@@ -31,6 +31,7 @@ mod machine;
 mod registration;
 mod services;
 mod statistics;
+mod vpn;
 
 pub use announcement::{Announcement, Exits, SignedDescription, USUAL_MIX_PORT, USUAL_WS_PORT};
 pub use authentication::Authentication;
@@ -41,12 +42,12 @@ pub use description::{
     AnnouncedPorts, AuxiliaryDetails, BuildInformation, Health, HostInformation, HostKeys, NodeDescription, NoiseKey,
     Roles, Signed, SignedHostInformation, SphinxPublicKey, Websockets,
 };
-pub use encoding::unread;
 pub use error::GatewayProtocolError;
 pub use machine::{Cpu, CryptoHardware, Hardware, LoadLevel, NodeLoad, SystemInfo};
 pub use registration::{ClientRegistration, GatewayRegistration, REGISTERED};
 pub use services::{ClientInterfaces, Gateway, ServiceProvider, UsedExitPolicy, Wireguard};
 pub use statistics::{EgressStats, IngressStats, MixingStats, PacketStats, VerlocResult, VerlocStats, WireguardStats};
+pub use vpn::{Digest, Kem, LewesDetails, LewesProtocol, Vpn};
 
 /// The protocol between clients and gateways that this crate speaks (3.2).
 pub const PROTOCOL: u8 = 6;

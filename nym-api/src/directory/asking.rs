@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use ed25519_dalek::VerifyingKey;
 use nym_api_requests::directory::{
     AuxiliaryDetails, BuildInformation, NetworkRequester, ServiceAddress, Websockets, Wireguard,
 };
-use nym_node_requests::{HostInformation, Roles, SignedDescription};
+use nym_node_requests::{HostInformation, LewesDetails, LewesProtocol, Roles, Signed, SignedDescription};
 use nym_topology::{Asker as Nodes, AskingError};
 use nyxd_client::mixnet::contract::types::NymNode;
 use serde::de::DeserializeOwned;
@@ -40,6 +41,8 @@ pub(crate) struct Description {
     pub(crate) ip_packet_router: Option<ServiceAddress>,
     pub(crate) authenticator: Option<ServiceAddress>,
     pub(crate) wireguard: Option<Wireguard>,
+    /// Signed by the bonded identity.
+    pub(crate) lewes_protocol: Option<LewesProtocol>,
 }
 
 impl Description {
@@ -84,13 +87,16 @@ impl Asker {
             self.nodes.get(&base, "gateway/client-interfaces/mixnet-websockets"),
         )?;
         let is_exit = roles.gateway_enabled && (roles.network_requester_enabled || roles.ip_packet_router_enabled);
-        let (details, network_requester, ip_packet_router, authenticator, wireguard) = tokio::join!(
+        let (details, network_requester, ip_packet_router, authenticator, wireguard, lewes) = tokio::join!(
             self.nodes.get(&base, "auxiliary-details"),
             self.network_requester(&base, is_exit),
             self.service(&base, "ip-packet-router", is_exit),
-            self.service(&base, "authenticator", is_exit),
+            self.service(&base, "authenticator", roles.gateway_enabled),
             self.service(&base, "gateway/client-interfaces/wireguard", roles.gateway_enabled),
+            self.service::<Signed<LewesDetails>>(&base, "lewes-protocol", roles.gateway_enabled),
         );
+        let identity = VerifyingKey::from_bytes(&announcement.host.keys.ed25519_identity);
+        let lewes = lewes.filter(|lewes| identity.is_ok_and(|identity| lewes.is_signed_by(&identity)));
         let mut details: AuxiliaryDetails = details.unwrap_or_default();
         details.location = details.location.filter(|code| COUNTRIES.split(' ').any(|country| country == code));
         Ok(Description {
@@ -105,6 +111,7 @@ impl Asker {
             ip_packet_router,
             authenticator,
             wireguard,
+            lewes_protocol: lewes.map(LewesProtocol::from),
         })
     }
 
@@ -128,7 +135,7 @@ pub(super) mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
     use ed25519_dalek::SigningKey;
-    use nym_node_requests::{HostKeys, Signed, SphinxPublicKey};
+    use nym_node_requests::{HostKeys, SphinxPublicKey};
 
     use super::*;
 
@@ -157,6 +164,7 @@ pub(super) mod tests {
             ip_packet_router: None,
             authenticator: None,
             wireguard: None,
+            lewes_protocol: None,
         }
     }
 }

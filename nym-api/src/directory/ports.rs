@@ -74,6 +74,7 @@ mod tests {
             roles: Default::default(),
             signed_at: 0,
             exits: Default::default(),
+            vpn: None,
         };
         let (checks, start) = (PortChecks::default(), Instant::now());
         let closed = checks.check(1, announced.clone(), start).await;

@@ -213,7 +213,7 @@ fn describe(node_id: NodeId, said: &Description, last_polled: OffsetDateTime) ->
             authenticator: said.authenticator.clone(),
             wireguard: said.wireguard.clone(),
             mixnet_websockets: said.websockets,
-            lewes_protocol: None,
+            lewes_protocol: said.lewes_protocol.clone(),
         },
     }
 }
@@ -225,11 +225,11 @@ fn without_later_members(nodes: &Paged<DescribedNode>) -> Document {
     for description in described.filter_map(|node| node["description"].as_object_mut()) {
         description.remove("lewes_protocol");
     }
-    // In bincode that member, which is always null, is a node's last byte.
+    // In bincode that member is a node's last bytes.
     let bincode = to_bincode(&(nodes.pagination, nodes.data.len())).and_then(|head| {
         nodes.data.iter().try_fold(head, |mut bytes, node| {
             bytes.extend(to_bincode(node)?);
-            bytes.pop();
+            bytes.truncate(bytes.len() - to_bincode(&node.description.lewes_protocol)?.len());
             Ok(bytes)
         })
     });

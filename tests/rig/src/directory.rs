@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::routing::get;
 use axum::{Json, Router};
 use nym_api_requests::directory::{
-    BondType, DescribedNode, EntryDetails, KeyRotationInfo, ListMetadata, ListStatus, NetworkRequester,
+    AnnouncedNode, BondType, DescribedNode, EntryDetails, KeyRotationInfo, ListMetadata, ListStatus, NetworkRequester,
     NodeDescription, NodeList, NodeRole, NoiseKey, Paged, RewardedSet, SemiSkimmedNode, ServiceAddress, SkimmedNode,
     SupportedRoles,
 };
@@ -39,6 +39,7 @@ struct Answers {
     /// None until they have been described.
     nodes: watch::Sender<Vec<SemiSkimmedNode>>,
     exits: watch::Sender<Vec<DescribedNode>>,
+    announced: watch::Sender<Vec<AnnouncedNode>>,
 }
 
 impl Directory {
@@ -55,8 +56,8 @@ impl Directory {
         let interval = (0..epoch).fold(first, |interval, _| interval.advanced());
         let state = KeyRotationState { validity_epochs: 24, initial_epoch_id: 0 };
         let rotation = KeyRotationInfo::new(&interval, state);
-        let answers =
-            Arc::new(Answers { interval, rotation, nodes: watch::Sender::default(), exits: watch::Sender::default() });
+        let (nodes, exits, announced) = Default::default();
+        let answers = Arc::new(Answers { interval, rotation, nodes, exits, announced });
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
         let router = router(answers.clone());
@@ -73,14 +74,17 @@ impl Directory {
 
     /// The same without telling anybody yet.
     pub async fn ask(&mut self, nodes: &[SocketAddr]) {
-        let (mut layers, mut exits) = ((1..=3).cycle(), Vec::new());
+        let (mut layers, mut exits, mut announced) = ((1..=3).cycle(), Vec::new(), Vec::new());
         self.listed.clear();
         for (node_id, address) in (1..).zip(nodes) {
             let node = describe(node_id, *address, &mut layers).await;
             exits.extend(describe_exit(&node.basic, *address).await);
+            let (said, answered_from) = (ask(*address, "announcement").await, Some(address.ip()));
+            announced.push(AnnouncedNode { node_id, said, answered_from, performance: node.basic.performance });
             self.listed.push(node);
         }
         self.answers.exits.send_replace(exits);
+        self.answers.announced.send_replace(announced);
     }
 
     /// Tells everybody.
@@ -109,6 +113,10 @@ fn router(answers: Arc<Answers>) -> Router {
         .route(
             "/v2/nym-nodes/described",
             get(async |State(answers): Asked| Json(Paged::whole(answers.exits.borrow().clone()))),
+        )
+        .route(
+            "/v1/nym-nodes/announced",
+            get(async |State(answers): Asked| Json(Paged::whole(answers.announced.borrow().clone()))),
         )
         .with_state(answers)
 }

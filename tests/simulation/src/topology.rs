@@ -26,6 +26,7 @@ pub(crate) fn topology(mixnodes: &[usize], gateways: &[NodeIdentity], rotation_i
             packet_key: Some(key),
             next_packet_key: None,
             exits: Default::default(),
+            vpn: None,
             noise_key: None,
             entry: (role == NodeRole::EntryGateway).then_some(EntryDetails {
                 hostname: None,

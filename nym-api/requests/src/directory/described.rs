@@ -2,7 +2,8 @@
 //! use themselves.
 
 use nym_node_requests::{
-    AuxiliaryDetails, BuildInformation, HostInformation, HostKeys, NoiseKey, SphinxPublicKey, Websockets, Wireguard,
+    AuxiliaryDetails, BuildInformation, HostInformation, HostKeys, LewesProtocol, NoiseKey, SphinxPublicKey,
+    Websockets, Wireguard,
 };
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
@@ -61,10 +62,9 @@ pub struct NodeDescription {
     pub wireguard: Option<Wireguard>,
     /// Where clients connect.
     pub mixnet_websockets: Websockets,
-    /// Its registration protocol for VPNs; none is collected yet.
-    #[cfg_attr(feature = "openapi", schema(value_type = Option<Value>))]
-    #[serde(default, deserialize_with = "nym_node_requests::unread")]
-    pub lewes_protocol: Option<serde_json::Value>,
+    /// How clients register for its VPN.
+    #[serde(default)]
+    pub lewes_protocol: Option<LewesProtocol>,
 }
 
 /// The public keys of a node, as the list spells them.
