@@ -1,0 +1,73 @@
+//! A gateway's keys, and what the directory says of them (5.2).
+
+use libcrux_ml_kem::mlkem768::{self, MlKem768KeyPair};
+use libcrux_psq::handshake::types::{DHKeyPair, DHPrivateKey};
+use sha2::{Digest, Sha256};
+use zeroize::Zeroizing;
+
+use crate::{PublicKey, StaticSecret};
+
+/// A gateway's secrets: X25519 and ML-KEM-768.
+pub struct Keys {
+    pub(super) secret: StaticSecret,
+    pub(super) pair: DHKeyPair,
+    pub(super) kem: MlKem768KeyPair,
+    public: PublicKeys,
+}
+
+/// What a client must know of a gateway beforehand.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PublicKeys {
+    /// Its X25519 key.
+    pub x25519: [u8; 32],
+    /// BLAKE3 of its ML-KEM-768 key, which it sends in the handshake.
+    pub kem_digest: [u8; 32],
+}
+
+/// Of the ML-KEM-768 key, by every hash that a client may choose.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the members are the names of the hashes")]
+pub struct Digests {
+    pub blake3: [u8; 32],
+    pub shake128: [u8; 32],
+    pub shake256: [u8; 32],
+    pub sha256: [u8; 32],
+}
+
+impl Keys {
+    /// Always the same for one seed.
+    pub fn from_seed(seed: &[u8; 32]) -> Self {
+        let mut stream = blake3::Hasher::new_derive_key("nym lewes protocol keys v1").update(seed).finalize_xof();
+        let (mut for_x25519, mut for_kem) = (Zeroizing::new([0; 32]), Zeroizing::new([0; 64]));
+        stream.fill(&mut *for_x25519);
+        stream.fill(&mut *for_kem);
+        let (secret, kem) = (StaticSecret::from(*for_x25519), mlkem768::generate_key_pair(*for_kem));
+        let public =
+            PublicKeys { x25519: PublicKey::from(&secret).to_bytes(), kem_digest: blake3::hash(kem.pk()).into() };
+        Self { pair: pair_of(&secret), secret, kem, public }
+    }
+
+    /// For clients.
+    pub fn public(&self) -> PublicKeys {
+        self.public
+    }
+
+    /// For the directory's record.
+    pub fn digests(&self) -> Digests {
+        let key = self.kem.pk();
+        Digests {
+            blake3: self.public.kem_digest,
+            shake128: libcrux_sha3::shake128(key),
+            shake256: libcrux_sha3::shake256(key),
+            sha256: Sha256::digest(key).into(),
+        }
+    }
+}
+
+/// The same key for libcrux, which wants it clamped beforehand (RFC 7748, 5).
+pub(super) fn pair_of(secret: &StaticSecret) -> DHKeyPair {
+    let mut bytes = Zeroizing::new(secret.to_bytes());
+    bytes[0] &= 0xf8;
+    bytes[31] = (bytes[31] & 0x7f) | 0x40;
+    DHPrivateKey::from_bytes(&bytes).expect("every clamped scalar is a key").into()
+}
