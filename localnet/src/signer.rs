@@ -3,7 +3,10 @@
 use std::{
     net::{Ipv4Addr, SocketAddr, TcpListener},
     path::{Path, PathBuf},
-    sync::atomic::{AtomicU16, Ordering},
+    sync::{
+        OnceLock,
+        atomic::{AtomicU16, Ordering},
+    },
     time::Duration,
 };
 
@@ -272,15 +275,23 @@ fn ports(first: u16, count: usize) -> Result<Vec<u16>, LocalnetError> {
 }
 
 /// A port for a program that may be stopped and started again. Below those that the system gives to outgoing connections,
-/// so that none of them takes it in between.
+/// and from a range that no other localnet chooses from, so that neither takes it in between.
 ///
 /// # Errors
 /// When all that this process may choose from are taken.
 pub fn free_port() -> Result<u16, LocalnetError> {
-    /// How many each process chooses from.
-    const CHOICE: u16 = 120;
+    const RANGES: u16 = 100;
+    /// Ports of a range. It belongs to the process that listens at its first.
+    const LENGTH: u16 = 120;
+    static RANGE: OnceLock<Option<(u16, TcpListener)>> = OnceLock::new();
     static NEXT: AtomicU16 = AtomicU16::new(0);
-    let first = 20_000 + u16::try_from(std::process::id() % 100).unwrap_or_default() * CHOICE;
-    let mut ports = (0..CHOICE).map(|_| first + NEXT.fetch_add(1, Ordering::Relaxed) % CHOICE);
-    ports.find(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok()).ok_or(LocalnetError::NoPort)
+    let listen = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok();
+    let range = RANGE.get_or_init(|| {
+        let own = u16::try_from(std::process::id() % u32::from(RANGES)).unwrap_or_default();
+        let mut firsts = (own..own + RANGES).map(|range| 20_000 + range % RANGES * LENGTH);
+        firsts.find_map(|first| Some((first, listen(first)?)))
+    });
+    let first = range.as_ref().ok_or(LocalnetError::NoPort)?.0;
+    let mut ports = (0..LENGTH).map(|_| first + NEXT.fetch_add(1, Ordering::Relaxed) % LENGTH);
+    ports.find(|port| listen(*port).is_some()).ok_or(LocalnetError::NoPort)
 }

@@ -5,13 +5,13 @@
 
 use std::{
     fs,
-    net::TcpListener,
+    net::SocketAddr,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
 
-use localnet::{Process, beside};
+use localnet::{Process, beside, free_port};
 use serde_json::Value;
 
 const MARK: &str = "<!-- walk: scripts/test types the commands of this section -->";
@@ -84,9 +84,8 @@ async fn start_localnet(command: &str, folder: &Path) -> (Process, Value) {
 
 /// A shell that types the commands, and writes what they say to the file `screen`.
 fn shell(steps: &[Step], rpc: &str, folder: &Path) -> std::process::Command {
-    let listeners = [(); 7].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
     let [http, mixnet, clients, signer, metrics, socks, proxy] =
-        listeners.map(|listener| listener.local_addr().unwrap());
+        [(); 7].map(|()| SocketAddr::from(([127, 0, 0, 1], free_port().unwrap())));
     let mut script =
         "exec >>screen 2>&1\nshopt -s expand_aliases\nset -eu\ntrap 'kill $(jobs -p) || true' EXIT\n".to_owned();
     script.extend(steps.iter().map(|step| format!("echo; echo '{SEPARATOR}'\n{}\n", step.command)));
