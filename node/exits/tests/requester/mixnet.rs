@@ -1,6 +1,6 @@
 //! Applications, the SOCKS client, real nodes, and the requesters in them.
 
-use crate::rig::{Rig, bound, echo, endless, loopback, server, until};
+use crate::rig::{Rig, bound, echo, endless, loopback, server, soon, until};
 use futures::StreamExt;
 use mixnet_rig::directory::{Directory, ask};
 use mixnet_rig::{Network, quiet};
@@ -46,7 +46,7 @@ async fn proxy(network: &Network, socks5: Socks5) -> Result<Socks5MixnetClient, 
 async fn say<const N: usize>(proxy: &Socks5MixnetClient, request: &[&[u8]]) -> (TcpStream, [u8; N]) {
     let (mut socket, mut answer) = (TcpStream::connect(proxy.local_address()).await.unwrap(), [0; N]);
     socket.write_all(&request.concat()).await.unwrap();
-    socket.read_exact(&mut answer).await.unwrap();
+    soon(socket.read_exact(&mut answer)).await.unwrap();
     (socket, answer)
 }
 
@@ -64,12 +64,12 @@ async fn echoes(mut socket: TcpStream, len: usize) {
     OsRng.fill_bytes(&mut sent);
     let (mut reader, mut writer) = socket.split();
     let writing = async { writer.write_all(&sent).await.and(writer.shutdown().await) };
-    tokio::try_join!(writing, reader.read_to_end(&mut received)).unwrap();
+    tokio::try_join!(soon(writing), soon(reader.read_to_end(&mut received))).unwrap();
     assert!(sent == received);
 }
 
 async fn is_reset(mut socket: TcpStream) {
-    assert_eq!(socket.read_to_end(&mut Vec::new()).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+    assert_eq!(soon(socket.read_to_end(&mut Vec::new())).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
 }
 
 #[tokio::test]
@@ -221,7 +221,7 @@ async fn the_examples_find_an_exit_and_curl_gets_a_page() {
     for (name, argument, said) in [("socks5", Some(url), "a page"), ("control_requests", None, "nym-network-requester")]
     {
         let output = tokio::process::Command::new(built.join(name)).args(argument).envs(network.variables()).output();
-        let output = output.await.expect("`scripts/quick build --examples` makes it");
+        let output = soon(output).await.expect("`scripts/quick build --examples` makes it");
         assert!(output.status.success() && String::from_utf8_lossy(&output.stdout).contains(said), "{output:?}");
     }
 }

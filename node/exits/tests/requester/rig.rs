@@ -68,7 +68,7 @@ impl Client {
     }
 
     pub async fn answer(&self) -> Answer {
-        match Response::<Socks5Request>::try_from_bytes(&self.0.receive().await).unwrap().content {
+        match Response::<Socks5Request>::try_from_bytes(&soon(self.0.receive()).await).unwrap().content {
             ResponseContent::ProviderData(response) => response.content,
             other => panic!("{other:?}"),
         }
@@ -137,7 +137,15 @@ pub fn mute() -> SocketAddr {
 }
 
 pub async fn until(holds: impl Fn() -> bool) {
-    while !holds() {
-        tokio::time::sleep(Duration::from_millis(2)).await;
-    }
+    soon(async {
+        while !holds() {
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+    })
+    .await;
+}
+
+/// Only a test that fails waits so long.
+pub async fn soon<T>(work: impl Future<Output = T>) -> T {
+    tokio::time::timeout(Duration::from_secs(240), work).await.expect("this waits for ever")
 }
