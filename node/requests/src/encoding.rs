@@ -41,6 +41,6 @@ pub(crate) mod base64 {
 ///
 /// # Errors
 /// If it is malformed.
-pub(crate) fn unread<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<serde_json::Value>, D::Error> {
+pub fn unread<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<serde_json::Value>, D::Error> {
     Option::<serde::de::IgnoredAny>::deserialize(deserializer).map(|_| None)
 }

@@ -42,6 +42,7 @@ pub use description::{
     AnnouncedPorts, AuxiliaryDetails, BuildInformation, Health, HostInformation, HostKeys, NodeDescription, NoiseKey,
     Roles, Signed, SignedHostInformation, SphinxPublicKey, Websockets,
 };
+pub use encoding::unread;
 pub use error::GatewayProtocolError;
 pub use machine::{Cpu, CryptoHardware, Hardware, LoadLevel, NodeLoad, SystemInfo};
 pub use registration::{ClientRegistration, GatewayRegistration, REGISTERED};
