@@ -131,7 +131,7 @@ pub async fn raw_state(queries: &QueryClient, contract: &AccountId) -> Result<Ve
 /// What the contract refuses.
 pub async fn query(queries: &QueryClient, contract: &AccountId, question: &Value) -> Result<Value, CliError> {
     let answer = Ledger::query(queries, contract, question.to_string().into_bytes()).await?;
-    serde_json::from_slice(&answer).map_err(|reason| CliError::value("the answer", "", reason))
+    nym_program::plain_value(&answer).ok_or_else(|| CliError::value("the answer", "", "it is no plain JSON"))
 }
 
 /// Reads a message that was given as text.

@@ -26,11 +26,13 @@ mod arguments;
 mod completions;
 mod exit;
 mod format;
+mod json;
 mod log;
 mod stop;
 
 pub use arguments::{Common, GLOBAL_OPTIONS, command, parse, parse_from};
 pub use exit::Exit;
 pub use format::{Format, quoted, sentence};
+pub use json::plain_value;
 pub use log::KeptLog;
 pub use stop::{end_of_stdin, hangup, stop_signal};

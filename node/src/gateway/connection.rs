@@ -16,7 +16,7 @@ use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, 
 use tokio_tungstenite::tungstenite::http::{HeaderValue, StatusCode, header::ORIGIN};
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message, protocol::WebSocketConfig};
 use tokio_tungstenite::{WebSocketStream, accept_hdr_async_with_config};
-use url::{Host, Url};
+use url::Url;
 
 /// Connections at a time.
 const MOST_CONNECTIONS: usize = 8192;
@@ -72,12 +72,7 @@ async fn serve(stream: TcpStream, address: SocketAddr, gateway: Arc<Gateway>, da
 
 /// `null` is not: any page gets that origin by a sandboxed frame.
 fn is_of_this_machine(origin: &HeaderValue) -> bool {
-    Url::parse(origin.to_str().unwrap_or_default()).is_ok_and(|url| match url.host() {
-        Some(Host::Domain(name)) => name == "localhost",
-        Some(Host::Ipv4(address)) => address.is_loopback(),
-        Some(Host::Ipv6(address)) => address.is_loopback(),
-        None => false,
-    })
+    Url::parse(origin.to_str().unwrap_or_default()).is_ok_and(|url| nym_network::is_loopback(&url))
 }
 
 struct Connection {

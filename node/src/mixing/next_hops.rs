@@ -5,7 +5,7 @@ use super::loops::Ring;
 use nym_api_requests::directory::NoiseKey;
 use nym_node_links::LinkKey;
 use nym_packets::PublicKey;
-use nym_topology::Node;
+use nym_topology::{Node, is_private};
 use parking_lot::RwLock;
 use std::collections::{HashMap, HashSet};
 use std::net::{IpAddr, SocketAddr};
@@ -45,7 +45,7 @@ impl NextHops {
 
     /// Whether packets may go there.
     pub(crate) fn contains(&self, address: SocketAddr) -> bool {
-        let found = self.local && is_local(address.ip())
+        let found = self.local && is_private(address.ip().to_canonical())
             || self.listed.borrow().keys.contains_key(&canonical(address))
             || self.agents.read().contains_key(&canonical(address));
         if !found {
@@ -132,13 +132,6 @@ fn link_key(key: NoiseKey) -> LinkKey {
 
 fn canonical(address: SocketAddr) -> SocketAddr {
     SocketAddr::new(address.ip().to_canonical(), address.port())
-}
-
-fn is_local(ip: IpAddr) -> bool {
-    match ip.to_canonical() {
-        IpAddr::V4(ip) => ip.is_loopback() || ip.is_private() || ip.is_link_local(),
-        IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local(),
-    }
 }
 
 #[cfg(test)]

@@ -26,6 +26,7 @@ mod env_file;
 mod environment;
 mod error;
 mod known;
+mod loopback;
 mod network;
 mod single_variables;
 mod ticket;
@@ -39,6 +40,7 @@ pub use details::{ApiUrl, NymContracts, NymNetworkDetails, ValidatorDetails};
 pub use env_file::{parse_variables, variable};
 pub use error::NetworkError;
 pub use known::{KnownNetwork, LOCAL_CHAIN_ID, warning_of_live_id};
+pub use loopback::is_loopback;
 pub use network::Network;
 pub use ticket::{
     DEFAULT_DEPOSIT, MINIMUM_SERVED_TICKETBOOKS, TICKETBOOK_VALIDITY_DAYS, TICKETS_PER_TICKETBOOK, TicketType,

@@ -103,7 +103,7 @@ impl Node {
                 return Err("the node sends too much; name fewer contracts, or --load-state an export".into());
             }
         }
-        let mut answer: Value = serde_json::from_slice(&body).map_err(|_| strange())?;
+        let mut answer = nym_program::plain_value(&body).ok_or_else(strange)?;
         match answer.get("error") {
             Some(error) => Err(refused(error)),
             None => answer.get_mut("result").map(Value::take).ok_or_else(strange),

@@ -9,7 +9,8 @@ use axum::{
     extract::FromRequestParts,
     http::{Method, header, request::Parts},
 };
-use url::{Host, Url};
+use nym_network::is_loopback;
+use url::Url;
 
 use super::{Rpc, jsonrpc::RpcError};
 use crate::config::Controllers;
@@ -66,15 +67,6 @@ impl FromRequestParts<Arc<Rpc>> for Caller {
 
     async fn from_request_parts(request: &mut Parts, rpc: &Arc<Rpc>) -> Result<Self, Infallible> {
         Ok(Self::of(request, &rpc.controllers))
-    }
-}
-
-fn is_loopback(url: &Url) -> bool {
-    match url.host() {
-        Some(Host::Domain(name)) => name == "localhost",
-        Some(Host::Ipv4(address)) => address.is_loopback(),
-        Some(Host::Ipv6(address)) => address.is_loopback(),
-        None => false,
     }
 }
 

@@ -2,6 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use nym_program::plain_value;
 use serde_json::{Map, Value, json};
 
 use super::msg::Msg;
@@ -114,20 +115,6 @@ impl Object {
     fn access(self, name: &str, config: Option<&AccessConfig>) -> Self {
         if config.is_some() { self.value(name, json!({})) } else { self }
     }
-}
-
-/// A stranger's JSON. `Value` takes an object with a name of `serde_json`'s own for the JSON in its text, and counts the
-/// depth anew there: another message would pass under the same signature, and a deep one would overflow the stack.
-fn plain_value(json: &[u8]) -> Option<Value> {
-    let mut rest = json;
-    while let Some(start) = rest.iter().position(|byte| *byte == b'"') {
-        let mut texts = serde_json::Deserializer::from_slice(&rest[start..]).into_iter::<String>();
-        if texts.next()?.ok()?.starts_with("$serde_json::private::") {
-            return None;
-        }
-        rest = &rest[start + texts.byte_offset()..];
-    }
-    serde_json::from_slice(json).ok()
 }
 
 #[cfg(test)]
