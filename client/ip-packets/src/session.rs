@@ -22,7 +22,7 @@ const ASK_AGAIN: Duration = Duration::from_secs(5);
 const FIRST_REPLY_BLOCKS: u32 = 20;
 /// Bytes that an anonymous message has in one packet, and that a reply block takes of them.
 const ROOM: usize = 1581;
-const REPLY_BLOCK_LEN: usize = 460;
+const REPLY_BLOCK_LEN: usize = nym_packets::KeyedReplyBlock::USUAL_LEN;
 /// Bytes of a router's message: the longest packet of IP, and room to spare. The mixnet would bring 64 MiB, and all that waits
 /// behind this is counted in frames and packets.
 const LONGEST_MESSAGE: usize = 68 << 10;

@@ -110,6 +110,9 @@ impl ReplyBlocks {
 }
 
 impl KeyedReplyBlock {
+    /// Bytes that one takes in a message, with three mixnodes and a gateway as its hops.
+    pub const USUAL_LEN: usize = ReplyKey::LEN + ReplyBlock::encoded_len(4, true);
+
     fn from_bytes(bytes: &[u8]) -> Result<Self, PacketError> {
         let (key, block) = take(bytes, "reply block")?;
         Ok(Self { key: ReplyKey::from_bytes(*key), block: ReplyBlock::from_bytes(block)? })

@@ -105,6 +105,7 @@ impl Engine {
 }
 
 impl Factor {
+    #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only IFMA takes the bytes"))]
     fn integer(&self) -> Zeroizing<[u8; 32]> {
         Zeroizing::new(match self {
             Self::Clamped(bytes) => clamp_integer(*bytes),

@@ -83,6 +83,7 @@ fn repliable_messages_carry_reply_blocks() {
     let prefix = bytes(&all["additional_surbs_prefix"]["bytes"]);
     assert_eq!(more[..prefix.len()], prefix);
     assert_eq!(more.len(), prefix.len() + 10 * 460);
+    assert_eq!(nym_packets::KeyedReplyBlock::USUAL_LEN, 460);
 }
 
 #[test]

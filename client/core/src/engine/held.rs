@@ -18,7 +18,7 @@ const MOST_ASKED_FOR: usize = 512;
 /// Answers with no longer pauses between them belong to one download.
 const PAUSE: Duration = Duration::from_secs(2);
 /// Bytes of a reply block with its key, of what else its message says, and of a message in a regular packet.
-const BLOCK_BYTES: usize = 460;
+const BLOCK_BYTES: usize = nym_packets::KeyedReplyBlock::USUAL_LEN;
 const HEADER_BYTES: usize = 24;
 const PACKET_BYTES: usize = 1604;
 /// Between looks for requests that nobody answers.

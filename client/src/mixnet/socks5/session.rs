@@ -28,7 +28,7 @@ const FITTING_BLOCKS: u32 = 3;
 /// Those that a step of the window has used up.
 const BLOCKS_PER_STEP: u32 = WINDOW_STEP / 1560;
 /// Bytes of a reply block, and of the headers around data.
-const BLOCK_BYTES: usize = 460;
+const BLOCK_BYTES: usize = nym_packets::KeyedReplyBlock::USUAL_LEN;
 const HEADER_BYTES: usize = 44;
 /// Packets of a message with data, and those that wait before it is made.
 const PACKETS: usize = 16;
