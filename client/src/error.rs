@@ -25,7 +25,7 @@ pub enum Error {
          into the environment"
     )]
     NoNetwork,
-    /// The environment's description of the network cannot be used.
+    /// The description of the network cannot be used.
     #[error(transparent)]
     Network(#[from] NetworkError),
     /// The network's description has no address to ask for its nodes.
@@ -92,7 +92,7 @@ pub enum Error {
     #[error("the client's ticketbooks: {source}")]
     CredentialStorageError {
         /// Why not.
-        source: Box<TicketbookError>,
+        source: Box<dyn std::error::Error + Send + Sync>,
     },
     /// The network's description does not lead to its chain.
     #[error("tickets are bought on the chain, and the network's description does not lead there: {0}")]

@@ -34,7 +34,7 @@ mod error;
 pub mod ip_packet_client;
 pub mod ipr_wrapper;
 pub mod mixnet;
-mod shutdown;
+pub mod shutdown;
 pub mod tcp_proxy;
 
 pub use config::{ForgetMe, RememberMe};
@@ -45,7 +45,9 @@ pub use mixnet::transport::{
 };
 pub use mixnet::{NymApiTopologyProvider, NymApiTopologyProviderConfig, TopologyProvider, UserAgent};
 pub use nym_client_core::{DebugConfig, config};
-pub use nym_network::{
-    ChainDetails, DenomDetails, DenomDetails as DenomDetailsOwned, NymContracts, NymNetworkDetails, ValidatorDetails,
+/// Checked descriptions of networks, in which names are looked up. `into()` makes of one what the builder takes.
+pub use nym_network as network;
+pub use nym_network_defaults::{
+    ChainDetails, DenomDetails, DenomDetailsOwned, NymContracts, NymNetworkDetails, ValidatorDetails,
 };
 pub use shutdown::{ShutdownToken, ShutdownTracker};

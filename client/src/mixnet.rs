@@ -8,6 +8,7 @@ mod address_book;
 mod bandwidth;
 mod builder;
 mod client;
+mod config;
 mod connecting;
 mod directory;
 mod driver;
@@ -30,13 +31,10 @@ pub mod transport;
 mod wallet;
 mod work;
 
-pub use crate::bandwidth::{
-    Credentials as EphemeralCredentialStorage, Credentials as PersistentCredentialStorage,
-    IssuedTicketBook as StoredIssuedTicketbook,
-};
 pub use address_book::AddressBook;
-pub use builder::{Config, MixnetClientBuilder};
+pub use builder::MixnetClientBuilder;
 pub use client::MixnetClient;
+pub use config::{BaseClient, BaseClientConfig, Config};
 pub use connecting::DisconnectedMixnetClient;
 pub use embedding::{
     ClientRequest, ClientRequestSender, ClientStatsEvents, ClientStatsSender, ConnectionStatsEvent, DerivationMaterial,
@@ -53,15 +51,20 @@ pub use nym_client_core::{
     NodeIdentity, PacketType, Recipient, RecipientFormattingError, ReconstructedMessage, TransmissionLane, ed25519,
     engine, x25519,
 };
-pub use nym_network::{ApiUrl, NymNetworkDetails};
+pub use nym_credential_storage::models::StoredIssuedTicketbook;
+pub use nym_credential_storage::storage::Storage as CredentialStorage;
+pub use nym_credential_storage::{
+    ReadyStorage as EphemeralCredentialStorage, ReadyStorage as PersistentCredentialStorage,
+};
+pub use nym_network_defaults::{ApiUrl, NymNetworkDetails};
 pub use nym_topology::{NymTopology, TopologyProvider};
 pub use provider::{NymApiTopologyProvider, NymApiTopologyProviderConfig};
 pub use sender::{MixnetClientSender, MixnetMessageSender};
 pub use sink::{DefaultMixnetMessageSinkTranslator, MixnetMessageSink, MixnetMessageSinkTranslator};
 pub use socks5::{NetworkRequesterSelector, Socks5, Socks5MixnetClient};
 pub use storage::{
-    CombinedReplyStorage, CredentialStorage, EmptyReplyStorage, Ephemeral, GatewaysDetails, GatewaysDetailsStore,
-    InMemEphemeralKeys, KeyStore, MixnetClientStorage, OnDiskKeys, OnDiskPersistent, ReplyStorage, ReplyStorageBackend,
-    StoragePaths,
+    ClientKeysPaths, CombinedReplyStorage, CommonClientPaths, EmptyReplyStorage, Ephemeral, GatewaysDetails,
+    GatewaysDetailsStore, InMemEphemeralKeys, KeyStore, MixnetClientStorage, OnDiskKeys, OnDiskPersistent,
+    ReplyStorage, ReplyStorageBackend, StoragePaths,
 };
 pub use stream::{MixnetListener, MixnetStream, StreamId};

@@ -20,5 +20,5 @@ use nym_network::Network;
 fn builder(env_file: Option<String>) -> crate::Result<MixnetClientBuilder> {
     let builder = MixnetClientBuilder::new_ephemeral();
     let Some(file) = env_file else { return Ok(builder) };
-    Ok(builder.network_details(Network::read_env_file(file.as_ref())?.details))
+    Ok(builder.network_details(Network::read_env_file(file.as_ref())?.details.into()))
 }

@@ -9,13 +9,14 @@ use ed25519_dalek::SigningKey;
 use futures::{SinkExt, StreamExt};
 use localnet::{Account, Network, Setup, User, free_port};
 use nym_ecash::TicketType;
+use nym_network::{ApiUrl, NymNetworkDetails};
 use nym_node::{Config, Mode, Node, NodeKeys, Tickets};
 use nym_node_requests::{
     Authentication, ClientMessage, ClientRegistration, GatewayMessage, HandshakePayload, PROTOCOL, TypedError,
 };
 use nym_packets::SessionKey;
 use nym_sdk::Error;
-use nym_sdk::mixnet::{ApiUrl, MixnetClientBuilder, MixnetMessageSender, NymNetworkDetails, StoragePaths};
+use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
 use nym_ticketbooks::Store;
 use rand::rngs::OsRng;
 use tokio::net::TcpStream;
@@ -56,7 +57,7 @@ async fn clients_pay_with_tickets_of_their_folder_and_are_told_what_is_missing()
     let connect = async |paths: &StoragePaths, pays| {
         let details = NymNetworkDetails::new("localnet").with_nym_api_urls(vec![api.clone()]);
         let builder = MixnetClientBuilder::new_with_default_storage(paths.clone()).await?;
-        builder.network_details(details).credentials_mode(pays).build()?.connect_to_mixnet().await
+        builder.network_details(details.into()).credentials_mode(pays).build()?.connect_to_mixnet().await
     };
     let refused = connect(&empty, false).await.unwrap_err();
     assert!(matches!(&refused, Error::GatewayRefused(reason) if reason.contains("tickets only")), "{refused}");

@@ -59,6 +59,7 @@ mod messages;
 mod node_address;
 mod noise;
 mod padding;
+mod published;
 mod recipient;
 mod rotation;
 mod session;

@@ -29,6 +29,11 @@ impl Identity {
     pub const fn to_bytes(self) -> [u8; Self::LEN] {
         self.0
     }
+
+    /// The key's bytes, borrowed.
+    pub const fn as_bytes(&self) -> &[u8; 32] {
+        &self.0
+    }
 }
 
 /// The address of a client: who it is, the key that messages to it are encrypted for, and the gateway that keeps them.

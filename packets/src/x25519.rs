@@ -29,6 +29,11 @@ impl PublicKey {
     pub const fn to_bytes(self) -> [u8; X25519_LEN] {
         self.0
     }
+
+    /// The key's bytes, borrowed.
+    pub const fn as_bytes(&self) -> &[u8; 32] {
+        &self.0
+    }
 }
 
 /// An X25519 secret key. Wiped when dropped, never printed.
@@ -59,7 +64,7 @@ impl SecretKey {
     }
 
     /// What the two owners of the keys share (Diffie-Hellman).
-    pub(crate) fn shared_with(&self, key: &PublicKey) -> [u8; X25519_LEN] {
+    pub fn shared_with(&self, key: &PublicKey) -> [u8; X25519_LEN] {
         multiply(&Point::new(key.0), self.factor())
     }
 

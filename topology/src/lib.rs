@@ -36,6 +36,7 @@ pub use asking::{Asker, AskingError, Found, is_allowed, is_private};
 pub use error::TopologyError;
 pub use follower::{Follower, Settings};
 pub use names::address_of;
+pub use nyxd_client::mixnet::contract::types::{NodeId, Role};
 pub use provider_trait::{HardcodedTopologyProvider, TopologyProvider};
 pub use routing::{
     EntryDetails, EpochRewardedSet, EpochRewardedSet as CachedEpochRewardedSet, NymRouteProvider, NymTopology,

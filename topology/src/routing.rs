@@ -1,5 +1,7 @@
 //! The network in the form in which programs read and write it (`docs/protocol/clients-and-exit.md` 2.5).
 
+mod queries;
+
 use crate::{Node, Topology};
 use nym_api_requests::directory::{NodeRole, RewardedSet, SemiSkimmedNode, SkimmedNode};
 use nym_client_core::{ed25519, x25519};
@@ -95,6 +97,9 @@ pub struct NymRouteProvider {
 /// Why there are no routes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NymTopologyError {
+    /// There are no nodes, or no roles.
+    #[error("the topology is empty: give it nodes and their roles")]
+    EmptyNetworkTopology,
     /// A layer is empty.
     #[error("the topology needs a described node in each of its three layers")]
     InsufficientMixingNodes,

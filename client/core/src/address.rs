@@ -190,3 +190,9 @@ impl fmt::Debug for AnonymousSenderTag {
         fmt::Display::fmt(self, formatter)
     }
 }
+
+impl From<[u8; SenderTag::LEN]> for AnonymousSenderTag {
+    fn from(bytes: [u8; SenderTag::LEN]) -> Self {
+        Self::from_bytes(bytes)
+    }
+}

@@ -1,11 +1,14 @@
 //! Identity keys: they name clients and gateways, and sign.
 
-use super::keys::{KeyFormatError, key_of_text, seed};
+use super::key_forms::{key_forms, shown_as_text};
+use super::keys::{KeyFormatError, seed};
 use ed25519_dalek::{Signer, SigningKey, VerifyingKey};
 use nym_packets::Identity;
 use rand::{CryptoRng, RngCore};
 use std::fmt;
-use std::str::FromStr;
+
+pub use super::keys::KeyFormatError as Ed25519RecoveryError;
+pub use ed25519_dalek::{PUBLIC_KEY_LENGTH, SECRET_KEY_LENGTH, SIGNATURE_LENGTH, SignatureError};
 
 /// A public key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -26,6 +29,9 @@ pub struct KeyPair {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Signature(ed25519_dalek::Signature);
 
+key_forms!();
+shown_as_text!(Signature);
+
 impl PublicKey {
     /// Reads a key.
     ///
@@ -34,24 +40,6 @@ impl PublicKey {
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyFormatError> {
         let bytes = bytes.try_into().map_err(|_| KeyFormatError)?;
         Identity::from_bytes(bytes).map(Self).map_err(|_| KeyFormatError)
-    }
-
-    /// The key's bytes.
-    pub fn to_bytes(self) -> [u8; 32] {
-        self.0.to_bytes()
-    }
-
-    /// The key as text.
-    pub fn to_base58_string(self) -> String {
-        bs58::encode(self.to_bytes()).into_string()
-    }
-
-    /// Reads a key's text.
-    ///
-    /// # Errors
-    /// As [`Self::from_bytes`].
-    pub fn from_base58_string(text: impl AsRef<[u8]>) -> Result<Self, KeyFormatError> {
-        Self::from_bytes(&key_of_text(text.as_ref())?)
     }
 
     /// Whether the owner of the key has signed the message.
@@ -87,6 +75,24 @@ impl PrivateKey {
     pub fn signing_key(&self) -> &SigningKey {
         &self.0
     }
+
+    /// Reads a key.
+    ///
+    /// # Errors
+    /// Other lengths than 32.
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyFormatError> {
+        SigningKey::try_from(bytes).map(Self).map_err(|_| KeyFormatError)
+    }
+
+    /// The public half.
+    pub fn public_key(&self) -> PublicKey {
+        PublicKey::from_bytes(self.0.verifying_key().as_bytes()).expect("a public key is a point of the curve")
+    }
+
+    /// A signature in base58.
+    pub fn sign_text(&self, text: &str) -> String {
+        self.sign(text).to_base58_string()
+    }
 }
 
 impl KeyPair {
@@ -95,21 +101,14 @@ impl KeyPair {
         Self::from_private(&seed(rng))
     }
 
-    /// The public half.
-    pub fn public_key(&self) -> &PublicKey {
-        &self.public
-    }
-
-    /// The private half.
-    pub fn private_key(&self) -> &PrivateKey {
-        &self.private
-    }
-
     /// The pair of a key that was kept.
     pub fn from_private(key: &[u8; 32]) -> Self {
-        let private = SigningKey::from_bytes(key);
-        let public = Identity::from_bytes(private.verifying_key().to_bytes());
-        Self { private: PrivateKey(private), public: PublicKey(public.expect("a public key is a point of the curve")) }
+        PrivateKey(SigningKey::from_bytes(key)).into()
+    }
+
+    /// The same. The index is no part of the key.
+    pub fn from_secret(key: [u8; 32], _index: u32) -> Self {
+        Self::from_private(&key)
     }
 }
 
@@ -123,59 +122,21 @@ impl Signature {
     pub fn to_base58_string(self) -> String {
         bs58::encode(self.to_bytes()).into_string()
     }
-}
 
-impl FromStr for Signature {
-    type Err = ed25519_dalek::SignatureError;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        // Text that is no base58 has the length of no signature.
-        ed25519_dalek::Signature::from_slice(&bs58::decode(text).into_vec().unwrap_or_default()).map(Self)
+    /// Reads a signature.
+    ///
+    /// # Errors
+    /// Other lengths than 64.
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyFormatError> {
+        ed25519_dalek::Signature::from_slice(bytes).map(Self).map_err(|_| KeyFormatError)
     }
-}
 
-/// As its text in base58.
-impl serde::Serialize for PublicKey {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> serde::Deserialize<'de> for PublicKey {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
-    }
-}
-
-impl FromStr for PublicKey {
-    type Err = KeyFormatError;
-
-    fn from_str(text: &str) -> Result<Self, KeyFormatError> {
-        Self::from_base58_string(text)
-    }
-}
-
-impl fmt::Display for PublicKey {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.to_base58_string())
-    }
-}
-
-impl fmt::Debug for PublicKey {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, formatter)
-    }
-}
-
-impl fmt::Display for Signature {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.to_base58_string())
-    }
-}
-
-impl fmt::Debug for Signature {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, formatter)
+    /// Reads its text.
+    ///
+    /// # Errors
+    /// Anything but 64 bytes in base58.
+    pub fn from_base58_string(text: impl AsRef<[u8]>) -> Result<Self, KeyFormatError> {
+        Self::from_bytes(&bs58::decode(text).into_vec().map_err(|_| KeyFormatError)?)
     }
 }
 

@@ -135,6 +135,11 @@ impl GatewayDetails {
             Self::Custom(_) => None,
         }
     }
+
+    /// Whether it is behind a transport of the program.
+    pub fn is_custom(&self) -> bool {
+        matches!(self, Self::Custom(_))
+    }
 }
 
 impl GatewayPublishedData {

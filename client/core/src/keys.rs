@@ -6,9 +6,11 @@ use rand::{CryptoRng, RngCore};
 use std::sync::Arc;
 use zeroize::Zeroizing;
 
-/// Text or bytes that are no key.
+/// Text or bytes that are no key, or no signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("this is no public key: a key is 32 bytes, or their base58, and not every 32 bytes are an identity")]
+#[error(
+    "this is no key or signature: they are 32 and 64 bytes, or their base58, and not every 32 bytes are an identity"
+)]
 pub struct KeyFormatError;
 
 /// Who a client is, what its messages are encrypted for, and what it knows its acks by.
@@ -43,6 +45,11 @@ impl ClientKeys {
     /// Keys that were kept.
     pub fn new(identity: ed25519::KeyPair, encryption: x25519::KeyPair, ack: AckKey) -> Self {
         Self { identity: Arc::new(identity), encryption: Arc::new(encryption), ack: Arc::new(ack) }
+    }
+
+    /// The same under its published name.
+    pub fn from_keys(identity: ed25519::KeyPair, encryption: x25519::KeyPair, ack: AckKey) -> Self {
+        Self::new(identity, encryption, ack)
     }
 }
 

@@ -10,6 +10,7 @@ pub mod engine;
 mod error;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod gateways;
+mod key_forms;
 mod keys;
 mod messages;
 pub mod streams;
@@ -21,14 +22,3 @@ pub use config::DebugConfig;
 pub use error::{Error, Result};
 pub use keys::{ClientKeys, KeyFormatError};
 pub use messages::{IncludedSurbs, InputMessage, MixPacket, PacketType, ReconstructedMessage, TransmissionLane};
-
-/// [`gateways`] under the path that programs for the published crate name.
-#[cfg(not(target_arch = "wasm32"))]
-#[allow(missing_docs, reason = "only a path")]
-pub mod client {
-    pub mod base_client {
-        pub mod storage {
-            pub use crate::gateways as gateways_storage;
-        }
-    }
-}

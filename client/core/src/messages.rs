@@ -196,4 +196,15 @@ impl ReconstructedMessage {
     pub fn into_inner(self) -> (Vec<u8>, Option<AnonymousSenderTag>) {
         (self.message, self.sender_tag)
     }
+
+    /// One of an anonymous sender.
+    pub fn new(message: Vec<u8>, sender_tag: AnonymousSenderTag) -> Self {
+        Self { message, sender_tag: Some(sender_tag) }
+    }
+}
+
+impl From<ReconstructedMessage> for (Vec<u8>, Option<AnonymousSenderTag>) {
+    fn from(message: ReconstructedMessage) -> Self {
+        message.into_inner()
+    }
 }

@@ -45,7 +45,7 @@ impl Options {
         let mut config = DebugConfig::default();
         config.traffic.disable_main_poisson_packet_distribution = self.no_cover;
         config.cover_traffic.disable_loop_cover_traffic_stream = self.no_cover;
-        let mut builder = MixnetClientBuilder::new_ephemeral().network_details(network).debug_config(config);
+        let mut builder = MixnetClientBuilder::new_ephemeral().network_details(network.into()).debug_config(config);
         if let Some(gateway) = &self.gateway {
             builder = builder.request_gateway(gateway.clone());
         }

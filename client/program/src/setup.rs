@@ -111,7 +111,7 @@ impl Setup {
     pub fn builder(&self) -> Result<MixnetClientBuilder> {
         let client = &self.config.client;
         let mut builder = MixnetClientBuilder::new_ephemeral()
-            .network_details(self.network.clone())
+            .network_details(self.network.clone().into())
             .debug_config(self.config.traffic()?)
             .force_tls(client.force_tls)
             .credentials_mode(!client.disabled_credentials_mode);

@@ -190,7 +190,8 @@ mod tests {
 
     #[tokio::test]
     async fn without_tickets_nothing_is_asked_for_and_the_connection_stays() {
-        let wallet = Wallet::new(Default::default(), [1; 32], nym_network::NymNetworkDetails::new("test"));
+        let purse = nym_credential_storage::Purse::new(nym_credential_storage::ReadyStorage::default());
+        let wallet = Wallet::new(purse, [1; 32], nym_network::NymNetworkDetails::new("test"));
         let mut bandwidth = Bandwidth::new(SessionKey::from_bytes([1; 32]), Some(Arc::new(wallet)), LOW);
         bandwidth.take(&sent(0)).await;
         bandwidth.paying().await;

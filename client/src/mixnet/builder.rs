@@ -5,13 +5,13 @@ use super::gateway::SocketCallback;
 use super::registrations::GatewayChoice;
 use super::transport::{GatewayTransceiver, Transceiver};
 use super::{
-    CredentialStorage, DerivationMaterial, DisconnectedMixnetClient, Ephemeral, EventSender, MixnetClientStorage,
+    Config, DerivationMaterial, DisconnectedMixnetClient, Ephemeral, EventSender, MixnetClientStorage,
     OnDiskPersistent, StoragePaths,
 };
-use crate::bandwidth::Credentials;
 use crate::config::{ForgetMe, RememberMe, StatsReporting};
 use crate::{DebugConfig, Result, ShutdownTracker, TopologyProvider, UserAgent};
-use nym_network::NymNetworkDetails;
+use nym_credential_storage::{Purse, ReadyStorage};
+use nym_network_defaults::NymNetworkDetails;
 use parking_lot::Mutex;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -23,19 +23,6 @@ use std::time::Duration;
 pub struct MixnetClientBuilder<S = Ephemeral> {
     storage: S,
     pub(super) settings: Box<Settings>,
-}
-
-/// The most common settings as a value, for [`MixnetClientBuilder::config`].
-#[derive(Clone, Debug)]
-pub struct Config {
-    /// See [`MixnetClientBuilder::request_gateway`].
-    pub user_chosen_gateway: Option<String>,
-    /// By default the environment's.
-    pub network_details: NymNetworkDetails,
-    /// See [`MixnetClientBuilder::credentials_mode`].
-    pub enabled_credentials_mode: bool,
-    /// Settings that shape the traffic.
-    pub debug_config: DebugConfig,
 }
 
 /// All but the storage.
@@ -51,7 +38,7 @@ pub(super) struct Settings {
     pub(super) waits_for_gateway: bool,
     pub(super) waits_for_topology: bool,
     pub(super) pays: bool,
-    tickets: Option<Credentials>,
+    tickets: Option<Purse>,
     pub(super) socks5: Option<super::Socks5>,
     pub(super) no_hostname: bool,
     pub(super) stream_idle_timeout: Option<Duration>,
@@ -197,7 +184,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// The client pays with the ticketbooks in this file, whatever its storage: so do the clients of a pool.
     #[must_use]
     pub fn with_ticket_store(mut self, file: PathBuf) -> Self {
-        self.settings.tickets = Some(Credentials::new(Some(file)));
+        self.settings.tickets = Some(Purse::new(ReadyStorage::in_file(file)));
         self.enable_credentials_mode()
     }
 
@@ -304,28 +291,17 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// Checks what was given.
     ///
     /// # Errors
-    /// [`Error::NoNetwork`](crate::Error::NoNetwork), incomplete environments, a gateway that is no key.
+    /// [`Error::NoNetwork`](crate::Error::NoNetwork), incomplete environments, text that is no URL, a gateway that is no key.
     pub fn build(self) -> Result<DisconnectedMixnetClient<S>> {
-        let credentials =
-            self.settings.tickets.as_ref().unwrap_or(self.storage.credential_store().ticketbooks()).clone();
-        DisconnectedMixnetClient::new(*self.settings, Arc::new(self.storage), credentials)
+        let purse =
+            self.settings.tickets.clone().unwrap_or_else(|| Purse::new(self.storage.credential_store().clone()));
+        DisconnectedMixnetClient::new(*self.settings, Arc::new(self.storage), purse)
     }
 }
 
 impl<S: MixnetClientStorage> Clone for MixnetClientBuilder<S> {
     fn clone(&self) -> Self {
         Self { storage: self.storage.for_another_client(), settings: self.settings.clone() }
-    }
-}
-
-impl Default for Config {
-    fn default() -> Self {
-        Self {
-            user_chosen_gateway: None,
-            network_details: NymNetworkDetails::new_from_env(),
-            enabled_credentials_mode: false,
-            debug_config: DebugConfig::default(),
-        }
     }
 }
 

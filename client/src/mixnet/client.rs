@@ -271,7 +271,7 @@ impl MixnetClient {
 
     /// See [`ClientStatsSender`].
     pub fn stats_events_reporter(&self) -> ClientStatsSender {
-        ClientStatsSender
+        ClientStatsSender::default()
     }
 
     async fn ask(&self, request: ClientRequest) -> Result<()> {

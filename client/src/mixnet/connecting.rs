@@ -12,12 +12,14 @@ use super::transport::Transport;
 use super::wallet::Wallet;
 use super::work::Work;
 use super::{
-    ClientKeys, ClientRequest, Ephemeral, EventSender, MixTrafficEvent, MixnetClient, MixnetClientEvent, NodeIdentity,
+    ClientKeys, ClientRequest, Ephemeral, EventSender, MixTrafficEvent, MixnetClient, MixnetClientEvent,
+    MixnetClientStorage, NodeIdentity,
 };
-use crate::bandwidth::{BandwidthAcquireClient, BandwidthImporter, Credentials, TicketType};
+use crate::bandwidth::{Acquirer, BandwidthAcquireClient, BandwidthImporter, TicketType};
 use crate::{Error, Result};
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use nym_credential_storage::Purse;
 use nym_ecash::SecretKeyUser;
 use nym_network::{Network, NetworkError, NymNetworkDetails};
 use rand::SeedableRng;
@@ -46,7 +48,7 @@ pub(super) struct Plan {
     gateway: Option<NodeIdentity>,
     store: Arc<dyn Store>,
     access: Access,
-    credentials: Credentials,
+    purse: Purse,
     /// A store that keeps nothing would give others each time.
     keys: OnceCell<ClientKeys>,
     /// What `setup_gateway` has agreed on.
@@ -59,9 +61,9 @@ enum Carrier {
     Program(Transport),
 }
 
-impl<S> DisconnectedMixnetClient<S> {
-    pub(super) fn new(settings: Settings, store: Arc<dyn Store>, credentials: Credentials) -> Result<Self> {
-        Ok(Self(Box::new(Plan::new(settings, store, credentials)?), PhantomData))
+impl<S: MixnetClientStorage> DisconnectedMixnetClient<S> {
+    pub(super) fn new(settings: Settings, store: Arc<dyn Store>, purse: Purse) -> Result<Self> {
+        Ok(Self(Box::new(Plan::new(settings, store, purse)?), PhantomData))
     }
 
     /// Makes the client's keys, if there are none yet.
@@ -93,13 +95,13 @@ impl<S> DisconnectedMixnetClient<S> {
         &self,
         mnemonic: String,
         ticket_type: TicketType,
-    ) -> Result<BandwidthAcquireClient> {
-        self.0.buyer(Zeroizing::new(mnemonic), ticket_type).await
+    ) -> Result<BandwidthAcquireClient<S::CredentialStore>> {
+        Ok(BandwidthAcquireClient(self.0.buyer(Zeroizing::new(mnemonic), ticket_type).await?, PhantomData))
     }
 
     /// What takes ticketbooks that were bought elsewhere.
-    pub fn begin_bandwidth_import(&self) -> BandwidthImporter {
-        BandwidthImporter::new(self.0.credentials.clone())
+    pub fn begin_bandwidth_import(&self) -> BandwidthImporter<'_, S::CredentialStore> {
+        BandwidthImporter(&self.0.purse, PhantomData)
     }
 
     /// Reads the network's nodes, registers with a gateway unless that was done before, and connects.
@@ -121,16 +123,17 @@ impl<S> fmt::Debug for DisconnectedMixnetClient<S> {
 }
 
 impl Plan {
-    fn new(mut settings: Settings, store: Arc<dyn Store>, credentials: Credentials) -> Result<Self> {
+    fn new(mut settings: Settings, store: Arc<dyn Store>, purse: Purse) -> Result<Self> {
         let gateway = settings.gateway.as_ref().map(|gateway| {
             let unreadable =
                 |_| Error::new_unsupported(format!("{gateway:?} is no gateway: give its identity in base58"));
             gateway.parse::<NodeIdentity>().map_err(unreadable)
         });
-        let network = match settings.network.clone().map_or_else(network_of_environment, Ok) {
-            Err(Error::NoNetwork) if settings.provider.is_some() => NymNetworkDetails::new_empty(),
-            network => network?,
-        };
+        let network =
+            match settings.network.clone().map_or_else(network_of_environment, |written| Ok(written.try_into()?)) {
+                Err(Error::NoNetwork) if settings.provider.is_some() => NymNetworkDetails::new(""),
+                network => network?,
+            };
         if settings.no_hostname && settings.choice.force_tls {
             return Err(Error::new_unsupported("TLS needs the gateway's name: leave out `no_hostname` or `force_tls`"));
         }
@@ -152,7 +155,7 @@ impl Plan {
             gateway: gateway.transpose()?,
             store,
             access,
-            credentials,
+            purse,
             keys: OnceCell::new(),
             registered: None,
         })
@@ -168,18 +171,14 @@ impl Plan {
         self.keys.get_or_try_init(|| self.store.keys(fresh())).await
     }
 
-    fn buyer(
-        &self,
-        mnemonic: Zeroizing<String>,
-        ticket_type: TicketType,
-    ) -> BoxFuture<'_, Result<BandwidthAcquireClient>> {
+    fn buyer(&self, mnemonic: Zeroizing<String>, ticket_type: TicketType) -> BoxFuture<'_, Result<Acquirer>> {
         Box::pin(async move {
             if !self.settings.pays {
                 return Err(Error::DisabledCredentialsMode);
             }
             let seed = Zeroizing::new(self.keys().await?.identity_keypair().private_key().to_bytes());
             let user = SecretKeyUser::from_seed(&seed[..]);
-            BandwidthAcquireClient::new(self.network.clone(), &mnemonic, user, ticket_type, &self.credentials).await
+            Acquirer::new(self.network.clone(), &mnemonic, user, ticket_type, self.purse.clone()).await
         })
     }
 
@@ -233,7 +232,7 @@ impl Plan {
         let wallet = self
             .settings
             .pays
-            .then(|| Arc::new(Wallet::new(self.credentials.clone(), gateway.to_bytes(), self.network.clone())));
+            .then(|| Arc::new(Wallet::new(self.purse.clone(), gateway.to_bytes(), self.network.clone())));
         if wallet.is_some() {
             connection = top_up(&account, connection, wallet.as_ref(), true).await?;
         }

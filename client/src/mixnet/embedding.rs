@@ -6,6 +6,7 @@ use crate::config::{ForgetMe, RememberMe, SessionType};
 use crate::{Error, Result};
 use futures::channel::mpsc::{UnboundedReceiver, UnboundedSender};
 use hkdf::Hkdf;
+use nym_bin_common::build_information::{BinaryBuildInformation, BinaryBuildInformationOwned};
 use nym_node_requests::{ClientMessage, EncryptedRequest, Sealed};
 use nym_packets::{AckKey, SessionKey};
 use rand::rngs::OsRng;
@@ -58,8 +59,8 @@ pub enum ClientRequest {
 pub type ClientRequestSender = tokio::sync::mpsc::Sender<ClientRequest>;
 
 /// Writes events into the log, at level `debug`. This client sends statistics to nobody.
-#[derive(Clone, Debug)]
-pub struct ClientStatsSender;
+#[derive(Clone, Debug, Default)]
+pub struct ClientStatsSender(Option<tokio::sync::mpsc::UnboundedSender<ClientStatsEvents>>);
 
 /// What a program wants counted.
 #[derive(Debug)]
@@ -85,7 +86,7 @@ pub enum ConnectionStatsEvent {
 }
 
 /// What nym-apis are told of a program: `application/version/platform/commit`. It sets the program's users apart from others.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[allow(missing_docs, reason = "the four parts")]
 pub struct UserAgent {
     pub application: String,
@@ -128,9 +129,18 @@ impl From<RememberMe> for ClientRequest {
 }
 
 impl ClientStatsSender {
+    /// One that also hands events to the program.
+    pub fn new(events: Option<tokio::sync::mpsc::UnboundedSender<ClientStatsEvents>>, _: crate::ShutdownToken) -> Self {
+        Self(events)
+    }
+
     /// Logs an event.
     pub fn report(&self, event: ClientStatsEvents) {
         tracing::debug!(?event, "the program counts");
+        if let Some(events) = &self.0 {
+            // The program need not listen.
+            let _ = events.send(event);
+        }
     }
 }
 
@@ -151,8 +161,27 @@ impl FromStr for UserAgent {
     }
 }
 
-impl From<nym_bin_common::build_information::BinaryBuildInformation> for UserAgent {
-    fn from(build: nym_bin_common::build_information::BinaryBuildInformation) -> Self {
+impl TryFrom<&str> for UserAgent {
+    type Error = Error;
+
+    fn try_from(text: &str) -> Result<Self> {
+        text.parse()
+    }
+}
+
+impl From<BinaryBuildInformationOwned> for UserAgent {
+    fn from(build: BinaryBuildInformationOwned) -> Self {
+        Self {
+            application: build.binary_name,
+            version: build.build_version,
+            platform: build.cargo_triple,
+            git_commit: build.commit_sha,
+        }
+    }
+}
+
+impl From<BinaryBuildInformation> for UserAgent {
+    fn from(build: BinaryBuildInformation) -> Self {
         let [application, version, platform, git_commit] =
             [build.binary_name, build.build_version, build.cargo_triple, build.commit_sha].map(str::to_owned);
         Self { application, version, platform, git_commit }
@@ -182,10 +211,20 @@ impl DerivationMaterial {
         Self { index: self.index.wrapping_add(1), ..self.clone() }
     }
 
+    /// What it was made with.
+    pub fn salt(&self) -> &[u8] {
+        &self.salt
+    }
+
+    /// The private key of the identity; it does not fail.
+    pub fn derive_secret(&self) -> Result<[u8; 32], hkdf::InvalidLength> {
+        let mut secret = [0; 32];
+        Hkdf::<Sha512>::new(Some(&self.salt), &*self.master_key).expand(&self.index.to_be_bytes(), &mut secret)?;
+        Ok(secret)
+    }
+
     pub(super) fn keys(&self) -> ClientKeys {
-        let (derivation, mut seed) =
-            (Hkdf::<Sha512>::new(Some(&self.salt), &*self.master_key), Zeroizing::new([0; 32]));
-        derivation.expand(&self.index.to_be_bytes(), &mut *seed).expect("less than one block");
+        let seed = Zeroizing::new(self.derive_secret().expect("less than one block"));
         ClientKeys::new(
             ed25519::KeyPair::from_private(&seed),
             x25519::KeyPair::new(&mut OsRng),

@@ -57,7 +57,7 @@ pub(super) struct Access {
 pub(super) struct Account {
     pub(super) gateway: Gateway,
     identity: Arc<KeyPair>,
-    key: Option<SessionKey>,
+    pub(super) key: Option<SessionKey>,
     pub(super) access: Access,
     /// Or registration, in seconds since the start of 1970. Gateways refuse an authentication of the same second.
     last_authentication: u64,

@@ -7,10 +7,11 @@ use super::directory::Gateway;
 use super::engine::{Arrived, Content, PacketFormat, Sphinx, exponential};
 use super::gateway::{Access, Account, Connection};
 use super::wallet::Wallet;
-use super::{ClientKeys, NodeIdentity, NymNetworkDetails};
-use crate::bandwidth::Credentials;
+use super::{ClientKeys, NodeIdentity};
 use crate::{DebugConfig, Error, Result};
 use futures::{SinkExt, StreamExt};
+use nym_credential_storage::{Purse, ReadyStorage};
+use nym_network::NymNetworkDetails;
 use nym_packets::{
     ForwardForm, ForwardRequest, FragmentId, Hop, KeyRotation, OutgoingPacket, PacketSize, PublicKey, SetId, SphinxKey,
 };
@@ -43,7 +44,7 @@ pub struct Probe {
 
 /// What probes pay with where gateways give nothing for free. Clones share the store.
 #[derive(Clone, Debug)]
-pub struct Tickets(Credentials, NymNetworkDetails);
+pub struct Tickets(Purse, NymNetworkDetails);
 
 /// A probe that is connected.
 pub struct Session<'p> {
@@ -59,7 +60,7 @@ pub struct Session<'p> {
 impl Tickets {
     /// The ticketbooks in a client's store.
     pub fn new(store: PathBuf, network: NymNetworkDetails) -> Self {
-        Self(Credentials::new(Some(store)), network)
+        Self(Purse::new(ReadyStorage::in_file(store)), network)
     }
 }
 

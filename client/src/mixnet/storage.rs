@@ -3,21 +3,23 @@
 mod files;
 mod gateways;
 mod keys;
+mod paths;
 mod replies;
 
 pub use files::{OnDiskPersistent, StoragePaths};
 pub use gateways::{GatewaysDetails, GatewaysDetailsStore};
 pub use keys::{InMemEphemeralKeys, KeyStore, OnDiskKeys};
+pub use paths::{ClientKeysPaths, CommonClientPaths};
 pub(super) use replies::Keeper;
 pub use replies::{CombinedReplyStorage, EmptyReplyStorage, ReplyStorage, ReplyStorageBackend};
 
-use super::ClientKeys;
 use super::directory::Gateway;
 use super::registrations::Registrations;
-use crate::bandwidth::Credentials;
+use super::{ClientKeys, CredentialStorage};
 use crate::{Error, Result};
 use async_trait::async_trait;
 use nym_client_core::gateways::{GatewayDetails, GatewayPublishedData, GatewayRegistration};
+use nym_credential_storage::ReadyStorage;
 use nym_packets::SessionKey;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -65,22 +67,12 @@ pub trait MixnetClientStorage: Clone + Send + Sync + 'static {
     }
 }
 
-/// Keeps ticketbooks. That no ticket is spent twice rests on the transactions of one database, so a store of one's own wraps a
-/// ready one: `EphemeralCredentialStorage`, or that of [`StoragePaths::persistent_credential_storage`].
-pub trait CredentialStorage {
-    /// Why it does not.
-    type StorageError: std::error::Error + Send + Sync + 'static;
-
-    /// The ready one.
-    fn ticketbooks(&self) -> &Credentials;
-}
-
 /// Nothing survives. Clones share what there is, but each clone of a builder is another client.
 #[derive(Clone, Debug, Default)]
 pub struct Ephemeral {
     keys: InMemEphemeralKeys,
     replies: EmptyReplyStorage,
-    credentials: Credentials,
+    credentials: ReadyStorage,
     gateways: GatewaysDetails,
 }
 
@@ -94,10 +86,10 @@ impl Ephemeral {
 impl MixnetClientStorage for Ephemeral {
     type KeyStore = InMemEphemeralKeys;
     type ReplyStore = EmptyReplyStorage;
-    type CredentialStore = Credentials;
+    type CredentialStore = ReadyStorage;
     type GatewaysDetailsStore = GatewaysDetails;
 
-    fn into_runtime_stores(self) -> (EmptyReplyStorage, Credentials, GatewaysDetails) {
+    fn into_runtime_stores(self) -> (EmptyReplyStorage, ReadyStorage, GatewaysDetails) {
         (self.replies, self.credentials, self.gateways)
     }
 
@@ -109,7 +101,7 @@ impl MixnetClientStorage for Ephemeral {
         &self.replies
     }
 
-    fn credential_store(&self) -> &Credentials {
+    fn credential_store(&self) -> &ReadyStorage {
         &self.credentials
     }
 
@@ -119,14 +111,6 @@ impl MixnetClientStorage for Ephemeral {
 
     fn for_another_client(&self) -> Self {
         Self::default()
-    }
-}
-
-impl CredentialStorage for Credentials {
-    type StorageError = Error;
-
-    fn ticketbooks(&self) -> &Credentials {
-        self
     }
 }
 

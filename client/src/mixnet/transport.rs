@@ -1,13 +1,16 @@
 //! Ways to a gateway that a program brings along, in the place of the client's websocket.
 
+pub mod forwarder;
+pub mod gateway_client;
 mod ready_made;
 
 pub use ready_made::{LocalGateway, LocalGatewayError, MockGateway, MockGatewayError, RemoteGateway};
 
 use super::work::Work;
 use super::{ClientRequest, MixPacket, NodeIdentity, RawFd};
-use crate::{Error, Result};
+use crate::{Error, Result, ShutdownToken};
 use async_trait::async_trait;
+use futures::channel::mpsc::UnboundedSender;
 use std::time::Duration;
 use tokio::sync::mpsc::{self, error::TrySendError};
 use tokio::task::coop::consume_budget;
@@ -85,7 +88,16 @@ pub trait GatewayPacketRouter {
 
 /// The way into a client. It fails if the client has ended, or is far behind.
 #[derive(Clone, Debug)]
-pub struct PacketRouter(mpsc::Sender<Vec<u8>>);
+pub struct PacketRouter(Destination);
+
+#[derive(Clone, Debug)]
+enum Destination {
+    Client(mpsc::Sender<Vec<u8>>),
+    Program { acks: Batches, parts: Batches },
+}
+
+/// Takes deliveries for a program that opens them itself.
+pub type Batches = UnboundedSender<Vec<Vec<u8>>>;
 
 impl ErasedGatewayError {
     /// Of an error, or a text.
@@ -95,13 +107,40 @@ impl ErasedGatewayError {
 }
 
 impl PacketRouter {
+    /// The way into a program instead.
+    pub fn new(acks: Batches, parts: Batches, _: ShutdownToken) -> Self {
+        Self(Destination::Program { acks, parts })
+    }
+
+    /// Takes parts of messages.
+    pub fn route_mixnet_messages(&self, batch: Vec<Vec<u8>>) -> Result<()> {
+        match &self.0 {
+            Destination::Program { parts, .. } => hand_over(parts, batch),
+            Destination::Client(client) => {
+                batch.into_iter().try_for_each(|part| client.try_send(part)).map_err(|error| match error {
+                    TrySendError::Full(_) => failed("more is delivered than the client can open"),
+                    TrySendError::Closed(_) => Error::MessageSendingFailure,
+                })
+            }
+        }
+    }
+
+    /// Takes acks.
+    pub fn route_acks(&self, batch: Vec<Vec<u8>>) -> Result<()> {
+        match &self.0 {
+            Destination::Program { acks, .. } => hand_over(acks, batch),
+            Destination::Client(_) => self.route_mixnet_messages(batch),
+        }
+    }
+
     /// Takes parts and acks, and waits while the client is behind. The published SDK does not have this.
     ///
     /// # Errors
     /// The client has ended.
     pub async fn route_patiently(&self, unwrapped: Vec<Vec<u8>>) -> Result<()> {
+        let Destination::Client(client) = &self.0 else { return self.route_received(unwrapped) };
         for delivered in unwrapped {
-            self.0.send(delivered).await.map_err(|_| Error::MessageSendingFailure)?;
+            client.send(delivered).await.map_err(|_| Error::MessageSendingFailure)?;
         }
         Ok(())
     }
@@ -111,14 +150,43 @@ impl GatewayPacketRouter for PacketRouter {
     type Error = GatewayClientError;
 
     fn route_mixnet_messages(&self, parts: Vec<Vec<u8>>) -> Result<()> {
-        parts.into_iter().try_for_each(|part| self.0.try_send(part)).map_err(|error| match error {
-            TrySendError::Full(_) => failed("more is delivered than the client can open"),
-            TrySendError::Closed(_) => Error::MessageSendingFailure,
-        })
+        Self::route_mixnet_messages(self, parts)
     }
 
     fn route_acks(&self, acks: Vec<Vec<u8>>) -> Result<()> {
-        self.route_mixnet_messages(acks)
+        Self::route_acks(self, acks)
+    }
+}
+
+#[async_trait]
+impl<G: GatewayTransceiver + ?Sized + Send> GatewayTransceiver for Box<G> {
+    fn gateway_identity(&self) -> NodeIdentity {
+        G::gateway_identity(self)
+    }
+
+    fn ws_fd(&self) -> Option<RawFd> {
+        G::ws_fd(self)
+    }
+
+    async fn send_client_request(&mut self, message: ClientRequest) -> Result<()> {
+        G::send_client_request(self, message).await
+    }
+}
+
+#[async_trait]
+impl<G: GatewaySender + ?Sized + Send> GatewaySender for Box<G> {
+    async fn send_mix_packet(&mut self, packet: MixPacket) -> Result<(), ErasedGatewayError> {
+        G::send_mix_packet(self, packet).await
+    }
+
+    async fn batch_send_mix_packets(&mut self, packets: Vec<MixPacket>) -> Result<(), ErasedGatewayError> {
+        G::batch_send_mix_packets(self, packets).await
+    }
+}
+
+impl<G: GatewayReceiver + ?Sized> GatewayReceiver for Box<G> {
+    fn set_packet_router(&mut self, router: PacketRouter) -> Result<(), ErasedGatewayError> {
+        G::set_packet_router(self, router)
     }
 }
 
@@ -133,7 +201,7 @@ pub(super) struct Transport {
 impl Transport {
     pub(super) fn new(mut transceiver: Transceiver) -> Result<Self> {
         let (router, deliveries) = mpsc::channel(DELIVERIES);
-        transceiver.set_packet_router(PacketRouter(router)).map_err(failed)?;
+        transceiver.set_packet_router(PacketRouter(Destination::Client(router))).map_err(failed)?;
         Ok(Self { transceiver, deliveries })
     }
 
@@ -166,6 +234,16 @@ impl Transport {
     async fn say(&mut self, request: ClientRequest) -> Result<()> {
         timeout(PATIENCE, self.transceiver.send_client_request(request)).await.map_err(failed)?
     }
+}
+
+fn hand_over(program: &Batches, batch: Vec<Vec<u8>>) -> Result<()> {
+    if batch.is_empty() {
+        return Ok(());
+    }
+    if program.len() >= DELIVERIES {
+        return Err(failed("more is delivered than the program reads"));
+    }
+    program.unbounded_send(batch).map_err(|_| Error::MessageSendingFailure)
 }
 
 fn failed(reason: impl ToString) -> Error {

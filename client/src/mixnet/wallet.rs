@@ -1,9 +1,9 @@
 //! What a client pays its gateway with (3.9).
 
-use crate::bandwidth::{Credentials, TicketType};
+use crate::bandwidth::{TicketType, stored};
 use crate::{Error, Result};
+use nym_credential_storage::{Purse, error::StorageError};
 use nym_network::{Network, NymNetworkDetails};
-use nym_ticketbooks::TicketbookError;
 use nyxd_client::{Config, QueryClient, chain_time, machine_time};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -20,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// Payments for one gateway.
 #[derive(Debug)]
 pub(super) struct Wallet {
-    credentials: Credentials,
+    purse: Purse,
     gateway: [u8; 32],
     /// Tells the date, which test networks may have moved.
     chain: Option<QueryClient>,
@@ -29,9 +29,9 @@ pub(super) struct Wallet {
 }
 
 impl Wallet {
-    pub(super) fn new(credentials: Credentials, gateway: [u8; 32], network: NymNetworkDetails) -> Self {
+    pub(super) fn new(purse: Purse, gateway: [u8; 32], network: NymNetworkDetails) -> Self {
         let chain = Config::from_network(&Network::from(network)).and_then(QueryClient::connect).ok();
-        Self { credentials, gateway, chain, refusals: AtomicU32::new(0), in_vain: AtomicU32::new(0) }
+        Self { purse, gateway, chain, refusals: AtomicU32::new(0), in_vain: AtomicU32::new(0) }
     }
 
     /// A payment with one ticket, the last one again until the gateway has answered it.
@@ -47,10 +47,7 @@ impl Wallet {
         let in_vain = if has_enough { 0 } else { self.in_vain.load(Ordering::Relaxed) + 1 };
         self.in_vain.store(in_vain, Ordering::Relaxed);
         self.refusals.store(0, Ordering::Relaxed);
-        self.elsewhere(async |wallet| {
-            wallet.credentials.store().await?.answered(TYPE, &wallet.gateway).await.map_err(failed)
-        })
-        .await
+        self.elsewhere(async |wallet| wallet.purse.answered(TYPE, &wallet.gateway).await.map_err(failed)).await
     }
 
     /// The gateway has not taken the last payment, and may do so later.
@@ -77,8 +74,9 @@ impl Wallet {
             let reason = "it does not take the ticket: choose another one, or try again later".to_owned();
             return Err(Error::GatewayRefused(reason));
         }
-        let store = self.credentials.store().await?;
-        store.payment(TYPE, &self.gateway, self.now().await).await.map_err(failed)
+        // A file that cannot be opened is no lack of tickets.
+        self.purse.store().await.map_err(stored)?;
+        self.purse.payment(TYPE, &self.gateway, self.now().await).await.map_err(failed)
     }
 
     async fn now(&self) -> i64 {
@@ -88,6 +86,9 @@ impl Wallet {
     }
 }
 
-fn failed(error: TicketbookError) -> Error {
-    Error::BandwidthControllerError(Box::new(error))
+fn failed(error: StorageError) -> Error {
+    match error {
+        StorageError::Ticketbooks(error) => Error::BandwidthControllerError(error),
+        error => stored(error),
+    }
 }

@@ -1,9 +1,11 @@
 //! What programs bring along: topologies, stores, transports, hooks.
 
+use crate::companions::gateway_client;
 use crate::{in_time, numbered};
 use futures::StreamExt;
 use futures::channel::{mpsc, oneshot};
 use mixnet_rig::{Network, details, quiet, quiet_config};
+use nym_mixnet_client::forwarder::mix_forwarding_channels;
 use nym_sdk::config::PacketSize;
 use nym_sdk::mixnet::{
     AnonymousSenderTag, DerivationMaterial, Ephemeral, EventSender, GatewaysDetailsStore, IncludedSurbs, InputMessage,
@@ -11,8 +13,10 @@ use nym_sdk::mixnet::{
     MixnetMessageSink, PacketType, StoragePaths, TransmissionLane,
 };
 use nym_sdk::{
-    Error, ForgetMe, LocalGateway, NymApiTopologyProvider, RemoteGateway, ShutdownTracker, TopologyProvider,
+    Error, ForgetMe, LocalGateway, NymApiTopologyProvider, PacketRouter, RemoteGateway, ShutdownTracker,
+    TopologyProvider,
 };
+use nym_sphinx::forwarding::packet::MixPacket;
 use nym_topology::{Confirmation, HardcodedTopologyProvider, NymTopology};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -21,7 +25,7 @@ use tokio::net::TcpListener;
 
 const LANE: TransmissionLane = TransmissionLane::ConnectionId(1);
 
-async fn nodes(network: &Network) -> NymTopology {
+pub async fn nodes(network: &Network) -> NymTopology {
     let nym_api = nym_http_api_client::Client::builder(&network.directory.url).unwrap().build().unwrap();
     NymApiTopologyProvider::new(quiet_config().topology, Vec::new(), nym_api).get_new_topology().await.unwrap()
 }
@@ -44,9 +48,21 @@ async fn a_client_needs_nothing_but_a_file_of_nodes_and_takes_a_transport() {
     let builder = || quiet().set_storage(storage.clone()).custom_topology_provider(Box::new(provider.clone()));
     builder().build().unwrap().setup_client_keys().await.unwrap();
     let keys = storage.key_store().load_keys().await.unwrap();
-    let gateway = RemoteGateway::connect(&keys, nodes.entry_capable_nodes().next().unwrap()).await.unwrap();
+    let ((acks, mut seen_acks), (parts, mut seen_parts)) = (mpsc::unbounded(), mpsc::unbounded());
+    let router = PacketRouter::new(acks, parts, Default::default());
+    let mut gateway = gateway_client(&nodes, keys.identity_keypair(), router, None);
+    gateway.perform_initial_authentication().await.unwrap();
+    gateway.claim_initial_bandwidth().await.unwrap();
+    assert!(gateway.remaining_bandwidth() > 0);
+    gateway.start_listening_for_mixnet_messages().unwrap();
+    // The first packet connects again.
+    in_time(gateway.close_connection()).await.unwrap();
+    let gateway = RemoteGateway::new(gateway);
     let client = builder().custom_gateway_transceiver(Box::new(gateway)).build().unwrap();
-    answers_itself(&mut client.connect_to_mixnet().await.unwrap(), 10).await;
+    let mut client = client.connect_to_mixnet().await.unwrap();
+    answers_itself(&mut client, 10).await;
+    assert_eq!(in_time(seen_acks.next()).await.unwrap()[0].len(), 21);
+    assert!(in_time(seen_parts.next()).await.unwrap()[0].len() > 1000);
 }
 
 #[tokio::test]
@@ -54,7 +70,7 @@ async fn packets_of_a_local_transport_can_be_sent_by_another_client_and_its_fail
     let network = Network::start(1).await;
     let mut other = network.connect(quiet()).await.unwrap();
     let ((packets, mut made), (router, _told), (events, mut heard)) =
-        (mpsc::channel(1), oneshot::channel(), mpsc::unbounded());
+        (mix_forwarding_channels(), oneshot::channel(), mpsc::unbounded());
     let (gateway, mut config) = (LocalGateway::new(other.nym_address().gateway(), packets, router), quiet_config());
     config.traffic.secondary_packet_size = Some(PacketSize::ExtendedPacket8);
     let builder =
@@ -63,7 +79,8 @@ async fn packets_of_a_local_transport_can_be_sent_by_another_client_and_its_fail
     for (len, size) in [(100, nym_packets::PacketSize::Regular), (7000, nym_packets::PacketSize::Extended8)] {
         let message = InputMessage::new_regular(*other.nym_address(), numbered(len), LANE, None);
         client.send(InputMessage::new_wrapper(message, PacketType::Mix).with_max_retransmissions(0)).await.unwrap();
-        let packet = in_time(made.next()).await.unwrap();
+        let bytes = in_time(made.next()).await.unwrap().packet.into_v2_bytes().unwrap();
+        let packet = MixPacket::try_from_v2_bytes(&bytes).unwrap();
         assert_eq!(packet.packet.packet.len(), size.packet_len());
         other.send(InputMessage::new_premade(vec![packet], LANE, PacketType::Mix)).await.unwrap();
         assert!(in_time(other.next()).await.unwrap().message == numbered(len));
@@ -107,7 +124,7 @@ async fn an_overwritten_topology_holds_until_it_is_taken_back() {
 #[tokio::test]
 async fn a_gateway_is_set_up_once_and_forgets_when_it_is_asked_to() {
     let (network, storage) = (Network::start(1).await, Ephemeral::new());
-    let builder = || quiet().set_storage(storage.clone()).network_details(network.details());
+    let builder = || quiet().set_storage(storage.clone()).network_details(network.details().into());
     let key = async || {
         let active = storage.gateway_details_store().active_gateway().await.unwrap().registration.unwrap();
         *active.details.shared_key().unwrap().as_bytes()
@@ -131,7 +148,8 @@ async fn a_damaged_key_is_not_replaced() {
     let paths = StoragePaths::new_from_dir(&folder).unwrap();
     std::fs::write(&paths.private_identity, "damaged").unwrap();
     let builder = quiet().set_storage(paths.initialise_default_persistent_storage().await.unwrap());
-    let refused = builder.network_details(details("http://127.0.0.1:1")).build().unwrap().setup_client_keys().await;
+    let refused =
+        builder.network_details(details("http://127.0.0.1:1").into()).build().unwrap().setup_client_keys().await;
     assert!(matches!(refused, Err(Error::KeyStorageError { .. })), "{refused:?}");
     assert_eq!(std::fs::read(&paths.private_identity).unwrap(), b"damaged");
 }
@@ -155,7 +173,7 @@ async fn hooks_give_the_identity_see_the_socket_and_end_the_client() {
 #[tokio::test]
 async fn nym_apis_are_told_the_user_agent() {
     let nym_api = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let builder = quiet().network_details(details(&format!("http://{}", nym_api.local_addr().unwrap())));
+    let builder = quiet().network_details(details(&format!("http://{}", nym_api.local_addr().unwrap())).into());
     tokio::spawn(
         builder.with_user_agent("shop/1.0/linux/0123456789".parse().unwrap()).build().unwrap().connect_to_mixnet(),
     );

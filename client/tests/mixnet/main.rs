@@ -2,10 +2,13 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
 mod answers;
+mod companions;
 mod embedding;
 mod engine;
 mod examples;
 mod network;
+#[path = "../../ticketbooks/tests/ticketbooks/own_store.rs"]
+mod own_store;
 mod streams;
 mod tcp_proxy;
 mod tls;

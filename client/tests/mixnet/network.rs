@@ -174,13 +174,13 @@ async fn who_cannot_connect_is_told_why() {
     let url = format!("http://{}/", silent.local_addr().unwrap());
     let topology = Topology { topology_resolution_timeout: Duration::from_millis(20), ..Topology::default() };
     let builder = MixnetClientBuilder::new().debug_config(DebugConfig { topology, ..DebugConfig::default() });
-    let error = builder.network_details(details(&url)).build().unwrap().connect_to_mixnet().await.unwrap_err();
+    let error = builder.network_details(details(&url).into()).build().unwrap().connect_to_mixnet().await.unwrap_err();
     assert!(error.to_string().starts_with("cannot read the list of the network's nodes"), "{error}");
 
-    let without_apis = MixnetClientBuilder::new().network_details(NymNetworkDetails::new("test"));
+    let without_apis = MixnetClientBuilder::new().network_details(NymNetworkDetails::new_empty());
     let error = without_apis.build().unwrap().connect_to_mixnet().await.unwrap_err();
     assert!(matches!(error, Error::NoNymAPIUrl), "{error}");
-    let error = MixnetClientBuilder::new().network_details(details(&url)).request_gateway("here".into()).build();
+    let error = MixnetClientBuilder::new().network_details(details(&url).into()).request_gateway("here".into()).build();
     assert!(error.unwrap_err().to_string().contains("is no gateway"));
 }
 
@@ -228,7 +228,7 @@ async fn a_client_has_several_gateways_and_moves_only_if_it_may() {
 async fn a_pool_is_filled_again_until_it_is_disconnected() {
     let network = Network::start(2).await;
     let gateway = bs58::encode(network.nodes[4].identity()).into_string().parse().unwrap();
-    let pool = ClientPool::with_builder(2, quiet().network_details(details(&network.directory.url)));
+    let pool = ClientPool::with_builder(2, quiet().network_details(details(&network.directory.url).into()));
     assert!(pool.get_mixnet_client().await.is_none());
     let shared = pool.clone();
     let filling = tokio::spawn(async move { shared.start_with_specified_gateway(gateway).await });

@@ -39,7 +39,7 @@ pub async fn echo(network: &Network) -> Recipient {
 
 async fn connect(network: &Network, server: Recipient, close_timeout: u64) -> TcpStream {
     let (listener, builder) =
-        (TcpListener::bind("127.0.0.1:0").await.unwrap(), quiet().network_details(network.details()));
+        (TcpListener::bind("127.0.0.1:0").await.unwrap(), quiet().network_details(network.details().into()));
     let proxy = NymProxyClient::with_builder(server, listener, Duration::from_secs(close_timeout), builder, 0);
     let connection = TcpStream::connect(proxy.local_addr().unwrap()).await.unwrap();
     tokio::spawn(async move { proxy.run().await });

@@ -90,14 +90,29 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<IssuedTicketBook> {
-        for purchase in self.store.purchases().await? {
-            if purchase.ticket_type != ticket_type || purchase.user.public_key() != user.public_key() {
-                continue;
-            }
+        for purchase in self.unfinished(user, ticket_type).await? {
             if let Some(book) = self.resume(purchase, progress).await? {
                 return Ok(book);
             }
         }
+        let (purchase, deposit_id) = self.begin(user, ticket_type, progress).await?;
+        self.collect(purchase, deposit_id, progress).await.map_err(|error| error.after(deposit_id))
+    }
+
+    pub(crate) async fn unfinished(&self, user: &SecretKeyUser, ticket_type: TicketType) -> Result<Vec<Purchase>> {
+        let mut purchases = self.store.purchases().await?;
+        purchases
+            .retain(|purchase| purchase.ticket_type == ticket_type && purchase.user.public_key() == user.public_key());
+        Ok(purchases)
+    }
+
+    /// A new purchase with its deposit. No signer is asked yet.
+    pub(crate) async fn begin(
+        &self,
+        user: &SecretKeyUser,
+        ticket_type: TicketType,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<(Purchase, u32)> {
         let today = self.today().await?;
         let purchase = Purchase::new(user, ticket_type, today.default_expiration()?, &mut OsRng);
         self.prepare_public_data(&purchase, progress).await?;
@@ -107,7 +122,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         }
         let purchase = self.store.prepare(&purchase).await?;
         let deposit_id = self.pay(&purchase, progress).await?;
-        self.collect(purchase, deposit_id, progress).await.map_err(|error| error.after(deposit_id))
+        Ok((purchase, deposit_id))
     }
 
     /// Goes on with all interrupted purchases. One that fails does not stop the others. Deposits that the chain has gone
@@ -135,6 +150,16 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         purchase: Purchase,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<Option<IssuedTicketBook>> {
+        let Some(deposit_id) = self.deposit_of(&purchase, progress).await? else { return Ok(None) };
+        self.redeem(purchase, deposit_id, progress).await.map(Some).map_err(|error| error.after(deposit_id))
+    }
+
+    /// The deposit of an interrupted purchase, if one was made.
+    pub(crate) async fn deposit_of(
+        &self,
+        purchase: &Purchase,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<Option<u32>> {
         let deposit_id = match purchase.stage {
             Stage::Prepared => {
                 self.store.drop_prepared(purchase.id).await?;
@@ -145,10 +170,10 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
                     progress(Progress::Resuming { ticket_type: purchase.ticket_type, deposit_id: None });
                 }
                 let reason = "the program was interrupted while it was sent";
-                let Some(deposit_id) = self.look_for_deposit(&purchase, sent, reason).await? else {
+                let Some(deposit_id) = self.look_for_deposit(purchase, sent, reason).await? else {
                     return Ok(None);
                 };
-                self.deposited(&purchase, deposit_id, progress).await?
+                self.deposited(purchase, deposit_id, progress).await?
             }
             Stage::Paid { deposit_id, .. } => {
                 let deposit = Some(deposit_id);
@@ -156,11 +181,11 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
                 deposit_id
             }
         };
-        self.redeem(purchase, deposit_id, progress).await.map(Some).map_err(|error| error.after(deposit_id))
+        Ok(Some(deposit_id))
     }
 
     /// Gets the ticketbook of a deposit that was made in an earlier run.
-    async fn redeem(
+    pub(crate) async fn redeem(
         &self,
         purchase: Purchase,
         deposit_id: u32,

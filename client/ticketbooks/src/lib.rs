@@ -31,6 +31,7 @@ mod deposit;
 mod encoded;
 mod error;
 mod exchange;
+mod pending;
 mod progress;
 mod public_data;
 mod spending;

@@ -5,6 +5,7 @@
 
 mod books;
 mod by_index;
+mod emergency;
 mod globals;
 mod purchases;
 mod unanswered;
@@ -19,6 +20,8 @@ use sqlx::{
 };
 
 pub use books::{HeldTicketbook, Reservation};
+pub use emergency::Emergency;
+pub use globals::Kept;
 pub use purchases::{Purchase, SentDeposit, Stage};
 
 use crate::{Result, TicketbookError};
@@ -76,6 +79,13 @@ CREATE TABLE IF NOT EXISTS expiration_date_signatures (
     revision INTEGER NOT NULL,
     verified INTEGER NOT NULL,
     PRIMARY KEY (epoch, expiration)
+) STRICT;
+CREATE TABLE IF NOT EXISTS emergency_credential (
+    id INTEGER PRIMARY KEY AUTOINCREMENT,
+    kind TEXT NOT NULL,
+    content BLOB NOT NULL,
+    expiry INTEGER,
+    UNIQUE (kind, content)
 ) STRICT;
 CREATE TABLE IF NOT EXISTS master_verification_key (
     epoch INTEGER PRIMARY KEY,

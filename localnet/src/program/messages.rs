@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use nym_epochs::Transition;
+use nym_network::NymNetworkDetails;
 use nym_sdk::{
-    DebugConfig, NymNetworkDetails,
+    DebugConfig,
     config::{Topology, Traffic},
     mixnet::{
         AnonymousSenderTag, DisconnectedMixnetClient, MixnetClient, MixnetClientBuilder, MixnetMessageSender,
@@ -131,7 +132,7 @@ pub fn client(network: &Network) -> Result<MixnetClientBuilder, LocalnetError> {
 pub fn client_of(network: NymNetworkDetails, traffic: Traffic) -> MixnetClientBuilder {
     let topology = Topology { topology_refresh_rate: Duration::from_secs(1), ..Topology::default() };
     let config = DebugConfig { topology, traffic, ..DebugConfig::default() };
-    MixnetClientBuilder::new_ephemeral().network_details(network).debug_config(config)
+    MixnetClientBuilder::new_ephemeral().network_details(network.into()).debug_config(config)
 }
 
 pub async fn next(client: &mut MixnetClient) -> Option<ReconstructedMessage> {

@@ -11,7 +11,7 @@ use tokio::{io::AsyncWriteExt, process::Command, time::timeout};
 async fn a_name_stands_for_an_address_until_it_expires() {
     let network = localnet::mixing(Setup { signers: 1, nodes: Some(5), ..Setup::default() }).await.unwrap();
     let (details, owner) = (network.details().unwrap(), &network.accounts.users[0]);
-    let shop = MixnetClientBuilder::new_ephemeral().network_details(details.clone()).build().unwrap();
+    let shop = MixnetClientBuilder::new_ephemeral().network_details(details.clone().into()).build().unwrap();
     let mut shop = shop.connect_to_mixnet().await.unwrap();
     let address = shop.nym_address().to_string();
 

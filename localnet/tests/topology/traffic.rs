@@ -36,7 +36,7 @@ async fn client(network: &Network, details: &NymNetworkDetails, name: &str) -> M
     config.topology.topology_refresh_rate = Duration::from_secs(1);
     let paths = StoragePaths::new_from_dir(network.path(name)).unwrap();
     let builder = MixnetClientBuilder::new_with_default_storage(paths).await.unwrap().debug_config(config);
-    builder.network_details(details.clone()).build().unwrap().connect_to_mixnet().await.unwrap()
+    builder.network_details(details.clone().into()).build().unwrap().connect_to_mixnet().await.unwrap()
 }
 
 /// Waits until the client and all nodes know the chain's epoch and every node.

@@ -113,7 +113,7 @@ impl Alone {
         let folder = self.instance.folder()?.join("data").join(exit.service.name());
         let mut builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?)
             .await?
-            .network_details(network.details)
+            .network_details(network.details.into())
             .debug_config(exit.client_config())
             .credentials_mode(self.enabled_credentials_mode);
         if let Some(gateway) = self.gateway {

@@ -8,11 +8,10 @@ use crate::process::Process;
 use futures::StreamExt;
 use futures::future::join_all;
 use mixnet_rig::directory::Directory;
+use nym_network::{ApiUrl, NymNetworkDetails};
 use nym_node::{DropReason, Mode};
 use nym_sdk::DebugConfig;
-use nym_sdk::mixnet::{
-    ApiUrl, IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetMessageSender, NymNetworkDetails,
-};
+use nym_sdk::mixnet::{IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetMessageSender};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
@@ -53,7 +52,7 @@ impl Mixnet {
         let apis = vec![ApiUrl::plain(self.directory.url.parse().unwrap())];
         let builder = MixnetClientBuilder::new_ephemeral()
             .debug_config(config)
-            .network_details(NymNetworkDetails::new("test").with_nym_api_urls(apis))
+            .network_details(NymNetworkDetails::new("test").with_nym_api_urls(apis).into())
             .request_gateway(bs58::encode(self.directory.nodes[gateway].ed25519_identity_pubkey).into_string());
         builder.build().unwrap().connect_to_mixnet().await.unwrap()
     }

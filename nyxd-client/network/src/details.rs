@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use url::Url;
 
-use crate::{ChainDetails, DenomDetails, KnownNetwork, NetworkError};
+use crate::{ChainDetails, NetworkError};
 
 /// Name, chain, endpoints and contracts of a network. The JSON members are public interface: none may be added.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,18 +64,6 @@ pub struct NymContracts {
     pub service_provider_directory_contract_address: Option<String>,
 }
 
-/// Methods that replace one contract's address each.
-macro_rules! contract_setters {
-    ($($method:ident: $member:ident,)*) => {$(
-        #[doc = concat!("Replaces `", stringify!($member), "`.")]
-        #[must_use]
-        pub fn $method<S: Into<String>>(mut self, address: Option<S>) -> Self {
-            self.contracts.$member = address.map(Into::into);
-            self
-        }
-    )*};
-}
-
 impl NymNetworkDetails {
     /// A network of this name on a Nyx chain, without endpoints or contracts.
     pub fn new(network_name: impl Into<String>) -> Self {
@@ -96,28 +84,6 @@ impl NymNetworkDetails {
         listed.chain(self.endpoints.iter().filter_map(|endpoint| endpoint.api_url.as_ref()))
     }
 
-    /// The same without a name.
-    pub fn new_empty() -> Self {
-        Self::new("")
-    }
-
-    /// The live network. It is not a `Default`: nobody gets there without naming it.
-    pub fn new_mainnet() -> Self {
-        KnownNetwork::Mainnet.network().details
-    }
-
-    /// Replaces the name.
-    #[must_use]
-    pub fn with_network_name(self, network_name: String) -> Self {
-        Self { network_name, ..self }
-    }
-
-    /// Replaces the address prefix and both denoms.
-    #[must_use]
-    pub fn with_chain_details(self, chain_details: ChainDetails) -> Self {
-        Self { chain_details, ..self }
-    }
-
     /// Replaces the endpoints by this one.
     #[must_use]
     pub fn with_validator_endpoint(mut self, endpoint: ValidatorDetails) -> Self {
@@ -132,43 +98,11 @@ impl NymNetworkDetails {
         self
     }
 
-    /// Replaces the address prefix.
-    #[must_use]
-    pub fn with_bech32_account_prefix(mut self, prefix: impl Into<String>) -> Self {
-        self.chain_details.bech32_account_prefix = prefix.into();
-        self
-    }
-
-    /// Replaces the denom of fees and stake on nodes.
-    #[must_use]
-    pub fn with_mix_denom(mut self, denom: DenomDetails) -> Self {
-        self.chain_details.mix_denom = denom;
-        self
-    }
-
-    /// Replaces the denom of validators.
-    #[must_use]
-    pub fn with_stake_denom(mut self, denom: DenomDetails) -> Self {
-        self.chain_details.stake_denom = denom;
-        self
-    }
-
     /// Replaces all contract addresses.
     #[must_use]
     pub fn with_contracts(mut self, contracts: NymContracts) -> Self {
         self.contracts = contracts;
         self
-    }
-
-    contract_setters! {
-        with_mixnet_contract: mixnet_contract_address,
-        with_vesting_contract: vesting_contract_address,
-        with_performance_contract: performance_contract_address,
-        with_network_monitors_contract: network_monitors_contract_address,
-        with_ecash_contract: ecash_contract_address,
-        with_group_contract: group_contract_address,
-        with_multisig_contract: multisig_contract_address,
-        with_coconut_dkg_contract: coconut_dkg_contract_address,
     }
 
     /// Replaces the list of nym-apis.
@@ -178,61 +112,13 @@ impl NymNetworkDetails {
         self
     }
 
-    /// The same in place.
-    pub fn set_nym_api_urls(&mut self, urls: Vec<ApiUrl>) {
-        self.nym_api_urls = Some(urls);
-    }
-
-    /// Replaces the VPN service's API. Text that is no URL is treated as by [`ValidatorDetails::new`].
-    #[must_use]
-    pub fn with_nym_vpn_api_url<S: Into<String>>(self, url: Option<S>) -> Self {
-        Self { nym_vpn_api_url: url.map(url_or_nowhere), ..self }
-    }
-
-    /// Replaces the list of VPN APIs.
-    #[must_use]
-    pub fn with_nym_vpn_api_urls(self, nym_vpn_api_urls: Option<Vec<ApiUrl>>) -> Self {
-        Self { nym_vpn_api_urls, ..self }
-    }
-
-    /// Replaces the mix denom with one that has no larger unit.
-    #[must_use]
-    pub fn with_base_mix_denom(self, base: impl Into<String>) -> Self {
-        let base = base.into();
-        self.with_mix_denom(DenomDetails::new(base.clone(), base, 0))
-    }
-
-    /// Replaces the stake denom with one that has no larger unit.
-    #[must_use]
-    pub fn with_base_stake_denom(self, base: impl Into<String>) -> Self {
-        let base = base.into();
-        self.with_stake_denom(DenomDetails::new(base.clone(), base, 0))
-    }
-
     /// The first endpoint, which programs use unless told otherwise.
     pub fn first_endpoint(&self) -> Option<&ValidatorDetails> {
         self.endpoints.first()
     }
 }
 
-/// The environment's network, where the published crate takes the live one.
-impl Default for NymNetworkDetails {
-    fn default() -> Self {
-        Self::new_from_env()
-    }
-}
-
 impl ValidatorDetails {
-    /// As [`Self::parse`], for programs written for the published crate. An error goes to standard error, and leaves an address
-    /// that nothing connects to.
-    pub fn new<S: Into<String>>(nyxd_url: S, api_url: Option<S>, websocket_url: Option<S>) -> Self {
-        Self {
-            nyxd_url: url_or_nowhere(nyxd_url),
-            websocket_url: websocket_url.map(url_or_nowhere),
-            api_url: api_url.map(url_or_nowhere),
-        }
-    }
-
     /// An endpoint from its addresses.
     ///
     /// # Errors
@@ -251,14 +137,6 @@ impl ApiUrl {
     pub fn plain(url: Url) -> Self {
         Self { url, front_hosts: None }
     }
-}
-
-#[allow(clippy::print_stderr, reason = "the published signatures have no place for an error")]
-fn url_or_nowhere(text: impl Into<String>) -> Url {
-    parse_url(&text.into()).unwrap_or_else(|error| {
-        eprintln!("{error}");
-        Url::parse("invalid://not-a-url/").expect("this one is")
-    })
 }
 
 pub(crate) fn parse_url(value: &str) -> Result<Url, NetworkError> {

@@ -3,7 +3,7 @@
 
 use std::{env, ffi::OsString};
 
-use crate::{Network, NetworkChoice, NetworkError, NymNetworkDetails, parse_variables};
+use crate::{Network, NetworkChoice, NetworkError, parse_variables};
 
 impl Network {
     /// The network that the variables of this process describe.
@@ -35,24 +35,5 @@ impl Network {
             }
         }
         Ok(())
-    }
-}
-
-#[allow(clippy::print_stderr, reason = "the published signatures have no place for an error")]
-impl NymNetworkDetails {
-    /// As [`Network::from_process_env`]. An error goes to standard error, and the result is a description without endpoints,
-    /// which every client refuses.
-    pub fn new_from_env() -> Self {
-        Network::from_process_env().map(|network| network.details).unwrap_or_else(|error| {
-            eprintln!("the environment describes no network: {error}");
-            Self::new_empty()
-        })
-    }
-
-    /// As [`Network::export_to_env`]. An error goes to standard error.
-    pub fn export_to_env(self) {
-        if let Err(error) = Network::from(self).export_to_env() {
-            eprintln!("the network is not exported: {error}");
-        }
     }
 }

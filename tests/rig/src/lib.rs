@@ -5,9 +5,10 @@
 pub mod directory;
 
 use directory::Directory;
+use nym_network::{ApiUrl, NymNetworkDetails};
 use nym_node::{Config, Mode, Node, NodeKeys};
 use nym_sdk::config::{CoverTraffic, Traffic};
-use nym_sdk::mixnet::{ApiUrl, MixnetClient, MixnetClientBuilder, MixnetClientStorage, NymNetworkDetails};
+use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, MixnetClientStorage};
 use nym_sdk::{DebugConfig, Error};
 use rand::rngs::OsRng;
 use std::path::{Path, PathBuf};
@@ -46,7 +47,7 @@ impl Network {
         &self,
         builder: MixnetClientBuilder<S>,
     ) -> Result<MixnetClient, Error> {
-        builder.network_details(self.details()).build()?.connect_to_mixnet().await
+        builder.network_details(self.details().into()).build()?.connect_to_mixnet().await
     }
 
     /// What a client has to know of this network.

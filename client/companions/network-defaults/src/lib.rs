@@ -1,13 +1,18 @@
 //! What programs written for the published SDK call of `nym-network-defaults` (`docs/protocol/clients-and-exit.md` 0.1, 2.9):
 //! `nym-network` under the published names.
 
+mod conversions;
+pub mod network;
+
 use nym_network::{KnownNetwork, Network};
 use std::path::Path;
 
+pub use network::{
+    ApiUrl, ChainDetails, DenomDetails, DenomDetailsOwned, NymContracts, NymNetworkDetails, ValidatorDetails,
+};
 pub use nym_network::{
-    ApiUrl, ChainDetails, DenomDetails, DenomDetails as DenomDetailsOwned, HD_PATH as COSMOS_DERIVATION_PATH,
-    NymContracts, NymNetworkDetails, TICKETBOOK_VALIDITY_DAYS, TICKETS_PER_TICKETBOOK as TICKETBOOK_SIZE, TOTAL_SUPPLY,
-    ValidatorDetails, variable as var_names,
+    HD_PATH as COSMOS_DERIVATION_PATH, TICKETBOOK_VALIDITY_DAYS, TICKETS_PER_TICKETBOOK as TICKETBOOK_SIZE,
+    TOTAL_SUPPLY, variable as var_names,
 };
 
 /// The usual port for packets.
@@ -34,6 +39,8 @@ pub const WG_METADATA_PORT: u16 = 51830;
 pub mod mainnet {
     pub const NETWORK_NAME: &str = "mainnet";
     pub const BECH32_PREFIX: &str = "n";
+    pub const MIX_DENOM: crate::DenomDetails = crate::DenomDetails::new("unym", "nym", 6);
+    pub const STAKE_DENOM: crate::DenomDetails = crate::DenomDetails::new("unyx", "nyx", 6);
     pub const MIXNET_CONTRACT_ADDRESS: &str = "n17srjznxl9dvzdkpwpw24gg668wc73val88a6m5ajg6ankwvz9wtst0cznr";
     pub const VESTING_CONTRACT_ADDRESS: &str = "n1nc5tatafv6eyq7llkr2gv50ff9e22mnf70qgjlv737ktmt4eswrq73f2nw";
     pub const ECASH_CONTRACT_ADDRESS: &str = "n1r7s6aksyc6pqardx88k3rkgfagwvj4z4zum9mmz2sfk3zm2mha0sd4dnun";

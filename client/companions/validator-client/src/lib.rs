@@ -1,5 +1,9 @@
 //! What programs written for the published SDK call of `nym-validator-client` (`docs/protocol/clients-and-exit.md` 2.8).
 
+pub use nym_sdk::UserAgent;
+/// Programs name it as the type parameter of a `GatewayClient`. Its methods are ours.
+pub use nyxd_client::QueryClient as QueryHttpRpcNyxdClient;
+
 /// The lists that a topology is made of. Nothing in them is verified.
 pub mod nym_api {
     use async_trait::async_trait;

@@ -46,7 +46,7 @@ async fn builder(network: &Network) -> TunnelBuilder {
 }
 
 async fn listed_router(network: &Network) -> Recipient {
-    get_best_ipr(create_nym_api_client(vec![ApiUrl::plain(network.directory.url.parse().unwrap())]).unwrap())
+    get_best_ipr(create_nym_api_client(vec![ApiUrl { url: network.directory.url.clone(), front_hosts: None }]).unwrap())
         .await
         .unwrap()
 }

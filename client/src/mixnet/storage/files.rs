@@ -1,9 +1,9 @@
 //! The storage in a folder.
 
-use super::{GatewaysDetails, MixnetClientStorage, OnDiskKeys, ReplyStorage};
-use crate::bandwidth::Credentials;
+use super::{CommonClientPaths, GatewaysDetails, MixnetClientStorage, OnDiskKeys, ReplyStorage};
 use crate::mixnet::NodeIdentity;
 use crate::{DebugConfig, Error, Result};
+use nym_credential_storage::ReadyStorage;
 use nym_keyfiles::{failed, owner_only};
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
@@ -16,8 +16,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub struct OnDiskPersistent {
     keys: OnDiskKeys,
     replies: ReplyStorage,
-    credentials: Credentials,
+    credentials: ReadyStorage,
     gateways: GatewaysDetails,
+    /// The file of `gateways`.
+    registrations: PathBuf,
     /// Locked as long as a clone of this is there.
     lock: Arc<File>,
     /// Clones share the lock, so it does not keep them apart.
@@ -61,16 +63,7 @@ impl StoragePaths {
         if folder.is_file() {
             return Err(Error::ExpectedDirectory(folder.to_owned()));
         }
-        Ok(Self {
-            private_identity: folder.join("private_identity.pem"),
-            public_identity: folder.join("public_identity.pem"),
-            private_encryption: folder.join("private_encryption.pem"),
-            public_encryption: folder.join("public_encryption.pem"),
-            ack_key: folder.join("ack_key.pem"),
-            credential_database_path: folder.join("credentials_database.db"),
-            reply_surb_database_path: folder.join("replies.bin"),
-            gateway_registrations: folder.join("gateway_registration.json"),
-        })
+        Ok(CommonClientPaths::new_base(folder).into())
     }
 
     /// Opens the files for a client.
@@ -86,6 +79,7 @@ impl StoragePaths {
                 replies: self.default_persistent_fs_reply_backend().await?,
                 credentials: self.persistent_credential_storage().await?,
                 gateways: self.on_disk_gateway_details_storage().await?,
+                registrations: self.gateway_registrations.clone(),
                 lock: Arc::new(lock),
                 one_client: Arc::new(Semaphore::new(1)),
             }),
@@ -108,17 +102,22 @@ impl StoragePaths {
 impl StoragePaths {
     /// The keys.
     pub fn on_disk_key_storage_spec(&self) -> OnDiskKeys {
-        OnDiskKeys(self.clone())
+        OnDiskKeys::new(CommonClientPaths::from(self.clone()).keys)
     }
 
     /// The ticketbooks.
-    pub async fn persistent_credential_storage(&self) -> Result<Credentials> {
-        Ok(Credentials::new(Some(in_its_folder(&self.credential_database_path)?)))
+    pub async fn persistent_credential_storage(&self) -> Result<ReadyStorage> {
+        Ok(ReadyStorage::in_file(in_its_folder(&self.credential_database_path)?))
     }
 
     /// The reply blocks.
     pub async fn default_persistent_fs_reply_backend(&self) -> Result<ReplyStorage> {
         in_its_folder(&self.reply_surb_database_path).map(ReplyStorage)
+    }
+
+    /// The same: no setting concerns the file.
+    pub async fn persistent_fs_reply_backend(&self, _: &crate::config::ReplySurbs) -> Result<ReplyStorage> {
+        self.default_persistent_fs_reply_backend().await
     }
 
     /// The registrations.
@@ -143,6 +142,14 @@ impl StoragePaths {
 }
 
 impl OnDiskPersistent {
+    /// Opens the files.
+    ///
+    /// # Errors
+    /// As [`StoragePaths::initialise_default_persistent_storage`].
+    pub async fn from_paths(paths: CommonClientPaths, config: &DebugConfig) -> Result<Self> {
+        StoragePaths::from(paths).initialise_persistent_storage(config).await
+    }
+
     /// The gateways that the client is registered with, the latest first.
     /// [`request_gateway`](crate::mixnet::MixnetClientBuilder::request_gateway) chooses among them, or adds one.
     ///
@@ -154,23 +161,23 @@ impl OnDiskPersistent {
 
     /// Keeps other clients away from the clones of this storage for as long as the result lives.
     pub(in crate::mixnet) fn claim(&self) -> Result<Claim> {
-        let in_use = |_| Error::StorageInUse(self.keys.0.gateway_registrations.clone());
+        let in_use = |_| Error::StorageInUse(self.registrations.clone());
         Ok(Claim { _lock: self.lock.clone(), _permit: self.one_client.clone().try_acquire_owned().map_err(in_use)? })
     }
 
     /// Where what is known of the network is kept.
     pub(in crate::mixnet) fn topology_file(&self) -> PathBuf {
-        self.keys.0.gateway_registrations.with_file_name("topology.json")
+        self.registrations.with_file_name("topology.json")
     }
 }
 
 impl MixnetClientStorage for OnDiskPersistent {
     type KeyStore = OnDiskKeys;
     type ReplyStore = ReplyStorage;
-    type CredentialStore = Credentials;
+    type CredentialStore = ReadyStorage;
     type GatewaysDetailsStore = GatewaysDetails;
 
-    fn into_runtime_stores(self) -> (ReplyStorage, Credentials, GatewaysDetails) {
+    fn into_runtime_stores(self) -> (ReplyStorage, ReadyStorage, GatewaysDetails) {
         (self.replies, self.credentials, self.gateways)
     }
 
@@ -182,7 +189,7 @@ impl MixnetClientStorage for OnDiskPersistent {
         &self.replies
     }
 
-    fn credential_store(&self) -> &Credentials {
+    fn credential_store(&self) -> &ReadyStorage {
         &self.credentials
     }
 

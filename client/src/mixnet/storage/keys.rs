@@ -1,6 +1,6 @@
 //! Where a client's keys are kept.
 
-use super::StoragePaths;
+use super::ClientKeysPaths;
 use crate::mixnet::{ClientKeys, ed25519, x25519};
 use crate::{Error, Result};
 use async_trait::async_trait;
@@ -35,7 +35,7 @@ pub struct InMemEphemeralKeys(Arc<Mutex<Option<ClientKeys>>>);
 
 /// Keys in PEM files, which are never overwritten.
 #[derive(Clone, Debug)]
-pub struct OnDiskKeys(pub(super) StoragePaths);
+pub struct OnDiskKeys(ClientKeysPaths);
 
 impl InMemEphemeralKeys {
     /// With new keys.
@@ -66,47 +66,55 @@ impl KeyStore for OnDiskKeys {
     type StorageError = Error;
 
     async fn load_keys(&self) -> Result<ClientKeys> {
-        ED25519.read_private(&self.0.private_identity)?;
+        ED25519.read_private(&self.0.private_identity_key_file)?;
         self.complete(&ClientKeys::generate_new(&mut OsRng))
     }
 
     async fn store_keys(&self, keys: &ClientKeys) -> Result<()> {
-        if let Some(folder) = self.0.private_identity.parent() {
+        if let Some(folder) = self.0.private_identity_key_file.parent() {
             std::fs::create_dir_all(folder).map_err(failed("create", folder))?;
         }
         let kept = self.complete(keys)?;
         if kept.identity_keypair().public_key() != keys.identity_keypair().public_key() {
-            return Err(Error::DontOverwrite(self.0.private_identity.clone()));
+            return Err(Error::DontOverwrite(self.0.private_identity_key_file.clone()));
         }
         if kept.encryption_keypair().public_key() != keys.encryption_keypair().public_key() {
-            return Err(Error::DontOverwrite(self.0.private_encryption.clone()));
+            return Err(Error::DontOverwrite(self.0.private_encryption_key_file.clone()));
         }
         Ok(())
     }
 }
 
 impl OnDiskKeys {
+    /// In these files.
+    pub fn new(paths: ClientKeysPaths) -> Self {
+        Self(paths)
+    }
+
     /// The keys that are there, with those of `fresh` for files that are missing.
     fn complete(&self, fresh: &ClientKeys) -> Result<ClientKeys> {
         let paths = &self.0;
         // Each file is written whole or not at all: half a key, left by a full disk, would block the folder for good.
-        let path = &paths.private_identity;
+        let path = &paths.private_identity_key_file;
         if !path.exists() {
             let key = Zeroizing::new(fresh.identity_keypair().private_key().to_bytes());
             write_private(path, ED25519.private_pem(&key).as_bytes())?;
         }
         let identity = ed25519::KeyPair::from_private(&*ED25519.read_private(path)?);
-        keep_public(&paths.public_identity, ED25519.public_pem(&identity.public_key().to_bytes()).as_bytes())?;
+        keep_public(&paths.public_identity_key_file, ED25519.public_pem(&identity.public_key().to_bytes()).as_bytes())?;
 
-        let path = &paths.private_encryption;
+        let path = &paths.private_encryption_key_file;
         if !path.exists() {
             let key = Zeroizing::new(fresh.encryption_keypair().private_key().to_bytes());
             write_private(path, X25519.private_pem(&key).as_bytes())?;
         }
         let encryption = x25519::KeyPair::from_private(SecretKey::from_bytes(*X25519.read_private(path)?));
-        keep_public(&paths.public_encryption, X25519.public_pem(&encryption.public_key().to_bytes()).as_bytes())?;
+        keep_public(
+            &paths.public_encryption_key_file,
+            X25519.public_pem(&encryption.public_key().to_bytes()).as_bytes(),
+        )?;
 
-        Ok(ClientKeys::new(identity, encryption, load_or_create_ack_key(&paths.ack_key, &fresh.ack_key())?))
+        Ok(ClientKeys::new(identity, encryption, load_or_create_ack_key(&paths.ack_key_file, &fresh.ack_key())?))
     }
 }
 

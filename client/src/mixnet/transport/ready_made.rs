@@ -1,36 +1,25 @@
 //! Transports to use as they are, or to wrap.
 
-use super::{ErasedGatewayError, GatewayReceiver, GatewaySender, GatewayTransceiver, PATIENCE, PacketRouter, failed};
-use crate::mixnet::bandwidth::top_up;
-use crate::mixnet::directory::Gateway;
-use crate::mixnet::gateway::{Access, Account, Connection, Socket};
-use crate::mixnet::{ClientKeys, ClientRequest, MixPacket, NodeIdentity, RawFd, ed25519};
-use crate::{Error, Result};
+use super::forwarder::MixForwardingSender;
+use super::gateway_client::GatewayClient;
+use super::{ErasedGatewayError, GatewayReceiver, GatewaySender, GatewayTransceiver, PacketRouter};
+use crate::Result;
+use crate::mixnet::{ClientRequest, MixPacket, NodeIdentity, RawFd, ed25519};
 use async_trait::async_trait;
-use futures::channel::{mpsc, oneshot};
-use futures::stream::SplitSink;
-use futures::{SinkExt, StreamExt};
-use nym_packets::{ForwardForm, SessionKey};
-use nym_topology::RoutingNode;
+use futures::channel::oneshot;
 use rand::rngs::OsRng;
-use tokio::task::JoinSet;
-use tokio_tungstenite::tungstenite::Message as Frame;
 
-/// One websocket to a gateway, with the bandwidth that it gives for nothing.
-pub struct RemoteGateway {
-    identity: NodeIdentity,
-    descriptor: Option<RawFd>,
-    key: SessionKey,
-    sink: SplitSink<Socket, Frame>,
-    router: Option<oneshot::Sender<PacketRouter>>,
-    _reader: JoinSet<Option<()>>,
-}
+/// Packets that wait in a transport, about 160 MB.
+const MOST_PACKETS: usize = 1 << 16;
+
+/// A gateway behind a [`GatewayClient`]. What it delivers goes to the client, and to the router that the program has named.
+pub struct RemoteGateway<C, St>(GatewayClient<C, St>);
 
 /// A gateway in the same process, behind two channels.
 #[derive(Debug)]
 pub struct LocalGateway {
     identity: NodeIdentity,
-    packets: mpsc::Sender<MixPacket>,
+    packets: MixForwardingSender,
     router: Option<oneshot::Sender<PacketRouter>>,
 }
 
@@ -54,74 +43,48 @@ pub struct MockGateway {
 
 /// A [`MockGateway`] keeps no more packets.
 #[derive(Debug, thiserror::Error)]
-#[error("the mock gateway keeps {} packets at most", MockGateway::MOST_PACKETS)]
+#[error("the mock gateway keeps {MOST_PACKETS} packets at most")]
 pub struct MockGatewayError;
 
-impl RemoteGateway {
-    /// Registers with a gateway. The client that gets this transport must have the same keys.
-    ///
-    /// # Errors
-    /// The node takes no clients, or not this one.
-    pub async fn connect(keys: &ClientKeys, node: &RoutingNode) -> Result<Self> {
-        let gateway = Gateway::new(node).ok_or(Error::UnknownGateway(node.identity_key))?;
-        let access = Access::new(PATIENCE);
-        let mut account = Account::new(keys.identity_keypair(), gateway, None, access.clone());
-        let connection = account.connect().await?;
-        let Connection { socket, key, early, .. } = top_up(&account, connection, None, true).await?;
-        let (sink, incoming) = socket.split();
-        let ((router, told), mut reader, opening) = (oneshot::channel(), JoinSet::new(), key.clone());
-        let mut frames = futures::stream::iter(early).map(Frame::Binary).map(Ok).chain(incoming);
-        reader.spawn(async move {
-            let PacketRouter(deliveries) = told.await.ok()?;
-            loop {
-                if let Frame::Binary(frame) = frames.next().await?.ok()?
-                    && let Ok(delivered) = opening.open_push(&frame)
-                {
-                    deliveries.send(delivered).await.ok()?;
-                }
-            }
-        });
-        let descriptor = access.latest.lock().gateway_ws_fd;
-        Ok(Self { identity: node.identity_key, descriptor, key, sink, router: Some(router), _reader: reader })
+impl<C, St> RemoteGateway<C, St> {
+    /// The client that gets this transport must have the same identity.
+    pub fn new(gateway_client: GatewayClient<C, St>) -> Self {
+        Self(gateway_client)
     }
 }
 
 #[async_trait]
-impl GatewayTransceiver for RemoteGateway {
+impl<C, St> GatewayTransceiver for RemoteGateway<C, St> {
     fn gateway_identity(&self) -> NodeIdentity {
-        self.identity
+        self.0.gateway_identity()
     }
 
     fn ws_fd(&self) -> Option<RawFd> {
-        self.descriptor
+        self.0.ws_fd()
     }
 
     async fn send_client_request(&mut self, message: ClientRequest) -> Result<()> {
-        self.sink.send(message.frame(&self.key)).await.map_err(failed)
+        self.0.send_client_request(message).await
     }
 }
 
 #[async_trait]
-impl GatewaySender for RemoteGateway {
+impl<C, St> GatewaySender for RemoteGateway<C, St> {
     async fn send_mix_packet(&mut self, packet: MixPacket) -> Result<(), ErasedGatewayError> {
-        let frame = Frame::Binary(self.key.seal_request(&packet, ForwardForm::V2, &mut OsRng).into());
-        self.sink.send(frame).await.map_err(ErasedGatewayError::new)
+        self.0.send_mix_packet(packet).await.map_err(ErasedGatewayError::new)
     }
 }
 
-impl GatewayReceiver for RemoteGateway {
+impl<C, St> GatewayReceiver for RemoteGateway<C, St> {
     fn set_packet_router(&mut self, router: PacketRouter) -> Result<(), ErasedGatewayError> {
-        tell(self.router.take(), router)
+        self.0.deliver_to(router);
+        Ok(())
     }
 }
 
 impl LocalGateway {
     /// The gateway forwards what comes out of `packets`, and delivers to what comes out of `router`.
-    pub fn new(
-        identity: NodeIdentity,
-        packets: mpsc::Sender<MixPacket>,
-        router: oneshot::Sender<PacketRouter>,
-    ) -> Self {
+    pub fn new(identity: NodeIdentity, packets: MixForwardingSender, router: oneshot::Sender<PacketRouter>) -> Self {
         Self { identity, packets, router: Some(router) }
     }
 }
@@ -145,19 +108,22 @@ impl GatewayTransceiver for LocalGateway {
 #[async_trait]
 impl GatewaySender for LocalGateway {
     async fn send_mix_packet(&mut self, packet: MixPacket) -> Result<(), ErasedGatewayError> {
-        self.packets.send(packet).await.map_err(ErasedGatewayError::new)
+        if self.packets.len() >= MOST_PACKETS {
+            return Err(ErasedGatewayError::new("the gateway does not take the packets out of its channel"));
+        }
+        self.packets.forward_client_packet_without_delay(packet).map_err(ErasedGatewayError::new)
     }
 }
 
 impl GatewayReceiver for LocalGateway {
     fn set_packet_router(&mut self, router: PacketRouter) -> Result<(), ErasedGatewayError> {
-        tell(self.router.take(), router)
+        let gateway =
+            self.router.take().ok_or_else(|| ErasedGatewayError::new(LocalGatewayError::PacketRouterAlreadySet))?;
+        gateway.send(router).map_err(|_| ErasedGatewayError::new(LocalGatewayError::FailedPacketRouterSetup))
     }
 }
 
 impl MockGateway {
-    const MOST_PACKETS: usize = 1 << 16;
-
     /// What it was given.
     pub fn sent(&self) -> &[MixPacket] {
         &self.sent
@@ -188,7 +154,7 @@ impl GatewayTransceiver for MockGateway {
 #[async_trait]
 impl GatewaySender for MockGateway {
     async fn send_mix_packet(&mut self, packet: MixPacket) -> Result<(), ErasedGatewayError> {
-        if self.sent.len() >= Self::MOST_PACKETS {
+        if self.sent.len() >= MOST_PACKETS {
             return Err(ErasedGatewayError::new(MockGatewayError));
         }
         self.sent.push(packet);
@@ -197,8 +163,3 @@ impl GatewaySender for MockGateway {
 }
 
 impl GatewayReceiver for MockGateway {}
-
-fn tell(gateway: Option<oneshot::Sender<PacketRouter>>, router: PacketRouter) -> Result<(), ErasedGatewayError> {
-    let gateway = gateway.ok_or_else(|| ErasedGatewayError::new(LocalGatewayError::PacketRouterAlreadySet))?;
-    gateway.send(router).map_err(|_| ErasedGatewayError::new(LocalGatewayError::FailedPacketRouterSetup))
-}

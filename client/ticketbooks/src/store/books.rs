@@ -69,6 +69,14 @@ impl Store {
         rows.iter().map(read).collect()
     }
 
+    /// Whether one with the same tickets is there.
+    ///
+    /// # Errors
+    /// As [`Self::ticketbooks`].
+    pub async fn holds(&self, book: &IssuedTicketBook) -> Result<bool> {
+        Ok(self.ticketbooks().await?.iter().any(|held| fingerprint(&held.book) == fingerprint(book)))
+    }
+
     /// Tickets of a type that are neither spent nor expired.
     ///
     /// # Errors
@@ -139,14 +147,23 @@ impl Store {
     /// # Errors
     /// When the database fails.
     pub async fn release(&self, reservation: &Reservation) -> Result<()> {
-        sqlx::query("UPDATE ticketbook SET used = ? WHERE id = ? AND used = ?")
-            .bind(integer(reservation.held.used))
-            .bind(reservation.held.id)
-            .bind(integer(reservation.first + reservation.tickets))
+        let Reservation { held, first, tickets } = reservation;
+        self.recount(held.id, first + tickets, held.used).await.map(drop)
+    }
+
+    /// Changes a ticketbook's count of spent tickets if it is still `from`, and says whether it was.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn recount(&self, id: i64, from: u64, to: u64) -> Result<bool> {
+        let done = sqlx::query("UPDATE ticketbook SET used = ? WHERE id = ? AND used = ?")
+            .bind(integer(to))
+            .bind(id)
+            .bind(integer(from))
             .execute(&self.pool)
             .await
-            .map_err(TicketbookError::database("take tickets back"))?;
-        Ok(())
+            .map_err(TicketbookError::database("count tickets"))?;
+        Ok(done.rows_affected() == 1)
     }
 
     /// Counts all tickets of a ticketbook as spent, because it is handed to somebody else, and returns it as it was.

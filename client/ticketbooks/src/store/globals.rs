@@ -11,8 +11,9 @@ use crate::{Result, TicketbookError};
 
 /// Something from outside, and whether it has been verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Kept<T> {
-    pub(crate) item: T,
+pub struct Kept<T> {
+    /// What it is.
+    pub item: T,
     pub(crate) verified: bool,
 }
 
@@ -71,7 +72,11 @@ impl Store {
         Ok(())
     }
 
-    pub(crate) async fn coin_indices(&self, epoch_id: u64) -> Result<Option<Kept<AggregatedCoinIndicesSignatures>>> {
+    /// The signatures on the numbers of an epoch's tickets.
+    ///
+    /// # Errors
+    /// When the database fails or the row is unusable.
+    pub async fn coin_indices(&self, epoch_id: u64) -> Result<Option<Kept<AggregatedCoinIndicesSignatures>>> {
         let row = sqlx::query("SELECT * FROM coin_index_signatures WHERE epoch = ?")
             .bind(integer(epoch_id))
             .fetch_optional(&self.pool)
@@ -103,7 +108,11 @@ impl Store {
         Ok(())
     }
 
-    pub(crate) async fn expiration_dates(
+    /// The signatures on the days of an expiration date.
+    ///
+    /// # Errors
+    /// When the database fails or the row is unusable.
+    pub async fn expiration_dates(
         &self,
         epoch_id: u64,
         expiration: EcashDay,

@@ -287,6 +287,14 @@ impl Store {
         self.drop_where("DELETE FROM purchase WHERE id = ? AND deposit_id IS NULL", id).await
     }
 
+    /// Drops the purchase with this deposit, and with it the only key to it. For one that is finished elsewhere.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn drop_pending(&self, deposit_id: i64) -> Result<()> {
+        self.drop_where("DELETE FROM purchase WHERE deposit_id = ?", deposit_id).await
+    }
+
     async fn drop_where(&self, statement: &'static str, id: i64) -> Result<()> {
         let dropped = sqlx::query(statement).bind(id).execute(&self.pool).await;
         dropped.map(drop).map_err(TicketbookError::database("drop a purchase"))

@@ -5,8 +5,10 @@
 
 mod exchange;
 mod interruptions;
+mod own_store;
 mod payer;
 mod purchases;
+mod purse;
 mod quorum;
 mod reported_issues;
 mod spending;

@@ -39,7 +39,7 @@ async fn network(countries: &[&str]) -> (Network, Counters) {
 async fn proxy(network: &Network, socks5: Socks5) -> Result<Socks5MixnetClient, Error> {
     let gateway = bs58::encode(network.nodes[3].identity()).into_string();
     let socks5 = Socks5 { bind_address: ([127, 0, 0, 1], 0).into(), ..socks5 };
-    let builder = quiet().network_details(network.details()).request_gateway(gateway).socks5_config(socks5);
+    let builder = quiet().network_details(network.details().into()).request_gateway(gateway).socks5_config(socks5);
     builder.build()?.connect_to_mixnet_via_socks5().await
 }
 

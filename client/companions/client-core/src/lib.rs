@@ -1,0 +1,62 @@
+//! What programs written for the published SDK call of `nym-client-core` (`docs/protocol/clients-and-exit.md` 2.8).
+//!
+//! Our crate of that name lies below the SDK, which has the stores. So a manifest names this one with `package = …`.
+#![allow(missing_docs, reason = "the modules are only paths")]
+
+pub mod client {
+    pub mod base_client {
+        pub use nym_sdk::mixnet::{EventReceiver, EventSender, GatewayConnection, MixnetClientEvent};
+
+        pub mod storage {
+            pub use gateways_storage::{GatewaysDetailsStore, InMemGatewaysDetails, OnDiskGatewaysDetails};
+            pub use nym_sdk::mixnet::{Ephemeral, MixnetClientStorage, OnDiskPersistent, PersistentCredentialStorage};
+
+            pub mod gateways_storage {
+                pub use nym_client_core::gateways::*;
+                pub use nym_sdk::mixnet::{
+                    GatewaysDetails as InMemGatewaysDetails, GatewaysDetails as OnDiskGatewaysDetails,
+                    GatewaysDetailsStore,
+                };
+            }
+        }
+    }
+
+    pub mod inbound_messages {
+        pub use nym_sdk::mixnet::InputMessage;
+    }
+
+    pub mod key_manager {
+        pub use nym_sdk::mixnet::ClientKeys;
+
+        pub mod persistence {
+            pub use nym_sdk::mixnet::{InMemEphemeralKeys, KeyStore, OnDiskKeys};
+        }
+    }
+
+    pub mod mix_traffic {
+        pub use nym_sdk::mixnet::{ClientRequestSender, MixTrafficEvent, transport as transceiver};
+    }
+
+    pub mod replies {
+        pub mod reply_storage {
+            pub use nym_sdk::mixnet::{CombinedReplyStorage, EmptyReplyStorage as Empty, ReplyStorageBackend};
+
+            pub mod fs_backend {
+                pub use nym_sdk::mixnet::ReplyStorage as Backend;
+            }
+        }
+    }
+
+    pub mod topology_control {
+        pub use nym_sdk::{NymApiTopologyProvider, NymApiTopologyProviderConfig, TopologyProvider};
+    }
+}
+
+pub mod config {
+    pub use nym_sdk::config::*;
+    pub use nym_sdk::mixnet::{BaseClient as Client, BaseClientConfig as Config};
+
+    pub mod disk_persistence {
+        pub use nym_sdk::mixnet::{ClientKeysPaths, CommonClientPaths};
+    }
+}

@@ -1,0 +1,56 @@
+//! What can go wrong with a store.
+
+use nym_ticketbooks::TicketbookError;
+
+pub(crate) type Result<T, E = StorageError> = std::result::Result<T, E>;
+
+/// Why tickets are not kept, bought or spent.
+#[derive(Debug, thiserror::Error)]
+pub enum StorageError {
+    /// The ready store, a purchase or a payment fails.
+    #[error(transparent)]
+    Ticketbooks(Box<TicketbookError>),
+    /// A program's own store fails, or does not answer.
+    #[error(transparent)]
+    Store(Box<dyn std::error::Error + Send + Sync>),
+    /// A store contradicts itself.
+    #[error("the store of ticketbooks needs repair: {reason}")]
+    DatabaseInconsistency {
+        /// How.
+        reason: String,
+    },
+    /// For a program's store to return.
+    #[error("the store of ticketbooks needs repair")]
+    InconsistentData,
+    /// For a program's store to return.
+    #[error("the store has no tickets: buy a ticketbook")]
+    NoCredential,
+    /// For a program's store to return.
+    #[error("the store lacks signatures of epoch {epoch_id}: import them")]
+    NoSignatures {
+        /// Key epoch.
+        epoch_id: i64,
+    },
+    /// For a program's store to return.
+    #[error("the store has this already")]
+    ConstraintUnique,
+}
+
+impl StorageError {
+    /// See [`Self::DatabaseInconsistency`].
+    pub fn database_inconsistency<S: Into<String>>(reason: S) -> Self {
+        Self::DatabaseInconsistency { reason: reason.into() }
+    }
+}
+
+impl From<TicketbookError> for StorageError {
+    fn from(error: TicketbookError) -> Self {
+        Self::Ticketbooks(Box::new(error))
+    }
+}
+
+impl From<nym_ecash::EcashError> for StorageError {
+    fn from(error: nym_ecash::EcashError) -> Self {
+        TicketbookError::from(error).into()
+    }
+}

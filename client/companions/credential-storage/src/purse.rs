@@ -1,0 +1,174 @@
+//! Buying and paying, whoever keeps the tickets.
+
+mod any_storage;
+
+use crate::ReadyStorage;
+use crate::error::{Result, StorageError};
+use crate::storage::Storage;
+use any_storage::AnyStorage;
+use nym_credentials::{
+    AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, IssuanceTicketBook,
+    IssuedTicketBook,
+};
+use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TicketType};
+use nym_ticketbooks::{Apis, Buyer, Progress, Store, TicketbookError};
+use nyxd_client::Ledger;
+use std::collections::{HashMap, HashSet};
+use std::fmt;
+use std::sync::Arc;
+use tokio::sync::Mutex;
+
+/// A client's use of a store. Clones share it.
+///
+/// A ready store keeps every step of a purchase, and payments until they are answered. A program's own has methods only for
+/// deposits that are made and for ticketbooks, so with it the rest is in memory.
+#[derive(Clone)]
+pub struct Purse {
+    storage: Arc<dyn AnyStorage>,
+    /// The same store if that is a ready one.
+    working: ReadyStorage,
+    /// Only with a program's own store.
+    memory: Option<Arc<Memory>>,
+}
+
+/// What a store is given.
+#[derive(Clone, Copy, Debug)]
+#[allow(missing_docs, reason = "the types say it")]
+pub enum Item<'a> {
+    Pending(&'a IssuanceTicketBook),
+    Ticketbook(&'a IssuedTicketBook),
+    /// With its first and its last ticket.
+    Part(&'a IssuedTicketBook, u32, u32),
+    Key(&'a EpochVerificationKey),
+    CoinIndices(&'a AggregatedCoinIndicesSignatures),
+    ExpirationDates(&'a AggregatedExpirationDateSignatures),
+}
+
+#[derive(Default)]
+struct Memory {
+    /// Two purchases at once would finish the same deposit.
+    buying: Mutex<()>,
+    unanswered: Mutex<HashMap<(TicketType, [u8; 32]), CredentialSpendingData>>,
+    /// A store that counts wrongly would have its owner blacklisted. It grows by a ticket that was paid for.
+    spent: Mutex<HashSet<SerialNumber>>,
+}
+
+/// They fail when the store does, and as their namesakes in `nym-ticketbooks`.
+impl Purse {
+    /// With this store.
+    pub fn new(storage: impl Storage + 'static) -> Self {
+        let ready = storage.as_ready().cloned();
+        Self {
+            storage: Arc::new(storage),
+            memory: ready.is_none().then(Arc::default),
+            working: ready.unwrap_or_default(),
+        }
+    }
+
+    /// The store that the buyer of [`Self::issue`] must have.
+    pub async fn store(&self) -> Result<&Store> {
+        self.working.store().await
+    }
+
+    /// Gives the store something.
+    pub async fn insert(&self, item: Item<'_>) -> Result<()> {
+        self.storage.insert(item).await
+    }
+
+    /// Finishes an interrupted purchase, or else buys a ticketbook.
+    pub async fn issue(
+        &self,
+        buyer: &Buyer<impl Ledger, impl Apis>,
+        user: &SecretKeyUser,
+        ticket_type: TicketType,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<()> {
+        let Some(memory) = &self.memory else { return Ok(buyer.issue(user, ticket_type, progress).await.map(drop)?) };
+        let _alone = memory.buying.lock().await;
+        let mut interrupted = self.storage.pending().await?;
+        interrupted.retain(|book| book.ticketbook_type() == ticket_type && book.0.ecash_keypair.secret_key() == user);
+        let pending = match interrupted.pop() {
+            Some(pending) => pending,
+            None => {
+                let pending = IssuanceTicketBook(buyer.deposit(user, ticket_type, progress).await?);
+                if let Err(error) = self.insert(Item::Pending(&pending)).await {
+                    tracing::warn!(%error, "the program's store does not keep a deposit: it is lost if the program ends now");
+                }
+                pending
+            }
+        };
+        let book = IssuedTicketBook(buyer.issue_pending(&pending.0, progress).await?);
+        // In a task, which a caller that gives up does not stop half way.
+        let keeping = tokio::spawn(self.clone().replace(pending, book));
+        keeping.await.map_err(|error| StorageError::Store(error.into()))?
+    }
+
+    /// A payment with one ticket: the last one for this provider and day again until [`Self::answered`].
+    pub async fn payment(&self, ticket_type: TicketType, provider: &[u8; 32], now: i64) -> Result<Vec<u8>> {
+        let Some(memory) = &self.memory else {
+            return Ok(self.store().await?.payment(ticket_type, provider, now).await?);
+        };
+        let (mut unanswered, today) = (memory.unanswered.lock().await, EcashDay::containing(now)?);
+        unanswered.retain(|_, payment| payment.spend_date == today);
+        if let Some(payment) = unanswered.get(&(ticket_type, *provider)) {
+            return Ok(payment.to_bytes());
+        }
+        let withdrawn = self.storage.withdraw(ticket_type).await?;
+        let withdrawn = withdrawn.ok_or(TicketbookError::NoTickets { ticket_type, wanted: 1, left: 0 })?;
+        let built = async {
+            let once = ReadyStorage::default();
+            copy_public_data(&withdrawn.ticketbook, &*self.storage, &once).await?;
+            once.insert_issued_ticketbook(&withdrawn.ticketbook).await?;
+            Ok(once.store().await?.pay(ticket_type, 1, provider, now).await?.remove(0).data)
+        };
+        let payment = match built.await {
+            Ok(payment) => payment,
+            Err(error) => return self.storage.give_back(&withdrawn).await.and(Err(error)),
+        };
+        for serial_number in payment.payment.serial_numbers() {
+            if !memory.spent.lock().await.insert(serial_number) {
+                return Err(StorageError::database_inconsistency("it gives a ticket for the second time"));
+            }
+        }
+        Ok(unanswered.entry((ticket_type, *provider)).or_insert(payment).to_bytes())
+    }
+
+    /// The provider has answered the last payment.
+    pub async fn answered(&self, ticket_type: TicketType, provider: &[u8; 32]) -> Result<()> {
+        let Some(memory) = &self.memory else { return Ok(self.store().await?.answered(ticket_type, provider).await?) };
+        memory.unanswered.lock().await.remove(&(ticket_type, *provider));
+        Ok(())
+    }
+
+    /// Gives the store a ticketbook in the place of its purchase, which stays if that fails.
+    async fn replace(self, pending: IssuanceTicketBook, book: IssuedTicketBook) -> Result<()> {
+        let replacing = async {
+            copy_public_data(&book, &self.working, &*self.storage).await?;
+            self.storage.replace(&pending, &book).await
+        };
+        let Err(error) = replacing.await else { return Ok(()) };
+        let is_there =
+            |kept: Vec<IssuanceTicketBook>| kept.iter().any(|kept| kept.deposit_id() == pending.deposit_id());
+        if !self.storage.pending().await.is_ok_and(is_there) && self.insert(Item::Pending(&pending)).await.is_err() {
+            self.working.insert_pending_ticketbook(&pending).await?;
+        }
+        Err(error)
+    }
+}
+
+impl fmt::Debug for Purse {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Purse").finish_non_exhaustive()
+    }
+}
+
+/// Only what is missing: a store may refuse what it has.
+async fn copy_public_data(book: &IssuedTicketBook, from: &dyn AnyStorage, to: &dyn AnyStorage) -> Result<()> {
+    let (given, there) = (from.public_data(book).await?, to.public_data(book).await?);
+    for pair in given.items().into_iter().zip(there.items()) {
+        if let (Some(item), None) = pair {
+            to.insert(item).await?;
+        }
+    }
+    Ok(())
+}

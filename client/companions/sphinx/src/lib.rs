@@ -1,0 +1,28 @@
+//! What programs written for the published SDK call of `nym-sphinx` (`docs/protocol/clients-and-exit.md` 2.8).
+#![allow(missing_docs, reason = "the modules are only paths")]
+
+pub use nym_sphinx_addressing as addressing;
+
+pub mod acknowledgements {
+    pub use nym_packets::AckKey;
+}
+
+pub mod anonymous_replies {
+    pub mod requests {
+        pub use nym_client_core::AnonymousSenderTag;
+    }
+}
+
+pub mod forwarding {
+    pub mod packet {
+        pub use nym_client_core::MixPacket;
+    }
+}
+
+pub mod params {
+    pub use nym_client_core::{PacketType, config::PacketSize};
+}
+
+pub mod receiver {
+    pub use nym_client_core::ReconstructedMessage;
+}

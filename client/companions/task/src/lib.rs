@@ -1,0 +1,18 @@
+//! What programs written for the published SDK call of `nym-task` (`docs/protocol/clients-and-exit.md` 2.8).
+#![allow(missing_docs, reason = "the modules are only paths")]
+
+mod manager;
+
+pub use cancellation::*;
+
+pub mod cancellation {
+    pub use crate::manager::ShutdownManager;
+    pub use nym_sdk::shutdown::{ShutdownDropGuard, ShutdownToken, ShutdownTracker};
+}
+
+pub mod connections {
+    pub use nym_sdk::mixnet::{ConnectionCommand, ConnectionCommandSender, LaneQueueLengths, TransmissionLane};
+
+    /// The number of a lane.
+    pub type ConnectionId = u64;
+}

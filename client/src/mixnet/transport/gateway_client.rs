@@ -1,0 +1,298 @@
+//! A connection to a gateway that a program makes step by step.
+
+pub mod config;
+mod line;
+
+pub use config::{BandwidthController, GatewayClientConfig, GatewayConfig};
+pub use nym_client_core::gateways::{GatewayListeners, SharedSymmetricKey};
+
+use super::{PacketRouter, failed};
+use crate::mixnet::bandwidth::top_up;
+use crate::mixnet::directory::Gateway;
+use crate::mixnet::gateway::{Access, Account, Connection};
+use crate::mixnet::wallet::Wallet;
+use crate::mixnet::{
+    ClientRequest, ClientStatsSender, EphemeralCredentialStorage, MixPacket, NodeIdentity, RawFd, ed25519,
+};
+use crate::{Error, Result, ShutdownToken};
+use line::{Line, Shared};
+use nym_network::NymNetworkDetails;
+use nym_packets::ForwardForm;
+use rand::rngs::OsRng;
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use tokio::net::lookup_host;
+use tokio::time::{sleep, timeout};
+use tokio_tungstenite::tungstenite::Message as Frame;
+use url::Url;
+
+/// A client at one gateway. Sending makes up for the steps that were left out. Errors are those of
+/// [`connect_to_mixnet`](crate::mixnet::DisconnectedMixnetClient::connect_to_mixnet).
+pub struct GatewayClient<C, St = EphemeralCredentialStorage> {
+    /// Its settings.
+    pub cfg: GatewayClientConfig,
+    visit: Box<Visit>,
+    payer: PhantomData<fn() -> (C, St)>,
+}
+
+/// One that only registers, until it is upgraded.
+pub type InitGatewayClient = GatewayClient<InitOnly>;
+
+/// See [`InitGatewayClient`].
+#[derive(Debug)]
+pub struct InitOnly;
+
+/// What a gateway and a client have agreed on.
+#[derive(Debug)]
+pub struct AuthenticationResponse {
+    /// To be kept for the next connection.
+    pub initial_shared_key: Arc<SharedSymmetricKey>,
+}
+
+/// What does not depend on the payer's types.
+struct Visit {
+    account: Account,
+    listeners: GatewayListeners,
+    wallet: Option<Arc<Wallet>>,
+    token: ShutdownToken,
+    shared: Arc<Shared>,
+    /// Before packets flow.
+    connection: Option<Connection>,
+    /// From then on.
+    line: Option<Line>,
+}
+
+impl InitGatewayClient {
+    /// Not connected yet.
+    pub fn new_init(
+        listeners: GatewayListeners,
+        gateway: NodeIdentity,
+        identity: Arc<ed25519::KeyPair>,
+        #[cfg(unix)] on_socket: Option<Arc<dyn Fn(RawFd) + Send + Sync>>,
+    ) -> Self {
+        let gateway = Gateway { identity: gateway, addresses: Vec::new(), tls: None };
+        let access = Access {
+            #[cfg(unix)]
+            on_socket,
+            ..Access::default()
+        };
+        let (account, token, shared) =
+            (Account::new(identity, gateway, None, access), ShutdownToken::new(), Arc::default());
+        let visit = Visit { account, listeners, wallet: None, token, shared, connection: None, line: None };
+        Self { cfg: GatewayClientConfig::default(), visit: Box::new(visit), payer: PhantomData }
+    }
+
+    /// One that delivers and pays, until the token is cancelled.
+    pub fn upgrade<C, St>(
+        self,
+        router: PacketRouter,
+        payer: Option<BandwidthController<C, St>>,
+        _: ClientStatsSender,
+        token: ShutdownToken,
+    ) -> GatewayClient<C, St> {
+        let (gateway, mut visit) = (self.gateway_identity().to_bytes(), self.visit);
+        visit.wallet = payer.map(|payer| Arc::new(Wallet::new(payer.purse, gateway, NymNetworkDetails::new(""))));
+        visit.token = token;
+        visit.shared.routers.lock().push(router);
+        GatewayClient { cfg: self.cfg, visit, payer: PhantomData }
+    }
+}
+
+impl<C, St> GatewayClient<C, St> {
+    /// Not connected yet; with a key if it has registered before.
+    #[allow(clippy::too_many_arguments, reason = "the published signature")]
+    pub fn new(
+        cfg: GatewayClientConfig,
+        gateway: GatewayConfig,
+        identity: Arc<ed25519::KeyPair>,
+        key: Option<Arc<SharedSymmetricKey>>,
+        router: PacketRouter,
+        payer: Option<BandwidthController<C, St>>,
+        statistics: ClientStatsSender,
+        #[cfg(unix)] on_socket: Option<Arc<dyn Fn(RawFd) + Send + Sync>>,
+        token: ShutdownToken,
+    ) -> Self {
+        let mut client = GatewayClient::new_init(
+            gateway.gateway_listeners,
+            gateway.gateway_identity,
+            identity,
+            #[cfg(unix)]
+            on_socket,
+        );
+        (client.cfg, client.visit.account.key) = (cfg, key.map(Arc::unwrap_or_clone));
+        client.upgrade(router, payer, statistics, token)
+    }
+
+    /// The gateway.
+    pub fn gateway_identity(&self) -> NodeIdentity {
+        self.visit.account.gateway.identity
+    }
+
+    /// The key that both have agreed on.
+    pub fn shared_key(&self) -> Option<Arc<SharedSymmetricKey>> {
+        self.visit.account.key.clone().map(Arc::new)
+    }
+
+    /// Its latest socket.
+    pub fn ws_fd(&self) -> Option<RawFd> {
+        self.visit.account.access.latest.lock().gateway_ws_fd
+    }
+
+    /// Bytes that it may send, as the gateway has said last.
+    pub fn remaining_bandwidth(&self) -> i64 {
+        self.visit.shared.bandwidth.load(Ordering::Relaxed)
+    }
+
+    /// Connects, and registers or authenticates, unless it is connected.
+    pub async fn establish_connection(&mut self) -> Result<()> {
+        let visit = &mut self.visit;
+        visit.line.take_if(|line| line.frames.is_closed());
+        if visit.connection.is_some() || visit.line.is_some() {
+            return Ok(());
+        }
+        visit.account.access.patience = self.cfg.patience;
+        let GatewayListeners { primary, fallback } = visit.listeners.clone();
+        match (visit.connect(&primary).await, fallback) {
+            (Err(_), Some(fallback)) => visit.connect(&fallback).await,
+            (connected, _) => connected,
+        }
+    }
+
+    /// The same, with the key.
+    pub async fn perform_initial_authentication(&mut self) -> Result<AuthenticationResponse> {
+        self.establish_connection().await?;
+        Ok(AuthenticationResponse { initial_shared_key: self.shared_key().ok_or_else(not_connected)? })
+    }
+
+    /// Gets bandwidth if there is little. Once packets flow, that happens by itself.
+    pub async fn claim_bandwidth(&mut self) -> Result<()> {
+        let wallet = self.wallet()?;
+        self.establish_connection().await?;
+        if let Some(connection) = self.visit.connection.take() {
+            let connection = top_up(&self.visit.account, connection, wallet.as_ref(), true).await?;
+            self.visit.keep(connection);
+        }
+        Ok(())
+    }
+
+    /// The same.
+    pub async fn claim_initial_bandwidth(&mut self) -> Result<()> {
+        self.claim_bandwidth().await
+    }
+
+    /// Lets packets flow: what the gateway delivers goes to the router.
+    pub fn start_listening_for_mixnet_messages(&mut self) -> Result<()> {
+        let (wallet, visit) = (self.wallet()?, &mut self.visit);
+        if let Some(connection) = visit.connection.take() {
+            visit.line = Some(Line::start(connection, wallet, visit.shared.clone(), visit.token.clone()));
+        }
+        visit.line.as_ref().map(drop).ok_or_else(not_connected)
+    }
+
+    /// All of these steps.
+    pub async fn try_reconnect(&mut self) -> Result<()> {
+        self.claim_bandwidth().await?;
+        self.start_listening_for_mixnet_messages()
+    }
+
+    /// Has a packet forwarded.
+    pub async fn send_mix_packet(&mut self, packet: MixPacket) -> Result<()> {
+        self.send(|key| Frame::Binary(key.seal_request(&packet, ForwardForm::V2, &mut OsRng).into())).await
+    }
+
+    /// The same for several.
+    pub async fn batch_send_mix_packets(&mut self, packets: Vec<MixPacket>) -> Result<()> {
+        for packet in packets {
+            self.send_mix_packet(packet).await?;
+        }
+        Ok(())
+    }
+
+    /// Hands the gateway a request.
+    pub async fn send_client_request(&mut self, request: ClientRequest) -> Result<()> {
+        self.send(|key| request.frame(key)).await
+    }
+
+    /// Sends a ping of the websocket.
+    pub async fn send_ping_message(&mut self) -> Result<()> {
+        self.send(|_| Frame::Ping(Default::default())).await
+    }
+
+    /// Writes what waits, and hangs up.
+    pub async fn close_connection(&mut self) -> Result<()> {
+        self.visit.connection = None;
+        match self.visit.line.take() {
+            Some(line) => line.close().await,
+            None => Ok(()),
+        }
+    }
+
+    /// The same.
+    pub async fn disconnect(&mut self) -> Result<()> {
+        self.close_connection().await
+    }
+
+    pub(super) fn deliver_to(&mut self, router: PacketRouter) {
+        self.visit.shared.routers.lock().push(router);
+        // Without bandwidth the first packet has steps to make up for, and to tell what fails.
+        if self.remaining_bandwidth() > 0 {
+            let _ = self.start_listening_for_mixnet_messages();
+        }
+    }
+
+    async fn send(&mut self, frame: impl Fn(&SharedSymmetricKey) -> Frame) -> Result<()> {
+        let mut attempts = if self.cfg.comes_back { self.cfg.attempts } else { 0 };
+        if self.visit.line.is_none() {
+            self.try_reconnect().await?;
+        }
+        loop {
+            if let (Some(line), Some(key)) = (&self.visit.line, &self.visit.account.key)
+                && line.frames.send(frame(key)).await.is_ok()
+            {
+                return Ok(());
+            }
+            if attempts == 0 || self.visit.token.is_cancelled() {
+                return Err(not_connected());
+            }
+            attempts -= 1;
+            if let Err(error) = self.try_reconnect().await {
+                tracing::info!(%error, attempts, "the gateway is not back");
+                sleep(self.cfg.pause).await;
+            }
+        }
+    }
+
+    fn wallet(&self) -> Result<Option<Arc<Wallet>>> {
+        let missing = || Error::new_unsupported("tickets are wanted: give the client a `BandwidthController`");
+        self.cfg.pays.then(|| self.visit.wallet.clone().ok_or_else(missing)).transpose()
+    }
+}
+
+impl Visit {
+    async fn connect(&mut self, url: &Url) -> Result<()> {
+        let (scheme @ ("ws" | "wss"), Some(host), Some(port)) =
+            (url.scheme(), url.host_str(), url.port_or_known_default())
+        else {
+            return Err(Error::new_unsupported(format!("{url} is no websocket: begin it with ws:// or wss://")));
+        };
+        let Account { gateway, access, .. } = &mut self.account;
+        access.force_tls = scheme == "wss";
+        if access.force_tls {
+            gateway.tls = Some((host.to_owned(), port));
+        } else {
+            let found = timeout(access.patience, lookup_host(format!("{host}:{port}"))).await;
+            gateway.addresses = found.map_err(failed)?.map_err(failed)?.collect();
+        }
+        self.account.connect().await.map(|connection| self.keep(connection))
+    }
+
+    fn keep(&mut self, connection: Connection) {
+        self.shared.bandwidth.store(connection.bandwidth, Ordering::Relaxed);
+        self.connection = Some(connection);
+    }
+}
+
+fn not_connected() -> Error {
+    failed("there is no connection to the gateway: call `try_reconnect`")
+}

@@ -1,0 +1,120 @@
+//! A connection on which packets flow.
+
+use crate::mixnet::bandwidth::Bandwidth;
+use crate::mixnet::gateway::Connection;
+use crate::mixnet::transport::{PATIENCE, PacketRouter, failed};
+use crate::mixnet::wallet::Wallet;
+use crate::{Result, ShutdownToken};
+use futures::{SinkExt, StreamExt};
+use nym_node_requests::GatewayMessage;
+use parking_lot::Mutex;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+use tokio_tungstenite::tungstenite::Message as Frame;
+
+/// Frames that wait for the socket.
+const WAITING: usize = 16;
+
+/// When it is dropped, what it has taken is still written.
+pub(super) struct Line {
+    pub(super) frames: mpsc::Sender<Frame>,
+    task: JoinHandle<()>,
+}
+
+/// What outlasts a connection.
+#[derive(Default)]
+pub(super) struct Shared {
+    pub(super) routers: Mutex<Vec<PacketRouter>>,
+    pub(super) bandwidth: AtomicI64,
+}
+
+impl Line {
+    pub(super) fn start(
+        connection: Connection,
+        wallet: Option<Arc<Wallet>>,
+        shared: Arc<Shared>,
+        token: ShutdownToken,
+    ) -> Self {
+        let (frames, waiting) = mpsc::channel(WAITING);
+        let requests = frames.downgrade();
+        let task = tokio::spawn(async move {
+            if let Some(Err(error)) =
+                token.run_until_cancelled(carry(connection, wallet, &shared, waiting, requests)).await
+            {
+                tracing::warn!(%error, "the connection to the gateway is gone");
+            }
+        });
+        Self { frames, task }
+    }
+
+    pub(super) async fn close(self) -> Result<()> {
+        drop(self.frames);
+        self.task.await.map_err(failed)
+    }
+}
+
+async fn carry(
+    connection: Connection,
+    wallet: Option<Arc<Wallet>>,
+    shared: &Shared,
+    mut waiting: mpsc::Receiver<Frame>,
+    requests: mpsc::WeakSender<Frame>,
+) -> Result<()> {
+    let Connection { socket, key, bandwidth, early } = connection;
+    let ((mut sink, incoming), mut bandwidth) = (socket.split(), Bandwidth::new(key.clone(), wallet, bandwidth));
+    let mut incoming = futures::stream::iter(early).map(Frame::Binary).map(Ok).chain(incoming);
+    let writing = async {
+        while let Some(frame) = waiting.recv().await {
+            timeout(PATIENCE, sink.send(frame)).await.map_err(failed)?.map_err(failed)?;
+        }
+        timeout(PATIENCE, sink.close()).await.map_err(failed)?.map_err(failed)
+    };
+    let reading = async {
+        loop {
+            if let Some((request, frames)) = bandwidth.request().zip(requests.upgrade()) {
+                frames.send(Frame::Text(request.to_json().into())).await.map_err(failed)?;
+            }
+            let frame = tokio::select! {
+                frame = incoming.next() => frame.ok_or_else(|| failed("the gateway has hung up"))?,
+                () = bandwidth.paying() => continue,
+            };
+            match frame.map_err(failed)? {
+                Frame::Binary(frame) => shared.deliver(key.open_push(&frame)?).await,
+                Frame::Text(text) => {
+                    if let Ok(message) = GatewayMessage::from_json(&text) {
+                        shared.note(&message);
+                        bandwidth.take(&message).await;
+                    }
+                }
+                _ => {}
+            }
+        }
+    };
+    tokio::select! {
+        end = writing => end,
+        end = reading => end,
+    }
+}
+
+impl Shared {
+    /// One that does not read keeps nothing from the other.
+    async fn deliver(&self, delivered: Vec<u8>) {
+        let routers = self.routers.lock().clone();
+        for router in routers {
+            if let Err(error) = router.route_patiently(vec![delivered.clone()]).await {
+                tracing::debug!(%error, "a delivery is not taken");
+            }
+        }
+    }
+
+    fn note(&self, message: &GatewayMessage) {
+        if let GatewayMessage::Send { remaining_bandwidth: bytes, .. }
+        | GatewayMessage::Bandwidth { available_total: bytes, .. } = message
+        {
+            self.bandwidth.store(*bytes, Ordering::Relaxed);
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! The names under which programs for the published SDK store keys and carry packets (`docs/protocol/clients-and-exit.md` 2.8).
+
+use crate::error::exactly;
+use crate::{AckKey, ForwardForm, ForwardRequest, NodeAddress, PacketError, SessionKey};
+use rand::{CryptoRng, RngCore};
+use std::net::SocketAddr;
+
+impl SessionKey {
+    /// A copy of the bytes, which nothing wipes.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        self.as_bytes().to_vec()
+    }
+
+    /// Reads them.
+    ///
+    /// # Errors
+    /// Another length.
+    pub fn try_from_bytes(bytes: &[u8]) -> Result<Self, PacketError> {
+        exactly(bytes, "key of a session").copied().map(Self::from_bytes)
+    }
+}
+
+impl AckKey {
+    /// As [`Self::generate`].
+    pub fn new(rng: &mut (impl RngCore + CryptoRng)) -> Self {
+        Self::generate(rng)
+    }
+
+    /// A copy of the bytes, which nothing wipes.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        self.as_bytes().to_vec()
+    }
+
+    /// Reads them.
+    ///
+    /// # Errors
+    /// Another length.
+    pub fn try_from_bytes(bytes: &[u8]) -> Result<Self, PacketError> {
+        exactly(bytes, "key of acks").copied().map(Self::from_bytes)
+    }
+}
+
+impl ForwardRequest {
+    /// The first hop.
+    pub fn next_hop(&self) -> NodeAddress {
+        self.packet.next_hop
+    }
+
+    /// Its socket.
+    pub fn next_hop_address(&self) -> SocketAddr {
+        self.next_hop().socket_addr()
+    }
+
+    /// As [`Self::to_bytes`]; it does not fail.
+    pub fn into_v1_bytes(self) -> Result<Vec<u8>, PacketError> {
+        Ok(self.to_bytes(ForwardForm::V1))
+    }
+
+    /// As [`Self::from_bytes`].
+    pub fn try_from_v1_bytes(bytes: &[u8]) -> Result<Self, PacketError> {
+        Self::from_bytes(bytes, ForwardForm::V1)
+    }
+
+    /// As [`Self::to_bytes`]; it does not fail.
+    pub fn into_v2_bytes(self) -> Result<Vec<u8>, PacketError> {
+        Ok(self.to_bytes(ForwardForm::V2))
+    }
+
+    /// As [`Self::from_bytes`].
+    pub fn try_from_v2_bytes(bytes: &[u8]) -> Result<Self, PacketError> {
+        Self::from_bytes(bytes, ForwardForm::V2)
+    }
+}

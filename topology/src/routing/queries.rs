@@ -1,0 +1,147 @@
+//! What programs ask of a topology, and change in it.
+
+use super::{EpochRewardedSet, NymRouteProvider, NymTopology, NymTopologyError, NymTopologyMetadata, RoutingNode};
+use crate::{NodeId, Role};
+use nym_client_core::NodeIdentity;
+use std::collections::HashSet;
+use std::net::SocketAddr;
+
+/// In the order of the members of [`EpochRewardedSet`].
+const ROLES: [Role; 6] =
+    [Role::EntryGateway, Role::ExitGateway, Role::Layer1, Role::Layer2, Role::Layer3, Role::Standby];
+
+impl NymTopology {
+    /// Roles without nodes.
+    pub fn new_empty(rewarded_set: impl Into<EpochRewardedSet>) -> Self {
+        Self { rewarded_set: rewarded_set.into(), ..Self::default() }
+    }
+
+    /// Adds a node, in the place of one with the same id.
+    pub fn insert_node_details(&mut self, node: RoutingNode) {
+        self.node_details.insert(node.node_id, node);
+    }
+
+    /// Gives a node this role, and no other.
+    pub fn force_set_active(&mut self, node_id: NodeId, role: Role) {
+        let EpochRewardedSet { entry_gateways, exit_gateways, layer1, layer2, layer3, standby, .. } =
+            &mut self.rewarded_set;
+        for (of, ids) in ROLES.into_iter().zip([entry_gateways, exit_gateways, layer1, layer2, layer3, standby]) {
+            if of == role {
+                ids.insert(node_id);
+            } else {
+                ids.remove(&node_id);
+            }
+        }
+    }
+
+    /// Whether a node is described.
+    pub fn has_node_details(&self, node_id: NodeId) -> bool {
+        self.find_node(node_id).is_some()
+    }
+
+    /// The same by its identity.
+    pub fn has_node(&self, identity: NodeIdentity) -> bool {
+        self.find_node_by_identity(identity).is_some()
+    }
+
+    /// The nodes with a role.
+    pub fn nodes_with_role(&self, role: Role) -> impl Iterator<Item = &RoutingNode> {
+        self.nodes().filter(move |node| self.rewarded_set.role(node.node_id) == Some(role))
+    }
+
+    /// The entry gateways of this epoch.
+    pub fn entry_gateways(&self) -> impl Iterator<Item = &RoutingNode> {
+        self.nodes_with_role(Role::EntryGateway)
+    }
+
+    /// Whether packets can pass.
+    pub fn is_minimally_routable(&self) -> bool {
+        self.ensure_minimally_routable().is_ok()
+    }
+
+    /// Whether it has no nodes, or no roles.
+    pub fn is_empty(&self) -> bool {
+        self.node_details.is_empty() || self.rewarded_set.is_empty()
+    }
+
+    /// That as an error.
+    ///
+    /// # Errors
+    /// [`NymTopologyError::EmptyNetworkTopology`].
+    pub fn ensure_not_empty(&self) -> Result<(), NymTopologyError> {
+        if self.is_empty() { Err(NymTopologyError::EmptyNetworkTopology) } else { Ok(()) }
+    }
+}
+
+impl NymRouteProvider {
+    /// See the fields.
+    pub fn new(topology: NymTopology, ignore_egress_epoch_roles: bool) -> Self {
+        Self { topology, ignore_egress_epoch_roles }
+    }
+
+    /// For which time it holds.
+    pub fn metadata(&self) -> NymTopologyMetadata {
+        self.topology.metadata
+    }
+
+    /// The rotation of the nodes' keys.
+    pub fn current_key_rotation(&self) -> u32 {
+        self.metadata().key_rotation_id
+    }
+
+    /// The epoch.
+    pub fn absolute_epoch_id(&self) -> u32 {
+        self.metadata().absolute_epoch_id
+    }
+
+    /// The node with this identity.
+    pub fn node_by_identity(&self, identity: NodeIdentity) -> Option<&RoutingNode> {
+        self.topology.find_node_by_identity(identity)
+    }
+}
+
+impl EpochRewardedSet {
+    /// The role of a node.
+    pub fn role(&self, node_id: NodeId) -> Option<Role> {
+        ROLES.into_iter().zip(self.sets()).find_map(|(role, ids)| ids.contains(&node_id).then_some(role))
+    }
+
+    /// Whether nobody has one.
+    pub fn is_empty(&self) -> bool {
+        self.sets().into_iter().all(HashSet::is_empty)
+    }
+
+    /// Entries and exits.
+    pub fn gateways(&self) -> HashSet<NodeId> {
+        &self.entry_gateways | &self.exit_gateways
+    }
+
+    /// All layers.
+    pub fn active_mixnodes(&self) -> HashSet<NodeId> {
+        &(&self.layer1 | &self.layer2) | &self.layer3
+    }
+
+    fn sets(&self) -> [&HashSet<NodeId>; 6] {
+        [&self.entry_gateways, &self.exit_gateways, &self.layer1, &self.layer2, &self.layer3, &self.standby]
+    }
+}
+
+impl RoutingNode {
+    /// Its websocket, with TLS if it has that.
+    pub fn ws_entry_address(&self, prefer_ipv6: bool) -> Option<String> {
+        self.ws_entry_address_tls().or_else(|| self.ws_entry_address_no_tls(prefer_ipv6))
+    }
+
+    /// The one with TLS.
+    pub fn ws_entry_address_tls(&self) -> Option<String> {
+        let entry = self.entry.as_ref()?;
+        Some(format!("wss://{}:{}", entry.hostname.as_ref()?, entry.clients_wss_port?))
+    }
+
+    /// The one without.
+    pub fn ws_entry_address_no_tls(&self, prefer_ipv6: bool) -> Option<String> {
+        let entry = self.entry.as_ref()?;
+        let ip = entry.ip_addresses.iter().min_by_key(|ip| ip.is_ipv6() != prefer_ipv6)?;
+        Some(format!("ws://{}", SocketAddr::new(*ip, entry.clients_ws_port)))
+    }
+}
