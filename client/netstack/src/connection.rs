@@ -4,8 +4,8 @@
 use crate::packet::Packet;
 use crate::stack::{Ends, Settings, Waiting};
 use smoltcp::iface::{Config, Interface, SocketHandle, SocketSet, SocketStorage};
-use smoltcp::phy::{Device, DeviceCapabilities, Medium, RxToken, TxToken};
-use smoltcp::socket::tcp::{RecvError, Socket, SocketBuffer, State};
+use smoltcp::phy::{Checksum, Device, DeviceCapabilities, Medium, RxToken, TxToken};
+use smoltcp::socket::tcp::{CongestionControl, RecvError, Socket, SocketBuffer, State};
 use smoltcp::time::Instant;
 use smoltcp::wire::HardwareAddress;
 use std::collections::VecDeque;
@@ -13,6 +13,9 @@ use std::io::{self, ErrorKind, Read};
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::ReadBuf;
+
+/// Bytes for each direction of a wide connection: 20 Mbit/s where a round trip takes 100 ms.
+const WIDE_BUFFER: usize = 256 << 10;
 
 pub(crate) struct Connection {
     interface: Interface,
@@ -43,13 +46,14 @@ enum Owner {
 }
 
 impl Connection {
-    pub(crate) fn new(settings: Settings, seed: u64) -> Self {
+    pub(crate) fn new(settings: Settings, is_wide: bool, seed: u64) -> Self {
         let mut config = Config::new(HardwareAddress::Ip);
         config.random_seed = seed;
         let mut interface = Interface::new(config, &mut Wire::new(&settings, None), Instant::ZERO);
         interface.set_any_ip(true);
-        let buffer = || SocketBuffer::new(vec![0; settings.tcp_buffer.into()]);
+        let buffer = || SocketBuffer::new(vec![0; if is_wide { WIDE_BUFFER } else { settings.tcp_buffer.into() }]);
         let mut socket = Socket::new(buffer(), buffer());
+        socket.set_congestion_control(if is_wide { CongestionControl::Reno } else { CongestionControl::None });
         // A round trip costs far more here than a short segment.
         socket.set_nagle_enabled(false);
         // Acknowledgements wait for the driver's next turn anyway, where one stands for all that has come.
@@ -137,7 +141,7 @@ impl Connection {
     }
 
     fn note(&mut self, sent: &[u8]) {
-        let sent = Packet::parse(sent).ok().and_then(|packet| packet.segment());
+        let sent = Packet::parse_authentic(sent).ok().and_then(|packet| packet.segment());
         self.expected = sent.filter(|sent| sent.ack() && !sent.rst()).map(|sent| sent.ack_number().0).or(self.expected);
     }
 
@@ -304,6 +308,8 @@ impl Device for Wire<'_> {
     fn capabilities(&self) -> DeviceCapabilities {
         let mut capabilities = DeviceCapabilities::default();
         capabilities.medium = Medium::Ip;
+        // `Packet` has been asked about those that come.
+        capabilities.checksum.tcp = Checksum::Tx;
         capabilities.max_transmission_unit = self.mtu.into();
         capabilities
     }

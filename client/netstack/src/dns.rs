@@ -1,6 +1,9 @@
 //! Names, asked through the tunnel and nowhere else (RFC 1035).
 
 mod message;
+mod query;
+
+pub use query::Query;
 
 use crate::Stack;
 use crate::stack::reachable;

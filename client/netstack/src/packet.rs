@@ -9,7 +9,7 @@ use std::net::{IpAddr, SocketAddr};
 
 const HOP_LIMIT: u8 = 64;
 
-/// A whole packet with sound checksums.
+/// A whole packet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Packet<'p> {
     /// Where it claims to come from. Pings have port 0.
@@ -71,17 +71,26 @@ impl From<smoltcp::wire::Error> for Unreadable {
 impl<'p> Packet<'p> {
     /// Reads a packet of either version.
     pub fn parse(bytes: &'p [u8]) -> Result<Self, Unreadable> {
+        Self::read(bytes, &ChecksumCapabilities::default())
+    }
+
+    /// Reads a packet that a cipher vouches for, without summing up the data of TCP and UDP.
+    pub fn parse_authentic(bytes: &'p [u8]) -> Result<Self, Unreadable> {
+        Self::read(bytes, &ChecksumCapabilities::ignored())
+    }
+
+    fn read(bytes: &'p [u8], checks: &ChecksumCapabilities) -> Result<Self, Unreadable> {
         let (from, to, protocol, payload) = header(bytes)?;
         let (sound, ports, content) = match (protocol, from, to) {
             (IpProtocol::Tcp, ..) => {
                 let tcp = TcpPacket::new_checked(payload)?;
                 let opens = tcp.syn() && !(tcp.ack() || tcp.rst() || tcp.fin());
-                let sound = tcp.verify_checksum(&from.into(), &to.into()) && tcp.src_port() != 0 && tcp.dst_port() != 0;
+                let sound = (!checks.tcp.rx() || checksum(from, to, protocol, payload) == 0) && tcp.src_port() != 0 && tcp.dst_port() != 0;
                 (sound, (tcp.src_port(), tcp.dst_port()), Content::Tcp { opens, segment: payload })
             }
             (IpProtocol::Udp, ..) => {
                 let udp = UdpPacket::new_checked(payload)?;
-                let ports = UdpRepr::parse(&udp, &from.into(), &to.into(), &ChecksumCapabilities::default())?;
+                let ports = UdpRepr::parse(&udp, &from.into(), &to.into(), checks)?;
                 (true, (ports.src_port, ports.dst_port), Content::Udp(udp.payload()))
             }
             (IpProtocol::Icmp, IpAddr::V4(_), _) => {
@@ -120,6 +129,15 @@ impl<'p> Packet<'p> {
         Some([part(bytes.len(), whole.seq_number(), false)?, end])
     }
 
+    /// The packet with which a router tells the sender to keep to an MTU (RFC 1191, RFC 4443 3.2).
+    pub fn too_big(&self, router: IpAddr, mtu: u16) -> Option<Vec<u8>> {
+        /// Enough for the sender to find its socket.
+        const QUOTED: usize = 128;
+        let kind = if router.is_ipv4() { [3, 4] } else { [2, 0] };
+        let message = [&kind[..], &[0; 4], &mtu.to_be_bytes(), &self.bytes[..self.bytes.len().min(QUOTED)]].concat();
+        icmp(router, self.source.ip(), &message)
+    }
+
     /// The packet that tells the sender of a segment that there is no such connection (RFC 9293, 3.10.7.1).
     pub fn reset(&self) -> Option<Vec<u8>> {
         let refused = self.segment().filter(|segment| !segment.rst())?;
@@ -149,16 +167,20 @@ pub fn destination(bytes: &[u8]) -> Option<IpAddr> {
 
 /// The packet of a datagram; none for addresses of two versions, or more data than a packet can have.
 pub fn datagram(from: SocketAddr, to: SocketAddr, data: &[u8]) -> Option<Vec<u8>> {
-    write(from.ip(), to.ip(), IpProtocol::Udp, UDP_HEADER_LEN + data.len(), |bytes| {
-        UdpRepr { src_port: from.port(), dst_port: to.port() }.emit(
-            &mut UdpPacket::new_unchecked(bytes),
-            &from.ip().into(),
-            &to.ip().into(),
-            data.len(),
-            |room| room.copy_from_slice(data),
-            &ChecksumCapabilities::default(),
-        );
-    })
+    let mut packet = Vec::new();
+    write_datagram(from, to, data, &mut packet).map(|()| packet)
+}
+
+/// [`datagram`] in the place of an earlier packet.
+pub fn write_datagram(from: SocketAddr, to: SocketAddr, data: &[u8], packet: &mut Vec<u8>) -> Option<()> {
+    let len = u16::try_from(UDP_HEADER_LEN + data.len()).ok()?;
+    let start = begin(from.ip(), to.ip(), IpProtocol::Udp, len.into(), packet)?;
+    packet.extend([from.port(), to.port(), len, 0].map(u16::to_be_bytes).as_flattened());
+    packet.extend(data);
+    let sum = checksum(from.ip(), to.ip(), IpProtocol::Udp, &packet[start..]);
+    // Zero would say that there is none.
+    UdpPacket::new_unchecked(&mut packet[start..]).set_checksum(if sum == 0 { u16::MAX } else { sum });
+    Some(())
 }
 
 impl<'p> Echo<'p> {
@@ -184,14 +206,7 @@ impl<'p> Echo<'p> {
 
     /// The whole packet; none where [`datagram`] has none.
     pub fn to_packet(&self, from: IpAddr, to: IpAddr) -> Option<Vec<u8>> {
-        let message = self.to_message(to);
-        let protocol = if to.is_ipv4() { IpProtocol::Icmp } else { IpProtocol::Icmpv6 };
-        write(from, to, protocol, message.len(), |bytes| {
-            bytes.copy_from_slice(&message);
-            if let (IpAddr::V6(from), IpAddr::V6(to)) = (from, to) {
-                Icmpv6Packet::new_unchecked(bytes).fill_checksum(&from, &to);
-            }
-        })
+        icmp(from, to, &self.to_message(to))
     }
 
     fn kind(reply: bool, peer: IpAddr) -> u8 {
@@ -224,11 +239,52 @@ fn header(bytes: &[u8]) -> Result<(IpAddr, IpAddr, IpProtocol, &[u8]), Unreadabl
     }
 }
 
+fn icmp(from: IpAddr, to: IpAddr, message: &[u8]) -> Option<Vec<u8>> {
+    let protocol = if to.is_ipv4() { IpProtocol::Icmp } else { IpProtocol::Icmpv6 };
+    write(from, to, protocol, message.len(), |bytes| {
+        bytes.copy_from_slice(message);
+        match (from, to) {
+            (IpAddr::V6(from), IpAddr::V6(to)) => Icmpv6Packet::new_unchecked(bytes).fill_checksum(&from, &to),
+            _ => Icmpv4Packet::new_unchecked(bytes).fill_checksum(),
+        }
+    })
+}
+
 fn write(from: IpAddr, to: IpAddr, protocol: IpProtocol, len: usize, fill: impl FnOnce(&mut [u8])) -> Option<Vec<u8>> {
+    let mut packet = Vec::new();
+    let start = begin(from, to, protocol, len, &mut packet)?;
+    packet.resize(start + len, 0);
+    fill(&mut packet[start..]);
+    Some(packet)
+}
+
+/// Leaves only the header for so many bytes in a packet, and tells its length.
+fn begin(from: IpAddr, to: IpAddr, protocol: IpProtocol, len: usize, packet: &mut Vec<u8>) -> Option<usize> {
+    packet.clear();
     let header =
         (from.is_ipv4() == to.is_ipv4()).then(|| IpRepr::new(from.into(), to.into(), protocol, len, HOP_LIMIT))?;
-    let mut bytes = vec![0; u16::try_from(header.buffer_len()).ok()?.into()];
-    header.emit(&mut bytes, &ChecksumCapabilities::default());
-    fill(&mut bytes[header.header_len()..]);
-    Some(bytes)
+    packet.reserve(u16::try_from(header.buffer_len()).ok()?.into());
+    packet.resize(header.header_len(), 0);
+    header.emit(&mut *packet, &ChecksumCapabilities::default());
+    Some(packet.len())
+}
+
+/// RFC 1071. Checks for overflow keep that of `smoltcp` from using vectors.
+fn checksum(from: IpAddr, to: IpAddr, protocol: IpProtocol, payload: &[u8]) -> u16 {
+    let sum = |bytes: &[u8]| {
+        let (words, rest) = bytes.as_chunks();
+        let last = rest.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte));
+        words.iter().fold(last, |sum, word| sum.wrapping_add(u32::from_le_bytes(*word).into()))
+    };
+    let address = |address| match address {
+        IpAddr::V4(address) => sum(&address.octets()),
+        IpAddr::V6(address) => sum(&address.octets()),
+    };
+    let mut total = address(from) + address(to) + sum(&[0, protocol.into()]) + sum(&payload.len().to_be_bytes()) + sum(payload);
+    loop {
+        match u16::try_from(total) {
+            Ok(total) => return !total.swap_bytes(),
+            Err(_) => total = (total >> 16) + (total & 0xffff),
+        }
+    }
 }

@@ -52,6 +52,7 @@ pub(crate) type Ends = (SocketAddr, SocketAddr);
 pub(crate) struct State {
     addresses: (Ipv4Addr, Ipv6Addr),
     pub(crate) settings: Settings,
+    pub(crate) is_wide: bool,
     pub(crate) rng: ChaCha20Rng,
     pub(crate) connections: BTreeMap<Ends, Connection>,
     /// Every connection once, the one first that may send next.
@@ -82,6 +83,7 @@ impl Stack {
         Self(Arc::new(Mutex::new(State {
             addresses: (ipv4, ipv6),
             settings,
+            is_wide: false,
             rng: ChaCha20Rng::from_seed(seed),
             connections: BTreeMap::new(),
             turns: VecDeque::new(),
@@ -96,19 +98,34 @@ impl Stack {
         })))
     }
 
+    /// For a carrier that is fast, and drops what is too much instead of setting the pace as a mixnet does: connections find
+    /// the path's rate themselves, and keep 256 KiB for each direction.
+    #[must_use]
+    pub fn wide(self) -> Self {
+        self.0.lock().is_wide = true;
+        self
+    }
+
     /// Takes a packet. A segment of no connection is answered with a reset; all else that no socket wants is dropped.
     pub fn receive(&self, packet: &[u8], now: Duration) {
-        let Ok(packet) = Packet::parse(packet) else { return };
+        if let Ok(packet) = Packet::parse(packet) {
+            self.deliver(&packet, now);
+        }
+    }
+
+    /// [`Self::receive`] for a packet that has been read.
+    pub fn deliver(&self, packet: &Packet<'_>, now: Duration) {
         let state = &mut *self.0.lock();
         match packet.content {
             Content::Tcp { .. } => {
                 let answer = match state.connections.get_mut(&(packet.destination, packet.source)) {
-                    Some(connection) => connection.receive(&packet, now),
+                    Some(connection) => connection.receive(packet, now),
                     None => packet.reset(),
                 };
                 if let Some(answer) = answer {
                     state.queue(answer);
                 }
+                state.wake_driver();
             }
             Content::Udp(data) if packet.destination.ip() == state.address_for(packet.source.ip()) => {
                 if let Some(port) = state.ports.get_mut(&packet.destination.port()) {
@@ -137,7 +154,7 @@ impl Stack {
         connections.chain(state.timers.next_deadline()).min()
     }
 
-    /// Returns when a socket was used since it last returned. Nothing is lost if it is dropped before.
+    /// Returns when a socket was used or a segment has come since it last returned. Nothing is lost if it is dropped before.
     pub async fn changed(&self) {
         poll_fn(|context| {
             let mut state = self.0.lock();

@@ -63,7 +63,7 @@ impl Stack {
         if state.connections.contains_key(&ends) {
             return Err(ErrorKind::AddrInUse.into());
         }
-        let mut connection = Connection::new(state.settings, state.rng.next_u64());
+        let mut connection = Connection::new(state.settings, state.is_wide, state.rng.next_u64());
         begin(&mut connection)?;
         state.connections.insert(ends, connection);
         state.turns.push_back(ends);

@@ -8,9 +8,10 @@ mod connection;
 mod datagrams;
 mod places;
 
+pub use nym_ip_packet_requests::IpPair;
+
 use crate::{Counters, Policy, Refusal};
 use datagrams::Datagrams;
-use nym_ip_packet_requests::IpPair;
 use nym_netstack::packet::{Content, Packet, Unreadable};
 use nym_netstack::{Settings, Stack};
 use places::Places;
@@ -26,7 +27,7 @@ pub const MTU: u16 = 1500;
 /// What clients may have. Identities are free, so when a limit for all is reached, whoever has most gives way.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// TCP connections of all clients. Each has buffers of 136 KiB.
+    /// TCP connections of all clients. Each has buffers of 136 KiB, a [wide](Outside::wide) one of 584 KiB.
     pub most_connections: usize,
     /// Those of one client; further ones are refused.
     pub most_connections_per_client: usize,
@@ -68,6 +69,8 @@ pub struct Outside {
     datagrams: Places,
     counters: Counters,
     start: Instant,
+    mtu: u16,
+    is_wide: bool,
 }
 
 /// The flows of one client. They end when this is dropped.
@@ -136,7 +139,13 @@ impl Outside {
     pub fn new(limits: Limits, counters: Counters) -> Self {
         let connections = Places::new(limits.most_connections, "connections", counters.clone());
         let datagrams = Places::new(limits.most_datagram_flows, "datagram_flows", counters.clone());
-        Self { limits, connections, datagrams, counters, start: Instant::now() }
+        Self { limits, connections, datagrams, counters, start: Instant::now(), mtu: MTU, is_wide: false }
+    }
+
+    /// For clients behind a fast carrier with this MTU: their stacks are [wide](Stack::wide).
+    #[must_use]
+    pub fn wide(self, mtu: u16) -> Self {
+        Self { mtu, is_wide: true, ..self }
     }
 
     /// The time of all its stacks.
@@ -147,7 +156,7 @@ impl Outside {
     /// The flows of a new client.
     pub fn flows(&self, client: IpPair) -> Flows {
         let settings = Settings {
-            mtu: MTU,
+            mtu: self.mtu,
             // Each question costs the client a reply block.
             keep_alive: Duration::from_secs(40),
             timeout: Duration::from_secs(120),
@@ -156,6 +165,7 @@ impl Outside {
         };
         // It speaks in the name of servers only.
         let stack = Stack::new(Ipv4Addr::UNSPECIFIED, Ipv6Addr::UNSPECIFIED, settings, rand::random());
+        let stack = if self.is_wide { stack.wide() } else { stack };
         let (connections, datagrams) = Default::default();
         Flows { client: client.ipv4, outside: self.clone(), stack, connections, datagrams, paid_until: Duration::ZERO }
     }
@@ -175,7 +185,7 @@ impl Flows {
         match packet.content {
             Content::Tcp { opens: true, .. } => self.connect(packet),
             Content::Tcp { .. } => {
-                self.stack.receive(packet.bytes, self.outside.now());
+                self.stack.deliver(packet, self.outside.now());
                 Ok(())
             }
             Content::Udp(data) => self.send_datagram(packet.source, packet.destination, data),
@@ -184,6 +194,13 @@ impl Flows {
                 let from = (packet.source.ip(), echo.identifier).into();
                 self.send_datagram(from, packet.destination, &echo.to_message(packet.destination.ip()))
             }
+        }
+    }
+
+    /// Resets the connection of a dropped packet where trying again would not help, so that its program does not wait.
+    pub fn refuse(&self, packet: &Packet<'_>, dropped: Dropped) {
+        if let Dropped::Closed(..) | Dropped::TooMany = dropped {
+            self.stack.refuse(packet);
         }
     }
 
@@ -221,7 +238,7 @@ impl Flows {
             self.datagrams.remove(&stalest);
         }
         let place = self.outside.datagrams.take(self.client).ok_or(Dropped::TooMany)?;
-        let flow = Datagrams::open(from, to, self.stack.clone(), self.outside.counters.clone(), place);
+        let flow = Datagrams::open(from, to, self.stack.clone(), self.outside.clone(), place);
         self.datagrams.entry((from, to)).or_insert(flow.map_err(|_| Dropped::Unsendable)?).send(data)
     }
 

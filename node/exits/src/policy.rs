@@ -89,6 +89,14 @@ impl Policy {
         }
     }
 
+    /// Whether clients may learn that a name has this address. The operator's own network is not theirs to explore.
+    pub fn may_reveal(&self, address: IpAddr) -> bool {
+        let opens = |network: IpNet| self.upstream.is_none() && self.is_local(network) && network.contains(&address);
+        self.allows_local
+            || !self.is_local(address.into())
+            || self.rules.read().0.rules.iter().any(|rule| rule.accepts() && rule.network().is_some_and(opens))
+    }
+
     /// The rules, and when they were read.
     pub fn rules(&self) -> (ExitPolicy, SystemTime) {
         self.rules.read().clone()

@@ -30,9 +30,8 @@ pub(super) struct Answer {
 
 impl Question {
     pub(super) fn new(id: u16, text: &str, family: Family) -> io::Result<Self> {
-        let usual = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
         let labels = text.strip_suffix('.').unwrap_or(text).split('.');
-        let name = name(labels.map(|label| label.bytes().all(usual).then_some(label.as_bytes()))).ok_or_else(|| {
+        let name = name(labels.map(|label| label.bytes().all(is_usual).then_some(label.as_bytes()))).ok_or_else(|| {
             io::Error::new(
                 io::ErrorKind::InvalidInput,
                 format!("{text:?} is no host name: write it like example.org, in ASCII"),
@@ -84,6 +83,11 @@ impl Answer {
     pub(super) fn knows(&self, name: &Name) -> bool {
         self.addresses.contains_key(name) || self.aliases.contains_key(name)
     }
+}
+
+/// Whether the names of hosts have it.
+pub(super) fn is_usual(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"-_".contains(&byte)
 }
 
 fn name<'l>(labels: impl Iterator<Item = Option<&'l [u8]>>) -> Option<Name> {

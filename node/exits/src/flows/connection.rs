@@ -18,6 +18,9 @@ use tokio::time::timeout;
 
 /// Bytes that the kernel keeps for each direction. Left alone it would keep megabytes for a client that does not read.
 const KERNEL_BUFFER: u32 = 1 << 16;
+/// Bytes of one system call.
+const CHUNK: usize = 4 << 10;
+const WIDE_CHUNK: usize = 36 << 10;
 /// For a server to take what was acknowledged in its name before the client went away.
 const GRACE: Duration = Duration::from_secs(10);
 
@@ -29,9 +32,10 @@ pub(super) async fn serve(
     place: Place,
     mut unwanted: oneshot::Receiver<()>,
 ) {
-    let Ok(opening) = Packet::parse(&opening) else { return };
+    let Ok(opening) = Packet::parse_authentic(&opening) else { return };
+    let is_wide = outside.is_wide;
     let server = tokio::select! {
-        server = timeout(outside.limits.connect_timeout, dial(opening.destination)) => server.ok().and_then(Result::ok),
+        server = timeout(outside.limits.connect_timeout, dial(opening.destination, is_wide)) => server.ok().and_then(Result::ok),
         () = place.lost() => None,
         _ = &mut unwanted => return,
     };
@@ -42,16 +46,22 @@ pub(super) async fn serve(
         return;
     };
     tokio::select! {
-        () = relay(&mut client, server) => {}
+        () = relay(&mut client, server, if is_wide { WIDE_CHUNK } else { CHUNK }) => {}
         () = place.lost() => {}
     }
     client.reset(outside.now());
 }
 
-async fn dial(server: SocketAddr) -> io::Result<TcpStream> {
+async fn dial(server: SocketAddr, is_wide: bool) -> io::Result<TcpStream> {
     let socket = if server.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-    socket.set_recv_buffer_size(KERNEL_BUFFER)?;
-    socket.set_send_buffer_size(KERNEL_BUFFER)?;
+    if is_wide {
+        // The kernel widens its windows as far as bytes really flow.
+        #[cfg(target_os = "linux")]
+        SockRef::from(&socket).set_tcp_notsent_lowat(2 * KERNEL_BUFFER)?;
+    } else {
+        socket.set_recv_buffer_size(KERNEL_BUFFER)?;
+        socket.set_send_buffer_size(KERNEL_BUFFER)?;
+    }
     socket.set_nodelay(true)?;
     socket.set_keepalive(true)?;
     // Dropping it resets the connection, until the client has ended its direction.
@@ -59,17 +69,17 @@ async fn dial(server: SocketAddr) -> io::Result<TcpStream> {
     socket.connect(server).await
 }
 
-async fn relay(client: &mut nym_netstack::TcpStream, mut server: TcpStream) {
+async fn relay(client: &mut nym_netstack::TcpStream, mut server: TcpStream, chunk: usize) {
     let mut gone = pin!(client.failed());
     let complete = {
         let ((from_client, to_client), (from_server, mut to_server)) = (tokio::io::split(&mut *client), server.split());
         let up = async {
-            pour(from_client, &mut to_server).await?;
+            pour(from_client, &mut to_server, chunk).await?;
             SockRef::from(to_server.as_ref()).set_linger(None)
         };
         let mut up = pin!(up.fuse());
         let complete = tokio::select! {
-            result = futures::future::try_join(&mut up, pour(from_server, to_client)) => result.is_ok(),
+            result = futures::future::try_join(&mut up, pour(from_server, to_client, chunk)) => result.is_ok(),
             () = &mut gone => false,
         };
         if !up.is_terminated() && gone.now_or_never().is_some() {
@@ -85,7 +95,7 @@ async fn relay(client: &mut nym_netstack::TcpStream, mut server: TcpStream) {
     }
 }
 
-async fn pour(from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
-    tokio::io::copy_buf(&mut BufReader::with_capacity(4096, from), &mut to).await?;
+async fn pour(from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin, chunk: usize) -> io::Result<()> {
+    tokio::io::copy_buf(&mut BufReader::with_capacity(chunk, from), &mut to).await?;
     to.shutdown().await
 }

@@ -1,8 +1,7 @@
 //! A client's datagrams or pings to one destination. The socket is connected, so nobody else can answer.
 
 use super::places::Place;
-use super::{Dropped, MTU};
-use crate::Counters;
+use super::{Dropped, Outside};
 use nym_netstack::Stack;
 use nym_netstack::packet::{Echo, datagram};
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
@@ -30,7 +29,7 @@ impl Datagrams {
         client: SocketAddr,
         server: SocketAddr,
         stack: Stack,
-        counters: Counters,
+        outside: Outside,
         place: Place,
     ) -> io::Result<Self> {
         let protocol = match (server.port(), server) {
@@ -46,7 +45,7 @@ impl Datagrams {
         let flow = Self { socket: Arc::downgrade(&socket), used };
         tokio::spawn(async move {
             tokio::select! {
-                () = answer(&socket, client, server, &stack, &counters) => {}
+                () = answer(&socket, client, server, &stack, &outside) => {}
                 () = unused(uses) => {}
                 () = place.lost() => {}
             }
@@ -70,9 +69,9 @@ impl Datagrams {
     }
 }
 
-async fn answer(socket: &UdpSocket, client: SocketAddr, server: SocketAddr, stack: &Stack, counters: &Counters) {
+async fn answer(socket: &UdpSocket, client: SocketAddr, server: SocketAddr, stack: &Stack, outside: &Outside) {
     // What is cut to this length is too long with its headers.
-    let mut buffer = vec![0; MTU.into()];
+    let mut buffer = vec![0; outside.mtu.into()];
     while let Ok(len) = socket.recv(&mut buffer).await {
         let packet = match server.port() {
             // The kernel has put an identifier of its own in.
@@ -80,13 +79,13 @@ async fn answer(socket: &UdpSocket, client: SocketAddr, server: SocketAddr, stac
                 .and_then(|echo| Echo { identifier: client.port(), ..echo }.to_packet(server.ip(), client.ip())),
             _ => datagram(server, client, &buffer[..len]),
         };
-        match packet.filter(|packet| packet.len() <= MTU.into()) {
+        match packet.filter(|packet| packet.len() <= outside.mtu.into()) {
             // Meanwhile the kernel drops what a server sends too much.
             Some(packet) => stack.send_packet(packet).await,
-            None => counters.drop(Dropped::TooLong.name()),
+            None => outside.counters.drop(Dropped::TooLong.name()),
         }
     }
-    counters.drop("unreachable");
+    outside.counters.drop("unreachable");
 }
 
 async fn unused(mut uses: watch::Receiver<Instant>) {

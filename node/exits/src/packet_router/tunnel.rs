@@ -147,11 +147,7 @@ impl Tunnel {
             Some(device) => device.send(&packet),
             None => self.flows.send(&packet),
         });
-        // Trying again would not help, so the program should not wait.
-        if let Err(Dropped::Closed(..) | Dropped::TooMany) = sent {
-            self.flows.stack().refuse(&packet);
-        }
-        sent
+        sent.inspect_err(|dropped| self.flows.refuse(&packet, *dropped))
     }
 
     async fn report(&mut self, dropped: Dropped) {
