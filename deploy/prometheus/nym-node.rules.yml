@@ -49,6 +49,13 @@ groups:
         annotations:
           summary: "gateway {{ $labels.instance }} cannot store its clients' messages"
           what_to_do: "make room on the disk of /var/lib/nym-node; the node goes on by itself"
+      - alert: VpnTurnsClientsAway
+        expr: increase(nym_node_wireguard_dropped{reason=~"no_room|no_way_on|not_stored"}[15m]) > 0
+        for: 30m
+        labels: { severity: notice }
+        annotations:
+          summary: "gateway {{ $labels.instance }} turns clients of the VPN away: {{ $labels.reason }}"
+          what_to_do: "no_way_on: see whether its exit policy and the list of nodes can be read; not_stored: make room on its disk"
       - alert: LoopsVanish
         expr: increase(nym_node_loops_lost_unexplained[15m]) > 0
         for: 30m

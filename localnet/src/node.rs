@@ -11,7 +11,8 @@ use std::{
 use ed25519_dalek::SigningKey;
 use nym_exits::{Exit, Policy};
 use nym_keyfiles::{ED25519, write_private};
-use nym_node::{About, Config, DropReason, ExitAddresses, Mode, NodeKeys, Shown, Tickets};
+use nym_node::{About, Config, DropReason, ExitAddresses, Mode, NodeKeys, Shown, Tickets, Vpn};
+use nym_node_requests::{Announcement, Signed};
 use nym_topology::Sources;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -34,8 +35,10 @@ const ANSWER_PATIENCE: Duration = Duration::from_secs(5);
 const ACCESS_TOKEN: &str = "localnet";
 /// This machine, where the servers of tests are, and the public internet. Other private networks stay closed.
 const EXIT_POLICY: &str = "ExitPolicy accept 127.0.0.0/8:*\nExitPolicy accept [::1]:*\nExitPolicy accept *:*\n";
+/// Where nodes say that they stand, in turn.
+const COUNTRIES: [&str; 8] = ["CH", "DE", "FR", "JP", "US", "NL", "SE", "CA"];
 
-/// A running node that can mix, have clients and be an exit: its role on the chain says what it is used for. It ends when it is dropped.
+/// A running node that can mix, have clients, be an exit and either hop of the VPN: its role on the chain says what it is used for. It ends when it is dropped.
 ///
 /// Its operator's account is paid for tickets. Packets may go to any address of this machine, so that nodes need no list of
 /// one another: they run before any signer does.
@@ -44,6 +47,7 @@ pub struct Node {
     identity: [u8; 32],
     addresses: Addresses,
     exits: ExitAddresses,
+    vpn: nym_node_requests::Vpn,
     http: reqwest::Client,
     running: Running,
 }
@@ -82,12 +86,19 @@ impl Node {
         };
         let http = reqwest::Client::builder().no_proxy().timeout(ANSWER_PATIENCE).build();
         let http = http.expect("these settings need nothing of the system");
-        let node = Self { name, identity, addresses, exits, http, running };
+        let mut node = Self { name, identity, addresses, exits, vpn: Default::default(), http, running };
+        let said = node.announcement().await?;
+        node.vpn = said.vpn.unwrap_or_default();
         if node.process().is_some() {
             // Whoever starts it again by hand finds it where the chain and its clients expect it.
-            let clients = node.number("gateway/client-interfaces/mixnet-websockets", "/ws_port").await;
-            let ports = [node.mixnet_address().port(), node.http_address().port(), clients.unwrap_or(0)];
-            write_config(network, &home, ports)?;
+            let ports = [
+                said.mix_port,
+                node.http_address().port(),
+                said.websockets.ws_port,
+                node.vpn.tunnel_port,
+                node.vpn.control_port,
+            ];
+            write_config(network, operator, &home, ports)?;
         }
         Ok(node)
     }
@@ -115,6 +126,11 @@ impl Node {
     /// Where its exits are reached.
     pub fn exits(&self) -> ExitAddresses {
         self.exits
+    }
+
+    /// What it signs as a gateway of the VPN. It demands tickets if there is a quorum.
+    pub fn vpn(&self) -> &nym_node_requests::Vpn {
+        &self.vpn
     }
 
     /// The node itself, if it runs in this process.
@@ -149,6 +165,14 @@ impl Node {
         if let Running::Process { process, .. } = self.running {
             process.stop().await;
         }
+    }
+
+    async fn announcement(&self) -> Result<Announcement, LocalnetError> {
+        let request = self.http.get(format!("http://{}/api/v1/announcement", self.http_address()));
+        let said = async { request.timeout(START_PATIENCE).send().await?.json::<Signed<Announcement>>().await };
+        let failed =
+            |error: reqwest::Error| LocalnetError::Start { name: self.name.clone(), reason: error.to_string() };
+        Ok(said.await.map_err(failed)?.data)
     }
 
     /// The number at a JSON pointer in the answer of a route.
@@ -190,15 +214,28 @@ async fn start_here(
         quorum: network.quorum_of(operator),
         enforce_zk_nyms: setup.enforce_zk_nyms,
         chain_time: true,
+        known_keys: Vec::new(),
         accept_payments_without_coin_index_proof: setup.compat_payments_without_coin_index_proof,
     });
     let Sources { nym_apis, chain } = Sources::of(&network.details()?)?;
-    let about =
-        About { accepted_terms: true, shown: Shown { system: true, hardware: true, crypto: true }, ..About::default() };
+    let about = About {
+        accepted_terms: true,
+        location: Some(country(network, operator).to_owned()),
+        shown: Shown { system: true, hardware: true, crypto: true },
+        ..About::default()
+    };
     let look = look(network);
     let policy = Policy::new(EXIT_POLICY.parse().expect("these are rules"));
+    let vpn = Some(Vpn {
+        policy: Some(policy.clone()),
+        is_free: setup.no_quorum,
+        operator: Some(operator.role.clone()),
+        ticket_bytes: setup.vpn_ticket_bytes,
+        ..Vpn::local()
+    });
     let exits = vec![Exit::network_requester(policy.clone()), Exit::ip_packet_router(policy)];
-    let config = Config { clients_file, exits, tickets, about, nym_apis, chain, look, ..Config::local(Mode::Auto) };
+    let config =
+        Config { clients_file, exits, vpn, tickets, about, nym_apis, chain, look, ..Config::local(Mode::Auto) };
     let node = nym_node::Node::start(config, NodeKeys::of(key)).await?;
     let addresses = Addresses { http: node.http_address(), mixnet: node.mixnet_address() };
     Ok((Running::Here(node), addresses))
@@ -212,7 +249,7 @@ async fn start_process(
 ) -> Result<(Running, Addresses), LocalnetError> {
     write_private(&home.join("data/ed25519_identity"), ED25519.private_pem(key.as_bytes()).as_bytes())?;
     write_private(&home.join("data/cosmos_mnemonic"), operator.mnemonic.to_string().as_bytes())?;
-    write_config(network, home, [0; 3])?;
+    write_config(network, operator, home, [0; 5])?;
     let [program, env_file, folder] =
         [beside("nym-node")?, network.env_file(), home.into()].map(|path: PathBuf| path.display().to_string());
     let command = [&program, "--config-env-file", &env_file, "run", "--folder", &folder, "-o", "json"]
@@ -233,10 +270,17 @@ async fn start_process(
 }
 
 /// Tells a process what [`start_here`] tells a node.
-fn write_config(network: &Network, home: &Path, [mixnet, http, clients]: [u16; 3]) -> Result<(), LocalnetError> {
+fn write_config(
+    network: &Network,
+    operator: &Account,
+    home: &Path,
+    [mixnet, http, clients, tunnel, control]: [u16; 5],
+) -> Result<(), LocalnetError> {
     let nym_apis = json!(Sources::of(&network.details()?)?.nym_apis);
     let (enforces, look) = (network.setup.enforce_zk_nyms, look(network).as_millis());
     let is_lenient = network.setup.compat_payments_without_coin_index_proof;
+    let (name, country) = (&operator.role, country(network, operator));
+    let (is_free, ticket_bytes) = (network.setup.no_quorum, network.setup.vpn_ticket_bytes.unwrap_or(0));
     let policy = home.join("config/exit-policy.txt");
     write_private(&policy, EXIT_POLICY.as_bytes())?;
     let policy = json!(std::path::absolute(&policy).unwrap_or(policy).to_string_lossy());
@@ -247,18 +291,30 @@ fn write_config(network: &Network, home: &Path, [mixnet, http, clients]: [u16; 3
          service_providers.exit_policy_file = {policy}\n\
          host.accepted_operator_terms_and_conditions = true\n\
          host.public_ips = ['127.0.0.1']\n\
+         host.location = '{country}'\n\
          mixnet.bind_address = '127.0.0.1:{mixnet}'\n\
          mixnet.nym_api_urls = {nym_apis}\n\
          http.bind_address = '127.0.0.1:{http}'\n\
          http.access_token = '{ACCESS_TOKEN}'\n\
          gateway_tasks.ws_bind_address = '127.0.0.1:{clients}'\n\
          gateway_tasks.enforce_zk_nyms = {enforces}\n\
+         wireguard.enabled = true\n\
+         wireguard.bind_address = '127.0.0.1:{tunnel}'\n\
+         wireguard.free = {is_free}\n\
+         wireguard.operator = '{name}'\n\
+         lp.control_bind_address = '127.0.0.1:{control}'\n\
+         debug.vpn_ticket_bytes = {ticket_bytes}\n\
          debug.testnet = true\n\
          debug.chain_time = true\n\
          debug.epoch_check_interval_ms = {look}\n\
          debug.accept_payments_without_coin_index_proof = {is_lenient}\n"
     );
     Ok(write_private(&home.join("config/config.toml"), text.as_bytes())?)
+}
+
+fn country(network: &Network, operator: &Account) -> &'static str {
+    let index = network.accounts.operators.iter().position(|other| other.role == operator.role);
+    COUNTRIES[index.unwrap_or(0) % COUNTRIES.len()]
 }
 
 /// The more nodes there are, the less each may ask of the one machine.

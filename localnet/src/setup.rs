@@ -81,6 +81,10 @@ pub struct Setup {
     #[arg(long, conflicts_with = "no_quorum")]
     pub enforce_zk_nyms: bool,
 
+    /// Bytes that gateways of the VPN give for a ticket, so that tickets run out soon [default: what it is worth, 500 MB]
+    #[arg(long, value_name = "BYTES", conflicts_with = "no_quorum", value_parser = clap::value_parser!(u64).range(1..1 << 40))]
+    pub vpn_ticket_bytes: Option<u64>,
+
     /// Address of the chain's RPC; port 0 picks a free one.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:26657")]
     pub rpc: SocketAddr,

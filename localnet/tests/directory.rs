@@ -55,6 +55,10 @@ async fn clients_find_everything_that_they_need_to_send_packets() {
             &nodes.iter().find(|node| node.description.host_information.keys.ed25519 == gateway).unwrap().description;
         assert_eq!(said.network_requester.as_ref().unwrap().address, exits.network_requester.to_string());
         assert_eq!(said.ip_packet_router.as_ref().unwrap().address, exits.ip_packet_router.to_string());
+        assert_eq!(said.authenticator.as_ref().unwrap().address, exits.authenticator.to_string());
+        let vpn = network.nodes.iter().find(|node| node.identity() == gateway).unwrap().vpn();
+        assert_eq!(said.wireguard.as_ref().unwrap().tunnel_port, vpn.tunnel_port);
+        assert_eq!(said.lewes_protocol.as_ref().unwrap().content.control_port, vpn.control_port);
     }
     // A node may ask to be asked, and nobody may in its name.
     let mut request = RefreshRequest::sign(&ed25519_dalek::SigningKey::from_bytes(&[5; 32]), 0);

@@ -8,6 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use ed25519_dalek::SigningKey;
 use futures::{SinkExt, StreamExt};
 use localnet::{Account, Network, Setup, User, free_port};
+use mixnet_rig::vpn::{Gateways, paid_gateway};
 use nym_ecash::TicketType;
 use nym_network::{ApiUrl, NymNetworkDetails};
 use nym_node::{Config, Mode, Node, NodeKeys, Tickets};
@@ -43,6 +44,8 @@ async fn a_ticket_gives_bandwidth_once_and_is_paid_once() {
     signers_come_back(&mut network, &user, &second).await;
     a_ticket_counts_once_at_all_gateways(&network, &first, &second).await;
     a_gateway_dies_at_any_moment(&user, first).await;
+    let vpn = Box::pin(both_hops_of_the_vpn_are_paid_and_a_copy_gives_nothing(&network, user));
+    tokio::time::timeout(300 * LOOK, vpn).await.unwrap();
     network.discard().await.unwrap();
 }
 
@@ -158,6 +161,48 @@ async fn a_gateway_dies_at_any_moment(user: &User, mut gateway: Gateway) {
     }
 }
 
+async fn both_hops_of_the_vpn_are_paid_and_a_copy_gives_nothing(network: &Network, mut user: User) {
+    let [entry, exit] = [TicketType::V1WireguardEntry, TicketType::V1WireguardExit];
+    // The providers' accounts have had their payment of the day.
+    let configs = network.accounts.users[..2].iter().map(|payee| paid_gateway("CH", tickets(network, payee), None));
+    let gateways = Gateways::start(configs.collect()).await;
+    let (first, second) = (&gateways.described[0], &gateways.described[1]);
+    for ticket_type in [entry, exit] {
+        user.buy(ticket_type).await.unwrap();
+    }
+    user.buyer.store.close().await;
+    let [file, copy] = ["payer.db", "restored.db"].map(|name| network.path("ticketbooks").join(name));
+    std::fs::copy(&file, &copy).unwrap();
+    user.buyer.store = Store::open(&file).await.unwrap();
+    for (peer, ticket_type) in [(first.entry_peer(), entry), (second.exit_peer(), exit)] {
+        peer.pay(&user.pay(ticket_type, &peer.gateway.identity).await.unwrap()).await.unwrap();
+        assert_eq!(peer.megabytes().await, 500);
+    }
+    paid(network, 4).await;
+
+    user.buyer.store = Store::open(&copy).await.unwrap();
+    let (cheater, ticket) = (first.exit_peer(), user.pay(exit, &first.identity).await.unwrap());
+    // The gateway may know already.
+    if let Err(refusal) = cheater.pay(&ticket).await {
+        return assert!(refusal.to_string().contains("spent"), "{refusal}");
+    }
+    while cheater.balance().await > 0 {
+        tokio::time::sleep(LOOK).await;
+    }
+    cheater.pay(&ticket).await.unwrap();
+    assert_eq!(cheater.balance().await, 0);
+}
+
+fn tickets(network: &Network, payee: &Account) -> Tickets {
+    Tickets {
+        quorum: network.quorum_of(payee),
+        enforce_zk_nyms: true,
+        chain_time: true,
+        accept_payments_without_coin_index_proof: false,
+        known_keys: Vec::new(),
+    }
+}
+
 /// Returns once the contract has paid for so many tickets in all.
 async fn paid(network: &Network, tickets: u64) {
     while network.quorum.ecash.pool().await.unwrap().tickets_paid < tickets {
@@ -188,16 +233,10 @@ struct Gateway {
 impl Gateway {
     async fn start(network: &Network, account: &Account, folder: &Path) -> Self {
         let keys = SigningKey::generate(&mut OsRng);
-        let tickets = Tickets {
-            quorum: network.quorum_of(account),
-            enforce_zk_nyms: true,
-            chain_time: true,
-            accept_payments_without_coin_index_proof: false,
-        };
         let config = Config {
             clients_address: SocketAddr::from(([127, 0, 0, 1], free_port().unwrap())),
             clients_file: Some(folder.join(&account.role)),
-            tickets: Some(tickets),
+            tickets: Some(tickets(network, account)),
             ..Config::local(Mode::EntryGateway)
         };
         let node = Node::start(config.clone(), NodeKeys::of(keys.clone())).await.unwrap();

@@ -10,6 +10,7 @@ mod maintenance;
 mod payment;
 mod run;
 mod settings;
+mod vpn;
 
 use anyhow::{Context, bail};
 use clap::{Args, Parser, Subcommand};

@@ -1,5 +1,6 @@
 //! What a node is told.
 
+use nym_api_requests::KeyGeneration;
 use nym_keyfiles::Secret;
 use nym_node_requests::NodeDescription;
 use nym_topology::ChainSource;
@@ -51,6 +52,8 @@ pub struct Config {
     pub tickets: Option<Tickets>,
     /// The exits in a gateway, one of a kind at most. They begin once the network lists it.
     pub exits: Vec<nym_exits::Exit>,
+    /// What makes a gateway one of the VPN as well.
+    pub vpn: Option<Vpn>,
     /// Who passes on what the network's nodes say. Packets go to these only.
     pub nym_apis: Vec<Url>,
     /// Who says which nodes there are; without it that is believed of nym-apis.
@@ -114,6 +117,55 @@ pub struct Tickets {
     /// Take payments without the coin-index proof, as clients up to 1.21 make them. They are never paid, and whoever holds one
     /// valid ticketbook can make any number of them: for tests of such clients.
     pub accept_payments_without_coin_index_proof: bool,
+    /// The quorum's keys until the chain has told them.
+    pub known_keys: Vec<KeyGeneration>,
+}
+
+/// A gateway of the VPN: always an entry, and with a policy an exit.
+#[derive(Clone, Debug)]
+pub struct Vpn {
+    /// For WireGuard, UDP.
+    pub tunnel_address: SocketAddr,
+    /// The port at which others reach that, where a router maps it.
+    pub tunnel_port: Option<u16>,
+    /// For registration by the Lewes protocol, TCP.
+    pub control_address: SocketAddr,
+    /// The port at which others reach that.
+    pub control_port: Option<u16>,
+    /// Where it leads as an exit.
+    pub policy: Option<nym_exits::Policy>,
+    /// It takes no tickets and serves everybody. Otherwise it needs [`Config::tickets`].
+    pub is_free: bool,
+    /// The name that its operator gives all their gateways, so that no client takes two of them.
+    pub operator: Option<String>,
+    /// Registered peers; never more than 60,000.
+    pub most_peers: u16,
+    /// Sockets for the flows of peers, if the system allows fewer than they could have.
+    pub most_sockets: Option<usize>,
+    /// Bytes for a ticket in the place of what it is worth: for test networks.
+    pub ticket_bytes: Option<u64>,
+    /// What it has done. Clones share them.
+    pub counters: nym_exits::Counters,
+}
+
+impl Vpn {
+    /// An entry on this machine that demands tickets, on ports that the system chooses.
+    pub fn local() -> Self {
+        let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+        Self {
+            tunnel_address: any_port,
+            tunnel_port: None,
+            control_address: any_port,
+            control_port: None,
+            policy: None,
+            is_free: false,
+            operator: None,
+            most_peers: u16::MAX,
+            most_sockets: None,
+            ticket_bytes: None,
+            counters: nym_exits::Counters::default(),
+        }
+    }
 }
 
 impl Config {
@@ -130,6 +182,7 @@ impl Config {
             clients_file: None,
             tickets: None,
             exits: Vec::new(),
+            vpn: None,
             nym_apis: Vec::new(),
             chain: None,
             topology_file: None,

@@ -7,7 +7,7 @@ use ed25519_dalek::SigningKey;
 use nym_exits::{Exit, Service};
 use nym_node_requests::{
     AnnouncedPorts, Announcement, AuxiliaryDetails, BuildInformation, Exits, HostInformation, HostKeys,
-    NodeDescription, NoiseKey, Roles, Signed, SignedHostInformation, SphinxPublicKey, Websockets,
+    NodeDescription, NoiseKey, Roles, Signed, SignedHostInformation, SphinxPublicKey, Vpn, Websockets,
 };
 use nym_packets::{NoiseVersion, PublicKey};
 use nym_sdk::mixnet::Recipient;
@@ -32,6 +32,7 @@ pub(crate) struct Description {
     pub(crate) shown: Shown,
     pub(crate) network_requester: Option<(Recipient, Exit)>,
     pub(crate) ip_packet_router: Option<(Recipient, Exit)>,
+    pub(crate) vpn: Option<crate::vpn::Told>,
 }
 
 /// What has to be signed anew when the packet keys change.
@@ -46,6 +47,7 @@ pub(crate) struct Host {
     websockets: Websockets,
     roles: Roles,
     exits: Exits,
+    vpn: Option<Vpn>,
     /// The last one: its time is when something changed.
     announced: Arc<Mutex<Option<Signed<Announcement>>>>,
 }
@@ -68,7 +70,7 @@ impl Host {
             roles,
             signed_at,
             exits: self.exits.clone(),
-            vpn: None,
+            vpn: self.vpn.clone(),
         };
         if let Some(last) = last.as_ref().filter(|last| last.data == announcement) {
             return last.clone();
@@ -108,6 +110,7 @@ impl Description {
         packet_keys: Arc<PacketKeys>,
         mix_port: u16,
         ws_port: u16,
+        vpn: Option<crate::vpn::Told>,
     ) -> Self {
         let (ip_address, hostname) = (config.public_ips.clone(), config.hostname.clone());
         let link_key = config.encrypts_links.then_some(NoiseKey {
@@ -146,6 +149,7 @@ impl Description {
                 websockets,
                 roles,
                 exits,
+                vpn: vpn.as_ref().map(|vpn| vpn.announced.clone()),
                 announced,
             },
             build: build_information(),
@@ -161,6 +165,7 @@ impl Description {
             shown: about.shown,
             network_requester,
             ip_packet_router,
+            vpn,
         }
     }
 

@@ -27,6 +27,14 @@ pub enum NodeError {
          `nym-node ip-packet-router`"
     )]
     ExitWithoutGateway,
+    /// Its authenticator is a client of the node.
+    #[error("the VPN runs in a gateway: give --mode entry-gateway or exit-gateway, or leave out --wireguard-enabled")]
+    VpnWithoutGateway,
+    /// Nobody shall serve for nothing by mistake.
+    #[error(
+        "the VPN is paid with tickets: name a network that has a quorum with --config-env-file, or give --wireguard-free"
+    )]
+    VpnWithoutTickets,
     /// No way to ask for the network's nodes.
     #[error(transparent)]
     Api(#[from] ClientError),

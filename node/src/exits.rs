@@ -20,12 +20,13 @@ use nym_sdk::mixnet::{
 use nym_sdk::{DebugConfig, Error};
 use nym_topology::Topology;
 use rand::rngs::OsRng;
-use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use zeroize::Zeroizing;
+
+/// The name of the client that registers peers of the VPN.
+pub(crate) const AUTHENTICATOR: &str = "authenticator";
 
 /// Where a node's exits are reached, if it runs them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,6 +35,8 @@ pub struct ExitAddresses {
     pub network_requester: Recipient,
     /// Routes IP packets.
     pub ip_packet_router: Recipient,
+    /// Registers peers of the VPN.
+    pub authenticator: Recipient,
 }
 
 /// An exit's way to its gateway.
@@ -48,8 +51,9 @@ impl ExitAddresses {
     /// They follow from the node's identity, so there is no further key to keep.
     pub fn of(identity: &SigningKey) -> Self {
         Self {
-            network_requester: derive(identity, &Service::NetworkRequester(Default::default())).1,
-            ip_packet_router: derive(identity, &Service::IpPacketRouter(Default::default())).1,
+            network_requester: derive(identity, Service::NetworkRequester(Default::default()).name()).1,
+            ip_packet_router: derive(identity, Service::IpPacketRouter(Default::default()).name()).1,
+            authenticator: derive(identity, AUTHENTICATOR).1,
         }
     }
 }
@@ -61,18 +65,29 @@ pub(crate) fn embed(
     data_plane: Arc<DataPlane>,
     topology: watch::Receiver<Option<Arc<Topology>>>,
 ) -> impl Future<Output = ()> + use<> {
-    let ((keys, address), name) = (derive(identity, &exit.service), exit.service.name());
+    let name = exit.service.name();
+    exit.serve_link(link(name, identity, data_plane, topology))
+        .map(move |served| served.unwrap_or_else(|error| tracing::error!(name, %error, "an exit has failed")))
+}
+
+/// The mixnet for the service of that name.
+pub(crate) fn link(
+    name: &'static str,
+    identity: &SigningKey,
+    data_plane: Arc<DataPlane>,
+    topology: watch::Receiver<Option<Arc<Topology>>>,
+) -> Link {
+    let (keys, address) = derive(identity, name);
     let clients = &data_plane.router().clients;
     if !clients.register(client_of(address), SessionKey::from_bytes(rand::random()), crate::unix_time()) {
         tracing::error!(name, "an exit gets no messages: the gateway has no room for another client");
     }
     let attachment = clients.attach(client_of(address));
     let inside = Inside { address, data_plane, attachment, delivering: JoinSet::new() };
-    let connecting = inside.connect(keys, exit.client_config(), topology);
+    let connecting = inside.connect(keys, Exit::client_config(), topology);
     let client = connecting
         .map(move |client| client.inspect_err(|error| tracing::error!(name, %error, "an exit has no client")).ok());
-    exit.serve_link(Link::through(client.boxed()))
-        .map(move |served| served.unwrap_or_else(|error| tracing::error!(name, %error, "an exit has failed")))
+    Link::through(client.boxed())
 }
 
 impl Inside {
@@ -141,11 +156,8 @@ async fn deliver(clients: Arc<Clients>, client: Identity, attachment: Attachment
     }
 }
 
-fn derive(node: &SigningKey, service: &Service) -> (ClientKeys, Recipient) {
-    let secret = |purpose: &str| -> Zeroizing<[u8; 32]> {
-        let label = format!("nym-node exit {} {purpose}", service.name());
-        Zeroizing::new(Sha256::new_with_prefix(label).chain_update(node.as_bytes()).finalize().into())
-    };
+fn derive(node: &SigningKey, name: &str) -> (ClientKeys, Recipient) {
+    let secret = |purpose: &str| crate::keys::derive(node, &format!("exit {name} {purpose}"));
     let identity = ed25519::KeyPair::from_private(&secret("identity"));
     let encryption = x25519::KeyPair::from_private(SecretKey::from_bytes(*secret("encryption")));
     let gateway = *ed25519::KeyPair::from_private(node.as_bytes()).public_key();

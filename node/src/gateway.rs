@@ -3,6 +3,7 @@
 pub(crate) mod acks;
 pub(crate) mod clients;
 pub(crate) mod connection;
+pub(crate) mod payer;
 pub(crate) mod payments;
 pub(crate) mod session;
 pub(crate) mod store;

@@ -21,10 +21,10 @@ use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use nym_keyfiles::Secret;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tower_http::cors::{Any, CorsLayer};
@@ -74,19 +74,17 @@ type State = axum::extract::State<Arc<Told>>;
 
 /// Answers for ever.
 pub(crate) async fn listen(listener: TcpListener, router: Router) {
-    accept(listener, MOST_CONNECTIONS, std::future::pending(), |stream, address| {
-        serve(stream, address, router.clone())
-    })
-    .await;
+    accept(listener, MOST_CONNECTIONS, std::future::pending(), |stream, _| serve(stream, router.clone())).await;
 }
 
-async fn serve(stream: TcpStream, address: SocketAddr, router: Router) {
+/// Answers on one connection, for a minute at most.
+pub(crate) async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin, router: Router) {
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(HEADER_PATIENCE)
         .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
     if let Ok(Err(error)) = timeout(LIFETIME, connection).await {
-        tracing::debug!(%address, %error, "an HTTP connection ended");
+        tracing::debug!(%error, "an HTTP connection ended");
     }
 }
 

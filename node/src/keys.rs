@@ -7,6 +7,7 @@ use nym_keyfiles::{ED25519, KeyKind, X25519, create_private, write_public};
 use nym_packets::SecretKey;
 use rand::rngs::OsRng;
 use rand::{CryptoRng, RngCore};
+use sha2::{Digest, Sha256};
 use std::fs;
 use std::path::Path;
 use zeroize::Zeroizing;
@@ -46,6 +47,11 @@ impl NodeKeys {
         ExitAddresses::of(&self.identity)
     }
 
+    /// The public key of its VPN, if it runs one.
+    pub fn wireguard_key(&self) -> [u8; 32] {
+        nym_tunnels::PublicKey::from(&crate::vpn::wireguard_secret(&self.identity)).to_bytes()
+    }
+
     /// The keys of a folder; those that are missing are made.
     ///
     /// # Errors
@@ -67,6 +73,20 @@ impl NodeKeys {
     pub fn packet_keys(&self) -> Vec<(u32, [u8; 32])> {
         self.packet_keys.all().iter().map(|key| (key.rotation, key.secret.public_key().to_bytes())).collect()
     }
+}
+
+/// A secret that follows from a node's identity, so that there is no further file to keep. It is made of the seed, which even the
+/// discrete logarithm of the public key does not give away.
+pub(crate) fn derive(identity: &SigningKey, purpose: &str) -> Zeroizing<[u8; 32]> {
+    Zeroizing::new(
+        Sha256::new_with_prefix(format!("nym-node {purpose}")).chain_update(identity.as_bytes()).finalize().into(),
+    )
+}
+
+/// Compares secrets, in a time that does not tell how much of it was right.
+pub(crate) fn is_same(given: &[u8], expected: &[u8]) -> bool {
+    let difference = given.iter().zip(expected).fold(0, |difference, (one, other)| difference | (one ^ other));
+    given.len() == expected.len() && difference == 0
 }
 
 /// The secret of a file, which is made if there is none. Any 32 bytes are a secret of both kinds.

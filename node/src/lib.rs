@@ -2,7 +2,7 @@
 //!
 //! What it is: a mixnode, which takes a layer off every packet, keeps it for as long as its sender says and sends it on; or
 //! an entry gateway, which has clients on websockets, sends their packets and keeps for them what arrives, for tickets or for
-//! nothing. A gateway can have `exits`, which are clients inside of it.
+//! nothing. A gateway can have `exits`, which are clients inside of it, and be an entry or exit of the `vpn`.
 //!
 //! A packet's way through a mixnode: `mixing/ingress` reads it from a connection, `mixing/processor` unwraps it,
 //! `router` decides, `mixing/delay` keeps it, `mixing/egress` sends it, and `data_plane` carries it between them. At a gateway `gateway/clients` keeps the message
@@ -36,8 +36,9 @@ mod node;
 mod packet_keys;
 mod router;
 pub mod standing;
+mod vpn;
 
-pub use config::{About, Config, Mode, Shown, Tickets};
+pub use config::{About, Config, Mode, Shown, Tickets, Vpn};
 pub use counters::{Counters, DropReason, LoopCounts};
 pub use description::COMPATIBLE_RELEASE;
 pub use error::NodeError;
@@ -66,4 +67,5 @@ pub mod machines {
     pub use crate::mixing::replay::ReplayFilter;
     pub use crate::packet_keys::{PacketKey, PacketKeys};
     pub use crate::router::{Departure, Router};
+    pub use crate::vpn::registry::{Applicant, Peer, Place, Proof, Registry, Unserved};
 }

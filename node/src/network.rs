@@ -36,7 +36,7 @@ impl Network {
         let sources = Sources { nym_apis: config.nym_apis.clone(), chain: config.chain.clone() };
         let apis: Vec<_> = sources.nym_apis.iter().cloned().map(NymApiClient::new).collect::<Result<_, _>>()?;
         let (look, file, local) = (config.look, config.topology_file.clone(), config.local);
-        let settings = Settings { look, file, local, ..Settings::default() };
+        let settings = Settings { look, file, local, with_vpn: config.vpn.is_some(), ..Settings::default() };
         let agents = config.chain.as_ref().map_or(Ok(None), |chain| Agents::new(chain, &settings))?;
         let follower = Follower::new(sources, settings)?;
         match follower.rotation().await {

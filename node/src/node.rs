@@ -17,7 +17,7 @@ use crate::mixing::next_hops::NextHops;
 use crate::network::Network;
 use crate::packet_keys::{self, EVERY_ROTATION};
 use crate::router::Router;
-use crate::{NodeError, NodeKeys, exits, http, standing};
+use crate::{NodeError, NodeKeys, exits, http, standing, vpn};
 use futures::future::BoxFuture;
 use nym_api_requests::{NymApiClient, ProviderClient};
 use nym_topology::Topology;
@@ -56,6 +56,7 @@ pub struct Node {
     counters: Arc<Counters>,
     data_plane: Arc<DataPlane>,
     store: Store,
+    peers: Option<Arc<vpn::peers::Peers>>,
     is_stopping: watch::Sender<bool>,
     /// Takes packets of other nodes.
     ingress: JoinSet<()>,
@@ -108,6 +109,8 @@ impl Node {
             Some(network.begin(&config).await?)
         };
         packet_keys.remember()?;
+        let vpn = vpn::Ports::open(&config, &keys.identity, next_hops.clone()).await?;
+        let peers = vpn.as_ref().map(|vpn| vpn.peers.clone());
         let description = Description::new(
             &config,
             keys.identity.clone(),
@@ -115,11 +118,12 @@ impl Node {
             packet_keys.clone(),
             mixnet_address.port(),
             ws_port,
+            vpn.as_ref().map(|vpn| vpn.told.clone()),
         );
 
         let clients_file = config.clients_file.as_deref().filter(|_| config.mode.has_clients());
         let (store, clients, tickets) = match clients_file {
-            Some(path) => Store::open(path)?,
+            Some(path) => Store::open(path, peers.clone())?,
             None => Default::default(),
         };
         let counters = Arc::<Counters>::default();
@@ -168,13 +172,17 @@ impl Node {
                 Some(settings) => {
                     let provider = ProviderClient::new(keys.identity.clone(), settings.quorum.clone())?;
                     let state = (store.clone(), clients.clone(), tickets);
-                    Some(Arc::new(Payments::new(provider, &settings, state)))
+                    Some(Arc::new(Payments::new(provider, &settings, state, peers.clone())))
                 }
                 None => None,
             };
             if let Some(payments) = &payments {
                 tasks.spawn(payments.clone().follow());
                 tasks.spawn(payments.clone().collect());
+            }
+            if let Some(vpn) = vpn {
+                let link = exits::link(exits::AUTHENTICATOR, &keys.identity, data_plane.clone(), topology.clone());
+                sources.spawn(vpn.serve(store.clone(), payments.clone(), link, topology.clone()));
             }
             let gateway = Arc::new(Gateway {
                 identity: keys.identity,
@@ -205,6 +213,7 @@ impl Node {
             counters,
             data_plane,
             store,
+            peers,
             is_stopping,
             ingress,
             sources,
@@ -266,6 +275,9 @@ impl Node {
         if timeout(DRAIN_PATIENCE, self.data_plane.drain()).await.is_err() {
             tracing::info!("packets that have not left within {DRAIN_PATIENCE:?} are dropped");
         }
+        if let Some(peers) = &self.peers {
+            peers.stop().await;
+        }
         self.store.catch_up().await;
         self.tasks.shutdown().await;
     }
@@ -287,7 +299,7 @@ async fn catch_up(store: Store) {
     }
 }
 
-async fn listen(what: &'static str, address: SocketAddr) -> Result<(TcpListener, SocketAddr), NodeError> {
+pub(crate) async fn listen(what: &'static str, address: SocketAddr) -> Result<(TcpListener, SocketAddr), NodeError> {
     let listening = async {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;

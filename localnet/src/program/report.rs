@@ -98,6 +98,8 @@ struct NodeReport<'a> {
     log: Option<&'a Path>,
     /// Program and arguments that start it, with `--processes`.
     command: Option<&'a [String]>,
+    /// Ports, keys and country as a gateway of the VPN.
+    vpn: &'a nym_node_requests::Vpn,
 }
 
 /// Addresses in the mixnet.
@@ -187,6 +189,7 @@ fn node(node: &Node) -> NodeReport<'_> {
         pid: node.process().map(Process::pid),
         log: node.process().map(Process::log),
         command: node.command(),
+        vpn: node.vpn(),
     }
 }
 

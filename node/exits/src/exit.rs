@@ -48,8 +48,8 @@ impl Exit {
         Self::new(Service::IpPacketRouter(packet_router::Settings::default()), policy)
     }
 
-    /// The settings for its client. Everybody knows that an exit sends, so it has neither cover traffic nor a schedule.
-    pub fn client_config(&self) -> DebugConfig {
+    /// The settings for the client of any. Everybody knows that an exit sends, so it has neither cover traffic nor a schedule.
+    pub fn client_config() -> DebugConfig {
         let mut config = DebugConfig::default();
         config.traffic.disable_main_poisson_packet_distribution = true;
         config.cover_traffic.disable_loop_cover_traffic_stream = true;

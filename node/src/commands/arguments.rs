@@ -2,6 +2,7 @@
 
 use super::exits::{ExitArguments, Kind};
 use super::settings::{Modes, Settings};
+use super::vpn::VpnArguments;
 use anyhow::bail;
 use clap::{Args, ValueEnum};
 use nym_keyfiles::Secret;
@@ -89,6 +90,8 @@ pub(super) struct Arguments {
     exits: Vec<Kind>,
     #[command(flatten)]
     exit: ExitArguments,
+    #[command(flatten)]
+    vpn: VpnArguments,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -111,7 +114,7 @@ enum ModeName {
 
 impl Arguments {
     pub(super) fn apply(self, settings: &mut Settings) -> anyhow::Result<()> {
-        let Settings { modes, host, mixnet, http, gateway_tasks, service_providers, debug } = settings;
+        let Settings { modes, host, mixnet, http, gateway_tasks, service_providers, wireguard, lp, debug } = settings;
         if !self.mode.is_empty() {
             let has = |names: &[ModeName]| self.mode.iter().any(|mode| names.contains(mode));
             // Whoever names a mode without exits shall not go on being one.
@@ -150,6 +153,7 @@ impl Arguments {
         set(&mut gateway_tasks.announce_wss_port, self.announce_wss_port);
         set(&mut service_providers.exits, Some(self.exits).filter(|exits| !exits.is_empty()));
         self.exit.apply(service_providers)?;
+        self.vpn.apply(wireguard, lp);
         debug.testnet |= self.local;
         Ok(())
     }

@@ -104,6 +104,9 @@ pub(super) async fn check_up(instance: &Instance, output: Format) -> anyhow::Res
         checks.doubtful("ports", format!("not tried from outside: {error}"));
         check_ports_from_here(&settings, &mut checks).await;
     }
+    if settings.wireguard.enabled {
+        check_vpn(&settings, &mut checks).await;
+    }
     if !is_answered {
         checks.bad("nym-api", "none answers, so nobody says whether this node is listed: see mixnet.nym_api_urls");
     }
@@ -229,14 +232,36 @@ fn report_port(url: &str, CheckedPort { purpose, address, failure }: CheckedPort
     }
 }
 
+async fn check_vpn(settings: &Settings, checks: &mut Checks) {
+    let Settings { wireguard, lp, host, modes, .. } = settings;
+    let role = if modes.exit { "entry and exit" } else { "entry" };
+    let price = if wireguard.free { "nothing" } else { "tickets" };
+    let port = announced(wireguard.announced_tunnel_port, wireguard.bind_address);
+    // WireGuard answers no stranger.
+    let found = format!("{role}, for {price}; UDP port {port} cannot be tried, so see that firewalls let it through");
+    match (settings.vpn(), &host.location) {
+        (Err(error), _) => checks.bad("vpn", error),
+        (Ok(_), None) => checks.doubtful("vpn", format!("{found}. Clients choose by country: set host.location")),
+        (Ok(_), Some(_)) => checks.good("vpn", found),
+    }
+    try_from_here(settings, vec![("lp", announced(lp.announce_control_port, lp.control_bind_address))], checks).await;
+}
+
 async fn check_ports_from_here(settings: &Settings, checks: &mut Checks) {
-    let Some(ip) = settings.host.public_ips.first() else { return };
-    let announced = |announced: u16, bound: SocketAddr| if announced == 0 { bound.port() } else { announced };
     let (mixnet, gateway) = (&settings.mixnet, &settings.gateway_tasks);
     let mut ports = vec![("packets", announced(mixnet.announce_port, mixnet.bind_address))];
     if settings.modes.entry {
         ports.push(("clients", announced(gateway.announce_ws_port, gateway.ws_bind_address)));
     }
+    try_from_here(settings, ports, checks).await;
+}
+
+fn announced(announced: u16, bound: SocketAddr) -> u16 {
+    if announced == 0 { bound.port() } else { announced }
+}
+
+async fn try_from_here(settings: &Settings, ports: Vec<(&'static str, u16)>, checks: &mut Checks) {
+    let Some(ip) = settings.host.public_ips.first() else { return };
     for (what, port) in ports {
         let address = SocketAddr::new(*ip, port);
         match timeout(PATIENCE, TcpStream::connect(address)).await {

@@ -114,7 +114,7 @@ impl Alone {
         let mut builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?)
             .await?
             .network_details(network.details.into())
-            .debug_config(exit.client_config())
+            .debug_config(Exit::client_config())
             .credentials_mode(self.enabled_credentials_mode);
         if let Some(gateway) = self.gateway {
             builder = builder.request_gateway(gateway);
@@ -182,9 +182,8 @@ impl Providers {
                 (Service::IpPacketRouter(packet_router::Settings { tun, ..Default::default() }), allow_local_ips)
             }
         };
-        // A third for each exit: the rest is for the node's links and clients.
-        let files = nym_admission::most_files(&std::fs::read_to_string("/proc/self/limits").unwrap_or_default());
-        if files.is_some_and(|files| service.keep_within(files / 3)) {
+        let files = share_of_files();
+        if files.is_some_and(|files| service.keep_within(files)) {
             tracing::warn!(
                 files,
                 "the {} takes fewer connections for want of files: `ulimit -n 65536`",
@@ -194,34 +193,40 @@ impl Providers {
         if allows_local {
             tracing::warn!("anybody can reach this machine and its private networks through the {}", service.name());
         }
-        let policy = self.policy(&service)?;
+        let policy = self.policy(service.name())?;
         Ok(Exit::new(service, policy.allowing_local(allows_local).on_machine(own)))
     }
 
-    fn policy(&self, service: &Service) -> anyhow::Result<Policy> {
+    /// The one policy of all exits, for that of this name.
+    pub(super) fn policy(&self, name: &str) -> anyhow::Result<Policy> {
         let path = &self.exit_policy_file;
         if !path.as_os_str().is_empty() {
             let rules =
                 std::fs::read_to_string(path).map_err(nym_keyfiles::failed("read", path))?.parse::<ExitPolicy>();
             let rules =
                 rules.map_err(|error| SettingsError::Syntax { path: path.clone(), reason: error.to_string() })?;
-            tracing::info!("the {} has the exit policy of {}", service.name(), path.display());
+            tracing::info!("the {name} has the exit policy of {}", path.display());
             warn_of_mistakes(&rules);
             return Ok(Policy::new(rules));
         }
         match &self.upstream_exit_policy_url {
             _ if self.open_proxy => {
-                tracing::info!("the {} is an open proxy: its exit policy accepts everything", service.name());
+                tracing::info!("the {name} is an open proxy: its exit policy accepts everything");
                 Ok(Policy::new(ExitPolicy::open()))
             }
             Some(url) => {
                 let policy = Policy::from_upstream(url.clone());
-                tracing::info!("the {} has the exit policy of {}", service.name(), policy.upstream());
+                tracing::info!("the {name} has the exit policy of {}", policy.upstream());
                 Ok(policy)
             }
             None => bail!(super::Missing::ExitPolicy),
         }
     }
+}
+
+/// A quarter of what the process may open, for each exit and for the VPN: the rest is for the node's links and clients.
+pub(super) fn share_of_files() -> Option<usize> {
+    nym_admission::most_files(&std::fs::read_to_string("/proc/self/limits").unwrap_or_default()).map(|files| files / 4)
 }
 
 fn warn_of_mistakes(policy: &ExitPolicy) {

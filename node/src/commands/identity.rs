@@ -85,7 +85,7 @@ pub(super) fn bonding_command(settings: &Settings, data: &Path, env_file: Option
     ))
 }
 
-/// The published members, null for what this node does not have.
+/// The published members.
 pub(super) fn node_details(instance: &Instance) -> anyhow::Result<Value> {
     let (settings, data) = (instance.settings()?, data(instance)?);
     let identity = bs58::encode(identity(&data)?.verifying_key()).into_string();
@@ -93,6 +93,7 @@ pub(super) fn node_details(instance: &Instance) -> anyhow::Result<Value> {
     let config = settings.config(&data)?;
     let keys = NodeKeys::load_or_create(&data, &mut rand::rngs::OsRng)?;
     let link_key = bs58::encode(keys.link_key()).into_string();
+    let wireguard_key = bs58::encode(keys.wireguard_key()).into_string();
     let exits = keys.exit_addresses();
     let keys = keys.packet_keys();
     let key = |index: usize| {
@@ -106,10 +107,10 @@ pub(super) fn node_details(instance: &Instance) -> anyhow::Result<Value> {
         "x25519_primary_sphinx_key": key(0),
         "x25519_secondary_sphinx_key": key(1),
         "x25519_noise_key": link_key,
-        "x25519_wireguard_key": null,
+        "x25519_wireguard_key": wireguard_key,
         "exit_network_requester_address": exits.network_requester.to_string(),
         "exit_ip_packet_router_address": exits.ip_packet_router.to_string(),
-        "exit_authenticator_address": null,
+        "exit_authenticator_address": exits.authenticator.to_string(),
     }))
 }
 

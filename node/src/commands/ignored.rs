@@ -3,24 +3,18 @@
 use clap::{Arg, ArgMatches, Args, Command, Error, FromArgMatches, parser::ValueSource};
 
 /// Whoever builds one of these things takes its arguments out.
-const NAMES: [&str; 17] = [
+const NAMES: [&str; 11] = [
     "landing-page-assets-path",
     "enable-console-logging",
     "unsafe-disable-replay-protection",
-    "wireguard-enabled",
-    "wireguard-bind-address",
-    "wireguard-tunnel-announced-port",
     "wireguard-private-network-prefix",
     "wireguard-userspace",
     "verloc-bind-address",
     "verloc-announce-port",
     "upgrade-mode-attestation-url",
     "upgrade-mode-attester-public-key",
-    "lp-control-bind-address",
-    "lp-control-announce-port",
     "lp-data-bind-address",
     "lp-data-announce-port",
-    "lp-use-mock-ecash",
 ];
 
 /// Those that were given.

@@ -53,6 +53,7 @@ pub(super) fn tickets(
         quorum: QuorumContracts::of(&network, SigningClient::new(chain, account))?,
         enforce_zk_nyms,
         chain_time: debug.chain_time,
+        known_keys: Vec::new(),
         accept_payments_without_coin_index_proof: debug.accept_payments_without_coin_index_proof,
     }))
 }

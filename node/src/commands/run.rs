@@ -66,7 +66,7 @@ impl Run {
         let mnemonic = self.arguments.mnemonic.clone();
         self.arguments.apply(&mut settings)?;
         complete(&mut settings, env_file.as_deref())?;
-        let exits = settings.exits()?;
+        let (exits, vpn) = (settings.exits()?, settings.vpn()?);
         if is_new || self.write_changes {
             settings.store(&file)?;
         }
@@ -92,7 +92,7 @@ impl Run {
         }
 
         let tickets = tickets(&settings, env_file.as_deref(), mnemonic.as_ref(), &data)?;
-        let mut node = Node::start(Config { tickets, exits, ..settings.config(&data)? }, keys).await?;
+        let mut node = Node::start(Config { tickets, exits, vpn, ..settings.config(&data)? }, keys).await?;
         // From here on a signal is a stop in good order.
         let stop = stop_signal()?;
         if let Err(error) = notify_systemd() {

@@ -1,6 +1,7 @@
 //! `config/config.toml` of a node, with the names of the published one (5.6). An empty text and port 0 mean that nothing is set.
 
 use super::exits::Providers;
+use super::vpn::{Lp, Wireguard};
 use anyhow::{Context, bail};
 use nym_keyfiles::settings::{self, SettingsError, Unknown};
 use nym_keyfiles::{Secret, empty_is_none, write_private};
@@ -27,6 +28,8 @@ pub(super) struct Settings {
     pub(super) http: Http,
     pub(super) gateway_tasks: GatewayTasks,
     pub(super) service_providers: Providers,
+    pub(super) wireguard: Wireguard,
+    pub(super) lp: Lp,
     pub(super) debug: Debugging,
 }
 
@@ -106,6 +109,8 @@ pub(super) struct Debugging {
     pub(super) accept_payments_without_coin_index_proof: bool,
     /// Between two looks whether an epoch has begun; 0 for the usual 30 s.
     pub(super) epoch_check_interval_ms: u64,
+    /// Bytes that the VPN gives for a ticket; 0 for what it is worth. Only with `testnet`.
+    pub(super) vpn_ticket_bytes: u64,
 }
 
 impl Default for Modes {
@@ -147,7 +152,12 @@ impl Default for GatewayTasks {
     }
 }
 
-fn everywhere(port: u16) -> SocketAddr {
+/// A port, if one is set.
+pub(super) fn port(port: u16) -> Option<u16> {
+    (port != 0).then_some(port)
+}
+
+pub(super) fn everywhere(port: u16) -> SocketAddr {
     SocketAddr::from((Ipv6Addr::UNSPECIFIED, port))
 }
 
@@ -198,7 +208,6 @@ impl Settings {
             Some(text) => toml::from_str(std::str::from_utf8(&text)?).with_context(|| words.display().to_string())?,
             None => Default::default(),
         };
-        let port = |port: u16| (port != 0).then_some(port);
         let contract = mixnet.mixnet_contract_address.filter(|_| !mixnet.nyxd_urls.is_empty());
         let monitors = mixnet.network_monitors_contract_address.as_deref();
         let chain = contract.map(|contract| ChainSource::new(mixnet.nyxd_urls, &contract, monitors)).transpose()?;
@@ -212,6 +221,7 @@ impl Settings {
             clients_file: Some(data.join("clients.redb")),
             tickets: None,
             exits: Vec::new(),
+            vpn: None,
             nym_apis: mixnet.nym_api_urls,
             chain,
             topology_file: Some(data.join("topology.json")),

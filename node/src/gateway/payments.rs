@@ -1,20 +1,23 @@
 //! Taking tickets for bandwidth, and being paid for them (6.2, 6.3).
 
 use super::clients::Clients;
+use super::payer::Payer;
 use super::session::Reaction;
 use super::store::{Item, Store};
-use super::tickets::{Presented, Stage, Ticket, Tickets};
+use super::tickets::{Stage, Ticket, Tickets};
 use crate::config;
+use crate::vpn::peers::Peers;
+use crate::vpn::registry::Unserved;
 use futures::future::join_all;
 use nym_api_requests::ecash::UNKNOWN_TICKETS;
 use nym_api_requests::provider::Payout;
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{ClientError, Clock, KeyGeneration, ProviderClient, ProviderError, SpentTickets};
-use nym_ecash::verifier::{Accepted, PaymentVerifier, Rejection, Rules, SpentTicketsInMemory};
+use nym_ecash::verifier::{PaymentVerifier, Rejection, Rules, SpentTicketsInMemory};
 use nym_ecash::{CoinIndexProof, CredentialSpendingData, EcashDay, PreparedKey, SerialNumber};
 use nym_node_requests::{GatewayMessage, TypedError};
 use nym_packets::Identity;
-use nyxd_client::machine_time;
+use nyxd_client::Ledger;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,12 +36,16 @@ const REST: Duration = Duration::from_secs(30);
 const REFRESH: Duration = Duration::from_secs(600);
 /// Between two looks for the sake of such payments.
 const FRESH: Duration = Duration::from_secs(1);
+/// For the chain to tell its time: tickets wait meanwhile.
+const BLOCK_PATIENCE: Duration = Duration::from_secs(5);
 /// Between two tries to have tickets confirmed and paid. Each is twice as long as the last.
 const PAUSES: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(300)];
 
 /// Why a payment is not taken.
 #[derive(Debug, thiserror::Error)]
-enum Refusal {
+pub(crate) enum Refusal {
+    #[error("{0}")]
+    Unserved(#[from] Unserved),
     #[error("{0}")]
     Rejected(#[from] Rejection),
     #[error("the ticket was spent before")]
@@ -56,6 +63,7 @@ pub(crate) struct Payments {
     pub(crate) clients: Arc<Clients>,
     pub(crate) tickets: Arc<Tickets>,
     pub(crate) store: Store,
+    peers: Option<Arc<Peers>>,
     provider: ProviderClient,
     verifier: PaymentVerifier,
     clock: Clock,
@@ -75,6 +83,7 @@ impl Payments {
         provider: ProviderClient,
         settings: &config::Tickets,
         (store, clients, tickets): (Store, Arc<Clients>, Arc<Tickets>),
+        peers: Option<Arc<Peers>>,
     ) -> Self {
         // Tickets are remembered for longer than their date counts. So a payment may come late: its client sends it again
         // if the answer was lost.
@@ -96,10 +105,11 @@ impl Payments {
             clients,
             tickets,
             store,
+            peers,
             provider,
             verifier: PaymentVerifier::new(rules),
             clock,
-            keys: Mutex::default(),
+            keys: Mutex::new(Arc::new(settings.known_keys.clone())),
             keys_read: tokio::sync::Mutex::default(),
             spent: tokio::sync::Mutex::default(),
             waiting: Semaphore::new(MOST_WAITING),
@@ -110,14 +120,16 @@ impl Payments {
 
     /// Takes a payment of a client and gives it the bandwidth. Both are on disk before the answer.
     pub(crate) async fn accept(&self, client: Identity, payment: Vec<u8>) -> Reaction {
-        match self.take(client, payment).await {
+        let taken = self.take(Payer::Client(self.clients.clone(), client), payment).await;
+        match taken.map(|()| self.clients.bandwidth(client, crate::unix_time())) {
             Ok(available_total) => GatewayMessage::Bandwidth { available_total, upgrade_mode: false }.into(),
             Err(Refusal::Spent) => GatewayMessage::TypedError { error: TypedError::TicketReplay }.into(),
             Err(refusal) => Reaction::refusal(refusal.to_string()),
         }
     }
 
-    async fn take(&self, client: Identity, payment: Vec<u8>) -> Result<i64, Refusal> {
+    /// The same for any payer. It has to run to its end.
+    pub(crate) async fn take(&self, payer: Payer, payment: Vec<u8>) -> Result<(), Refusal> {
         let mut verified = self.verify(payment.clone()).await;
         // The quorum may have new keys since the last look, which may have been a moment ago.
         if matches!(verified, Err(Refusal::Rejected(Rejection::UnknownEpoch(_)))) {
@@ -126,11 +138,11 @@ impl Payments {
             self.learn_keys(FRESH).await;
             verified = self.verify(payment.clone()).await;
         }
-        let Accepted { data, bandwidth, .. } = verified?;
+        let data = verified?;
         let serial = data.payment.serial_numbers().first().copied().ok_or(Refusal::Spent)?;
-        let bandwidth = i64::try_from(bandwidth).unwrap_or(i64::MAX);
+        let bandwidth = payer.worth(data.payment.ticket_type().map_err(Rejection::InvalidTicket)?)?;
         let mut ticket = Ticket {
-            client: client.to_bytes(),
+            client: payer.key(),
             payment,
             bandwidth,
             epoch: data.epoch_id,
@@ -138,51 +150,34 @@ impl Payments {
             accepted: BTreeSet::new(),
             refused: BTreeSet::new(),
             stage: Stage::Taken,
+            is_of_peer: matches!(payer, Payer::Peer(..)),
         };
         if self.tickets.record(&serial).is_none() && self.is_suspect(&serial).await {
             self.settle(data, &mut ticket).await?;
         }
-
-        let (clients, tickets) = (self.clients.clone(), self.tickets.clone());
-        let now = machine_time().cast_unsigned();
-        let (outcome, mut presented) = tokio::sync::oneshot::channel();
-        let take = move || {
-            let presented = tickets.take(serial, ticket);
-            if presented == Presented::New {
-                clients.grant(client, bandwidth, now);
-            }
-            // It waits.
-            let _ = outcome.send(presented);
-        };
-        let is_stored = self.store.change(vec![Item::Client(client.to_bytes()), Item::Ticket(serial)], take).await;
-        match presented.try_recv() {
-            Ok(Presented::Spent) => return Err(Refusal::Spent),
-            Ok(Presented::New) if !is_stored => {
-                self.tickets.give_back(&serial);
-                self.clients.take_back(client.to_bytes(), bandwidth);
-            }
-            _ => {}
-        }
-        if !is_stored {
-            return Err(Refusal::Storage);
-        }
+        payer.exchange(serial, ticket, self.tickets.clone(), &self.store).await?;
         self.news.notify_one();
-        Ok(self.clients.bandwidth(client, now))
+        Ok(())
     }
 
-    async fn verify(&self, payment: Vec<u8>) -> Result<Accepted, Refusal> {
+    async fn verify(&self, payment: Vec<u8>) -> Result<CredentialSpendingData, Refusal> {
         let _place = self.waiting.try_acquire().map_err(|_| Refusal::Busy)?;
         let worker = self.workers.clone().acquire_owned().await.map_err(|_| Refusal::Busy)?;
         let (verifier, now) = (self.verifier.clone(), self.clock.now().await);
-        let generations = self.generations();
-        let verified = tokio::task::spawn_blocking(move || -> Result<Accepted, Refusal> {
+        let (generations, tickets) = (self.generations(), self.tickets.clone());
+        let verified = tokio::task::spawn_blocking(move || -> Result<CredentialSpendingData, Refusal> {
             let _worker = worker;
             let usable = generations.iter().filter(|generation| generation.is_usable_at(now));
             let keys: BTreeMap<u64, Arc<PreparedKey>> =
                 usable.map(|generation| (generation.epoch_id, generation.master().clone())).collect();
             let data = CredentialSpendingData::from_bytes(&payment).map_err(Rejection::InvalidTicket)?;
+            // Who has lost the answer gets it also on another day, and while the quorum's keys are not known.
+            let known = data.payment.serial_numbers().first().and_then(|serial| tickets.record(serial));
+            if known.is_some_and(|known| known.payment == payment) {
+                return Ok(data);
+            }
             // Whether it was here before is found out when it is stored.
-            Ok(verifier.accept(data, now, &keys, &mut SpentTicketsInMemory::default(), &mut OsRng)?)
+            Ok(verifier.accept(data, now, &keys, &mut SpentTicketsInMemory::default(), &mut OsRng)?.data)
         });
         verified.await.unwrap_or(Err(Refusal::Busy))
     }
@@ -232,9 +227,9 @@ impl Payments {
     /// Has tickets confirmed and paid, for ever.
     pub(crate) async fn collect(self: Arc<Self>) {
         let [shortest, longest] = PAUSES;
-        let mut pause = shortest;
+        let (mut pause, mut agreed) = (shortest, None);
         loop {
-            self.grow_old().await;
+            self.grow_old(&mut agreed).await;
             let is_confirmed = self.confirm().await;
             let is_paid = self.redeem().await.unwrap_or_else(|error| {
                 tracing::warn!(%error, "tickets are not paid yet");
@@ -281,11 +276,19 @@ impl Payments {
     async fn note(&self, serial: &SerialNumber, signer: &Signer, is_accepted: bool, generation: &KeyGeneration) {
         let (needed, signers) = (generation.threshold, generation.signers.len());
         let mut items = vec![Item::Ticket(*serial)];
-        if let Some(void) = self.tickets.note(serial, &signer.owner, is_accepted, needed, signers) {
-            let client = bs58::encode(void.client).into_string();
-            tracing::warn!(client, "a ticket was spent elsewhere before: its client loses bandwidth");
-            self.clients.take_back(void.client, void.bandwidth.saturating_mul(PENALTY));
-            items.push(Item::Client(void.client));
+        match self.tickets.note(serial, &signer.owner, is_accepted, needed, signers) {
+            // No more than it gave: anybody who knows a peer's key can pay for it, and a cheat takes a new key anyway.
+            Some(void) if void.is_of_peer => {
+                tracing::warn!("a ticket was spent elsewhere before: its peer loses the bandwidth");
+                self.peers.iter().for_each(|peers| peers.take_back(void.client, void.bandwidth.unsigned_abs()));
+            }
+            Some(void) => {
+                let client = bs58::encode(void.client).into_string();
+                tracing::warn!(client, "a ticket was spent elsewhere before: its client loses bandwidth");
+                self.clients.take_back(void.client, void.bandwidth.saturating_mul(PENALTY));
+                items.push(Item::Client(void.client));
+            }
+            None => {}
         }
         self.store.write(items).await;
     }
@@ -323,8 +326,17 @@ impl Payments {
         Ok(false)
     }
 
-    async fn grow_old(&self) {
+    /// `agreed` is the last day that the chain has reached as well. By a clock that jumps ahead tickets would be given up unpaid, and
+    /// taken once more when it is put right.
+    async fn grow_old(&self, agreed: &mut Option<EcashDay>) {
         let (now, Ok(today)) = (self.clock.now().await, self.clock.today().await) else { return };
+        if *agreed != Some(today) {
+            let block = timeout(BLOCK_PATIENCE, Ledger::latest_block(self.provider.quorum().ecash.ledger())).await;
+            if !matches!(block, Ok(Ok(block)) if block.time >= u64::from(today.timestamp())) {
+                return;
+            }
+            *agreed = Some(today);
+        }
         let (lost, changed) = self.tickets.grow_old(now, today);
         if lost > 0 {
             tracing::error!(

@@ -1,8 +1,9 @@
 //! What a gateway knows after a restart: its clients' keys and bandwidth, when they last authenticated, the tickets that they
-//! have paid with, and the messages that wait for them.
+//! have paid with, the messages that wait for them, and the peers of its VPN.
 
 use super::clients::{Bandwidth, Clients, MessageId};
 use super::tickets::Tickets;
+use crate::vpn::peers::{self, Peers};
 use crate::{NodeError, unix_time};
 use nym_ecash::SerialNumber;
 use redb::backends::FileBackend;
@@ -21,6 +22,8 @@ const BANDWIDTH: TableDefinition<'_, &[u8; 32], (i64, u64)> = TableDefinition::n
 const TICKETS: TableDefinition<'_, &SerialNumber, &[u8]> = TableDefinition::new("tickets");
 /// By number: the client, when the message expires in seconds since the start of 1970, and its content.
 const MESSAGES: TableDefinition<'_, u64, (&[u8; 32], u64, &[u8])> = TableDefinition::new("messages");
+/// By WireGuard key. It is left as it is while the VPN is off.
+const PEERS: TableDefinition<'_, &[u8; 32], peers::Record> = TableDefinition::new("peers");
 /// The shortest time between a write that has failed and the next attempt.
 const REST: Duration = Duration::from_secs(1);
 /// Items of failed writes that are remembered for the next one. Nobody was told that they are stored.
@@ -43,6 +46,7 @@ pub(crate) struct Record {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Item {
     Client([u8; 32]),
+    Peer([u8; 32]),
     Ticket(SerialNumber),
     Message(MessageId),
 }
@@ -71,17 +75,21 @@ struct Writer {
 struct Memory {
     clients: Arc<Clients>,
     tickets: Arc<Tickets>,
+    peers: Option<Arc<Peers>>,
 }
 
 impl Store {
-    /// Opens the file, or makes one that only its owner may read, and returns what is in it.
-    pub(crate) fn open(path: &Path) -> Result<(Self, Arc<Clients>, Arc<Tickets>), NodeError> {
+    /// Opens the file, or makes one that only its owner may read, and returns what is in it. `peers` get theirs.
+    pub(crate) fn open(
+        path: &Path,
+        peers: Option<Arc<Peers>>,
+    ) -> Result<(Self, Arc<Clients>, Arc<Tickets>), NodeError> {
         let failed = |reason: String| NodeError::Clients { path: path.to_owned(), reason };
         let database = open(path).map_err(|error| match error {
             DatabaseError::DatabaseAlreadyOpen => failed("another node uses it".to_owned()),
             error => failed(error.to_string()),
         })?;
-        let memory = Memory::read(&database).map_err(|error| failed(error.to_string()))?;
+        let memory = Memory::read(&database, peers).map_err(|error| failed(error.to_string()))?;
         let (clients, tickets) = (memory.clients.clone(), memory.tickets.clone());
         let (changes, receiver) = mpsc::channel(BATCH);
         let writer = Writer {
@@ -98,22 +106,26 @@ impl Store {
 
     /// Stores what has changed. False if that has failed.
     pub(crate) async fn write(&self, items: Vec<Item>) -> bool {
-        self.change(items, || {}).await
+        self.change(items, || {}).await.is_some_and(|((), is_stored)| is_stored)
     }
 
-    /// Removes messages that are in no mailbox any more, and makes up for writes that have failed.
+    /// Removes messages that are in no mailbox any more, stores what peers have used, and makes up for writes that have failed.
     pub(crate) async fn catch_up(&self) {
         self.write(Vec::new()).await;
     }
 
     /// Changes several items at once: the file has them as they were before `begin`, or as they are after it.
-    pub(crate) async fn change(&self, items: Vec<Item>, begin: impl FnOnce() + Send + 'static) -> bool {
-        let Some(changes) = &self.0 else {
-            begin();
-            return true;
-        };
-        let (written, done) = oneshot::channel();
-        changes.send(Change { begin: Box::new(begin), items, written }).await.is_ok() && done.await.is_ok()
+    /// Returns what that has returned, and whether it is stored; `None` if it was not called.
+    pub(crate) async fn change<T: Send + 'static>(
+        &self,
+        items: Vec<Item>,
+        begin: impl FnOnce() -> T + Send + 'static,
+    ) -> Option<(T, bool)> {
+        let Some(changes) = &self.0 else { return Some((begin(), true)) };
+        let ((written, done), (returned, outcome)) = (oneshot::channel(), oneshot::channel());
+        let begin = Box::new(move || drop(returned.send(begin())));
+        changes.send(Change { begin, items, written }).await.ok()?;
+        Some((outcome.await.ok()?, done.await.is_ok()))
     }
 }
 
@@ -133,6 +145,7 @@ impl Writer {
                 waiting.push(written);
             }
             items.extend(self.memory.clients.take_obsolete().into_iter().map(Item::Message));
+            items.extend(self.memory.peers.iter().flat_map(|peers| peers.take_changed()).map(Item::Peer));
             if self.write(items) {
                 for written in waiting {
                     // Whoever has asked may be gone.
@@ -182,13 +195,14 @@ impl Writer {
 }
 
 impl Memory {
-    fn read(database: &Database) -> Result<Self, redb::Error> {
+    fn read(database: &Database, peers: Option<Arc<Peers>>) -> Result<Self, redb::Error> {
         let transaction = database.begin_write()?;
         // There shall be tables to read from the first time, too.
         transaction.open_table(CLIENTS)?;
         transaction.open_table(BANDWIDTH)?;
         transaction.open_table(TICKETS)?;
         transaction.open_table(MESSAGES)?;
+        transaction.open_table(PEERS)?;
         transaction.commit()?;
         let transaction = database.begin_read()?;
         let bandwidth = transaction.open_table(BANDWIDTH)?;
@@ -201,7 +215,8 @@ impl Memory {
         let tickets = transaction.open_table(TICKETS)?;
         let tickets = tickets.iter()?.map(|entry| {
             let (serial, ticket) = entry?;
-            let ticket = bincode::deserialize(ticket.value());
+            // The zero is the last member of those that were written without it.
+            let ticket = bincode::deserialize(&[ticket.value(), &[0]].concat());
             Ok((*serial.value(), ticket.map_err(|error| redb::Error::Corrupted(format!("a ticket: {error}")))?))
         });
         let clients = Clients::restore(clients.collect::<Result<_, redb::Error>>()?);
@@ -212,7 +227,14 @@ impl Memory {
             let left = Duration::from_secs(expires.saturating_sub(unix_now));
             clients.restore_message(MessageId { client: *client, number: number.value() }, left, content.to_vec(), now);
         }
+        if let Some(peers) = &peers {
+            for entry in transaction.open_table(PEERS)?.iter()? {
+                let (key, record) = entry?;
+                peers.restore(*key.value(), record.value());
+            }
+        }
         Ok(Self {
+            peers,
             clients: Arc::new(clients),
             tickets: Arc::new(Tickets::restore(tickets.collect::<Result<_, redb::Error>>()?)),
         })
@@ -226,8 +248,13 @@ impl Memory {
             let mut bandwidth = transaction.open_table(BANDWIDTH)?;
             let mut tickets = transaction.open_table(TICKETS)?;
             let mut messages = transaction.open_table(MESSAGES)?;
+            let mut peers = transaction.open_table(PEERS)?;
             for item in items {
                 match item {
+                    Item::Peer(key) => match self.peers.as_ref().and_then(|peers| peers.record(key)) {
+                        Some(record) => drop(peers.insert(key, record)?),
+                        None => drop(peers.remove(key)?),
+                    },
                     Item::Message(id) => match self.clients.message_to_store(*id, now) {
                         Some((left, content)) => {
                             messages.insert(id.number, (&id.client, unix_now + left.as_secs(), content.as_slice()))?;

@@ -41,6 +41,8 @@ pub(crate) struct Ticket {
     /// and of those that refuse it.
     pub(crate) refused: BTreeSet<String>,
     pub(crate) stage: Stage,
+    /// `client` is the key of a peer of the VPN. The last member: older files end before it.
+    pub(crate) is_of_peer: bool,
 }
 
 /// What has become of a ticket.
@@ -249,7 +251,7 @@ impl Ticket {
     }
 
     fn is_same_payment(&self, other: &Self) -> bool {
-        (self.client, &self.payment) == (other.client, &other.payment)
+        (self.client, self.is_of_peer, &self.payment) == (other.client, other.is_of_peer, &other.payment)
     }
 }
 
@@ -278,6 +280,7 @@ mod tests {
             accepted: BTreeSet::new(),
             refused: BTreeSet::new(),
             stage: Stage::Taken,
+            is_of_peer: false,
         }
     }
 

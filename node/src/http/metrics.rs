@@ -3,6 +3,7 @@
 use super::answer::{Missing, Output, OutputQuery, Reason, missing, refuse};
 use super::{State, Told};
 use crate::counters::{Counters, DropReason};
+use crate::keys::is_same;
 use crate::standing::Standing;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -62,11 +63,12 @@ pub(super) async fn mixing(told: State, output: Output) -> Response {
     output.write(&told.mixing.look(OffsetDateTime::now_utc(), &packets(&told.counters)))
 }
 
-/// Bytes of the VPN: this node has none.
+/// Bytes of the VPN.
 #[utoipa::path(get, path = "/metrics/wireguard-stats", tag = "metrics", params(OutputQuery),
     responses((status = 200, body = WireguardStats)))]
-pub(super) async fn wireguard_stats(output: Output) -> Response {
-    output.write(&WireguardStats::default())
+pub(super) async fn wireguard_stats(told: State, output: Output) -> Response {
+    let bytes = |name| told.description.vpn.as_ref().map_or(0, |vpn| vpn.counters.get(name));
+    output.write(&WireguardStats { bytes_tx: bytes("bytes_to_clients"), bytes_rx: bytes("bytes_from_clients") })
 }
 
 /// How many clients there were.
@@ -94,12 +96,6 @@ pub(super) async fn prometheus(told: State, headers: HeaderMap) -> Response {
         return refuse(StatusCode::UNAUTHORIZED, "send the access token: Authorization: Bearer TOKEN");
     }
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4")], render(&told)).into_response()
-}
-
-/// In a time that does not tell how much of it was right.
-fn is_same(given: &[u8], expected: &[u8]) -> bool {
-    let difference = given.iter().zip(expected).fold(0, |difference, (one, other)| difference | (one ^ other));
-    given.len() == expected.len() && difference == 0
 }
 
 fn packets(counters: &Counters) -> PacketStats {
@@ -169,12 +165,14 @@ fn render(told: &Told) -> String {
         let count = told.counters.dropped(reason);
         let _ = writeln!(text, "nym_node_packets_dropped{{reason=\"{}\"}} {count}", reason.name());
     }
-    told.description.exits().for_each(|exit| render_exit(exit, &mut text));
+    told.description.exits().for_each(|exit| render_service(exit.service.name(), &exit.counters, &mut text));
+    let vpn = told.description.vpn.as_ref().map(|vpn| vpn.counters.clone());
+    render_service("wireguard", &vpn.unwrap_or_default(), &mut text);
     text
 }
 
-fn render_exit(exit: &nym_exits::Exit, text: &mut String) {
-    let (prefix, counted) = (format!("nym_node_{}", exit.service.name()), exit.counters.all());
+fn render_service(name: &str, counters: &nym_exits::Counters, text: &mut String) {
+    let (prefix, counted) = (format!("nym_node_{name}"), counters.all());
     for (kind, values) in [("counter", counted.totals), ("gauge", counted.levels)] {
         for (name, value) in values {
             let _ = writeln!(text, "# TYPE {prefix}_{name} {kind}\n{prefix}_{name} {value}");

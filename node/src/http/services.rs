@@ -4,7 +4,9 @@ use super::State;
 use super::answer::{Missing, Output, OutputQuery, missing};
 use axum::response::Response;
 use nym_exits::Exit;
-use nym_node_requests::{ClientInterfaces, Gateway, ServiceProvider, UsedExitPolicy, Websockets};
+use nym_node_requests::{
+    ClientInterfaces, Gateway, LewesDetails, ServiceProvider, Signed, UsedExitPolicy, Websockets, Wireguard,
+};
 use nym_sdk::mixnet::Recipient;
 use serde_json::json;
 use std::time::UNIX_EPOCH;
@@ -42,9 +44,10 @@ pub(super) async fn mixnet_websockets(told: State, output: Output) -> Response {
 }
 
 /// Where clients of a VPN connect.
-#[utoipa::path(get, path = "/gateway/client-interfaces/wireguard", tag = "services", responses(Missing))]
-pub(super) async fn wireguard() -> Response {
-    missing(NO_VPN)
+#[utoipa::path(get, path = "/gateway/client-interfaces/wireguard", tag = "services", params(OutputQuery),
+    responses((status = 200, body = Wireguard), Missing))]
+pub(super) async fn wireguard(told: State, output: Output) -> Response {
+    interfaces(&told).wireguard.map_or_else(|| missing(NO_VPN), |wireguard| output.write(&wireguard))
 }
 
 /// Who opens connections for others.
@@ -78,15 +81,17 @@ pub(super) async fn ip_packet_router(told: State, output: Output) -> Response {
 }
 
 /// Who lets clients into the VPN.
-#[utoipa::path(get, path = "/authenticator", tag = "services", responses(Missing))]
-pub(super) async fn authenticator() -> Response {
-    missing(NO_VPN)
+#[utoipa::path(get, path = "/authenticator", tag = "services", params(OutputQuery),
+    responses((status = 200, body = ServiceProvider), Missing))]
+pub(super) async fn authenticator(told: State, output: Output) -> Response {
+    told.description.vpn.as_ref().map_or_else(|| missing(NO_VPN), |vpn| output.write(&described(&vpn.authenticator)))
 }
 
 /// How clients register for the VPN.
-#[utoipa::path(get, path = "/lewes-protocol", tag = "services", responses(Missing))]
-pub(super) async fn lewes_protocol() -> Response {
-    missing(NO_VPN)
+#[utoipa::path(get, path = "/lewes-protocol", tag = "services", params(OutputQuery),
+    responses((status = 200, body = Signed<LewesDetails>), Missing))]
+pub(super) async fn lewes_protocol(told: State, output: Output) -> Response {
+    told.description.vpn.as_ref().map_or_else(|| missing(NO_VPN), |vpn| output.write(&vpn.lewes))
 }
 
 /// Whether tickets are suspended.
@@ -102,16 +107,25 @@ pub(super) async fn bridges() -> Response {
 }
 
 fn provider(exit: Option<&(Recipient, Exit)>, output: Output) -> Response {
-    let Some((address, _)) = exit else { return missing(NO_EXIT) };
-    output.write(&ServiceProvider {
+    exit.map_or_else(|| missing(NO_EXIT), |(address, _)| output.write(&described(address)))
+}
+
+fn described(address: &Recipient) -> ServiceProvider {
+    ServiceProvider {
         encoded_identity_key: address.identity().to_base58_string(),
         encoded_x25519_key: address.encryption_key().to_base58_string(),
         address: address.to_string(),
-    })
+    }
 }
 
 fn interfaces(told: &State) -> ClientInterfaces {
     let description = &told.description;
     let websockets = description.roles.gateway_enabled.then_some(description.websockets);
-    ClientInterfaces { wireguard: None, mixnet_websockets: websockets }
+    let wireguard = description.vpn.as_ref().map(|vpn| &vpn.announced).map(|vpn| Wireguard {
+        port: vpn.tunnel_port,
+        tunnel_port: vpn.tunnel_port,
+        metadata_port: vpn.metadata_port,
+        public_key: bs58::encode(vpn.wireguard_key).into_string(),
+    });
+    ClientInterfaces { wireguard, mixnet_websockets: websockets }
 }

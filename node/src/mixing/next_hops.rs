@@ -49,7 +49,7 @@ impl NextHops {
             || self.listed.borrow().keys.contains_key(&canonical(address))
             || self.agents.read().contains_key(&canonical(address));
         if !found {
-            self.missed.store(true, Ordering::Relaxed);
+            self.miss();
         }
         found
     }
@@ -86,7 +86,7 @@ impl NextHops {
         let found =
             self.listed.borrow().callers.contains(key) || self.agents.read().values().any(|agent| agent.key == *key);
         if !found {
-            self.missed.store(true, Ordering::Relaxed);
+            self.miss();
         }
         found
     }
@@ -96,6 +96,11 @@ impl NextHops {
         let (listed, ip) = (self.listed.borrow(), ip.to_canonical());
         let is_plain = listed.plain.contains(&ip);
         (is_plain || !listed.encrypting.contains(&ip)).then_some(is_plain)
+    }
+
+    /// Has the network read again at the next look.
+    pub(crate) fn miss(&self) {
+        self.missed.store(true, Ordering::Relaxed);
     }
 
     /// Whether a packet was for a node that is not listed, which may be a new one. The next answer is about later ones.

@@ -6,6 +6,7 @@ mod faults;
 mod links;
 mod operator;
 mod process;
+mod vpn;
 
 use client::{Client, Delivery};
 use mixnet_rig::directory::{self, Directory};

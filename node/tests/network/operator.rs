@@ -37,7 +37,7 @@ fn a_new_node_says_how_to_bond_it() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path().join("it's mine");
     assert!(refused(&folder, &["bonding-information"]).contains("`nym-node run` makes one"));
-    let said = ok(&folder, &[&NEW[..], &["--http-bind-address", "127.0.0.1:8081", "--wireguard-enabled"]].concat());
+    let said = ok(&folder, &[&NEW[..], &["--http-bind-address", "127.0.0.1:8081", "--wireguard-userspace"]].concat());
     let key = folder.join("data/ed25519_identity").display().to_string().replace('\'', r"'\''");
     let command = format!(
         "nym-cli mixnet operators nymnode bond --host 127.0.0.1 --http-api-port 8081 --private-key '{key}' --amount 100nym"

@@ -39,7 +39,7 @@ impl Process {
             ("FAKETIME", &format!("{clock_ahead:+}")),
             ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
         ];
-        let ports = [("mixnet", 21789), ("http", 28080), ("entry", 29000)];
+        let ports = [("mixnet", 21789), ("http", 28080), ("entry", 29000), ("wireguard", 21822), ("lp-control", 21264)];
         let mut child = Command::new("sh")
             // A write beyond the limit of `set_disk_full` shall fail, and not end the process.
             .args(["-c", r#"trap '' XFSZ; exec "$0" "$@""#, env!("CARGO_BIN_EXE_nym-node")])

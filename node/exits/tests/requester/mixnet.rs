@@ -161,7 +161,7 @@ async fn an_exit_on_its_own_outlasts_a_quiet_server_and_its_restart_is_noticed()
         let paths = StoragePaths::new_from_dir(folder.path()).unwrap();
         if let Ok(storage) = paths.initialise_default_persistent_storage().await {
             let client =
-                network.connect(quiet().debug_config(exit.client_config()).set_storage(storage)).await.unwrap();
+                network.connect(quiet().debug_config(Exit::client_config()).set_storage(storage)).await.unwrap();
             break (*client.nym_address(), tokio::spawn(exit.clone().serve(client)));
         }
         tokio::task::yield_now().await;

@@ -1,0 +1,115 @@
+//! What an operator says about the VPN.
+
+use super::arguments::set;
+use super::settings::{Settings, everywhere, port};
+use anyhow::ensure;
+use clap::Args;
+use nym_keyfiles::empty_is_none;
+use nym_node::{NodeError, Vpn};
+use serde::{Deserialize, Serialize};
+use std::net::SocketAddr;
+
+/// Bytes of an operator's name, which is in every list.
+const LONGEST_NAME: usize = 64;
+
+/// `[wireguard]` of a node's configuration.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Wireguard {
+    pub(super) enabled: bool,
+    pub(super) bind_address: SocketAddr,
+    pub(super) announced_tunnel_port: u16,
+    pub(super) free: bool,
+    #[serde(with = "empty_is_none")]
+    operator: Option<String>,
+}
+
+/// `[lp]`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Lp {
+    pub(super) control_bind_address: SocketAddr,
+    pub(super) announce_control_port: u16,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct VpnArguments {
+    /// Be an entry of the VPN, and with --mode exit-gateway an exit. It needs no privileges
+    #[arg(long, env = "NYMNODE_WG_ENABLED", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    wireguard_enabled: Option<bool>,
+    /// For WireGuard, UDP [default: [::]:51822]
+    #[arg(long, env = "NYMNODE_WG_BIND_ADDRESS", value_name = "IP:PORT")]
+    wireguard_bind_address: Option<SocketAddr>,
+    /// The port for WireGuard that others use, where a router maps it
+    #[arg(long, env = "NYMNODE_WG_ANNOUNCED_PORT", value_name = "PORT")]
+    wireguard_tunnel_announced_port: Option<u16>,
+    /// The VPN takes no tickets and serves everybody for nothing
+    #[arg(long, alias = "lp-use-mock-ecash", env = "NYMNODE_WG_FREE", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    wireguard_free: Option<bool>,
+    /// For registration with the VPN, TCP [default: [::]:41264]
+    #[arg(long, env = "NYMNODE_LP_CONTROL_BIND_ADDRESS", value_name = "IP:PORT")]
+    lp_control_bind_address: Option<SocketAddr>,
+    /// The port for registration that others use, where a router maps it
+    #[arg(long, env = "NYMNODE_LP_CONTROL_ANNOUNCE_PORT", value_name = "PORT")]
+    lp_control_announce_port: Option<u16>,
+    /// One name for all your gateways, so that no client of the VPN takes two of them
+    #[arg(long, env = "NYMNODE_OPERATOR", value_name = "NAME")]
+    operator: Option<String>,
+}
+
+impl Default for Wireguard {
+    fn default() -> Self {
+        Self { enabled: false, bind_address: everywhere(51822), announced_tunnel_port: 0, free: false, operator: None }
+    }
+}
+
+impl Default for Lp {
+    fn default() -> Self {
+        Self { control_bind_address: everywhere(41264), announce_control_port: 0 }
+    }
+}
+
+impl VpnArguments {
+    pub(super) fn apply(self, wireguard: &mut Wireguard, lp: &mut Lp) {
+        set(&mut wireguard.enabled, self.wireguard_enabled);
+        set(&mut wireguard.bind_address, self.wireguard_bind_address);
+        set(&mut wireguard.announced_tunnel_port, self.wireguard_tunnel_announced_port);
+        set(&mut wireguard.free, self.wireguard_free);
+        set(&mut wireguard.operator, self.operator.map(|name| Some(name).filter(|name| !name.is_empty())));
+        set(&mut lp.control_bind_address, self.lp_control_bind_address);
+        set(&mut lp.announce_control_port, self.lp_control_announce_port);
+    }
+}
+
+impl Settings {
+    /// What the node is told of its VPN.
+    pub(super) fn vpn(&self) -> anyhow::Result<Option<Vpn>> {
+        let Self { wireguard, lp, modes, debug, .. } = self;
+        if !wireguard.enabled {
+            return Ok(None);
+        }
+        ensure!(modes.entry, NodeError::VpnWithoutGateway);
+        ensure!(debug.testnet || debug.vpn_ticket_bytes == 0, "debug.vpn_ticket_bytes is for test networks: remove it");
+        let operator = wireguard.operator.clone();
+        ensure!(
+            operator.as_ref().is_none_or(|name| name.len() <= LONGEST_NAME),
+            "give --operator a name of {LONGEST_NAME} bytes at most"
+        );
+        if wireguard.free {
+            tracing::warn!("the VPN serves everybody for nothing");
+        }
+        let policy = modes.exit.then(|| self.service_providers.policy("VPN")).transpose()?;
+        Ok(Some(Vpn {
+            tunnel_address: wireguard.bind_address,
+            tunnel_port: port(wireguard.announced_tunnel_port),
+            control_address: lp.control_bind_address,
+            control_port: port(lp.announce_control_port),
+            policy: policy.map(|policy| policy.on_machine(&self.host.public_ips)),
+            is_free: wireguard.free,
+            operator,
+            most_sockets: super::exits::share_of_files(),
+            ticket_bytes: Some(debug.vpn_ticket_bytes).filter(|bytes| *bytes > 0),
+            ..Vpn::local()
+        }))
+    }
+}

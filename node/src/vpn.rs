@@ -1,0 +1,157 @@
+//! A gateway of the VPN (`docs/protocol/clients-and-exit.md` 5, `docs/protocol/dvpn.md`).
+//!
+//! Three doors, `lp`, `authenticator` and `metadata`, lead to one `desk`. That asks the `registry` who may come in, and has tickets
+//! taken like those of the mixnet's clients. `peers` and `listed` tell the tunnels, which carry the packets, whom to serve and where to
+//! relay to.
+
+mod authenticator;
+mod desk;
+mod listed;
+mod lp;
+mod metadata;
+pub(crate) mod peers;
+pub(crate) mod registry;
+
+use crate::gateway::payments::Payments;
+use crate::gateway::store::Store;
+use crate::keys::derive;
+use crate::mixing::next_hops::NextHops;
+use crate::{Config, ExitAddresses, NodeError, config};
+use authenticator::Authenticator;
+use desk::{Desk, MOST_PAYING};
+use ed25519_dalek::SigningKey;
+use futures::future::OptionFuture;
+use listed::Listed;
+use nym_admission::Places;
+use nym_exits::{Counters, Link, Policy};
+use nym_node_requests::{Digest, Kem, LewesDetails, Signed, Vpn};
+use nym_sdk::mixnet::Recipient;
+use nym_topology::Topology;
+use nym_tunnels::{MetadataConnection, PublicKey, Settings, StaticSecret, Tunnels};
+use nym_vpn_requests::lp::{Digests, Keys};
+use peers::Peers;
+use std::sync::Arc;
+use tokio::net::TcpListener;
+use tokio::sync::{mpsc, watch};
+
+/// The published record has to name one. Published gateways drop what comes there, and this one does not listen.
+const DATA_PORT: u16 = 51264;
+
+/// A gateway whose ports are open, and which admits nobody yet.
+pub(crate) struct Ports {
+    pub(crate) peers: Arc<Peers>,
+    pub(crate) told: Told,
+    control: TcpListener,
+    metadata: mpsc::Receiver<MetadataConnection>,
+    identity: SigningKey,
+    keys: Keys,
+    listed: Listed,
+    policy: Option<Policy>,
+}
+
+/// What the node says of it.
+#[derive(Clone, Debug)]
+pub(crate) struct Told {
+    pub(crate) announced: Vpn,
+    pub(crate) lewes: Signed<LewesDetails>,
+    pub(crate) authenticator: Recipient,
+    pub(crate) counters: Counters,
+}
+
+impl Ports {
+    /// `None` for a node without a VPN.
+    pub(crate) async fn open(
+        config: &Config,
+        identity: &SigningKey,
+        next_hops: Arc<NextHops>,
+    ) -> Result<Option<Self>, NodeError> {
+        let Some(settings) = &config.vpn else { return Ok(None) };
+        if !config.mode.has_clients() {
+            return Err(NodeError::VpnWithoutGateway);
+        }
+        if !settings.is_free && config.tickets.is_none() {
+            return Err(NodeError::VpnWithoutTickets);
+        }
+        let (control, control_address) =
+            crate::node::listen("registration with the VPN", settings.control_address).await?;
+        let (tunnels, metadata) = start_tunnels(settings, identity)?;
+        let (keys, authenticator) =
+            (Keys::from_seed(&derive(identity, "vpn lp")), ExitAddresses::of(identity).authenticator);
+        let announced = Vpn {
+            tunnel_port: settings.tunnel_port.unwrap_or(tunnels.address().port()),
+            metadata_port: nym_wireguard::METADATA.port(),
+            control_port: settings.control_port.unwrap_or(control_address.port()),
+            wireguard_key: PublicKey::from(&wireguard_secret(identity)).to_bytes(),
+            lp_key: keys.public().x25519,
+            kem_digest: keys.public().kem_digest,
+            authenticator: authenticator.to_string(),
+            is_exit: settings.policy.is_some(),
+            demands_tickets: !settings.is_free,
+            location: config.about.location.clone(),
+            operator: settings.operator.clone(),
+        };
+        let lewes = Signed::new(published_record(&keys, announced.control_port), identity);
+        Ok(Some(Self {
+            peers: Arc::new(Peers::new(tunnels, settings, config.clients_file.is_some())),
+            told: Told { announced, lewes, authenticator, counters: settings.counters.clone() },
+            control,
+            metadata,
+            identity: identity.clone(),
+            keys,
+            listed: Listed::new(next_hops, config.public_ips.clone(), config.local),
+            policy: settings.policy.clone(),
+        }))
+    }
+
+    /// Returns only if a part fails. `link` is the authenticator's.
+    pub(crate) async fn serve(
+        self,
+        store: Store,
+        payments: Option<Arc<Payments>>,
+        link: Link,
+        topology: watch::Receiver<Option<Arc<Topology>>>,
+    ) {
+        let Self { peers, told: Told { announced, .. }, control, metadata, identity, keys, listed, policy } = self;
+        let payments = payments.filter(|_| announced.demands_tickets);
+        let desk =
+            Arc::new(Desk { peers, listed, store, payments, paying: Places::new(MOST_PAYING), policy, announced });
+        tokio::select! {
+            () = lp::listen(control, keys, desk.clone()) => {}
+            () = Authenticator::new(&identity, desk.clone()).serve(link) => {}
+            () = metadata::serve(metadata, desk.clone()) => {}
+            () = desk.listed.follow(topology, &desk.peers.tunnels) => {}
+            () = desk.peers.keep() => {}
+            Some(()) = OptionFuture::from(desk.policy.clone().map(Policy::follow)) => {}
+        }
+        tracing::error!("a part of the VPN has ended");
+    }
+}
+
+pub(crate) fn wireguard_secret(identity: &SigningKey) -> StaticSecret {
+    StaticSecret::from(*derive(identity, "vpn wireguard"))
+}
+
+fn start_tunnels(
+    vpn: &config::Vpn,
+    identity: &SigningKey,
+) -> Result<(Tunnels, mpsc::Receiver<MetadataConnection>), NodeError> {
+    let address = vpn.tunnel_address;
+    let mut settings = Settings::new(address, wireguard_secret(identity), vpn.policy.clone());
+    settings.counters = vpn.counters.clone();
+    for limit in [&mut settings.limits.most_connections, &mut settings.limits.most_datagram_flows] {
+        *limit = vpn.most_sockets.map_or(*limit, |sockets| (sockets / 2).min(*limit));
+    }
+    Tunnels::start(settings).map_err(|source| NodeError::Listen { what: "WireGuard", address, source })
+}
+
+fn published_record(keys: &Keys, control_port: u16) -> LewesDetails {
+    let Digests { blake3, shake128, shake256, sha256 } = keys.digests();
+    let digests = [
+        (Digest::Blake3, blake3),
+        (Digest::Shake128, shake128),
+        (Digest::Shake256, shake256),
+        (Digest::Sha256, sha256),
+    ];
+    let kem_keys = [(Kem::MlKem768, digests.map(|(name, digest)| (name, hex::encode(digest))).into())].into();
+    LewesDetails { enabled: true, control_port, data_port: DATA_PORT, x25519: keys.public().x25519, kem_keys }
+}
