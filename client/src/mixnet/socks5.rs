@@ -4,7 +4,7 @@
 //! `proxy` takes a connection, `handshake` reads where it shall go, `session` has the exit open it, and [`relay`] carries its
 //! bytes.
 
-mod handshake;
+pub mod handshake;
 mod proxy;
 pub mod relay;
 mod selector;

@@ -2,11 +2,12 @@
 
 use nym_service_providers_common::socks5::Failure;
 use std::io::{Error, Result};
-use std::net::SocketAddr;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use std::net::{IpAddr, SocketAddr};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 const CONNECT: u8 = 1;
+const UDP_ASSOCIATE: u8 = 3;
 const NO_AUTHENTICATION: u8 = 0;
 const NO_METHOD: u8 = 0xff;
 const SUCCEEDED: u8 = 0;
@@ -15,29 +16,84 @@ const UNSUPPORTED_ADDRESS: u8 = 8;
 const LONGEST_NAME: usize = 255;
 
 /// The version that an application speaks.
-#[derive(Clone, Copy)]
-pub(super) enum Socks {
+#[derive(Clone, Copy, Debug)]
+pub enum Socks {
+    /// 4 or 4a.
     Four,
+    /// 5.
     Five,
 }
 
-/// Reads where the application wants to go, as `host:port`, and no byte more. Names are not resolved here.
-pub(super) async fn target(socket: &mut TcpStream) -> Result<(Socks, String)> {
+/// What an application wants.
+#[derive(Debug)]
+pub enum Request {
+    /// A connection to `host:port`.
+    Connect(Socks, String),
+    /// A port that passes its datagrams on.
+    Associate,
+}
+
+/// Reads what the application wants, and no byte more. Names are not resolved here.
+///
+/// # Errors
+/// It speaks something else, or wants something else and has been told so.
+pub async fn request(socket: &mut TcpStream) -> Result<Request> {
     let (socks, (command, target)) = match socket.read_u8().await? {
         4 => (Socks::Four, request_4(socket).await?),
         5 => (Socks::Five, request_5(socket).await?),
         _ => return Err(Error::other("it does not speak SOCKS: give it the proxy as socks5h://")),
     };
-    if command != CONNECT {
-        socks.reply(socket, UNSUPPORTED_COMMAND).await?;
-        return Err(Error::other("exits take no command but CONNECT"));
+    match (socks, command) {
+        (_, CONNECT) => Ok(Request::Connect(socks, target)),
+        (Socks::Five, UDP_ASSOCIATE) => Ok(Request::Associate),
+        _ => socks.unsupported(socket).await,
     }
-    Ok((socks, target))
+}
+
+/// As [`request`], for exits that carry no datagrams.
+pub(super) async fn target(socket: &mut TcpStream) -> Result<(Socks, String)> {
+    match request(socket).await? {
+        Request::Connect(socks, target) => Ok((socks, target)),
+        Request::Associate => Socks::Five.unsupported(socket).await,
+    }
+}
+
+/// Tells the application where to send its datagrams.
+///
+/// # Errors
+/// It has left.
+pub async fn associated(socket: &mut TcpStream, relay: SocketAddr) -> Result<()> {
+    socket.write_all(&[vec![5, SUCCEEDED, 0], address_bytes(relay)].concat()).await
+}
+
+/// An address as answers and datagrams of SOCKS5 have it.
+pub fn address_bytes(address: SocketAddr) -> Vec<u8> {
+    let port = address.port().to_be_bytes();
+    match address.ip() {
+        IpAddr::V4(ip) => [&[1][..], &ip.octets(), &port].concat(),
+        IpAddr::V6(ip) => [&[4][..], &ip.octets(), &port].concat(),
+    }
+}
+
+/// Reads an address of SOCKS5 as `host:port`; `None` if its kind is not known.
+///
+/// # Errors
+/// It is cut short, or its name is no text.
+pub async fn read_address(source: &mut (impl AsyncRead + Unpin)) -> Result<Option<String>> {
+    Ok(Some(match source.read_u8().await? {
+        1 => SocketAddr::from((array::<4>(source).await?, source.read_u16().await?)).to_string(),
+        3 => named(counted(source).await?, source.read_u16().await?)?,
+        4 => SocketAddr::from((array::<16>(source).await?, source.read_u16().await?)).to_string(),
+        _ => return Ok(None),
+    }))
 }
 
 impl Socks {
     /// Tells the application that it is connected, or why not.
-    pub(super) async fn answer(self, socket: &mut TcpStream, failure: Option<Failure>) -> Result<()> {
+    ///
+    /// # Errors
+    /// It has left.
+    pub async fn answer(self, socket: &mut TcpStream, failure: Option<Failure>) -> Result<()> {
         let code = failure.map_or(SUCCEEDED, |failure| match failure {
             Failure::Reset | Failure::Overloaded | Failure::Lost => 1,
             Failure::Forbidden => 2,
@@ -47,6 +103,11 @@ impl Socks {
             Failure::TimedOut => 6,
         });
         self.reply(socket, code).await
+    }
+
+    async fn unsupported<T>(self, socket: &mut TcpStream) -> Result<T> {
+        self.reply(socket, UNSUPPORTED_COMMAND).await?;
+        Err(Error::other("exits do not take its command"))
     }
 
     async fn reply(self, socket: &mut TcpStream, code: u8) -> Result<()> {
@@ -73,15 +134,10 @@ async fn request_5(socket: &mut TcpStream) -> Result<(u8, String)> {
         return Err(Error::other("it insists on authenticating: give it no name and password"));
     }
     socket.write_all(&[5, NO_AUTHENTICATION]).await?;
-    let [_version, command, _reserved, kind] = array(socket).await?;
-    let target = match kind {
-        1 => SocketAddr::from((array::<4>(socket).await?, socket.read_u16().await?)).to_string(),
-        3 => named(counted(socket).await?, socket.read_u16().await?)?,
-        4 => SocketAddr::from((array::<16>(socket).await?, socket.read_u16().await?)).to_string(),
-        _ => {
-            Socks::Five.reply(socket, UNSUPPORTED_ADDRESS).await?;
-            return Err(Error::other("its kind of address is not known"));
-        }
+    let [_version, command, _reserved] = array(socket).await?;
+    let Some(target) = read_address(socket).await? else {
+        Socks::Five.reply(socket, UNSUPPORTED_ADDRESS).await?;
+        return Err(Error::other("its kind of address is not known"));
     };
     Ok((command, target))
 }
@@ -92,13 +148,13 @@ fn named(host: Vec<u8>, port: u16) -> Result<String> {
     Ok(host.parse().map_or_else(|_| format!("{host}:{port}"), |address| SocketAddr::new(address, port).to_string()))
 }
 
-async fn array<const N: usize>(socket: &mut TcpStream) -> Result<[u8; N]> {
+async fn array<const N: usize>(socket: &mut (impl AsyncRead + Unpin)) -> Result<[u8; N]> {
     let mut bytes = [0; N];
     socket.read_exact(&mut bytes).await?;
     Ok(bytes)
 }
 
-async fn counted(socket: &mut TcpStream) -> Result<Vec<u8>> {
+async fn counted(socket: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8>> {
     let mut bytes = vec![0; socket.read_u8().await?.into()];
     socket.read_exact(&mut bytes).await?;
     Ok(bytes)
