@@ -79,7 +79,7 @@ need_rust() {
 
 # What `localnet` starts and what the README types, nothing else. `workspace-hack` asks for the features that the tests
 # want too, so that `build_everything` compiles no shared crate once more (scripts/features).
-programs=(localnet nym-api nym-cli nym-client nym-node nyxlet)
+programs=(localnet nym-api nym-cli nym-client nym-node nym-vpnc nyxlet)
 # shellcheck disable=SC2207
 programs_selection=(--bins $(printf -- '-p %s ' "${programs[@]}") -p workspace-hack)
 build_programs() {

@@ -112,6 +112,9 @@ pub enum LocalnetError {
     /// A ticketbook could not be bought, kept or spent.
     #[error(transparent)]
     Ticketbook(#[from] nym_ticketbooks::TicketbookError),
+    /// The client of the VPN cannot begin.
+    #[error(transparent)]
+    Vpn(#[from] nym_vpnc::Error),
     /// The e-cash scheme refuses something.
     #[error(transparent)]
     Ecash(#[from] nym_ecash::EcashError),

@@ -14,6 +14,7 @@ mod scores;
 mod screen;
 mod traffic;
 mod view;
+mod vpn;
 mod walk;
 mod watch;
 
@@ -242,6 +243,7 @@ async fn walk(network: &mut Network, leaving: bool) -> Result<(), LocalnetError>
             network.steps.run("pay", bandwidth::pay(network, goes_on)).await?;
             network.steps.run("fetch", fetch::fetch(network)).await?;
             network.steps.run("tunnel", fetch::tunnel(network)).await?;
+            network.steps.run("vpn", Box::pin(vpn::vpn(network, goes_on))).await?;
             if leaving && keys_change_next(network).await? {
                 let change = conversation.change_keys(network, next_epoch(network));
                 network.steps.run("packet keys", change).await?;

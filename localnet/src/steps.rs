@@ -23,7 +23,7 @@ pub struct Step {
 
 /// What a step's check found.
 pub struct Outcome {
-    ok: bool,
+    pub(crate) ok: bool,
     detail: String,
 }
 

@@ -53,7 +53,7 @@ fn read(file: &Path) -> Option<Value> {
 }
 
 /// Every step of a walk with a quorum, in order.
-const WALK: [&str; 41] = [
+const WALK: [&str; 42] = [
     "chain",
     "fund accounts",
     "mixnet contract",
@@ -87,6 +87,7 @@ const WALK: [&str; 41] = [
     "pay",
     "fetch",
     "tunnel",
+    "vpn",
     "epoch 2",
     "packet keys",
     "withdraw rewards",

@@ -25,7 +25,7 @@ use crate::{
 /// How long the signers may take to have a ticket paid.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Whose node is the gateway. The first operator and the last one have their balances counted by other steps.
-const GATEWAY: usize = 2;
+pub const GATEWAY: usize = 2;
 
 /// A client without free bandwidth buys a ticketbook, pays with a ticket, and sends. The gateway is paid what the ticket is
 /// worth, to the unit, unless it was paid less than a day ago, in an earlier run.

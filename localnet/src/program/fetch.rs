@@ -8,7 +8,7 @@ use std::{
 
 use nym_sdk::mixnet::{NetworkRequesterSelector, Socks5};
 use tokio::{
-    io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
+    io::{AsyncBufReadExt, BufReader, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
     net::{TcpListener, TcpStream},
     task::JoinSet,
     time::{Instant, timeout},
@@ -19,8 +19,9 @@ use crate::{error::LocalnetError, network::Network, steps::Outcome};
 
 /// How long a page may take: lost parts are sent again.
 const PATIENCE: Duration = Duration::from_secs(60);
+const LONGEST_REQUEST: u64 = 8192;
 const REQUEST: &[u8] = b"GET / HTTP/1.0\r\n\r\n";
-const PAGE: &[u8] = b"HTTP/1.0 200 OK\r\nContent-Type: text/html\r\n\r\n<h1>Hello, whoever you are</h1>\n";
+pub const PAGE: &[u8] = b"HTTP/1.0 200 OK\r\nContent-Type: text/html\r\n\r\n<h1>Hello, whoever you are</h1>\n";
 
 /// Has one page, on this machine, until it is dropped.
 pub struct WebServer {
@@ -53,9 +54,9 @@ impl WebServer {
         serving.spawn(async move {
             loop {
                 let (mut socket, _) = listener.accept().await?;
-                if socket.read_exact(&mut [0; REQUEST.len()]).await.is_ok() {
-                    socket.write_all(PAGE).await?;
-                }
+                let mut request = BufReader::new((&mut socket).take(LONGEST_REQUEST)).lines();
+                while request.next_line().await.ok().flatten().is_some_and(|line| !line.is_empty()) {}
+                let _has_left = socket.write_all(PAGE).await;
             }
         });
         Ok(Self { address, _serving: serving })

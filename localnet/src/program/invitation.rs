@@ -9,6 +9,7 @@ use std::{
 use nix::{errno::Errno, sys::signal::kill, unistd::Pid};
 use nym_keyfiles::{failed, write_private};
 use nym_program::quoted;
+use nym_vpnc::{Home, Settings};
 
 use crate::{error::LocalnetError, network::Network, process::beside};
 
@@ -41,10 +42,12 @@ impl Invitation {
         // Everybody knows the words: exported, they would sign on whichever network this shell turns to next.
         let script = format!(
             "export PATH={}:\"$PATH\"\nexport LOCALNET_ENV_FILE={}\n\
-             alias nym='MNEMONIC=\"${{MNEMONIC:-{}}}\" nym-cli -c \"$LOCALNET_ENV_FILE\"'\n",
+             alias nym='MNEMONIC=\"${{MNEMONIC:-{}}}\" nym-cli -c \"$LOCALNET_ENV_FILE\"'\n\
+             vpnc() {{ nym-vpnc -c \"$LOCALNET_ENV_FILE\" --folder {} \"$@\"; }}\n",
             quoted(&beside("")?),
             quoted(&invitation.env_file),
             network.accounts.users[0].mnemonic,
+            quoted(&vpn_folder(network)?),
         );
         let mut file = invitation.env_file.with_added_extension("sh");
         if !is_free(&file) {
@@ -52,6 +55,7 @@ impl Invitation {
         }
         invitation.commands = vec![format!("source {}", typed(&file)), "nym account balance".to_owned()];
         invitation.commands.extend((!network.signers.is_empty()).then(|| "localnet client".to_owned()));
+        invitation.commands.extend((!network.signers.is_empty()).then(|| "vpnc connect --wait".to_owned()));
         invitation.add(file, &script)?;
         Ok(invitation)
     }
@@ -76,6 +80,17 @@ impl Drop for Invitation {
             }
         }
     }
+}
+
+/// For `nym-vpnc`, which buys what it needs with the money of `user-1`. It goes with the network, as the worth of its tickets does.
+fn vpn_folder(network: &Network) -> Result<PathBuf, LocalnetError> {
+    let home = Home::open(&network.path("ticketbooks/vpnc"))?;
+    let words = home.path(nym_vpnc::WORDS);
+    if !words.exists() {
+        write_private(&words, network.accounts.users[0].mnemonic.to_string().as_bytes())?;
+        home.store(&Settings { auto_buy: true, ticket_bytes: network.setup.vpn_ticket_bytes, ..Settings::default() })?;
+    }
+    Ok(home.path(""))
 }
 
 /// Whether nothing is there, or only what a killed localnet has left.

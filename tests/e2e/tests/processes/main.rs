@@ -18,3 +18,4 @@ mod operators;
 mod programs;
 mod readme;
 mod tickets;
+mod vpn;

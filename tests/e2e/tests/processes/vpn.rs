@@ -1,0 +1,99 @@
+//! The VPN with tickets that a quorum sells. Faults at exact places need no chain: `vpn/client/tests`.
+
+#[path = "../../../../vpn/client/tests/vpnc/person.rs"]
+mod person;
+
+use std::time::{Duration, Instant};
+
+use localnet::{Network, Process, Setup, beside};
+use nym_ecash::EcashDay;
+use nym_ticketbooks::Store;
+use nym_vpnc::{Kind, TICKETS, ticket_type};
+use person::{Person, download, server, soon, tickets};
+
+/// The nodes in CH and in JP.
+const HOPS: [usize; 2] = [0, 3];
+const TICKET: u64 = 1_000_000;
+/// Of two ticketbooks, in whole NYM.
+const PRICE: u128 = 150;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stranger_buys_tickets_runs_out_of_them_in_a_download_and_outlives_both_gateways() {
+    let ((network, person), port) = (begin(Some(TICKET)).await, server().await);
+    let coins = async || person.types("account balance").await["amount"].as_str().unwrap().parse::<u128>().unwrap();
+    let before = coins().await;
+    person.fails("connect --wait", 10, "obtain-ticketbooks").await;
+    person.types("account obtain-ticketbooks").await;
+    let status = person.connects().await;
+    assert_eq!((person.left().await, (before - coins().await) / 1_000_000), ([49; 2], PRICE));
+
+    let mut restarted = Vec::new();
+    for node in HOPS.map(|hop| &network.nodes[hop]) {
+        let (process, command) = (node.process().unwrap(), node.command().unwrap());
+        assert!(std::process::Command::new("kill").args(["-KILL", &process.pid().to_string()]).status().unwrap().success());
+        until(async || process.ended().is_some()).await;
+        let arguments: Vec<_> = command[1..].iter().map(String::as_str).chain(["--until-stdin-ends"]).collect();
+        restarted.push(Process::start(command[0].as_ref(), &arguments, process.log()).unwrap());
+        person.gets_through(port).await;
+    }
+    assert_eq!(person.left().await, [49; 2]);
+
+    // The books are used up, and the download needs three tickets.
+    let store = Store::open(&person.home.path(TICKETS)).await.unwrap();
+    let today = EcashDay::containing(nyxd_client::chain_time(network.queries()).await.unwrap()).unwrap();
+    for kind in [Kind::Entry, Kind::Exit] {
+        store.reserve(ticket_type(kind), 49, today).await.unwrap();
+    }
+    store.close().await;
+    person.types("account auto-buy on").await;
+    let (bytes, curl) = download(&status, port, 2 * TICKET).await;
+    assert_eq!(bytes, 2 * TICKET, "{curl:?}");
+    person.types("disconnect").await;
+    assert_eq!((before - coins().await) / 1_000_000, 2 * PRICE);
+
+    person.fails("account forget", 1, "--yes").await;
+    person.types("account forget --yes").await;
+    person.fails("account get", 4, "no account").await;
+    assert_eq!(person.left().await, [0; 2]);
+    drop(restarted);
+    soon(network.discard()).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "1.2 GB: scripts/test --all"]
+async fn a_long_download_is_paid_on_its_way() {
+    const BYTES: u64 = 1_200_000_000;
+    let (network, person) = begin(None).await;
+    person.types("account obtain-ticketbooks").await;
+    let (status, began) = (person.connects().await, Instant::now());
+    let (bytes, curl) = download(&status, server().await, BYTES).await;
+    assert_eq!(bytes, BYTES, "{curl:?}");
+    eprintln!("{BYTES} bytes in {:.1?}", began.elapsed());
+    // Three are used; a fast client keeps up to two more at each gateway.
+    let status = person.sees(|status| tickets(status).iter().all(|paid| *paid >= 3)).await;
+    assert!(person.left().await.iter().all(|left| (45..=47).contains(left)), "{status}");
+    eprintln!("{status}\ntickets: {:?}", tickets(&status));
+    person.types("disconnect").await;
+    soon(network.discard()).await.unwrap();
+}
+
+/// A network of processes, and somebody who has given the client a wallet.
+async fn begin(vpn_ticket_bytes: Option<u64>) -> (Network, Person) {
+    let setup = Setup { nodes: Some(5), signers: 1, processes: true, warp: true, enforce_zk_nyms: true, vpn_ticket_bytes, ..Setup::default() };
+    let network = tokio::time::timeout(Duration::from_secs(600), localnet::mixing(setup)).await.unwrap().unwrap();
+    let person = Person::new(beside("nym-vpnc").unwrap(), |_| network.env_file(), vpn_ticket_bytes);
+    let (user, words) = (&network.accounts.users[0], network.path("words"));
+    std::fs::write(&words, format!("{}\n", user.mnemonic)).unwrap();
+    soon(person.command("account set").stdin(std::fs::File::open(words).unwrap()).status()).await.unwrap();
+    assert_eq!(person.types("account get").await["address"], user.address.to_string());
+    (network, person)
+}
+
+async fn until(is_so: impl AsyncFn() -> bool) {
+    soon(async {
+        while !is_so().await {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    })
+    .await;
+}

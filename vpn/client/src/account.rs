@@ -1,0 +1,229 @@
+//! The wallet on the chain, and the tickets that were bought with it.
+
+use crate::sessions::Sessions;
+use crate::{Error, Home, Kind, Result};
+use futures::future::{FutureExt, LocalBoxFuture};
+use nym_ecash::{EcashDay, SecretKeyUser, TicketType};
+use nym_keyfiles::{ED25519, read, wipe, write_private};
+use nym_network::Network;
+use nym_ticketbooks::store::HeldTicketbook;
+use nym_ticketbooks::{Buyer, HttpApis, Progress, Store, TicketbookError};
+use nym_topology::Sources;
+use nyxd_client::{AccountId, Config, QueryClient, QuorumContracts, Signer, SigningClient, chain_time, machine_time};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Mutex;
+use zeroize::Zeroizing;
+
+/// In the folder; `nym-cli ecash import-ticket-book` fills it, too.
+pub const TICKETS: &str = "tickets.db";
+/// In the folder: the wallet's mnemonic.
+pub const WORDS: &str = "mnemonic";
+const USER: &str = "private_identity.pem";
+/// For a signer's answer.
+const PATIENCE: Duration = Duration::from_secs(20);
+
+/// A client's means. Tickets can be spent without words.
+pub struct Account {
+    pub(crate) home: Home,
+    pub(crate) network: Network,
+    store: Store,
+    /// Tells the date of a local network, which may have moved it. Another chain is not asked: it would learn who is about to
+    /// show a ticket.
+    calendar: Option<QueryClient>,
+    paying: Arc<Mutex<()>>,
+    buying: Mutex<()>,
+}
+
+impl Account {
+    /// Opens the folder's tickets.
+    ///
+    /// # Errors
+    /// Their file cannot be used.
+    pub fn open(home: Home, network: Network) -> LocalBoxFuture<'static, Result<Self>> {
+        // Boxed: so it is compiled here, and not once more in every program.
+        async move {
+            let store = Store::open(&home.path(TICKETS)).await?;
+            let is_local = Sources::of(&network.details).is_ok_and(|sources| sources.chain.is_some() && sources.are_local());
+            let calendar = is_local.then(|| queries(&network)).transpose()?;
+            Ok(Self { home, network, store, calendar, paying: Arc::default(), buying: Mutex::default() })
+        }
+        .boxed_local()
+    }
+
+    /// Stores the words of a wallet.
+    ///
+    /// # Errors
+    /// They are no mnemonic, or others are stored.
+    pub fn set(&self, words: &str) -> Result<AccountId> {
+        let words = Zeroizing::new(words.split_whitespace().collect::<Vec<_>>().join(" "));
+        let address = self.signer(&words)?.address().clone();
+        match self.words() {
+            Err(Error::NoAccount) => write_private(&self.home.path(WORDS), words.as_bytes())?,
+            Ok(stored) if stored != words => return Err(Error::HasAccount),
+            stored => drop(stored?),
+        }
+        Ok(address)
+    }
+
+    /// The wallet's address.
+    ///
+    /// # Errors
+    /// [`Error::NoAccount`].
+    pub fn address(&self) -> Result<AccountId> {
+        Ok(self.signer(&self.words()?)?.address().clone())
+    }
+
+    /// Its coins, in base units.
+    ///
+    /// # Errors
+    /// [`Error::NoAccount`], or the chain does not answer.
+    pub async fn balance(&self) -> Result<u128> {
+        let denom = &self.network.details.chain_details.mix_denom.base;
+        Ok(queries(&self.network)?.balance(&self.address()?, denom).await?.amount.u128())
+    }
+
+    /// What a ticketbook costs, in base units.
+    ///
+    /// # Errors
+    /// The chain does not answer.
+    pub async fn price(&self) -> Result<u128> {
+        Ok(QuorumContracts::of(&self.network, queries(&self.network)?)?.ecash.default_deposit().await?.amount.u128())
+    }
+
+    /// Buys a ticketbook, or finishes a purchase of this type that was interrupted.
+    ///
+    /// # Errors
+    /// Each says what was paid.
+    pub fn buy<'a>(&'a self, kind: TicketType, progress: &'a mut (dyn FnMut(Progress) + Send)) -> LocalBoxFuture<'a, Result<()>> {
+        async move {
+            let words = self.words()?;
+            let chain = SigningClient::new(queries(&self.network)?, self.signer(&words)?);
+            let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&self.network, chain)?;
+            let apis = HttpApis::new(PATIENCE).map_err(std::io::Error::other)?;
+            Buyer::new(self.store.clone(), ecash, dkg, apis).issue(&self.user()?, kind, progress).await?;
+            Ok(())
+        }
+        .boxed_local()
+    }
+
+    /// The ticketbooks that are neither used up nor expired.
+    ///
+    /// # Errors
+    /// Their file cannot be read.
+    pub async fn ticketbooks(&self) -> Result<Vec<HeldTicketbook>> {
+        let (today, mut books) = (self.today().await?, self.store.ticketbooks().await?);
+        books.retain(|book| book.left() > 0 && book.expiration >= today);
+        Ok(books)
+    }
+
+    /// The types of purchases that were interrupted.
+    ///
+    /// # Errors
+    /// Their file cannot be read.
+    pub async fn unfinished(&self) -> Result<Vec<TicketType>> {
+        let purchases = self.store.purchases().await?.into_iter().filter(|purchase| !purchase.stage.is_missed());
+        Ok(purchases.map(|purchase| purchase.ticket_type).collect())
+    }
+
+    /// Removes words, keys and tickets from the folder.
+    ///
+    /// # Errors
+    /// A client runs there; something of value is left, and it is not `forced`.
+    pub async fn forget(home: &Home, forced: bool) -> Result<()> {
+        let _lock = home.lock()?;
+        if !forced {
+            let store = Store::open(&home.path(TICKETS)).await?;
+            let is_worthless = store.is_worthless().await?;
+            store.close().await;
+            is_worthless.then_some(()).ok_or(Error::Valuable)?;
+        }
+        for name in [Sessions::FILE, &format!("{TICKETS}-wal"), &format!("{TICKETS}-shm"), TICKETS, USER, WORDS] {
+            wipe(&home.path(name))?;
+        }
+        crate::registration::forget_mixnet(home)
+    }
+
+    /// Also those that a clock which lags behind takes for not yet valid, or it would have more bought without end.
+    pub(crate) async fn left(&self, kind: TicketType) -> Result<u64> {
+        Ok(self.ticketbooks().await?.iter().filter(|book| book.ticket_type == kind).map(HeldTicketbook::left).sum())
+    }
+
+    /// Buys a ticketbook unless more than so many tickets are left.
+    pub(crate) async fn restock(&self, kind: Kind, least: u64) -> Result<()> {
+        let _one_at_a_time = self.buying.lock().await;
+        if self.left(ticket_type(kind)).await? > least {
+            return Ok(());
+        }
+        self.buy(ticket_type(kind), &mut |step| tracing::info!(%step, %kind, "buying a ticketbook")).await
+    }
+
+    pub(crate) fn is_buying(&self) -> bool {
+        self.buying.try_lock().is_err()
+    }
+
+    /// A payment for this gateway: the same until it is [`Self::handed_over`].
+    pub(crate) async fn payment(&self, kind: Kind, gateway: [u8; 32]) -> Result<Vec<u8>> {
+        let (store, now, turn) = (self.store.clone(), self.now().await, self.paying.clone().lock_owned().await);
+        // It runs to its end even if nobody waits any more: half of it would cost a ticket.
+        let paying = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            match tokio::runtime::Handle::current().block_on(store.payment(ticket_type(kind), &gateway, now)) {
+                Err(TicketbookError::NoTickets { .. }) => Err(Error::NoTickets(kind)),
+                payment => Ok(payment?),
+            }
+        });
+        paying.await.map_err(std::io::Error::from)?
+    }
+
+    /// The last payment for this gateway is on disk with its session.
+    pub(crate) async fn handed_over(&self, kind: Kind, gateway: [u8; 32]) -> Result<()> {
+        Ok(self.store.answered(ticket_type(kind), &gateway).await?)
+    }
+
+    /// Returns when no payment is half made.
+    pub(crate) async fn settled(&self) {
+        drop(self.paying.lock().await);
+    }
+
+    pub(crate) async fn today(&self) -> Result<EcashDay> {
+        Ok(EcashDay::containing(self.now().await).map_err(TicketbookError::from)?)
+    }
+
+    async fn now(&self) -> i64 {
+        let Some(chain) = &self.calendar else { return machine_time() };
+        chain_time(chain).await.unwrap_or_else(|_| machine_time())
+    }
+
+    /// What ticketbooks are issued to. It is the folder's and not the wallet's: a double spend bars no other device.
+    fn user(&self) -> Result<SecretKeyUser> {
+        let file = self.home.path(USER);
+        if !file.exists() {
+            write_private(&file, ED25519.private_pem(&Zeroizing::new(rand::random())).as_bytes())?;
+        }
+        let seed = ED25519.read_private(&file).map_err(|error| Error::value("the key for ticketbooks", error))?;
+        Ok(SecretKeyUser::from_seed(&*seed))
+    }
+
+    fn words(&self) -> Result<Zeroizing<String>> {
+        let words = read(&self.home.path(WORDS))?.ok_or(Error::NoAccount)?;
+        Ok(Zeroizing::new(String::from_utf8_lossy(&words).into_owned()))
+    }
+
+    fn signer(&self, words: &str) -> Result<Signer> {
+        let prefix = &self.network.details.chain_details.bech32_account_prefix;
+        Signer::from_mnemonic(words, 0, prefix).map_err(|error| Error::Words(Box::new(error)))
+    }
+}
+
+/// What a gateway in this place is paid with.
+pub fn ticket_type(kind: Kind) -> TicketType {
+    match kind {
+        Kind::Entry => TicketType::V1WireguardEntry,
+        Kind::Exit => TicketType::V1WireguardExit,
+    }
+}
+
+fn queries(network: &Network) -> Result<QueryClient> {
+    Ok(QueryClient::connect(Config::from_network(network)?)?)
+}

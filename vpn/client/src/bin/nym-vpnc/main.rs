@@ -1,0 +1,157 @@
+//! `nym-vpnc`: the VPN for a person without privileges (`README.md`).
+
+mod account;
+mod connection;
+mod control;
+mod gateway;
+mod service;
+mod tunnel;
+
+use clap::{Args, Parser, Subcommand, ValueEnum};
+use control::{Request, Running};
+use nym_network::{Network, NetworkChoice, NetworkError};
+use nym_program::{Common, Format};
+use nym_vpnc::{Account, Error, Home, Result, Settings};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+const AFTER_HELP: &str = "\
+To begin: nym-vpnc -c NETWORK.env account set
+          nym-vpnc account obtain-ticketbooks
+          nym-vpnc connect --wait
+          curl --proxy socks5h://127.0.0.1:1080 URL
+
+Only applications that use the proxy are protected. Whoever watches both gateways
+can link you to where you go, by sizes and times; against that, take nym-client.";
+
+/// Two hops of WireGuard as a proxy: the entry does not learn where you go, nor the exit who you are.
+#[derive(Parser)]
+#[command(name = "nym-vpnc", version, after_help = AFTER_HELP)]
+struct Cli {
+    #[command(subcommand)]
+    command: Command,
+    #[command(flatten)]
+    global: Global,
+}
+
+#[derive(Args)]
+struct Global {
+    /// The network's env file; it is remembered
+    #[arg(short, long, global = true, value_name = "FILE")]
+    config_env_file: Option<PathBuf>,
+    /// A known network: mainnet or sandbox
+    #[arg(long, global = true, value_name = "NAME")]
+    network: Option<String>,
+    /// For settings, words and tickets [default: ~/.nym/vpnc]
+    #[arg(long, global = true, value_name = "DIR", env = "NYM_VPNC_FOLDER")]
+    folder: Option<PathBuf>,
+    #[command(flatten)]
+    common: Common,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    /// Makes a tunnel, and keeps it up in the background
+    #[command(alias = "connect-v2")]
+    Connect(connection::Connect),
+    /// Says whether there is a tunnel, through whom, and what is left there
+    Status {
+        /// Goes on with every change, until it is disconnected
+        #[arg(long)]
+        listen: bool,
+    },
+    /// Ends the tunnel; what is left at its gateways serves the next one
+    Disconnect {
+        /// Kept for scripts; it always waits
+        #[arg(long, hide = true)]
+        wait: bool,
+    },
+    /// Which gateways there are, and which are taken
+    #[command(subcommand)]
+    Gateway(gateway::Command),
+    /// The proxy; it speaks HTTP on the same port
+    #[command(subcommand)]
+    Socks5(tunnel::Socks5),
+    /// How tunnels are made, and files for any other WireGuard
+    #[command(subcommand)]
+    Tunnel(tunnel::Command),
+    /// The wallet, and the tickets that gateways are paid with
+    #[command(subcommand)]
+    Account(account::Command),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Switch {
+    On,
+    Off,
+}
+
+/// What every command works with.
+struct Context {
+    home: Home,
+    settings: Settings,
+    output: Format,
+}
+
+#[tokio::main]
+async fn main() -> ExitCode {
+    let Cli { command, global } = nym_program::parse();
+    global.common.start_log("warn");
+    let done = Box::pin(run(command, &global)).await;
+    done.map_or_else(|error| global.common.output.fail(&error, error.exit()), |()| ExitCode::SUCCESS)
+}
+
+async fn run(command: Command, global: &Global) -> Result<()> {
+    let context = Context::open(global).await?;
+    match command {
+        Command::Connect(command) => command.run(context, &global.common).await,
+        Command::Status { listen } => connection::status(&context, listen).await,
+        Command::Disconnect { .. } => connection::disconnect(&context).await,
+        Command::Gateway(command) => command.run(context).await,
+        Command::Socks5(command) => command.run(context).await,
+        Command::Tunnel(command) => command.run(context).await,
+        Command::Account(command) => command.run(context).await,
+    }
+}
+
+impl Context {
+    async fn open(global: &Global) -> Result<Self> {
+        let folder = global.folder.clone().or_else(|| Some(std::env::home_dir()?.join(".nym/vpnc")));
+        let home = Home::open(&folder.ok_or_else(|| Error::value("the home folder", "there is none; give --folder"))?)?;
+        let mut context = Self { settings: home.settings()?, home, output: global.common.output };
+        let named = (global.config_env_file.as_ref().map(std::path::absolute).transpose()?, global.network.clone());
+        if named != (None, None) && named != (context.settings.env_file.clone(), context.settings.network.clone()) {
+            if Running::ask(&context.home, &Request::Status).await?.is_some() {
+                return Err(Error::InUse(context.home.path("")));
+            }
+            (context.settings.env_file, context.settings.network) = named;
+            context.network()?;
+            context.home.store(&context.settings)?;
+        }
+        Ok(context)
+    }
+
+    fn network(&self) -> Result<Network> {
+        let Settings { env_file, network, .. } = self.settings.clone();
+        let variables = std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+        match (NetworkChoice { env_file, network, ..NetworkChoice::default() }).resolve(&variables.collect()) {
+            Err(NetworkError::NotChosen) => Err(Error::NoNetwork),
+            network => Ok(network?),
+        }
+    }
+
+    async fn account(&self) -> Result<Account> {
+        Account::open(self.home.clone(), self.network()?).await
+    }
+
+    /// Has a running client take the settings, and stores them unless it cannot.
+    async fn apply(&self) -> Result<()> {
+        self.tell().await?;
+        self.home.store(&self.settings)
+    }
+
+    /// A running client that has no tunnel tries again at once.
+    async fn tell(&self) -> Result<Option<Running>> {
+        Running::ask(&self.home, &Request::Configure(Box::new(self.settings.clone()))).await
+    }
+}

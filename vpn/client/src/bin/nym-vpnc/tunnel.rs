@@ -1,0 +1,100 @@
+//! `socks5` and `tunnel`: the two ways in which a tunnel is used.
+
+use crate::control::{Request, Running};
+use crate::{Context, Switch};
+use clap::Subcommand;
+use nym_program::quoted;
+use nym_vpnc::{Error, ProxySettings, Result};
+use serde_json::json;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+#[derive(Subcommand)]
+pub enum Socks5 {
+    /// Has the port open whenever the client runs, as it is by default
+    Enable {
+        /// Port 0 picks a free one [default: as before, at first 127.0.0.1:1080]
+        #[arg(long, alias = "socks5-address", value_name = "ADDRESS")]
+        listen: Option<SocketAddr>,
+        /// Other machines may use it, and your tickets, without a password or encryption
+        #[arg(long, requires = "listen")]
+        allow_remote: bool,
+    },
+    /// Closes it, and its connections; the tunnel stays
+    Disable,
+    /// Says where it listens
+    Status,
+}
+
+#[derive(Subcommand)]
+pub enum Command {
+    /// How tunnels are made
+    Get,
+    /// Changes that, from the next one on
+    Set {
+        /// Registers through the mixnet where the entry's port for that is blocked; such tunnels do not resist quantum computers
+        #[arg(long, value_name = "SWITCH")]
+        legacy: Switch,
+    },
+    /// Registers, pays, and writes two files for wg-quick; within a day, the same again tops them up
+    Export {
+        /// Where to write them
+        #[arg(value_name = "DIR")]
+        directory: PathBuf,
+        /// How many tickets of 500 MB shall lie at each gateway: wg-quick cannot pay
+        #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=50))]
+        tickets: u8,
+    },
+}
+
+impl Socks5 {
+    pub async fn run(self, mut context: Context) -> Result<()> {
+        let before = context.settings.proxy;
+        context.settings.proxy = match self {
+            Self::Enable { listen: Some(listen), allow_remote: false } if !listen.ip().is_loopback() => {
+                return Err(Error::value(listen, "whoever reaches it would spend your tickets; add --allow-remote if they may"));
+            }
+            Self::Enable { listen, .. } => ProxySettings { enabled: true, listen: listen.unwrap_or(before.listen) },
+            Self::Disable => ProxySettings { enabled: false, ..before },
+            Self::Status => before,
+        };
+        if context.settings.proxy != before {
+            context.apply().await?;
+        }
+        let ProxySettings { enabled, listen } = context.settings.proxy;
+        let listening = Running::ask(&context.home, &Request::Status).await?.and_then(|running| running.status.proxy);
+        let text = match listening {
+            Some(address) => format!("SOCKS5 and HTTP on {address}, through two hops of WireGuard"),
+            None if enabled => format!("SOCKS5 and HTTP on {listen} after `nym-vpnc connect`"),
+            None => "the proxy is disabled".to_owned(),
+        };
+        context.output.print(text, &json!({"enabled": enabled, "listen": listen, "listening": listening}));
+        Ok(())
+    }
+}
+
+impl Command {
+    pub async fn run(self, mut context: Context) -> Result<()> {
+        match self {
+            Self::Get => {}
+            Self::Set { legacy } => {
+                context.settings.legacy = legacy == Switch::On;
+                context.apply().await?;
+            }
+            Self::Export { directory, tickets } => {
+                let (account, directory) = (context.account().await?, std::path::absolute(directory)?);
+                let [(outer, entry), (inner, exit)] = nym_vpnc::export(account, context.settings, &directory, tickets).await?;
+                let commands = format!("wg-quick up {}\nwg-quick up {}", quoted(&outer), quoted(&inner));
+                context.output.print(
+                    format_args!("entry    {entry}\nexit     {exit}\nAs root, in this order:\n{commands}"),
+                    &json!({"entry": entry, "exit": exit, "files": [outer.to_string_lossy(), inner.to_string_lossy()]}),
+                );
+                return Ok(());
+            }
+        }
+        let legacy = context.settings.legacy;
+        let text = format!("two hops of WireGuard; legacy registration is {}", if legacy { "on" } else { "off" });
+        context.output.print(text, &json!({"legacy": legacy}));
+        Ok(())
+    }
+}

@@ -1,0 +1,211 @@
+//! Does what the [`Machine`] wants: attempts, tunnels and pauses, on a thread that may wait for the disk. Packets and proxies
+//! never wait for it.
+
+use crate::gateways::{Choice, Directory, Gateway, Standing};
+use crate::machine::{Machine, State};
+use crate::proxy::{Proxy, Way};
+use crate::registration::register;
+use crate::sessions::Sessions;
+use crate::tab::Tab;
+use crate::upkeep::Tunnel;
+use crate::{Account, Kind, Result, Settings, Status};
+use nyxd_client::machine_time;
+use rand::rngs::OsRng;
+use std::cell::RefCell;
+use std::convert::Infallible;
+use std::fs::File;
+use std::time::Duration;
+use tokio::sync::{Notify, watch};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep};
+
+/// With so few tickets of a type the person is warned, or more are bought.
+pub(crate) const FEW_TICKETS: u64 = 5;
+/// Between a payment and a purchase ahead of need, at most: the one shall not give the time of the other.
+const LONGEST_DELAY: Duration = Duration::from_secs(15);
+
+/// A client that keeps a tunnel up, and offers it as a proxy, until it is dropped.
+pub struct Vpn {
+    settings: watch::Sender<Settings>,
+    status: watch::Sender<Status>,
+    way: watch::Receiver<Way>,
+    proxy: Option<Proxy>,
+    driver: JoinHandle<()>,
+}
+
+/// What all attempts share.
+pub(crate) struct Client {
+    pub(crate) account: Account,
+    pub(crate) sessions: RefCell<Sessions>,
+    pub(crate) settings: watch::Receiver<Settings>,
+    pub(crate) status: watch::Sender<Status>,
+    /// Whether its keys are for another WireGuard.
+    pub(crate) exports: bool,
+    /// A gateway was topped up.
+    pub(crate) spent: Notify,
+    machine: RefCell<Machine>,
+    way: watch::Sender<Way>,
+    began: Instant,
+    _lock: File,
+}
+
+impl Vpn {
+    /// Opens the proxy and begins to connect.
+    ///
+    /// # Errors
+    /// The folder or the proxy's port cannot be used; nothing was paid.
+    pub async fn start(account: Account, settings: Settings) -> Result<Self> {
+        let directory = Directory::new(&account.home, &account.network.details)?;
+        let (wanted, settings) = (settings.proxy, watch::Sender::new(settings));
+        let client = Client::new(account, settings.subscribe(), false)?;
+        let (status, way) = (client.status.clone(), client.way.subscribe());
+        let proxy = if wanted.enabled { Some(Proxy::start(wanted.listen, way.clone()).await?) } else { None };
+        status.send_modify(|status| status.proxy = proxy.as_ref().map(|proxy| proxy.address));
+        client.note(Machine::begin);
+        Ok(Self { settings, status, way, proxy, driver: client.spawn(directory) })
+    }
+
+    /// How it stands. Those who wait are woken by all but the counts of bytes.
+    pub fn status(&self) -> watch::Receiver<Status> {
+        self.status.subscribe()
+    }
+
+    /// Goes on with other settings; the tunnel stays unless other gateways are wanted. One that has none tries again at once.
+    ///
+    /// # Errors
+    /// The new port cannot be used, and nothing has changed.
+    pub async fn reconfigure(&mut self, settings: Settings) -> Result<()> {
+        let (wanted, before) = (settings.proxy, self.settings.borrow().clone());
+        if !wanted.enabled {
+            self.proxy = None;
+        } else if wanted != before.proxy && self.proxy.as_ref().is_none_or(|proxy| proxy.address != wanted.listen) {
+            self.proxy = Some(Proxy::start(wanted.listen, self.way.clone()).await?);
+        }
+        self.status.send_modify(|status| {
+            status.proxy = self.proxy.as_ref().map(|proxy| proxy.address);
+            // Whoever asks next must not take the old tunnel, or the old failure, for the outcome.
+            if settings.gateways != before.gateways || matches!(status.state, State::Error { .. }) {
+                status.state = State::Connecting { step: crate::Step::Choosing, attempt: 1 };
+            }
+        });
+        self.settings.send_replace(settings);
+        Ok(())
+    }
+
+    /// Returns when the sessions are stored and the folder is free.
+    pub async fn disconnect(self) {
+        drop((self.proxy, self.settings));
+        if let Err(error) = self.driver.await {
+            tracing::error!(%error, "the client has not ended in order");
+        }
+        self.status.send_replace(Status::default());
+    }
+}
+
+impl Client {
+    pub(crate) fn new(account: Account, settings: watch::Receiver<Settings>, exports: bool) -> Result<Self> {
+        Ok(Self {
+            _lock: account.home.lock()?,
+            sessions: RefCell::new(Sessions::load(&account.home)?),
+            account,
+            settings,
+            status: watch::Sender::default(),
+            exports,
+            spent: Notify::new(),
+            machine: RefCell::default(),
+            way: watch::Sender::new(Way::Coming),
+            began: Instant::now(),
+        })
+    }
+
+    fn spawn(self, directory: Directory) -> JoinHandle<()> {
+        tokio::task::spawn_blocking(move || {
+            tokio::runtime::Handle::current().block_on(async {
+                tokio::select! {
+                    () = Box::pin(self.run(directory)) => {}
+                    () = Box::pin(self.buy_ahead()) => {}
+                }
+                self.account.settled().await;
+            });
+        })
+    }
+
+    /// Until nobody has the settings any more.
+    async fn run(&self, mut directory: Directory) {
+        let mut settings = self.settings.clone();
+        while settings.has_changed().is_ok() {
+            let choice = settings.borrow_and_update().gateways.clone();
+            let mut wishes = settings.clone();
+            self.note(Machine::begin);
+            let error = tokio::select! {
+                Err(error) = self.serve(&mut directory, &choice) => error,
+                _ = wishes.wait_for(|settings| settings.gateways != choice) => continue,
+            };
+            tracing::warn!(%error, "there is no tunnel");
+            let pause = self.note(|machine, now| machine.fail(&error, now, &mut OsRng));
+            tokio::select! {
+                () = sleep(pause) => {}
+                _ = settings.changed() => self.machine.borrow_mut().retry(),
+            }
+        }
+    }
+
+    async fn serve(&self, directory: &mut Directory, choice: &Choice) -> Result<Infallible> {
+        let gateways = directory.read().await?;
+        let mut tunnel = self.connect(&gateways, choice).await?;
+        self.way.send_replace(Way::Open(tunnel.path.clone()));
+        self.note(|machine, now| machine.connected(&tunnel.exit().identity(), now));
+        tunnel.keep_up().await
+    }
+
+    /// One attempt.
+    pub(crate) async fn connect<'a>(&'a self, gateways: &'a [Gateway], choice: &Choice) -> Result<Tunnel<'a>> {
+        let [entry, exit] = choice.pair(gateways, &|kind, gateway| self.standing(kind, gateway), &mut OsRng)?;
+        self.note(|machine, _| machine.chosen(entry.identity()));
+        let (mut entry, mut exit) = (Tab::open(self, Kind::Entry, entry), Tab::open(self, Kind::Exit, exit));
+        entry.provide().await?;
+        exit.provide().await?;
+        let hops = Box::pin(register(&mut entry, &mut exit)).await?;
+        self.note(|machine, _| machine.registered());
+        Box::pin(Tunnel::open([entry, exit], hops)).await
+    }
+
+    fn standing(&self, kind: Kind, gateway: &Gateway) -> Standing {
+        let stored = self.sessions.borrow().standing(kind, gateway, self.exports, machine_time());
+        let failed = self.machine.borrow().avoided().get(&gateway.identity()).map(|(at, _)| Standing::Failed(*at));
+        failed.into_iter().fold(stored, Standing::max)
+    }
+
+    /// Tells the machine of an event, and everybody else of what follows.
+    fn note<T>(&self, event: impl FnOnce(&mut Machine, Duration) -> T) -> T {
+        let (mut machine, sessions) = (self.machine.borrow_mut(), self.sessions.borrow());
+        let result = event(&mut machine, self.began.elapsed());
+        match machine.state() {
+            State::Connected { .. } => {}
+            State::Error { .. } => drop(self.way.send_replace(Way::Closed)),
+            _ => drop(self.way.send_replace(Way::Coming)),
+        }
+        let avoided = machine.avoided().iter().map(|(who, (_, how))| (who, how)).chain(sessions.cheats(machine_time()));
+        self.status.send_modify(|status| {
+            status.state = machine.state().clone();
+            status.avoided = avoided.map(|(who, how)| (who.clone(), how.clone())).collect();
+            if !matches!(status.state, State::Connected { .. }) {
+                (status.entry, status.exit) = (None, None);
+            }
+        });
+        result
+    }
+
+    async fn buy_ahead(&self) {
+        loop {
+            self.spent.notified().await;
+            sleep(LONGEST_DELAY.mul_f64(rand::random())).await;
+            for kind in [Kind::Entry, Kind::Exit] {
+                let may_buy = self.settings.borrow().auto_buy;
+                if may_buy && let Err(error) = self.account.restock(kind, FEW_TICKETS).await {
+                    tracing::warn!(%error, %kind, "no tickets are bought");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! What can go wrong, what to do about it, and its exit code.
+
+use crate::Kind;
+use nym_program::Exit;
+use nym_ticketbooks::TicketbookError;
+use std::fmt::Display;
+use std::io;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+/// With this crate's error.
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// Why there is no tunnel, or a command cannot be done.
+#[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "each has its sentence")]
+pub enum Error {
+    #[error("the {kind} {identity} {reason}")]
+    Gateway { kind: Kind, identity: String, reason: String },
+    #[error("the {kind} {identity} {reason}; it gets no more tickets")]
+    Cheated { kind: Kind, identity: String, reason: String },
+    #[error("{0}")]
+    NoGateway(String),
+    #[error("entry and exit {0}, and would know both who you are and where you go: choose others with `nym-vpnc gateway set`")]
+    Related(&'static str),
+    #[error("there is no ticket for the {0}: buy some with `nym-vpnc account obtain-ticketbooks`")]
+    NoTickets(Kind),
+    #[error("there is no account to pay with: give its words to `nym-vpnc account set`")]
+    NoAccount,
+    #[error("an account is stored already: `nym-vpnc account forget` removes it")]
+    HasAccount,
+    #[error("tickets or unfinished purchases would be lost: see `nym-vpnc account summary`, or add --yes")]
+    Valuable,
+    #[error("a client runs in {}: end it with `nym-vpnc disconnect`, or name another --folder", .0.display())]
+    InUse(PathBuf),
+    #[error("cannot listen on {address}: {reason}; choose another with `nym-vpnc socks5 enable --listen ADDRESS`")]
+    Listen { address: SocketAddr, reason: io::Error },
+    #[error("{what} cannot be used: {reason}")]
+    Value { what: String, reason: String },
+    #[error("no network is named: give its env file with -c, or --network mainnet")]
+    NoNetwork,
+    /// What the running client has said of its own failure.
+    #[error("{reason}")]
+    Reported { reason: String, exit_code: u8 },
+    #[error(transparent)]
+    Words(Box<nyxd_client::ClientError>),
+    #[error(transparent)]
+    Chain(Box<nyxd_client::ClientError>),
+    #[error(transparent)]
+    Tickets(Box<TicketbookError>),
+    #[error(transparent)]
+    Topology(Box<nym_topology::TopologyError>),
+    #[error(transparent)]
+    Network(#[from] nym_network::NetworkError),
+    #[error(transparent)]
+    Settings(#[from] nym_keyfiles::settings::SettingsError),
+    #[error(transparent)]
+    File(#[from] nym_keyfiles::FileError),
+    #[error(transparent)]
+    System(#[from] io::Error),
+}
+
+impl Error {
+    /// Something that was given cannot be used.
+    pub fn value(what: impl Display, reason: impl Display) -> Self {
+        Self::Value { what: what.to_string(), reason: reason.to_string() }
+    }
+
+    /// As `docs/programs.md` has them. With [`Exit::Node`] it may pass by itself.
+    pub fn exit(&self) -> Exit {
+        match self {
+            Self::Gateway { .. } | Self::Cheated { .. } | Self::Chain(_) | Self::Topology(_) => Exit::Node,
+            Self::NoGateway(_) | Self::NoTickets(_) => Exit::NotFound,
+            Self::NoAccount | Self::Words(_) => Exit::Secret,
+            Self::NoNetwork | Self::Network(_) => Exit::Network,
+            Self::Related(_) | Self::Value { .. } | Self::Settings(_) | Self::File(_) => Exit::Input,
+            Self::HasAccount | Self::Valuable | Self::InUse(_) | Self::Listen { .. } | Self::System(_) => Exit::Other,
+            Self::Tickets(error) => of_purchase(error),
+            Self::Reported { exit_code, .. } => {
+                [Exit::Network, Exit::Secret, Exit::Node, Exit::Refused, Exit::Failed, Exit::Unknown, Exit::Input, Exit::NotFound]
+                    .into_iter()
+                    .find(|exit| exit.number() == *exit_code)
+                    .unwrap_or(Exit::Other)
+            }
+        }
+    }
+}
+
+fn of_purchase(error: &TicketbookError) -> Exit {
+    use TicketbookError as E;
+    match error {
+        E::Chain(nyxd_client::ClientError::NoAccount { .. }) => Exit::Refused,
+        E::Chain(error) => match error.chain_failure() {
+            Some(failure) if failure.stage == nyxd_client::Stage::Delivery => Exit::Failed,
+            Some(_) => Exit::Refused,
+            None => Exit::Node,
+        },
+        E::Blacklisted | E::TakenOver => Exit::Refused,
+        E::NoKeys | E::BrokenGeneration(_) | E::Unavailable { .. } => Exit::Node,
+        E::DepositUncertain { .. } | E::AfterDeposit { .. } | E::DepositShort { .. } | E::NotEnoughShares { .. } => Exit::Unknown,
+        _ => Exit::Input,
+    }
+}
+
+impl From<TicketbookError> for Error {
+    fn from(error: TicketbookError) -> Self {
+        Self::Tickets(Box::new(error))
+    }
+}
+
+impl From<nyxd_client::ClientError> for Error {
+    fn from(error: nyxd_client::ClientError) -> Self {
+        Self::Chain(Box::new(error))
+    }
+}
+
+impl From<nym_topology::TopologyError> for Error {
+    fn from(error: nym_topology::TopologyError) -> Self {
+        Self::Topology(Box::new(error))
+    }
+}

@@ -1,0 +1,221 @@
+//! Which gateways there are, and which two are taken.
+
+use crate::{Error, Home, Kind, Result};
+use nym_network::NymNetworkDetails;
+use nym_topology::{Follower, Node, Sources};
+use rand::Rng;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::fmt::{self, Display};
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+/// Of what a gateway says when it refuses.
+const LONGEST_REASON: usize = 300;
+
+/// A node that offers tunnels.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Gateway {
+    /// The key that it is bonded with, and that tickets are made out to.
+    pub key: [u8; 32],
+    /// One at least; the first is used.
+    pub addresses: Vec<IpAddr>,
+    /// In percent, as nym-apis say.
+    pub performance: u8,
+    /// What it has signed.
+    pub vpn: nym_node_requests::Vpn,
+}
+
+/// Which gateways a person wants.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Choice {
+    /// It knows who the client is.
+    pub entry: Wish,
+    /// It knows where the client goes.
+    pub exit: Wish,
+    /// They may be of one operator or subnet: for test networks.
+    pub allow_related: bool,
+}
+
+/// What is asked of one gateway.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Wish {
+    /// Nothing.
+    #[default]
+    Random,
+    /// Two letters of ISO 3166. It is the operator's word, which nobody has checked.
+    Country(String),
+    /// Its identity key in base58.
+    Id(String),
+}
+
+/// What the client knows of a gateway, the best first.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Standing {
+    /// It has a session there. Each further gateway costs a ticket, and is one more that sees the client.
+    Known,
+    /// Nothing.
+    New,
+    /// It has failed at this time, and is taken only for want of others.
+    Failed(Duration),
+    /// It is not taken, for this reason.
+    Barred(String),
+}
+
+/// Reads the network's gateways.
+#[derive(Debug)]
+pub struct Directory(Follower);
+
+impl Directory {
+    /// Asks nobody yet.
+    ///
+    /// # Errors
+    /// The network names nobody to ask.
+    pub fn new(home: &Home, network: &NymNetworkDetails) -> Result<Self> {
+        let settings = nym_topology::Settings { with_vpn: true, file: Some(home.path("nodes.json")), ..Default::default() };
+        Ok(Self(Follower::new(Sources::of(network)?, settings)?))
+    }
+
+    /// Those that there are now, or that were last verified.
+    ///
+    /// # Errors
+    /// Nobody answers, and none are known.
+    pub async fn read(&mut self) -> Result<Vec<Gateway>> {
+        Ok(self.0.read().await?.nodes.iter().filter_map(Gateway::of).collect())
+    }
+}
+
+impl Choice {
+    /// An entry and an exit: by their standing, and among equals by lot, weighted by performance.
+    ///
+    /// # Errors
+    /// None is as wished, or all pairs are related.
+    pub fn pair<'a>(
+        &self,
+        gateways: &'a [Gateway],
+        standing: &dyn Fn(Kind, &Gateway) -> Standing,
+        rng: &mut impl Rng,
+    ) -> Result<[&'a Gateway; 2]> {
+        let entries = self.entry.candidates(Kind::Entry, gateways, standing, rng)?;
+        let exits = self.exit.candidates(Kind::Exit, gateways, standing, rng)?;
+        let mut relation = "are the same node";
+        for entry in entries {
+            for exit in exits.iter().filter(|exit| exit.key != entry.key) {
+                match entry.relation(exit).filter(|_| !self.allow_related) {
+                    Some(found) => relation = found,
+                    None => return Ok([entry, exit]),
+                }
+            }
+        }
+        Err(Error::Related(relation))
+    }
+}
+
+impl Wish {
+    fn candidates<'a>(
+        &self,
+        kind: Kind,
+        gateways: &'a [Gateway],
+        standing: &dyn Fn(Kind, &Gateway) -> Standing,
+        rng: &mut impl Rng,
+    ) -> Result<Vec<&'a Gateway>> {
+        let able = gateways.iter().filter(|gateway| kind == Kind::Entry || gateway.vpn.is_exit);
+        // The largest of such lots falls to each in proportion to its weight (Efraimidis and Spirakis).
+        let mut lot = |gateway: &Gateway| rng.r#gen::<f64>().powf(f64::from(gateway.performance).recip());
+        let wished = able.clone().filter(|gateway| self.is_met_by(gateway));
+        let mut ranked: Vec<_> = wished.map(|gateway| (standing(kind, gateway), lot(gateway), gateway)).collect();
+        ranked.sort_by(|one, other| one.0.cmp(&other.0).then(other.1.total_cmp(&one.1)));
+        Err(Error::NoGateway(match (ranked.first(), self) {
+            (Some((Standing::Barred(reason), _, gateway)), _) => format!(
+                "the {kind} {} {reason}: choose another with `nym-vpnc gateway set`, or risk a ticket with `nym-vpnc gateway pardon`",
+                gateway.identity()
+            ),
+            (Some(_), _) => {
+                ranked.retain(|(standing, ..)| !matches!(standing, Standing::Barred(_)));
+                return Ok(ranked.into_iter().map(|(.., gateway)| gateway).collect());
+            }
+            (None, Self::Random) => format!("no node of this network is an {kind} for WireGuard"),
+            (None, Self::Id(identity)) => format!("{identity} is no {kind}: see `nym-vpnc gateway list`"),
+            (None, Self::Country(country)) => {
+                let others = Vec::from_iter(able.filter_map(Gateway::country).collect::<BTreeSet<_>>());
+                let others = if others.is_empty() { "no known country".to_owned() } else { others.join(", ") };
+                format!("no {kind} is in {country}; they are in {others}")
+            }
+        }))
+    }
+
+    fn is_met_by(&self, gateway: &Gateway) -> bool {
+        match self {
+            Self::Random => true,
+            Self::Country(country) => gateway.country().is_some_and(|own| own.eq_ignore_ascii_case(country)),
+            Self::Id(identity) => gateway.identity() == *identity,
+        }
+    }
+}
+
+impl Display for Wish {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Random => write!(formatter, "any"),
+            Self::Country(country) => write!(formatter, "any in {country}"),
+            Self::Id(identity) => write!(formatter, "{identity}"),
+        }
+    }
+}
+
+impl Gateway {
+    fn of(node: &Node) -> Option<Self> {
+        let vpn = node.vpn.clone().filter(|_| !node.ip_addresses.is_empty())?;
+        let mut addresses: Vec<_> = node.ip_addresses.iter().map(IpAddr::to_canonical).collect();
+        // Not every client and entry has IPv6.
+        addresses.sort_by_key(IpAddr::is_ipv6);
+        let performance = u8::try_from(node.performance.value().atomics().u128() / 10_u128.pow(16)).ok()?;
+        Some(Self { key: node.identity, addresses, performance, vpn })
+    }
+
+    /// Its key in base58.
+    pub fn identity(&self) -> String {
+        bs58::encode(self.key).into_string()
+    }
+
+    /// Where it says that it stands.
+    pub fn country(&self) -> Option<String> {
+        self.vpn.location.as_deref().and_then(country)
+    }
+
+    pub(crate) fn at(&self, port: u16) -> SocketAddr {
+        SocketAddr::new(self.addresses[0], port)
+    }
+
+    /// It has failed. The reason may quote it, and ends on a terminal.
+    pub(crate) fn fault(&self, kind: Kind, reason: impl Display) -> Error {
+        let reason = reason.to_string().chars().filter(|letter| !letter.is_control()).take(LONGEST_REASON).collect();
+        Error::Gateway { kind, identity: self.identity(), reason }
+    }
+
+    fn relation(&self, other: &Self) -> Option<&'static str> {
+        let operators = self.vpn.operator.as_ref().zip(other.vpn.operator.as_ref());
+ if operators.is_some_and(|(own, other)| own.eq_ignore_ascii_case(other)) {
+            return Some("have one operator");
+        }
+        let is_near = |own: &IpAddr| other.addresses.iter().any(|other| share_subnet(*own, *other));
+        self.addresses.iter().any(is_near).then_some("are in one subnet")
+    }
+}
+
+/// The two letters of a country in capitals, if the text is such.
+pub fn country(text: &str) -> Option<String> {
+    (text.len() == 2 && text.bytes().all(|letter| letter.is_ascii_alphabetic())).then(|| text.to_ascii_uppercase())
+}
+
+/// A /16 or a /32. Loopback is none: all nodes of a local network are there.
+fn share_subnet(one: IpAddr, other: IpAddr) -> bool {
+    match (one, other) {
+        _ if one.is_loopback() => false,
+        (IpAddr::V4(one), IpAddr::V4(other)) => one.octets()[..2] == other.octets()[..2],
+        (IpAddr::V6(one), IpAddr::V6(other)) => one.octets()[..4] == other.octets()[..4],
+        _ => false,
+    }
+}

@@ -1,0 +1,103 @@
+//! A client's folder, and the settings in it.
+
+use crate::gateways::Choice;
+use crate::{Error, Result};
+use nym_keyfiles::{failed, owner_only, write_private};
+use serde::{Deserialize, Serialize};
+use std::fs::{self, File, TryLockError};
+use std::net::{Ipv4Addr, SocketAddr};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+
+const SETTINGS: &str = "config.toml";
+
+/// Where a client keeps settings, words, tickets and sessions. Only its owner can read them.
+#[derive(Clone, Debug)]
+pub struct Home(PathBuf);
+
+/// What a person has chosen.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Settings {
+    /// The network's env file.
+    pub env_file: Option<PathBuf>,
+    /// Or the name of a known network.
+    pub network: Option<String>,
+    /// Whether ticketbooks are bought when tickets run out.
+    pub auto_buy: bool,
+    /// Whether it registers through the mixnet when the entry's port for that is blocked. Such tunnels have no pre-shared key,
+    /// so whoever records them can read them with a quantum computer.
+    pub legacy: bool,
+    /// For test networks whose gateways give another number of bytes for a ticket.
+    pub ticket_bytes: Option<u64>,
+    /// Which gateways.
+    pub gateways: Choice,
+    /// Where applications connect.
+    pub proxy: ProxySettings,
+}
+
+/// The port for SOCKS and HTTP.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct ProxySettings {
+    /// Whether it is open.
+    pub enabled: bool,
+    /// Whoever reaches it can use it. With port 0 the system chooses one.
+    pub listen: SocketAddr,
+}
+
+impl Default for ProxySettings {
+    fn default() -> Self {
+        Self { enabled: true, listen: (Ipv4Addr::LOCALHOST, 1080).into() }
+    }
+}
+
+impl Home {
+    /// Makes the folder if it is not there.
+    ///
+    /// # Errors
+    /// It cannot be made, or others may write to it.
+    pub fn open(folder: &Path) -> Result<Self> {
+        let folder = std::path::absolute(folder).map_err(failed("find", folder))?;
+        fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(failed("make", &folder))?;
+        let mode = folder.metadata().map_err(failed("read", &folder))?.permissions().mode();
+        if mode & 0o002 != 0 {
+            return Err(Error::value(folder.display(), "everybody may write there; name a folder of your own"));
+        }
+        Ok(Self(folder))
+    }
+
+    /// A path in it.
+    pub fn path(&self, name: &str) -> PathBuf {
+        self.0.join(name)
+    }
+
+    /// What was stored, or the defaults.
+    ///
+    /// # Errors
+    /// The file cannot be read or understood.
+    pub fn settings(&self) -> Result<Settings> {
+        let file = self.path(SETTINGS);
+        Ok(if file.exists() { nym_keyfiles::settings::load(&file, &[])?.values } else { Settings::default() })
+    }
+
+    /// Replaces them.
+    ///
+    /// # Errors
+    /// The file is as it was.
+    pub fn store(&self, settings: &Settings) -> Result<()> {
+        let text = toml::to_string(settings).map_err(|error| Error::value("the settings", error))?;
+        Ok(write_private(&self.path(SETTINGS), text.as_bytes())?)
+    }
+
+    /// Nobody else pays gateways from this folder until the result is dropped.
+    pub(crate) fn lock(&self) -> Result<File> {
+        let path = self.path("lock");
+        let file = owner_only().create(true).append(true).open(&path).map_err(failed("open", &path))?;
+        match file.try_lock() {
+            Ok(()) => Ok(file),
+            Err(TryLockError::WouldBlock) => Err(Error::InUse(self.0.clone())),
+            Err(TryLockError::Error(error)) => Err(failed("lock", &path)(error).into()),
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! When to try again, and whom to avoid: events and a time in, states and pauses out. Times count from any beginning on a
+//! clock that never jumps.
+
+use crate::{Error, Kind};
+use nym_program::{Exit, sentence};
+use rand::Rng;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+/// How long a gateway that has failed comes last.
+const AVOIDED: Duration = Duration::from_secs(600);
+/// A tunnel that has stood for so long was a success, however it ends.
+const STEADY: Duration = Duration::from_secs(60);
+/// Exits that may fail in a row behind one entry. It could let all fail but its accomplice.
+const MOST_EXITS: u32 = 2;
+
+/// Where a client stands. Only in `Connected` does anything of an application leave the machine.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "state", rename_all = "kebab-case")]
+pub enum State {
+    /// No tunnel is wanted.
+    #[default]
+    Disconnected,
+    /// One is being made.
+    Connecting {
+        /// What it is at.
+        step: Step,
+        /// From 1.
+        attempt: u32,
+    },
+    /// It stands.
+    Connected {
+        /// How long the attempt took.
+        milliseconds: u64,
+    },
+    /// Somebody has failed; the next attempt follows.
+    Waiting {
+        /// Who and how.
+        reason: String,
+    },
+    /// Attempts go on, but will fail until the person does something.
+    Error {
+        /// What.
+        reason: String,
+        /// As `docs/programs.md` has them.
+        exit_code: u8,
+    },
+}
+
+/// The steps of an attempt, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Step {
+    /// Reading the directory.
+    Choosing,
+    /// Telling keys to gateways, and paying.
+    Registering,
+    /// WireGuard's handshakes, and a first look at the balances.
+    Handshaking,
+}
+
+/// The states of a client.
+#[derive(Debug, Default)]
+pub struct Machine {
+    state: State,
+    /// When the attempt began, or the tunnel.
+    since: Duration,
+    failures: u32,
+    entry: String,
+    failed_exits: u32,
+    failed: BTreeMap<String, (Duration, String)>,
+}
+
+impl Machine {
+    /// Where it stands.
+    pub fn state(&self) -> &State {
+        &self.state
+    }
+
+    /// The gateways that come last, each with the time and the kind of its failure.
+    pub fn avoided(&self) -> &BTreeMap<String, (Duration, String)> {
+        &self.failed
+    }
+
+    /// An attempt begins.
+    pub fn begin(&mut self, now: Duration) {
+        self.failed.retain(|_, (at, _)| now < *at + AVOIDED);
+        self.since = now;
+        self.reach(Step::Choosing);
+    }
+
+    /// It has a pair with this entry.
+    pub fn chosen(&mut self, entry: String) {
+        if self.entry != entry {
+            (self.entry, self.failed_exits) = (entry, 0);
+        }
+        self.reach(Step::Registering);
+    }
+
+    /// Both know the client.
+    pub fn registered(&mut self) {
+        self.reach(Step::Handshaking);
+    }
+
+    /// The tunnel to this exit stands.
+    pub fn connected(&mut self, exit: &str, now: Duration) {
+        self.failed.retain(|identity, _| identity != exit && *identity != self.entry);
+        let milliseconds = now.saturating_sub(self.since).as_millis().try_into().unwrap_or(u64::MAX);
+        (self.state, self.since) = (State::Connected { milliseconds }, now);
+    }
+
+    /// The attempt or the tunnel has ended. Returns the pause before the next: none, then up to 1, 2, 4 … 30 seconds.
+    pub fn fail(&mut self, error: &Error, now: Duration, rng: &mut impl Rng) -> Duration {
+        if matches!(self.state, State::Connected { .. }) && now >= self.since + STEADY {
+            // Gateways that have served well, and are paid, get another try.
+            (self.failures, self.failed_exits) = (0, 0);
+        } else if let Error::Gateway { kind, identity, reason } | Error::Cheated { kind, identity, reason } = error {
+            self.failed.insert(identity.clone(), (now, reason.clone()));
+            self.failed_exits += u32::from(*kind == Kind::Exit);
+            if self.failed_exits >= MOST_EXITS {
+                self.failed.entry(self.entry.clone()).or_insert((now, "reaches no exit".to_owned())).0 = now;
+            }
+        }
+        self.state = match (error.exit(), sentence(error)) {
+            (Exit::Node, reason) => State::Waiting { reason },
+            (exit, reason) => {
+                self.failures = self.failures.max(1);
+                State::Error { reason, exit_code: exit.number() }
+            }
+        };
+        let pause = Duration::from_secs(2_u64.saturating_pow(self.failures) / 2).min(LONGEST_PAUSE);
+        self.failures = self.failures.saturating_add(1);
+        pause.mul_f64(rng.gen_range(0.75..=1.0))
+    }
+
+    /// The person has changed something: pauses begin anew.
+    pub fn retry(&mut self) {
+        self.failures = 0;
+    }
+
+    fn reach(&mut self, step: Step) {
+        self.state = State::Connecting { step, attempt: self.failures.saturating_add(1) };
+    }
+}

@@ -1,0 +1,143 @@
+//! One port that speaks SOCKS and HTTP to applications. Its only way out is the tunnel: it connects to nothing and looks up no
+//! name on this machine, so without a tunnel applications get an error.
+
+mod datagrams;
+mod http;
+
+use crate::{Error, Result};
+use nym_sdk::mixnet::socks5::handshake::{self, Request};
+use nym_service_providers_common::socks5::Failure;
+use nym_wireguard::Path;
+use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
+use std::time::Duration;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+/// Connections at a time; further ones wait.
+const MOST_CONNECTIONS: usize = 256;
+/// Addresses of one name that are tried.
+const MOST_ADDRESSES: usize = 4;
+/// For an application's request, for a tunnel that is being made, and for each address of a server.
+const PATIENCE: Duration = Duration::from_secs(20);
+/// After the system has given no connection, mostly for want of files.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const BUFFER: usize = 32 * 1024;
+
+/// The tunnel as applications find it.
+#[derive(Clone)]
+pub(crate) enum Way {
+    /// Worth waiting for.
+    Coming,
+    Open(Path),
+    Closed,
+}
+
+/// It listens, and its connections last, until it is dropped.
+pub(crate) struct Proxy {
+    pub(crate) address: SocketAddr,
+    _serving: JoinSet<()>,
+}
+
+#[derive(Clone)]
+struct Tunnel(watch::Receiver<Way>);
+
+impl Proxy {
+    pub(crate) async fn start(address: SocketAddr, way: watch::Receiver<Way>) -> Result<Self> {
+        let failed = |reason| Error::Listen { address, reason };
+        let listener = TcpListener::bind(address).await.map_err(failed)?;
+        let (address, mut serving) = (listener.local_addr().map_err(failed)?, JoinSet::new());
+        serving.spawn(accept(listener, Tunnel(way)));
+        Ok(Self { address, _serving: serving })
+    }
+}
+
+async fn accept(listener: TcpListener, tunnel: Tunnel) {
+    let mut connections = JoinSet::new();
+    loop {
+        tokio::select! {
+            accepted = listener.accept(), if connections.len() < MOST_CONNECTIONS => match accepted {
+                Ok((socket, _)) => drop(connections.spawn(serve(socket, tunnel.clone()))),
+                Err(error) => {
+                    tracing::warn!(%error, "the proxy cannot take a connection");
+                    sleep(ACCEPT_PAUSE).await;
+                }
+            },
+            Some(ended) = connections.join_next() => if let Ok(Err(error)) = ended {
+                // Only the kind: its words may name a destination.
+                tracing::debug!(reason = %error.kind(), "an application's connection has failed");
+            }
+        }
+    }
+}
+
+async fn serve(mut socket: TcpStream, tunnel: Tunnel) -> io::Result<()> {
+    socket.set_nodelay(true)?;
+    let mut first = [0];
+    timeout(PATIENCE, socket.peek(&mut first)).await??;
+    if first[0].is_ascii_alphabetic() {
+        return http::serve(socket, tunnel).await;
+    }
+    match timeout(PATIENCE, handshake::request(&mut socket)).await?? {
+        Request::Associate => datagrams::serve(socket, tunnel).await,
+        Request::Connect(socks, target) => {
+            let server = tunnel.connect(&target).await;
+            socks.answer(&mut socket, server.as_ref().err().map(failure)).await?;
+            carry(socket, server?).await
+        }
+    }
+}
+
+impl Tunnel {
+    async fn path(&self) -> io::Result<Path> {
+        let mut way = self.0.clone();
+        let settled = timeout(PATIENCE, way.wait_for(|way| !matches!(way, Way::Coming))).await;
+        match settled.ok().and_then(Result::ok).as_deref() {
+            Some(Way::Open(path)) => Ok(path.clone()),
+            _ => Err(io::Error::new(ErrorKind::NetworkDown, "there is no tunnel: `nym-vpnc status` says why")),
+        }
+    }
+
+    async fn connect(&self, target: &str) -> io::Result<nym_wireguard::TcpStream> {
+        let (path, mut last) = (self.path().await?, ErrorKind::NotFound.into());
+        for address in resolve(&path, target).await? {
+            match timeout(PATIENCE, path.tcp_connect(address)).await {
+                Ok(Ok(server)) => return Ok(server),
+                Ok(Err(error)) => last = error,
+                Err(elapsed) => last = elapsed.into(),
+            }
+        }
+        Err(last)
+    }
+}
+
+/// What `host:port` stands for at the exit.
+async fn resolve(path: &Path, target: &str) -> io::Result<Vec<SocketAddr>> {
+    let parts = target.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse::<u16>().ok()?)));
+    let (host, port) = parts.ok_or(ErrorKind::InvalidInput)?;
+    Ok(path.resolve(host).await?.into_iter().take(MOST_ADDRESSES).map(|ip| (ip, port).into()).collect())
+}
+
+/// Until both sides have ended. Any other end is a reset, so that nobody takes half of a download for the whole.
+async fn carry(mut application: TcpStream, mut server: nym_wireguard::TcpStream) -> io::Result<()> {
+    // Beforehand: it has to hold when this process is killed, too.
+    socket2::SockRef::from(&application).set_linger(Some(Duration::ZERO))?;
+    if let Err(error) = tokio::io::copy_bidirectional_with_sizes(&mut application, &mut server, BUFFER, BUFFER).await {
+        server.reset(Duration::ZERO);
+        return Err(error);
+    }
+    socket2::SockRef::from(&application).set_linger(None)
+}
+
+fn failure(error: &io::Error) -> Failure {
+    match error.kind() {
+        ErrorKind::NetworkDown => Failure::Silent,
+        ErrorKind::PermissionDenied => Failure::Forbidden,
+        ErrorKind::ConnectionRefused => Failure::Refused,
+        ErrorKind::TimedOut => Failure::TimedOut,
+        ErrorKind::QuotaExceeded => Failure::Overloaded,
+        _ => Failure::Unreachable,
+    }
+}

@@ -1,0 +1,62 @@
+//! UDP ASSOCIATE (RFC 1928, 7).
+
+use super::{Tunnel, failure, resolve};
+use nym_sdk::mixnet::socks5::handshake::{Socks, address_bytes, associated, read_address};
+use nym_wireguard::Path;
+use std::collections::HashMap;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use tokio::io::AsyncReadExt;
+use tokio::net::{TcpStream, UdpSocket};
+
+/// Two reserved bytes, and that the datagram is no fragment.
+const WHOLE: &[u8] = &[0; 3];
+/// More than the longest name and a packet together, so that what was cut is refused by the tunnel.
+const BUFFER: usize = 2048;
+const MOST_TARGETS: usize = 256;
+
+/// Passes datagrams on for as long as the application keeps this connection, and the tunnel stands.
+pub(super) async fn serve(mut control: TcpStream, tunnel: Tunnel) -> io::Result<()> {
+    let path = match tunnel.path().await {
+        Ok(path) => path,
+        Err(error) => return Socks::Five.answer(&mut control, Some(failure(&error))).await,
+    };
+    let (near, far) = (UdpSocket::bind((control.local_addr()?.ip().to_canonical(), 0)).await?, path.udp_socket()?);
+    let application = control.peer_addr()?.ip().to_canonical();
+    associated(&mut control, near.local_addr()?).await?;
+    tokio::select! {
+        _ = control.read_u8() => Ok(()),
+        ended = outwards(&near, application, &far, &path) => ended,
+        ended = inwards(&far, &near) => ended,
+    }
+}
+
+async fn outwards(near: &UdpSocket, application: IpAddr, far: &nym_wireguard::UdpSocket, path: &Path) -> io::Result<()> {
+    let (mut buffer, mut targets) = (vec![0; BUFFER], HashMap::<String, SocketAddr>::new());
+    let mut owner = None;
+    loop {
+        let (length, sender) = near.recv_from(&mut buffer).await?;
+        // The port belongs to the first sender from the application's machine.
+        if owner.is_none() && sender.ip() == application {
+            near.connect(*owner.insert(sender)).await?;
+        }
+        let Some(mut data) = buffer[..length].strip_prefix(WHOLE).filter(|_| owner == Some(sender)) else { continue };
+        let Ok(Some(target)) = read_address(&mut data).await else { continue };
+        if !targets.contains_key(&target) {
+            let Ok(&[address, ..]) = resolve(path, &target).await.as_deref() else { continue };
+            if targets.len() == MOST_TARGETS {
+                targets.clear();
+            }
+            targets.insert(target.clone(), address);
+        }
+        let _lost = far.send_to(data, targets[&target]).await;
+    }
+}
+
+async fn inwards(far: &nym_wireguard::UdpSocket, near: &UdpSocket) -> io::Result<()> {
+    let mut buffer = vec![0; BUFFER];
+    loop {
+        let (length, sender) = far.recv_from(&mut buffer).await?;
+        let _lost = near.send(&[WHOLE, &address_bytes(sender), &buffer[..length]].concat()).await;
+    }
+}

@@ -1,0 +1,76 @@
+//! Tells each gateway a key, and pays it if it does not know that one (`docs/protocol/clients-and-exit.md` 5.4). The exit is only
+//! ever spoken to through the entry.
+
+mod mixnet;
+
+pub(crate) use mixnet::forget as forget_mixnet;
+
+use crate::tab::{Answer, Tab, soon};
+use crate::{Result, ticket_type};
+use nym_vpn_requests::lp::{Carrier, Client, PublicKeys, Role};
+use nym_vpn_requests::{Addresses, Claim, Registered};
+use nym_wireguard::{Hop, StaticSecret};
+use tokio::net::TcpStream;
+
+/// What WireGuard needs for the entry, and for the exit.
+pub(crate) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<[Hop; 2]> {
+    let may_fall_back = entry.client.settings.borrow().legacy;
+    let mut outer = match soon(dial(entry)).await {
+        Ok(outer) => outer,
+        Err(error) if may_fall_back => {
+            tracing::warn!(%error, "registering through the mixnet: this tunnel has no pre-shared key");
+            return Box::pin(mixnet::register(entry, exit)).await;
+        }
+        Err(error) => {
+            let advice = "if a firewall blocks that, try `nym-vpnc tunnel set --legacy on`";
+            return Err(entry.fault(format_args!("is not reached at port {} ({error}); {advice}", entry.gateway.vpn.control_port)));
+        }
+    };
+    let exit = {
+        let inner = soon(outer.nested(exit.gateway.at(exit.gateway.vpn.control_port), &keys(exit), &secret(exit))).await;
+        let mut inner = inner.map_err(|error| exit.fault(format_args!("is not reached through the entry: {error}")))?;
+        enrol(&mut inner, exit).await?
+    };
+    Ok([enrol(&mut outer, entry).await?, exit])
+}
+
+async fn dial(entry: &Tab<'_>) -> Answer<Client<TcpStream>> {
+    let stream = TcpStream::connect(entry.gateway.at(entry.gateway.vpn.control_port)).await?;
+    stream.set_nodelay(true)?;
+    Client::connect(stream, &keys(entry), Role::Entry, &secret(entry)).await
+}
+
+async fn enrol(gateway: &mut Client<impl Carrier>, tab: &mut Tab<'_>) -> Result<Hop> {
+    let psk = tab.session.keys.psk;
+    let known = soon(gateway.begin(psk)).await.map_err(|error| tab.fault(format_args!("does not register: {error}")))?;
+    let registered = match known {
+        Some(registered) => registered,
+        None => {
+            let ticket = Box::new(tab.admission().await?);
+            let date = ticket.spend_date;
+            let answer = soon(gateway.finish(Claim { ticket, kind: ticket_type(tab.kind) })).await;
+            tab.outcome(date, answer).await?
+        }
+    };
+    hop(tab, registered, Some(psk))
+}
+
+fn hop(tab: &Tab<'_>, Registered { gateway, port, addresses }: Registered, psk: Option<[u8; 32]>) -> Result<Hop> {
+    // With a port or a key for this client alone, it could be told from all others.
+    if (gateway.to_bytes(), port) != (tab.gateway.vpn.wireguard_key, tab.gateway.vpn.tunnel_port) {
+        return Err(tab.fault("names another key or port than it has announced"));
+    }
+    let Addresses { ipv4, ipv6 } = addresses;
+    if !ipv4.is_private() || !ipv6.is_unique_local() {
+        return Err(tab.fault("hands out addresses that are not private"));
+    }
+    Ok(Hop { secret: secret(tab), gateway, psk, endpoint: tab.gateway.at(port), ipv4, ipv6 })
+}
+
+fn keys(tab: &Tab<'_>) -> PublicKeys {
+    PublicKeys { x25519: tab.gateway.vpn.lp_key, kem_digest: tab.gateway.vpn.kem_digest }
+}
+
+fn secret(tab: &Tab<'_>) -> StaticSecret {
+    tab.session.keys.secret.into()
+}

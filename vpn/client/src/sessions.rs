@@ -1,0 +1,150 @@
+//! What the client has at each gateway: its key there, what it has paid, and what it is owed. All of it is on disk before a
+//! ticket leaves, so that nothing is paid twice whoever is killed.
+
+use crate::gateways::{Gateway, Standing};
+use crate::meter::Meter;
+use crate::{Error, Home, Kind, Result, ticket_type};
+use nym_ecash::TicketType;
+use nym_keyfiles::{read, write_private};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use zeroize::{ZeroizeOnDrop, Zeroizing};
+
+/// Seconds after which a key is not taken for a new tunnel: a gateway can link all that is done with it.
+const KEY_LIFE: u64 = 24 * 3600;
+/// Seconds for which a cheat gets nothing: the life of a ticketbook.
+const GRUDGE: u64 = 7 * KEY_LIFE;
+/// Gateways in one place that may take a ticket for nothing within a key's life. Then the fault may be elsewhere, as with a
+/// firewall against UDP, and no further one is paid.
+const MOST_IN_VAIN: usize = 3;
+
+/// All sessions of a folder. Times are Unix seconds.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Sessions {
+    sessions: Vec<Session>,
+    /// By identity: when, and what they did.
+    cheats: BTreeMap<String, (i64, String)>,
+}
+
+/// A key at a gateway.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Session {
+    /// The gateway's identity.
+    pub gateway: String,
+    /// Whether it is entry or exit.
+    pub ticket_type: TicketType,
+    /// Whether another WireGuard has the key.
+    pub is_exported: bool,
+    /// Tickets that it was shown, with the unanswered one.
+    pub tickets: u64,
+    /// A payment that it may have taken. Nobody else ever sees it, and the gateway no other before it has answered.
+    pub unanswered: Option<Vec<u8>>,
+    pub(crate) keys: Keys,
+    pub(crate) meter: Meter,
+    /// Whether the meter knows of all traffic, which it does not after a crash.
+    pub(crate) is_counted: bool,
+    pub(crate) has_served: bool,
+    began: i64,
+}
+
+#[derive(Clone, Serialize, Deserialize, ZeroizeOnDrop)]
+pub(crate) struct Keys {
+    pub(crate) secret: [u8; 32],
+    pub(crate) psk: [u8; 32],
+}
+
+impl Sessions {
+    pub(crate) const FILE: &str = "sessions.json";
+
+    /// As they were last stored.
+    ///
+    /// # Errors
+    /// The file cannot be read or understood.
+    pub fn load(home: &Home) -> Result<Self> {
+        let file = home.path(Self::FILE);
+        let Some(text) = read(&file)? else { return Ok(Self::default()) };
+        let damaged = |_| Error::value(file.display(), "it is damaged; without it, what is left at gateways is lost");
+        serde_json::from_slice(&text).map_err(damaged)
+    }
+
+    /// Lets every gateway have tickets again.
+    ///
+    /// # Errors
+    /// A client runs in the folder, or the file cannot be used.
+    pub fn pardon(home: &Home) -> Result<()> {
+        let (_lock, mut all) = (home.lock()?, Self::load(home)?);
+        for session in &mut all.sessions {
+            (session.is_counted, session.has_served) = (false, true);
+        }
+        all.cheats.clear();
+        all.store(home)
+    }
+
+    /// All of them.
+    pub fn list(&self) -> &[Session] {
+        &self.sessions
+    }
+
+    /// Who has cheated, and how.
+    pub fn cheats(&self, now: i64) -> impl Iterator<Item = (&String, &String)> {
+        self.cheats.iter().filter(move |(_, (at, _))| now.abs_diff(*at) < GRUDGE).map(|(who, (_, how))| (who, how))
+    }
+
+    pub(crate) fn standing(&self, kind: Kind, gateway: &Gateway, is_exported: bool, now: i64) -> Standing {
+        let identity = gateway.identity();
+        if let Some((_, how)) = self.cheats(now).find(|(who, _)| **who == identity) {
+            return Standing::Barred(how.clone());
+        }
+        if self.find(kind, &identity, is_exported, now).is_some() {
+            return Standing::Known;
+        }
+        let paid = self.living(kind, now).filter(|session| session.tickets > 0);
+        let in_vain = paid.filter(|session| !session.has_served || self.cheats.contains_key(&session.gateway)).count();
+        if gateway.vpn.demands_tickets && in_vain >= MOST_IN_VAIN {
+            return Standing::Barred(format!("is not tried, since {in_vain} others took tickets for nothing today"));
+        }
+        Standing::New
+    }
+
+    pub(crate) fn find(&self, kind: Kind, gateway: &str, is_exported: bool, now: i64) -> Option<&Session> {
+        self.living(kind, now).find(|session| session.gateway == gateway && session.is_exported == is_exported)
+    }
+
+    pub(crate) fn put(&mut self, new: &Session) {
+        // By the age of a key that has served, not by the time: a clock that jumps for a while removes nothing.
+        let is_over = |old: &Session| new.has_served && old.began.saturating_add_unsigned(KEY_LIFE) <= new.began;
+self.sessions.retain(|old| old.keys.secret != new.keys.secret && !is_over(old));
+        self.sessions.push(new.clone());
+    }
+
+    pub(crate) fn accuse(&mut self, identity: String, reason: String, now: i64) {
+        self.cheats.retain(|_, (at, _)| now.abs_diff(*at) < GRUDGE);
+        self.cheats.insert(identity, (now, reason));
+    }
+
+    pub(crate) fn store(&self, home: &Home) -> Result<()> {
+        let text = Zeroizing::new(serde_json::to_vec(self).expect("it is a plain structure"));
+        Ok(write_private(&home.path(Self::FILE), &text)?)
+    }
+
+    fn living(&self, kind: Kind, now: i64) -> impl Iterator<Item = &Session> {
+        self.sessions.iter().filter(move |session| session.ticket_type == ticket_type(kind) && now.abs_diff(session.began) < KEY_LIFE)
+    }
+}
+
+impl Session {
+    pub(crate) fn new(kind: Kind, gateway: String, is_exported: bool, now: i64) -> Self {
+        Self {
+            gateway,
+            ticket_type: ticket_type(kind),
+            is_exported,
+            tickets: 0,
+            unanswered: None,
+            keys: Keys { secret: rand::random(), psk: rand::random() },
+            meter: Meter::default(),
+            is_counted: true,
+            has_served: false,
+            began: now,
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! The client's dealings with one gateway: the only place where tickets leave.
+
+use crate::driver::Client;
+use crate::gateways::Gateway;
+use crate::sessions::Session;
+use crate::status::megabytes;
+use crate::{Error, Kind, Result, ticket_type};
+use nym_ecash::{CredentialSpendingData, EcashDay};
+use nym_vpn_requests::Error as Unanswered;
+use std::time::Duration;
+use nyxd_client::machine_time;
+use std::fmt::Display;
+
+/// For each answer of a gateway.
+const PATIENCE: Duration = Duration::from_secs(15);
+
+/// What a gateway says.
+pub(crate) type Answer<T> = Result<T, Unanswered>;
+
+/// A session in use.
+pub(crate) struct Tab<'a> {
+    pub(crate) client: &'a Client,
+    pub(crate) gateway: &'a Gateway,
+    pub(crate) kind: Kind,
+    pub(crate) session: Session,
+    /// Traffic may flow that the disk does not know of.
+    pub(crate) is_carrying: bool,
+}
+
+impl<'a> Tab<'a> {
+    /// With the key of before, if there is one. A new one is not stored until the gateway has answered.
+    pub(crate) fn open(client: &'a Client, kind: Kind, gateway: &'a Gateway) -> Self {
+        let (identity, now) = (gateway.identity(), machine_time());
+        let known = client.sessions.borrow().find(kind, &identity, client.exports, now).cloned();
+        let session = known.unwrap_or_else(|| Session::new(kind, identity, client.exports, now));
+        Self { client, gateway, kind, session, is_carrying: false }
+    }
+
+    /// Bytes for a ticket.
+    pub(crate) fn worth(&self) -> u64 {
+        self.client.settings.borrow().ticket_bytes.unwrap_or(ticket_type(self.kind).bandwidth())
+    }
+
+    /// Makes sure of a first ticket, so that no gateway waits for a purchase, and the other one is not paid in vain.
+    pub(crate) async fn provide(&self) -> Result<()> {
+        let is_due = self.gateway.vpn.demands_tickets && self.session.tickets == 0;
+        if is_due && self.client.account.left(ticket_type(self.kind)).await? == 0 {
+            return self.buy().await;
+        }
+        Ok(())
+    }
+
+    /// What is shown to a gateway that says it does not know the key.
+    pub(crate) async fn admission(&mut self) -> Result<CredentialSpendingData> {
+        if self.session.unanswered.is_none() {
+            self.audit(0)?;
+        }
+        self.payment().await
+    }
+
+    /// The payment that it has not answered, or else a new one. Both are on disk.
+    pub(crate) async fn payment(&mut self) -> Result<CredentialSpendingData> {
+        let (account, kind, key) = (&self.client.account, self.kind, self.gateway.key);
+        if !self.gateway.vpn.demands_tickets {
+            return Err(self.fault("wants a ticket, and has announced that it takes none"));
+        }
+        if self.session.unanswered.is_none() {
+            let mut payment = account.payment(kind, key).await;
+            if matches!(payment, Err(Error::NoTickets(_))) {
+                self.buy().await?;
+                payment = account.payment(kind, key).await;
+            }
+            self.session.unanswered = Some(payment?);
+            self.session.tickets += 1;
+            self.session.meter.pay(self.worth());
+        }
+        self.store()?;
+        account.handed_over(kind, key).await?;
+        let bytes = self.session.unanswered.as_deref().unwrap_or_default();
+        CredentialSpendingData::from_bytes(bytes).map_err(|error| Error::value("a stored payment", error))
+    }
+
+    /// Notes what has become of the payment with this date.
+    ///
+    /// A gateway that refuses one could still have it paid out. So it sees the same again for as long as its date is today's:
+    /// whatever it says, it gets one ticket a day in this way.
+    pub(crate) async fn outcome<T>(&mut self, date: EcashDay, answer: Answer<T>) -> Result<T> {
+        let is_void = matches!(answer, Err(Unanswered::Refused(_))) && self.client.account.today().await? != date;
+        if is_void {
+            self.session.meter.carry(self.worth());
+        }
+        if answer.is_ok() || is_void {
+            self.session.unanswered = None;
+            self.store()?;
+        }
+        answer.map_err(|error| self.fault(format_args!("does not confirm a payment: {error}")))
+    }
+
+    /// Holds the balance that it claims against the client's own count.
+    pub(crate) fn audit(&mut self, balance: u64) -> Result<()> {
+        if !std::mem::replace(&mut self.session.is_counted, true) {
+            self.session.meter.believe(balance);
+        }
+        let Some(missing) = self.session.meter.missing(balance, self.worth()) else { return Ok(()) };
+        let (identity, reason) = (self.gateway.identity(), format!("has kept back {} that were paid for", megabytes(missing)));
+        self.client.sessions.borrow_mut().accuse(identity.clone(), reason.clone(), machine_time());
+        self.store()?;
+        Err(Error::Cheated { kind: self.kind, identity, reason })
+    }
+
+    /// It has failed in a way that may be nobody's fault.
+    pub(crate) fn fault(&self, reason: impl Display) -> Error {
+        let is_in_vain = self.session.tickets > 0 && !self.session.has_served;
+        let debt = if is_in_vain { "has given nothing for a ticket, and " } else { "" };
+        self.gateway.fault(self.kind, format_args!("{debt}{reason}"))
+    }
+
+    pub(crate) fn store(&self) -> Result<()> {
+        let (mut sessions, mut session) = (self.client.sessions.borrow_mut(), self.session.clone());
+        session.is_counted &= !self.is_carrying && !session.is_exported;
+        sessions.put(&session);
+        sessions.store(&self.client.account.home)
+    }
+
+    async fn buy(&self) -> Result<()> {
+        if !self.client.settings.borrow().auto_buy {
+            return Err(Error::NoTickets(self.kind));
+        }
+        self.client.account.restock(self.kind, 0).await
+    }
+}
+
+/// Gives a question to a gateway its deadline.
+pub(crate) async fn soon<T>(question: impl Future<Output = Answer<T>>) -> Answer<T> {
+    tokio::time::timeout(PATIENCE, question).await.unwrap_or(Err(Unanswered::Timeout))
+}

@@ -1,0 +1,114 @@
+//! What is decided without sockets or a clock.
+
+use nym_vpnc::gateways::{Choice, Gateway, Standing, Wish};
+use nym_vpnc::machine::Machine;
+use nym_vpnc::meter::{Meter, Pace};
+use nym_vpnc::{Error, Kind, State};
+use rand::SeedableRng;
+use rand::rngs::StdRng;
+use std::time::Duration;
+
+const MB: u64 = 1_000_000;
+const TICKET: u64 = 500 * MB;
+
+fn gateway(number: u8, address: &str, operator: Option<&str>) -> Gateway {
+    let vpn = nym_node_requests::Vpn { is_exit: number > 0, operator: operator.map(str::to_owned), ..Default::default() };
+    Gateway { key: [number; 32], addresses: vec![address.parse().unwrap()], performance: 90, vpn }
+}
+
+fn fault(kind: Kind, identity: &str) -> Error {
+    Error::Gateway { kind, identity: identity.to_owned(), reason: "is silent".to_owned() }
+}
+
+#[test]
+fn related_gateways_are_no_pair() {
+    let rng = &mut StdRng::seed_from_u64(1);
+    for (entry, exit, operator, refusal) in [
+        ("203.0.113.1", "198.51.100.1", Some("ACME"), Some("have one operator")),
+        ("203.0.113.1", "203.0.7.9", None, Some("are in one subnet")),
+        ("2001:db8:1::1", "2001:db8:2::1", None, Some("are in one subnet")),
+        ("203.0.113.1", "203.1.113.1", Some("other"), None),
+        ("127.0.0.1", "127.0.0.1", None, None),
+    ] {
+        let both = [gateway(0, entry, Some("acme")), gateway(1, exit, operator)];
+        match Choice::default().pair(&both, &|_, _| Standing::New, rng) {
+            Err(Error::Related(how)) => assert_eq!(Some(how), refusal),
+            pair => assert_eq!((pair.unwrap(), refusal), (both.each_ref(), None)),
+        }
+        let lenient = Choice { allow_related: true, ..Choice::default() };
+        assert!(lenient.pair(&both, &|_, _| Standing::New, rng).is_ok());
+        assert!(lenient.pair(&both[1..], &|_, _| Standing::New, rng).is_err());
+    }
+}
+
+#[test]
+fn standing_comes_before_the_lot_and_the_lot_goes_by_performance() {
+    let mut gateways = [0, 1, 2].map(|number| gateway(number, "127.0.0.1", None));
+    gateways[1].performance = 30;
+    let (choice, rng) = (Choice { entry: Wish::Id(gateways[0].identity()), ..Choice::default() }, &mut StdRng::seed_from_u64(1));
+    let mut weaker = |first: Standing, second: Standing| {
+        let standing = |_, gateway: &Gateway| [&Standing::New, &first, &second][usize::from(gateway.key[0])].clone();
+        (0..400).filter(|_| choice.pair(&gateways, &standing, rng).unwrap()[1].key[0] == 1).count()
+    };
+    let failed = |at| Standing::Failed(Duration::from_secs(at));
+    assert!((70..130).contains(&weaker(Standing::New, Standing::New)));
+    assert_eq!(weaker(Standing::Known, Standing::New), 400);
+    assert_eq!(weaker(Standing::New, failed(1)), 400);
+    assert_eq!(weaker(failed(1), failed(2)), 400);
+    assert_eq!(weaker(failed(1), Standing::Barred(String::new())), 400);
+}
+
+#[test]
+fn pauses_grow_until_a_tunnel_has_stood_for_a_while() {
+    let (mut machine, rng, mut now) = (Machine::default(), &mut StdRng::seed_from_u64(1), Duration::ZERO);
+    for longest in [0, 1, 2, 4, 8, 16].into_iter().chain([30; 100]).map(Duration::from_secs) {
+        machine.begin(now);
+        machine.connected("exit", now);
+        let pause = machine.fail(&fault(Kind::Exit, "exit"), now, rng);
+        assert!((longest * 3 / 4..=longest).contains(&pause), "{pause:?} for {longest:?}");
+        now += pause;
+    }
+    machine.connected("exit", now);
+    assert!(machine.fail(&fault(Kind::Exit, "exit"), now + Duration::from_secs(60), rng).is_zero());
+    assert!(machine.avoided().is_empty() && matches!(machine.state(), State::Waiting { .. }));
+    machine.fail(&Error::NoTickets(Kind::Exit), now, rng);
+    assert!(matches!(machine.state(), State::Error { exit_code: 10, .. }));
+}
+
+#[test]
+fn an_entry_cannot_choose_the_exit_by_letting_others_fail() {
+    let (mut machine, rng) = (Machine::default(), &mut StdRng::seed_from_u64(1));
+    for (exit, avoided) in [("one", &["one"][..]), ("two", &["entry", "one", "two"])] {
+        machine.begin(Duration::ZERO);
+        machine.chosen("entry".to_owned());
+        machine.fail(&fault(Kind::Exit, exit), Duration::ZERO, rng);
+        assert_eq!(Vec::from_iter(machine.avoided().keys()), avoided);
+    }
+    machine.begin(Duration::from_secs(600));
+    assert!(machine.avoided().is_empty());
+}
+
+#[test]
+fn losses_are_borne_and_a_fast_count_is_caught_before_the_second_ticket() {
+    for (percent, caught_with) in [(100, None), (120, None), (150, Some(1)), (10_000, Some(1))] {
+        let (mut meter, mut balance, mut tickets) = (Meter::default(), 0, 0);
+        while tickets < 50 && meter.missing(balance, TICKET).is_none() {
+            if balance < Pace::default().reserve(TICKET) {
+                meter.pay(TICKET);
+                (balance, tickets) = (balance + TICKET, tickets + 1);
+            }
+            meter.carry(MB);
+            balance -= MB * percent / 100;
+        }
+        assert_eq!((tickets < 50).then_some(tickets), caught_with, "{percent} %");
+    }
+}
+
+#[test]
+fn the_reserve_follows_the_pace_within_bounds() {
+    let mut pace = Pace::default();
+    for (second, carried, reserve) in [(0, 1, 100), (1, 60, 300), (3, 0, 300), (4, 0, 100), (5, 900, 1000), (u64::MAX, 0, 100)] {
+        pace.carry(carried * MB, Duration::from_secs(second));
+        assert_eq!(pace.reserve(TICKET), reserve * MB, "at {second}");
+    }
+}

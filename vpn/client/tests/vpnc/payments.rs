@@ -1,0 +1,122 @@
+//! Tickets that run out, gateways that cheat, clocks that jump, ports that are blocked.
+
+use crate::person::{download, server, tickets};
+use crate::tap::{Cut, Tap};
+use crate::{ENTRY, EXIT, give, identity, paid, world};
+use nym_vpnc::State;
+
+const TICKET: u64 = 1_000_000;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_gateway_is_topped_up_with_its_own_tickets_until_there_are_none() {
+    // The entry is generous, so that a ticket for one balance at the other gateway would show.
+    let configs = vec![paid("CH", Some(100 * TICKET)), paid("JP", Some(TICKET))];
+    let ((_gateways, person), port) = (world(configs, Some(TICKET)).await, server().await);
+    give(&person, [0, 3]).await;
+    person.fails("connect --wait", 10, "no ticket for the entry").await;
+    assert_eq!(person.types("status").await["state"], "disconnected");
+    give(&person, [9, 0]).await;
+    assert_eq!(person.left().await, [9, 3]);
+
+    let status = person.connects().await;
+    assert_eq!(status.exit.as_ref().unwrap().warning.as_ref().unwrap(), "tickets left for the exit: 2");
+    let (bytes, curl) = download(&status, port, 4 * TICKET).await;
+    assert!((2 * TICKET..3 * TICKET).contains(&bytes) && !curl.status.success(), "{bytes}: {curl:?}");
+    person.sees(|status| matches!(status.state, State::Error { exit_code: 10, .. })).await;
+    assert_eq!(person.left().await, [8, 0]);
+    // The server is within reach of this machine.
+    assert_eq!(download(&status, port, TICKET).await.0, 0);
+
+    give(&person, [0, 1]).await;
+    assert_eq!(tickets(&person.gets_through(port).await), [1, 4]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn who_gives_too_little_for_a_ticket_is_named_and_gets_no_second() {
+    let stingy = [("JP", 1), ("US", 1), ("US", 250 * TICKET), ("US", 1)].map(|(country, bytes)| paid(country, Some(bytes)));
+    let (gateways, person) = world([&[paid("CH", None)], &stingy[..], &[paid("SE", None)]].concat(), None).await;
+    give(&person, [50, 50]).await;
+    for _ in 0..2 {
+        person.fails("connect --wait", 10, &format!("the exit {} has kept back 499.9 MB", identity(&gateways, EXIT))).await;
+        assert_eq!(person.left().await, [49, 49]);
+    }
+    person.types("gateway set --exit-country SE").await;
+    assert!(person.connects().await.avoided.contains_key(&identity(&gateways, EXIT)));
+
+    // Nor do many of them empty a book.
+    person.types("gateway set --exit-country US").await;
+    person.fails("connect --wait", 10, "gateway pardon").await;
+    assert_eq!(person.left().await, [49, 46]);
+    person.types("gateway set --exit-random").await;
+    assert_eq!(person.connects().await.exit.unwrap().country.unwrap(), "SE");
+    person.types("disconnect").await;
+    person.types("gateway set --exit-country SE").await;
+    person.types("gateway pardon").await;
+    assert!(person.connects().await.avoided.is_empty());
+    assert_eq!(person.left().await, [49, 46]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_exit_that_takes_a_ticket_and_stays_silent_is_named_and_replaced() {
+    let mut configs = vec![paid("CH", None), paid("JP", None), paid("US", None)];
+    let tap = Tap::before(&mut configs[EXIT]).await;
+    let (gateways, person) = world(configs, None).await;
+    give(&person, [50, 50]).await;
+    tap.cut(Cut::Datagrams);
+    person.types("connect").await;
+    tap.has_cut().await;
+    // The one that is paid still comes first.
+    person.types("gateway set --exit-random").await;
+    let status = person.gets_through(server().await).await;
+    assert!(status.avoided[&identity(&gateways, EXIT)].starts_with("has given nothing for a ticket"), "{status}");
+    assert_eq!(person.left().await, [49, 48]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_clock_that_jumps_ends_no_tunnel_and_costs_no_ticket() {
+    let ((_gateways, mut person), port) = (world(vec![paid("CH", None), paid("JP", None)], None).await, server().await);
+    give(&person, [50, 50]).await;
+    let clock = person.home.path("clock");
+    let set = |offset: &str| nym_keyfiles::write_private(&clock, offset.as_bytes()).unwrap();
+    set("+0");
+    person.variables.extend([
+        ("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1".into()),
+        ("FAKETIME_TIMESTAMP_FILE", clock.clone()),
+        ("FAKETIME_NO_CACHE", "1".into()),
+        ("FAKETIME_DONT_FAKE_MONOTONIC", "1".into()),
+    ]);
+    let status = person.connects().await;
+    for offset in ["-400d", "+400d"] {
+        set(offset);
+        assert_eq!(download(&status, port, 20_000).await.0, 20_000);
+    }
+    assert_eq!(person.left().await, [0; 2], "is faketime installed?");
+    // WireGuard takes a handshake that is older than the last for a replay.
+    for offset in ["+5h", "-5h", "+0"] {
+        person.types("disconnect").await;
+        set(offset);
+        person.connects().await;
+    }
+    assert_eq!(person.left().await, [49; 2]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_blocked_port_is_gone_around_through_the_mixnet_if_that_is_allowed() {
+    let mut configs = vec![paid("CH", None), paid("JP", None)];
+    let (tap, at_exit) = (Tap::before(&mut configs[ENTRY]).await, Tap::before(&mut configs[EXIT]).await);
+    let ((_gateways, person), port) = (world(configs, None).await, server().await);
+    give(&person, [50, 50]).await;
+    tap.cut(Cut::Port);
+    person.types("connect").await;
+    person.sees(|status| status.avoided.values().any(|reason| reason.contains("--legacy on"))).await;
+    person.types("tunnel set --legacy on").await;
+    person.gets_through(port).await;
+    assert_eq!(at_exit.connections_seen(), 0);
+    // What was paid at one door counts at the other.
+    for cut in [Cut::Nowhere, Cut::Port] {
+        person.types("disconnect").await;
+        tap.cut(cut);
+        person.connects().await;
+    }
+    assert_eq!(person.left().await, [49; 2]);
+}
