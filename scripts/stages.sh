@@ -47,16 +47,16 @@ print_stages() {
     printf '%5d s  in all\n' "$SECONDS" >&2
 }
 
-# need COMMAND DEBIAN-PACKAGE: installs the package where we may, else says what to do.
+# need COMMAND DEBIAN-PACKAGE [APT-OPTION]: installs the package where we may, else says what to do.
 need() {
     local command=$1 package=$2
     command -v "$command" >/dev/null 2>&1 && return
     if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
         say "installing $package (for $command)"
         apt_refresh
-        DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$package" >/dev/null
+        DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${@:2}" >/dev/null
     else
-        fail "$command is missing: install it with 'sudo apt-get install $package', then run this again"
+        fail "$command is missing: install it with 'sudo apt-get install ${*:2}', then run this again"
     fi
 }
 

@@ -85,7 +85,9 @@ impl<'p> Packet<'p> {
             (IpProtocol::Tcp, ..) => {
                 let tcp = TcpPacket::new_checked(payload)?;
                 let opens = tcp.syn() && !(tcp.ack() || tcp.rst() || tcp.fin());
-                let sound = (!checks.tcp.rx() || checksum(from, to, protocol, payload) == 0) && tcp.src_port() != 0 && tcp.dst_port() != 0;
+                let sound = (!checks.tcp.rx() || checksum(from, to, protocol, payload) == 0)
+                    && tcp.src_port() != 0
+                    && tcp.dst_port() != 0;
                 (sound, (tcp.src_port(), tcp.dst_port()), Content::Tcp { opens, segment: payload })
             }
             (IpProtocol::Udp, ..) => {
@@ -280,7 +282,8 @@ fn checksum(from: IpAddr, to: IpAddr, protocol: IpProtocol, payload: &[u8]) -> u
         IpAddr::V4(address) => sum(&address.octets()),
         IpAddr::V6(address) => sum(&address.octets()),
     };
-    let mut total = address(from) + address(to) + sum(&[0, protocol.into()]) + sum(&payload.len().to_be_bytes()) + sum(payload);
+    let mut total =
+        address(from) + address(to) + sum(&[0, protocol.into()]) + sum(&payload.len().to_be_bytes()) + sum(payload);
     loop {
         match u16::try_from(total) {
             Ok(total) => return !total.swap_bytes(),

@@ -8,7 +8,7 @@ use std::{
 
 use nym_sdk::mixnet::{NetworkRequesterSelector, Socks5};
 use tokio::{
-    io::{AsyncBufReadExt, BufReader, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
+    io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader},
     net::{TcpListener, TcpStream},
     task::JoinSet,
     time::{Instant, timeout},

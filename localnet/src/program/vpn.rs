@@ -45,7 +45,8 @@ pub async fn vpn(network: &Network, was_paid: bool) -> Result<((), Outcome), Loc
 
     let Ok(outcome) = fetched else { return Ok(((), Outcome::broken(format!("no page came: {status}")))) };
     let outcome = outcome?;
-    if outcome.ok && !was_paid && !until(Instant::now() + PATIENCE, || async { Ok(deposits().await? < before) }).await? {
+    if outcome.ok && !was_paid && !until(Instant::now() + PATIENCE, || async { Ok(deposits().await? < before) }).await?
+    {
         return Ok(((), Outcome::broken("the exit is not paid for its ticket")));
     }
     Ok(((), outcome))
@@ -67,7 +68,14 @@ async fn fetch(vpn: &Vpn) -> Result<Outcome, LocalnetError> {
     let (mut news, server) = (vpn.status(), WebServer::start().await?);
     let is_settled = |status: &Status| matches!(status.state, State::Connected { .. } | State::Error { .. });
     let status = news.wait_for(is_settled).await.map(|status| status.clone()).unwrap_or_default();
-    let Status { state: State::Connected { milliseconds }, proxy: Some(proxy), entry: Some(entry), exit: Some(exit), .. } = &status else {
+    let Status {
+        state: State::Connected { milliseconds },
+        proxy: Some(proxy),
+        entry: Some(entry),
+        exit: Some(exit),
+        ..
+    } = &status
+    else {
         return Ok(Outcome::broken(status.to_string()));
     };
     let mut curl = Command::new("curl");

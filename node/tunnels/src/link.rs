@@ -63,13 +63,24 @@ impl Link {
         Self { plane: plane.clone(), key, kind: peer.kind, addresses, own, flows, relays, names, _senders }
     }
 
-    pub(crate) fn forward(&mut self, packet: &Packet<'_>, listed: &HashSet<SocketAddr>, outbox: &mut Outbox, now: Duration) -> Forwarded {
+    pub(crate) fn forward(
+        &mut self,
+        packet: &Packet<'_>,
+        listed: &HashSet<SocketAddr>,
+        outbox: &mut Outbox,
+        now: Duration,
+    ) -> Forwarded {
         // Also for the peers of an exit: not every way to register says what the gateway is wanted for.
         if let Content::Udp(message) = packet.content
             && listed.contains(&packet.destination)
         {
             self.check_length(packet, OUTER_MTU)?;
-            return self.relays.to(packet.destination, &self.plane, self.key)?.send(packet.source, message, outbox, now);
+            return self.relays.to(packet.destination, &self.plane, self.key)?.send(
+                packet.source,
+                message,
+                outbox,
+                now,
+            );
         }
         self.check_length(packet, if self.kind == Kind::Entry { OUTER_MTU } else { INNER_MTU })?;
         if Fare::of(packet.destination, packet.content) == Fare::Free {
@@ -147,8 +158,10 @@ async fn drive(plane: Arc<Plane>, key: PublicKey, stack: Stack, fare: Fare) {
         let now = plane.outside.now();
         let sent = plane.turn(|table, _, output| {
             let ((mut line, _), mut sent) = (table.peers.line(&key)?, 0);
-            while sent < TURN && let Some(packet) = stack.transmit(now) {
- output.packet = packet;
+            while sent < TURN
+                && let Some(packet) = stack.transmit(now)
+            {
+                output.packet = packet;
                 plane.send(&mut line, output, fare, now);
                 sent += 1;
             }

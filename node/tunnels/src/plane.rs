@@ -55,7 +55,16 @@ impl Plane {
         let Settings { bind, secret, policy, limits, resolver, counters } = settings;
         let table = Arc::new(Mutex::new(Table { peers: Peers::new(secret), listed: HashSet::new() }));
         let outside = Outside::new(limits, counters.clone()).wide(INNER_MTU);
-        Ok(Self { table, port: Port::bind(bind)?, outside, policy, resolver, counters, metadata, buffers: Mutex::default() })
+        Ok(Self {
+            table,
+            port: Port::bind(bind)?,
+            outside,
+            policy,
+            resolver,
+            counters,
+            metadata,
+            buffers: Mutex::default(),
+        })
     }
 
     /// Never returns.
@@ -64,7 +73,9 @@ impl Plane {
         loop {
             self.port.readable().await;
             let mut left = TURN + TURN_PER_PEER * self.table.lock().peers.tunnels();
-            while left > 0 && let taken @ 1.. = self.take_datagrams(&mut scratch) {
+            while left > 0
+                && let taken @ 1.. = self.take_datagrams(&mut scratch)
+            {
                 left = left.saturating_sub(taken);
             }
             yield_now().await;
@@ -76,7 +87,8 @@ impl Plane {
             let (datagrams, now, mut count, mut bytes) = (self.port.receive(inbox), self.outside.now(), 0, 0);
             for (route, datagram) in datagrams {
                 count += 1;
-                let arrival = peers.receive((route, datagram), now, scratch, |answer| outbox.push(&self.port, route, answer));
+                let arrival =
+                    peers.receive((route, datagram), now, scratch, |answer| outbox.push(&self.port, route, answer));
                 let forwarded = arrival.map_err(Refused::name).and_then(|arrival| {
                     let Some(Arrival { packet, peer, link }) = arrival else { return Ok(()) };
                     bytes += datagram.len();

@@ -44,7 +44,8 @@ impl Account {
         // Boxed: so it is compiled here, and not once more in every program.
         async move {
             let store = Store::open(&home.path(TICKETS)).await?;
-            let is_local = Sources::of(&network.details).is_ok_and(|sources| sources.chain.is_some() && sources.are_local());
+            let is_local =
+                Sources::of(&network.details).is_ok_and(|sources| sources.chain.is_some() && sources.are_local());
             let calendar = is_local.then(|| queries(&network)).transpose()?;
             Ok(Self { home, network, store, calendar, paying: Arc::default(), buying: Mutex::default() })
         }
@@ -95,7 +96,11 @@ impl Account {
     ///
     /// # Errors
     /// Each says what was paid.
-    pub fn buy<'a>(&'a self, kind: TicketType, progress: &'a mut (dyn FnMut(Progress) + Send)) -> LocalBoxFuture<'a, Result<()>> {
+    pub fn buy<'a>(
+        &'a self,
+        kind: TicketType,
+        progress: &'a mut (dyn FnMut(Progress) + Send),
+    ) -> LocalBoxFuture<'a, Result<()>> {
         async move {
             let words = self.words()?;
             let chain = SigningClient::new(queries(&self.network)?, self.signer(&words)?);

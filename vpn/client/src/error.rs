@@ -21,7 +21,9 @@ pub enum Error {
     Cheated { kind: Kind, identity: String, reason: String },
     #[error("{0}")]
     NoGateway(String),
-    #[error("entry and exit {0}, and would know both who you are and where you go: choose others with `nym-vpnc gateway set`")]
+    #[error(
+        "entry and exit {0}, and would know both who you are and where you go: choose others with `nym-vpnc gateway set`"
+    )]
     Related(&'static str),
     #[error("there is no ticket for the {0}: buy some with `nym-vpnc account obtain-ticketbooks`")]
     NoTickets(Kind),
@@ -76,12 +78,19 @@ impl Error {
             Self::Related(_) | Self::Value { .. } | Self::Settings(_) | Self::File(_) => Exit::Input,
             Self::HasAccount | Self::Valuable | Self::InUse(_) | Self::Listen { .. } | Self::System(_) => Exit::Other,
             Self::Tickets(error) => of_purchase(error),
-            Self::Reported { exit_code, .. } => {
-                [Exit::Network, Exit::Secret, Exit::Node, Exit::Refused, Exit::Failed, Exit::Unknown, Exit::Input, Exit::NotFound]
-                    .into_iter()
-                    .find(|exit| exit.number() == *exit_code)
-                    .unwrap_or(Exit::Other)
-            }
+            Self::Reported { exit_code, .. } => [
+                Exit::Network,
+                Exit::Secret,
+                Exit::Node,
+                Exit::Refused,
+                Exit::Failed,
+                Exit::Unknown,
+                Exit::Input,
+                Exit::NotFound,
+            ]
+            .into_iter()
+            .find(|exit| exit.number() == *exit_code)
+            .unwrap_or(Exit::Other),
         }
     }
 }
@@ -97,7 +106,9 @@ fn of_purchase(error: &TicketbookError) -> Exit {
         },
         E::Blacklisted | E::TakenOver => Exit::Refused,
         E::NoKeys | E::BrokenGeneration(_) | E::Unavailable { .. } => Exit::Node,
-        E::DepositUncertain { .. } | E::AfterDeposit { .. } | E::DepositShort { .. } | E::NotEnoughShares { .. } => Exit::Unknown,
+        E::DepositUncertain { .. } | E::AfterDeposit { .. } | E::DepositShort { .. } | E::NotEnoughShares { .. } => {
+            Exit::Unknown
+        }
         _ => Exit::Input,
     }
 }

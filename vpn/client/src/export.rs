@@ -12,7 +12,12 @@ use tokio::sync::watch;
 ///
 /// # Errors
 /// As any attempt to connect; what was paid serves the next one.
-pub async fn export(account: Account, settings: Settings, folder: &Path, tickets: u8) -> Result<[(PathBuf, HopStatus); 2]> {
+pub async fn export(
+    account: Account,
+    settings: Settings,
+    folder: &Path,
+    tickets: u8,
+) -> Result<[(PathBuf, HopStatus); 2]> {
     std::fs::create_dir_all(folder).map_err(failed("make", folder))?;
     let gateways = Directory::new(&account.home, &account.network.details)?.read().await?;
     let client = Client::new(account, watch::channel(settings.clone()).1, true)?;

@@ -74,7 +74,8 @@ impl Directory {
     /// # Errors
     /// The network names nobody to ask.
     pub fn new(home: &Home, network: &NymNetworkDetails) -> Result<Self> {
-        let settings = nym_topology::Settings { with_vpn: true, file: Some(home.path("nodes.json")), ..Default::default() };
+        let settings =
+            nym_topology::Settings { with_vpn: true, file: Some(home.path("nodes.json")), ..Default::default() };
         Ok(Self(Follower::new(Sources::of(network)?, settings)?))
     }
 
@@ -197,7 +198,7 @@ impl Gateway {
 
     fn relation(&self, other: &Self) -> Option<&'static str> {
         let operators = self.vpn.operator.as_ref().zip(other.vpn.operator.as_ref());
- if operators.is_some_and(|(own, other)| own.eq_ignore_ascii_case(other)) {
+        if operators.is_some_and(|(own, other)| own.eq_ignore_ascii_case(other)) {
             return Some("have one operator");
         }
         let is_near = |own: &IpAddr| other.addresses.iter().any(|other| share_subnet(*own, *other));

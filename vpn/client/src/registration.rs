@@ -23,11 +23,13 @@ pub(crate) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<
         }
         Err(error) => {
             let advice = "if a firewall blocks that, try `nym-vpnc tunnel set --legacy on`";
-            return Err(entry.fault(format_args!("is not reached at port {} ({error}); {advice}", entry.gateway.vpn.control_port)));
+            return Err(entry
+                .fault(format_args!("is not reached at port {} ({error}); {advice}", entry.gateway.vpn.control_port)));
         }
     };
     let exit = {
-        let inner = soon(outer.nested(exit.gateway.at(exit.gateway.vpn.control_port), &keys(exit), &secret(exit))).await;
+        let inner =
+            soon(outer.nested(exit.gateway.at(exit.gateway.vpn.control_port), &keys(exit), &secret(exit))).await;
         let mut inner = inner.map_err(|error| exit.fault(format_args!("is not reached through the entry: {error}")))?;
         enrol(&mut inner, exit).await?
     };
@@ -42,7 +44,8 @@ async fn dial(entry: &Tab<'_>) -> Answer<Client<TcpStream>> {
 
 async fn enrol(gateway: &mut Client<impl Carrier>, tab: &mut Tab<'_>) -> Result<Hop> {
     let psk = tab.session.keys.psk;
-    let known = soon(gateway.begin(psk)).await.map_err(|error| tab.fault(format_args!("does not register: {error}")))?;
+    let known =
+        soon(gateway.begin(psk)).await.map_err(|error| tab.fault(format_args!("does not register: {error}")))?;
     let registered = match known {
         Some(registered) => registered,
         None => {

@@ -113,7 +113,7 @@ impl Sessions {
     pub(crate) fn put(&mut self, new: &Session) {
         // By the age of a key that has served, not by the time: a clock that jumps for a while removes nothing.
         let is_over = |old: &Session| new.has_served && old.began.saturating_add_unsigned(KEY_LIFE) <= new.began;
-self.sessions.retain(|old| old.keys.secret != new.keys.secret && !is_over(old));
+        self.sessions.retain(|old| old.keys.secret != new.keys.secret && !is_over(old));
         self.sessions.push(new.clone());
     }
 
@@ -128,7 +128,9 @@ self.sessions.retain(|old| old.keys.secret != new.keys.secret && !is_over(old));
     }
 
     fn living(&self, kind: Kind, now: i64) -> impl Iterator<Item = &Session> {
-        self.sessions.iter().filter(move |session| session.ticket_type == ticket_type(kind) && now.abs_diff(session.began) < KEY_LIFE)
+        self.sessions
+            .iter()
+            .filter(move |session| session.ticket_type == ticket_type(kind) && now.abs_diff(session.began) < KEY_LIFE)
     }
 }
 

@@ -7,9 +7,9 @@ use crate::status::megabytes;
 use crate::{Error, Kind, Result, ticket_type};
 use nym_ecash::{CredentialSpendingData, EcashDay};
 use nym_vpn_requests::Error as Unanswered;
-use std::time::Duration;
 use nyxd_client::machine_time;
 use std::fmt::Display;
+use std::time::Duration;
 
 /// For each answer of a gateway.
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -102,7 +102,8 @@ impl<'a> Tab<'a> {
             self.session.meter.believe(balance);
         }
         let Some(missing) = self.session.meter.missing(balance, self.worth()) else { return Ok(()) };
-        let (identity, reason) = (self.gateway.identity(), format!("has kept back {} that were paid for", megabytes(missing)));
+        let (identity, reason) =
+            (self.gateway.identity(), format!("has kept back {} that were paid for", megabytes(missing)));
         self.client.sessions.borrow_mut().accuse(identity.clone(), reason.clone(), machine_time());
         self.store()?;
         Err(Error::Cheated { kind: self.kind, identity, reason })

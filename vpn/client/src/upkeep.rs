@@ -48,7 +48,12 @@ impl<'a> Tunnel<'a> {
         let path = Path::start(hops[0].clone(), hops[1].clone(), nym_wireguard::Settings::default())?;
         let mut tunnel = Self { keepers: tabs.map(|tab| Keeper::new(tab, path.clone())), path, hops };
         // The entry first: without a balance it lets nothing through to the exit.
-        let outer = tunnel.path.health().wait_for(|health| *health != Health::Connecting(Kind::Entry)).await.map(|health| *health);
+        let outer = tunnel
+            .path
+            .health()
+            .wait_for(|health| *health != Health::Connecting(Kind::Entry))
+            .await
+            .map(|health| *health);
         if outer.is_ok_and(|health| health == Health::Silent(Kind::Entry)) {
             return Err(tunnel.silence(Kind::Entry));
         }
@@ -108,7 +113,8 @@ impl Drop for Tunnel<'_> {
 
 impl<'a> Keeper<'a> {
     fn new(tab: Tab<'a>, path: Path) -> Self {
-        let shown = HopStatus { identity: tab.gateway.identity(), country: tab.gateway.country(), ..HopStatus::default() };
+        let shown =
+            HopStatus { identity: tab.gateway.identity(), country: tab.gateway.country(), ..HopStatus::default() };
         Self { tab, shown, path, expected: 0, pace: Pace::default(), began: Instant::now() }
     }
 
@@ -191,7 +197,11 @@ impl<'a> Keeper<'a> {
         (self.expected, self.shown.tickets) = (balance, self.tab.session.tickets);
         self.shown.balance = self.tab.gateway.vpn.demands_tickets.then_some(balance);
         // Nobody knows whether an unanswered ticket is in it.
-        if self.shown.balance.is_some() && self.tab.session.unanswered.is_none() { self.tab.audit(balance) } else { Ok(()) }
+        if self.shown.balance.is_some() && self.tab.session.unanswered.is_none() {
+            self.tab.audit(balance)
+        } else {
+            Ok(())
+        }
     }
 
     fn count(&mut self) {
@@ -215,9 +225,12 @@ impl<'a> Keeper<'a> {
         let warning = if left <= FEW_TICKETS {
             Some(format!("tickets left for the {kind}: {left}"))
         } else {
-            books.iter().all(|book| book.expiration == today).then(|| format!("the tickets for the {kind} expire today"))
+            books
+                .iter()
+                .all(|book| book.expiration == today)
+                .then(|| format!("the tickets for the {kind} expire today"))
         };
-Ok(warning)
+        Ok(warning)
     }
 
     fn show(&self) {

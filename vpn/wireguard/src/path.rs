@@ -146,7 +146,10 @@ impl Path {
     /// could otherwise recognise the client by its balance.
     pub async fn tcp_connect(&self, to: SocketAddr) -> io::Result<TcpStream> {
         if SocketAddr::new(to.ip().to_canonical(), to.port()) == METADATA {
-            return Err(io::Error::new(ErrorKind::PermissionDenied, "the gateway's own service is not for applications"));
+            return Err(io::Error::new(
+                ErrorKind::PermissionDenied,
+                "the gateway's own service is not for applications",
+            ));
         }
         self.0.stacks.applications.tcp_connect(to).await
     }
@@ -229,7 +232,13 @@ impl Drop for Running {
     }
 }
 
-async fn drive(mut switch: Box<Switch>, port: Arc<Port>, entry: SocketAddr, reports: watch::Sender<Health>, traffic: Arc<Mutex<[Traffic; 2]>>) {
+async fn drive(
+    mut switch: Box<Switch>,
+    port: Arc<Port>,
+    entry: SocketAddr,
+    reports: watch::Sender<Health>,
+    traffic: Arc<Mutex<[Traffic; 2]>>,
+) {
     let (start, mut inbox, mut outbox) = (Instant::now(), Inbox::default(), Outbox::default());
     let mut alarm = pin!(sleep_until(start));
     loop {

@@ -170,7 +170,11 @@ impl<L> Peers<L> {
             return Ok(None);
         }
         let packet = Packet::parse_authentic(bytes).map_err(|_| Refused::Unreadable);
-        meter.receive(datagram.len(), packet.map_or(Fare::Paid, |packet| Fare::of(packet.destination, packet.content)), now)?;
+        meter.receive(
+            datagram.len(),
+            packet.map_or(Fare::Paid, |packet| Fare::of(packet.destination, packet.content)),
+            now,
+        )?;
         let packet = packet?;
         if !peer.addresses().contains(&packet.source.ip()) {
             return Err(Refused::Spoofed);
@@ -204,12 +208,14 @@ impl<L> Peers<L> {
             return Err(Refused::Garbage);
         };
         let claimed = parse_handshake_anon(&self.secret, &self.public, &initiation).map_err(|_| Refused::Forged)?;
-        let Known { peer, awake, .. } = self.by_key.get_mut(&claimed.peer_static_public.into()).ok_or(Refused::Stranger)?;
+        let Known { peer, awake, .. } =
+            self.by_key.get_mut(&claimed.peer_static_public.into()).ok_or(Refused::Stranger)?;
         let opened = if let Some(awake) = awake {
             awake.tunnel.open(datagram, &mut self.sealed)?
         } else {
             let free = (0..16).map(|_| rand::random::<u32>() >> 8).find(|index| !self.by_index.contains_key(index));
-            let (index, mtu) = (free.ok_or(Refused::Busy)?, if peer.kind == Kind::Entry { OUTER_MTU } else { INNER_MTU });
+            let (index, mtu) =
+                (free.ok_or(Refused::Busy)?, if peer.kind == Kind::Entry { OUTER_MTU } else { INNER_MTU });
             let mut tunnel = Tunnel::new(&self.secret, peer.key, peer.psk, index, mtu);
             // Anybody can claim a key, so the tunnel is kept only after this.
             let opened = tunnel.open(datagram, &mut self.sealed)?;
@@ -240,7 +246,13 @@ impl Line<'_> {
     ///
     /// # Errors
     /// Why it is dropped. For want of a session a handshake is sent instead.
-    pub fn send(&mut self, packet: &mut Vec<u8>, fare: Fare, now: Duration, send: impl FnOnce(Route, &[u8])) -> Result<(), Refused> {
+    pub fn send(
+        &mut self,
+        packet: &mut Vec<u8>,
+        fare: Fare,
+        now: Duration,
+        send: impl FnOnce(Route, &[u8]),
+    ) -> Result<(), Refused> {
         if !self.tunnel.has_session() {
             send(self.route, self.tunnel.initiate(false, self.sealed).ok_or(Refused::NoSession)?);
             return Err(Refused::NoSession);

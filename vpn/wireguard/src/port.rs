@@ -142,7 +142,10 @@ impl Outbox {
         self.bytes.extend_from_slice(datagram);
         self.count += 1;
         // Only the last one may be shorter.
-        if datagram.len() < self.stride || self.count >= port.most_joined || self.bytes.len() + self.stride > LONGEST_SENT {
+        if datagram.len() < self.stride
+            || self.count >= port.most_joined
+            || self.bytes.len() + self.stride > LONGEST_SENT
+        {
             self.send();
         }
     }

@@ -51,7 +51,11 @@ impl Tunnel {
     pub fn new(secret: &StaticSecret, peer: PublicKey, psk: Option<[u8; 32]>, index: u32, mtu: u16) -> Self {
         // Load is judged for a whole port, before a message gets here.
         let unlimited = Arc::new(RateLimiter::new(&secret.into(), u64::MAX));
-        Self { noise: Tunn::new(secret.clone(), peer, psk, None, index, Some(unlimited)), mtu: mtu.into(), has_session: false }
+        Self {
+            noise: Tunn::new(secret.clone(), peer, psk, None, index, Some(unlimited)),
+            mtu: mtu.into(),
+            has_session: false,
+        }
     }
 
     /// The message that begins a handshake. While one is under way there is none, unless it is wanted `anew`.
@@ -117,7 +121,9 @@ impl Header {
             ([1, sender, _, _], 148) => Some(Self::Initiation { sender }),
             ([2, sender, receiver, _], 92) => Some(Self::Response { sender, receiver }),
             ([3, receiver, _, _], 64) => Some(Self::Cookie { receiver }),
-            ([4, receiver, _, high], OVERHEAD..=LONGEST) if u64::from(high) << 32 < MOST_MESSAGES => Some(Self::Data { receiver }),
+            ([4, receiver, _, high], OVERHEAD..=LONGEST) if u64::from(high) << 32 < MOST_MESSAGES => {
+                Some(Self::Data { receiver })
+            }
             _ => None,
         }
     }
@@ -143,8 +149,12 @@ fn message(result: TunnResult<'_>) -> Option<&[u8]> {
 
 fn refusal(error: &WireGuardError) -> Refused {
     match error {
-        WireGuardError::DuplicateCounter | WireGuardError::InvalidCounter | WireGuardError::WrongTai64nTimestamp => Refused::Replayed,
-        WireGuardError::NoCurrentSession | WireGuardError::WrongIndex | WireGuardError::UnexpectedPacket => Refused::NoSession,
+        WireGuardError::DuplicateCounter | WireGuardError::InvalidCounter | WireGuardError::WrongTai64nTimestamp => {
+            Refused::Replayed
+        }
+        WireGuardError::NoCurrentSession | WireGuardError::WrongIndex | WireGuardError::UnexpectedPacket => {
+            Refused::NoSession
+        }
         WireGuardError::InvalidPacket => Refused::Unreadable,
         _ => Refused::Forged,
     }

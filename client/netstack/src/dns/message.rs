@@ -31,12 +31,13 @@ pub(super) struct Answer {
 impl Question {
     pub(super) fn new(id: u16, text: &str, family: Family) -> io::Result<Self> {
         let labels = text.strip_suffix('.').unwrap_or(text).split('.');
-        let name = name(labels.map(|label| label.bytes().all(is_usual).then_some(label.as_bytes()))).ok_or_else(|| {
-            io::Error::new(
-                io::ErrorKind::InvalidInput,
-                format!("{text:?} is no host name: write it like example.org, in ASCII"),
-            )
-        })?;
+        let name =
+            name(labels.map(|label| label.bytes().all(is_usual).then_some(label.as_bytes()))).ok_or_else(|| {
+                io::Error::new(
+                    io::ErrorKind::InvalidInput,
+                    format!("{text:?} is no host name: write it like example.org, in ASCII"),
+                )
+            })?;
         Ok(Self { id, name, kind: if family == Family::V4 { DnsQueryType::A } else { DnsQueryType::Aaaa } })
     }
 

@@ -25,9 +25,10 @@ impl Query {
         if !asks || message.question_count() != 1 || question.name.len() > 255 {
             return None;
         }
-        let labels = message.parse_name(question.name).take(128).map(|label| {
-            str::from_utf8(label.ok()?).ok().filter(|label| label.bytes().all(super::message::is_usual))
-        });
+        let labels = message
+            .parse_name(question.name)
+            .take(128)
+            .map(|label| str::from_utf8(label.ok()?).ok().filter(|label| label.bytes().all(super::message::is_usual)));
         let name = labels.collect::<Option<Vec<_>>>().map(|labels| labels.join("."));
         let family = match question.type_ {
             DnsQueryType::A => Some(Family::V4),

@@ -43,7 +43,9 @@ impl Names {
                 let _place = lookups.acquire().await;
                 plane.resolver.resolve(host).await
             };
-            let Ok(mut addresses) = timeout(PATIENCE, lookup).await else { return plane.counters.drop("resolver_silent") };
+            let Ok(mut addresses) = timeout(PATIENCE, lookup).await else {
+                return plane.counters.drop("resolver_silent");
+            };
             addresses.retain(|address| plane.policy.as_ref().is_some_and(|policy| policy.may_reveal(*address)));
             if let Some(answer) = datagram(RESOLVER, asker, &query.answer(&addresses)) {
                 stack.send_packet(answer).await;

@@ -39,7 +39,12 @@ pub(super) struct Relay {
 }
 
 impl Relays {
-    pub(super) fn to(&mut self, exit: SocketAddr, plane: &Arc<Plane>, key: PublicKey) -> Result<&mut Relay, &'static str> {
+    pub(super) fn to(
+        &mut self,
+        exit: SocketAddr,
+        plane: &Arc<Plane>,
+        key: PublicKey,
+    ) -> Result<&mut Relay, &'static str> {
         if !self.0.contains_key(&exit) {
             let now = plane.outside.now();
             if self.0.len() >= MOST_RELAYS {
@@ -48,7 +53,10 @@ impl Relays {
             }
             let port = Port::towards(exit).map_err(|_| "unsendable")?;
             let _reader = Task::spawn(read(plane.clone(), key, exit, port.clone()));
-            self.0.insert(exit, Relay { port, exit, sessions: VecDeque::new(), used: now, next_initiation: now, _reader });
+            self.0.insert(
+                exit,
+                Relay { port, exit, sessions: VecDeque::new(), used: now, next_initiation: now, _reader },
+            );
         }
         Ok(self.0.get_mut(&exit).expect("it was there, or has just been put there"))
     }
@@ -56,7 +64,9 @@ impl Relays {
 
 impl Relay {
     pub(super) fn send(&mut self, from: SocketAddr, message: &[u8], outbox: &mut Outbox, now: Duration) -> Forwarded {
-        if let Header::Initiation { sender } | Header::Response { sender, .. } = Header::parse(message).ok_or("not_wireguard")? {
+        if let Header::Initiation { sender } | Header::Response { sender, .. } =
+            Header::parse(message).ok_or("not_wireguard")?
+        {
             self.sessions.truncate(MOST_SESSIONS - 1);
             self.sessions.push_front((sender, from));
         }
@@ -86,7 +96,10 @@ async fn read(plane: Arc<Plane>, key: PublicKey, exit: SocketAddr, port: Arc<Por
             let Some((mut line, link)) = table.peers.line(&key) else { return };
             let Some(relay) = link.relays.0.get_mut(&exit) else { return };
             for (route, message) in messages {
-                match relay.addressee(route.remote, message, now).and_then(|to| write_datagram(exit, to, message, &mut output.packet)) {
+                match relay
+                    .addressee(route.remote, message, now)
+                    .and_then(|to| write_datagram(exit, to, message, &mut output.packet))
+                {
                     Some(()) => plane.send(&mut line, output, Fare::Paid, now),
                     None => plane.counters.drop("unasked"),
                 }

@@ -30,7 +30,9 @@ async fn a_stranger_buys_tickets_runs_out_of_them_in_a_download_and_outlives_bot
     let mut restarted = Vec::new();
     for node in HOPS.map(|hop| &network.nodes[hop]) {
         let (process, command) = (node.process().unwrap(), node.command().unwrap());
-        assert!(std::process::Command::new("kill").args(["-KILL", &process.pid().to_string()]).status().unwrap().success());
+        assert!(
+            std::process::Command::new("kill").args(["-KILL", &process.pid().to_string()]).status().unwrap().success()
+        );
         until(async || process.ended().is_some()).await;
         let arguments: Vec<_> = command[1..].iter().map(String::as_str).chain(["--until-stdin-ends"]).collect();
         restarted.push(Process::start(command[0].as_ref(), &arguments, process.log()).unwrap());
@@ -79,7 +81,15 @@ async fn a_long_download_is_paid_on_its_way() {
 
 /// A network of processes, and somebody who has given the client a wallet.
 async fn begin(vpn_ticket_bytes: Option<u64>) -> (Network, Person) {
-    let setup = Setup { nodes: Some(5), signers: 1, processes: true, warp: true, enforce_zk_nyms: true, vpn_ticket_bytes, ..Setup::default() };
+    let setup = Setup {
+        nodes: Some(5),
+        signers: 1,
+        processes: true,
+        warp: true,
+        enforce_zk_nyms: true,
+        vpn_ticket_bytes,
+        ..Setup::default()
+    };
     let network = tokio::time::timeout(Duration::from_secs(600), localnet::mixing(setup)).await.unwrap().unwrap();
     let person = Person::new(beside("nym-vpnc").unwrap(), |_| network.env_file(), vpn_ticket_bytes);
     let (user, words) = (&network.accounts.users[0], network.path("words"));

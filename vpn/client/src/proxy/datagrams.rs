@@ -31,7 +31,12 @@ pub(super) async fn serve(mut control: TcpStream, tunnel: Tunnel) -> io::Result<
     }
 }
 
-async fn outwards(near: &UdpSocket, application: IpAddr, far: &nym_wireguard::UdpSocket, path: &Path) -> io::Result<()> {
+async fn outwards(
+    near: &UdpSocket,
+    application: IpAddr,
+    far: &nym_wireguard::UdpSocket,
+    path: &Path,
+) -> io::Result<()> {
     let (mut buffer, mut targets) = (vec![0; BUFFER], HashMap::<String, SocketAddr>::new());
     let mut owner = None;
     loop {

@@ -65,7 +65,8 @@ async fn connect(entry: &Tab<'_>) -> Result<MixnetClient> {
 
 async fn enrol(client: &mut MixnetClient, tab: &mut Tab<'_>) -> Result<Hop> {
     let (own, gateway) = (secret(tab), PublicKey::from(tab.gateway.vpn.wireguard_key));
-    let address = Recipient::try_from_base58_string(&tab.gateway.vpn.authenticator).map_err(|_| tab.fault("has no authenticator"))?;
+    let address = Recipient::try_from_base58_string(&tab.gateway.vpn.authenticator)
+        .map_err(|_| tab.fault("has no authenticator"))?;
     let proof = match soon(ask(client, address, Question::Begin((&own).into()))).await {
         Ok(Answer::Registered(registered)) => return hop(tab, registered, None),
         Ok(Answer::Pending { nonce, proof, .. }) if proof.key == gateway && proof.holds(&own, nonce) => {
@@ -78,10 +79,11 @@ async fn enrol(client: &mut MixnetClient, tab: &mut Tab<'_>) -> Result<Hop> {
     let is_due = tab.gateway.vpn.demands_tickets && (tab.session.tickets == 0 || tab.session.unanswered.is_some());
     let ticket = if is_due { Some(Box::new(tab.admission().await?)) } else { None };
     let (date, kind) = (ticket.as_ref().map(|ticket| ticket.spend_date), is_due.then_some(ticket_type(tab.kind)));
-    let answer = soon(ask(client, address, Question::Finish { proof, ticket, kind })).await.and_then(|answer| match answer {
-        Answer::Registered(registered) => Ok(registered),
-        _ => Err(Malformed("it answers another question".to_owned())),
-    });
+    let answer =
+        soon(ask(client, address, Question::Finish { proof, ticket, kind })).await.and_then(|answer| match answer {
+            Answer::Registered(registered) => Ok(registered),
+            _ => Err(Malformed("it answers another question".to_owned())),
+        });
     let registered = match date {
         Some(date) => tab.outcome(date, answer).await?,
         None => answer.map_err(|error| tab.fault(format_args!("does not register through the mixnet: {error}")))?,
@@ -93,7 +95,8 @@ async fn ask(client: &mut MixnetClient, authenticator: Recipient, question: Ques
     let request = Request { version: VERSION, id: rand::random(), question };
     client.send_plain_message(authenticator, request.to_bytes()).await.map_err(io::Error::other)?;
     loop {
-        let message = client.next_answer_of(authenticator).await.ok_or(io::Error::from(ErrorKind::ConnectionAborted))?;
+        let message =
+            client.next_answer_of(authenticator).await.ok_or(io::Error::from(ErrorKind::ConnectionAborted))?;
         let Response { id, answer, .. } = Response::from_bytes(&message)?;
         if id == request.id {
             return Ok(answer);

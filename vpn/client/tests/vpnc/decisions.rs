@@ -12,7 +12,8 @@ const MB: u64 = 1_000_000;
 const TICKET: u64 = 500 * MB;
 
 fn gateway(number: u8, address: &str, operator: Option<&str>) -> Gateway {
-    let vpn = nym_node_requests::Vpn { is_exit: number > 0, operator: operator.map(str::to_owned), ..Default::default() };
+    let vpn =
+        nym_node_requests::Vpn { is_exit: number > 0, operator: operator.map(str::to_owned), ..Default::default() };
     Gateway { key: [number; 32], addresses: vec![address.parse().unwrap()], performance: 90, vpn }
 }
 
@@ -45,7 +46,8 @@ fn related_gateways_are_no_pair() {
 fn standing_comes_before_the_lot_and_the_lot_goes_by_performance() {
     let mut gateways = [0, 1, 2].map(|number| gateway(number, "127.0.0.1", None));
     gateways[1].performance = 30;
-    let (choice, rng) = (Choice { entry: Wish::Id(gateways[0].identity()), ..Choice::default() }, &mut StdRng::seed_from_u64(1));
+    let (choice, rng) =
+        (Choice { entry: Wish::Id(gateways[0].identity()), ..Choice::default() }, &mut StdRng::seed_from_u64(1));
     let mut weaker = |first: Standing, second: Standing| {
         let standing = |_, gateway: &Gateway| [&Standing::New, &first, &second][usize::from(gateway.key[0])].clone();
         (0..400).filter(|_| choice.pair(&gateways, &standing, rng).unwrap()[1].key[0] == 1).count()
@@ -107,7 +109,9 @@ fn losses_are_borne_and_a_fast_count_is_caught_before_the_second_ticket() {
 #[test]
 fn the_reserve_follows_the_pace_within_bounds() {
     let mut pace = Pace::default();
-    for (second, carried, reserve) in [(0, 1, 100), (1, 60, 300), (3, 0, 300), (4, 0, 100), (5, 900, 1000), (u64::MAX, 0, 100)] {
+    for (second, carried, reserve) in
+        [(0, 1, 100), (1, 60, 300), (3, 0, 300), (4, 0, 100), (5, 900, 1000), (u64::MAX, 0, 100)]
+    {
         pace.carry(carried * MB, Duration::from_secs(second));
         assert_eq!(pace.reserve(TICKET), reserve * MB, "at {second}");
     }

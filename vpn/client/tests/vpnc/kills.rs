@@ -7,7 +7,14 @@ use crate::{ENTRY, EXIT, give, paid, world};
 /// At the entry: its handshake, the exit's, the exit's payment and receipt, its own two, WireGuard's handshake, and a tunnel that
 /// stands.
 const STATES: [Cut; 8] = [
-    Cut::Message(2), Cut::Message(5), Cut::Message(11), Cut::Message(12), Cut::Message(15), Cut::Message(16), Cut::Datagrams, Cut::Nowhere,
+    Cut::Message(2),
+    Cut::Message(5),
+    Cut::Message(11),
+    Cut::Message(12),
+    Cut::Message(15),
+    Cut::Message(16),
+    Cut::Datagrams,
+    Cut::Nowhere,
 ];
 
 #[tokio::test(flavor = "multi_thread")]
@@ -25,10 +32,16 @@ async fn kill_in_every_state(victim: Option<usize>) {
         tap.cut(state);
         at_exit.cut(Cut::Nowhere);
         let mut client = person.command("connect --foreground").spawn().unwrap();
-        if state == Cut::Nowhere { person.gets_through(port).await; } else { tap.has_cut().await; }
+        if state == Cut::Nowhere {
+            person.gets_through(port).await;
+        } else {
+            tap.has_cut().await;
+        }
         match state {
             Cut::Message(..=5) => assert_eq!(at_exit.connections_seen(), 0, "only the entry leads to the exit"),
-            Cut::Message(_) => assert!(person.types("account summary").await.to_string().contains(r#""unanswered":true"#)),
+            Cut::Message(_) => {
+                assert!(person.types("account summary").await.to_string().contains(r#""unanswered":true"#))
+            }
             _ => {}
         }
         match victim {

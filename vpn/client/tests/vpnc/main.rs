@@ -28,7 +28,8 @@ fn paid(country: &str, ticket_bytes: Option<u64>) -> Config {
 /// Somebody who wants an entry in CH and an exit in JP.
 async fn world(configs: Vec<Config>, ticket_bytes: Option<u64>) -> (Gateways, Person) {
     let gateways = person::soon(Gateways::start(configs)).await;
-    let person = Person::new(env!("CARGO_BIN_EXE_nym-vpnc").into(), |folder| gateways.network.env_file(folder), ticket_bytes);
+    let person =
+        Person::new(env!("CARGO_BIN_EXE_nym-vpnc").into(), |folder| gateways.network.env_file(folder), ticket_bytes);
     (gateways, person)
 }
 

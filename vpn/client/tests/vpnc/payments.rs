@@ -33,11 +33,14 @@ async fn each_gateway_is_topped_up_with_its_own_tickets_until_there_are_none() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_gives_too_little_for_a_ticket_is_named_and_gets_no_second() {
-    let stingy = [("JP", 1), ("US", 1), ("US", 250 * TICKET), ("US", 1)].map(|(country, bytes)| paid(country, Some(bytes)));
+    let stingy =
+        [("JP", 1), ("US", 1), ("US", 250 * TICKET), ("US", 1)].map(|(country, bytes)| paid(country, Some(bytes)));
     let (gateways, person) = world([&[paid("CH", None)], &stingy[..], &[paid("SE", None)]].concat(), None).await;
     give(&person, [50, 50]).await;
     for _ in 0..2 {
-        person.fails("connect --wait", 10, &format!("the exit {} has kept back 499.9 MB", identity(&gateways, EXIT))).await;
+        person
+            .fails("connect --wait", 10, &format!("the exit {} has kept back 499.9 MB", identity(&gateways, EXIT)))
+            .await;
         assert_eq!(person.left().await, [49, 49]);
     }
     person.types("gateway set --exit-country SE").await;

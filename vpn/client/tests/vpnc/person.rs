@@ -32,7 +32,8 @@ impl Person {
         let folder = tempfile::tempdir().unwrap();
         let [entry, exit] = ["CH", "JP"].map(|country| Wish::Country(country.to_owned()));
         let (home, gateways) = (Home::open(folder.path()).unwrap(), Choice { entry, exit, allow_related: false });
-        let (env_file, proxy) = (Some(env_file(folder.path())), ProxySettings { enabled: true, listen: ([127, 0, 0, 1], 0).into() });
+        let (env_file, proxy) =
+            (Some(env_file(folder.path())), ProxySettings { enabled: true, listen: ([127, 0, 0, 1], 0).into() });
         home.store(&Settings { env_file, ticket_bytes, gateways, proxy, ..Settings::default() }).unwrap();
         Self { variables: vec![("NYM_VPNC_FOLDER", home.path(""))], home, program, _folder: folder }
     }
@@ -78,7 +79,10 @@ impl Person {
         let summary = self.types("account summary").await;
         [Kind::Entry, Kind::Exit].map(|kind| {
             let books = summary["ticketbooks"].as_array().unwrap().iter();
-            books.filter(|book| book["type"] == ticket_type(kind).name()).map(|book| book["tickets_left"].as_u64().unwrap()).sum()
+            books
+                .filter(|book| book["type"] == ticket_type(kind).name())
+                .map(|book| book["tickets_left"].as_u64().unwrap())
+                .sum()
         })
     }
 
@@ -110,7 +114,13 @@ pub async fn server() -> u16 {
     };
     let echo = async |request: Request| {
         let (head, body) = request.into_parts();
-        format!("{} {} {:?} {:?}\n", head.method, head.uri, head.headers, axum::body::to_bytes(body, 100).await.unwrap())
+        format!(
+            "{} {} {:?} {:?}\n",
+            head.method,
+            head.uri,
+            head.headers,
+            axum::body::to_bytes(body, 100).await.unwrap()
+        )
     };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -127,7 +137,8 @@ pub fn curl(status: &Status, scheme: &str, arguments: &str) -> Command {
 
 /// The bytes that have come, each as it was sent, and how curl has ended.
 pub async fn download(status: &Status, port: u16, bytes: u64) -> (u64, Output) {
-    let mut curl = curl(status, "socks5h", &format!("--max-time 1200 http://localhost:{port}/bytes/{bytes}")).spawn().unwrap();
+    let mut curl =
+        curl(status, "socks5h", &format!("--max-time 1200 http://localhost:{port}/bytes/{bytes}")).spawn().unwrap();
     let (mut page, mut got, mut blocks) = (curl.stdout.take().unwrap(), block(0).to_vec(), 0);
     while soon(page.read_exact(&mut got)).await.is_ok() {
         assert!(got == block(blocks), "block {blocks} is another");

@@ -16,11 +16,16 @@ async fn applications_speak_socks_or_http() {
         let output = soon(curl(&status, scheme, arguments).output()).await.unwrap();
         String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
     };
-    for (scheme, option) in [("socks5h", "-s"), ("socks4a", "-s"), ("http", "--proxytunnel"), ("http", "-Uname:secret")] {
-        let page = says(scheme, &format!("{option} -d hello http://localhost:{port}/a?b http://127.0.0.1:{other}/c")).await;
+    for (scheme, option) in [("socks5h", "-s"), ("socks4a", "-s"), ("http", "--proxytunnel"), ("http", "-Uname:secret")]
+    {
+        let page =
+            says(scheme, &format!("{option} -d hello http://localhost:{port}/a?b http://127.0.0.1:{other}/c")).await;
         let (first, second) = page.split_once('\n').unwrap();
         assert!(first.starts_with("POST /a?b ") && first.ends_with("b\"hello\""), "{scheme} {option}: {page}");
-        assert!(second.contains(&format!("\"127.0.0.1:{other}\"")) && !page.contains("proxy-"), "{scheme} {option}: {page}");
+        assert!(
+            second.contains(&format!("\"127.0.0.1:{other}\"")) && !page.contains("proxy-"),
+            "{scheme} {option}: {page}"
+        );
     }
     // Nobody there; the exit's service for balances, which no page shall read.
     for (target, socks, http) in [("localhost:1", "(5)", "502"), ("10.1.0.1:51830", "(2)", "403")] {
@@ -52,7 +57,8 @@ async fn applications_speak_socks_or_http() {
 
 /// Gives a command for a port of 127.0.0.1, and returns the port of the answer.
 async fn socks(proxy: std::net::SocketAddr, command: u8, port: u16) -> (TcpStream, u16) {
-    let (mut socket, mut answers, [high, low]) = (TcpStream::connect(proxy).await.unwrap(), [0; 12], port.to_be_bytes());
+    let (mut socket, mut answers, [high, low]) =
+        (TcpStream::connect(proxy).await.unwrap(), [0; 12], port.to_be_bytes());
     socket.write_all(&[5, 1, 0, 5, command, 0, 1, 127, 0, 0, 1, high, low]).await.unwrap();
     soon(socket.read_exact(&mut answers)).await.unwrap();
     assert_eq!(answers[..4], [5, 0, 5, 0]);

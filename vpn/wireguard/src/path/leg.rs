@@ -2,9 +2,9 @@
 //! there is something to send; so the gateway is pinged.
 
 use super::{Hop, Traffic};
+use crate::GATEWAY_IPV4;
 use crate::peers::Fare;
 use crate::tunnel::{Header, Opened, Scratch, Tunnel};
-use crate::GATEWAY_IPV4;
 use nym_netstack::packet::{Echo, Packet};
 use std::net::Ipv4Addr;
 use std::time::Duration;
@@ -48,7 +48,12 @@ impl Leg {
         send(message);
     }
 
-    pub(super) fn receive<'s>(&mut self, message: &[u8], scratch: &'s mut Scratch, send: &mut impl FnMut(&[u8])) -> Option<Packet<'s>> {
+    pub(super) fn receive<'s>(
+        &mut self,
+        message: &[u8],
+        scratch: &'s mut Scratch,
+        send: &mut impl FnMut(&[u8]),
+    ) -> Option<Packet<'s>> {
         let packet = match self.tunnel.open(message, scratch).ok()? {
             Opened::Data(packet) => Packet::parse_authentic(packet).ok(),
             Opened::Answer(answer) => {
@@ -80,7 +85,11 @@ impl Leg {
         if self.since_ping >= if self.silence > self.pause() && !self.is_silent() { 2 * TICK } else { self.pause() } {
             self.since_ping = Duration::ZERO;
             let ping = Echo { reply: false, identifier: 0, number: 0, data: &[] };
-            self.send(&mut ping.to_packet(self.address.into(), GATEWAY_IPV4.into()).unwrap_or_default(), Fare::Free, send);
+            self.send(
+                &mut ping.to_packet(self.address.into(), GATEWAY_IPV4.into()).unwrap_or_default(),
+                Fare::Free,
+                send,
+            );
         }
     }
 

@@ -6,8 +6,8 @@ use super::{Health, Hop, Settings, Stacks, Traffic};
 use crate::peers::Fare;
 use crate::tunnel::Scratch;
 use crate::{INNER_MTU, Kind, METADATA, OUTER_MTU};
-use nym_netstack::packet::{Content, write_datagram};
 use nym_netstack::Stack;
+use nym_netstack::packet::{Content, write_datagram};
 use rand::Rng;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -73,17 +73,23 @@ impl Switch {
         self.look_after_tunnels(now, send);
         let ([at_entry, at_exit], health, mut next) = (&self.stacks.metadata, self.health(), self.next_tick);
         let applications = (&self.stacks.applications, Kind::Exit, Fare::Paid);
-        for (stack, kind, fare) in [(at_entry, Kind::Entry, Fare::Free), (at_exit, Kind::Exit, Fare::Free), applications] {
+        for (stack, kind, fare) in
+            [(at_entry, Kind::Entry, Fare::Free), (at_exit, Kind::Exit, Fare::Free), applications]
+        {
             // Until the first handshake packets wait in their sockets. Later they are lost, and the timeouts of these run.
             if health == Health::Connecting(kind) {
                 break;
             }
             let mut sent = 0;
-            while sent < TURN && let Some(packet) = stack.transmit(now) {
- self.packet = packet;
+            while sent < TURN
+                && let Some(packet) = stack.transmit(now)
+            {
+                self.packet = packet;
                 match kind {
                     Kind::Entry => self.outer.leg.send(&mut self.packet, fare, send),
-                    Kind::Exit => self.inner.send(&mut self.packet, fare, &mut |message| self.outer.carry(message, send)),
+                    Kind::Exit => {
+                        self.inner.send(&mut self.packet, fare, &mut |message| self.outer.carry(message, send))
+                    }
                 }
                 sent += 1;
             }
@@ -119,7 +125,11 @@ impl Switch {
 
 impl Drop for Switch {
     fn drop(&mut self) {
-        self.stacks.metadata.iter().chain([&self.stacks.applications]).for_each(|stack| stack.close("the tunnel was closed"));
+        self.stacks
+            .metadata
+            .iter()
+            .chain([&self.stacks.applications])
+            .for_each(|stack| stack.close("the tunnel was closed"));
     }
 }
 

@@ -30,7 +30,12 @@ impl Door {
         Self { calm, loaded, unproven: 0, places: Places::new(WITH_COOKIE), taken: Vec::new(), by_port: HashMap::new() }
     }
 
-    pub(super) fn admit<'d>(&mut self, datagram: &'d [u8], from: SocketAddr, answer: impl FnOnce(&[u8])) -> Result<Packet<'d>, Refused> {
+    pub(super) fn admit<'d>(
+        &mut self,
+        datagram: &'d [u8],
+        from: SocketAddr,
+        answer: impl FnOnce(&[u8]),
+    ) -> Result<Packet<'d>, Refused> {
         let (is_calm, mut cookie) = (self.unproven < WITHOUT_COOKIE, [0; 64]);
         let judge = if is_calm { &self.calm } else { &self.loaded };
         let packet = match judge.verify_packet(Some(from.ip()), datagram, &mut cookie) {

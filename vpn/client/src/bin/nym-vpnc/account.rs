@@ -58,7 +58,10 @@ impl Command {
             }
             Self::Get => {
                 let (address, auto_buy) = (context.account().await?.address()?, context.settings.auto_buy);
-                (format!("the account is {address}\n{}", buying(auto_buy)), json!({"address": address, "auto_buy": auto_buy}))
+                (
+                    format!("the account is {address}\n{}", buying(auto_buy)),
+                    json!({"address": address, "auto_buy": auto_buy}),
+                )
             }
             Self::Balance => {
                 let (amount, denom) = (context.account().await?.balance().await?, denom(&context)?);

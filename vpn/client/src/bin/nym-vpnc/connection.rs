@@ -37,7 +37,9 @@ impl Connect {
             Some(running) => (running, false),
             None => (start(&context.home, common).await?, true),
         };
-        if self.wait && let Err(error) = self.connected(&mut running).await {
+        if self.wait
+            && let Err(error) = self.connected(&mut running).await
+        {
             // After a failure nothing stays behind that could spend tickets later.
             if is_new {
                 Running::ask(&context.home, &Request::Disconnect).await?;
@@ -62,7 +64,11 @@ impl Connect {
                 State::Connecting { .. } => {}
             }
             timeout_at(deadline, running.next()).await.map_err(|_| Error::Reported {
-                reason: format!("no tunnel within {} s: {}", self.timeout, last.as_deref().unwrap_or("give it a longer --timeout")),
+                reason: format!(
+                    "no tunnel within {} s: {}",
+                    self.timeout,
+                    last.as_deref().unwrap_or("give it a longer --timeout")
+                ),
                 exit_code: Exit::Node.number(),
             })??;
         }
@@ -110,7 +116,11 @@ async fn start(home: &Home, common: &Common) -> Result<Running> {
     let _ended = child.kill().await;
     let failure = std::fs::read_to_string(&log)?.lines().rev().find_map(|line| {
         let said: Value = serde_json::from_str(line).ok()?;
-        Some(Error::Reported { reason: said["error"].as_str()?.to_owned(), exit_code: said["exit_code"].as_u64()?.try_into().ok()? })
+        Some(Error::Reported {
+            reason: said["error"].as_str()?.to_owned(),
+            exit_code: said["exit_code"].as_u64()?.try_into().ok()?,
+        })
     });
-    Err(failure.unwrap_or_else(|| std::io::Error::other(format!("the client does not start: see {}", log.display())).into()))
+    Err(failure
+        .unwrap_or_else(|| std::io::Error::other(format!("the client does not start: see {}", log.display())).into()))
 }

@@ -57,7 +57,11 @@ impl Running {
     pub async fn ask(home: &Home, request: &Request) -> Result<Option<Self>> {
         let socket = home.path(SOCKET);
         let stream = match UnixStream::connect(&socket).await {
-            Err(error) if !socket.exists() || matches!(error.kind(), ErrorKind::NotFound | ErrorKind::ConnectionRefused) => return Ok(None),
+            Err(error)
+                if !socket.exists() || matches!(error.kind(), ErrorKind::NotFound | ErrorKind::ConnectionRefused) =>
+            {
+                return Ok(None);
+            }
             stream => stream.map_err(failed("connect to", &socket))?,
         };
         let mut running = Self { line: Line(BufReader::new(stream)), status: Status::default() };

@@ -62,7 +62,11 @@ impl Command {
             Self::Set(set) => {
                 context.settings.gateways = set.over(context.settings.gateways);
                 // Before a tunnel is given up for what cannot be had.
-                context.settings.gateways.pair(&read(&context).await?, &|_, _| Standing::New, &mut rand::thread_rng())?;
+                context.settings.gateways.pair(
+                    &read(&context).await?,
+                    &|_, _| Standing::New,
+                    &mut rand::thread_rng(),
+                )?;
                 context.apply().await?;
             }
         }
@@ -76,8 +80,16 @@ impl Command {
 impl Set {
     fn over(self, before: Choice) -> Choice {
         Choice {
-            entry: self.entry_country.or(self.entry_id).or(self.entry_random.then_some(Wish::Random)).unwrap_or(before.entry),
-            exit: self.exit_country.or(self.exit_id).or(self.exit_random.then_some(Wish::Random)).unwrap_or(before.exit),
+            entry: self
+                .entry_country
+                .or(self.entry_id)
+                .or(self.entry_random.then_some(Wish::Random))
+                .unwrap_or(before.entry),
+            exit: self
+                .exit_country
+                .or(self.exit_id)
+                .or(self.exit_random.then_some(Wish::Random))
+                .unwrap_or(before.exit),
             allow_related: self.allow_related.map_or(before.allow_related, |switch| switch == Switch::On),
         }
     }
@@ -96,7 +108,9 @@ async fn list(context: &Context) -> Result<()> {
             "is_exit": vpn.is_exit, "demands_tickets": vpn.demands_tickets, "operator": vpn.operator,
         }));
     }
-    context.output.print(if gateways.is_empty() { "no node of this network offers WireGuard" } else { &text }, &objects.into());
+    context
+        .output
+        .print(if gateways.is_empty() { "no node of this network offers WireGuard" } else { &text }, &objects.into());
     Ok(())
 }
 

@@ -133,7 +133,8 @@ impl Context {
 
     fn network(&self) -> Result<Network> {
         let Settings { env_file, network, .. } = self.settings.clone();
-        let variables = std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+        let variables =
+            std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
         match (NetworkChoice { env_file, network, ..NetworkChoice::default() }).resolve(&variables.collect()) {
             Err(NetworkError::NotChosen) => Err(Error::NoNetwork),
             network => Ok(network?),

@@ -34,7 +34,8 @@ pub async fn run(context: Context) -> Result<()> {
     fs::set_permissions(&socket, Permissions::from_mode(0o600))?;
     let owner = socket.metadata()?.uid();
 
-    let (mut callers, mut listeners, mut looks, mut news) = (JoinSet::new(), JoinSet::new(), interval(LOOK), vpn.status());
+    let (mut callers, mut listeners, mut looks, mut news) =
+        (JoinSet::new(), JoinSet::new(), interval(LOOK), vpn.status());
     news.mark_changed();
     // Whoever has asked for the end learns of it when the line closes.
     let _asker = loop {

@@ -52,7 +52,10 @@ impl Socks5 {
         let before = context.settings.proxy;
         context.settings.proxy = match self {
             Self::Enable { listen: Some(listen), allow_remote: false } if !listen.ip().is_loopback() => {
-                return Err(Error::value(listen, "whoever reaches it would spend your tickets; add --allow-remote if they may"));
+                return Err(Error::value(
+                    listen,
+                    "whoever reaches it would spend your tickets; add --allow-remote if they may",
+                ));
             }
             Self::Enable { listen, .. } => ProxySettings { enabled: true, listen: listen.unwrap_or(before.listen) },
             Self::Disable => ProxySettings { enabled: false, ..before },
@@ -83,7 +86,8 @@ impl Command {
             }
             Self::Export { directory, tickets } => {
                 let (account, directory) = (context.account().await?, std::path::absolute(directory)?);
-                let [(outer, entry), (inner, exit)] = nym_vpnc::export(account, context.settings, &directory, tickets).await?;
+                let [(outer, entry), (inner, exit)] =
+                    nym_vpnc::export(account, context.settings, &directory, tickets).await?;
                 let commands = format!("wg-quick up {}\nwg-quick up {}", quoted(&outer), quoted(&inner));
                 context.output.print(
                     format_args!("entry    {entry}\nexit     {exit}\nAs root, in this order:\n{commands}"),
