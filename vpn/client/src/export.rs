@@ -3,9 +3,17 @@
 use crate::driver::Client;
 use crate::gateways::Directory;
 use crate::{Account, HopStatus, Result, Settings};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use nym_keyfiles::{failed, write_private};
+use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6, Hop, INNER_MTU, OUTER_MTU};
 use std::path::{Path, PathBuf};
 use tokio::sync::watch;
+use zeroize::Zeroizing;
+
+/// Of the packets of both interfaces, which the exit's default route leaves alone.
+const MARK: u32 = 51820;
+/// The routing table that leads into the entry's tunnel.
+const TABLE: u32 = 51821;
 
 /// Registers keys of their own, tries the tunnel, fills both balances up to about so many tickets, and writes the files for
 /// `wg-quick`: the entry's and the exit's. For a day, the same again goes on with the same keys.
@@ -22,7 +30,13 @@ pub async fn export(
     let gateways = Directory::new(&account.home, &account.network.details)?.read().await?;
     let client = Client::new(account, watch::channel(settings.clone()).1, true)?;
     let mut tunnel = client.connect(&gateways, &settings.gateways).await?;
-    for keeper in &mut tunnel.keepers {
+    for (keeper, hop) in tunnel.keepers.iter_mut().zip(&tunnel.hops) {
+        // The machine would take any address for its own, that of its router too.
+        if hop.ipv4.octets()[..2] != GATEWAY_IPV4.octets()[..2]
+            || hop.ipv6.octets()[..14] != GATEWAY_IPV6.octets()[..14]
+        {
+            return Err(keeper.tab.fault("hands out addresses outside 10.1.0.0/16 and fc01::/112"));
+        }
         let worth = keeper.tab.worth();
         keeper.fill(worth.saturating_mul(tickets.into()).saturating_sub(worth / 2)).await?;
     }
@@ -31,4 +45,32 @@ pub async fn export(
         write_private(file, text.as_bytes())?;
     }
     Ok([0, 1].map(|hop| (files[hop].clone(), tunnel.keepers[hop].shown.clone())))
+}
+
+/// They run as root, so they hold no text that a gateway has chosen.
+fn texts([entry, exit]: &[Hop; 2]) -> [Zeroizing<String>; 2] {
+    let (ip, port) = (exit.endpoint.ip().to_canonical(), exit.endpoint.port());
+    let (version, prefix) = if ip.is_ipv4() { (4, 32) } else { (6, 128) };
+    let mut inner = format!("MTU = {INNER_MTU}\nDNS = {GATEWAY_IPV4}\n");
+    // While the entry is down the exit is unreachable: spoken to directly it would learn the client's address.
+    for (hook, verb) in [("PreUp", "add"), ("PostDown", "del")] {
+        for action in ["unreachable", &format!("table {TABLE}")] {
+            inner += &format!("{hook} = ip -{version} rule {verb} to {ip} ipproto udp dport {port} {action}\n");
+        }
+    }
+    let outer = format!("MTU = {OUTER_MTU}\nTable = {TABLE}\n");
+    [
+        text(entry, &outer, &format!("AllowedIPs = {ip}/{prefix}\nPersistentKeepalive = 25\n")),
+        text(exit, &inner, "AllowedIPs = 0.0.0.0/0, ::/0\n"),
+    ]
+}
+
+fn text(Hop { secret, gateway, psk, endpoint, ipv4, ipv6 }: &Hop, interface: &str, peer: &str) -> Zeroizing<String> {
+    // To WireGuard a shared key of zeros is none.
+    let keys = [secret.as_bytes(), gateway.as_bytes(), &psk.unwrap_or_default()].map(|key| BASE64_STANDARD.encode(key));
+    let [secret, gateway, psk] = &*Zeroizing::new(keys);
+    Zeroizing::new(format!(
+        "[Interface]\nPrivateKey = {secret}\nAddress = {ipv4}/32, {ipv6}/128\nFwMark = {MARK}\n{interface}\n\
+         [Peer]\nPublicKey = {gateway}\nPresharedKey = {psk}\nEndpoint = {endpoint}\n{peer}"
+    ))
 }
