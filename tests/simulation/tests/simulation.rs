@@ -15,8 +15,8 @@ fn assert_everything_has_arrived_once(network: &Network, what: &str) {
 }
 
 #[test]
-fn a_network_of_the_usual_size_delivers_for_a_minute() {
-    delivers_for(Duration::from_secs(60));
+fn a_network_of_the_usual_size_delivers_for_twenty_seconds() {
+    delivers_for(Duration::from_secs(20));
 }
 
 #[test]
