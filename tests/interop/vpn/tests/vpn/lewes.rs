@@ -122,7 +122,9 @@ impl<W: Way> Session<W> {
 
     async fn exchange(&mut self, frame: LpFrame) -> Result<Vec<u8>> {
         let kind = frame.kind();
-        let LpAction::SendPacket(packet) = self.keys.process_input(LpInput::SendFrame(frame))? else { bail!("no packet") };
+        let LpAction::SendPacket(packet) = self.keys.process_input(LpInput::SendFrame(frame))? else {
+            bail!("no packet")
+        };
         match self.keys.process_input(LpInput::ReceivePacket(self.way.carry(packet).await?))? {
             LpAction::DeliverFrame(frame) if frame.kind() == kind => Ok(frame.content.to_vec()),
             _ => bail!("no frame of the kind {kind:?}"),

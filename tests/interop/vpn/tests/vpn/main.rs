@@ -4,6 +4,7 @@
 mod authenticator;
 mod lewes;
 mod metadata;
+mod vectors;
 
 use std::time::Duration;
 
