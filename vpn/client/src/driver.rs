@@ -3,7 +3,8 @@
 
 use crate::gateways::{Choice, Directory, Gateway, Standing};
 use crate::machine::{Machine, State};
-use crate::proxy::{Proxy, Way};
+use crate::meter::most_top_ups;
+use crate::proxy::{Proxy, Used, Way};
 use crate::registration::register;
 use crate::sessions::Sessions;
 use crate::tab::Tab;
@@ -11,7 +12,7 @@ use crate::upkeep::Tunnel;
 use crate::{Account, Kind, Result, Settings, Status};
 use nyxd_client::machine_time;
 use rand::rngs::OsRng;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
 use std::fs::File;
 use std::time::Duration;
@@ -21,7 +22,10 @@ use tokio::time::{Instant, sleep};
 
 /// With so few tickets of a type the person is warned, or more are bought.
 pub(crate) const FEW_TICKETS: u64 = 5;
-/// Between a payment and a purchase ahead of need, at most: the one shall not give the time of the other.
+/// With so many, more are bought at some moment of the next hour, which no gateway can foresee or bring about.
+const STOCK: u64 = 15;
+const STOCKTAKING: Duration = Duration::from_secs(3600);
+/// Between a payment and a purchase that cannot wait, at most.
 const LONGEST_DELAY: Duration = Duration::from_secs(15);
 
 /// A client that keeps a tunnel up, and offers it as a proxy, until it is dropped.
@@ -43,6 +47,9 @@ pub(crate) struct Client {
     pub(crate) exports: bool,
     /// A gateway was topped up.
     pub(crate) spent: Notify,
+    /// Tickets after a session's first, for entries and for exits.
+    pub(crate) top_ups: [Cell<u64>; 2],
+    used: Used,
     machine: RefCell<Machine>,
     way: watch::Sender<Way>,
     began: Instant,
@@ -112,6 +119,8 @@ impl Client {
             status: watch::Sender::default(),
             exports,
             spent: Notify::new(),
+            top_ups: Default::default(),
+            used: Used::default(),
             machine: RefCell::default(),
             way: watch::Sender::new(Way::Coming),
             began: Instant::now(),
@@ -153,7 +162,7 @@ impl Client {
     async fn serve(&self, directory: &mut Directory, choice: &Choice) -> Result<Infallible> {
         let gateways = directory.read().await?;
         let mut tunnel = self.connect(&gateways, choice).await?;
-        self.way.send_replace(Way::Open(tunnel.path.clone()));
+        self.way.send_replace(Way::Open(tunnel.path.clone(), self.used.clone()));
         self.note(|machine, now| machine.connected(&tunnel.exit().identity(), now));
         tunnel.keep_up().await
     }
@@ -168,6 +177,11 @@ impl Client {
         let hops = Box::pin(register(&mut entry, &mut exit)).await?;
         self.note(|machine, _| machine.registered());
         Box::pin(Tunnel::open([entry, exit], hops)).await
+    }
+
+    /// Whether applications have used enough for a further ticket of this worth.
+    pub(crate) fn may_top_up(&self, kind: Kind, worth: u64) -> bool {
+        self.exports || self.top_ups[kind as usize].get() < most_top_ups(self.used.bytes(), worth, self.began.elapsed())
     }
 
     fn standing(&self, kind: Kind, gateway: &Gateway) -> Standing {
@@ -197,14 +211,29 @@ impl Client {
     }
 
     async fn buy_ahead(&self) {
-        loop {
-            self.spent.notified().await;
-            sleep(LONGEST_DELAY.mul_f64(rand::random())).await;
-            for kind in [Kind::Entry, Kind::Exit] {
-                let may_buy = self.settings.borrow().auto_buy;
-                if may_buy && let Err(error) = self.account.restock(kind, FEW_TICKETS).await {
-                    tracing::warn!(%error, %kind, "no tickets are bought");
-                }
+        let calmly = async {
+            loop {
+                sleep(STOCKTAKING.mul_f64(rand::random())).await;
+                self.restock(STOCK).await;
+            }
+        };
+        let urgently = async {
+            loop {
+                self.spent.notified().await;
+                sleep(LONGEST_DELAY.mul_f64(rand::random())).await;
+                self.restock(FEW_TICKETS).await;
+            }
+        };
+        tokio::join!(calmly, urgently);
+    }
+
+    /// For the hops that cost tickets.
+    async fn restock(&self, least: u64) {
+        let Status { entry, exit, .. } = self.status.borrow().clone();
+        for (kind, hop) in [(Kind::Entry, entry), (Kind::Exit, exit)] {
+            let may_buy = self.settings.borrow().auto_buy && hop.is_some_and(|hop| hop.balance.is_some());
+            if may_buy && let Err(error) = self.account.restock(kind, least).await {
+                tracing::warn!(%error, %kind, "no tickets are bought");
             }
         }
     }

@@ -5,7 +5,7 @@ use crate::{Error, Kind};
 use nym_program::{Exit, sentence};
 use rand::Rng;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
@@ -13,8 +13,10 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 const AVOIDED: Duration = Duration::from_secs(600);
 /// A tunnel that has stood for so long was a success, however it ends.
 const STEADY: Duration = Duration::from_secs(60);
-/// Exits that may fail in a row behind one entry. It could let all fail but its accomplice.
-const MOST_EXITS: u32 = 2;
+/// For so long after that, its gateways are not blamed: it may be this machine's link, and others would cost tickets.
+const GRACE: Duration = Duration::from_secs(60);
+/// Exits that may fail behind one entry. It could let all fail but its accomplice; so could a single exit, with entries.
+const MOST_EXITS: usize = 2;
 
 /// Where a client stands. Only in `Connected` does anything of an application leave the machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,7 +71,8 @@ pub struct Machine {
     since: Duration,
     failures: u32,
     entry: String,
-    failed_exits: u32,
+    failed_exits: BTreeSet<String>,
+    blameless_until: Duration,
     failed: BTreeMap<String, (Duration, String)>,
 }
 
@@ -94,7 +97,7 @@ impl Machine {
     /// It has a pair with this entry.
     pub fn chosen(&mut self, entry: String) {
         if self.entry != entry {
-            (self.entry, self.failed_exits) = (entry, 0);
+            (self.entry, self.failed_exits) = (entry, BTreeSet::new());
         }
         self.reach(Step::Registering);
     }
@@ -115,11 +118,13 @@ impl Machine {
     pub fn fail(&mut self, error: &Error, now: Duration, rng: &mut impl Rng) -> Duration {
         if matches!(self.state, State::Connected { .. }) && now >= self.since + STEADY {
             // Gateways that have served well, and are paid, get another try.
-            (self.failures, self.failed_exits) = (0, 0);
-        } else if let Error::Gateway { kind, identity, reason } | Error::Cheated { kind, identity, reason } = error {
+            (self.failures, self.blameless_until) = (0, now + GRACE);
+        } else if now >= self.blameless_until
+            && let Error::Gateway { kind, identity, reason } | Error::Cheated { kind, identity, reason } = error
+        {
             self.failed.insert(identity.clone(), (now, reason.clone()));
-            self.failed_exits += u32::from(*kind == Kind::Exit);
-            if self.failed_exits >= MOST_EXITS {
+            self.failed_exits.extend((*kind == Kind::Exit).then(|| identity.clone()));
+            if self.failed_exits.len() >= MOST_EXITS {
                 self.failed.entry(self.entry.clone()).or_insert((now, "reaches no exit".to_owned())).0 = now;
             }
         }

@@ -3,13 +3,17 @@
 
 mod datagrams;
 mod http;
+mod server;
 
 use crate::{Error, Result};
 use nym_sdk::mixnet::socks5::handshake::{self, Request};
 use nym_service_providers_common::socks5::Failure;
 use nym_wireguard::Path;
+use server::Server;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -31,9 +35,13 @@ const BUFFER: usize = 32 * 1024;
 pub(crate) enum Way {
     /// Worth waiting for.
     Coming,
-    Open(Path),
+    Open(Path, Used),
     Closed,
 }
+
+/// Bytes that applications have sent and received. Clones share them.
+#[derive(Clone, Default)]
+pub(crate) struct Used(Arc<AtomicU64>);
 
 /// It listens, and its connections last, until it is dropped.
 pub(crate) struct Proxy {
@@ -43,6 +51,16 @@ pub(crate) struct Proxy {
 
 #[derive(Clone)]
 struct Tunnel(watch::Receiver<Way>);
+
+impl Used {
+    pub(crate) fn bytes(&self) -> u64 {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    fn add(&self, bytes: usize) {
+        self.0.fetch_add(bytes as u64, Ordering::Relaxed);
+    }
+}
 
 impl Proxy {
     pub(crate) async fn start(address: SocketAddr, way: watch::Receiver<Way>) -> Result<Self> {
@@ -91,20 +109,20 @@ async fn serve(mut socket: TcpStream, tunnel: Tunnel) -> io::Result<()> {
 }
 
 impl Tunnel {
-    async fn path(&self) -> io::Result<Path> {
+    async fn path(&self) -> io::Result<(Path, Used)> {
         let mut way = self.0.clone();
         let settled = timeout(PATIENCE, way.wait_for(|way| !matches!(way, Way::Coming))).await;
         match settled.ok().and_then(Result::ok).as_deref() {
-            Some(Way::Open(path)) => Ok(path.clone()),
+            Some(Way::Open(path, used)) => Ok((path.clone(), used.clone())),
             _ => Err(io::Error::new(ErrorKind::NetworkDown, "there is no tunnel: `nym-vpnc status` says why")),
         }
     }
 
-    async fn connect(&self, target: &str) -> io::Result<nym_wireguard::TcpStream> {
-        let (path, mut last) = (self.path().await?, ErrorKind::NotFound.into());
+    async fn connect(&self, target: &str) -> io::Result<Server> {
+        let ((path, used), mut last) = (self.path().await?, ErrorKind::NotFound.into());
         for address in resolve(&path, target).await? {
             match timeout(PATIENCE, path.tcp_connect(address)).await {
-                Ok(Ok(server)) => return Ok(server),
+                Ok(Ok(server)) => return Ok(Server::new(server, used)),
                 Ok(Err(error)) => last = error,
                 Err(elapsed) => last = elapsed.into(),
             }
@@ -121,11 +139,11 @@ async fn resolve(path: &Path, target: &str) -> io::Result<Vec<SocketAddr>> {
 }
 
 /// Until both sides have ended. Any other end is a reset, so that nobody takes half of a download for the whole.
-async fn carry(mut application: TcpStream, mut server: nym_wireguard::TcpStream) -> io::Result<()> {
+async fn carry(mut application: TcpStream, mut server: Server) -> io::Result<()> {
     // Beforehand: it has to hold when this process is killed, too.
     socket2::SockRef::from(&application).set_linger(Some(Duration::ZERO))?;
     if let Err(error) = tokio::io::copy_bidirectional_with_sizes(&mut application, &mut server, BUFFER, BUFFER).await {
-        server.reset(Duration::ZERO);
+        server.reset();
         return Err(error);
     }
     socket2::SockRef::from(&application).set_linger(None)

@@ -65,6 +65,12 @@ impl<'a> Tab<'a> {
             return Err(self.fault("wants a ticket, and has announced that it takes none"));
         }
         if self.session.unanswered.is_none() {
+            let is_top_up = self.session.tickets > 0;
+            if is_top_up && !self.client.may_top_up(kind, self.worth()) {
+                let advice =
+                    "tickets go to traffic that no application has asked for: disconnect, and choose other gateways";
+                return Err(Error::NoGateway(advice.into()));
+            }
             let mut payment = account.payment(kind, key).await;
             if matches!(payment, Err(Error::NoTickets(_))) {
                 self.buy().await?;
@@ -72,6 +78,7 @@ impl<'a> Tab<'a> {
             }
             self.session.unanswered = Some(payment?);
             self.session.tickets += 1;
+            self.client.top_ups[kind as usize].update(|paid| paid + u64::from(is_top_up));
             self.session.meter.pay(self.worth());
         }
         self.store()?;

@@ -1,6 +1,6 @@
 //! UDP ASSOCIATE (RFC 1928, 7).
 
-use super::{Tunnel, failure, resolve};
+use super::{Tunnel, Used, failure, resolve};
 use nym_sdk::mixnet::socks5::handshake::{Socks, address_bytes, associated, read_address};
 use nym_wireguard::Path;
 use std::collections::HashMap;
@@ -17,8 +17,8 @@ const MOST_TARGETS: usize = 256;
 
 /// Passes datagrams on for as long as the application keeps this connection, and the tunnel stands.
 pub(super) async fn serve(mut control: TcpStream, tunnel: Tunnel) -> io::Result<()> {
-    let path = match tunnel.path().await {
-        Ok(path) => path,
+    let (path, used) = match tunnel.path().await {
+        Ok(open) => open,
         Err(error) => return Socks::Five.answer(&mut control, Some(failure(&error))).await,
     };
     let (near, far) = (UdpSocket::bind((control.local_addr()?.ip().to_canonical(), 0)).await?, path.udp_socket()?);
@@ -26,8 +26,8 @@ pub(super) async fn serve(mut control: TcpStream, tunnel: Tunnel) -> io::Result<
     associated(&mut control, near.local_addr()?).await?;
     tokio::select! {
         _ = control.read_u8() => Ok(()),
-        ended = outwards(&near, application, &far, &path) => ended,
-        ended = inwards(&far, &near) => ended,
+        ended = outwards(&near, application, &far, &path, &used) => ended,
+        ended = inwards(&far, &near, &used) => ended,
     }
 }
 
@@ -36,6 +36,7 @@ async fn outwards(
     application: IpAddr,
     far: &nym_wireguard::UdpSocket,
     path: &Path,
+    used: &Used,
 ) -> io::Result<()> {
     let (mut buffer, mut targets) = (vec![0; BUFFER], HashMap::<String, SocketAddr>::new());
     let mut owner = None;
@@ -54,14 +55,16 @@ async fn outwards(
             }
             targets.insert(target.clone(), address);
         }
+        used.add(length);
         let _lost = far.send_to(data, targets[&target]).await;
     }
 }
 
-async fn inwards(far: &nym_wireguard::UdpSocket, near: &UdpSocket) -> io::Result<()> {
+async fn inwards(far: &nym_wireguard::UdpSocket, near: &UdpSocket, used: &Used) -> io::Result<()> {
     let mut buffer = vec![0; BUFFER];
     loop {
         let (length, sender) = far.recv_from(&mut buffer).await?;
+        used.add(length);
         let _lost = near.send(&[WHOLE, &address_bytes(sender), &buffer[..length]].concat()).await;
     }
 }

@@ -1,6 +1,6 @@
 //! The HTTP proxy: `CONNECT`, and requests for whole `http://` URLs (RFC 9110, 7.6 and 9.3.6).
 
-use super::{PATIENCE, Tunnel, carry};
+use super::{PATIENCE, Server, Tunnel, carry};
 use http_body_util::Either;
 use hyper::body::Incoming;
 use hyper::header::{CONNECTION, HOST, HeaderMap};
@@ -23,7 +23,7 @@ type Answer = Response<Either<Incoming, String>>;
 struct Connection {
     tunnel: Tunnel,
     /// Where `CONNECT` has led.
-    connected: Mutex<Option<(hyper::upgrade::OnUpgrade, nym_wireguard::TcpStream)>>,
+    connected: Mutex<Option<(hyper::upgrade::OnUpgrade, Server)>>,
     /// Carries the bodies of the latest request.
     carrier: Mutex<JoinSet<hyper::Result<()>>>,
 }

@@ -78,9 +78,9 @@ fn pauses_grow_until_a_tunnel_has_stood_for_a_while() {
 }
 
 #[test]
-fn an_entry_cannot_choose_the_exit_by_letting_others_fail() {
+fn neither_gateway_chooses_the_other_by_letting_the_rest_fail() {
     let (mut machine, rng) = (Machine::default(), &mut StdRng::seed_from_u64(1));
-    for (exit, avoided) in [("one", &["one"][..]), ("two", &["entry", "one", "two"])] {
+    for (exit, avoided) in [("one", &["one"][..]), ("one", &["one"]), ("two", &["entry", "one", "two"])] {
         machine.begin(Duration::ZERO);
         machine.chosen("entry".to_owned());
         machine.fail(&fault(Kind::Exit, exit), Duration::ZERO, rng);
@@ -115,4 +115,20 @@ fn the_reserve_follows_the_pace_within_bounds() {
         pace.carry(carried * MB, Duration::from_secs(second));
         assert_eq!(pace.reserve(TICKET), reserve * MB, "at {second}");
     }
+}
+
+#[test]
+fn a_short_outage_is_no_reason_to_pay_other_gateways() {
+    let (mut machine, rng) = (Machine::default(), &mut StdRng::seed_from_u64(1));
+    machine.connected("exit", Duration::ZERO);
+    for (second, avoided) in [(100, 0), (101, 0), (159, 0), (160, 1)] {
+        machine.fail(&fault(Kind::Entry, "entry"), Duration::from_secs(second), rng);
+        assert_eq!(machine.avoided().len(), avoided, "at {second}");
+    }
+}
+
+#[test]
+fn only_what_applications_use_empties_a_book() {
+    let most = |used| nym_vpnc::meter::most_top_ups(used, TICKET, Duration::from_secs(3600));
+    assert!(most(MB) < 5 && most(10 * TICKET) > 50);
 }
