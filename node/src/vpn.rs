@@ -138,8 +138,9 @@ fn start_tunnels(
     let address = vpn.tunnel_address;
     let mut settings = Settings::new(address, wireguard_secret(identity), vpn.policy.clone());
     settings.counters = vpn.counters.clone();
+    // Relays get as many as flows of datagrams.
     for limit in [&mut settings.limits.most_connections, &mut settings.limits.most_datagram_flows] {
-        *limit = vpn.most_sockets.map_or(*limit, |sockets| (sockets / 2).min(*limit));
+        *limit = vpn.most_sockets.map_or(*limit, |sockets| (sockets / 3).min(*limit));
     }
     Tunnels::start(settings).map_err(|source| NodeError::Listen { what: "WireGuard", address, source })
 }

@@ -44,6 +44,7 @@ impl Payer {
         self,
         serial: SerialNumber,
         ticket: Ticket,
+        is_repeated: bool,
         tickets: Arc<Tickets>,
         store: &Store,
     ) -> Result<(), Refusal> {
@@ -51,6 +52,11 @@ impl Payer {
         let (items, bytes) = (vec![account(ticket.client), Item::Ticket(serial)], ticket.bandwidth);
         let (payer, taken) = (self.clone(), tickets.clone());
         let take = move || match taken.take(serial, ticket) {
+            // Its record has grown too old meanwhile. Nobody has looked at its date.
+            Presented::New if is_repeated => {
+                taken.give_back(&serial);
+                Err(Refusal::Spent)
+            }
             Presented::New => payer.grant(bytes).map(Some).inspect_err(|_| taken.give_back(&serial)),
             Presented::Again => payer.grant(0).map(|_| None),
             Presented::Spent => Err(Refusal::Spent),

@@ -138,7 +138,7 @@ impl Payments {
             self.learn_keys(FRESH).await;
             verified = self.verify(payment.clone()).await;
         }
-        let data = verified?;
+        let (data, is_repeated) = verified?;
         let serial = data.payment.serial_numbers().first().copied().ok_or(Refusal::Spent)?;
         let bandwidth = payer.worth(data.payment.ticket_type().map_err(Rejection::InvalidTicket)?)?;
         let mut ticket = Ticket {
@@ -155,17 +155,18 @@ impl Payments {
         if self.tickets.record(&serial).is_none() && self.is_suspect(&serial).await {
             self.settle(data, &mut ticket).await?;
         }
-        payer.exchange(serial, ticket, self.tickets.clone(), &self.store).await?;
+        payer.exchange(serial, ticket, is_repeated, self.tickets.clone(), &self.store).await?;
         self.news.notify_one();
         Ok(())
     }
 
-    async fn verify(&self, payment: Vec<u8>) -> Result<CredentialSpendingData, Refusal> {
+    /// Also tells whether it is on record, and was not verified again.
+    async fn verify(&self, payment: Vec<u8>) -> Result<(CredentialSpendingData, bool), Refusal> {
         let _place = self.waiting.try_acquire().map_err(|_| Refusal::Busy)?;
         let worker = self.workers.clone().acquire_owned().await.map_err(|_| Refusal::Busy)?;
         let (verifier, now) = (self.verifier.clone(), self.clock.now().await);
         let (generations, tickets) = (self.generations(), self.tickets.clone());
-        let verified = tokio::task::spawn_blocking(move || -> Result<CredentialSpendingData, Refusal> {
+        let verified = tokio::task::spawn_blocking(move || -> Result<_, Refusal> {
             let _worker = worker;
             let usable = generations.iter().filter(|generation| generation.is_usable_at(now));
             let keys: BTreeMap<u64, Arc<PreparedKey>> =
@@ -174,10 +175,10 @@ impl Payments {
             // Who has lost the answer gets it also on another day, and while the quorum's keys are not known.
             let known = data.payment.serial_numbers().first().and_then(|serial| tickets.record(serial));
             if known.is_some_and(|known| known.payment == payment) {
-                return Ok(data);
+                return Ok((data, true));
             }
             // Whether it was here before is found out when it is stored.
-            Ok(verifier.accept(data, now, &keys, &mut SpentTicketsInMemory::default(), &mut OsRng)?.data)
+            Ok((verifier.accept(data, now, &keys, &mut SpentTicketsInMemory::default(), &mut OsRng)?.data, false))
         });
         verified.await.unwrap_or(Err(Refusal::Busy))
     }

@@ -41,10 +41,9 @@ impl Authenticator {
 
     async fn take(&self, message: ReconstructedMessage, answers: &Answers) {
         // The other doors are in the same task.
-        tokio::task::yield_now().await;
-        let (Some(sender), Ok(Request { version, id, question })) =
-            (message.sender_tag, Request::from_bytes(&message.message))
-        else {
+        let sender = message.sender_tag;
+        let request = tokio::task::spawn_blocking(move || Request::from_bytes(&message.message)).await;
+        let (Some(sender), Ok(Ok(Request { version, id, question }))) = (sender, request) else {
             return self.desk.peers.counters.drop("authenticator_unreadable");
         };
         let Some(answer) = self.answer(question).await else {

@@ -11,6 +11,7 @@ use nym_netstack::packet::{Content, Echo, Packet};
 use nym_netstack::{Settings, Stack};
 use nym_wireguard::peers::Fare;
 use nym_wireguard::port::Outbox;
+use nym_wireguard::tunnel::Header;
 use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6, INNER_MTU, OUTER_MTU, RESOLVER};
 use relay::Relays;
 use std::collections::HashSet;
@@ -70,9 +71,11 @@ impl Link {
         outbox: &mut Outbox,
         now: Duration,
     ) -> Forwarded {
-        // Also for the peers of an exit: not every way to register says what the gateway is wanted for.
+        // Also for the peers of an exit: not every way to register says what the gateway is wanted for. But only
+        // WireGuard: a node that lists a public resolver's port as its own must not close that at every exit.
         if let Content::Udp(message) = packet.content
             && listed.contains(&packet.destination)
+            && (self.kind == Kind::Entry || Header::parse(message).is_some())
         {
             self.check_length(packet, OUTER_MTU)?;
             return self.relays.to(packet.destination, &self.plane, self.key)?.send(

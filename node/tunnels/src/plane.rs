@@ -16,7 +16,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{io, mem};
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 use tokio::task::yield_now;
 use tokio::time::sleep;
 
@@ -32,6 +32,8 @@ pub(crate) struct Plane {
     pub(crate) resolver: Arc<dyn Resolver>,
     pub(crate) counters: Counters,
     pub(crate) metadata: mpsc::Sender<MetadataConnection>,
+    /// Sockets towards exits: without a bound they would take the files that the node needs for mixing.
+    pub(crate) relays: Arc<Semaphore>,
     buffers: Mutex<(Inbox, Output)>,
 }
 
@@ -63,6 +65,7 @@ impl Plane {
             resolver,
             counters,
             metadata,
+            relays: Arc::new(Semaphore::new(limits.most_datagram_flows)),
             buffers: Mutex::default(),
         })
     }

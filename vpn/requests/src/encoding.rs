@@ -3,13 +3,13 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bincode::Options;
-use nym_ecash::{BandwidthCredential, Payment};
+use nym_ecash::BandwidthCredential;
 use serde::{Deserialize, Serialize};
 
 use crate::{Error, PublicKey, Result, Ticket};
 
-/// The largest payment, and what is around it.
-pub(crate) const MAX_MESSAGE: usize = Payment::MAX_LEN + 1024;
+/// A payment of one ticket, and what is around it. Gateways take no other, and the points of a long one are costly to decode.
+pub(crate) const MAX_MESSAGE: usize = 2048;
 
 fn options() -> impl Options {
     bincode::DefaultOptions::new().with_big_endian()

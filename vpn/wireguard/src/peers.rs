@@ -98,8 +98,12 @@ impl<L> Peers<L> {
         if let Some(taken) = peer.addresses().into_iter().find(is_taken) {
             return Err(AddressTaken(taken));
         }
-        let mut meter = self.take_out(&peer.key).unwrap_or(Meter::new(balance));
-        meter.hear(now);
+        // A known key is not heard by registering: a stranger could keep it in use, and its owner out.
+        let meter = self.take_out(&peer.key).unwrap_or_else(|| {
+            let mut meter = Meter::new(balance);
+            meter.hear(now);
+            meter
+        });
         self.by_address.extend(peer.addresses().map(|address| (address, peer.key)));
         self.by_key.insert(peer.key, Known { peer, meter, awake: None });
         Ok(())

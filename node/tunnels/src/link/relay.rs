@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::yield_now;
 
 /// Of one peer. A further one takes the place of the one that it has not used for longest,
@@ -36,6 +37,7 @@ pub(super) struct Relay {
     used: Duration,
     next_initiation: Duration,
     _reader: Task,
+    _place: OwnedSemaphorePermit,
 }
 
 impl Relays {
@@ -51,11 +53,12 @@ impl Relays {
                 let stalest = self.0.values().map(|relay| (relay.used, relay.exit)).min();
                 self.0.remove(&stalest.filter(|(used, _)| now >= *used + LEAST_IDLE).ok_or("too_many_relays")?.1);
             }
+            let _place = plane.relays.clone().try_acquire_owned().map_err(|_| "too_many_relays")?;
             let port = Port::towards(exit).map_err(|_| "unsendable")?;
             let _reader = Task::spawn(read(plane.clone(), key, exit, port.clone()));
             self.0.insert(
                 exit,
-                Relay { port, exit, sessions: VecDeque::new(), used: now, next_initiation: now, _reader },
+                Relay { port, exit, sessions: VecDeque::new(), used: now, next_initiation: now, _reader, _place },
             );
         }
         Ok(self.0.get_mut(&exit).expect("it was there, or has just been put there"))

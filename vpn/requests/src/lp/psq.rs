@@ -13,7 +13,7 @@ use super::{Carrier, Keys, PublicKeys};
 use crate::{Error, Result, StaticSecret};
 
 pub(super) const REQUEST_LEN: usize = 1247;
-const RESPONSE_LEN: usize = 70;
+pub(super) const RESPONSE_LEN: usize = 70;
 const SUITE: CiphersuiteName = CiphersuiteName::X25519_MLKEM768_X25519_AESGCM128_HKDFSHA256;
 const CONTEXT: &[u8] = b"NYM-PQ-SESSION-CONTEXT-V1";
 

@@ -15,6 +15,8 @@ pub struct Server<S> {
     session: Session,
     role: Role,
     client: DHPublicKey,
+    /// Messages that were passed to an exit.
+    relayed: usize,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Server<S> {
@@ -28,7 +30,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Server<S> {
             let request = stream.exchange(&response, Some(psq::REQUEST_LEN)).await?;
             let (session, client, response) = psq::respond(keys, &request, &wish.seed)?;
             write(&mut stream, &response).await?;
-            Ok(Self { stream, session, role: wish.role, client })
+            Ok(Self { stream, session, role: wish.role, client, relayed: 0 })
         })
         .await
     }
@@ -76,8 +78,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Server<S> {
     /// Answers [`Request::Forward`] with what `exit`, a connection to its address, answers.
     ///
     /// # Errors
-    /// If either of the two is gone, or the exit's answer is late or too long.
+    /// If either of the two is gone, or the exit's answer is late or too long. If it has not the form of a registration's
+    /// next step: any node can list an address, and an entry is no free proxy to that.
     pub async fn relay(&mut self, forward: &Forward, exit: &mut impl Carrier) -> Result<()> {
+        let handshake = [(kkt::REQUEST_LEN, kkt::RESPONSE_LEN), (psq::REQUEST_LEN, psq::RESPONSE_LEN)];
+        if forward.answer_size.map(|size| (forward.bytes.len(), size)) != handshake.get(self.relayed).copied() {
+            return Err(Error::malformed("it is no step of a registration"));
+        }
+        self.relayed += 1;
         let answer = in_time(exit.exchange(&forward.bytes, forward.answer_size)).await?;
         self.send(Kind::Forward, &answer).await
     }
