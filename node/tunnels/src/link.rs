@@ -60,7 +60,7 @@ impl Link {
         let flows = plane.outside.flows(addresses);
         let _senders = [(&own, Fare::Free), (flows.stack(), Fare::Paid)]
             .map(|(stack, fare)| Task::spawn(drive(plane.clone(), key, stack.clone(), fare)));
-        let (relays, names) = Default::default();
+        let (relays, names) = (Relays::default(), Names::of(key, plane));
         Self { plane: plane.clone(), key, kind: peer.kind, addresses, own, flows, relays, names, _senders }
     }
 

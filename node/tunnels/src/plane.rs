@@ -2,7 +2,7 @@
 //! All do a bounded turn of work and yield, which makes them fair, and lets them use the same buffers.
 
 use crate::link::Link;
-use crate::{MetadataConnection, Settings};
+use crate::{MetadataConnection, PublicKey, Settings};
 use nym_exits::flows::Outside;
 use nym_exits::requester::Resolver;
 use nym_exits::{Counters, Policy};
@@ -11,7 +11,7 @@ use nym_wireguard::port::{Inbox, Outbox, Port};
 use nym_wireguard::tunnel::Scratch;
 use nym_wireguard::{INNER_MTU, Refused};
 use parking_lot::Mutex;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,6 +34,9 @@ pub(crate) struct Plane {
     pub(crate) metadata: mpsc::Sender<MetadataConnection>,
     /// Sockets towards exits: without a bound they would take the files that the node needs for mixing.
     pub(crate) relays: Arc<Semaphore>,
+    pub(crate) most_relays: usize,
+    /// Each peer's places at the resolver. They outlive its link, which it can have made anew for nothing.
+    pub(crate) lookups: Mutex<HashMap<PublicKey, Arc<Semaphore>>>,
     buffers: Mutex<(Inbox, Output)>,
 }
 
@@ -66,6 +69,8 @@ impl Plane {
             counters,
             metadata,
             relays: Arc::new(Semaphore::new(limits.most_datagram_flows)),
+            most_relays: limits.most_datagram_flows,
+            lookups: Mutex::default(),
             buffers: Mutex::default(),
         })
     }
@@ -111,6 +116,7 @@ impl Plane {
                 peers.tick(|route, message| output.outbox.push(&self.port, route, message));
                 self.counters.set("tunnels", peers.tunnels());
             });
+            self.lookups.lock().retain(|_, places| Arc::strong_count(places) > 1);
             sleep(Duration::from_secs(1)).await;
         }
     }

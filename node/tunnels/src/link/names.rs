@@ -1,6 +1,7 @@
 //! The addresses of names, from the exit's own resolver: no third party has to see a peer's questions.
 
 use super::Forwarded;
+use crate::PublicKey;
 use crate::plane::Plane;
 use nym_netstack::Stack;
 use nym_netstack::dns::Query;
@@ -23,13 +24,12 @@ pub(super) struct Names {
     lookups: Arc<Semaphore>,
 }
 
-impl Default for Names {
-    fn default() -> Self {
-        Self { open: JoinSet::new(), lookups: Arc::new(Semaphore::new(MOST_LOOKUPS)) }
-    }
-}
-
 impl Names {
+    pub(super) fn of(key: PublicKey, plane: &Plane) -> Self {
+        let lookups = plane.lookups.lock().entry(key).or_insert_with(|| Arc::new(Semaphore::new(MOST_LOOKUPS))).clone();
+        Self { open: JoinSet::new(), lookups }
+    }
+
     pub(super) fn ask(&mut self, question: &[u8], asker: SocketAddr, plane: &Arc<Plane>, stack: &Stack) -> Forwarded {
         let query = Query::parse(question).ok_or("malformed_question")?;
         while self.open.try_join_next().is_some() {}
@@ -40,8 +40,10 @@ impl Names {
         self.open.spawn(async move {
             let lookup = async {
                 let Some(host) = query.host() else { return Vec::new() };
-                let _place = lookups.acquire().await;
-                plane.resolver.resolve(host).await
+                let (place, resolver, host) = (lookups.acquire_owned().await, plane.resolver.clone(), host.to_owned());
+                // The system's resolver cannot be stopped, so the place is kept until it has ended.
+                let resolving = tokio::spawn(async move { (resolver.resolve(&host).await, place).0 });
+                resolving.await.unwrap_or_default()
             };
             let Ok(mut addresses) = timeout(PATIENCE, lookup).await else {
                 return plane.counters.drop("resolver_silent");

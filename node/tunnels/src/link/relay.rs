@@ -16,11 +16,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::yield_now;
+use tokio::time::timeout;
 
 /// Of one peer. A further one takes the place of the one that it has not used for longest,
 const MOST_RELAYS: usize = 4;
 /// unless that was within this time: exits tell the peers of an entry apart by their ports.
 const LEAST_IDLE: Duration = Duration::from_secs(2);
+/// After this no session is left that an exit could use (WireGuard's paper, 6.1), and the relay ends.
+const MOST_IDLE: Duration = Duration::from_secs(180);
 /// Handshakes whose indices are remembered.
 const MOST_SESSIONS: usize = 16;
 /// Between two initiations from the exit's side, which name no session.
@@ -49,7 +52,9 @@ impl Relays {
     ) -> Result<&mut Relay, &'static str> {
         if !self.0.contains_key(&exit) {
             let now = plane.outside.now();
-            if self.0.len() >= MOST_RELAYS {
+            // Half of all places are kept for those who have none.
+            let most = if plane.relays.available_permits() * 2 > plane.most_relays { MOST_RELAYS } else { 1 };
+            if self.0.len() >= most {
                 let stalest = self.0.values().map(|relay| (relay.used, relay.exit)).min();
                 self.0.remove(&stalest.filter(|(used, _)| now >= *used + LEAST_IDLE).ok_or("too_many_relays")?.1);
             }
@@ -93,11 +98,14 @@ impl Relay {
 
 async fn read(plane: Arc<Plane>, key: PublicKey, exit: SocketAddr, port: Arc<Port>) {
     loop {
-        port.readable().await;
+        let _ = timeout(MOST_IDLE, port.readable()).await;
         plane.turn(|table, inbox, output| {
             let (messages, now) = (port.receive(inbox), plane.outside.now());
             let Some((mut line, link)) = table.peers.line(&key) else { return };
             let Some(relay) = link.relays.0.get_mut(&exit) else { return };
+            if now > relay.used + MOST_IDLE {
+                return drop(link.relays.0.remove(&exit));
+            }
             for (route, message) in messages {
                 match relay
                     .addressee(route.remote, message, now)
