@@ -129,6 +129,10 @@ async fn no_nym_api_forges_hides_or_replaces_a_node() {
     }
     liar.is_away();
     assert_eq!(nodes(&read(sources(&network, &[&liar.url], &[&chain])).await.unwrap()), nodes(&truth));
+    // That is the price for a client which no node shall see.
+    let unseen = Settings { asks_nodes: false, ..Settings::default() };
+    let mut unseen = Follower::new(sources(&network, &[&liar.url], &[&chain]), unseen).unwrap();
+    assert!(unseen.read().await.unwrap().nodes.is_empty());
 
     // Without the chain it is believed, and the status says so.
     let trusting = Sources { chain: None, ..sources(&network, &[&liar.url, &api], &[]) };

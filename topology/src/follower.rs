@@ -34,6 +34,9 @@ pub struct Settings {
     pub user_agent: Option<String>,
     /// [`Node::vpn`] is wanted. Only in networks without the chain does that take a further question.
     pub with_vpn: bool,
+    /// Nodes that the nym-apis leave out are asked themselves, and so see who asks, and when. Without it, nym-apis that agree can
+    /// hide a node that was never known.
+    pub asks_nodes: bool,
 }
 
 /// Reads the network's nodes, and remembers them.
@@ -65,6 +68,7 @@ impl Default for Settings {
             local: false,
             user_agent: None,
             with_vpn: false,
+            asks_nodes: true,
         }
     }
 }
@@ -231,7 +235,9 @@ impl Follower {
             self.assumed_rotation(&known)
         };
         let current = rotation.progress.current_key_rotation_id;
-        self.descriptions.complete(registry, current, &self.asker).await;
+        if self.settings.asks_nodes {
+            self.descriptions.complete(registry, current, &self.asker).await;
+        }
         let nodes = self.descriptions.nodes(registry, current);
         let epoch = registry.epoch.interval.current_epoch_absolute_id();
         let status = Status { epoch, confirmation: known.confirmation, read_at: known.read_at };

@@ -3,18 +3,20 @@
 
 use crate::gateways::{Choice, Directory, Gateway, Standing};
 use crate::machine::{Machine, State};
-use crate::meter::most_top_ups;
+use crate::meter::most_tickets;
 use crate::proxy::{Proxy, Used, Way};
 use crate::registration::register;
 use crate::sessions::Sessions;
 use crate::tab::Tab;
 use crate::upkeep::Tunnel;
 use crate::{Account, Kind, Result, Settings, Status};
+use nym_topology::Topology;
 use nyxd_client::machine_time;
 use rand::rngs::OsRng;
 use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
 use std::fs::File;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
@@ -47,8 +49,11 @@ pub(crate) struct Client {
     pub(crate) exports: bool,
     /// A gateway was topped up.
     pub(crate) spent: Notify,
-    /// Tickets after a session's first, for entries and for exits.
-    pub(crate) top_ups: [Cell<u64>; 2],
+    pub(crate) topology: watch::Receiver<Option<Arc<Topology>>>,
+    /// Tickets of this run, for entries and for exits,
+    pub(crate) paid: [Cell<u64>; 2],
+    /// and how many of each the person has asked for.
+    wished: Cell<u64>,
     used: Used,
     machine: RefCell<Machine>,
     way: watch::Sender<Way>,
@@ -64,7 +69,7 @@ impl Vpn {
     pub async fn start(account: Account, settings: Settings) -> Result<Self> {
         let directory = Directory::new(&account.home, &account.network.details)?;
         let (wanted, settings) = (settings.proxy, watch::Sender::new(settings));
-        let client = Client::new(account, settings.subscribe(), false)?;
+        let client = Client::new(account, settings.subscribe(), &directory, false)?;
         let (status, way) = (client.status.clone(), client.way.subscribe());
         let proxy = if wanted.enabled { Some(Proxy::start(wanted.listen, way.clone()).await?) } else { None };
         status.send_modify(|status| status.proxy = proxy.as_ref().map(|proxy| proxy.address));
@@ -110,7 +115,12 @@ impl Vpn {
 }
 
 impl Client {
-    pub(crate) fn new(account: Account, settings: watch::Receiver<Settings>, exports: bool) -> Result<Self> {
+    pub(crate) fn new(
+        account: Account,
+        settings: watch::Receiver<Settings>,
+        directory: &Directory,
+        exports: bool,
+    ) -> Result<Self> {
         Ok(Self {
             _lock: account.home.lock()?,
             sessions: RefCell::new(Sessions::load(&account.home)?),
@@ -119,7 +129,9 @@ impl Client {
             status: watch::Sender::default(),
             exports,
             spent: Notify::new(),
-            top_ups: Default::default(),
+            topology: directory.topology.subscribe(),
+            paid: Default::default(),
+            wished: Cell::new(0),
             used: Used::default(),
             machine: RefCell::default(),
             way: watch::Sender::new(Way::Coming),
@@ -141,9 +153,12 @@ impl Client {
 
     /// Until nobody has the settings any more.
     async fn run(&self, mut directory: Directory) {
-        let mut settings = self.settings.clone();
+        let (mut settings, mut before) = (self.settings.clone(), None);
         while settings.has_changed().is_ok() {
             let choice = settings.borrow_and_update().gateways.clone();
+            if before.replace(choice.clone()).as_ref() != Some(&choice) {
+                self.wish(1);
+            }
             let mut wishes = settings.clone();
             self.note(Machine::begin);
             let error = tokio::select! {
@@ -179,9 +194,15 @@ impl Client {
         Box::pin(Tunnel::open([entry, exit], hops)).await
     }
 
-    /// Whether applications have used enough for a further ticket of this worth.
-    pub(crate) fn may_top_up(&self, kind: Kind, worth: u64) -> bool {
-        self.exports || self.top_ups[kind as usize].get() < most_top_ups(self.used.bytes(), worth, self.began.elapsed())
+    /// The person wants what takes so many tickets of each kind.
+    pub(crate) fn wish(&self, tickets: u64) {
+        self.wished.update(|wished| wished + tickets);
+    }
+
+    /// Whether a further ticket of this worth is wished for, or applications have used enough for it.
+    pub(crate) fn may_pay(&self, kind: Kind, worth: u64) -> bool {
+        self.paid[kind as usize].get()
+            < self.wished.get() + most_tickets(self.used.bytes(), worth, self.began.elapsed())
     }
 
     fn standing(&self, kind: Kind, gateway: &Gateway) -> Standing {

@@ -6,6 +6,7 @@ use crate::{Account, HopStatus, Result, Settings};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use nym_keyfiles::{failed, write_private};
 use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6, Hop, INNER_MTU, OUTER_MTU};
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use tokio::sync::watch;
 use zeroize::Zeroizing;
@@ -27,8 +28,10 @@ pub async fn export(
     tickets: u8,
 ) -> Result<[(PathBuf, HopStatus); 2]> {
     std::fs::create_dir_all(folder).map_err(failed("make", folder))?;
-    let gateways = Directory::new(&account.home, &account.network.details)?.read().await?;
-    let client = Client::new(account, watch::channel(settings.clone()).1, true)?;
+    let mut directory = Directory::new(&account.home, &account.network.details)?;
+    let gateways = directory.read().await?;
+    let client = Client::new(account, watch::channel(settings.clone()).1, &directory, true)?;
+    client.wish(tickets.into());
     let mut tunnel = client.connect(&gateways, &settings.gateways).await?;
     for (keeper, hop) in tunnel.keepers.iter_mut().zip(&tunnel.hops) {
         // The machine would take any address for its own, that of its router too.
@@ -49,14 +52,22 @@ pub async fn export(
 
 /// They run as root, so they hold no text that a gateway has chosen.
 fn texts([entry, exit]: &[Hop; 2]) -> [Zeroizing<String>; 2] {
-    let (ip, port) = (exit.endpoint.ip().to_canonical(), exit.endpoint.port());
-    let (version, prefix) = if ip.is_ipv4() { (4, 32) } else { (6, 128) };
+    let ([first, ip], port) = ([entry, exit].map(|hop| hop.endpoint.ip().to_canonical()), exit.endpoint.port());
+    let version = |ip: IpAddr| if ip.is_ipv4() { 4 } else { 6 };
+    let (to_exit, prefix) = (format!("to {ip} ipproto udp dport {port}"), if ip.is_ipv4() { 32 } else { 128 });
+    // Spoken to directly, the exit would learn the client's address: while the entry is down, or after it has answered from another
+    // address, which WireGuard follows. So WireGuard reaches the entry, and nobody else but through it. Later rules come first.
+    let rules = [
+        (4, format!("fwmark {MARK} unreachable")),
+        (6, format!("fwmark {MARK} unreachable")),
+        (version(ip), format!("fwmark {MARK} table {TABLE}")),
+        (version(first), format!("fwmark {MARK} to {first} table main")),
+        (version(ip), format!("{to_exit} unreachable")),
+        (version(ip), format!("{to_exit} table {TABLE}")),
+    ];
     let mut inner = format!("MTU = {INNER_MTU}\nDNS = {GATEWAY_IPV4}\n");
-    // While the entry is down the exit is unreachable: spoken to directly it would learn the client's address.
     for (hook, verb) in [("PreUp", "add"), ("PostDown", "del")] {
-        for action in ["unreachable", &format!("table {TABLE}")] {
-            inner += &format!("{hook} = ip -{version} rule {verb} to {ip} ipproto udp dport {port} {action}\n");
-        }
+        inner.extend(rules.iter().map(|(version, rule)| format!("{hook} = ip -{version} rule {verb} {rule}\n")));
     }
     let outer = format!("MTU = {OUTER_MTU}\nTable = {TABLE}\n");
     [

@@ -2,13 +2,15 @@
 
 use crate::{Error, Home, Kind, Result};
 use nym_network::NymNetworkDetails;
-use nym_topology::{Follower, Node, Sources};
+use nym_topology::{Follower, Node, Sources, Topology};
 use rand::Rng;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 
 /// Of what a gateway says when it refuses.
 const LONGEST_REASON: usize = 300;
@@ -66,7 +68,11 @@ pub enum Standing {
 
 /// Reads the network's gateways.
 #[derive(Debug)]
-pub struct Directory(Follower);
+pub struct Directory {
+    follower: Follower,
+    /// As last read. A way into the mixnet takes it, instead of asking nodes for one of its own.
+    pub(crate) topology: watch::Sender<Option<Arc<Topology>>>,
+}
 
 impl Directory {
     /// Asks nobody yet.
@@ -74,9 +80,12 @@ impl Directory {
     /// # Errors
     /// The network names nobody to ask.
     pub fn new(home: &Home, network: &NymNetworkDetails) -> Result<Self> {
+        let (sources, file) = (Sources::of(network)?, Some(home.path("nodes.json")));
+        // An exit could keep its description from the nym-apis, and see from where it is asked just before a registration comes
+        // through an entry. A network on this machine hides nobody, and may have no nym-api.
         let settings =
-            nym_topology::Settings { with_vpn: true, file: Some(home.path("nodes.json")), ..Default::default() };
-        Ok(Self(Follower::new(Sources::of(network)?, settings)?))
+            nym_topology::Settings { with_vpn: true, asks_nodes: sources.are_local(), file, ..Default::default() };
+        Ok(Self { follower: Follower::new(sources, settings)?, topology: watch::Sender::default() })
     }
 
     /// Those that there are now, or that were last verified.
@@ -84,7 +93,9 @@ impl Directory {
     /// # Errors
     /// Nobody answers, and none are known.
     pub async fn read(&mut self) -> Result<Vec<Gateway>> {
-        Ok(self.0.read().await?.nodes.iter().filter_map(Gateway::of).collect())
+        let topology = self.follower.read().await?;
+        self.topology.send_replace(Some(topology.clone()));
+        Ok(topology.nodes.iter().filter_map(Gateway::of).collect())
     }
 }
 

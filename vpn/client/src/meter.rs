@@ -68,8 +68,9 @@ impl Pace {
     }
 }
 
-/// Top-ups of one kind that a client pays in a run in which applications have `used` so many bytes. A gateway can send packets that
-/// nobody wants and count them honestly. Short packets do cost a multiple of their data, and an idle tunnel costs a little.
-pub fn most_top_ups(used: u64, worth: u64, running: Duration) -> u64 {
+/// Tickets of one kind that a client pays unasked in a run in which applications have `used` so many bytes. A gateway can send packets
+/// that nobody wants and count them honestly, and whoever breaks each tunnel as soon as it stands has one gateway paid after another.
+/// Short packets do cost a multiple of their data, and an idle tunnel costs a little.
+pub fn most_tickets(used: u64, worth: u64, running: Duration) -> u64 {
     4 + running.as_secs() / 86_400 + used.saturating_mul(8) / worth.max(1)
 }

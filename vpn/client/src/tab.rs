@@ -65,10 +65,9 @@ impl<'a> Tab<'a> {
             return Err(self.fault("wants a ticket, and has announced that it takes none"));
         }
         if self.session.unanswered.is_none() {
-            let is_top_up = self.session.tickets > 0;
-            if is_top_up && !self.client.may_top_up(kind, self.worth()) {
+            if !self.client.may_pay(kind, self.worth()) {
                 let advice =
-                    "tickets go to traffic that no application has asked for: disconnect, and choose other gateways";
+                    "tickets go to tunnels or traffic that no application uses: disconnect, and choose other gateways";
                 return Err(Error::NoGateway(advice.into()));
             }
             let mut payment = account.payment(kind, key).await;
@@ -78,7 +77,7 @@ impl<'a> Tab<'a> {
             }
             self.session.unanswered = Some(payment?);
             self.session.tickets += 1;
-            self.client.top_ups[kind as usize].update(|paid| paid + u64::from(is_top_up));
+            self.client.paid[kind as usize].update(|paid| paid + 1);
             self.session.meter.pay(self.worth());
         }
         self.store()?;
@@ -109,11 +108,15 @@ impl<'a> Tab<'a> {
             self.session.meter.believe(balance);
         }
         let Some(missing) = self.session.meter.missing(balance, self.worth()) else { return Ok(()) };
-        let (identity, reason) =
-            (self.gateway.identity(), format!("has kept back {} that were paid for", megabytes(missing)));
-        self.client.sessions.borrow_mut().accuse(identity.clone(), reason.clone(), machine_time());
-        self.store()?;
-        Err(Error::Cheated { kind: self.kind, identity, reason })
+        let reason = format!("has kept back {} that were paid for", megabytes(missing));
+        self.accuse(reason.clone())?;
+        Err(Error::Cheated { kind: self.kind, identity: self.gateway.identity(), reason })
+    }
+
+    /// It gets nothing for a week.
+    pub(crate) fn accuse(&self, reason: String) -> Result<()> {
+        self.client.sessions.borrow_mut().accuse(self.gateway.identity(), reason, machine_time());
+        self.store()
     }
 
     /// It has failed in a way that may be nobody's fault.

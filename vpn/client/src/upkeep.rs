@@ -80,14 +80,19 @@ impl<'a> Tunnel<'a> {
                 }
             }
         };
-        let error = tokio::select! {
+        let mut error = tokio::select! {
             Err(error) = entry.run() => error,
             Err(error) = exit.run() => error,
             kind = silent => self.silence(kind),
         };
         if matches!(error, Error::Gateway { kind: Kind::Exit, .. }) {
             // An entry that has stopped carrying looks the same.
-            self.keepers[0].look().await?;
+            error = self.keepers[0].look().await.err().unwrap_or(error);
+        }
+        if matches!(error, Error::Cheated { kind: Kind::Entry, .. }) {
+            // An honest entry also counts what an exit sends faster than the client's line takes it. If that cost the exit nothing,
+            // it could have entries barred until its accomplice is chosen.
+            self.keepers[1].tab.accuse("may have flooded an entry that has counted too much".to_owned())?;
         }
         Err(error)
     }

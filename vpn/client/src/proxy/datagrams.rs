@@ -1,11 +1,12 @@
 //! UDP ASSOCIATE (RFC 1928, 7).
 
-use super::{Tunnel, Used, failure, resolve};
+use super::{Tunnel, failure, resolve};
 use nym_sdk::mixnet::socks5::handshake::{Socks, address_bytes, associated, read_address};
 use nym_wireguard::Path;
 use std::collections::HashMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpStream, UdpSocket};
 
@@ -14,6 +15,8 @@ const WHOLE: &[u8] = &[0; 3];
 /// More than the longest name and a packet together, so that what was cut is refused by the tunnel.
 const BUFFER: usize = 2048;
 const MOST_TARGETS: usize = 256;
+/// Bytes after an application's last datagram that count as used. More is passed on, but an exit can make it up.
+const MOST_ANSWERED: usize = 64 << 10;
 
 /// Passes datagrams on for as long as the application keeps this connection, and the tunnel stands.
 pub(super) async fn serve(mut control: TcpStream, tunnel: Tunnel) -> io::Result<()> {
@@ -24,10 +27,20 @@ pub(super) async fn serve(mut control: TcpStream, tunnel: Tunnel) -> io::Result<
     let (near, far) = (UdpSocket::bind((control.local_addr()?.ip().to_canonical(), 0)).await?, path.udp_socket()?);
     let application = control.peer_addr()?.ip().to_canonical();
     associated(&mut control, near.local_addr()?).await?;
+    let expected = AtomicUsize::new(0);
+    let sent = |length| {
+        used.add(length);
+        expected.store(MOST_ANSWERED, Relaxed);
+    };
+    let received = |length| {
+        if expected.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(length)).is_ok() {
+            used.add(length);
+        }
+    };
     tokio::select! {
         _ = control.read_u8() => Ok(()),
-        ended = outwards(&near, application, &far, &path, &used) => ended,
-        ended = inwards(&far, &near, &used) => ended,
+        ended = outwards(&near, application, &far, &path, sent) => ended,
+        ended = inwards(&far, &near, received) => ended,
     }
 }
 
@@ -36,7 +49,7 @@ async fn outwards(
     application: IpAddr,
     far: &nym_wireguard::UdpSocket,
     path: &Path,
-    used: &Used,
+    count: impl Fn(usize),
 ) -> io::Result<()> {
     let (mut buffer, mut targets) = (vec![0; BUFFER], HashMap::<String, SocketAddr>::new());
     let mut owner = None;
@@ -55,16 +68,16 @@ async fn outwards(
             }
             targets.insert(target.clone(), address);
         }
-        used.add(length);
+        count(length);
         let _lost = far.send_to(data, targets[&target]).await;
     }
 }
 
-async fn inwards(far: &nym_wireguard::UdpSocket, near: &UdpSocket, used: &Used) -> io::Result<()> {
+async fn inwards(far: &nym_wireguard::UdpSocket, near: &UdpSocket, count: impl Fn(usize)) -> io::Result<()> {
     let mut buffer = vec![0; BUFFER];
     loop {
         let (length, sender) = far.recv_from(&mut buffer).await?;
-        used.add(length);
+        count(length);
         let _lost = near.send(&[WHOLE, &address_bytes(sender), &buffer[..length]].concat()).await;
     }
 }

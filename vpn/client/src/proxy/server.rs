@@ -8,18 +8,21 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
 
-/// How long a server may be silent once the application has ended its direction. It would keep its place for ever.
-const HALF_CLOSED: Duration = Duration::from_secs(60);
+/// How long a server may take nothing, or be silent once the application has ended its direction. It would keep its place for
+/// ever: that an application has left does not show behind what it has written.
+const PATIENCE: Duration = Duration::from_secs(60);
 
-pub(super) struct Server {
-    stream: nym_wireguard::TcpStream,
+pub(super) struct Server<S = nym_wireguard::TcpStream> {
+    stream: S,
     used: Used,
+    patience: Duration,
     silence: Option<Pin<Box<Sleep>>>,
+    stall: Option<Pin<Box<Sleep>>>,
 }
 
 impl Server {
     pub(super) fn new(stream: nym_wireguard::TcpStream, used: Used) -> Self {
-        Self { stream, used, silence: None }
+        Self { stream, used, patience: PATIENCE, silence: None, stall: None }
     }
 
     pub(super) fn reset(self) {
@@ -27,13 +30,13 @@ impl Server {
     }
 }
 
-impl AsyncRead for Server {
+impl<S: AsyncRead + Unpin> AsyncRead for Server<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let room = buffer.remaining();
+        let (room, patience) = (buffer.remaining(), self.patience);
         let read = Pin::new(&mut self.stream).poll_read(context, buffer);
         self.used.add(room - buffer.remaining());
         if let Some(silence) = &mut self.silence {
@@ -41,15 +44,21 @@ impl AsyncRead for Server {
                 ready!(silence.as_mut().poll(context));
                 return Poll::Ready(Err(ErrorKind::TimedOut.into()));
             }
-            silence.as_mut().reset(Instant::now() + HALF_CLOSED);
+            silence.as_mut().reset(Instant::now() + patience);
         }
         read
     }
 }
 
-impl AsyncWrite for Server {
+impl<S: AsyncWrite + Unpin> AsyncWrite for Server<S> {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
-        Poll::Ready(ready!(Pin::new(&mut self.stream).poll_write(context, data)).inspect(|len| self.used.add(*len)))
+        let patience = self.patience;
+        let Poll::Ready(written) = Pin::new(&mut self.stream).poll_write(context, data) else {
+            ready!(self.stall.get_or_insert_with(|| Box::pin(sleep(patience))).as_mut().poll(context));
+            return Poll::Ready(Err(ErrorKind::TimedOut.into()));
+        };
+        self.stall = None;
+        Poll::Ready(written.inspect(|len| self.used.add(*len)))
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -57,7 +66,27 @@ impl AsyncWrite for Server {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.silence.get_or_insert_with(|| Box::pin(sleep(HALF_CLOSED)));
+        let patience = self.patience;
+        self.silence.get_or_insert_with(|| Box::pin(sleep(patience)));
         Pin::new(&mut self.stream).poll_shutdown(context)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
+
+    #[tokio::test]
+    async fn a_server_that_neither_reads_nor_answers_loses_its_place() {
+        let ((stream, _far), patience) = (duplex(4), Duration::from_millis(10));
+        let mut server = Server { stream, used: Used::default(), patience, silence: None, stall: None };
+        let test = async {
+            assert!(server.write_all(b"too much").await.is_err_and(|error| error.kind() == ErrorKind::TimedOut));
+            assert!(server.shutdown().await.is_ok());
+            assert!(server.read_u8().await.is_err_and(|error| error.kind() == ErrorKind::TimedOut));
+        };
+        assert!(tokio::time::timeout(PATIENCE, test).await.is_ok());
+        assert_eq!(server.used.bytes(), 4);
     }
 }

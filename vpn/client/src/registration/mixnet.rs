@@ -48,6 +48,7 @@ async fn connect(entry: &Tab<'_>) -> Result<MixnetClient> {
     let connecting = async {
         let builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?).await?;
         let builder = builder.network_details(network.details.clone().into()).request_gateway(entry.gateway.identity());
+        let builder = builder.follow_topology(entry.client.topology.clone());
         let builder = if pays { builder.with_ticket_store(home.path(TICKETS)) } else { builder };
         builder.with_gateway_fallback(false).build()?.connect_to_mixnet().await
     };

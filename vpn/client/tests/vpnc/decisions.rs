@@ -129,6 +129,6 @@ fn a_short_outage_is_no_reason_to_pay_other_gateways() {
 
 #[test]
 fn only_what_applications_use_empties_a_book() {
-    let most = |used| nym_vpnc::meter::most_top_ups(used, TICKET, Duration::from_secs(3600));
+    let most = |used| nym_vpnc::meter::most_tickets(used, TICKET, Duration::from_secs(3600));
     assert!(most(MB) < 5 && most(10 * TICKET) > 50);
 }

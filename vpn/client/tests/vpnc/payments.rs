@@ -1,9 +1,13 @@
 //! Tickets that run out, gateways that cheat, clocks that jump, ports that are blocked.
 
-use crate::person::{download, server, tickets};
+use crate::person::{Person, download, server, soon, tickets};
+use crate::proxies::socks;
 use crate::tap::{Cut, Tap};
 use crate::{ENTRY, EXIT, give, identity, paid, world};
-use nym_vpnc::State;
+use mixnet_rig::vpn::gateway;
+use nym_vpnc::{State, Status};
+use std::time::Duration;
+use tokio::net::UdpSocket;
 
 const TICKET: u64 = 1_000_000;
 
@@ -73,6 +77,65 @@ async fn an_exit_that_takes_a_ticket_and_stays_silent_is_named_and_replaced() {
     let status = person.gets_through(server().await).await;
     assert!(status.avoided[&identity(&gateways, EXIT)].starts_with("has given nothing for a ticket"), "{status}");
     assert_eq!(person.left().await, [49, 48]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn datagrams_that_nobody_has_asked_for_empty_no_book() {
+    let (_gateways, person) = world(vec![gateway("CH"), paid("JP", Some(TICKET))], Some(TICKET)).await;
+    give(&person, [0, 50]).await;
+    let status = flood(&person, |status| matches!(status.state, State::Error { .. })).await;
+    assert!(status.to_string().contains("that no application uses"), "{status}");
+    assert_eq!(person.left().await, [0, 45]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_exit_that_gets_its_entry_barred_is_barred_with_it() {
+    let mut configs = vec![paid("CH", Some(TICKET)), gateway("JP")];
+    let tap = Tap::before(&mut configs[ENTRY]).await;
+    let (gateways, person) = world(configs, Some(TICKET)).await;
+    give(&person, [50, 0]).await;
+    tap.cut(Cut::Downloads);
+    let status = flood(&person, |status| status.avoided.contains_key(&identity(&gateways, ENTRY))).await;
+    assert!(status.avoided[&identity(&gateways, EXIT)].starts_with("may have flooded"), "{status}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "waits for five silences: scripts/test --all"]
+async fn tunnels_that_are_broken_as_soon_as_they_stand_empty_no_book() {
+    let configs = (0..7).map(|_| paid("JP", None)).chain([gateway("CH")]).collect();
+    let (mut gateways, person) = world(configs, None).await;
+    give(&person, [0, 50]).await;
+    let (mut status, mut broken) = (person.connects().await, Vec::new());
+    while let Some(exit) = status.exit {
+        gateways.kill((0..7).find(|number| identity(&gateways, *number) == exit.identity).unwrap());
+        broken.push(exit.identity);
+        let is_settled = |status: &Status| match status.state {
+            State::Connected { .. } => status.exit.as_ref().is_some_and(|exit| !broken.contains(&exit.identity)),
+            _ => matches!(status.state, State::Error { .. }),
+        };
+        status = person.sees(is_settled).await;
+    }
+    assert_eq!((broken.len(), person.left().await), (5, [0, 45]), "{status}");
+}
+
+/// An application sends a datagram, and is answered without end: until the client is so.
+async fn flood(person: &Person, is_so: impl Fn(&Status) -> bool) -> Status {
+    let (_control, port) = socks(person.connects().await.proxy.unwrap(), 3, 0).await;
+    let (near, far) = (UdpSocket::bind("127.0.0.1:0").await.unwrap(), UdpSocket::bind("127.0.0.1:0").await.unwrap());
+    let question = [&[0, 0, 0, 1, 127, 0, 0, 1][..], &far.local_addr().unwrap().port().to_be_bytes(), b"?"].concat();
+    near.send_to(&question, ("127.0.0.1", port)).await.unwrap();
+    let (_, exit) = soon(far.recv_from(&mut [0; 1])).await.unwrap();
+    let answers = async {
+        // Few at a time: what a full socket loses would be held against the gateway.
+        loop {
+            far.send_to(&[0; 1200], exit).await.unwrap();
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    };
+    tokio::select! {
+        status = answers => status,
+        status = person.sees(is_so) => status,
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

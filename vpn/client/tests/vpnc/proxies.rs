@@ -56,7 +56,7 @@ async fn applications_speak_socks_or_http() {
 }
 
 /// Gives a command for a port of 127.0.0.1, and returns the port of the answer.
-async fn socks(proxy: std::net::SocketAddr, command: u8, port: u16) -> (TcpStream, u16) {
+pub async fn socks(proxy: std::net::SocketAddr, command: u8, port: u16) -> (TcpStream, u16) {
     let (mut socket, mut answers, [high, low]) =
         (TcpStream::connect(proxy).await.unwrap(), [0; 12], port.to_be_bytes());
     socket.write_all(&[5, 1, 0, 5, command, 0, 1, 127, 0, 0, 1, high, low]).await.unwrap();

@@ -27,6 +27,8 @@ pub enum Cut {
     Datagrams,
     /// A payment inside the tunnel arrives, and its answer does not.
     Receipt,
+    /// Long datagrams do not reach the client.
+    Downloads,
 }
 
 #[derive(Default)]
@@ -127,7 +129,11 @@ impl Tap {
         let mut buffer = vec![0; 2048];
         loop {
             let (length, _) = far.recv_from(&mut buffer).await?;
-            if !self.loses(|wire| wire.cut == Cut::Receipt && wire.has_payment && length > SHORT) {
+            let is_lost = |wire: &mut Wire| match wire.cut {
+                Cut::Receipt => wire.has_payment && length > SHORT,
+                cut => cut == Cut::Downloads && length > LONG,
+            };
+            if !self.loses(is_lost) {
                 near.send_to(&buffer[..length], client).await?;
             }
         }
