@@ -7,10 +7,12 @@ mod listing;
 mod load;
 mod mixnet;
 mod node;
+mod nym_node;
 mod peer;
 mod process;
 mod quorum;
 mod row;
+mod vpn;
 
 use std::{fs, path::PathBuf, process::ExitCode};
 
@@ -30,7 +32,7 @@ pub struct Options {
     /// Folder of the built contracts.
     #[arg(long, default_value = "target/contracts")]
     contracts: PathBuf,
-    /// `scripts/nyxd`, to measure a wasmd node as well.
+    /// A program to measure as well: `scripts/nyxd` for the chain; `wireguard-go` for the VPN, in a network namespace.
     #[arg(long)]
     peer: Option<PathBuf>,
     /// Write the rows as a JSON array.
@@ -51,6 +53,8 @@ enum Group {
     Epochs,
     /// Packets, nodes, and lists of nodes.
     Mixnet,
+    /// Exits of the VPN, and connecting to them.
+    Vpn,
 }
 
 #[tokio::main]
@@ -66,6 +70,7 @@ async fn main() -> Result<ExitCode> {
             rows.extend(listing::measure(&options).await?);
             rows
         }
+        Group::Vpn => vpn::measure(&options).await?,
     };
     println!("{}\n{}", row::machine(), row::table(&rows));
     if let Some(file) = &options.json {

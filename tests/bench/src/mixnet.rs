@@ -2,7 +2,6 @@
 
 mod forwarding;
 mod memory;
-mod node;
 mod packets;
 
 use std::path::Path;

@@ -18,7 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use super::node::Node;
+use crate::nym_node::Node;
 use mixnet_rig::directory::Directory;
 
 const AVERAGE_DELAY: Duration = Duration::from_millis(15);
@@ -61,7 +61,7 @@ impl Forwarding {
     #[allow(clippy::cast_precision_loss, reason = "far below 2^52")]
     pub async fn measure(programs: &Path) -> Result<Self> {
         let mut directory = Directory::start().await;
-        let node = Node::start(programs, &directory.url).await?;
+        let node = Node::start(programs, &directory.url, &["--mode", "mixnode"]).await?;
         let mut ends = Ends::around(&node, &mut directory).await?;
         // It is known to forward when a packet has come through.
         loop {

@@ -23,13 +23,14 @@ pub struct Addresses {
 }
 
 impl Node {
-    /// Starts a mixnode that reads the network's nodes at `nym_api`.
-    pub async fn start(programs: &Path, nym_api: &str) -> Result<Self> {
+    /// Starts a node that reads the network's nodes at `nym_api`. The arguments say at least its mode.
+    pub async fn start(programs: &Path, nym_api: &str, arguments: &[&str]) -> Result<Self> {
         let (program, folder) = (programs.join("nym-node"), tempfile::tempdir()?);
         let addresses = ["--mixnet-bind-address", "--http-bind-address"].map(|name| [name, "127.0.0.1:0"]);
         let mut child = Command::new(&program)
-            .args(["run", "--local", "--mode", "mixnode", "--public-ips", "127.0.0.1", "--nym-api-urls", nym_api])
+            .args(["run", "--local", "--public-ips", "127.0.0.1", "--nym-api-urls", nym_api])
             .args(["--output", "json"])
+            .args(arguments)
             .args(addresses.as_flattened())
             .arg("--folder")
             .arg(folder.path())
