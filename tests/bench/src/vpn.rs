@@ -38,7 +38,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     std::io::Write::write_all(&mut policy, b"ExitPolicy accept 127.0.0.1:*")?;
     let ports = ["entry", "wireguard", "lp-control"].map(|name| format!("--{name}-bind-address=127.0.0.1:0"));
     let policy = format!("--exit-policy={}", policy.path().display());
-    let mut arguments = vec!["--mode=exit-gateway", "--wireguard-enabled", "--wireguard-free", &policy];
+    let mut arguments = vec!["--mode=exit-gateway", "--wireguard-enabled", "--wireguard-free", "--log=error", &policy];
     arguments.extend(ports.iter().map(String::as_str));
     let exit = Node::start(&options.programs, &directory.url, &arguments).await?;
 

@@ -29,11 +29,13 @@ pub enum Error {
     NoTickets(Kind),
     #[error("there is no account to pay with: give its words to `nym-vpnc account set`")]
     NoAccount,
-    #[error("an account is stored already: `nym-vpnc account forget` removes it")]
+    #[error(
+        "an account is stored already: another takes another --folder; `nym-vpnc account forget` removes this one with its tickets"
+    )]
     HasAccount,
     #[error("tickets or unfinished purchases would be lost: see `nym-vpnc account summary`, or add --yes")]
     Valuable,
-    #[error("a client runs in {}: end it with `nym-vpnc disconnect`, or name another --folder", .0.display())]
+    #[error("a client runs in {}: end it first, with `nym-vpnc disconnect`", .0.display())]
     InUse(PathBuf),
     #[error("cannot listen on {address}: {reason}; choose another with `nym-vpnc socks5 enable --listen ADDRESS`")]
     Listen { address: SocketAddr, reason: io::Error },

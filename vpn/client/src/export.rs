@@ -27,10 +27,10 @@ pub async fn export(
     folder: &Path,
     tickets: u8,
 ) -> Result<[(PathBuf, HopStatus); 2]> {
-    std::fs::create_dir_all(folder).map_err(failed("make", folder))?;
     let mut directory = Directory::new(&account.home, &account.network.details)?;
     let gateways = directory.read().await?;
     let client = Client::new(account, watch::channel(settings.clone()).1, &directory, true)?;
+    std::fs::create_dir_all(folder).map_err(failed("make", folder))?;
     client.wish(tickets.into());
     let mut tunnel = client.connect(&gateways, &settings.gateways).await?;
     for (keeper, hop) in tunnel.keepers.iter_mut().zip(&tunnel.hops) {

@@ -22,7 +22,7 @@ pub(crate) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<
             return Box::pin(mixnet::register(entry, exit)).await;
         }
         Err(error) => {
-            let advice = "if a firewall blocks that, try `nym-vpnc tunnel set --legacy on`";
+            let advice = "if it runs and a firewall blocks that, `nym-vpnc tunnel set --legacy on` goes around, with weaker keys";
             return Err(entry
                 .fault(format_args!("is not reached at port {} ({error}); {advice}", entry.gateway.vpn.control_port)));
         }

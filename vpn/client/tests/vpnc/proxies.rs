@@ -85,6 +85,8 @@ async fn commands_steer_the_running_client_and_say_what_cannot_be() {
         ("gateway set --exit-country US", 9, "have one operator"),
         (&format!("gateway set --allow-related --exit-id {}", identity(&gateways, ENTRY)), 9, "the same node"),
         ("socks5 enable --listen 0.0.0.0:0", 9, "--allow-remote"),
+        ("socks5 enable --listen 1080", 2, "for instance 127.0.0.1:1080"),
+        ("tunnel export files", 1, "a client runs"),
         (&at_taken, 1, "cannot listen"),
         ("connect --foreground", 1, "a client runs"),
         ("connect --network mainnet", 1, "a client runs"),

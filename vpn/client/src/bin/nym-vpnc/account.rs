@@ -4,11 +4,10 @@ use crate::{Context, Switch};
 use clap::Subcommand;
 use nym_ecash::TicketType;
 use nym_network::DenomDetails;
-use nym_program::Format;
 use nym_vpnc::sessions::Sessions;
 use nym_vpnc::{Account, Result};
 use serde_json::{Value, json};
-use std::io::{self, IsTerminal, Read, Write};
+use std::io::{self, IsTerminal, Read};
 use zeroize::Zeroizing;
 
 const LONGEST_MNEMONIC: u64 = 1024;
@@ -39,7 +38,7 @@ pub enum Command {
         #[arg(long, hide = true, value_parser = ["smartcontract"])]
         source: Option<String>,
     },
-    /// Whether ticketbooks are bought without asking when five tickets are left
+    /// Whether ticketbooks are bought without asking before tickets run out
     AutoBuy { switch: Switch },
     /// Removes the words, the keys and all tickets
     Forget {
@@ -97,9 +96,7 @@ async fn obtain(context: &Context, amount: u8) -> Result<(String, Value)> {
     let bought = types.iter().position(|kind| unfinished.contains(kind)).unwrap_or(0);
     let price = coins(account.price().await?, &denom(context)?);
     for kind in types.repeat(amount.into()).into_iter().skip(bought) {
-        if context.output == Format::Text {
-            let _closed = writeln!(io::stderr(), "getting a {kind} ticketbook; one costs {price}");
-        }
+        context.note(format!("getting a {kind} ticketbook; one costs {price}"));
         account.buy(kind, &mut |step| tracing::info!("{step}")).await?;
     }
     context.tell().await?;
@@ -140,7 +137,7 @@ fn read_words(given: Option<String>) -> io::Result<Zeroizing<String>> {
 }
 
 fn buying(auto_buy: bool) -> &'static str {
-    if auto_buy { "ticketbooks are bought when tickets run out" } else { "ticketbooks are bought only by hand" }
+    if auto_buy { "ticketbooks are bought before tickets run out" } else { "ticketbooks are bought only by hand" }
 }
 
 fn denom(context: &Context) -> Result<DenomDetails> {

@@ -1,6 +1,6 @@
 //! `connect`, `status` and `disconnect`.
 
-use crate::control::{PATIENCE, Request, Running};
+use crate::control::{PATIENCE, Request, Running, SOCKET};
 use crate::{Context, service};
 use clap::Args;
 use nym_keyfiles::{failed, owner_only};
@@ -11,6 +11,7 @@ use std::process::Stdio;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 
+const LOG: &str = "nym-vpnc.log";
 /// Between two looks whether the process in the background answers.
 const LOOK: Duration = Duration::from_millis(10);
 
@@ -30,6 +31,10 @@ pub struct Connect {
 impl Connect {
     pub async fn run(self, context: Context, common: &Common) -> Result<()> {
         context.network()?;
+        if context.settings.auto_buy {
+            context
+                .note("missing tickets are bought with the wallet's money; `nym-vpnc account auto-buy off` ends that");
+        }
         if self.foreground {
             return service::run(context).await;
         }
@@ -47,6 +52,9 @@ impl Connect {
             return Err(error);
         }
         show(&context, Some(&running));
+        if !matches!(running.status.state, State::Connected { .. }) {
+            context.note("there is no tunnel yet: `nym-vpnc status` says when there is, or what is missing");
+        }
         Ok(())
     }
 
@@ -78,6 +86,10 @@ impl Connect {
 pub async fn status(context: &Context, listen: bool) -> Result<()> {
     let mut running = Running::ask(&context.home, &Request::Status).await?;
     show(context, running.as_ref());
+    // A client that ends in good order takes its socket away.
+    if running.is_none() && context.home.path(SOCKET).exists() {
+        context.note(format_args!("the last client was killed; its log is {}", context.home.path(LOG).display()));
+    }
     while let Some(running) = running.as_mut().filter(|running| listen && running.status.state != State::Disconnected) {
         running.next().await?;
         show(context, Some(running));
@@ -99,7 +111,7 @@ fn show(context: &Context, running: Option<&Running>) {
 
 /// Starts this program again, out of reach of the terminal's signals.
 async fn start(home: &Home, common: &Common) -> Result<Running> {
-    let log = home.path("nym-vpnc.log");
+    let log = home.path(LOG);
     let errors = owner_only().create(true).write(true).truncate(true).open(&log).map_err(failed("write", &log))?;
     let mut command = tokio::process::Command::new(std::env::current_exe()?);
     command.args(["connect", "--foreground", "--output", "json", "--folder"]).arg(home.path(""));

@@ -1,5 +1,6 @@
 //! `gateway`: which there are, and which are taken.
 
+use crate::control::{Request, Running};
 use crate::{Context, Switch};
 use clap::{Args, Subcommand};
 use nym_vpnc::Result;
@@ -60,7 +61,8 @@ impl Command {
             }
             Self::Get => {}
             Self::Set(set) => {
-                context.settings.gateways = set.over(context.settings.gateways);
+                let before = context.settings.gateways;
+                context.settings.gateways = set.over(before.clone());
                 // Before a tunnel is given up for what cannot be had.
                 context.settings.gateways.pair(
                     &read(&context).await?,
@@ -68,6 +70,10 @@ impl Command {
                     &mut rand::thread_rng(),
                 )?;
                 context.apply().await?;
+                if context.settings.gateways != before && Running::ask(&context.home, &Request::Status).await?.is_some()
+                {
+                    context.note("the tunnel is made anew. A new gateway takes a ticket; what is left at the old one serves for a day");
+                }
             }
         }
         let choice @ Choice { entry, exit, allow_related } = &context.settings.gateways;

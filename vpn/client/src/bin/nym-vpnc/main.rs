@@ -12,6 +12,8 @@ use control::{Request, Running};
 use nym_network::{Network, NetworkChoice, NetworkError};
 use nym_program::{Common, Format};
 use nym_vpnc::{Account, Error, Home, Result, Settings};
+use std::fmt::Display;
+use std::io::{self, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -143,6 +145,13 @@ impl Context {
 
     async fn account(&self) -> Result<Account> {
         Account::open(self.home.clone(), self.network()?).await
+    }
+
+    /// Tells a person something beside the result.
+    fn note(&self, text: impl Display) {
+        if self.output == Format::Text {
+            let _closed = writeln!(io::stderr(), "{text}");
+        }
     }
 
     /// Has a running client take the settings, and stores them unless it cannot.

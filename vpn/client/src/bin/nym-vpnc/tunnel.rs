@@ -14,7 +14,7 @@ pub enum Socks5 {
     /// Has the port open whenever the client runs, as it is by default
     Enable {
         /// Port 0 picks a free one [default: as before, at first 127.0.0.1:1080]
-        #[arg(long, alias = "socks5-address", value_name = "ADDRESS")]
+        #[arg(long, alias = "socks5-address", value_name = "ADDRESS", value_parser = address)]
         listen: Option<SocketAddr>,
         /// Other machines may use it, and your tickets, without a password or encryption
         #[arg(long, requires = "listen")]
@@ -36,7 +36,7 @@ pub enum Command {
         #[arg(long, value_name = "SWITCH")]
         legacy: Switch,
     },
-    /// Registers, pays, and writes two files for wg-quick; within a day, the same again tops them up
+    /// While disconnected: pays, and writes two files for wg-quick. Within a day, the same again tops the same keys up
     Export {
         /// Where to write them
         #[arg(value_name = "DIR")]
@@ -87,12 +87,13 @@ impl Command {
             Self::Export { directory, tickets } => {
                 let (account, directory) = (context.account().await?, std::path::absolute(directory)?);
                 let [(outer, entry), (inner, exit)] =
-                    nym_vpnc::export(account, context.settings, &directory, tickets).await?;
+                    nym_vpnc::export(account, context.settings.clone(), &directory, tickets).await?;
                 let commands = format!("wg-quick up {}\nwg-quick up {}", quoted(&outer), quoted(&inner));
                 context.output.print(
                     format_args!("entry    {entry}\nexit     {exit}\nAs root, in this order:\n{commands}"),
                     &json!({"entry": entry, "exit": exit, "files": [outer.to_string_lossy(), inner.to_string_lossy()]}),
                 );
+                context.note("They are for one device: for a day, every export from this folder has the same keys.");
                 return Ok(());
             }
         }
@@ -101,4 +102,8 @@ impl Command {
         context.output.print(text, &json!({"legacy": legacy}));
         Ok(())
     }
+}
+
+fn address(text: &str) -> Result<SocketAddr, &'static str> {
+    text.parse().map_err(|_| "give an address with its port, for instance 127.0.0.1:1080")
 }
