@@ -2,7 +2,6 @@
 
 use libcrux_ml_kem::mlkem768::{self, MlKem768KeyPair};
 use libcrux_psq::handshake::types::{DHKeyPair, DHPrivateKey};
-use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
 use crate::{PublicKey, StaticSecret};
@@ -31,6 +30,7 @@ pub struct Digests {
     pub blake3: [u8; 32],
     pub shake128: [u8; 32],
     pub shake256: [u8; 32],
+    /// SHA3-256, which is what published peers mean by this name.
     pub sha256: [u8; 32],
 }
 
@@ -59,7 +59,7 @@ impl Keys {
             blake3: self.public.kem_digest,
             shake128: libcrux_sha3::shake128(key),
             shake256: libcrux_sha3::shake256(key),
-            sha256: Sha256::digest(key).into(),
+            sha256: libcrux_sha3::sha256(key),
         }
     }
 }
