@@ -95,7 +95,11 @@ async fn who_loses_packets_loses_score_and_nobody_else_does() {
             id if id == away => listed == 100 && seen(|line| line.fault == Some(Fault::Maintenance)),
             _ => explanation.score == Some(Hundredths::ONE),
         };
-        assert!(is_right && audit.differences.is_empty(), "{audit}");
+        assert!(
+            is_right && audit.differences.is_empty(),
+            "of {:?}: {audit}\n{explanation:?}",
+            (cheat, lossy, dead, away)
+        );
     }
     let strangers = Monitors::of([], network.mixnet.address().as_ref());
     assert!(

@@ -82,22 +82,26 @@ impl Ingress {
             return Ok(());
         }
         let is_plain = Frame::split_from(&first).is_ok();
-        let (opener, is_known) = if is_plain {
-            let is_known = self.next_hops.knows_plain_caller(address.ip());
+        let (opener, caller) = if is_plain {
             let refusal = LinkError::Unexpected("every node of this address encrypts, and this caller does not");
-            (None, is_known.ok_or(refusal)?)
+            self.next_hops.knows_plain_caller(address.ip()).ok_or(refusal)?;
+            (None, None)
         } else {
             let (opener, caller) = answer(&mut stream, &self.key).await.inspect_err(|_| self.count_malformed())?;
-            (Some(opener), self.next_hops.knows_caller(&caller))
+            (Some(opener), Some(caller))
         };
-        let _place = match is_known {
-            true => None,
-            false => {
-                let place = self.strangers.try_acquire();
-                Some(place.map_err(|_| LinkError::Unexpected("there are too many callers that are no listed nodes"))?)
-            }
+        let is_known = || match &caller {
+            Some(key) => self.next_hops.knows_caller(key),
+            None => self.next_hops.knows_plain_caller(address.ip()) == Some(true),
         };
-        self.read(stream, opener, is_known).await
+        let crowded = |_| LinkError::Unexpected("there are too many callers that are no listed nodes");
+        let mut place = (!is_known()).then(|| self.strangers.try_acquire().map_err(crowded)).transpose()?;
+        // A node may have read the network a moment before this one, and keeps its link for as long as it has packets.
+        let is_from_node = || {
+            place.take_if(|_| is_known());
+            place.is_none()
+        };
+        self.read(stream, opener, is_from_node).await
     }
 
     /// Takes packets until the connection ends or nobody knows where its next frame begins.
@@ -105,7 +109,7 @@ impl Ingress {
         &self,
         mut stream: TcpStream,
         mut opener: Option<Opener>,
-        is_from_node: bool,
+        mut is_from_node: impl FnMut() -> bool,
     ) -> Result<(), LinkError> {
         let (mut bytes, mut opened) = (Vec::new(), Vec::new());
         let (mut stopping, mut is_half_closed) = (pin!(self.stopping()), false);
@@ -132,7 +136,7 @@ impl Ingress {
                 }
                 None => &mut bytes,
             };
-            let (mut received, rest) = split(frames);
+            let ((mut received, rest), is_from_node) = (split(frames), is_from_node());
             self.loss.apply(&mut received, is_from_node);
             self.data_plane.receive(received, arrived, is_from_node).await;
             let rest = rest.inspect_err(|_| self.count_malformed())?;

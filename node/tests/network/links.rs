@@ -28,12 +28,16 @@ async fn deliver(connection: &mut Connection, text: &[u8]) {
 
 /// Calls the first node as somebody who is none.
 async fn call(network: &Network) -> (TcpStream, Sealer) {
+    call_as(network, &SecretKey::generate(&mut OsRng)).await
+}
+
+async fn call_as(network: &Network, own: &SecretKey) -> (TcpStream, Sealer) {
     let mut stream = TcpStream::connect(network.nodes[0].mixnet_address()).await.unwrap();
     let key = network.directory.listed[0].x25519_noise_versioned_key.unwrap();
     let version = NoiseVersion::announced(key.supported_version);
     assert_eq!(version, NoiseVersion::V1Uniform);
     let peer = LinkKey { version, key: PublicKey::from_bytes(key.x25519_pubkey) };
-    let sealer = dial(&mut stream, &SecretKey::generate(&mut OsRng), &peer).await.unwrap();
+    let sealer = dial(&mut stream, own, &peer).await.unwrap();
     (stream, sealer)
 }
 
@@ -57,6 +61,35 @@ async fn who_encrypts_is_not_believed_without() {
     sealer.seal(&frame, &mut sealed).unwrap();
     stream.write_all(&sealed).await.unwrap();
     assert_eq!(client.connect().await.receive_message().await, b"in clear");
+}
+
+#[tokio::test]
+async fn a_caller_that_is_listed_later_stays_no_stranger() {
+    let (mut network, own) = (Network::listed(|_| {}).await, SecretKey::generate(&mut OsRng));
+    let client = Client::register(&network.directory.nodes).await;
+    let ((mut stream, mut sealer), mut connection) = (call_as(&network, &own).await, client.connect().await);
+    let mut gets_through = async |text: &[u8]| loop {
+        let (packet, mut sealed) = (connection.client.packet(text).1.packet, Vec::new());
+        let frame = Frame { rotation: KeyRotation::Unknown, packet: &packet }.to_bytes(FrameVersion::V7).unwrap();
+        sealer.seal(&frame, &mut sealed).unwrap();
+        stream.write_all(&sealed).await.unwrap();
+        if timeout(Duration::from_millis(200), connection.receive_message()).await.is_ok_and(|got| got == text) {
+            break;
+        }
+    };
+    let test = async {
+        network.nodes[0].loss().set(100, 0);
+        gets_through(b"of a stranger").await;
+
+        let mut newcomer = network.directory.listed[0].clone();
+        (newcomer.basic.node_id, newcomer.basic.mix_port) = (99, 1);
+        newcomer.x25519_noise_versioned_key.as_mut().unwrap().x25519_pubkey = own.public_key().to_bytes();
+        network.directory.listed.push(newcomer);
+        network.directory.publish();
+        network.nodes[0].loss().set(0, 100);
+        gets_through(b"of a node").await;
+    };
+    timeout(Duration::from_secs(120), test).await.unwrap();
 }
 
 #[tokio::test]

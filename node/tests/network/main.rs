@@ -47,8 +47,8 @@ impl Network {
         let api = Url::parse(&directory.url).unwrap();
         let mut nodes = Vec::new();
         for mode in MODES {
-            let config =
-                Config { local: false, nym_apis: vec![api.clone()], loops_per_minute: 600, ..Config::local(mode) };
+            let (nym_apis, look) = (vec![api.clone()], std::time::Duration::from_millis(500));
+            let config = Config { local: false, nym_apis, look, loops_per_minute: 600, ..Config::local(mode) };
             nodes.push(Node::start(config, NodeKeys::generate(&mut OsRng)).await.unwrap());
         }
         directory.ask(&nodes.iter().map(Node::http_address).collect::<Vec<_>>()).await;
