@@ -96,7 +96,11 @@ impl Ingress {
         };
         let crowded = |_| LinkError::Unexpected("there are too many callers that are no listed nodes");
         let mut place = (!is_known()).then(|| self.strangers.try_acquire().map_err(crowded)).transpose()?;
-        // A node may have read the network a moment before this one, and keeps its link for as long as it has packets.
+        // A node may have read the network a moment before this one, and keeps its link for as long as it has packets. The
+        // network is read again once for a link, not for as long as a stranger keeps it.
+        if place.is_some() && caller.is_some() {
+            self.next_hops.miss();
+        }
         let is_from_node = || {
             place.take_if(|_| is_known());
             place.is_none()

@@ -83,12 +83,7 @@ impl NextHops {
 
     /// Whether a listed node or agent calls with this key.
     pub(crate) fn knows_caller(&self, key: &PublicKey) -> bool {
-        let found =
-            self.listed.borrow().callers.contains(key) || self.agents.read().values().any(|agent| agent.key == *key);
-        if !found {
-            self.miss();
-        }
-        found
+        self.listed.borrow().callers.contains(key) || self.agents.read().values().any(|agent| agent.key == *key)
     }
 
     /// Whether a listed node calls from this address without encryption; none if there are only nodes that encrypt.
@@ -224,7 +219,7 @@ mod tests {
         assert_eq!(next_hops.link_keys(at("203.0.113.8")), [key(old, 2)]);
         let plain_callers = [shared, own, "203.0.113.7"].map(|ip| next_hops.knows_plain_caller(ip.parse().unwrap()));
         assert_eq!(plain_callers, [Some(true), None, Some(false)]);
-        assert!(next_hops.knows_caller(&PublicKey::from_bytes([1; 32])) && !next_hops.take_missed());
-        assert!(!next_hops.knows_caller(&PublicKey::from_bytes([3; 32])) && next_hops.take_missed());
+        assert_eq!([1, 3].map(|byte| next_hops.knows_caller(&PublicKey::from_bytes([byte; 32]))), [true, false]);
+        assert!(!next_hops.take_missed(), "it is asked at every read of a stranger's link");
     }
 }

@@ -86,6 +86,8 @@ async fn a_caller_that_is_listed_later_stays_no_stranger() {
         newcomer.x25519_noise_versioned_key.as_mut().unwrap().x25519_pubkey = own.public_key().to_bytes();
         network.directory.listed.push(newcomer);
         network.directory.publish();
+        // The list changes within its epoch, so it takes an unknown caller to have it read.
+        let _unknown = call_as(&network, &SecretKey::generate(&mut OsRng)).await;
         network.nodes[0].loss().set(0, 100);
         gets_through(b"of a node").await;
     };
