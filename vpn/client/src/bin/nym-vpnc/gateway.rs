@@ -1,6 +1,5 @@
 //! `gateway`: which there are, and which are taken.
 
-use crate::control::{Request, Running};
 use crate::{Context, Switch};
 use clap::{Args, Subcommand};
 use nym_vpnc::Result;
@@ -69,9 +68,7 @@ impl Command {
                     &|_, _| Standing::New,
                     &mut rand::thread_rng(),
                 )?;
-                context.apply().await?;
-                if context.settings.gateways != before && Running::ask(&context.home, &Request::Status).await?.is_some()
-                {
+                if context.apply().await? && context.settings.gateways != before {
                     context.note("the tunnel is made anew. A new gateway takes a ticket; what is left at the old one serves for a day");
                 }
             }

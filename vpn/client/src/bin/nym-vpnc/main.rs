@@ -154,10 +154,11 @@ impl Context {
         }
     }
 
-    /// Has a running client take the settings, and stores them unless it cannot.
-    async fn apply(&self) -> Result<()> {
-        self.tell().await?;
-        self.home.store(&self.settings)
+    /// Has a running client take the settings, and stores them unless it cannot. Says whether one runs.
+    async fn apply(&self) -> Result<bool> {
+        let is_running = self.tell().await?.is_some();
+        self.home.store(&self.settings)?;
+        Ok(is_running)
     }
 
     /// A running client that has no tunnel tries again at once.
