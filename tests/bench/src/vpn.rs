@@ -11,9 +11,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use anyhow::{Context, Result};
 use futures::{StreamExt, TryStreamExt, stream};
 use mixnet_rig::{directory::Directory, vpn::Gateway};
-use nym_vpn_requests::lp::Client;
 use nym_wireguard::Hop;
-use tokio::net::TcpSocket;
 
 use crate::{
     Options,
@@ -94,9 +92,7 @@ async fn crowd(exit: &Node, gateway: &Gateway, server: &Server) -> Result<Row> {
 
 /// Each client comes from an address of its own, of which a gateway takes only so many registrations.
 async fn register(gateway: &Gateway, number: u16) -> Result<Hop> {
-    let (peer, socket, [high, low]) = (gateway.exit_peer(), TcpSocket::new_v4()?, number.to_be_bytes());
-    socket.bind(([127, 1 + high, low, 1], 0).into())?;
-    let stream = socket.connect(gateway.control).await?;
-    let registered = Client::connect(stream, &gateway.keys(), peer.role, &peer.secret).await?.begin(peer.psk).await?;
+    let (peer, [high, low]) = (gateway.exit_peer(), number.to_be_bytes());
+    let registered = peer.register_from([127, 1 + high, low, 1].into()).await?;
     Ok(peer.hop(registered.context("the exit asks for a ticket")?))
 }

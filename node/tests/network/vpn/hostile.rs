@@ -1,12 +1,10 @@
 //! Floods, and an entry that is asked to lead elsewhere.
 
 use super::{download, in_time, path, refusal};
-use mixnet_rig::vpn::{Gateway, Gateways, gateway};
-use nym_vpn_requests::lp::Client;
-use nym_vpn_requests::{Error, Refusal, Registered};
-use std::net::{IpAddr, SocketAddr};
+use mixnet_rig::vpn::{Gateways, gateway};
+use nym_vpn_requests::Refusal;
+use std::net::SocketAddr;
 use tokio::io::AsyncWriteExt;
-use tokio::net::{TcpSocket, TcpStream};
 
 #[tokio::test]
 async fn an_entry_forwards_to_the_control_ports_of_listed_exits_only() {
@@ -47,28 +45,17 @@ async fn floods_shut_out_neither_newcomers_nor_an_entry_and_end_no_tunnel() {
         let mut silent = Vec::new();
         // More than a stranger may have.
         for _ in 0..64 {
-            silent.push(connect_from(entry.gateway.control.ip(), target).await);
+            silent.push(target.call_from(entry.gateway.control.ip()).await.unwrap());
         }
         for _ in 0..8 {
-            register_from(entry.gateway.control.ip(), target).await.unwrap().unwrap();
+            target.exit_peer().register_from(entry.gateway.control.ip()).await.unwrap().unwrap();
         }
         assert_eq!(too_often(), 0);
         while too_often() == 0 {
-            drop(connect_from([127, 0, 0, 2].into(), target).await.write_all(&[0xff; 200]).await);
+            drop(target.call_from([127, 0, 0, 2].into()).await.unwrap().write_all(&[0xff; 200]).await);
         }
-        register_from([127, 0, 0, 3].into(), target).await.unwrap().unwrap();
+        target.exit_peer().register_from([127, 0, 0, 3].into()).await.unwrap().unwrap();
         download(&path, 1).await;
     })
     .await;
-}
-
-async fn register_from(source: IpAddr, gateway: &Gateway) -> Result<Option<Registered>, Error> {
-    let (peer, stream) = (gateway.exit_peer(), connect_from(source, gateway).await);
-    Client::connect(stream, &gateway.keys(), peer.role, &peer.secret).await?.begin(peer.psk).await
-}
-
-async fn connect_from(source: IpAddr, gateway: &Gateway) -> TcpStream {
-    let socket = TcpSocket::new_v4().unwrap();
-    socket.bind((source, 0).into()).unwrap();
-    socket.connect(gateway.control).await.unwrap()
 }

@@ -6,8 +6,9 @@ use nym_node_requests::{Announcement, Signed, Vpn};
 use nym_vpn_requests::lp::{Client, PublicKeys, Role};
 use nym_vpn_requests::{Claim, Error, Registered, metadata};
 use nym_wireguard::{Entry, Hop, Path, Settings, StaticSecret};
-use std::net::SocketAddr;
-use tokio::net::TcpStream;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use tokio::net::{TcpSocket, TcpStream};
 
 /// What a gateway says of itself.
 #[derive(Clone, Debug)]
@@ -46,6 +47,13 @@ impl Gateway {
         PublicKeys { x25519: self.vpn.lp_key, kem_digest: self.vpn.kem_digest }
     }
 
+    /// A connection to its control port from another loopback address: its limits are for each.
+    pub async fn call_from(&self, source: IpAddr) -> io::Result<TcpStream> {
+        let socket = TcpSocket::new_v4()?;
+        socket.bind((source, 0).into())?;
+        socket.connect(self.control).await
+    }
+
     /// Somebody new who takes it for an entry.
     pub fn entry_peer(&self) -> Peer {
         Peer {
@@ -72,6 +80,12 @@ impl Peer {
     /// Registers without a ticket; `None` if it needs one.
     pub async fn register(&self) -> Result<Option<Registered>, Error> {
         self.connect().await?.begin(self.psk).await
+    }
+
+    /// The same from another loopback address.
+    pub async fn register_from(&self, source: IpAddr) -> Result<Option<Registered>, Error> {
+        let stream = self.gateway.call_from(source).await?;
+        Client::connect(stream, &self.gateway.keys(), self.role, &self.secret).await?.begin(self.psk).await
     }
 
     /// Registers with a ticket, also if it needs none.
