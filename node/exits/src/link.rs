@@ -23,6 +23,10 @@ const SHARED: usize = 8192;
 const PART: usize = 8;
 /// Packets of a lane with which it takes no answer of any kind.
 const MOST_UNACKNOWLEDGED: usize = 2048;
+/// Packets on their way with which no named address is answered: half of those with which the SDK takes nothing for anybody.
+const MOST_ON_THEIR_WAY: usize = 4 * SHARED;
+/// How often the packets of answers are sent again of which anybody can have any number made.
+pub(crate) const FEW_RETRANSMISSIONS: Option<u32> = Some(2);
 
 /// An exit's side of the mixnet.
 pub struct Link {
@@ -74,6 +78,8 @@ struct Backlog {
     unacknowledged: usize,
     /// The same of all lanes.
     in_all: usize,
+    /// Of those, the ones that have left.
+    on_their_way: usize,
 }
 
 impl Answers {
@@ -93,11 +99,17 @@ impl Lane {
     /// has left far too many answers waiting.
     pub async fn send(&self, answer: Vec<u8>, retransmissions: Option<u32>) -> bool {
         let (data, lane, max_retransmissions) = (answer, self.lane, retransmissions);
+        let Backlog { unacknowledged, on_their_way, .. } = self.carrier.backlog(lane);
         let message = match self.client {
             Client::Anonymous(recipient_tag) => InputMessage::Reply { recipient_tag, data, lane, max_retransmissions },
-            Client::At(recipient) => InputMessage::Regular { recipient, data, lane, max_retransmissions },
+            // Addresses cost nothing, not even reply blocks, and one that acknowledges nothing holds each packet for minutes.
+            Client::At(_) if on_their_way >= MOST_ON_THEIR_WAY => return false,
+            Client::At(recipient) => {
+                let max_retransmissions = retransmissions.or(FEW_RETRANSMISSIONS.filter(|_| on_their_way >= SHARED));
+                InputMessage::Regular { recipient, data, lane, max_retransmissions }
+            }
         };
-        self.carrier.backlog(lane).unacknowledged < MOST_UNACKNOWLEDGED && self.carrier.send(message).await
+        unacknowledged < MOST_UNACKNOWLEDGED && self.carrier.send(message).await
     }
 
     pub(crate) fn unacknowledged(&self) -> usize {

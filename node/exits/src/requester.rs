@@ -9,6 +9,7 @@ mod table;
 
 pub use dialling::{Resolver, SystemResolver};
 
+use crate::link::FEW_RETRANSMISSIONS;
 use crate::policy::ExitPolicy;
 use crate::{Answers, Client, Counters, Link, Policy};
 use connection::Connection;
@@ -30,8 +31,6 @@ use table::{Key, Table};
 use tokio::task::JoinSet;
 
 const NAME: &str = "nym-network-requester";
-/// How often the packets of answers without a connection are sent again: anybody can have any number of them made.
-const FEW_RETRANSMISSIONS: Option<u32> = Some(2);
 
 /// The limits of a requester. Identities are free, so when one for all clients is reached, whoever has most gives way.
 #[derive(Clone, Debug)]

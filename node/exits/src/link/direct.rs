@@ -32,6 +32,8 @@ pub struct DirectClient {
 struct Queues {
     lanes: Mutex<HashMap<TransmissionLane, watch::Sender<Queue>>>,
     packets: AtomicUsize,
+    /// Of those, the ones for named addresses: nobody is there to acknowledge them.
+    on_their_way: AtomicUsize,
 }
 
 #[derive(Default)]
@@ -98,9 +100,13 @@ impl Queues {
 #[async_trait]
 impl Carrier for Queues {
     async fn send(&self, message: InputMessage) -> bool {
-        let InputMessage::Reply { data, lane, .. } = message else { return false };
+        let is_named = matches!(message, InputMessage::Regular { .. });
+        let (InputMessage::Reply { data, lane, .. } | InputMessage::Regular { data, lane, .. }) = message else {
+            return false;
+        };
         let packets = data.len().div_ceil(PACKET);
         self.packets.fetch_add(packets, Ordering::Relaxed);
+        self.on_their_way.fetch_add(if is_named { packets } else { 0 }, Ordering::Relaxed);
         self.of(lane).send_modify(|queue| {
             queue.packets += packets;
             queue.answers.push_back(data);
@@ -110,7 +116,8 @@ impl Carrier for Queues {
 
     fn backlog(&self, lane: TransmissionLane) -> Backlog {
         let waiting = self.of(lane).borrow().packets;
-        Backlog { waiting, unacknowledged: waiting, in_all: self.packets.load(Ordering::Relaxed) }
+        let [in_all, on_their_way] = [&self.packets, &self.on_their_way].map(|count| count.load(Ordering::Relaxed));
+        Backlog { waiting, unacknowledged: waiting, in_all, on_their_way }
     }
 
     async fn below(&self, lane: TransmissionLane, waiting: usize, unacknowledged: usize) {

@@ -45,6 +45,7 @@ impl Carrier for Mixnet {
             waiting: lanes.get(&lane).unwrap_or(0),
             unacknowledged: lanes.unacknowledged(&lane),
             in_all: lanes.total_unacknowledged(),
+            on_their_way: lanes.total_unacknowledged().saturating_sub(lanes.total()),
         }
     }
 

@@ -1,8 +1,8 @@
 //! A connection from its request to its end.
 
-use super::FEW_RETRANSMISSIONS;
 use super::dialling::Dialler;
 use super::table::{Place, Turns};
+use crate::link::FEW_RETRANSMISSIONS;
 use crate::{Counters, Lane};
 use async_trait::async_trait;
 use nym_sdk::mixnet::socks5::relay::{DOWNLOAD_WINDOW, PACKET_BYTES, Peer, relay};
@@ -39,7 +39,7 @@ struct Open<'a> {
 impl Connection {
     pub(super) async fn serve(&self, dialler: &Dialler, target: String, Place { inbound, turns }: Place) {
         let dialled = tokio::select! {
-            dialled = dialler.dial(target, &turns.lookups) => dialled,
+            dialled = dialler.dial(target, turns.lookups.clone()) => dialled,
             failure = inbound.refused() => Err(failure),
         };
         let socket = match dialled {

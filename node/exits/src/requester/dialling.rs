@@ -11,7 +11,7 @@ use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpSocket, TcpStream};
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::timeout;
 
 /// Threads that wait for the system's resolver.
@@ -27,8 +27,15 @@ const SOCKET_BUFFER: u32 = 128 << 10;
 /// Knows the addresses of names.
 #[async_trait]
 pub trait Resolver: std::fmt::Debug + Send + Sync {
-    /// Those of a name, the best first; none if it is not known.
-    async fn resolve(&self, name: &str) -> Vec<IpAddr>;
+    /// Those of a name, the best first; none if it is not known. `place` is one of the asker's: a lookup that goes on when nobody
+    /// waits for it keeps it, or one client could fill the resolver by asking and giving up.
+    async fn resolve(&self, name: &str, place: OwnedSemaphorePermit) -> Vec<IpAddr>;
+
+    /// The same, once one of the asker's places is free.
+    async fn resolve_in_turn(&self, name: &str, places: Arc<Semaphore>) -> Vec<IpAddr> {
+        let Ok(place) = places.acquire_owned().await else { return Vec::new() };
+        self.resolve(name, place).await
+    }
 }
 
 /// The resolver of the operating system.
@@ -43,7 +50,7 @@ pub(super) struct Dialler {
 
 impl Dialler {
     /// `lookups` are those that the client may have at a time.
-    pub(super) async fn dial(&self, target: String, lookups: &Semaphore) -> Result<TcpStream, Failure> {
+    pub(super) async fn dial(&self, target: String, lookups: Arc<Semaphore>) -> Result<TcpStream, Failure> {
         let dialled = timeout(self.settings.connect_timeout, self.try_dial(&target, lookups)).await;
         dialled.unwrap_or(Err((Failure::TimedOut, "server_silent"))).map_err(|(failure, reason)| {
             self.counters.drop(reason);
@@ -51,14 +58,11 @@ impl Dialler {
         })
     }
 
-    async fn try_dial(&self, target: &str, lookups: &Semaphore) -> Result<TcpStream, (Failure, &'static str)> {
+    async fn try_dial(&self, target: &str, lookups: Arc<Semaphore>) -> Result<TcpStream, (Failure, &'static str)> {
         let (host, port) = split(target).ok_or((Failure::Unreachable, "malformed"))?;
         let addresses = match host.parse() {
             Ok(address) => vec![address],
-            Err(_) => {
-                let _place = lookups.acquire().await;
-                self.settings.resolver.resolve(host).await
-            }
+            Err(_) => self.settings.resolver.resolve_in_turn(host, lookups).await,
         };
         let first = *addresses.first().ok_or((Failure::Unreachable, "unknown_name"))?;
         for address in &addresses {
@@ -83,14 +87,14 @@ impl Default for SystemResolver {
 
 #[async_trait]
 impl Resolver for SystemResolver {
-    async fn resolve(&self, name: &str) -> Vec<IpAddr> {
-        let (name, place) = (name.to_owned(), self.0.clone().acquire_owned().await);
+    async fn resolve(&self, name: &str, place: OwnedSemaphorePermit) -> Vec<IpAddr> {
+        let (name, places) = (name.to_owned(), (place, self.0.clone().acquire_owned().await));
         let (tell, told) = oneshot::channel();
-        // A lookup cannot be cancelled: it keeps its place to the end, on a thread that a stopping program does not wait for.
+        // A lookup cannot be cancelled: it keeps its places to the end, on a thread that a stopping program does not wait for.
         let _ = std::thread::Builder::new().spawn(move || {
             let found = (name, 0).to_socket_addrs().into_iter().flatten();
             let _ = tell.send(found.map(|address| address.ip()).collect());
-            drop(place);
+            drop(places);
         });
         told.await.unwrap_or_default()
     }

@@ -44,7 +44,7 @@ pub(super) struct Place {
 /// What the connections of a client queue for.
 pub(super) struct Turns {
     pub(super) sending: Mutex<()>,
-    pub(super) lookups: Semaphore,
+    pub(super) lookups: Arc<Semaphore>,
     pub(super) flight: parking_lot::Mutex<Flight>,
 }
 
@@ -86,7 +86,7 @@ impl Table {
         let holdings = self.clients.entry(client).or_insert_with(|| {
             let turns = Arc::new(Turns {
                 sending: Mutex::default(),
-                lookups: Semaphore::new(LOOKUPS),
+                lookups: Arc::new(Semaphore::new(LOOKUPS)),
                 flight: Flight::new().into(),
             });
             Holdings { connections: HashMap::new(), turns }

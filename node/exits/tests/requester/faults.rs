@@ -110,7 +110,7 @@ struct Fickle(Mutex<Vec<Vec<IpAddr>>>);
 
 #[async_trait]
 impl Resolver for Fickle {
-    async fn resolve(&self, _: &str) -> Vec<IpAddr> {
+    async fn resolve(&self, _: &str, _: tokio::sync::OwnedSemaphorePermit) -> Vec<IpAddr> {
         self.0.lock().remove(0)
     }
 }

@@ -3,7 +3,10 @@
 use crate::rig::{Rig, data, echo, endless, mute, until};
 use nym_exits::requester::Settings;
 use nym_sdk::mixnet::socks5::relay::DOWNLOAD_WINDOW;
-use nym_service_providers_common::socks5::{Failure, Segment, Socks5ResponseContent as Answer};
+use nym_sdk::mixnet::{Recipient, ed25519, x25519};
+use nym_service_providers_common::socks5::{
+    Connect, Failure, Segment, Socks5RequestContent, Socks5ResponseContent as Answer, Versions,
+};
 
 #[tokio::test]
 async fn servers_that_send_forever_fill_one_lane_and_no_more() {
@@ -59,6 +62,22 @@ async fn ten_thousand_connections_of_one_client_leave_room_for_others() {
     );
     assert!(rig.direct.backlog() <= 2 * 2048);
     rig.serves_others().await;
+}
+
+#[tokio::test]
+async fn addresses_that_acknowledge_nothing_leave_room_for_others() {
+    let rig = Rig::start(Settings::default());
+    let (client, node) = (rig.client(), *ed25519::KeyPair::new(&mut rand::rngs::OsRng).public_key());
+    for connection in 0..20_000 {
+        let address = Recipient::new(node, x25519::PublicKey::from_bytes(&rand::random::<[u8; 32]>()).unwrap(), node);
+        let return_address = Some(Box::new(address.into()));
+        // Each is refused in two packets.
+        let connect = Connect { connection, target: "10.0.0.1:80".into(), return_address, is_extended: false };
+        client.0.send(Versions::CURRENT.request(Socks5RequestContent::Connect(connect))).await;
+    }
+    rig.serves_others().await;
+    until(|| rig.counters.get("connections") == 0).await;
+    assert!((32_768..33_000).contains(&rig.direct.backlog()), "{}", rig.direct.backlog());
 }
 
 #[tokio::test]

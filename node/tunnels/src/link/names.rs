@@ -40,10 +40,7 @@ impl Names {
         self.open.spawn(async move {
             let lookup = async {
                 let Some(host) = query.host() else { return Vec::new() };
-                let (place, resolver, host) = (lookups.acquire_owned().await, plane.resolver.clone(), host.to_owned());
-                // The system's resolver cannot be stopped, so the place is kept until it has ended.
-                let resolving = tokio::spawn(async move { (resolver.resolve(&host).await, place).0 });
-                resolving.await.unwrap_or_default()
+                plane.resolver.resolve_in_turn(host, lookups).await
             };
             let Ok(mut addresses) = timeout(PATIENCE, lookup).await else {
                 return plane.counters.drop("resolver_silent");

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::yield_now;
-use tokio::time::timeout;
+use tokio::time::interval;
 
 /// Of one peer. A further one takes the place of the one that it has not used for longest,
 const MOST_RELAYS: usize = 4;
@@ -97,8 +97,12 @@ impl Relay {
 }
 
 async fn read(plane: Arc<Plane>, key: PublicKey, exit: SocketAddr, port: Arc<Port>) {
+    let mut looks = interval(MOST_IDLE / 4);
     loop {
-        let _ = timeout(MOST_IDLE, port.readable()).await;
+        tokio::select! {
+            () = port.readable() => {}
+            _ = looks.tick() => {}
+        }
         plane.turn(|table, inbox, output| {
             let (messages, now) = (port.receive(inbox), plane.outside.now());
             let Some((mut line, link)) = table.peers.line(&key) else { return };

@@ -195,13 +195,14 @@ async fn a_peer_with_many_exits_leaves_relays_for_others() {
     .await;
 }
 
-/// Counts the questions for each of two names, and answers none.
+/// Counts the questions for each of two names, and never ends a lookup.
 #[derive(Debug)]
 struct Stuck(Counters);
 
 #[async_trait::async_trait]
 impl Resolver for Stuck {
-    async fn resolve(&self, name: &str) -> Vec<IpAddr> {
+    async fn resolve(&self, name: &str, place: tokio::sync::OwnedSemaphorePermit) -> Vec<IpAddr> {
+        std::mem::forget(place);
         self.0.add(if name == "a" { "a" } else { "b" }, 1);
         std::future::pending().await
     }

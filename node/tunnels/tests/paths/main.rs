@@ -105,7 +105,7 @@ impl Pair {
 
 #[async_trait::async_trait]
 impl Resolver for Dashes {
-    async fn resolve(&self, name: &str) -> Vec<IpAddr> {
+    async fn resolve(&self, name: &str, _: tokio::sync::OwnedSemaphorePermit) -> Vec<IpAddr> {
         name.replace('-', ".").parse().into_iter().collect()
     }
 }
