@@ -7,7 +7,7 @@ pub use nym_service_providers_common::exit_policy::ExitPolicy;
 
 use ipnet::IpNet;
 use parking_lot::RwLock;
-use std::net::IpAddr;
+use std::net::{IpAddr, UdpSocket};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, SystemTime};
 use url::Url;
@@ -18,11 +18,12 @@ const REFRESH: Duration = Duration::from_secs(3600);
 const RETRY: Duration = Duration::from_secs(30);
 const LONGEST_TEXT: usize = 1 << 20;
 
-/// IANA's special-purpose addresses, and multicast. Of IPv6 only 2000::/3 is public, which leaves out mapped and NAT64
-/// addresses; Teredo and 6to4 lie within it, and stand for IPv4 addresses of any kind as well.
+/// IANA's special-purpose addresses, multicast, and the one at which Azure tells a machine its secrets. Of IPv6 only 2000::/3 is
+/// public, which leaves out mapped and NAT64 addresses; Teredo and 6to4 lie within it, and stand for IPv4 addresses of any
+/// kind as well.
 static LOCAL: LazyLock<Vec<IpNet>> = LazyLock::new(|| {
     let networks = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 192.0.2.0/24 \
-        192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3 \
+        192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3 168.63.129.16/32 \
         ::/3 4000::/2 8000::/1 2001::/23 2001:db8::/32 2002::/16 3fff::/20";
     networks.split(' ').map(|network| network.parse().expect("these are networks")).collect()
 });
@@ -63,10 +64,15 @@ impl Policy {
         Self { allows_local, ..self }
     }
 
-    /// Takes the machine's public addresses for local ones: its firewall does not stand between it and itself.
+    /// Takes the machine's public addresses for local ones: its firewall does not stand between it and itself. They are
+    /// these and its [`source_addresses`], which any server learns; of IPv6 the whole /64, in which a machine has several.
     #[must_use]
     pub fn on_machine(self, addresses: &[IpAddr]) -> Self {
-        Self { own: addresses.iter().map(|address| address.to_canonical().into()).collect(), ..self }
+        let network = |address: IpAddr| match address.to_canonical() {
+            address @ IpAddr::V4(_) => address.into(),
+            address => IpNet::new_assert(address, 64).trunc(),
+        };
+        Self { own: addresses.iter().copied().chain(source_addresses()).map(network).collect(), ..self }
     }
 
     /// Whether a destination is open; the port is `None` for protocols without.
@@ -139,6 +145,14 @@ impl Refusal {
             Self::Rules => "exit_policy",
         }
     }
+}
+
+/// The addresses that this machine has towards the internet, of each family that has a route. Nothing is sent.
+pub fn source_addresses() -> impl Iterator<Item = IpAddr> {
+    [("0.0.0.0:0", "192.0.2.1:9"), ("[::]:0", "[2001:db8::1]:9")].into_iter().filter_map(|(any, far)| {
+        let socket = UdpSocket::bind(any).ok()?;
+        socket.connect(far).and_then(|()| socket.local_addr()).map(|address| address.ip()).ok()
+    })
 }
 
 async fn fetch(url: &Url) -> Result<ExitPolicy, Box<dyn std::error::Error + Send + Sync>> {

@@ -93,7 +93,7 @@ pub(super) struct Alone {
     /// Pay the gateway with the tickets in credentials_database.db of the exit's folder
     #[arg(long)]
     enabled_credentials_mode: bool,
-    /// This machine's public addresses, which are closed like private ones [default: the one towards the internet]
+    /// This machine's public addresses beside those that it connects from: all are closed like private ones
     #[arg(long, env = "NYMNODE_PUBLIC_IPS", value_delimiter = ',', value_name = "IP,…")]
     public_ips: Vec<IpAddr>,
     /// End when standard input does, as with a process that started this one
@@ -102,12 +102,11 @@ pub(super) struct Alone {
 }
 
 impl Alone {
-    pub(super) async fn run(mut self, kind: Kind, env_file: Option<&Path>, output: Format) -> anyhow::Result<()> {
+    pub(super) async fn run(self, kind: Kind, env_file: Option<&Path>, output: Format) -> anyhow::Result<()> {
         let network = env_file.map_or_else(Network::from_process_env, Network::read_env_file)?;
         let mut providers = Providers::default();
         self.arguments.apply(&mut providers)?;
         providers.complete(&network);
-        self.public_ips.extend(super::run::own_address().map(IpAddr::from));
         let exit = providers.exit(kind, &self.public_ips)?;
 
         let folder = self.instance.folder()?.join("data").join(exit.service.name());

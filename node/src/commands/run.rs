@@ -8,12 +8,13 @@ use super::payment::tickets;
 use super::settings::Settings;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+use nym_exits::policy::source_addresses;
 use nym_network::Network;
 use nym_node::{Config, Node, NodeKeys};
 use nym_program::{Format, end_of_stdin, stop_signal};
 use serde_json::json;
 use std::fs::{File, TryLockError, create_dir_all};
-use std::net::{IpAddr, Ipv4Addr, UdpSocket};
+use std::net::IpAddr;
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
 
@@ -149,7 +150,7 @@ fn complete(settings: &mut Settings, env_file: Option<&Path>) -> anyhow::Result<
     }
     ensure!(is_local || !settings.mixnet.nym_api_urls.is_empty(), super::Missing::Network);
     if settings.host.public_ips.is_empty() {
-        settings.host.public_ips.extend(own_address().filter(|ip| is_public((*ip).into())).map(IpAddr::from));
+        settings.host.public_ips.extend(source_addresses().filter(|ip| ip.is_ipv4() && is_public(*ip)));
     }
     let ips = &settings.host.public_ips;
     ensure!(!ips.is_empty(), "others need an address that they reach this machine at: give --public-ips");
@@ -159,16 +160,6 @@ fn complete(settings: &mut Settings, env_file: Option<&Path>) -> anyhow::Result<
         );
     }
     Ok(())
-}
-
-/// The address that this machine has towards the internet. Nothing is sent.
-pub(super) fn own_address() -> Option<Ipv4Addr> {
-    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
-    socket.connect((Ipv4Addr::new(192, 0, 2, 1), 9)).ok()?;
-    match socket.local_addr().ok()?.ip() {
-        IpAddr::V4(ip) => Some(ip),
-        IpAddr::V6(_) => None,
-    }
 }
 
 pub(super) fn is_public(ip: IpAddr) -> bool {

@@ -16,9 +16,9 @@ fn check(policy: &Policy, address: &str) -> Result<(), Refusal> {
 #[test]
 fn wildcards_open_nothing_local() {
     let open = policy(&["accept *:*", "accept *4:*", "accept *6:*", "accept 0.0.0.0/1:*"]);
-    let open = open.on_machine(&[[8, 8, 4, 4].into()]);
+    let open = open.on_machine(&[[8, 8, 4, 4].into(), "2001:4860:0:1::1".parse().unwrap()]);
     let local = "0.0.0.0 10.1.2.3 100.64.0.1 127.0.0.1 169.254.169.254 172.31.0.1 192.168.0.1 224.0.0.1 255.255.255.255 \
-        8.8.4.4 :: ::1 ::ffff:8.8.8.8 ::10.0.0.1 64:ff9b::a00:1 2001::1 2002:a00:1:: fd00::1 fe80::1 ff02::1";
+        168.63.129.16 8.8.4.4 2001:4860:0:1::2 :: ::1 ::ffff:8.8.8.8 ::10.0.0.1 64:ff9b::a00:1 2001::1 2002:a00:1:: fd00::1 fe80::1 ff02::1";
     for address in local.split(' ') {
         assert_eq!(check(&open, address), Err(Refusal::Local), "{address}");
         assert_eq!(check(&open.clone().allowing_local(true), address), Ok(()), "{address}");
