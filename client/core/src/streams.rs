@@ -179,7 +179,12 @@ impl Streams {
         };
         let bytes = &received.message.message;
         if let Some((id, signal)) = Signal::from_bytes(bytes) {
-            self.arrive(StreamKey { id, peer }, now, |stream, orders| stream.take_signal(signal, orders));
+            let key = StreamKey { id, peer };
+            // Who has forgotten a stream cannot confirm that nothing of it was lost.
+            let is_known = || self.streams.contains_key(&key) && !self.unopened.contains(&key);
+            if !matches!(signal, Signal::Idle(_)) || is_known() {
+                self.arrive(key, now, |stream, orders| stream.take_signal(signal, orders));
+            }
         } else if let Ok(frame) = StreamFrame::from_bytes(bytes) {
             let key = StreamKey { id: frame.stream, peer };
             match frame.kind {

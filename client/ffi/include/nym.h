@@ -80,7 +80,7 @@ int32_t nym_client_accept(NymClient client, int64_t timeout_ms, NymStream *strea
 /* Ends the client and the calls that wait for it. What was sent has some seconds to arrive. */
 int32_t nym_client_close(NymClient client);
 
-/* The next bytes of the stream; none at its end. */
+/* The next bytes of the stream; none once the other side has finished. Every other end is an error, also silence. */
 int32_t nym_stream_read(NymStream stream, int64_t timeout_ms, NymBytes *bytes);
 
 /* Writes all bytes. Waits while the other side does not read. */

@@ -130,6 +130,11 @@ int main(void) {
     the_published_calls_work(alices);
     OK(nym_client_close(bob));
     OK(pthread_join(waiter, NULL));
+
+    NymStream unfinished;
+    NymBytes bytes;
+    OK(nym_client_open_stream(alice, bobs, &unfinished));
     OK(nym_client_close(alice));
+    HOLDS(nym_stream_read(unfinished, PATIENCE_MS, &bytes) == NYM_FAILED);
     HOLDS(nym_client_close(alice) == NYM_CLOSED);
 }

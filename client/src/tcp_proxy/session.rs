@@ -43,30 +43,22 @@ pub(super) struct Session {
     arrived: Notify,
 }
 
-/// Resets the connection unless it has ended well, also when its task is dropped: a part must not look like the whole.
+/// Resets the connection unless it has ended well, also when its process is killed: a part must not look like the whole.
 pub(super) struct Socket {
     tcp: TcpStream,
-    has_ended_well: bool,
 }
 
 impl Socket {
     pub(super) fn new(socket: TcpStream) -> Self {
-        Self { tcp: socket, has_ended_well: false }
+        // One that refuses fails when it is used.
+        let _ = socket.set_zero_linger();
+        Self { tcp: socket }
     }
 
     /// Returns when there is something to read, be it the end or an error.
     pub(super) async fn speaks(&self) {
         let mut first = [0u8; 1];
         let _ = self.tcp.peek(&mut first).await;
-    }
-}
-
-impl Drop for Socket {
-    fn drop(&mut self) {
-        if !self.has_ended_well {
-            // It may be gone already.
-            let _ = self.tcp.set_zero_linger();
-        }
     }
 }
 
@@ -82,7 +74,8 @@ impl Link {
         let carried = async {
             let mut socket = socket?;
             self.copy(&mut socket.tcp, linger, active).await?;
-            socket.has_ended_well = true;
+            #[allow(deprecated, reason = "only a time to linger would block")]
+            let _ = socket.tcp.set_linger(None);
             anyhow::Ok(())
         };
         match (carried.await.inspect_err(|error| tracing::info!("a connection is reset: {error:#}")), self) {

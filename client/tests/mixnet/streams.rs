@@ -163,6 +163,21 @@ fn silence_is_an_end_only_if_the_other_end_confirms_it() {
 }
 
 #[test]
+fn who_has_forgotten_a_stream_does_not_confirm_that_it_was_empty() {
+    let (mut world, opener, listener) = connected();
+    world.loss = 1.0;
+    assert!(world.write(listener, b"the answer").is_ready());
+    world.clients[LISTENER].streams.close(listener.1);
+    world.run(600);
+    world.loss = 0.0;
+    for _ in 0..2 {
+        world.wait(IDLE);
+        world.run(600);
+    }
+    assert_eq!(world.read(opener), (Vec::new(), Some(Err(StreamError::Lost))));
+}
+
+#[test]
 fn a_writer_hears_that_a_frame_is_given_up() {
     let (mut world, opener, _) = connected();
     world.loss = 1.0;

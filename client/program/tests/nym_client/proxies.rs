@@ -2,7 +2,8 @@
 
 use crate::{User, soon};
 use serde_json::json;
-use tokio::net::TcpListener;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 
 #[tokio::test]
@@ -36,6 +37,23 @@ async fn curl_fetches_a_page_through_both_ends_of_a_tcp_proxy() {
         user.starts(&format!("nym-proxy-client -s {address} --listen-port 0 --env-path network.env --no-cover")).await;
     assert!(curl(&[client.said("listening")]).await.unwrap() == page());
     tokio::join!(client.stop(), server.stop());
+}
+
+#[tokio::test]
+async fn half_an_answer_does_not_look_whole_when_the_proxy_is_killed() {
+    let (user, service) = (User::new(1).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let upstream = service.local_addr().unwrap();
+    let server = user.starts(&format!("nym-proxy-server -u {upstream} -c keys -e network.env --no-cover")).await;
+    let address = server.said("address");
+    let mut client =
+        user.starts(&format!("nym-proxy-client -s {address} --listen-port 0 --env-path network.env --no-cover")).await;
+    let mut asker = TcpStream::connect(client.said("listening")).await.unwrap();
+    asker.write_all(b"question").await.unwrap();
+    let (mut answerer, _) = soon(service.accept()).await.unwrap();
+    answerer.write_all(b"half").await.unwrap();
+    soon(asker.read_exact(&mut [0; 4])).await.unwrap();
+    client.process.kill().await.unwrap();
+    assert_eq!(soon(asker.read(&mut [0])).await.unwrap_err().kind(), std::io::ErrorKind::ConnectionReset);
 }
 
 #[tokio::test]
