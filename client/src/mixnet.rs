@@ -37,8 +37,8 @@ pub use client::MixnetClient;
 pub use config::{BaseClient, BaseClientConfig, Config};
 pub use connecting::DisconnectedMixnetClient;
 pub use embedding::{
-    ClientRequest, ClientRequestSender, ClientStatsEvents, ClientStatsSender, ConnectionStatsEvent, DerivationMaterial,
-    EventReceiver, EventSender, GatewayConnection, MixTrafficEvent, MixnetClientEvent, RawFd, UserAgent,
+    ClientRequest, ClientRequestSender, ClientStatsEvents, ClientStatsSender, ConnectionStatsEvent, EventReceiver,
+    EventSender, GatewayConnection, MixTrafficEvent, MixnetClientEvent, RawFd, UserAgent,
 };
 pub use exits::ExitKind;
 pub use lanes::{ConnectionCommand, ConnectionCommandSender, LaneQueueLengths};
@@ -46,6 +46,7 @@ pub use names::resolve_recipient;
 pub use nym_client_core::gateways::{
     ActiveGateway, BadGateway, GatewayDetails, GatewayPublishedData, GatewayRegistration,
 };
+pub use nym_client_core::key_sources::{DerivationMaterial, KeyStore};
 pub use nym_client_core::{
     AnonymousSenderTag, ClientIdentity, ClientKeys, IncludedSurbs, InputMessage, KeyFormatError, MixPacket,
     NodeIdentity, PacketType, Recipient, RecipientFormattingError, ReconstructedMessage, TransmissionLane, ed25519,
@@ -64,7 +65,7 @@ pub use sink::{DefaultMixnetMessageSinkTranslator, MixnetMessageSink, MixnetMess
 pub use socks5::{NetworkRequesterSelector, Socks5, Socks5MixnetClient};
 pub use storage::{
     ClientKeysPaths, CombinedReplyStorage, CommonClientPaths, EmptyReplyStorage, Ephemeral, GatewaysDetails,
-    GatewaysDetailsStore, InMemEphemeralKeys, KeyStore, MixnetClientStorage, OnDiskKeys, OnDiskPersistent,
-    ReplyStorage, ReplyStorageBackend, StoragePaths,
+    GatewaysDetailsStore, InMemEphemeralKeys, MixnetClientStorage, OnDiskKeys, OnDiskPersistent, ReplyStorage,
+    ReplyStorageBackend, StoragePaths,
 };
 pub use stream::{MixnetListener, MixnetStream, StreamId};

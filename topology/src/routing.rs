@@ -1,6 +1,7 @@
 //! The network in the form in which programs read and write it (`docs/protocol/clients-and-exit.md` 2.5).
 
 mod queries;
+mod routes;
 
 use crate::{Node, Topology};
 use nym_api_requests::directory::{NodeRole, RewardedSet, SemiSkimmedNode, SkimmedNode};
@@ -95,7 +96,7 @@ pub struct NymRouteProvider {
 }
 
 /// Why there are no routes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NymTopologyError {
     /// There are no nodes, or no roles.
     #[error("the topology is empty: give it nodes and their roles")]
@@ -103,6 +104,24 @@ pub enum NymTopologyError {
     /// A layer is empty.
     #[error("the topology needs a described node in each of its three layers")]
     InsufficientMixingNodes,
+    /// A route finds a layer empty.
+    #[error("a layer has no described node for the route: add one")]
+    NoMixnodesAvailable,
+    /// The end of a route is not described.
+    #[error("the topology has no node {node_identity}: add it, or name another")]
+    NonExistentNode {
+        /// Which.
+        node_identity: Box<ed25519::PublicKey>,
+    },
+    /// The end of a route mixes.
+    #[error("{node_identity} mixes in this epoch: end the route at another node, or ignore the roles")]
+    InvalidEgressRole {
+        /// Which.
+        node_identity: Box<ed25519::PublicKey>,
+    },
+    /// A listed node cannot be a hop.
+    #[error("node {0} lacks an address or a key: leave it out")]
+    UnusableNode(u32),
     /// No topology has come.
     #[error("no usable topology has come in time")]
     TimedOutWaitingForTopology,
@@ -134,14 +153,25 @@ impl NymTopology {
 
     /// The same for nodes as a nym-api lists them. Those without an address or an identity are left out.
     pub fn add_skimmed_nodes(&mut self, nodes: &[SkimmedNode]) {
-        let nodes = nodes.iter().map(|node| SemiSkimmedNode { basic: node.clone(), x25519_noise_versioned_key: None });
-        self.add_routing_nodes(nodes.filter_map(|node| RoutingNode::of(&node.into())));
+        self.add_additional_nodes(nodes.iter());
     }
 
     /// The same by value.
     #[must_use]
     pub fn with_skimmed_nodes(mut self, nodes: &[SkimmedNode]) -> Self {
         self.add_skimmed_nodes(nodes);
+        self
+    }
+
+    /// Adds what can be made a node, and leaves out the rest.
+    pub fn add_additional_nodes<N: TryInto<RoutingNode>>(&mut self, nodes: impl Iterator<Item = N>) {
+        self.add_routing_nodes(nodes.filter_map(|node| node.try_into().ok()));
+    }
+
+    /// The same by value.
+    #[must_use]
+    pub fn with_additional_nodes<N: TryInto<RoutingNode>>(mut self, nodes: impl Iterator<Item = N>) -> Self {
+        self.add_additional_nodes(nodes);
         self
     }
 
@@ -236,6 +266,15 @@ impl From<RewardedSet> for EpochRewardedSet {
             [set.entry_gateways, set.exit_gateways, set.layer1, set.layer2, set.layer3, set.standby]
                 .map(HashSet::from_iter);
         Self { epoch_id: set.epoch_id, entry_gateways, exit_gateways, layer1, layer2, layer3, standby }
+    }
+}
+
+impl TryFrom<&SkimmedNode> for RoutingNode {
+    type Error = NymTopologyError;
+
+    fn try_from(node: &SkimmedNode) -> Result<Self, NymTopologyError> {
+        let listed = SemiSkimmedNode { basic: node.clone(), x25519_noise_versioned_key: None };
+        Self::of(&listed.into()).ok_or(NymTopologyError::UnusableNode(node.node_id))
     }
 }
 

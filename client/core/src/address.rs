@@ -1,5 +1,6 @@
 //! Whom messages go to, and whom answers go to.
 
+use super::sphinx::Destination;
 use super::{ed25519, x25519};
 use nym_packets::SenderTag;
 use rand::{CryptoRng, RngCore};
@@ -45,6 +46,11 @@ impl Recipient {
     /// Its gateway.
     pub fn gateway(&self) -> NodeIdentity {
         self.gateway
+    }
+
+    /// The client as the end of a route.
+    pub fn as_sphinx_destination(&self) -> Destination {
+        Destination::new(self.identity.into(), [0; 16])
     }
 
     /// The three keys, one after the other.

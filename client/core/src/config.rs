@@ -176,6 +176,20 @@ pub struct StatsReporting {
     pub reporting_interval: Duration,
 }
 
+impl DebugConfig {
+    /// As [`Traffic::validate`].
+    pub fn validate(&self) -> bool {
+        self.traffic.validate()
+    }
+}
+
+impl Traffic {
+    /// Whether the second size of packets, if there is one, is another than the first. A client runs either way.
+    pub fn validate(&self) -> bool {
+        self.secondary_packet_size != Some(self.primary_packet_size)
+    }
+}
+
 impl From<PacketSize> for nym_packets::PacketSize {
     fn from(size: PacketSize) -> Self {
         match size {

@@ -1,36 +1,54 @@
 //! Identity keys: they name clients and gateways, and sign.
 
-use super::key_forms::{key_forms, shown_as_text};
+use super::key_forms::{key_forms, public_forms};
 use super::keys::{KeyFormatError, seed};
+use super::sphinx::DestinationAddressBytes;
+use super::x25519;
 use ed25519_dalek::{Signer, SigningKey, VerifyingKey};
 use nym_packets::Identity;
 use rand::{CryptoRng, RngCore};
+use serde::{Deserialize, Serialize};
 use std::fmt;
+use zeroize::Zeroizing;
 
 pub use super::keys::KeyFormatError as Ed25519RecoveryError;
-pub use ed25519_dalek::{PUBLIC_KEY_LENGTH, SECRET_KEY_LENGTH, SIGNATURE_LENGTH, SignatureError};
+pub use ed25519_dalek::{PUBLIC_KEY_LENGTH, SECRET_KEY_LENGTH, SIGNATURE_LENGTH, SignatureError, Verifier};
+pub use serde_helpers::*;
 
 /// A public key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct PublicKey(pub Identity);
 
-/// A private key. Wiped when dropped, never printed.
+/// A private key. Wiped when dropped; `Debug` hides it.
 #[derive(Clone)]
 pub struct PrivateKey(SigningKey);
 
 /// Both halves of a key.
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(try_from = "UncheckedPair")]
 pub struct KeyPair {
+    #[serde(rename = "private_key")]
     private: PrivateKey,
+    #[serde(rename = "public_key")]
     public: PublicKey,
+    /// Only serde shows it.
+    index: u32,
+}
+
+#[derive(Deserialize)]
+#[serde(rename = "KeyPair")]
+struct UncheckedPair {
+    private_key: PrivateKey,
+    public_key: PublicKey,
+    index: u32,
 }
 
 /// A signature.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Signature(ed25519_dalek::Signature);
 
-key_forms!();
-shown_as_text!(Signature);
+key_forms!(Bytes);
+public_forms!(Signature, Bytes);
 
 impl PublicKey {
     /// Reads a key.
@@ -40,6 +58,24 @@ impl PublicKey {
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyFormatError> {
         let bytes = bytes.try_into().map_err(|_| KeyFormatError)?;
         Identity::from_bytes(bytes).map(Self).map_err(|_| KeyFormatError)
+    }
+
+    /// The same of an array.
+    ///
+    /// # Errors
+    /// Bytes that are no point of the curve.
+    pub fn from_byte_array(bytes: &[u8; PUBLIC_KEY_LENGTH]) -> Result<Self, KeyFormatError> {
+        Self::from_bytes(bytes)
+    }
+
+    /// The same point on the other curve (RFC 7748 4.1); it does not fail.
+    pub fn to_x25519(&self) -> Result<x25519::PublicKey, KeyFormatError> {
+        Ok(self.verifying_key().to_montgomery().to_bytes().into())
+    }
+
+    /// What the last hop of a packet knows its owner by.
+    pub fn derive_destination_address(&self) -> DestinationAddressBytes {
+        DestinationAddressBytes::from_bytes(self.to_bytes())
     }
 
     /// Whether the owner of the key has signed the message.
@@ -89,6 +125,11 @@ impl PrivateKey {
         PublicKey::from_bytes(self.0.verifying_key().as_bytes()).expect("a public key is a point of the curve")
     }
 
+    /// The key that belongs to [`PublicKey::to_x25519`]: the scalar of RFC 8032 5.1.5, before it is pruned.
+    pub fn to_x25519(&self) -> x25519::PrivateKey {
+        x25519::PrivateKey::from_secret(*Zeroizing::new(self.0.to_scalar_bytes()))
+    }
+
     /// A signature in base58.
     pub fn sign_text(&self, text: &str) -> String {
         self.sign(text).to_base58_string()
@@ -107,8 +148,37 @@ impl KeyPair {
     }
 
     /// The same. The index is no part of the key.
-    pub fn from_secret(key: [u8; 32], _index: u32) -> Self {
-        Self::from_private(&key)
+    pub fn from_secret(key: [u8; 32], index: u32) -> Self {
+        Self { index, ..Self::from_private(&key) }
+    }
+
+    /// Both halves on the other curve.
+    pub fn to_x25519(&self) -> x25519::KeyPair {
+        self.private.to_x25519().into()
+    }
+}
+
+/// Its index is the exclusive or of the public key's big-endian words, as published.
+impl From<PrivateKey> for KeyPair {
+    fn from(private: PrivateKey) -> Self {
+        let public = private.public_key();
+        let index = public.as_bytes().iter().fold(0u32, |index, byte| index.rotate_left(8) ^ u32::from(*byte));
+        Self { private, public, index }
+    }
+}
+
+impl TryFrom<UncheckedPair> for KeyPair {
+    type Error = KeyFormatError;
+
+    fn try_from(UncheckedPair { private_key, public_key, index }: UncheckedPair) -> Result<Self, KeyFormatError> {
+        let pair = Self { index, ..private_key.into() };
+        (pair.public == public_key).then_some(pair).ok_or(KeyFormatError)
+    }
+}
+
+impl From<PublicKey> for DestinationAddressBytes {
+    fn from(key: PublicKey) -> Self {
+        key.derive_destination_address()
     }
 }
 
@@ -149,5 +219,30 @@ impl fmt::Debug for PrivateKey {
 impl fmt::Debug for KeyPair {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "KeyPair({}, ..)", self.public)
+    }
+}
+
+/// Keys and signatures as text, in types that derive serde's traits.
+pub mod serde_helpers {
+    crate::key_forms::text_helper!(bs58_ed25519_pubkey, PublicKey);
+    crate::key_forms::text_helper!(bs58_ed25519_signature, Signature);
+
+    /// For `#[serde(with = "…")]`: each as base58.
+    pub mod vec_bs58_ed25519_pubkey {
+        use super::super::PublicKey;
+        use serde::{Deserialize, Deserializer, Serializer, de::Error};
+
+        /// Writes them.
+        pub fn serialize<S: Serializer>(keys: &[PublicKey], serializer: S) -> Result<S::Ok, S::Error> {
+            serializer.collect_seq(keys.iter().map(PublicKey::to_string))
+        }
+
+        /// Reads them.
+        pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<PublicKey>, D::Error> {
+            Vec::<String>::deserialize(deserializer)?
+                .iter()
+                .map(|text| text.parse().map_err(D::Error::custom))
+                .collect()
+        }
     }
 }

@@ -1,9 +1,15 @@
 //! What keys of both curves have in common.
 
-/// For the `PublicKey`, `PrivateKey` and `KeyPair` of the module that calls it.
+use super::keys::KeyFormatError;
+use ed25519_dalek::SIGNATURE_LENGTH;
+use serde::de::{Error, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::fmt;
+
+/// For the `PublicKey`, `PrivateKey` and `KeyPair` of the module that calls it, with the [`Form`] of the first.
 macro_rules! key_forms {
-    () => {
-        crate::key_forms::shown_as_text!(PublicKey);
+    ($form:ident) => {
+        crate::key_forms::public_forms!(PublicKey, $form);
 
         impl PublicKey {
             /// The key's bytes.
@@ -71,11 +77,58 @@ macro_rules! key_forms {
             }
         }
 
-        impl From<PrivateKey> for KeyPair {
-            fn from(private: PrivateKey) -> Self {
-                Self { public: private.public_key(), private }
+        /// The public half is that of the private one, whatever is given.
+        impl From<(PrivateKey, PublicKey)> for KeyPair {
+            fn from((private, _): (PrivateKey, PublicKey)) -> Self {
+                private.into()
             }
         }
+
+        /// **The secret itself**, in base58. `Debug` hides it.
+        impl std::fmt::Display for PrivateKey {
+            fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                formatter.write_str(&zeroize::Zeroizing::new(self.to_base58_string()))
+            }
+        }
+
+        impl std::str::FromStr for PrivateKey {
+            type Err = KeyFormatError;
+
+            fn from_str(text: &str) -> Result<Self, KeyFormatError> {
+                Self::from_base58_string(text)
+            }
+        }
+
+        /// **The secret itself**, as an array.
+        impl serde::Serialize for PrivateKey {
+            fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serde::Serialize::serialize(&*zeroize::Zeroizing::new(self.to_bytes()), serializer)
+            }
+        }
+
+        impl<'de> serde::Deserialize<'de> for PrivateKey {
+            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                let bytes = zeroize::Zeroizing::new(<[u8; 32] as serde::Deserialize>::deserialize(deserializer)?);
+                Self::from_bytes(&*bytes).map_err(serde::de::Error::custom)
+            }
+        }
+
+        impl zeroize::Zeroize for PrivateKey {
+            fn zeroize(&mut self) {
+                // The old key is dropped, which wipes it.
+                *self = Self::from_bytes(&[0; 32]).expect("any 32 bytes are a private key");
+            }
+        }
+
+        /// The public half stays.
+        impl zeroize::Zeroize for KeyPair {
+            fn zeroize(&mut self) {
+                zeroize::Zeroize::zeroize(&mut self.private);
+            }
+        }
+
+        impl zeroize::ZeroizeOnDrop for PrivateKey {}
+        impl zeroize::ZeroizeOnDrop for KeyPair {}
 
         impl From<&PrivateKey> for PublicKey {
             fn from(private: &PrivateKey) -> Self {
@@ -85,18 +138,18 @@ macro_rules! key_forms {
     };
 }
 
-/// Prints, parses and serialises something public as its base58.
-macro_rules! shown_as_text {
-    ($name:ident) => {
+/// Prints and parses something public as its base58, and serialises it in a [`Form`].
+macro_rules! public_forms {
+    ($name:ident, $form:ident) => {
         impl serde::Serialize for $name {
             fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-                serializer.collect_str(self)
+                crate::key_forms::Form::$form.write(&self.to_bytes(), serializer)
             }
         }
 
         impl<'de> serde::Deserialize<'de> for $name {
             fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+                Self::from_bytes(&crate::key_forms::Form::$form.read(deserializer)?).map_err(serde::de::Error::custom)
             }
         }
 
@@ -122,4 +175,77 @@ macro_rules! shown_as_text {
     };
 }
 
-pub(crate) use {key_forms, shown_as_text};
+/// A module for `#[serde(with = "…")]` that writes a value as text.
+macro_rules! text_helper {
+    ($module:ident, $name:ident) => {
+        /// For `#[serde(with = "…")]`: as base58.
+        pub mod $module {
+            use super::super::$name;
+            use serde::{Deserialize, Deserializer, Serializer, de::Error};
+
+            /// Writes it.
+            pub fn serialize<S: Serializer>(value: &$name, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(&value.to_base58_string())
+            }
+
+            /// Reads it.
+            pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<$name, D::Error> {
+                String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
+            }
+        }
+    };
+}
+
+pub(crate) use {key_forms, public_forms, text_helper};
+
+/// How the published crates hand something public to serde. In JSON both are lists of numbers.
+#[derive(Clone, Copy)]
+pub(crate) enum Form {
+    /// With their length.
+    Bytes,
+    /// 32 bytes without it.
+    Array,
+}
+
+impl Form {
+    pub(crate) fn write<S: Serializer>(self, bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::Bytes => serializer.serialize_bytes(bytes),
+            Self::Array => <[u8; 32]>::try_from(bytes).map_err(serde::ser::Error::custom)?.serialize(serializer),
+        }
+    }
+
+    /// Formats for people may have base58 instead, as files of ours do.
+    pub(crate) fn read<'de, D: Deserializer<'de>>(self, deserializer: D) -> Result<Vec<u8>, D::Error> {
+        match self {
+            _ if deserializer.is_human_readable() => deserializer.deserialize_any(AnyForm),
+            Self::Bytes => deserializer.deserialize_bytes(AnyForm),
+            Self::Array => <[u8; 32]>::deserialize(deserializer).map(Vec::from),
+        }
+    }
+}
+
+struct AnyForm;
+
+impl<'de> Visitor<'de> for AnyForm {
+    type Value = Vec<u8>;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("the bytes of a key or a signature, or their base58")
+    }
+
+    fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<Vec<u8>, E> {
+        Ok(bytes.to_vec())
+    }
+
+    fn visit_str<E: Error>(self, text: &str) -> Result<Vec<u8>, E> {
+        let mut bytes = [0; SIGNATURE_LENGTH];
+        let len = bs58::decode(text).onto(&mut bytes).map_err(|_| E::custom(KeyFormatError))?;
+        self.visit_bytes(&bytes[..len])
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut numbers: A) -> Result<Vec<u8>, A::Error> {
+        // One more than the longest is enough to be refused.
+        std::iter::from_fn(|| numbers.next_element::<u8>().transpose()).take(SIGNATURE_LENGTH + 1).collect()
+    }
+}

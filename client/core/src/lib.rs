@@ -11,8 +11,11 @@ mod error;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod gateways;
 mod key_forms;
+#[cfg(not(target_arch = "wasm32"))]
+pub mod key_sources;
 mod keys;
 mod messages;
+pub mod sphinx;
 pub mod streams;
 pub mod topology;
 pub mod x25519;

@@ -163,10 +163,10 @@ impl Plan {
 
     async fn keys(&self) -> Result<&ClientKeys> {
         let fresh = || {
-            self.settings
-                .derivation
-                .as_ref()
-                .map_or_else(|| ClientKeys::generate_new(&mut OsRng), |material| material.keys())
+            self.settings.derivation.as_ref().map_or_else(
+                || ClientKeys::generate_new(&mut OsRng),
+                |material| ClientKeys::from_master_key(&mut OsRng, material).expect("32 bytes are less than one block"),
+            )
         };
         self.keys.get_or_try_init(|| self.store.keys(fresh())).await
     }

@@ -1,20 +1,16 @@
 //! What passes between a client and a program that embeds it, besides messages.
 
-use super::{ClientKeys, ed25519, x25519};
 use crate::bandwidth::TicketType;
 use crate::config::{ForgetMe, RememberMe, SessionType};
 use crate::{Error, Result};
 use futures::channel::mpsc::{UnboundedReceiver, UnboundedSender};
-use hkdf::Hkdf;
 use nym_bin_common::build_information::{BinaryBuildInformation, BinaryBuildInformationOwned};
 use nym_node_requests::{ClientMessage, EncryptedRequest, Sealed};
-use nym_packets::{AckKey, SessionKey};
+use nym_packets::SessionKey;
 use rand::rngs::OsRng;
-use sha2::{Digest, Sha256, Sha512};
 use std::fmt;
 use std::str::FromStr;
 use tokio_tungstenite::tungstenite::Message as Frame;
-use zeroize::Zeroizing;
 
 /// The number of a socket on Unix.
 pub type RawFd = std::ffi::c_int;
@@ -95,13 +91,11 @@ pub struct UserAgent {
     pub git_commit: String,
 }
 
-/// A secret from which identities are derived (`docs/protocol/clients-and-exit.md` 2.2). The key for messages stays random, so
-/// the address is not the same twice; what a gateway keeps for the identity, its bandwidth, is.
-#[derive(Clone)]
-pub struct DerivationMaterial {
-    master_key: Zeroizing<[u8; 32]>,
-    index: u32,
-    salt: Vec<u8>,
+impl EventSender {
+    /// Tells an event. It is lost if nobody listens any more.
+    pub fn send(&self, event: MixnetClientEvent) {
+        let _ = self.0.unbounded_send(event);
+    }
 }
 
 impl ClientRequest {
@@ -191,44 +185,5 @@ impl From<BinaryBuildInformation> for UserAgent {
 impl fmt::Display for UserAgent {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}/{}/{}/{:.7}", self.application, self.version, self.platform, self.git_commit)
-    }
-}
-
-impl DerivationMaterial {
-    /// For the identity with this index. The secret must be random: nothing here makes guessing slow.
-    pub fn new(master_key: impl AsRef<[u8]>, index: u32, salt: &[u8]) -> Self {
-        Self { master_key: Zeroizing::new(Sha256::digest(master_key).into()), index, salt: salt.to_vec() }
-    }
-
-    /// Which identity it is for.
-    pub fn index(&self) -> u32 {
-        self.index
-    }
-
-    /// For the next one.
-    #[must_use]
-    pub fn next(&self) -> Self {
-        Self { index: self.index.wrapping_add(1), ..self.clone() }
-    }
-
-    /// What it was made with.
-    pub fn salt(&self) -> &[u8] {
-        &self.salt
-    }
-
-    /// The private key of the identity; it does not fail.
-    pub fn derive_secret(&self) -> Result<[u8; 32], hkdf::InvalidLength> {
-        let mut secret = [0; 32];
-        Hkdf::<Sha512>::new(Some(&self.salt), &*self.master_key).expand(&self.index.to_be_bytes(), &mut secret)?;
-        Ok(secret)
-    }
-
-    pub(super) fn keys(&self) -> ClientKeys {
-        let seed = Zeroizing::new(self.derive_secret().expect("less than one block"));
-        ClientKeys::new(
-            ed25519::KeyPair::from_private(&seed),
-            x25519::KeyPair::new(&mut OsRng),
-            AckKey::generate(&mut OsRng),
-        )
     }
 }

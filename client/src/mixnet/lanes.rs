@@ -33,6 +33,16 @@ pub enum ConnectionCommand {
 pub type ConnectionCommandSender = futures::channel::mpsc::UnboundedSender<ConnectionCommand>;
 
 impl LaneQueueLengths {
+    /// Of no client, and empty.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Says what [`Self::get`] gives, until a client says otherwise. `Some(0)` is `None`.
+    pub fn set(&mut self, lane: &TransmissionLane, length: Option<usize>) {
+        self.unsent.update(&BTreeMap::from([(*lane, length.unwrap_or(0))]));
+    }
+
     /// Of one lane; `None` if nothing waits there.
     pub fn get(&self, lane: &TransmissionLane) -> Option<usize> {
         self.unsent.get(lane)

@@ -38,6 +38,9 @@ impl NymApiTopologyProvider {
         Self { config: config.into(), nym_apis }
     }
 
+    /// Changes nothing: this provider always asks for JSON.
+    pub fn disable_bincode(&mut self) {}
+
     async fn read(&self) -> Result<NymTopology, TopologyError> {
         let (sources, config) = (Sources { nym_apis: self.nym_apis.clone(), chain: None }, self.config);
         let mut network = std::sync::Arc::unwrap_or_clone(Follower::new(sources, Settings::default())?.read().await?);

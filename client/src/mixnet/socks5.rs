@@ -82,6 +82,14 @@ impl Socks5 {
     pub fn with_selector(selector: &NetworkRequesterSelector) -> Self {
         Self::new(selector.to_string())
     }
+
+    /// The exit's address.
+    ///
+    /// # Panics
+    /// If `provider_mix_address` is none, since the published signature has no room for an error. Parse that to get one.
+    pub fn get_provider_mix_address(&self) -> Recipient {
+        self.provider_mix_address.parse().expect("the caller has given an address as `provider_mix_address`")
+    }
 }
 
 impl Default for Socks5Debug {

@@ -8,14 +8,14 @@ mod replies;
 
 pub use files::{OnDiskPersistent, StoragePaths};
 pub use gateways::{GatewaysDetails, GatewaysDetailsStore};
-pub use keys::{InMemEphemeralKeys, KeyStore, OnDiskKeys};
+pub use keys::{InMemEphemeralKeys, OnDiskKeys};
 pub use paths::{ClientKeysPaths, CommonClientPaths};
 pub(super) use replies::Keeper;
 pub use replies::{CombinedReplyStorage, EmptyReplyStorage, ReplyStorage, ReplyStorageBackend};
 
 use super::directory::Gateway;
 use super::registrations::Registrations;
-use super::{ClientKeys, CredentialStorage};
+use super::{ClientKeys, CredentialStorage, KeyStore};
 use crate::{Error, Result};
 use async_trait::async_trait;
 use nym_client_core::gateways::{GatewayDetails, GatewayPublishedData, GatewayRegistration};

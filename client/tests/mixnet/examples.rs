@@ -21,6 +21,7 @@ async fn every_example_does_what_it_says() {
         ("builder_with_storage", &[&env, &files], "a message has reached"),
         ("client_pool", &[&env], "the stream says: welcome"),
         ("custom_topology_provider", &[&env], "received: by the best"),
+        ("keys_and_routes", &[], include_str!("keys_and_routes.txt")),
         ("manually_handle_storage", &[], "both runs were"),
         ("manually_overwrite_topology", &[], "received: by one route"),
         ("parallel_sending_and_receiving", &[], "received: message 5"),

@@ -6,6 +6,7 @@ mod companions;
 mod embedding;
 mod engine;
 mod examples;
+mod members;
 mod network;
 #[path = "../../ticketbooks/tests/ticketbooks/own_store.rs"]
 mod own_store;

@@ -23,15 +23,21 @@ impl NymTopology {
 
     /// Gives a node this role, and no other.
     pub fn force_set_active(&mut self, node_id: NodeId, role: Role) {
-        let EpochRewardedSet { entry_gateways, exit_gateways, layer1, layer2, layer3, standby, .. } =
-            &mut self.rewarded_set;
-        for (of, ids) in ROLES.into_iter().zip([entry_gateways, exit_gateways, layer1, layer2, layer3, standby]) {
+        for (of, ids) in self.rewarded_set.sets_mut() {
             if of == role {
                 ids.insert(node_id);
             } else {
                 ids.remove(&node_id);
             }
         }
+    }
+
+    /// Adds a node as the only one with a role, so that all routes take it.
+    pub fn set_testable_node(&mut self, role: Role, node: impl Into<RoutingNode>) {
+        let node = node.into();
+        self.rewarded_set.sets_mut().filter(|(of, _)| *of == role).for_each(|(_, ids)| ids.clear());
+        self.force_set_active(node.node_id, role);
+        self.insert_node_details(node);
     }
 
     /// Whether a node is described.
@@ -79,6 +85,32 @@ impl NymRouteProvider {
         Self { topology, ignore_egress_epoch_roles }
     }
 
+    /// Without nodes.
+    pub fn new_empty(ignore_egress_epoch_roles: bool) -> Self {
+        Self::new(NymTopology::default(), ignore_egress_epoch_roles)
+    }
+
+    /// Takes other nodes.
+    pub fn update(&mut self, topology: NymTopology) {
+        self.topology = topology;
+    }
+
+    /// Forgets all.
+    pub fn clear_topology(&mut self) {
+        self.update(NymTopology::default());
+    }
+
+    /// Sets the field.
+    pub fn ignore_egress_epoch_roles(&mut self, ignore: bool) {
+        self.ignore_egress_epoch_roles = ignore;
+    }
+
+    /// The same by value.
+    #[must_use]
+    pub fn with_ignore_egress_epoch_roles(self, ignore: bool) -> Self {
+        Self::new(self.topology, ignore)
+    }
+
     /// For which time it holds.
     pub fn metadata(&self) -> NymTopologyMetadata {
         self.topology.metadata
@@ -97,6 +129,13 @@ impl NymRouteProvider {
     /// The node with this identity.
     pub fn node_by_identity(&self, identity: NodeIdentity) -> Option<&RoutingNode> {
         self.topology.find_node_by_identity(identity)
+    }
+}
+
+/// Roles count.
+impl From<NymTopology> for NymRouteProvider {
+    fn from(topology: NymTopology) -> Self {
+        Self::new(topology, false)
     }
 }
 
@@ -123,6 +162,11 @@ impl EpochRewardedSet {
 
     fn sets(&self) -> [&HashSet<NodeId>; 6] {
         [&self.entry_gateways, &self.exit_gateways, &self.layer1, &self.layer2, &self.layer3, &self.standby]
+    }
+
+    fn sets_mut(&mut self) -> impl Iterator<Item = (Role, &mut HashSet<NodeId>)> {
+        let Self { entry_gateways, exit_gateways, layer1, layer2, layer3, standby, .. } = self;
+        ROLES.into_iter().zip([entry_gateways, exit_gateways, layer1, layer2, layer3, standby])
     }
 }
 

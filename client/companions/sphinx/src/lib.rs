@@ -1,6 +1,7 @@
 //! What programs written for the published SDK call of `nym-sphinx` (`docs/protocol/clients-and-exit.md` 2.8).
 #![allow(missing_docs, reason = "the modules are only paths")]
 
+pub use nym_client_core::sphinx::{Destination, DestinationAddressBytes, Node, NodeAddressBytes};
 pub use nym_sphinx_addressing as addressing;
 
 pub mod acknowledgements {

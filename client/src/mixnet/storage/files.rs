@@ -18,10 +18,10 @@ pub struct OnDiskPersistent {
     replies: ReplyStorage,
     credentials: ReadyStorage,
     gateways: GatewaysDetails,
-    /// The file of `gateways`.
+    /// The file of `gateways`; if they have none, that of `replies`.
     registrations: PathBuf,
-    /// Locked as long as a clone of this is there.
-    lock: Arc<File>,
+    /// Locked as long as a clone of this is there. Without it each [`Claim`] locks the file.
+    lock: Option<Arc<File>>,
     /// Clones share the lock, so it does not keep them apart.
     one_client: Arc<Semaphore>,
 }
@@ -71,21 +71,14 @@ impl StoragePaths {
     /// # Errors
     /// [`Error::StorageInUse`], folders that cannot be made.
     pub async fn initialise_default_persistent_storage(&self) -> Result<OnDiskPersistent> {
-        let path = in_its_folder(&extended(&self.gateway_registrations, ".lock"))?;
-        let lock = owner_only().create(true).truncate(false).write(true).open(&path).map_err(failed("open", &path))?;
-        match lock.try_lock() {
-            Ok(()) => Ok(OnDiskPersistent {
-                keys: self.on_disk_key_storage_spec(),
-                replies: self.default_persistent_fs_reply_backend().await?,
-                credentials: self.persistent_credential_storage().await?,
-                gateways: self.on_disk_gateway_details_storage().await?,
-                registrations: self.gateway_registrations.clone(),
-                lock: Arc::new(lock),
-                one_client: Arc::new(Semaphore::new(1)),
-            }),
-            Err(TryLockError::WouldBlock) => Err(Error::StorageInUse(path.with_extension(""))),
-            Err(TryLockError::Error(error)) => Err(failed("lock", &path)(error).into()),
-        }
+        let lock = Some(locked(&self.gateway_registrations)?);
+        let storage = OnDiskPersistent::new(
+            self.on_disk_key_storage_spec(),
+            self.default_persistent_fs_reply_backend().await?,
+            self.persistent_credential_storage().await?,
+            self.on_disk_gateway_details_storage().await?,
+        );
+        Ok(OnDiskPersistent { lock, ..storage })
     }
 
     /// The same: no setting concerns the files.
@@ -142,6 +135,20 @@ impl StoragePaths {
 }
 
 impl OnDiskPersistent {
+    /// Of its parts. The files are locked only while a client uses them, so [`Error::StorageInUse`] comes when it connects.
+    pub fn new(keys: OnDiskKeys, replies: ReplyStorage, credentials: ReadyStorage, gateways: GatewaysDetails) -> Self {
+        let registrations = gateways.file.as_ref().unwrap_or(&replies.0).clone();
+        Self {
+            keys,
+            replies,
+            credentials,
+            gateways,
+            registrations,
+            lock: None,
+            one_client: Arc::new(Semaphore::new(1)),
+        }
+    }
+
     /// Opens the files.
     ///
     /// # Errors
@@ -162,7 +169,8 @@ impl OnDiskPersistent {
     /// Keeps other clients away from the clones of this storage for as long as the result lives.
     pub(in crate::mixnet) fn claim(&self) -> Result<Claim> {
         let in_use = |_| Error::StorageInUse(self.registrations.clone());
-        Ok(Claim { _lock: self.lock.clone(), _permit: self.one_client.clone().try_acquire_owned().map_err(in_use)? })
+        let _permit = self.one_client.clone().try_acquire_owned().map_err(in_use)?;
+        Ok(Claim { _lock: self.lock.clone().map_or_else(|| locked(&self.registrations), Ok)?, _permit })
     }
 
     /// Where what is known of the network is kept.
@@ -202,7 +210,17 @@ impl MixnetClientStorage for OnDiskPersistent {
     }
 }
 
-fn in_its_folder(file: &Path) -> Result<PathBuf> {
+fn locked(registrations: &Path) -> Result<Arc<File>> {
+    let path = in_its_folder(&extended(registrations, ".lock"))?;
+    let lock = owner_only().create(true).truncate(false).write(true).open(&path).map_err(failed("open", &path))?;
+    match lock.try_lock() {
+        Ok(()) => Ok(Arc::new(lock)),
+        Err(TryLockError::WouldBlock) => Err(Error::StorageInUse(path.with_extension(""))),
+        Err(TryLockError::Error(error)) => Err(failed("lock", &path)(error).into()),
+    }
+}
+
+pub(super) fn in_its_folder(file: &Path) -> Result<PathBuf> {
     if let Some(folder) = file.parent() {
         fs::create_dir_all(folder).map_err(failed("create", folder))?;
     }

@@ -62,12 +62,13 @@ pub trait GatewaysDetailsStore {
 /// Registrations in a file or, by default, in memory. Clones share them.
 #[derive(Clone, Default)]
 pub struct GatewaysDetails {
-    file: Option<PathBuf>,
+    pub(super) file: Option<PathBuf>,
     content: Arc<Mutex<Content>>,
 }
 
 #[derive(Default, Serialize, Deserialize)]
 struct Content {
+    #[serde(serialize_with = "as_optional_text")]
     active: Option<NodeIdentity>,
     /// The latest first.
     gateways: Vec<Entry>,
@@ -76,6 +77,7 @@ struct Content {
 /// Times are Unix seconds.
 #[derive(Serialize, Deserialize)]
 struct Entry {
+    #[serde(with = "crate::mixnet::ed25519::bs58_ed25519_pubkey")]
     gateway: NodeIdentity,
     session_key: Option<[u8; 32]>,
     registered: Option<i64>,
@@ -168,6 +170,10 @@ impl GatewaysDetails {
             Ok(write_private(file, &Zeroizing::new(serde_json::to_vec(content).expect("keys are JSON")))?)
         })
     }
+}
+
+fn as_optional_text<S: serde::Serializer>(gateway: &Option<NodeIdentity>, serializer: S) -> Result<S::Ok, S::Error> {
+    gateway.map(NodeIdentity::to_base58_string).serialize(serializer)
 }
 
 impl fmt::Debug for GatewaysDetails {

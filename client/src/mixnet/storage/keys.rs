@@ -1,12 +1,12 @@
 //! Where a client's keys are kept.
 
 use super::ClientKeysPaths;
-use crate::mixnet::{ClientKeys, ed25519, x25519};
+use crate::mixnet::{ClientKeys, KeyStore, ed25519, x25519};
 use crate::{Error, Result};
 use async_trait::async_trait;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use nym_keyfiles::{ED25519, KeyFileError, X25519, failed, read, write_private, write_public};
-use nym_packets::{AckKey, SecretKey};
+use nym_packets::AckKey;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use rand::{CryptoRng, RngCore};
@@ -15,19 +15,6 @@ use std::sync::Arc;
 use zeroize::Zeroizing;
 
 const ACK_TAG: &str = "AES-128-CTR ACKNOWLEDGEMENTS KEY";
-
-/// Keeps a client's keys.
-#[async_trait]
-pub trait KeyStore {
-    /// Why it does not.
-    type StorageError: std::error::Error + Send + Sync + 'static;
-
-    /// The keys. **After any error new ones are made and stored**: a store that may fail for a while must refuse to overwrite.
-    async fn load_keys(&self) -> Result<ClientKeys, Self::StorageError>;
-
-    /// Keeps new keys.
-    async fn store_keys(&self, keys: &ClientKeys) -> Result<(), Self::StorageError>;
-}
 
 /// Keys in memory, which clones share. By default there are none yet.
 #[derive(Clone, Debug, Default)]
@@ -91,6 +78,22 @@ impl OnDiskKeys {
         Self(paths)
     }
 
+    /// The identity alone. No file is made.
+    ///
+    /// # Errors
+    /// The file of its private half cannot be read.
+    pub fn load_identity_keypair(&self) -> Result<ed25519::KeyPair> {
+        Ok(ed25519::KeyPair::from_private(&*ED25519.read_private(&self.0.private_identity_key_file)?))
+    }
+
+    /// The same for the key for messages.
+    ///
+    /// # Errors
+    /// The file of its private half cannot be read.
+    pub fn load_encryption_keypair(&self) -> Result<x25519::KeyPair> {
+        Ok(x25519::PrivateKey::from_secret(*X25519.read_private(&self.0.private_encryption_key_file)?).into())
+    }
+
     /// The keys that are there, with those of `fresh` for files that are missing.
     fn complete(&self, fresh: &ClientKeys) -> Result<ClientKeys> {
         let paths = &self.0;
@@ -100,7 +103,7 @@ impl OnDiskKeys {
             let key = Zeroizing::new(fresh.identity_keypair().private_key().to_bytes());
             write_private(path, ED25519.private_pem(&key).as_bytes())?;
         }
-        let identity = ed25519::KeyPair::from_private(&*ED25519.read_private(path)?);
+        let identity = self.load_identity_keypair()?;
         keep_public(&paths.public_identity_key_file, ED25519.public_pem(&identity.public_key().to_bytes()).as_bytes())?;
 
         let path = &paths.private_encryption_key_file;
@@ -108,13 +111,19 @@ impl OnDiskKeys {
             let key = Zeroizing::new(fresh.encryption_keypair().private_key().to_bytes());
             write_private(path, X25519.private_pem(&key).as_bytes())?;
         }
-        let encryption = x25519::KeyPair::from_private(SecretKey::from_bytes(*X25519.read_private(path)?));
+        let encryption = self.load_encryption_keypair()?;
         keep_public(
             &paths.public_encryption_key_file,
             X25519.public_pem(&encryption.public_key().to_bytes()).as_bytes(),
         )?;
 
         Ok(ClientKeys::new(identity, encryption, load_or_create_ack_key(&paths.ack_key_file, &fresh.ack_key())?))
+    }
+}
+
+impl From<ClientKeysPaths> for OnDiskKeys {
+    fn from(paths: ClientKeysPaths) -> Self {
+        Self::new(paths)
     }
 }
 

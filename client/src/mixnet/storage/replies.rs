@@ -1,13 +1,14 @@
 //! Where reply blocks and the keys of answers are kept between two runs.
 
-use super::files::Claim;
+use super::files::{Claim, in_its_folder};
 use super::tolerated;
 use crate::mixnet::engine::{Engine, SavedReplies};
 use crate::{Error, Result};
 use async_trait::async_trait;
 use futures::future::BoxFuture;
 use nym_keyfiles::{failed, read, write_private};
-use std::path::PathBuf;
+use std::fmt;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use time::OffsetDateTime;
 use zeroize::Zeroizing;
@@ -66,6 +67,33 @@ impl CombinedReplyStorage {
     pub fn from_bytes(bytes: Vec<u8>) -> Self {
         Self(Zeroizing::new(bytes))
     }
+}
+
+impl fmt::Debug for CombinedReplyStorage {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "CombinedReplyStorage({} bytes)", self.0.len())
+    }
+}
+
+impl ReplyStorage {
+    /// In this file, with what the last run has left there, if anything.
+    ///
+    /// # Errors
+    /// Its folder cannot be made.
+    pub async fn try_load(file: impl AsRef<Path>) -> Result<Self> {
+        in_its_folder(file.as_ref()).map(Self)
+    }
+
+    /// The same: the file is made when there is something to keep.
+    ///
+    /// # Errors
+    /// Its folder cannot be made.
+    pub async fn init(file: impl AsRef<Path>) -> Result<Self> {
+        Self::try_load(file).await
+    }
+
+    /// Drops it. The file is never held open.
+    pub async fn shutdown(self) {}
 }
 
 #[async_trait]

@@ -1,0 +1,124 @@
+//! Keys in their forms, stores put together by hand, and a route, all without a network.
+//!
+//! It prints the same each time, and the same with the published SDK. Its keys are known to everybody (RFC 8032 7.1, RFC 7748 6.1).
+#![allow(clippy::print_stdout, reason = "an example")]
+
+use anyhow::{Context, Result};
+use nym_crypto::hkdf::DerivationMaterial;
+use nym_sdk::mixnet::{
+    ClientKeys, LaneQueueLengths, MixnetClientStorage, NymTopology, OnDiskPersistent, Recipient, ReplyStorage, Socks5,
+    StoragePaths, TransmissionLane, ed25519, x25519,
+};
+use rand::rngs::OsRng;
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde_json::json;
+
+const IDENTITY: &str = "BbMQkQYZspmkytduTWvXEtc4mMURjsekJDvty2WtKeSb";
+const ENCRYPTION: &str = "91e5r98drPSsxzLHWEa83gKyGgpSRcQezLWUNX656vaM";
+
+#[derive(Serialize, Deserialize)]
+struct Card {
+    #[serde(with = "ed25519::bs58_ed25519_pubkey")]
+    identity: ed25519::PublicKey,
+    #[serde(with = "ed25519::vec_bs58_ed25519_pubkey")]
+    gateways: Vec<ed25519::PublicKey>,
+    #[serde(with = "x25519::serde_helpers::option_bs58_x25519_pubkey")]
+    encryption: Option<x25519::PublicKey>,
+}
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let identity = ed25519::KeyPair::from(IDENTITY.parse::<ed25519::PrivateKey>()?);
+    let encryption = x25519::KeyPair::from(ENCRYPTION.parse::<x25519::PrivateKey>()?);
+    keys(&identity, &encryption)?;
+    stores().await?;
+    route(Recipient::new(*identity.public_key(), *encryption.public_key(), *identity.public_key()))?;
+
+    let mut lanes = LaneQueueLengths::new();
+    lanes.set(&TransmissionLane::General, Some(3));
+    lanes.set(&TransmissionLane::ConnectionId(1), Some(4));
+    lanes.set(&TransmissionLane::General, None);
+    println!("lanes: {:?} of {}", lanes.get(&TransmissionLane::General), lanes.total());
+
+    let mut config = nym_sdk::DebugConfig::default();
+    let usual = config.validate();
+    config.traffic.secondary_packet_size = Some(config.traffic.primary_packet_size);
+    println!("valid settings: {usual}, {}", config.validate());
+    Ok(())
+}
+
+fn keys(identity: &ed25519::KeyPair, encryption: &x25519::KeyPair) -> Result<()> {
+    let (public, theirs) = (*identity.public_key(), *encryption.public_key());
+    println!("private keys: {} {}", identity.private_key(), encryption.private_key());
+    forms("identity", identity)?;
+    forms("encryption", encryption)?;
+    forms("signature", &identity.private_key().sign(""))?;
+    forms("card", &Card { identity: public, gateways: vec![public], encryption: Some(theirs) })?;
+
+    let converted = identity.to_x25519();
+    println!("converted: {} {} {}", converted.private_key(), converted.public_key(), public.to_x25519()?);
+    println!("base64: {}", x25519::PublicKey::from_base64(&theirs.to_base64()).context("no key")?.to_base64());
+    Ok(())
+}
+
+/// Writes a value, reads it, and shows what is written of that.
+fn forms<T: Serialize + DeserializeOwned>(name: &str, value: &T) -> Result<()> {
+    let read: T = serde_json::from_str(&serde_json::to_string(value)?)?;
+    println!("{name} in JSON: {}", serde_json::to_string(&read)?);
+    let read: T = bincode::deserialize(&bincode::serialize(value)?)?;
+    println!("{name} in bincode: {}", hex(&bincode::serialize(&read)?));
+    Ok(())
+}
+
+async fn stores() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let paths = StoragePaths::new_from_dir(folder.path())?;
+    let storage = OnDiskPersistent::new(
+        paths.on_disk_key_storage_spec(),
+        ReplyStorage::init(&paths.reply_surb_database_path).await?,
+        paths.persistent_credential_storage().await?,
+        paths.on_disk_gateway_details_storage().await?,
+    );
+    let material = DerivationMaterial::new([1; 32], 7, b"salt");
+    let (made, store) =
+        (ClientKeys::from_master_key(&mut OsRng, &material).ok().context("no keys")?, storage.key_store());
+    made.persist_keys(store).await?;
+    let loaded = ClientKeys::load_keys(store).await?;
+    println!("derived: {} {}", loaded.identity_keypair().public_key(), store.load_identity_keypair()?.public_key());
+    println!("its index: {}", json!(*made.identity_keypair())["index"]);
+    println!("kept: {}", store.load_encryption_keypair()?.public_key() == made.encryption_keypair().public_key());
+    Ok(())
+}
+
+/// Through one node in each layer.
+fn route(recipient: Recipient) -> Result<()> {
+    let mixnode = |id: u8| *ed25519::KeyPair::from_secret([id; 32], 0).public_key();
+    let node = |id: u8, identity: ed25519::PublicKey| {
+        json!({
+            "node_id": id, "mix_host": format!("10.0.0.{id}:1789"), "entry": null,
+            "identity_key": identity, "sphinx_key": x25519::PublicKey::from([id; 32]),
+            "supported_roles": {"mixnode": true, "mixnet_entry": true, "mixnet_exit": false},
+        })
+    };
+    let topology: NymTopology = serde_json::from_value(json!({
+        "rewarded_set": {
+            "epoch_id": 1, "entry_gateways": [4], "exit_gateways": [], "layer1": [3], "layer2": [1, 9], "layer3": [2], "standby": [],
+        },
+        "node_details": {
+            "1": node(1, mixnode(1)), "2": node(2, mixnode(2)), "3": node(3, mixnode(3)), "4": node(4, recipient.gateway()),
+        },
+    }))?;
+    for hop in topology.random_route_to_egress(&mut OsRng, recipient.gateway(), false).ok().context("no route")? {
+        println!("hop: {} {}", hex(hop.address.as_bytes()), hex(hop.pub_key.as_bytes()));
+    }
+    let destination = Socks5::new(recipient.to_string()).get_provider_mix_address().as_sphinx_destination();
+    println!("destination: {} {}", destination.address, hex(&destination.identifier));
+    let ends =
+        [(1, false), (1, true), (5, true)].map(|(id, any)| topology.egress_by_identity(mixnode(id), any).is_ok());
+    println!("may end there: {ends:?}");
+    Ok(())
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}

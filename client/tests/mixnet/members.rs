@@ -1,0 +1,84 @@
+//! Members of the published types, where the example `keys_and_routes` does not show them or ours do more.
+
+use crate::in_time;
+use mixnet_rig::{Network, quiet};
+use nym_sdk::Error;
+use nym_sdk::mixnet::{NymTopology, OnDiskPersistent, StoragePaths, ed25519, x25519};
+use nym_topology::{EpochRewardedSet, NymRouteProvider, NymTopologyError, Role, RoutingNode, SupportedRoles};
+use rand::rngs::OsRng;
+use serde_json::{Value, from_value, json};
+use std::collections::BTreeSet;
+use zeroize::Zeroize;
+
+#[test]
+fn keys_are_read_as_text_too_and_checked() {
+    let (mut identity, encryption) = (ed25519::KeyPair::new(&mut OsRng), x25519::KeyPair::new(&mut OsRng));
+    let (public, theirs) = (*identity.public_key(), *encryption.public_key());
+    assert_eq!(public, from_value(json!(public.to_string())).unwrap());
+    assert_eq!(theirs, from_value(json!(theirs.to_string())).unwrap());
+    for broken in [json!(""), json!("0"), json!("z".repeat(99)), json!(vec![9; 31]), json!(vec![9; 99]), json!(9)] {
+        from_value::<x25519::PublicKey>(broken).unwrap_err();
+    }
+
+    let mismatched = |mut pair: Value| {
+        pair["private_key"] = json!(vec![9; 32]);
+        pair
+    };
+    from_value::<ed25519::KeyPair>(mismatched(json!(identity))).unwrap_err();
+    from_value::<x25519::KeyPair>(mismatched(json!(encryption))).unwrap_err();
+
+    identity.zeroize();
+    assert_eq!(identity.private_key().to_bytes(), [0; 32]);
+}
+
+#[tokio::test]
+async fn a_storage_of_parts_is_locked_by_its_client_and_names_gateways_as_text() {
+    let (network, folder) = (in_time(Network::start(1)).await, tempfile::tempdir().unwrap());
+    let paths = StoragePaths::new_from_dir(folder.path()).unwrap();
+    let connect = async || {
+        let storage = OnDiskPersistent::new(
+            paths.on_disk_key_storage_spec(),
+            paths.default_persistent_fs_reply_backend().await?,
+            paths.persistent_credential_storage().await?,
+            paths.on_disk_gateway_details_storage().await?,
+        );
+        quiet().network_details(network.details().into()).set_storage(storage).build()?.connect_to_mixnet().await
+    };
+    let client = in_time(connect()).await.unwrap();
+    assert!(matches!(in_time(connect()).await, Err(Error::StorageInUse(_))));
+
+    let file: Value = serde_json::from_slice(&std::fs::read(&paths.gateway_registrations).unwrap()).unwrap();
+    let gateway = json!(client.nym_address().gateway().to_string());
+    assert_eq!([&file["active"], &file["gateways"][0]["gateway"]], [&gateway; 2]);
+}
+
+#[test]
+fn routes_take_every_node_of_a_layer_or_the_one_under_test() {
+    let node = |id: u8| RoutingNode {
+        node_id: id.into(),
+        mix_host: ([10, 0, 0, id], 1789).into(),
+        entry: None,
+        identity_key: *ed25519::KeyPair::from_secret([id; 32], 0).public_key(),
+        sphinx_key: [id; 32].into(),
+        supported_roles: SupportedRoles { mixnode: true, mixnet_entry: true, mixnet_exit: false },
+    };
+    let roles =
+        EpochRewardedSet { layer1: [1].into(), layer2: [2, 3].into(), layer3: [4].into(), ..Default::default() };
+    let mut routes = NymRouteProvider::from(NymTopology::new_empty(roles).with_additional_nodes((1..=5).map(node)));
+    let (gateway, mixnode) = (node(5).identity(), node(1).identity());
+    let taken = |routes: &NymRouteProvider| {
+        let route = || routes.random_route_to_egress(&mut OsRng, gateway).unwrap();
+        BTreeSet::from_iter((0..64).map(|_| Vec::from_iter(route().iter().map(|hop| hop.pub_key.as_bytes()[0]))))
+    };
+    assert_eq!(taken(&routes), [vec![1, 2, 4, 5], vec![1, 3, 4, 5]].into());
+    routes.topology.set_testable_node(Role::Layer2, node(6));
+    assert_eq!(taken(&routes), [vec![1, 6, 4, 5]].into());
+
+    assert!(matches!(routes.empty_route_to_egress(mixnode), Err(NymTopologyError::InvalidEgressRole { .. })));
+    routes.ignore_egress_epoch_roles(true);
+    assert_eq!(routes.empty_route_to_egress(mixnode).unwrap().len(), 1);
+    routes.topology.force_set_active(4, Role::Standby);
+    assert_eq!(routes.topology.random_mix_route(&mut OsRng).unwrap_err(), NymTopologyError::NoMixnodesAvailable);
+    routes.clear_topology();
+    assert!(matches!(routes.egress_by_identity(gateway), Err(NymTopologyError::NonExistentNode { .. })));
+}
