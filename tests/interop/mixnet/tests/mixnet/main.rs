@@ -29,3 +29,12 @@ async fn published_clients_live_on_our_mixnet() -> Result<()> {
     applications::a_page_comes_by_socks(&network).await.context("SOCKS5")?;
     applications::a_datagram_is_answered(&network).await.context("IP packets")
 }
+
+/// The tests of our SDK expect the same lines of the same program.
+#[test]
+fn published_keys_and_routes_are_as_ours() -> Result<()> {
+    let output = std::process::Command::new(env!("CARGO_BIN_EXE_keys_and_routes")).output()?;
+    let expected = include_str!("../../../../../client/tests/mixnet/keys_and_routes.txt");
+    assert_eq!(String::from_utf8(output.stdout)?, expected, "{}", String::from_utf8_lossy(&output.stderr));
+    Ok(())
+}
