@@ -8,10 +8,10 @@ use std::fmt;
 use thiserror::Error;
 
 const ALPHABET: &[u8; 58] = b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
-/// Digits of base 58 that are worked on at once: the most whose product fits into 59 bits.
-const DIGITS_AT_ONCE: usize = 10;
+/// Digits of base 58 that are worked on at once: the most that fit into 32 bits.
+const DIGITS_AT_ONCE: usize = 5;
 /// 58 to the power of [`DIGITS_AT_ONCE`].
-const DIGITS_BASE: u64 = 430_804_206_899_405_824;
+const DIGITS_BASE: u64 = 656_356_768;
 
 /// Bytes; base58 text (Bitcoin alphabet) in JSON (`docs/protocol/quorum-contracts.md` §1.1).
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
@@ -47,22 +47,20 @@ impl ContractSafeBytes {
     }
 }
 
-/// Reads base58. Ten digits at a time are multiplied into 32-bit limbs, which takes a fraction of the steps of the
-/// digit by digit way: a chunk of a dealing has 2800 digits, and a ceremony has thousands of chunks.
+/// Reads base58, some digits at a time: a chunk of a dealing has 2800, and a ceremony has thousands of chunks.
 fn decode(text: &[u8]) -> Result<Vec<u8>, MalformedBase58> {
     let zeros = text.iter().take_while(|&&character| character == ALPHABET[0]).count();
-    // Little-endian.
-    let mut limbs: Vec<u32> = Vec::with_capacity(text.len() * 733 / 4000 + 1);
+    let mut limbs = Vec::with_capacity(text.len() * 733 / 4000 + 1);
     let mut position = 0;
     for digits in text.chunks(DIGITS_AT_ONCE) {
-        let (mut base, mut value) = (1u64, 0u64);
+        let (mut factor, mut value) = (1u64, 0u64);
         for &character in digits {
             let digit = digit_of(character).ok_or(MalformedBase58 { position })?;
             value = value * 58 + digit;
-            base *= 58;
+            factor *= 58;
             position += 1;
         }
-        multiply_add(&mut limbs, base, value);
+        multiply_add::<{ 1 << 32 }>(&mut limbs, factor, value);
     }
     let mut bytes = vec![0; zeros];
     let big_endian = limbs.iter().rev().flat_map(|limb| limb.to_be_bytes());
@@ -70,56 +68,20 @@ fn decode(text: &[u8]) -> Result<Vec<u8>, MalformedBase58> {
     Ok(bytes)
 }
 
-/// limbs × factor + addend.
-fn multiply_add(limbs: &mut Vec<u32>, factor: u64, addend: u64) {
-    let mut carry = u128::from(addend);
-    for limb in limbs.iter_mut() {
-        carry += u128::from(*limb) * u128::from(factor);
-        *limb = low_half(carry);
-        carry >>= 32;
-    }
-    while carry > 0 {
-        limbs.push(low_half(carry));
-        carry >>= 32;
-    }
-}
-
-fn low_half(value: u128) -> u32 {
-    u32::try_from(value & u128::from(u32::MAX)).expect("32 bits are left")
-}
-
-fn digit_of(character: u8) -> Option<u64> {
-    let digit = ALPHABET.iter().position(|&one| one == character)?;
-    u64::try_from(digit).ok()
-}
-
-/// Writes base58, ten digits at a time.
+/// Writes base58, four bytes at a time.
 fn encode(bytes: &[u8]) -> String {
     let zeros = bytes.iter().take_while(|&&byte| byte == 0).count();
-    // Big-endian limbs; the first one may be short.
-    let significant = &bytes[zeros..];
-    let mut limbs: Vec<u64> = significant
-        .rchunks(4)
-        .rev()
-        .map(|chunk| chunk.iter().fold(0, |limb, &byte| limb << 8 | u64::from(byte)))
-        .collect();
+    let mut limbs = Vec::with_capacity(bytes.len() * 274 / 1000 + 1);
+    for word in bytes.chunks(4) {
+        let value = word.iter().fold(0, |value, &byte| value << 8 | u64::from(byte));
+        multiply_add::<DIGITS_BASE>(&mut limbs, 1 << (8 * word.len()), value);
+    }
     // Least significant digits first.
-    let mut digits = Vec::with_capacity(significant.len() * 138 / 100 + DIGITS_AT_ONCE);
-    let mut first = 0;
-    while first < limbs.len() {
-        let mut rest = 0u128;
-        for limb in &mut limbs[first..] {
-            let value = rest << 32 | u128::from(*limb);
-            *limb = u64::try_from(value / u128::from(DIGITS_BASE)).expect("the rest is below the divisor");
-            rest = value % u128::from(DIGITS_BASE);
-        }
-        while first < limbs.len() && limbs[first] == 0 {
-            first += 1;
-        }
-        let mut rest = u64::try_from(rest).expect("the rest is below the divisor");
+    let mut digits = Vec::with_capacity(limbs.len() * DIGITS_AT_ONCE);
+    for mut limb in limbs {
         for _ in 0..DIGITS_AT_ONCE {
-            digits.push(usize::try_from(rest % 58).expect("a digit is below 58"));
-            rest /= 58;
+            digits.push(limb as usize % 58);
+            limb /= 58;
         }
     }
     while digits.last() == Some(&0) {
@@ -129,6 +91,28 @@ fn encode(bytes: &[u8]) -> String {
     text.extend(std::iter::repeat_n(char::from(ALPHABET[0]), zeros));
     text.extend(digits.iter().rev().map(|&digit| char::from(ALPHABET[digit])));
     text
+}
+
+/// limbs × factor + addend, for little-endian limbs below `BASE` and an addend below the factor. Of base and factor one is at
+/// most 2^32 and the other below 2^30, so nothing wraps. WebAssembly has neither wider products nor a cheap check of these: either
+/// would be a call in the innermost loop.
+#[allow(clippy::cast_possible_truncation, reason = "a rest is below the base")]
+fn multiply_add<const BASE: u64>(limbs: &mut Vec<u32>, factor: u64, addend: u64) {
+    let mut carry = addend;
+    for limb in limbs.iter_mut() {
+        let sum = u64::from(*limb).wrapping_mul(factor).wrapping_add(carry);
+        carry = sum / BASE;
+        *limb = sum.wrapping_sub(carry.wrapping_mul(BASE)) as u32;
+    }
+    while carry > 0 {
+        limbs.push((carry % BASE) as u32);
+        carry /= BASE;
+    }
+}
+
+fn digit_of(character: u8) -> Option<u64> {
+    let digit = ALPHABET.iter().position(|&one| one == character)?;
+    u64::try_from(digit).ok()
 }
 
 impl From<Vec<u8>> for ContractSafeBytes {
@@ -192,8 +176,8 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn ten_digits_are_the_base() {
-        assert_eq!(58u64.pow(10), DIGITS_BASE);
+    fn five_digits_are_the_base() {
+        assert_eq!(58u64.pow(5), DIGITS_BASE);
     }
 
     #[test]
