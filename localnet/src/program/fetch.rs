@@ -35,7 +35,9 @@ pub async fn fetch(network: &Network) -> Result<((), Outcome), LocalnetError> {
     let socks5 = Socks5 { bind_address, ..Socks5::with_selector(&NetworkRequesterSelector::any()) };
     let client = disconnected(network, client(network)?.socks5_config(socks5)).await?;
     let (proxy, server) = (client.connect_to_mixnet_via_socks5().await?, WebServer::start().await?);
-    Ok(((), server.get("SOCKS5", connect(proxy.local_address(), server.address.port())).await))
+    let outcome = server.get("SOCKS5", connect(proxy.local_address(), server.address.port())).await;
+    proxy.disconnect().await;
+    Ok(((), outcome))
 }
 
 /// The same page by IP packets, through a router that the client finds.
