@@ -90,8 +90,12 @@ impl MixnetStream {
     /// # Errors
     /// The stream was refused, or has failed.
     pub async fn acknowledged(&mut self, within: Duration) -> io::Result<bool> {
-        let answer = poll_fn(|context| self.streams.with(|table| table.poll_acknowledged(self.key, context.waker())));
-        timeout(within, answer).await.map_or(Ok(false), |answer| answer.map(|()| true).map_err(io_error))
+        let answer = poll_fn(|context| self.poll_acknowledged(context));
+        timeout(within, answer).await.map_or(Ok(false), |answer| answer.map(|()| true))
+    }
+
+    pub(crate) fn poll_acknowledged(&self, context: &Context<'_>) -> Poll<io::Result<()>> {
+        self.streams.with(|table| table.poll_acknowledged(self.key, context.waker())).map_err(io_error)
     }
 
     /// Whether the other end has finished writing, and all of it has arrived. Reading also ends without an error after the idle

@@ -1,6 +1,6 @@
 //! The end that applications connect to.
 
-use super::session::{IDLE, Link, REPLY_BLOCKS, Session, Socket};
+use super::session::{ACKNOWLEDGEMENT, IDLE, Link, REPLY_BLOCKS, Session, Socket};
 use crate::ShutdownToken;
 use crate::client_pool::ClientPool;
 use crate::mixnet::{MixnetClient, MixnetClientBuilder, MixnetStream, Recipient};
@@ -18,8 +18,6 @@ use uuid::Uuid;
 
 /// Connections at a time, each with a client and its cover traffic. Further ones wait.
 const MOST_CONNECTIONS: usize = 64;
-/// For a server to acknowledge a stream, at least.
-const ACKNOWLEDGEMENT: Duration = Duration::from_secs(2);
 /// For the last bytes of a connection to arrive.
 const FAREWELL: Duration = Duration::from_secs(120);
 /// After the system has refused to accept.
@@ -69,7 +67,7 @@ impl NymProxyClient {
 
     /// With `pool` clients of this builder in reserve. After an application has finished writing, the server may be silent for
     /// `close_timeout`. One that acknowledges no stream in a sixth of that, nor before the application writes, is taken for a
-    /// published one.
+    /// published one. Once it has acknowledged one, a connection is reset if it does not within half of that.
     pub fn with_builder(
         server: Recipient,
         listener: TcpListener,
@@ -148,7 +146,9 @@ impl Shared {
             let active = Instant::now().into();
             Link::stream(stream).carry(Ok(socket), self.close_timeout, &active).await;
         } else {
-            tracing::warn!("the server acknowledges no stream: it is a published one, or slow, or not running");
+            tracing::warn!(
+                "the server does not answer yet: it is not running, is slow, or is the original nym-proxy-server"
+            );
             stream.reset();
             self.serve_by_messages(&mut client, socket).await;
         }

@@ -19,6 +19,8 @@ use uuid::Uuid;
 const PIECE: usize = 32_000;
 /// Reply blocks with each message of a client. The server asks for more.
 pub(super) const REPLY_BLOCKS: u32 = 10;
+/// For a server to acknowledge a stream, at least.
+pub(super) const ACKNOWLEDGEMENT: Duration = Duration::from_secs(2);
 /// Silence in both directions that ends a connection.
 pub(super) const IDLE: Duration = Duration::from_secs(30 * 60);
 /// For messages of the published proxy: packets with which sending waits, and bytes that may wait to be written.
@@ -121,7 +123,24 @@ impl Link {
         tokio::select! {
             carried = futures::future::try_join(outwards, inwards) => carried.map(drop),
             limit = silence => bail!("nothing has passed for {limit:?}"),
+            () = self.is_unanswered(ACKNOWLEDGEMENT.max(linger / 2)) => {
+                tracing::warn!("the server has stopped answering: start it again");
+                bail!("its stream is not acknowledged")
+            }
         }
+    }
+
+    /// Returns only if this is a stream of ours that the server does not acknowledge in time. Its gateway acknowledges the
+    /// packets all the same, so nothing else would tell that the server is gone.
+    async fn is_unanswered(&self, patience: Duration) {
+        if let Self::Stream(stream) = self {
+            let is_ours = matches!(stream.lock().peer(), Peer::Listener(_));
+            if is_ours && timeout(patience, poll_fn(|context| stream.lock().poll_acknowledged(context))).await.is_err()
+            {
+                return;
+            }
+        }
+        std::future::pending().await
     }
 
     /// An empty piece is the end.

@@ -81,6 +81,24 @@ async fn a_service_that_breaks_off_does_not_look_as_if_it_had_finished() {
 }
 
 #[tokio::test]
+async fn connections_to_a_server_that_has_stopped_are_reset() {
+    let (network, service) = (Network::start(1).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let upstream = service.local_addr().unwrap().to_string();
+    let mut server = NymProxyServer::with_client(&upstream, network.connect(quiet()).await.unwrap());
+    let first = connect(&network, *server.nym_address(), 4).await;
+    let serving = tokio::spawn(async move { server.run_with_shutdown().await });
+    let (mut served, _) = in_time(service.accept()).await.unwrap();
+    served.write_all(b"!").await.unwrap();
+    in_time(first.peek(&mut [0])).await.unwrap();
+    serving.abort();
+    serving.await.unwrap_err();
+
+    let mut second = TcpStream::connect(first.peer_addr().unwrap()).await.unwrap();
+    second.write_all(b"anybody?").await.unwrap();
+    assert_eq!(all_of(&mut second).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+}
+
+#[tokio::test]
 async fn the_server_takes_the_messages_of_a_published_client_in_any_order() {
     let network = Network::start(1).await;
     let (server, client) = (echo(&network).await, network.connect(quiet()).await.unwrap());
