@@ -7,8 +7,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::FutureExt as _;
 use futures::future::BoxFuture;
+use futures::{FutureExt as _, TryFutureExt as _};
 use nym_epochs::mixnet_of;
 use nym_network::Network;
 use nyxd_client::network_monitors::NetworkMonitors;
@@ -118,10 +118,15 @@ impl Service {
             let ledger = node::ledger(&config, network, &metrics)?;
             let contracts = QuorumContracts::of(network, ledger.clone())?;
             let clock = if config.base.chain_time { Clock::of_chain(ledger.clone()) } else { Clock::system() };
-            let silent = if config.ecash_signer.enabled { ledger.latest_block().await.err() } else { None };
-            let is_silent = silent.is_some();
+            // The only questions that a start depends on: once it serves, the chain may go away at any moment.
+            let answer = if config.ecash_signer.enabled {
+                ledger.latest_block().and_then(|_| ledger.chain_id()).await.map(Some)
+            } else {
+                Ok(None)
+            };
+            let chain_id = answer.as_ref().ok().cloned().flatten();
             let mut handle = Self::open(config.clone(), contracts, clock, metrics, Some(network)).await?;
-            if let Some(error) = silent {
+            if let Err(error) = answer {
                 // What it knows from earlier it serves while the chain is away; without that, something is set wrongly.
                 if handle.generations().in_service().is_none() {
                     handle.stop().await;
@@ -152,7 +157,7 @@ impl Service {
                 handle.tasks.push(tokio::spawn(rewarder.run(handle.shutdown.clone())));
             }
             if config.ecash_signer.enabled && ledger.sender().is_some() {
-                let ceremonies = ceremonies::start(&config, network, ledger, &handle, is_silent).await?;
+                let ceremonies = ceremonies::start(&config, network, ledger, &handle, chain_id)?;
                 handle.tasks.push(ceremonies);
             }
             Ok(handle)

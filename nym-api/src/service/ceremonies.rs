@@ -13,13 +13,13 @@ use crate::dkg::{Controller, Pace, Settings, driver};
 use crate::node;
 use crate::shutdown::Shutdown;
 
-/// Takes part until the end, and begins once the chain answers.
-pub(super) async fn start(
+/// Takes part until the end. Without the `chain_id` it begins once the chain tells it.
+pub(super) fn start(
     config: &Config,
     network: &Network,
     ledger: Arc<dyn Ledger>,
     handle: &Handle,
-    is_silent: bool,
+    chain_id: Option<String>,
 ) -> Result<JoinHandle<()>, ServiceError> {
     let rate = config.ecash_signer.debug.dkg_contract_polling_rate;
     let pace = Pace { running: rate.min(Duration::from_secs(1)), idle: rate };
@@ -30,9 +30,8 @@ pub(super) async fn start(
         let (settings, started) = (Settings { chain_id, ..settings }, Instant::now());
         Controller::new(ledger, settings, generations, Arc::new(move || started.elapsed()))
     };
-    if !is_silent {
-        let controller = begin(chain.chain_id().await?)?;
-        return Ok(tokio::spawn(driver::run(controller, pace, shutdown)));
+    if let Some(chain_id) = chain_id {
+        return Ok(tokio::spawn(driver::run(begin(chain_id)?, pace, shutdown)));
     }
     Ok(tokio::spawn(async move {
         let Some(chain_id) = first_answer(chain.as_ref(), rate, &shutdown).await else { return };
