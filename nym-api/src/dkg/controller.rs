@@ -126,19 +126,22 @@ impl Controller {
     /// [`Pass::Failed`].
     pub async fn pass(&mut self) -> Result<Pass, CeremonyError> {
         let facts = self.reader.facts().await?;
-        let mut record = self.store.record(facts.epoch)?;
         let now = (self.clock)();
         if self.memory.follow(&facts, now) {
             // What was refused because a phase was over says nothing about the next.
             self.batches = Batches::new();
         }
+        let mut record = self.memory.record.take().map_or_else(|| self.store.record(facts.epoch), Ok)?;
         let plan = self.plan(&facts, &record, now)?;
         let Some(step) = plan.steps.into_iter().find(|step| !self.memory.is_resting(step.kind(), now)) else {
+            self.memory.record = Some(record);
             return Ok(Pass::Idle(plan.turn_in.into_iter().chain(self.memory.rests(now)).min()));
         };
         let kind = step.kind();
         match self.perform(step, &facts, &mut record).await {
             Ok(()) => {
+                // A step that fails may have changed it without writing it.
+                self.memory.record = Some(record);
                 self.memory.worked(kind);
                 Ok(Pass::Did(kind))
             }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_dkg::{Ceremony, DkgError};
+use nym_dkg::{Ceremony, DecryptionKey, DkgError, NodeIndex};
 
 use super::facts::{Facts, Phase};
 use super::machine::Elapsed;
-use super::record::Verdict;
+use super::record::{Record, Verdict};
 use super::step::StepKind;
 
 /// The longest pause after a step that keeps failing.
@@ -23,6 +23,10 @@ pub(super) struct Memory {
     can_advance: Option<Duration>,
     /// Steps that failed.
     rests: BTreeMap<StepKind, Rest>,
+    /// The record as it is on disk, while no step works with it. Reading it checks every point of every key.
+    pub(super) record: Option<Record>,
+    /// This signer's place and key while it judges dealers.
+    pub(super) receiver: Option<Arc<(NodeIndex, DecryptionKey)>>,
     /// Who takes part, once registration is closed.
     pub(super) ceremony: Option<Result<Arc<Ceremony>, DkgError>>,
     /// Dealers that are judged.
@@ -54,6 +58,7 @@ impl Memory {
         if facts.phase == Phase::InProgress {
             // Shares of a finished epoch are secrets that nobody needs any more.
             self.verdicts.clear();
+            self.receiver = None;
             self.ceremony = None;
         }
         self.can_advance = if facts.can_advance { self.can_advance.or(Some(now)) } else { None };

@@ -50,7 +50,9 @@ impl Controller {
     /// the next pass, so that more urgent things are not kept waiting.
     pub(super) async fn judge(&mut self, facts: &Facts, dealers: &[u64]) -> Result<(), CeremonyError> {
         let ceremony = self.ceremony(facts);
-        let receiver = self.receiver(facts, ceremony.as_deref().ok())?.map(Arc::new);
+        if self.memory.receiver.is_none() {
+            self.memory.receiver = self.receiver(facts, ceremony.as_deref().ok())?.map(Arc::new);
+        }
         let mut running = JoinSet::new();
         for node in dealers.iter().take(self.settings.threads.max(1)) {
             let node = *node;
@@ -63,7 +65,7 @@ impl Controller {
                 }
             };
             let dealings = self.fetch(facts, node).await?;
-            let receiver = receiver.clone();
+            let receiver = self.memory.receiver.clone();
             running.spawn_blocking(move || {
                 let receiver = receiver.as_deref().map(|(node, key)| (*node, key));
                 (node, Verdict::from(ceremony.judge(dealer, &dealings, receiver, &mut OsRng)))
