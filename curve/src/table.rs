@@ -2,11 +2,15 @@
 
 use crate::{Point, Scalar};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU32, Ordering};
 use subtle::{ConditionallySelectable, ConstantTimeEq};
 use zeroize::Zeroize;
 
 /// Window of the tables for public scalars: 2^(w−1) entries for each of ⌈256/w⌉ windows.
 const PUBLIC_WINDOW: usize = 8;
+/// Products with public scalars that are made without the table. It costs as much as well over a hundred of them, and many a key
+/// verifies a handful of tickets in all.
+const PRODUCTS_WITHOUT_TABLE: u32 = 32;
 /// Window of the tables for secret scalars, whose entries are all read at each look-up.
 const SECRET_WINDOW: usize = 5;
 
@@ -15,13 +19,14 @@ const SECRET_WINDOW: usize = 5;
 pub struct FixedBase<P: Point> {
     point: P::Affine,
     public: OnceLock<Vec<P::Affine>>,
+    public_products: AtomicU32,
     secret: OnceLock<Vec<P::Affine>>,
 }
 
 impl<P: Point> FixedBase<P> {
     /// No table is built before its first use.
     pub fn new(point: P::Affine) -> Self {
-        Self { point, public: OnceLock::new(), secret: OnceLock::new() }
+        Self { point, public: OnceLock::new(), public_products: AtomicU32::new(0), secret: OnceLock::new() }
     }
 
     /// The point itself.
@@ -83,8 +88,13 @@ impl<P: Point> FixedBase<P> {
     /// Σ scalar·point over several tables, plus loose points, in variable time: only for public scalars.
     pub fn sum_public(terms: &[(&Self, &Scalar)], loose: &[P::Affine]) -> P {
         let mut entries = Vec::with_capacity(terms.len() * 256 / PUBLIC_WINDOW + loose.len());
+        let (mut points, mut scalars) = (Vec::new(), Vec::new());
         for (base, scalar) in terms {
-            let table = base.public.get_or_init(|| multiples::<P>(base.point, PUBLIC_WINDOW));
+            let Some(table) = base.public_table() else {
+                points.push(base.point);
+                scalars.push(**scalar);
+                continue;
+            };
             let digits = signed_digits(&scalar.to_bytes(), PUBLIC_WINDOW);
             for (row, digit) in table.chunks_exact(1 << (PUBLIC_WINDOW - 1)).zip(digits) {
                 if digit != 0 {
@@ -94,7 +104,15 @@ impl<P: Point> FixedBase<P> {
             }
         }
         entries.extend_from_slice(loose);
-        P::sum_affine(&entries)
+        let sum = P::sum_affine(&entries);
+        if points.is_empty() { sum } else { sum + P::msm(&points, &scalars) }
+    }
+
+    fn public_table(&self) -> Option<&Vec<P::Affine>> {
+        self.public.get().or_else(|| {
+            let is_due = self.public_products.fetch_add(1, Ordering::Relaxed) >= PRODUCTS_WITHOUT_TABLE;
+            is_due.then(|| self.public.get_or_init(|| multiples::<P>(self.point, PUBLIC_WINDOW)))
+        })
     }
 }
 

@@ -86,7 +86,8 @@ fn fixed_bases_agree_with_multiplication() {
     let random: Vec<Scalar> = (0..20).map(|_| Scalar::random(&mut rng)).collect();
     let p = FixedBase::<G1>::new(G1::random(&mut rng).to_affine());
     let q = FixedBase::<G2>::new(G2::random(&mut rng).to_affine());
-    for scalar in edge.iter().chain(&random) {
+    // The first round is without the tables for public scalars, the last one with them.
+    for scalar in (0..3).flat_map(|_| edge.iter().chain(&random)) {
         assert_eq!(p.mul(scalar), *p.point() * scalar);
         assert_eq!(p.mul_public(scalar), *p.point() * scalar);
         assert_eq!(q.mul(scalar), *q.point() * scalar);
