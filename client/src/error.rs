@@ -104,7 +104,7 @@ pub enum Error {
     #[error("{} is a file: name the folder that keeps the client's files", .0.display())]
     ExpectedDirectory(PathBuf),
     /// Another client works with the same files.
-    #[error("another client uses {}: end it, or give this one a folder of its own", .0.display())]
+    #[error("another client uses {}: end it, or give this one another id or folder", .0.display())]
     StorageInUse(PathBuf),
     /// The client's keys cannot be used.
     #[error("{source}")]

@@ -132,7 +132,8 @@ impl Alone {
                 bail!("the exit's gateway has stayed away: start it again, or name another with --gateway");
             }
         }
-        tracing::info!(counted = ?counters.all(), "stopping");
+        let counted = counters.all();
+        tracing::info!(totals = ?counted.totals, dropped = ?counted.dropped, "stopping");
         Ok(())
     }
 }
