@@ -35,6 +35,7 @@ pub mod ip_packet_client;
 pub mod ipr_wrapper;
 pub mod mixnet;
 pub mod shutdown;
+mod socket;
 pub mod tcp_proxy;
 
 pub use config::{ForgetMe, RememberMe};

@@ -1,12 +1,10 @@
 //! A stream that one thread reads while another writes.
 
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::handles::Handles;
 use nym_sdk::mixnet::MixnetStream;
-use std::future::poll_fn;
-use std::pin::Pin;
 use std::sync::Arc;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::Mutex;
 
 /// Bytes that are read or written at a time.
@@ -15,40 +13,33 @@ const PIECE: usize = 64 << 10;
 pub static STREAMS: Handles<Stream> = Handles::new();
 
 pub struct Stream {
-    /// Both directions use it, each for one poll at a time.
-    stream: parking_lot::Mutex<MixnetStream>,
-    reading: Mutex<()>,
-    writing: Mutex<()>,
+    reader: Mutex<ReadHalf<MixnetStream>>,
+    writer: Mutex<WriteHalf<MixnetStream>>,
 }
 
 impl Stream {
     pub fn open(stream: MixnetStream) -> u64 {
-        STREAMS.open(Self { stream: stream.into(), reading: Mutex::default(), writing: Mutex::default() })
+        let (reader, writer) = tokio::io::split(stream.needing_end());
+        STREAMS.open(Self { reader: reader.into(), writer: writer.into() })
     }
 
-    /// No bytes only if the other side has finished: whoever drops packets can make a stream fall silent anywhere.
+    /// No bytes only if the other side has finished.
     pub async fn read(self: Arc<Self>) -> Result<Vec<u8>> {
-        let (_turn, mut bytes) = (self.reading.lock().await, vec![0; PIECE]);
-        let mut buffer = ReadBuf::new(&mut bytes);
-        poll_fn(|context| Pin::new(&mut *self.stream.lock()).poll_read(context, &mut buffer)).await?;
-        if buffer.filled().is_empty() && !self.stream.lock().is_complete() {
-            return Err(Error::Failed("the stream is over, and the other side has not finished it".into()));
-        }
-        Ok(buffer.filled().to_vec())
+        let mut bytes = Vec::with_capacity(PIECE);
+        self.reader.lock().await.read_buf(&mut bytes).await?;
+        Ok(bytes)
     }
 
     pub async fn write(self: Arc<Self>, bytes: Vec<u8>) -> Result<()> {
-        let (_turn, mut rest) = (self.writing.lock().await, bytes.as_slice());
-        while !rest.is_empty() {
-            let piece = &rest[..rest.len().min(PIECE)];
-            rest = &rest[poll_fn(|context| Pin::new(&mut *self.stream.lock()).poll_write(context, piece)).await?..];
+        let mut writer = self.writer.lock().await;
+        for piece in bytes.chunks(PIECE) {
+            writer.write_all(piece).await?;
         }
-        Ok(poll_fn(|context| Pin::new(&mut *self.stream.lock()).poll_flush(context)).await?)
+        Ok(())
     }
 
     pub async fn finish(self: Arc<Self>) -> Result<()> {
-        let _turn = self.writing.lock().await;
-        Ok(poll_fn(|context| Pin::new(&mut *self.stream.lock()).poll_shutdown(context)).await?)
+        Ok(self.writer.lock().await.shutdown().await?)
     }
 
     pub async fn close(handle: u64) -> Result<()> {

@@ -37,6 +37,7 @@ pub struct MixnetStream {
     message: Vec<u8>,
     read: usize,
     pub(crate) resets_when_dropped: bool,
+    needs_end: bool,
     streams: Arc<SharedStreams>,
 }
 
@@ -90,12 +91,22 @@ impl MixnetStream {
     /// # Errors
     /// The stream was refused, or has failed.
     pub async fn acknowledged(&mut self, within: Duration) -> io::Result<bool> {
-        let answer = poll_fn(|context| self.poll_acknowledged(context));
-        timeout(within, answer).await.map_or(Ok(false), |answer| answer.map(|()| true))
+        timeout(within, self.acknowledgement()).await.map_or(Ok(false), |answer| answer.map(|()| true))
     }
 
-    pub(crate) fn poll_acknowledged(&self, context: &Context<'_>) -> Poll<io::Result<()>> {
-        self.streams.with(|table| table.poll_acknowledged(self.key, context.waker())).map_err(io_error)
+    /// It can be waited for while the stream is in use, by the same task.
+    pub(crate) fn acknowledgement(&self) -> impl Future<Output = io::Result<()>> + use<> {
+        let (streams, key) = (self.streams.clone(), self.key);
+        poll_fn(move |context| streams.with(|table| table.poll_acknowledged(key, context.waker())).map_err(io_error))
+    }
+
+    /// Makes reading fail with [`io::ErrorKind::UnexpectedEof`] where it would end although the stream is not
+    /// [complete](Self::is_complete): whoever drops packets can make a stream fall silent anywhere. A published client never
+    /// completes one.
+    #[must_use]
+    pub fn needing_end(mut self) -> Self {
+        self.needs_end = true;
+        self
     }
 
     /// Whether the other end has finished writing, and all of it has arrived. Reading also ends without an error after the idle
@@ -118,6 +129,10 @@ impl MixnetStream {
         while self.read == self.message.len() {
             match ready!(self.streams.with(|table| table.poll_read(self.key, context.waker()))).map_err(io_error)? {
                 Some(message) => (self.message, self.read) = (message, 0),
+                None if self.needs_end && !self.is_complete() => {
+                    let words = "the stream is over, and the other side has not finished it";
+                    return Poll::Ready(Err(io::Error::new(io::ErrorKind::UnexpectedEof, words)));
+                }
                 None => return Poll::Ready(Ok(false)),
             }
         }
@@ -234,7 +249,14 @@ impl SharedStreams {
     }
 
     fn stream(self: &Arc<Self>, key: StreamKey) -> MixnetStream {
-        MixnetStream { key, message: Vec::new(), read: 0, resets_when_dropped: false, streams: self.clone() }
+        MixnetStream {
+            key,
+            message: Vec::new(),
+            read: 0,
+            resets_when_dropped: false,
+            needs_end: false,
+            streams: self.clone(),
+        }
     }
 
     fn with<T>(&self, work: impl FnOnce(&mut Streams) -> T) -> T {

@@ -1,9 +1,10 @@
 //! The end that applications connect to.
 
-use super::session::{ACKNOWLEDGEMENT, IDLE, Link, REPLY_BLOCKS, Session, Socket};
+use super::session::{IDLE, Link, REPLY_BLOCKS, Session};
 use crate::ShutdownToken;
 use crate::client_pool::ClientPool;
 use crate::mixnet::{MixnetClient, MixnetClientBuilder, MixnetStream, Recipient};
+use crate::socket::Socket;
 use anyhow::{Context, Result};
 use futures::future::BoxFuture;
 use nym_client_core::streams::Peer;
@@ -13,11 +14,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
 /// Connections at a time, each with a client and its cover traffic. Further ones wait.
 const MOST_CONNECTIONS: usize = 64;
+/// For a server to acknowledge a stream, at least.
+const ACKNOWLEDGEMENT: Duration = Duration::from_secs(2);
 /// For the last bytes of a connection to arrive.
 const FAREWELL: Duration = Duration::from_secs(120);
 /// After the system has refused to accept.
@@ -143,8 +146,7 @@ impl Shared {
         let mut stream = client.open_beside_messages(self.server, REPLY_BLOCKS)?;
         if self.has_streams.load(Ordering::Relaxed) || self.is_acknowledged(&mut stream, &socket).await? {
             self.has_streams.store(true, Ordering::Relaxed);
-            let active = Instant::now().into();
-            Link::stream(stream).carry(Ok(socket), self.close_timeout, &active).await;
+            self.serve_by_stream(stream, socket).await;
         } else {
             tracing::warn!(
                 "the server does not answer yet: it is not running, is slow, or is the original nym-proxy-server"
@@ -162,6 +164,7 @@ impl Shared {
         if stream.acknowledged(ACKNOWLEDGEMENT.max(self.close_timeout / 6)).await? {
             return Ok(true);
         }
+        let mut first = [0];
         tokio::select! {
             biased;
             // A published server leaves the stream silent until it ends.
@@ -169,7 +172,17 @@ impl Shared {
                 Err(error) if error.kind() == std::io::ErrorKind::TimedOut => Ok(false),
                 late => late,
             },
-            () = socket.speaks() => Ok(false),
+            _ = socket.tcp.peek(&mut first) => Ok(false),
+        }
+    }
+
+    async fn serve_by_stream(&self, stream: MixnetStream, socket: Socket) {
+        let active = Instant::now().into();
+        // The server's gateway acknowledges packets without it, so nothing else would tell that the server is gone.
+        let answer = timeout(ACKNOWLEDGEMENT.max(self.close_timeout / 2), stream.acknowledgement());
+        tokio::select! {
+            () = Link::stream(stream).carry(Ok(socket), self.close_timeout, &active) => {}
+            Err(_) = answer => tracing::warn!("the server has stopped answering: start it again"),
         }
     }
 

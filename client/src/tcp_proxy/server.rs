@@ -1,10 +1,11 @@
 //! The end before the service.
 
 use super::ProxiedMessage;
-use super::session::{IDLE, Link, Session, Socket};
+use super::session::{IDLE, Link, Session};
 use crate::mixnet::{
     AnonymousSenderTag, MixnetClient, MixnetClientSender, NodeIdentity, Recipient, ReconstructedMessage, StoragePaths,
 };
+use crate::socket::Socket;
 use anyhow::{Context, Result};
 use dashmap::DashSet;
 use futures::StreamExt;

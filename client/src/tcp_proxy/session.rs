@@ -2,7 +2,8 @@
 
 use super::{Payload, ProxiedMessage};
 use crate::mixnet::{InputMessage, MixnetClientSender, MixnetMessageSender, MixnetStream, TransmissionLane};
-use anyhow::{Context, Result, bail, ensure};
+use crate::socket::Socket;
+use anyhow::{Context, Result, bail};
 use nym_client_core::streams::{Ordered, Peer};
 use parking_lot::Mutex;
 use std::future::poll_fn;
@@ -19,8 +20,6 @@ use uuid::Uuid;
 const PIECE: usize = 32_000;
 /// Reply blocks with each message of a client. The server asks for more.
 pub(super) const REPLY_BLOCKS: u32 = 10;
-/// For a server to acknowledge a stream, at least.
-pub(super) const ACKNOWLEDGEMENT: Duration = Duration::from_secs(2);
 /// Silence in both directions that ends a connection.
 pub(super) const IDLE: Duration = Duration::from_secs(30 * 60);
 /// For messages of the published proxy: packets with which sending waits, and bytes that may wait to be written.
@@ -45,29 +44,10 @@ pub(super) struct Session {
     arrived: Notify,
 }
 
-/// Resets the connection unless it has ended well, also when its process is killed: a part must not look like the whole.
-pub(super) struct Socket {
-    tcp: TcpStream,
-}
-
-impl Socket {
-    pub(super) fn new(socket: TcpStream) -> Self {
-        // One that refuses fails when it is used.
-        let _ = socket.set_zero_linger();
-        Self { tcp: socket }
-    }
-
-    /// Returns when there is something to read, be it the end or an error.
-    pub(super) async fn speaks(&self) {
-        let mut first = [0u8; 1];
-        let _ = self.tcp.peek(&mut first).await;
-    }
-}
-
 impl Link {
     pub(super) fn stream(mut stream: MixnetStream) -> Self {
         stream.resets_when_dropped = true;
-        Self::Stream(Mutex::new(stream))
+        Self::Stream(Mutex::new(stream.needing_end()))
     }
 
     /// Carries both directions to their ends. Once the socket has ended, the other side may be silent for `linger`.
@@ -76,8 +56,7 @@ impl Link {
         let carried = async {
             let mut socket = socket?;
             self.copy(&mut socket.tcp, linger, active).await?;
-            #[allow(deprecated, reason = "only a time to linger would block")]
-            let _ = socket.tcp.set_linger(None);
+            socket.close();
             anyhow::Ok(())
         };
         match (carried.await.inspect_err(|error| tracing::info!("a connection is reset: {error:#}")), self) {
@@ -88,7 +67,6 @@ impl Link {
     }
 
     async fn copy(&self, socket: &mut TcpStream, linger: Duration, active: &Mutex<Instant>) -> Result<()> {
-        socket.set_nodelay(true)?;
         let (mut reader, mut writer) = socket.split();
         // Changes with every piece, and says how long the next may take.
         let (progress, mut patience) = watch::channel(IDLE);
@@ -123,24 +101,7 @@ impl Link {
         tokio::select! {
             carried = futures::future::try_join(outwards, inwards) => carried.map(drop),
             limit = silence => bail!("nothing has passed for {limit:?}"),
-            () = self.is_unanswered(ACKNOWLEDGEMENT.max(linger / 2)) => {
-                tracing::warn!("the server has stopped answering: start it again");
-                bail!("its stream is not acknowledged")
-            }
         }
-    }
-
-    /// Returns only if this is a stream of ours that the server does not acknowledge in time. Its gateway acknowledges the
-    /// packets all the same, so nothing else would tell that the server is gone.
-    async fn is_unanswered(&self, patience: Duration) {
-        if let Self::Stream(stream) = self {
-            let is_ours = matches!(stream.lock().peer(), Peer::Listener(_));
-            if is_ours && timeout(patience, poll_fn(|context| stream.lock().poll_acknowledged(context))).await.is_err()
-            {
-                return;
-            }
-        }
-        std::future::pending().await
     }
 
     /// An empty piece is the end.
@@ -168,7 +129,6 @@ impl Link {
         let mut piece = ReadBuf::new(&mut room);
         poll_fn(|context| Pin::new(&mut *stream.lock()).poll_read(context, &mut piece)).await?;
         let len = piece.filled().len();
-        ensure!(len > 0 || stream.lock().is_complete(), "the stream has ended without a word of its other end");
         room.truncate(len);
         Ok((len > 0).then_some(room))
     }

@@ -263,3 +263,21 @@ async fn two_hundred_streams_at_once_lose_nothing() {
     }
     in_time(tasks.join_all()).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stream_that_needs_its_end_fails_where_another_just_ends() {
+    let network = Network::start(1).await;
+    let [mut client, mut server] = [network.connect(quiet()).await.unwrap(), network.connect(quiet()).await.unwrap()];
+    let (mut listener, to) = (server.listener().unwrap(), *server.nym_address());
+    let mut whole = client.open_stream(to, Some(2)).await.unwrap().needing_end();
+    in_time(listener.accept()).await.unwrap().write_all(b"all").await.unwrap();
+    let mut read = Vec::new();
+    in_time(whole.read_to_end(&mut read)).await.unwrap();
+    assert_eq!(read, b"all");
+
+    let mut usual = client.open_stream(to, Some(2)).await.unwrap();
+    let mut strict = client.open_stream(to, Some(2)).await.unwrap().needing_end();
+    client.disconnect().await;
+    assert_eq!(in_time(usual.read(&mut read)).await.unwrap(), 0);
+    assert_eq!(in_time(strict.read(&mut read)).await.unwrap_err().kind(), std::io::ErrorKind::UnexpectedEof);
+}

@@ -6,6 +6,7 @@ mod inbound;
 
 pub use inbound::Inbound;
 
+use crate::socket::Socket;
 use async_trait::async_trait;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -55,24 +56,23 @@ pub trait Peer: Sync {
 /// # Errors
 /// Why the connection has not ended in good order. The peer has been told, as far as its protocol allows.
 pub fn relay<'a>(
-    mut socket: TcpStream,
+    socket: TcpStream,
     inbound: &'a Inbound,
     peer: &'a dyn Peer,
     window: Option<u64>,
 ) -> BoxFuture<'a, Result<(), Failure>> {
     async move {
-        // From here on whatever ends this, be it a kill of the process, resets the socket. One that refuses fails when it is used.
-        let _ = socket.set_zero_linger().and(socket.set_nodelay(true));
+        let mut socket = Socket::new(socket);
         let (relay, mut progress) = (Relay { inbound, peer, window }, Progress::default());
         let result = tokio::select! {
-            result = relay.both_ways(&mut socket, &mut progress) => result,
+            result = relay.both_ways(&mut socket.tcp, &mut progress) => result,
             failure = inbound.failed() => Err(failure),
         };
         if progress.is_written {
-            #[allow(deprecated, reason = "only a time to linger would block")]
-            let _ = socket.set_linger(None);
+            socket.close();
+        } else {
+            drop(socket);
         }
-        drop(socket);
         if let Err(failure) = result {
             relay.give_up(&progress.sent, failure).await;
         }
