@@ -3,6 +3,9 @@
 use cpu_time::ThreadTime;
 use serde_json::{Value, json};
 
+/// Runs after which a key of ours has its tables, as a signer's has.
+const WARM_UP: usize = 32;
+
 /// How fast both sides are at one piece of work.
 #[derive(Clone, Debug)]
 pub struct Row {
@@ -38,6 +41,7 @@ impl Row {
         peer_work: &mut dyn FnMut(),
         our_work: &mut dyn FnMut(),
     ) -> Self {
+        (0..WARM_UP).for_each(|_| our_work());
         let (mut ours, mut peer) = (f64::INFINITY, f64::INFINITY);
         for _ in 0..rounds.max(2) {
             peer = peer.min(milliseconds(peer_work));
