@@ -7,7 +7,7 @@ use nym_curve::{FixedBase, G1, G1Affine, G2, G2Affine, Point};
 use std::sync::OnceLock;
 
 /// A checked verification key with its encoding, tables and hashes. Make one per epoch and share it: tables (about
-/// 4 MiB when all are in use) and coin hashes are built on first use.
+/// 4 MiB when all are in use) and coin hashes are built as they are needed.
 #[derive(Debug)]
 pub struct PreparedKey {
     key: VerificationKeyAuth,
