@@ -32,6 +32,7 @@ mod msm;
 mod pairing;
 mod point;
 mod scalar;
+mod subgroup;
 mod table;
 #[cfg(feature = "testing")]
 pub mod testing;
@@ -45,6 +46,7 @@ pub use interpolation::{Polynomial, interpolate_at_zero, interpolate_points_at_z
 pub use pairing::{G2Prepared, Gt, MillerLoop, multi_miller_loop, pairing, pairing_product, pairing_product_is_one};
 pub use point::{G1, G1Affine, G2, G2Affine, Point};
 pub use scalar::Scalar;
+pub use subgroup::G1Decoder;
 pub use table::FixedBase;
 
 /// The backend that is compiled in: `blst` or `bls12_381`.

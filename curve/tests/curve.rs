@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
 use nym_curve::{
-    CurveError, FixedBase, G1, G1Affine, G2, G2Affine, G2Prepared, PairingBatch, Point, Polynomial, Scalar,
+    CurveError, FixedBase, G1, G1Affine, G1Decoder, G2, G2Affine, G2Prepared, PairingBatch, Point, Polynomial, Scalar,
     hash_parts_to_scalar, hash_to_g1, hash_to_g2, hash_to_scalar, interpolate_at_zero, interpolate_points_at_zero,
     lagrange_at_zero, pairing, pairing_product_is_one, random_weights,
 };
@@ -291,5 +291,47 @@ proptest! {
         if let Ok(point) = G2Affine::from_slice(&bytes) {
             prop_assert_eq!(point.to_bytes().to_vec(), bytes);
         }
+    }
+}
+
+/// The generator plus and minus (0, 2), whose order is 3: the parts that cancel most easily.
+const BESIDE_THE_SUBGROUP: [&str; 2] = [
+    "85020378a6838af221e734b3a81940eb3ff19c2a7f8cf26150dfc38fc41c37551dc92bb5593d30d4dfc2ee4bb09ad05b",
+    "ae9277968cb92c78d15a2a2ed855d55061c3929db43d1e53d6d13bee755ff9a91b3f577bbb2f15c6ba8206a6a81c4afd",
+];
+
+#[test]
+fn points_decoded_together_are_judged_as_each_alone() {
+    let mut rng = rng(40);
+    let [plus, minus] = BESIDE_THE_SUBGROUP.map(|text| <[u8; 48]>::try_from(hex::decode(text).unwrap()).unwrap());
+    let generator = G1Affine::generator();
+    let (mut signed_identity, mut too_large) = (G1Affine::identity().to_bytes(), [0xff; 48]);
+    signed_identity[0] |= 0x20;
+    too_large[0] = 0x9f;
+    for count in [5, 200] {
+        // Equal and opposite points are the exceptions of affine addition.
+        let mut points = vec![generator, generator, -generator, G1Affine::identity()];
+        points.extend((4..count).map(|factor| G1::generator().mul_u64(factor).to_affine()));
+        let mut decode = |changes: &[(usize, [u8; 48])]| {
+            let mut list: Vec<_> = points.iter().map(G1Affine::to_bytes).collect();
+            changes.iter().for_each(|(place, bytes)| list[*place] = *bytes);
+            let passes = std::cell::Cell::new(0);
+            let read = |decoder: &mut G1Decoder| -> Result<Vec<_>, usize> {
+                passes.set(passes.get() + 1);
+                list.iter().enumerate().map(|(place, bytes)| decoder.decode(bytes).map_err(|_| place)).collect()
+            };
+            (G1Decoder::together(read, &mut rng), passes.get())
+        };
+        assert_eq!(decode(&[]), (Ok(points.clone()), 1));
+        let last = points.len() - 1;
+        // A single sum would let each of these pass one time in three.
+        for _ in 0..8 {
+            assert_eq!(decode(&[(last, plus)]), (Err(last), 2));
+            assert_eq!(decode(&[(0, plus), (last, minus)]), (Err(0), 2));
+            assert_eq!(decode(&[(1, plus), (2, plus), (3, plus)]), (Err(1), 2));
+        }
+        assert_eq!(decode(&[(1, plus), (2, too_large)]), (Err(1), 2));
+        assert_eq!(decode(&[(2, too_large)]), (Err(2), 2));
+        assert_eq!(decode(&[(3, signed_identity)]), (Err(3), 2));
     }
 }

@@ -6,7 +6,7 @@ use crate::{
     Binding, Dealing, DecryptionKey, DkgError, NodeIndex, Receivers, Refused, Registration, Session, keep_searching,
     verify_dealings,
 };
-use nym_curve::{G2Affine, Scalar};
+use nym_curve::{G1Decoder, G2Affine, Scalar};
 use rand::{CryptoRng, RngCore};
 use std::collections::{BTreeMap, HashMap};
 use zeroize::Zeroizing;
@@ -125,10 +125,13 @@ impl Ceremony {
             Some(base) => Some(base.keys.get(&dealer.get()).ok_or(DkgError::NoPreviousKey)?.as_slice()),
         };
         let blame = |index, source| DkgError::Dealing { index, source: Box::new(source) };
-        let dealings = dealings.iter().flatten().enumerate();
-        let dealings = dealings
-            .map(|(index, bytes)| Dealing::from_bytes(bytes).map_err(|source| blame(index, source)))
-            .collect::<Result<Vec<_>, _>>()?;
+        let read = |decoder: &mut G1Decoder| -> Result<Vec<_>, _> {
+            let dealings = dealings.iter().flatten().enumerate();
+            dealings
+                .map(|(index, bytes)| Dealing::read(bytes, decoder).map_err(|source| blame(index, source)))
+                .collect()
+        };
+        let dealings = G1Decoder::together(read, rng)?;
         let placed: Vec<(Binding, &Dealing)> = self.bindings(dealer).zip(&dealings).collect();
         verify_dealings(&placed, &self.receivers, self.threshold, previous, rng)?;
         // A dealing that passed its proofs decrypts, if need be by a bounded search; the only reason left is a key of

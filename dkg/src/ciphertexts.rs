@@ -103,7 +103,10 @@ impl Ciphertexts {
     /// # Errors
     /// Wrong length, no receiver, or a malformed point.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, DkgError> {
-        let mut reader = Reader::new(bytes);
+        Self::read(Reader::new(bytes))
+    }
+
+    pub(crate) fn read(mut reader: Reader<'_>) -> Result<Self, DkgError> {
         let r = reader.g1_array("R of a ciphertext")?;
         let s = reader.g1_array("S of a ciphertext")?;
         let z = reader.g2s(CHUNKS, "Z of a ciphertext")?.try_into().expect("CHUNKS points were read");

@@ -6,7 +6,7 @@ use crate::encoding::{Reader, put_count};
 use crate::proofs::chunking::ProofOfChunking;
 use crate::proofs::sharing::ProofOfSharing;
 use crate::{Binding, DkgError, PublicCoefficients, Receivers};
-use nym_curve::{Polynomial, Scalar};
+use nym_curve::{G1Decoder, Polynomial, Scalar};
 use rand::{CryptoRng, RngCore};
 use zeroize::Zeroizing;
 
@@ -113,6 +113,10 @@ impl Dealing {
     /// # Errors
     /// [`DkgError::DealingTooLong`] above [`MAX_DEALING_BYTES`], wrong lengths or counts, malformed elements.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, DkgError> {
+        Self::read(bytes, &mut G1Decoder::default())
+    }
+
+    pub(crate) fn read(bytes: &[u8], decoder: &mut G1Decoder) -> Result<Self, DkgError> {
         if bytes.len() > MAX_DEALING_BYTES {
             return Err(DkgError::DealingTooLong { got: bytes.len() });
         }
@@ -126,9 +130,9 @@ impl Dealing {
         reader.finish("a dealing")?;
         Ok(Self {
             coefficients: PublicCoefficients::from_bytes(blocks[0])?,
-            ciphertexts: Ciphertexts::from_bytes(blocks[1])?,
+            ciphertexts: Ciphertexts::read(Reader::among(blocks[1], decoder))?,
             proof_of_sharing: ProofOfSharing::from_bytes(blocks[2])?,
-            proof_of_chunking: ProofOfChunking::from_bytes(blocks[3])?,
+            proof_of_chunking: ProofOfChunking::read(Reader::among(blocks[3], decoder))?,
         })
     }
 }

@@ -1,16 +1,22 @@
 //! Reading and writing the byte forms (`docs/protocol/crypto.md` §8): fixed-size elements and big-endian 32-bit counts.
 
 use crate::DkgError;
-use nym_curve::{G1Affine, G2Affine, Scalar};
+use nym_curve::{G1Affine, G1Decoder, G2Affine, Scalar};
 
 /// Bytes from outside, consumed front to back. Counts are checked against what is left before anything is allocated.
 pub(crate) struct Reader<'a> {
     rest: &'a [u8],
+    decoder: Option<&'a mut G1Decoder>,
 }
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(bytes: &'a [u8]) -> Self {
-        Self { rest: bytes }
+        Self { rest: bytes, decoder: None }
+    }
+
+    /// Of bytes whose G1 points are checked together with others.
+    pub(crate) fn among(bytes: &'a [u8], decoder: &'a mut G1Decoder) -> Self {
+        Self { rest: bytes, decoder: Some(decoder) }
     }
 
     pub(crate) fn bytes(&mut self, count: usize, what: &'static str) -> Result<&'a [u8], DkgError> {
@@ -53,7 +59,9 @@ impl<'a> Reader<'a> {
     }
 
     pub(crate) fn g1(&mut self, what: &'static str) -> Result<G1Affine, DkgError> {
-        G1Affine::from_bytes(self.array(what)?).map_err(|source| DkgError::Element { what, source })
+        let bytes = self.array(what)?;
+        let point = self.decoder.as_mut().map_or_else(|| G1Affine::from_bytes(bytes), |decoder| decoder.decode(bytes));
+        point.map_err(|source| DkgError::Element { what, source })
     }
 
     pub(crate) fn g2(&mut self, what: &'static str) -> Result<G2Affine, DkgError> {

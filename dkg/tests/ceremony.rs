@@ -147,6 +147,14 @@ fn bad_dealers_are_left_out_by_name_and_the_rest_goes_on() {
         judge(&fresh, dealer, &malformed),
         Err(DkgError::Dealing { index: 0, source }) if matches!(*source, DkgError::Truncated { .. })
     ));
+    // The generator plus a point of order 3, in place of the first R: behind t coefficients and three counts.
+    let outside = "85020378a6838af221e734b3a81940eb3ff19c2a7f8cf26150dfc38fc41c37551dc92bb5593d30d4dfc2ee4bb09ad05b";
+    let mut beside = good.clone();
+    beside[1].as_mut().unwrap()[12 + 96 * t..][..48].copy_from_slice(&hex::decode(outside).unwrap());
+    assert!(matches!(
+        judge(&fresh, dealer, &beside),
+        Err(DkgError::Dealing { index: 1, source }) if matches!(*source, DkgError::Element { what: "R of a ciphertext", .. })
+    ));
     let other = [G2Affine::generator(); 2];
     assert_eq!(judge(&reshared(&other), members[0].0, &good), Err(DkgError::NoPreviousKey));
     assert_eq!(judge(&reshared(&other[..1]), dealer, &good), Err(DkgError::PreviousKeySize { expected: 2, got: 1 }));

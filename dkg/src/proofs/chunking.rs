@@ -209,7 +209,10 @@ impl ProofOfChunking {
     /// # Errors
     /// Wrong length, another number of runs than 32, or a malformed element.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, DkgError> {
-        let mut reader = Reader::new(bytes);
+        Self::read(Reader::new(bytes))
+    }
+
+    pub(crate) fn read(mut reader: Reader<'_>) -> Result<Self, DkgError> {
         let y0 = reader.g1("y0 of the proof of chunking")?;
         reader.exact_count(RUNS, G1Affine::LEN, "the list B of the proof of chunking")?;
         let run_nonces = reader.g1_array("B of the proof of chunking")?;
