@@ -140,11 +140,11 @@ impl Controller {
         let kind = step.kind();
         match self.perform(step, &facts, &mut record).await {
             Ok(()) => {
-                // A step that fails may have changed it without writing it.
                 self.memory.record = Some(record);
                 self.memory.worked(kind);
                 Ok(Pass::Did(kind))
             }
+            // The record is read again: the step may have changed it without writing it.
             Err(error) => {
                 let (now, first) = ((self.clock)(), self.settings.first_rest);
                 match error {
@@ -199,7 +199,10 @@ impl Controller {
             Step::CreateEncryptionKey => {
                 let binding = facts.session.key_of(&self.account);
                 let keys = compute(move || KeyPair::generate(&binding, &mut OsRng)).await?;
-                self.store.save_encryption_keys(facts.epoch, &keys)
+                self.memory.decryption_key = None;
+                self.store.save_encryption_keys(facts.epoch, &keys)?;
+                self.memory.decryption_key = Some(keys.decryption);
+                Ok(())
             }
             Step::Register => self.register(facts).await,
             Step::Deal => self.deal(facts).await,

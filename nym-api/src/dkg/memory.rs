@@ -25,6 +25,8 @@ pub(super) struct Memory {
     rests: BTreeMap<StepKind, Rest>,
     /// The record as it is on disk, while no step works with it. Reading it checks every point of every key.
     pub(super) record: Option<Record>,
+    /// The key that was made in this run, until it is the receiver's. Reading it checks 258 points.
+    pub(super) decryption_key: Option<DecryptionKey>,
     /// This signer's place and key while it judges dealers.
     pub(super) receiver: Option<Arc<(NodeIndex, DecryptionKey)>>,
     /// Who takes part, once registration is closed.
@@ -58,6 +60,7 @@ impl Memory {
         if facts.phase == Phase::InProgress {
             // Shares of a finished epoch are secrets that nobody needs any more.
             self.verdicts.clear();
+            self.decryption_key = None;
             self.receiver = None;
             self.ceremony = None;
         }

@@ -198,7 +198,7 @@ impl Controller {
 
     /// This signer as a receiver of shares: it registered in this epoch, with the key that it holds.
     fn receiver(
-        &self,
+        &mut self,
         facts: &Facts,
         ceremony: Option<&Ceremony>,
     ) -> Result<Option<(NodeIndex, DecryptionKey)>, CeremonyError> {
@@ -214,7 +214,11 @@ impl Controller {
             return Ok(None);
         }
         let admitted = ceremony.receivers().indices().iter().find(|index| index.get() == node).copied();
-        Ok(admitted.zip(self.store.decryption_key(facts.epoch)?))
+        let key = match self.memory.decryption_key.take() {
+            None => self.store.decryption_key(facts.epoch)?,
+            made => made,
+        };
+        Ok(admitted.zip(key))
     }
 }
 
