@@ -115,6 +115,8 @@ impl Storage {
             .busy_timeout(Duration::from_secs(60));
         let pool = SqlitePoolOptions::new()
             .max_connections(6)
+            // A file does not hang up, and each question to a connection wakes its thread.
+            .test_before_acquire(false)
             .acquire_timeout(Duration::from_secs(20))
             .connect_with(options)
             .await

@@ -235,18 +235,16 @@ async fn store(connection: &mut SqliteConnection, record: IssuedRecord) -> Resul
     }
     super::marks::count_record(connection).await?;
     // The request may be known from others, who signed it before this signer did.
-    let is_first: bool = sqlx::query_scalar("SELECT NOT EXISTS (SELECT 1 FROM issued_ticketbook WHERE deposit_id = ?)")
-        .bind(deposit_id)
-        .fetch_one(&mut *connection)
-        .await?;
-    let leaf = if is_first {
-        let next: i64 = sqlx::query_scalar(
-            "SELECT COALESCE(MAX(merkle_index) + 1, 0) FROM issued_ticketbook
-             WHERE expiration_date = ? AND merkle_index IS NOT NULL",
-        )
-        .bind(&expiration)
-        .fetch_one(&mut *connection)
-        .await?;
+    let next: Option<i64> = sqlx::query_scalar(
+        "SELECT (SELECT COALESCE(MAX(merkle_index) + 1, 0) FROM issued_ticketbook
+                 WHERE expiration_date = ? AND merkle_index IS NOT NULL)
+         WHERE NOT EXISTS (SELECT 1 FROM issued_ticketbook WHERE deposit_id = ?)",
+    )
+    .bind(&expiration)
+    .bind(deposit_id)
+    .fetch_optional(&mut *connection)
+    .await?;
+    let leaf = if let Some(next) = next {
         let hash = IssuedTicketbook {
             deposit_id,
             epoch_id,
@@ -276,7 +274,7 @@ async fn store(connection: &mut SqliteConnection, record: IssuedRecord) -> Resul
     .bind(leaf.as_ref().and_then(|(index, _)| i64::try_from(*index).ok()))
     .execute(&mut *connection)
     .await?;
-    if is_first {
+    if leaf.is_some() {
         sqlx::query(
             "INSERT INTO issued_ticketbooks_count (issuance_date, expiration_date, count) VALUES (?, ?, 1)
              ON CONFLICT (issuance_date, expiration_date) DO UPDATE SET count = count + 1",

@@ -1,9 +1,8 @@
 //! The one task that writes: group commit (see the parent module).
 
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use sqlx::{Connection, SqliteConnection};
 use tokio::sync::{Mutex, mpsc, oneshot};
 
@@ -14,42 +13,34 @@ const QUEUE: usize = 1024;
 /// Writes in one transaction.
 const GROUP: usize = 256;
 
-type Work<T> =
-    Box<dyn for<'c> FnOnce(&'c mut SqliteConnection) -> Pin<Box<dyn Future<Output = Result<T>> + Send + 'c>> + Send>;
+type Work<T> = Box<dyn for<'c> FnOnce(&'c mut SqliteConnection) -> BoxFuture<'c, Result<T>> + Send>;
 
 /// One write: runs inside the group's transaction, and is told what became of that.
 trait Job: Send {
-    fn run<'c>(
-        &'c mut self,
-        connection: &'c mut SqliteConnection,
-    ) -> Pin<Box<dyn Future<Output = Result<()>> + Send + 'c>>;
-    fn finish(self: Box<Self>, committed: std::result::Result<(), String>);
+    /// Whether it worked.
+    fn run<'c>(&'c mut self, connection: &'c mut SqliteConnection) -> BoxFuture<'c, bool>;
+    fn finish(self: Box<Self>, committed: &sqlx::Result<()>);
 }
 
 struct Pending<T> {
     work: Option<Work<T>>,
-    outcome: Option<T>,
+    outcome: Option<Result<T>>,
     answer: oneshot::Sender<Result<T>>,
 }
 
 impl<T: Send> Job for Pending<T> {
-    fn run<'c>(
-        &'c mut self,
-        connection: &'c mut SqliteConnection,
-    ) -> Pin<Box<dyn Future<Output = Result<()>> + Send + 'c>> {
+    fn run<'c>(&'c mut self, connection: &'c mut SqliteConnection) -> BoxFuture<'c, bool> {
         Box::pin(async move {
-            if let Some(work) = self.work.take() {
-                self.outcome = Some(work(connection).await?);
-            }
-            Ok(())
+            let Some(work) = self.work.take() else { return false };
+            self.outcome.insert(work(connection).await).is_ok()
         })
     }
 
-    fn finish(self: Box<Self>, committed: std::result::Result<(), String>) {
-        let answer = match (committed, self.outcome) {
-            (Ok(()), Some(outcome)) => Ok(outcome),
-            (Ok(()), None) => Err(StorageError::Stopping),
-            (Err(reason), _) => Err(StorageError::Statement(reason)),
+    fn finish(self: Box<Self>, committed: &sqlx::Result<()>) {
+        let answer = match (self.outcome, committed) {
+            (Some(Err(own)), _) => Err(own),
+            (_, Err(error)) => Err(StorageError::Statement(error.to_string())),
+            (outcome, Ok(())) => outcome.unwrap_or(Err(StorageError::Stopping)),
         };
         // Whoever asked may have hung up; what is stored stays stored.
         let _ = self.answer.send(answer);
@@ -81,9 +72,7 @@ impl Writer {
     /// Runs `work` in a transaction; returns once that is on disk.
     pub(super) async fn write<T: Send + 'static>(
         &self,
-        work: impl for<'c> FnOnce(&'c mut SqliteConnection) -> Pin<Box<dyn Future<Output = Result<T>> + Send + 'c>>
-        + Send
-        + 'static,
+        work: impl for<'c> FnOnce(&'c mut SqliteConnection) -> BoxFuture<'c, Result<T>> + Send + 'static,
     ) -> Result<T> {
         let (answer, outcome) = oneshot::channel();
         let sender = self.jobs.lock().await.clone().ok_or(StorageError::Stopping)?;
@@ -104,64 +93,76 @@ impl Writer {
 }
 
 async fn serve(mut connection: SqliteConnection, mut jobs: mpsc::Receiver<Box<dyn Job>>) {
-    let mut group: Vec<Box<dyn Job>> = Vec::new();
-    while let Some(first) = jobs.recv().await {
-        group.push(first);
-        while group.len() < GROUP {
-            match jobs.try_recv() {
-                Ok(next) => group.push(next),
-                Err(_) => break,
-            }
+    let mut group = Vec::new();
+    while jobs.recv_many(&mut group, GROUP).await > 0 {
+        let committed = transact(&mut connection, &mut group).await;
+        if let Err(error) = &committed {
+            tracing::error!(%error, "the database did not commit; nothing of this group is stored");
+            // It fails where SQLite has ended the transaction by itself.
+            let _ = execute(&mut connection, "ROLLBACK").await;
         }
-        write_group(&mut connection, &mut group).await;
+        group.drain(..).for_each(|job| job.finish(&committed));
     }
     if let Err(error) = connection.close().await {
         tracing::warn!(%error, "the database was not closed cleanly");
     }
 }
 
-/// All in one transaction; if one fails, the others are tried one by one, so that none suffers for another.
-async fn write_group(connection: &mut SqliteConnection, group: &mut Vec<Box<dyn Job>>) {
-    let jobs = std::mem::take(group);
-    let mut done: Vec<Box<dyn Job>> = Vec::with_capacity(jobs.len());
-    if let Err(error) = begin(connection).await {
-        for job in jobs {
-            job.finish(Err(error.clone()));
+/// All in one transaction, each behind a savepoint, so that none suffers for another's failure. But after some failures, such
+/// as a full disk, SQLite undoes the whole transaction: then the savepoint is gone, and no further write may run without it.
+async fn transact(connection: &mut SqliteConnection, group: &mut [Box<dyn Job>]) -> sqlx::Result<()> {
+    let mut before = Some("BEGIN IMMEDIATE; SAVEPOINT one");
+    for job in group {
+        if let Some(statements) = before {
+            execute(connection, statements).await?;
         }
-        return;
-    }
-    for mut job in jobs {
-        // Each write is atomic by itself inside the group.
-        let outcome = match savepoint(connection, "SAVEPOINT one").await {
-            Err(error) => Err(error),
-            Ok(()) => match job.run(connection).await {
-                Ok(()) => savepoint(connection, "RELEASE one").await,
-                Err(error) => {
-                    let undone = savepoint(connection, "ROLLBACK TO one").await;
-                    let _ = savepoint(connection, "RELEASE one").await;
-                    undone.and(Err(error.to_string()))
-                }
-            },
-        };
-        match outcome {
-            Ok(()) => done.push(job),
-            Err(error) => job.finish(Err(error)),
+        before = job.run(connection).await.then_some("RELEASE one; SAVEPOINT one");
+        if before.is_none() {
+            execute(connection, "ROLLBACK TO one").await?;
         }
     }
-    let committed = savepoint(connection, "COMMIT").await;
-    if let Err(error) = &committed {
-        tracing::error!(%error, "the database did not commit; nothing of this group is stored");
-        let _ = savepoint(connection, "ROLLBACK").await;
-    }
-    for job in done {
-        job.finish(committed.clone());
-    }
+    execute(connection, "COMMIT").await
 }
 
-async fn begin(connection: &mut SqliteConnection) -> std::result::Result<(), String> {
-    savepoint(connection, "BEGIN IMMEDIATE").await
+/// Each call wakes the connection's thread, however many statements it has.
+async fn execute(connection: &mut SqliteConnection, statements: &'static str) -> sqlx::Result<()> {
+    sqlx::query(statements).execute(connection).await.map(drop)
 }
 
-async fn savepoint(connection: &mut SqliteConnection, statement: &'static str) -> std::result::Result<(), String> {
-    sqlx::query(statement).execute(connection).await.map(drop).map_err(|error| error.to_string())
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
+
+    use futures::future::join_all;
+
+    use super::*;
+
+    /// Which of these writes work if they come at once, and what the table holds then.
+    async fn together(writes: [&'static str; 3]) -> (Vec<bool>, Vec<i64>) {
+        let writer = Writer::spawn(SqliteConnection::connect("sqlite::memory:").await.unwrap());
+        let write = |statements| writer.write(move |db| Box::pin(async move { Ok(execute(db, statements).await?) }));
+        write("CREATE TABLE t (n INTEGER UNIQUE)").await.unwrap();
+        // On a test's single thread all are queued before the task sees the first.
+        let worked = join_all(writes.map(write)).await.iter().map(Result::is_ok).collect();
+        write("INSERT INTO t VALUES (9)").await.unwrap();
+        let rows = writer.write(|db| {
+            Box::pin(async move { Ok(sqlx::query_scalar("SELECT n FROM t ORDER BY n").fetch_all(db).await?) })
+        });
+        (worked, rows.await.unwrap())
+    }
+
+    #[tokio::test]
+    async fn a_write_that_fails_leaves_nothing_and_harms_no_other() {
+        let [first, last] = ["INSERT INTO t VALUES (1)", "INSERT INTO t VALUES (3)"];
+        let twice = "INSERT INTO t VALUES (2); INSERT INTO t VALUES (2)";
+        assert_eq!(together([first, twice, last]).await, (vec![true, false, true], vec![1, 3, 9]));
+        assert_eq!(together([twice, first, twice]).await, (vec![false, true, false], vec![1, 9]));
+    }
+
+    #[tokio::test]
+    async fn nothing_is_stored_of_a_group_whose_transaction_sqlite_has_ended() {
+        let ends = "INSERT OR ROLLBACK INTO t VALUES (1)";
+        let outcome = together(["INSERT INTO t VALUES (1)", ends, "INSERT INTO t VALUES (3)"]).await;
+        assert_eq!(outcome, (vec![false; 3], vec![9]));
+    }
 }
