@@ -2,6 +2,10 @@
 
 mod commands;
 
+/// A request is many small allocations, of which some are freed on other threads.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 #[tokio::main]
 async fn main() -> std::process::ExitCode {
     let cli: commands::Cli = nym_program::parse();
