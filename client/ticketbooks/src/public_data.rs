@@ -7,7 +7,7 @@ use std::sync::Arc;
 use nym_api_requests::KeyGeneration;
 use nym_ecash::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, CoinIndexSignature, EcashDay,
-    EpochVerificationKey, ExpirationDateSignature, PreparedKey, verify_coin_indices, verify_expiration_dates,
+    ExpirationDateSignature, PreparedKey, verify_coin_indices, verify_expiration_dates,
 };
 use nyxd_client::Ledger;
 use rand::{rngs::OsRng, seq::SliceRandom};
@@ -21,8 +21,9 @@ pub(crate) const EXPIRATION_DATES: &str = "expiration-date signatures";
 pub(crate) const MASTER_KEY: &str = "master verification key";
 
 /// What spending from a ticketbook needs, all of it verified under the key.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(crate) struct PublicData {
+    expiration: EcashDay,
     pub(crate) key: Arc<PreparedKey>,
     pub(crate) coin_indices: Vec<CoinIndexSignature>,
     pub(crate) expiration_dates: Vec<ExpirationDateSignature>,
@@ -36,6 +37,9 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     /// [`TicketbookError::Unavailable`] when no API gives it.
     pub async fn fetch_public_data(&self, generation: &KeyGeneration, expiration: EcashDay) -> Result<()> {
         let epoch_id = generation.epoch_id;
+        if self.store.public_data(epoch_id, expiration).await.is_ok() {
+            return Ok(());
+        }
         let key = generation.master();
         let kept = self.store.coin_indices(epoch_id).await?;
         if !kept.is_some_and(|kept| kept.verified || verify_coin_indices_of(key, &kept.item.signatures).is_ok()) {
@@ -95,10 +99,18 @@ impl Store {
     ///
     /// # Errors
     /// [`TicketbookError::Missing`] for what is not there, [`TicketbookError::Ecash`] for what does not verify.
-    pub(crate) async fn public_data(&self, epoch_id: u64, expiration: EcashDay) -> Result<PublicData> {
+    pub(crate) async fn public_data(&self, epoch_id: u64, expiration: EcashDay) -> Result<Arc<PublicData>> {
         let missing = |what| TicketbookError::Missing { what, epoch_id };
-        let key = self.master_key(epoch_id).await?.ok_or_else(|| missing(MASTER_KEY))?;
-        let key = self.prepared(key)?;
+        let last = self.decoded.lock().get(&epoch_id).cloned();
+        let key = match last {
+            Some(last) if last.expiration == expiration => return Ok(last),
+            // With its tables: the store never changes an epoch's key.
+            Some(last) => last.key.clone(),
+            None => {
+                let stored = self.master_key(epoch_id).await?.ok_or_else(|| missing(MASTER_KEY))?;
+                Arc::new(PreparedKey::new(stored.key)?)
+            }
+        };
         let coins = self.coin_indices(epoch_id).await?.ok_or_else(|| missing(COIN_INDICES))?;
         let dates = self.expiration_dates(epoch_id, expiration).await?.ok_or_else(|| missing(EXPIRATION_DATES))?;
         if !coins.verified {
@@ -109,19 +121,10 @@ impl Store {
             verify_expiration_dates(key.key(), expiration, &dates.item.signatures, &mut OsRng)?;
             self.keep_expiration_dates(&dates.item, true).await?;
         }
-        Ok(PublicData { key, coin_indices: coins.item.signatures, expiration_dates: dates.item.signatures })
-    }
-}
-
-impl Store {
-    /// The key with its tables, which are made once a program: the store never changes an epoch's key.
-    fn prepared(&self, stored: EpochVerificationKey) -> Result<Arc<PreparedKey>> {
-        if let Some(prepared) = self.prepared_keys.lock().get(&stored.epoch_id) {
-            return Ok(prepared.clone());
-        }
-        let prepared = Arc::new(PreparedKey::new(stored.key)?);
-        self.prepared_keys.lock().insert(stored.epoch_id, prepared.clone());
-        Ok(prepared)
+        let (coin_indices, expiration_dates) = (coins.item.signatures, dates.item.signatures);
+        let public = Arc::new(PublicData { expiration, key, coin_indices, expiration_dates });
+        self.decoded.lock().insert(epoch_id, public.clone());
+        Ok(public)
     }
 }
 

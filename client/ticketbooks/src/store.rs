@@ -12,7 +12,7 @@ mod unanswered;
 
 use std::{collections::HashMap, path::Path, sync::Arc, time::Duration};
 
-use nym_ecash::{EcashDay, PreparedKey};
+use nym_ecash::EcashDay;
 use parking_lot::Mutex;
 use sqlx::{
     Row, SqlitePool,
@@ -24,7 +24,7 @@ pub use emergency::Emergency;
 pub use globals::Kept;
 pub use purchases::{Purchase, SentDeposit, Stage};
 
-use crate::{Result, TicketbookError};
+use crate::{Result, TicketbookError, public_data::PublicData};
 
 /// Version of the tables.
 const VERSION: i64 = 2;
@@ -120,8 +120,8 @@ UPDATE purchase SET last_block = 0 WHERE last_block IS NOT NULL;
 #[derive(Clone, Debug)]
 pub struct Store {
     pool: SqlitePool,
-    /// Master keys with their tables, by epoch.
-    pub(crate) prepared_keys: Arc<Mutex<HashMap<u64, Arc<PreparedKey>>>>,
+    /// What was used last of each epoch. Decoding it costs more than a payment, and what is verified never changes.
+    pub(crate) decoded: Arc<Mutex<HashMap<u64, Arc<PublicData>>>>,
 }
 
 impl Store {
@@ -143,7 +143,7 @@ impl Store {
             .connect_with(options)
             .await
             .map_err(TicketbookError::database("open"))?;
-        let store = Self { pool, prepared_keys: Arc::default() };
+        let store = Self { pool, decoded: Arc::default() };
         store.prepare_tables().await?;
         Ok(store)
     }
@@ -161,7 +161,7 @@ impl Store {
             .connect_with(SqliteConnectOptions::new().in_memory(true).foreign_keys(true))
             .await
             .map_err(TicketbookError::database("open"))?;
-        let store = Self { pool, prepared_keys: Arc::default() };
+        let store = Self { pool, decoded: Arc::default() };
         store.prepare_tables().await?;
         Ok(store)
     }
