@@ -1,6 +1,8 @@
 //! Who is who on a localnet: every role has an account of its own, all of them derived from
 //! the master mnemonic, so that the same command always gives the same addresses.
 
+use std::sync::Arc;
+
 use bip39::{Language, Mnemonic};
 use sha2::{Digest, Sha256};
 
@@ -20,6 +22,7 @@ pub struct Account {
     pub mnemonic: Mnemonic,
     /// The `n1…` address of the first key.
     pub address: AccountId,
+    signer: Arc<Signer>,
 }
 
 impl Account {
@@ -39,15 +42,13 @@ impl Account {
     /// The account whose key is the first one of `mnemonic`.
     pub fn from_mnemonic(role: &str, mnemonic: Mnemonic) -> Result<Self, LocalnetError> {
         let signer = Signer::from_mnemonic(&mnemonic.to_string(), 0, BECH32_PREFIX)?;
-        Ok(Self { role: role.to_owned(), address: signer.address().clone(), mnemonic })
+        Ok(Self { role: role.to_owned(), address: signer.address().clone(), mnemonic, signer: signer.into() })
     }
 
     /// A client that signs for this account. Clients of one account do not know of each other's
     /// transactions, so each account has one at a time.
     pub fn client(&self, queries: &QueryClient) -> SigningClient {
-        let signer = Signer::from_mnemonic(&self.mnemonic.to_string(), 0, BECH32_PREFIX)
-            .expect("the same words have given this account its address");
-        SigningClient::new(queries.clone(), signer)
+        SigningClient::new(queries.clone(), self.signer.clone())
     }
 }
 

@@ -57,8 +57,8 @@ impl fmt::Debug for SigningClient {
 
 impl SigningClient {
     /// A client that sends from the signer's account.
-    pub fn new(queries: QueryClient, signer: Signer) -> Self {
-        Self { queries, signer: Arc::new(signer), sequences: Arc::default() }
+    pub fn new(queries: QueryClient, signer: impl Into<Arc<Signer>>) -> Self {
+        Self { queries, signer: signer.into(), sequences: Arc::default() }
     }
 
     /// The reading half.
