@@ -109,6 +109,7 @@ pub(crate) fn config(setup: &Setup) -> NetworkMonitor {
         rest: setup.monitor_rest,
         retry_pause: Duration::from_millis(500),
         packet_patience: Duration::from_secs(1),
+        packets_per_try: setup.test_packets.unwrap_or(MonitorDebug::default().packets_per_try),
         loops_per_node: 40,
         exchange_rate: Duration::from_millis(500),
     };

@@ -19,6 +19,7 @@ mod walk;
 mod watch;
 
 use std::{
+    num::NonZeroU8,
     path::PathBuf,
     time::{Duration, Instant},
 };
@@ -46,6 +47,8 @@ use traffic::Meter;
 const FIRST_EPOCHS: u32 = 2;
 /// Epochs for which a packet key is valid at least: they change when the first ones are over.
 const SHORTEST_ROTATION: u32 = 3;
+/// Enough to tell a node that loses 30 % from a good one, and a tenth of the walk's work less than the usual number.
+const FEW_TEST_PACKETS: NonZeroU8 = NonZeroU8::new(25).unwrap();
 
 /// A whole Nym network on this machine: a chain, its contracts, bonded nodes, turning epochs.
 #[derive(Clone, Debug, Parser)]
@@ -87,6 +90,7 @@ pub fn run<'a>(
         setup.warp |= options.once && setup.node.is_none();
         if options.once {
             setup.key_validity.get_or_insert(SHORTEST_ROTATION);
+            setup.test_packets.get_or_insert(FEW_TEST_PACKETS);
         }
         let screen = Screen::open(common);
         let told = screen.clone();

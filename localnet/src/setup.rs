@@ -1,6 +1,6 @@
 //! What a network is made of.
 
-use std::{net::SocketAddr, path::PathBuf, time::Duration};
+use std::{net::SocketAddr, num::NonZeroU8, path::PathBuf, time::Duration};
 
 use clap::{Args, Parser, ValueEnum};
 use url::Url;
@@ -46,6 +46,10 @@ pub struct Setup {
     /// How long a signer rests after it has measured all nodes. With 0s every epoch has its reports, which can take a whole core.
     #[arg(long, value_name = "DURATION", value_parser = parse_pause, default_value = "30s")]
     pub monitor_rest: Duration,
+
+    /// With how many packets a signer tests a node [default: 50, 25 with --once].
+    #[arg(long, value_name = "COUNT")]
+    pub test_packets: Option<NonZeroU8>,
 
     /// Make nodes lose a share of their packets, for instance 3=0.3,4=1, and see their scores in the explorer.
     #[arg(long, value_name = "NODE=SHARE", value_delimiter = ',')]

@@ -1,5 +1,6 @@
 //! What the monitor is told.
 
+use std::num::NonZeroU8;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -38,6 +39,8 @@ pub struct MonitorDebug {
     /// After which a packet is lost.
     #[serde(with = "durations")]
     pub packet_patience: Duration,
+    /// Packets of one try. With fewer, scores are coarser: for test networks.
+    pub packets_per_try: NonZeroU8,
     /// Loops through each active mixnode in an epoch, on average.
     pub loops_per_node: u16,
     /// Between two questions to the other members for their reports.
@@ -52,6 +55,7 @@ impl Default for MonitorDebug {
             rest: Duration::ZERO,
             retry_pause: Duration::from_secs(60),
             packet_patience: Duration::from_secs(5),
+            packets_per_try: const { NonZeroU8::new(50).unwrap() },
             loops_per_node: 100,
             exchange_rate: Duration::from_secs(30),
         }

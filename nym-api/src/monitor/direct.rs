@@ -26,8 +26,6 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Round;
 use super::probes::{TICK, Target, await_missing};
 
-/// Packets of one try.
-const PACKETS: u16 = 50;
 /// Tries that have to fail before a failure counts.
 const TRIES: usize = 3;
 /// Tries at most, with those that tell nothing.
@@ -92,11 +90,11 @@ impl Round<'_> {
             watched(timeout(TRY_PATIENCE, Box::pin(self.test(subject, witnesses, &mut seen)))).await;
         let result = match result.unwrap_or(Ok(0)) {
             _ if self.monitor.scores.is_in_maintenance(seen.node) => Err(Fault::Maintenance),
-            result if has_stalled && result.unwrap_or(0) < PACKETS / 2 => Err(Fault::Inconclusive),
+            result if has_stalled && result.unwrap_or(0) < self.packets() / 2 => Err(Fault::Inconclusive),
             result => result,
         };
         subject.tries.push(Measurement {
-            direct: result.ok().map(|back| Count(back, PACKETS)),
+            direct: result.ok().map(|back| Count(back, self.packets())),
             fault: result.err(),
             ..seen
         });
@@ -148,7 +146,7 @@ impl Round<'_> {
     /// Calls a node as other nodes do, and counts what arrives at the end of the route.
     async fn pass_packets(&self, mut session: Session<'_>, target: &Target, route: &[Waypoint]) -> Result<u16, Fault> {
         let (rotation, mut bytes) = (KeyRotation::from_id(self.rotation), Vec::new());
-        for _ in 0..PACKETS {
+        for _ in 0..self.packets() {
             let packet = session.packet(route, &route[route.len() - 1..]).map_err(|_| Fault::PacketKey)?.packet;
             bytes.extend(
                 Frame { rotation, packet: &packet }
@@ -167,7 +165,11 @@ impl Round<'_> {
         }
         let Ok(Ok(())) = timeout(LINK_PATIENCE, link.write_all(&bytes)).await else { return Err(Fault::MixPort) };
         await_missing(&mut session, self.monitor.settings.packet_patience).await;
-        Ok(PACKETS - u16::try_from(session.missing().len()).unwrap_or(PACKETS))
+        Ok(self.packets() - u16::try_from(session.missing().len()).unwrap_or(self.packets()))
+    }
+
+    fn packets(&self) -> u16 {
+        self.monitor.settings.packets_per_try.get().into()
     }
 }
 
@@ -225,7 +227,7 @@ mod tests {
 
     #[test]
     fn a_failure_counts_after_three_tries_that_tell_something() {
-        let gives = |back| Measurement { direct: Some(Count(back, PACKETS)), ..Measurement::default() };
+        let gives = |back| Measurement { direct: Some(Count(back, 50)), ..Measurement::default() };
         let fails = |fault| Measurement { fault: Some(fault), ..Measurement::default() };
         let [down, unknown, away] = [Fault::MixPort, Fault::Inconclusive, Fault::Maintenance].map(fails);
         assert_eq!(verdict(&[down, unknown, down, unknown]), None);
