@@ -56,16 +56,54 @@ fn all_in_subgroup<R: RngCore + CryptoRng + ?Sized>(points: &[G1Affine], rng: &m
     if points.len() <= FEW {
         return points.iter().all(in_subgroup);
     }
-    // Sixteen bits for each factor: what remains modulo 3 is uniform enough for the bound.
+    let sums: Vec<G1> = (0..SUMS / 3).flat_map(|_| three_sums(points, rng)).collect();
+    G1::batch_to_affine(&sums).iter().all(in_subgroup)
+}
+
+/// Each point goes into one of 27 buckets, whose number in base 3 gives its factor in each sum.
+///
+/// Not by [`Point::sum_affine`]: blst's takes a point of order 3, whose x is 0, for the identity.
+fn three_sums<R: RngCore + CryptoRng + ?Sized>(points: &[G1Affine], rng: &mut R) -> [G1; 3] {
+    // Sixteen bits for each: what remains modulo 27 is uniform enough for the bound.
     let mut random = vec![[0; 2]; points.len()];
-    let sums = (0..SUMS).map(|_| {
-        rng.fill_bytes(random.as_flattened_mut());
-        let terms = points.iter().zip(&random).filter_map(|(point, random)| match u16::from_le_bytes(*random) % 3 {
-            0 => None,
-            1 => Some(*point),
-            _ => Some(-*point),
-        });
-        G1::sum_affine(&terms.collect::<Vec<_>>())
-    });
-    G1::batch_to_affine(&sums.collect::<Vec<_>>()).iter().all(in_subgroup)
+    rng.fill_bytes(random.as_flattened_mut());
+    let mut buckets = [G1::identity(); 27];
+    for (point, random) in points.iter().zip(random) {
+        buckets[usize::from(u16::from_le_bytes(random) % 27)] += *point;
+    }
+    [1, 3, 9].map(|place| {
+        buckets.iter().enumerate().fold(G1::identity(), |sum, (number, bucket)| match number / place % 3 {
+            0 => sum,
+            1 => sum + *bucket,
+            _ => sum - *bucket,
+        })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
+
+    use super::*;
+    use rand_chacha::{ChaCha20Rng, rand_core::SeedableRng};
+
+    /// Among equal points, parts of a sum are the identity or of order 3 all the time.
+    #[test]
+    fn a_point_beside_the_subgroup_passes_one_sum_in_three_whatever_the_others_are() {
+        let generator_plus_order_3 =
+            "85020378a6838af221e734b3a81940eb3ff19c2a7f8cf26150dfc38fc41c37551dc92bb5593d30d4dfc2ee4bb09ad05b";
+        let bytes = hex::decode(generator_plus_order_3).unwrap().try_into().unwrap();
+        let beside = G1Decoder { unchecked: Some(Vec::new()) }.decode(&bytes).unwrap();
+        let points = [vec![G1Affine::generator(); 499], vec![beside]].concat();
+        let mut rng = ChaCha20Rng::seed_from_u64(1);
+        let mut passed = [0; 4];
+        for _ in 0..540 {
+            let sums = three_sums(&points, &mut rng);
+            passed[sums.iter().filter(|sum| bool::from(sum.to_affine().0.is_torsion_free())).count()] += 1;
+        }
+        // Independently of each other: 8, 12, 6 and 1 in 27 pass none, one, two and all three.
+        for (got, expected) in passed.into_iter().zip([160_u32, 240, 120, 20]) {
+            assert!(expected.abs_diff(got) <= 4 * expected.isqrt(), "{passed:?}");
+        }
+    }
 }
