@@ -103,7 +103,10 @@ impl Store {
         let missing = |what| TicketbookError::Missing { what, epoch_id };
         let last = self.decoded.lock().get(&epoch_id).cloned();
         let key = match last {
-            Some(last) if last.expiration == expiration => return Ok(last),
+            // Whoever shares the file may have removed them as expired, by a clock that is ahead.
+            Some(last) if last.expiration == expiration && self.has_expiration_dates(epoch_id, expiration).await? => {
+                return Ok(last);
+            }
             // With its tables: the store never changes an epoch's key.
             Some(last) => last.key.clone(),
             None => {

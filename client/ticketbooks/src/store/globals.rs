@@ -108,6 +108,17 @@ impl Store {
         Ok(())
     }
 
+    pub(crate) async fn has_expiration_dates(&self, epoch_id: u64, expiration: EcashDay) -> Result<bool> {
+        sqlx::query_scalar(
+            "SELECT EXISTS (SELECT 1 FROM expiration_date_signatures WHERE epoch = ? AND expiration = ?)",
+        )
+        .bind(integer(epoch_id))
+        .bind(i64::from(expiration.timestamp()))
+        .fetch_one(&self.pool)
+        .await
+        .map_err(TicketbookError::database("look for expiration-date signatures"))
+    }
+
     /// The signatures on the days of an expiration date.
     ///
     /// # Errors

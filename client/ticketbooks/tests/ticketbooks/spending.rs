@@ -163,6 +163,16 @@ async fn the_ticketbook_that_expires_first_is_spent_first_and_expired_ones_never
 }
 
 #[tokio::test]
+async fn signatures_that_a_wrong_clock_has_removed_come_back_with_the_next_purchase() {
+    let quorum = Quorum::new(3).await;
+    let store = store_with_books(&quorum, 2).await;
+    let next_week = u64::from(quorum.day().await.plus_days(7).unwrap().timestamp());
+    store.remove_expired(Block { height: 1, time: next_week }).await.unwrap();
+    let book = quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    assert!(store.expiration_dates(book.epoch_id, book.expiration_date).await.unwrap().is_some());
+}
+
+#[tokio::test]
 async fn a_closed_store_is_one_file() {
     let quorum = Quorum::new(3).await;
     let folder = tempfile::tempdir().unwrap();
