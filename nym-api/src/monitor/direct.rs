@@ -90,7 +90,7 @@ impl Round<'_> {
             watched(timeout(TRY_PATIENCE, Box::pin(self.test(subject, witnesses, &mut seen)))).await;
         let result = match result.unwrap_or(Ok(0)) {
             _ if self.monitor.scores.is_in_maintenance(seen.node) => Err(Fault::Maintenance),
-            result if has_stalled && result.unwrap_or(0) < self.packets() / 2 => Err(Fault::Inconclusive),
+            result if has_stalled && 2 * result.unwrap_or(0) < self.packets() => Err(Fault::Inconclusive),
             result => result,
         };
         subject.tries.push(Measurement {
