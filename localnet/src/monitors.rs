@@ -104,13 +104,14 @@ pub(crate) fn config(setup: &Setup) -> NetworkMonitor {
     if setup.no_monitors {
         return NetworkMonitor::default();
     }
+    let packets_per_try = setup.test_packets.unwrap_or(MonitorDebug::default().packets_per_try);
     let debug = MonitorDebug {
         longest_round: Duration::from_secs(2),
         rest: setup.monitor_rest,
         retry_pause: Duration::from_millis(500),
         packet_patience: Duration::from_secs(1),
-        packets_per_try: setup.test_packets.unwrap_or(MonitorDebug::default().packets_per_try),
-        loops_per_node: 40,
+        packets_per_try,
+        loops_per_node: u16::from(packets_per_try.get()) * 4 / 5,
         exchange_rate: Duration::from_millis(500),
     };
     NetworkMonitor { enabled: true, use_stress_testing_data: true, debug, ..NetworkMonitor::default() }

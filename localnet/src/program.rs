@@ -47,7 +47,7 @@ use traffic::Meter;
 const FIRST_EPOCHS: u32 = 2;
 /// Epochs for which a packet key is valid at least: they change when the first ones are over.
 const SHORTEST_ROTATION: u32 = 3;
-/// Enough to tell a node that loses 30 % from a good one, and a tenth of the walk's work less than the usual number.
+/// Enough to tell a node that loses 30 % from a good one. The usual number is a fifth of the walk's work.
 const FEW_TEST_PACKETS: NonZeroU8 = NonZeroU8::new(25).unwrap();
 
 /// A whole Nym network on this machine: a chain, its contracts, bonded nodes, turning epochs.

@@ -47,7 +47,7 @@ pub struct Setup {
     #[arg(long, value_name = "DURATION", value_parser = parse_pause, default_value = "30s")]
     pub monitor_rest: Duration,
 
-    /// With how many packets a signer tests a node [default: 50, 25 with --once].
+    /// With how many packets a signer tests a node; four fifths as many loops pass each mixnode [default: 50, 25 with --once].
     #[arg(long, value_name = "COUNT")]
     pub test_packets: Option<NonZeroU8>,
 
