@@ -6,6 +6,7 @@ mod user;
 
 use anyhow::{Context, Result};
 use localnet::{Network, Process, Setup, Signer};
+use nym_api::Config;
 
 use crate::{
     Options,
@@ -43,7 +44,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
         memory = memory.max(peak_megabytes(&network));
         network.discard().await?;
     }
-    let network = start(options, 1).await?;
+    let network = lone_signer(options).await?;
     rows.extend(per_core(&network).await?);
     memory = memory.max(peak_megabytes(&network));
     network.discard().await?;
@@ -53,7 +54,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
 
 /// Only what a signer does per core.
 pub async fn measure_signer(options: &Options) -> Result<Vec<Row>> {
-    let network = start(options, 1).await?;
+    let network = lone_signer(options).await?;
     let rows = per_core(&network).await?;
     network.discard().await?;
     Ok(rows)
@@ -67,6 +68,21 @@ async fn start(options: &Options, signers: u16) -> Result<Network> {
         false,
     )
     .await?)
+}
+
+/// Its signer looks at the chain as often as an operator's does. At a localnet's pace that would be a twentieth of what is counted.
+async fn lone_signer(options: &Options) -> Result<Network> {
+    let mut network = start(options, 1).await?;
+    let signer = network.signer(1);
+    signer.stop().await;
+    signer.configure(|config| {
+        let usual = Config::in_folder("usual", &signer.home);
+        config.ecash_signer.debug = usual.ecash_signer.debug;
+        config.rewarding.debug = usual.rewarding.debug;
+    })?;
+    signer.start().await?;
+    network.await_keys(0).await?;
+    Ok(network)
 }
 
 /// The most memory that a signer's process has had, in millions of bytes.
