@@ -5,9 +5,9 @@ use std::{collections::BTreeMap, fs, io, path::Path};
 
 use nym_contracts_common::ContractBuildInformation;
 use nyxd_client::{AccountId, Gas, Instantiation, contract_address};
-use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
+use tokio::sync::mpsc;
 
 use crate::{
     accounts::Accounts, chain::DENOM, error::LocalnetError, network::Network, parameters, setup::Setup, steps::Outcome,
@@ -57,22 +57,47 @@ fn read(file: &Path) -> Result<Vec<u8>, LocalnetError> {
 /// Uploads and instantiates the contracts; those that stand already, from an earlier run on the
 /// same home, stay as they are.
 pub async fn contracts(network: &Network) -> Result<(), LocalnetError> {
+    let (wanted, (uploaded, mut codes)) = (instantiate_messages(network)?, mpsc::unbounded_channel());
+    // Ahead of the steps: the chain compiles one contract while the last is instantiated and read back.
+    let uploads = async {
+        for (name, _) in &wanted {
+            let _steps_have_failed = uploaded.send(upload(network, name).await);
+        }
+        Ok(())
+    };
+    let steps = async {
+        for (name, message) in &wanted {
+            let step = async {
+                let code = codes.recv().await.expect("the sender outlives the steps")?;
+                instantiate(network, name, code, message).await
+            };
+            network.steps.run(&format!("{name} contract"), step).await?;
+        }
+        Ok(())
+    };
+    tokio::try_join!(uploads, steps).map(drop)
+}
+
+/// By the contracts' names, in an order in which each finds those that it asks.
+fn instantiate_messages(network: &Network) -> Result<Vec<(&'static str, Value)>, LocalnetError> {
     let Network { setup, accounts, contracts, .. } = network;
+    let mut wanted = Vec::new();
     if setup.node_count() > 0 {
         let set = parameters::rewarded_set(setup.params, setup.node_count())?;
         let (rewarder, vesting) = (&accounts.rewarder.address, &contracts["vesting"]);
         let (epoch, key_validity) = (setup.epoch_length(), setup.key_validity());
-        let mut message = parameters::mixnet(setup.params, set, epoch, key_validity, rewarder, vesting);
-        message.multisig_address = Some(contracts["multisig"].to_string());
-        deploy(network, "mixnet", &message).await?;
-        let message = json!({"mixnet_contract_address": contracts["mixnet"], "mix_denom": DENOM});
-        deploy(network, "vesting", &message).await?;
-        deploy(network, "monitors", &json!({"orchestrator_address": accounts.admin("monitors").address})).await?;
-        let message = json!({"deposit_required": {"denom": DENOM, "amount": "100000000"}});
-        deploy(network, "names", &message).await?;
-        deploy(network, "services", &message).await?;
+        let mut mixnet = parameters::mixnet(setup.params, set, epoch, key_validity, rewarder, vesting);
+        mixnet.multisig_address = Some(contracts["multisig"].to_string());
+        let leases = json!({"deposit_required": {"denom": DENOM, "amount": "100000000"}});
+        wanted.extend([
+            ("mixnet", json!(mixnet)),
+            ("vesting", json!({"mixnet_contract_address": contracts["mixnet"], "mix_denom": DENOM})),
+            ("monitors", json!({"orchestrator_address": accounts.admin("monitors").address})),
+            ("names", leases.clone()),
+            ("services", leases),
+        ]);
     }
-    deploy(network, "group", &json!({"admin": accounts.admin("group").address, "members": []})).await?;
+    wanted.push(("group", json!({"admin": accounts.admin("group").address, "members": []})));
     let message = json!({
         "group_addr": contracts["group"],
         "coconut_bandwidth_contract_address": contracts["ecash"],
@@ -84,31 +109,43 @@ pub async fn contracts(network: &Network) -> Result<(), LocalnetError> {
         "executor": null,
         "proposal_deposit": null,
     });
-    deploy(network, "multisig", &message).await?;
+    wanted.push(("multisig", message));
     if !setup.no_quorum {
         let (multisig, group) = (&contracts["multisig"], &contracts["group"]);
-        deploy(network, "ecash", &parameters::ecash(accounts.admin("ecash"), multisig, group)).await?;
-        deploy(network, "dkg", &parameters::dkg(multisig, group, setup.phase)).await?;
+        wanted.push(("ecash", json!(parameters::ecash(accounts.admin("ecash"), multisig, group))));
+        wanted.push(("dkg", json!(parameters::dkg(multisig, group, setup.phase))));
     }
-    Ok(())
+    Ok(wanted)
 }
 
-async fn deploy(network: &Network, name: &str, message: &impl Serialize) -> Result<(), LocalnetError> {
-    network.steps.run(&format!("{name} contract"), make(network, name, message)).await
+struct Code {
+    wasm: Vec<u8>,
+    /// None where the contract stands already.
+    new_id: Option<u64>,
 }
 
-async fn make(network: &Network, name: &str, message: &impl Serialize) -> Result<((), Outcome), LocalnetError> {
-    let (creator, address, queries) = (network.accounts.admin(name), &network.contracts[name], network.queries());
+async fn upload(network: &Network, name: &str) -> Result<Code, LocalnetError> {
     let file = FILES.into_iter().find(|(contract, _)| *contract == name).map_or(name, |(_, file)| file);
     let wasm = read(&network.setup.contracts.join(file))?;
-    let stands = queries.contract_info(address).await.is_ok();
-    if !stands {
-        // What a byte costs is known of our own chain only.
-        let limit = Gas::Limit(UPLOAD_GAS_PER_BYTE * wasm.len() as u64);
-        let gas = if network.setup.node.is_none() { limit } else { Gas::Simulated };
-        // Everybody may upload; the master has the money for it.
-        let (code_id, _) =
-            network.client(&network.accounts.master).upload_with_gas(&wasm, "contract upload", gas).await?;
+    if network.queries().contract_info(&network.contracts[name]).await.is_ok() {
+        return Ok(Code { wasm, new_id: None });
+    }
+    // What a byte costs is known of our own chain only.
+    let limit = Gas::Limit(UPLOAD_GAS_PER_BYTE * wasm.len() as u64);
+    let gas = if network.setup.node.is_none() { limit } else { Gas::Simulated };
+    // Everybody may upload; the master has the money for it.
+    let (code_id, _) = network.client(&network.accounts.master).upload_with_gas(&wasm, "contract upload", gas).await?;
+    Ok(Code { wasm, new_id: Some(code_id) })
+}
+
+async fn instantiate(
+    network: &Network,
+    name: &str,
+    Code { wasm, new_id }: Code,
+    message: &Value,
+) -> Result<((), Outcome), LocalnetError> {
+    let (creator, address, queries) = (network.accounts.admin(name), &network.contracts[name], network.queries());
+    if let Some(code_id) = new_id {
         let label = format!("Nym {name} contract");
         let new = Instantiation { code_id, label, admin: Some(creator.address.clone()), funds: vec![] };
         network.client(creator).instantiate2(&new, message, SALT, "contract instantiation").await?;
