@@ -254,7 +254,8 @@ fn config(account: &Account, address: SocketAddr, url: &Url, home: &Path, setup:
     config.rewarding.enabled = setup.node_count() > 0;
     config.rewarding.debug.epoch_polling_rate = SIGNERS_LOOK;
     let debug = &mut config.ecash_signer.debug;
-    debug.dkg_contract_polling_rate = SIGNERS_LOOK;
+    // A ceremony waits for a look twice in each of its five phases.
+    debug.dkg_contract_polling_rate = SIGNERS_LOOK / 2;
     debug.quorum_polling_rate = SIGNERS_LOOK;
     debug.dkg_stagger = SIGNERS_LOOK;
     debug.spent_tickets_polling_rate = SIGNERS_LOOK;
