@@ -72,6 +72,7 @@ pub trait Point:
     /// All points in affine form with a single inversion.
     fn batch_to_affine(points: &[Self]) -> Vec<Self::Affine>;
     /// Sum of affine points, variable time; faster than adding them one by one from about a dozen points on.
+    /// For points of the subgroup only: blst takes one of order 3, whose x is 0, for the identity.
     fn sum_affine(points: &[Self::Affine]) -> Self;
     /// Product with the `bits` low bits of the little-endian integer `scalar`; constant time in the scalar.
     #[must_use]

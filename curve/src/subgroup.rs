@@ -62,7 +62,7 @@ fn all_in_subgroup<R: RngCore + CryptoRng + ?Sized>(points: &[G1Affine], rng: &m
 
 /// Each point goes into one of 27 buckets, whose number in base 3 gives its factor in each sum.
 ///
-/// Not by [`Point::sum_affine`]: blst's takes a point of order 3, whose x is 0, for the identity.
+/// Not by [`Point::sum_affine`], which is wrong outside the subgroup.
 fn three_sums<R: RngCore + CryptoRng + ?Sized>(points: &[G1Affine], rng: &mut R) -> [G1; 3] {
     // Sixteen bits for each: what remains modulo 27 is uniform enough for the bound.
     let mut random = vec![[0; 2]; points.len()];

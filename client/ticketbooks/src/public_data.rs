@@ -41,26 +41,24 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             return Ok(());
         }
         let key = generation.master();
-        let kept = self.store.coin_indices(epoch_id).await?;
-        if !kept.is_some_and(|kept| kept.verified || verify_coin_indices_of(key, &kept.item.signatures).is_ok()) {
+        if is_wanting(self.store.verified_coin_indices(key, epoch_id).await)? {
             let signatures = self
                 .first_answer(COIN_INDICES, generation, async |api: &Url| {
                     let signatures = self.apis.coin_index_signatures(api, epoch_id).await?;
-                    verify_coin_indices_of(key, &signatures)?;
+                    verify_coin_indices(key.key(), key, &signatures, &mut OsRng)
+                        .map_err(|reason| reason.to_string())?;
                     Ok(signatures)
                 })
                 .await?;
             let aggregated = AggregatedCoinIndicesSignatures { epoch_id, signatures };
             self.store.keep_coin_indices(&aggregated, true).await?;
         }
-        let kept = self.store.expiration_dates(epoch_id, expiration).await?;
-        if !kept.is_some_and(|kept| {
-            kept.verified || verify_expiration_dates_of(key, expiration, &kept.item.signatures).is_ok()
-        }) {
+        if is_wanting(self.store.verified_expiration_dates(key, epoch_id, expiration).await)? {
             let signatures = self
                 .first_answer(EXPIRATION_DATES, generation, async |api: &Url| {
                     let signatures = self.apis.expiration_date_signatures(api, epoch_id, expiration).await?;
-                    verify_expiration_dates_of(key, expiration, &signatures)?;
+                    verify_expiration_dates(key.key(), expiration, &signatures, &mut OsRng)
+                        .map_err(|reason| reason.to_string())?;
                     Ok(signatures)
                 })
                 .await?;
@@ -100,7 +98,6 @@ impl Store {
     /// # Errors
     /// [`TicketbookError::Missing`] for what is not there, [`TicketbookError::Ecash`] for what does not verify.
     pub(crate) async fn public_data(&self, epoch_id: u64, expiration: EcashDay) -> Result<Arc<PublicData>> {
-        let missing = |what| TicketbookError::Missing { what, epoch_id };
         let last = self.decoded.lock().get(&epoch_id).cloned();
         let key = match last {
             // Whoever shares the file may have removed them as expired, by a clock that is ahead.
@@ -110,35 +107,49 @@ impl Store {
             // With its tables: the store never changes an epoch's key.
             Some(last) => last.key.clone(),
             None => {
-                let stored = self.master_key(epoch_id).await?.ok_or_else(|| missing(MASTER_KEY))?;
+                let stored =
+                    self.master_key(epoch_id).await?.ok_or(TicketbookError::Missing { what: MASTER_KEY, epoch_id })?;
                 Arc::new(PreparedKey::new(stored.key)?)
             }
         };
-        let coins = self.coin_indices(epoch_id).await?.ok_or_else(|| missing(COIN_INDICES))?;
-        let dates = self.expiration_dates(epoch_id, expiration).await?.ok_or_else(|| missing(EXPIRATION_DATES))?;
-        if !coins.verified {
-            verify_coin_indices(key.key(), &key, &coins.item.signatures, &mut OsRng)?;
-            self.keep_coin_indices(&coins.item, true).await?;
-        }
-        if !dates.verified {
-            verify_expiration_dates(key.key(), expiration, &dates.item.signatures, &mut OsRng)?;
-            self.keep_expiration_dates(&dates.item, true).await?;
-        }
-        let (coin_indices, expiration_dates) = (coins.item.signatures, dates.item.signatures);
+        let coin_indices = self.verified_coin_indices(&key, epoch_id).await?;
+        let expiration_dates = self.verified_expiration_dates(&key, epoch_id, expiration).await?;
         let public = Arc::new(PublicData { expiration, key, coin_indices, expiration_dates });
         self.decoded.lock().insert(epoch_id, public.clone());
         Ok(public)
     }
+
+    async fn verified_coin_indices(&self, key: &PreparedKey, epoch_id: u64) -> Result<Vec<CoinIndexSignature>> {
+        let kept =
+            self.coin_indices(epoch_id).await?.ok_or(TicketbookError::Missing { what: COIN_INDICES, epoch_id })?;
+        if !kept.verified {
+            verify_coin_indices(key.key(), key, &kept.item.signatures, &mut OsRng)?;
+            self.keep_coin_indices(&kept.item, true).await?;
+        }
+        Ok(kept.item.signatures)
+    }
+
+    async fn verified_expiration_dates(
+        &self,
+        key: &PreparedKey,
+        epoch_id: u64,
+        expiration: EcashDay,
+    ) -> Result<Vec<ExpirationDateSignature>> {
+        let kept = self.expiration_dates(epoch_id, expiration).await?;
+        let kept = kept.ok_or(TicketbookError::Missing { what: EXPIRATION_DATES, epoch_id })?;
+        if !kept.verified {
+            verify_expiration_dates(key.key(), expiration, &kept.item.signatures, &mut OsRng)?;
+            self.keep_expiration_dates(&kept.item, true).await?;
+        }
+        Ok(kept.item.signatures)
+    }
 }
 
-fn verify_coin_indices_of(key: &PreparedKey, signatures: &[CoinIndexSignature]) -> Result<(), String> {
-    verify_coin_indices(key.key(), key, signatures, &mut OsRng).map_err(|reason| reason.to_string())
-}
-
-fn verify_expiration_dates_of(
-    key: &PreparedKey,
-    expiration: EcashDay,
-    signatures: &[ExpirationDateSignature],
-) -> Result<(), String> {
-    verify_expiration_dates(key.key(), expiration, signatures, &mut OsRng).map_err(|reason| reason.to_string())
+/// Whether what the store has is missing or wrong, which an API can mend. A failure of the store itself stays one.
+fn is_wanting<T>(kept: Result<T>) -> Result<bool> {
+    match kept {
+        Ok(_) => Ok(false),
+        Err(TicketbookError::Missing { .. } | TicketbookError::Ecash(_)) => Ok(true),
+        Err(error) => Err(error),
+    }
 }
