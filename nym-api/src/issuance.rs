@@ -19,7 +19,7 @@ use crate::chain::QuorumChain;
 use crate::config::EcashDebug;
 use crate::context::Context;
 use crate::error::{ApiError, ApiResult};
-use crate::memory::{Memory, keys_changing};
+use crate::memory::{Memory, Recalled, keys_changing};
 use crate::metrics::Metrics;
 use crate::storage::{ForfeitRecord, IssueOutcome, IssuedRecord, RequestIdentity, Storage};
 use crate::workers::Workers;
@@ -62,13 +62,17 @@ impl Issuance {
         let generation = self.memory.generation_for(deposit_id).await?;
         let (own, epoch_id) = (self.context.own_share(&generation)?.clone(), generation.epoch_id());
         let request = Some(identity.digest());
-        let stored = self.storage.deposit_request(deposit_id, epoch_id).await?;
-        if let Some(answer) = stored.filter(|stored| stored.request == request).and_then(|stored| stored.answer) {
+        let mut stored = self.storage.deposit_request(deposit_id, epoch_id).await?;
+        if let Some(answer) =
+            stored.as_ref().filter(|stored| stored.request == request).and_then(|stored| stored.answer)
+        {
             self.metrics.repeated_signatures.inc();
             return Ok(answer);
         }
-        self.memory.recall(deposit_id, &generation).await?;
-        match (self.storage.deposit_request(deposit_id, epoch_id).await?, standing.missing) {
+        if self.memory.recall(deposit_id, &generation).await? == Recalled::FromOthers {
+            stored = self.storage.deposit_request(deposit_id, epoch_id).await?;
+        }
+        match (stored, standing.missing) {
             (Some(stored), _) if stored.request != request => return Err(taken(deposit_id)),
             (None, Some(missing)) => return Err(too_small(deposit_id, &missing)),
             _ => {}

@@ -58,6 +58,15 @@ pub struct Memory {
     pub(crate) state: State,
 }
 
+/// Whose memory says whether a deposit is used.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Recalled {
+    /// This signer's own.
+    Here,
+    /// That of earlier signers, which may have come into the database just now.
+    FromOthers,
+}
+
 impl Memory {
     /// The generation that signs for a deposit that is on the chain. No signer signs with keys that were replaced before the
     /// deposit was made, even if it has not noticed: so later signers need not ask earlier ones about such deposits.
@@ -82,21 +91,21 @@ impl Memory {
     }
 
     /// Makes sure that this signer knows whether a deposit is used, or refuses.
-    pub(crate) async fn recall(&self, deposit_id: u32, generation: &Generation) -> ApiResult<()> {
+    pub(crate) async fn recall(&self, deposit_id: u32, generation: &Generation) -> ApiResult<Recalled> {
         self.confirm(generation).await?;
         let memory = self.memory_of(generation).await?;
         if deposit_id >= memory.first_deposit {
-            return Ok(());
+            return Ok(Recalled::Here);
         }
         let storage = &self.storage;
         if storage.recollection(memory.epoch_id, deposit_id).await? == Recollection::Complete {
-            return Ok(());
+            return Ok(Recalled::FromOthers);
         }
         let _waiting = self.state.wait().map_err(|busy| ApiError::from(busy).with_consumed(Consumed::No))?;
         let source = self.source(&memory).await?;
         self.take_over(&memory, &source, deposit_id / DEPOSITS_PER_PAGE, true).await?;
         match storage.recollection(memory.epoch_id, deposit_id).await? {
-            Recollection::Complete => Ok(()),
+            Recollection::Complete => Ok(Recalled::FromOthers),
             Recollection::Missing | Recollection::Undecided => Err(incomplete(format!(
                 "deposit {deposit_id} is older than this signer's memory, and too few of the signers of epoch {} say whether \
                  it is used: try again in some minutes; an operator can help by starting signers that have left",

@@ -91,16 +91,3 @@ async fn contest(connection: &mut SqliteConnection, serial: [u8; 48]) -> Result<
     };
     Ok(second.map(decode).transpose()?.map(|second| Contest::Second(Box::new(second))))
 }
-
-/// Part of the transaction that stores an issued ticketbook.
-pub(super) async fn remember_buyer(connection: &mut SqliteConnection, user: &[u8; 48], expiration: &str) -> Result<()> {
-    sqlx::query(
-        "INSERT INTO buyer (ecash_pubkey, expiration_date) VALUES (?, ?)
-         ON CONFLICT (ecash_pubkey) DO UPDATE SET expiration_date = MAX(expiration_date, excluded.expiration_date)",
-    )
-    .bind(&user[..])
-    .bind(expiration)
-    .execute(connection)
-    .await?;
-    Ok(())
-}

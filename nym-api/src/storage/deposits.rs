@@ -4,6 +4,7 @@ use nym_api_requests::memory::request_digest;
 use nym_ecash::{BlindedSignature, EcashDay, IssuedTicketbook, TicketType, WithdrawalRequest};
 use sqlx::{Connection, Row, SqliteConnection, sqlite::SqliteRow};
 
+use super::marks::COUNT_RECORD;
 use super::{Result, Storage, damaged};
 
 /// What makes two requests the same: base point and commitments, hence the same secrets and serial numbers. The proof
@@ -220,20 +221,22 @@ async fn find(connection: &mut SqliteConnection, deposit_id: u32, epoch_id: u64)
 async fn store(connection: &mut SqliteConnection, record: IssuedRecord) -> Result<IssueOutcome> {
     let IssuedRecord { deposit_id, request, user, epoch_id, answer, today } = record;
     let expiration = request.expiration.to_string();
-    match find(connection, deposit_id, epoch_id).await? {
-        Some(stored) if stored.request != Some(request.digest()) => return Ok(IssueOutcome::OtherRequest),
-        Some(StoredRequest { answer: Some(answer), .. }) => return Ok(IssueOutcome::Already(answer)),
-        Some(_) => {}
-        None => {
-            sqlx::query("INSERT INTO deposit_request (deposit_id, request, expiration_date) VALUES (?, ?, ?)")
-                .bind(deposit_id)
-                .bind(&request.digest()[..])
-                .bind(&expiration)
-                .execute(&mut *connection)
-                .await?;
+    let bound = sqlx::query(
+        "INSERT INTO deposit_request (deposit_id, request, expiration_date) VALUES (?, ?, ?)
+         ON CONFLICT (deposit_id) DO NOTHING",
+    )
+    .bind(deposit_id)
+    .bind(&request.digest()[..])
+    .bind(&expiration)
+    .execute(&mut *connection)
+    .await?;
+    if bound.rows_affected() == 0 {
+        match find(connection, deposit_id, epoch_id).await?.filter(|stored| stored.request == Some(request.digest())) {
+            None => return Ok(IssueOutcome::OtherRequest),
+            Some(StoredRequest { answer: Some(answer), .. }) => return Ok(IssueOutcome::Already(answer)),
+            Some(_) => {}
         }
     }
-    super::marks::count_record(connection).await?;
     // The request may be known from others, who signed it before this signer did.
     let next: Option<i64> = sqlx::query_scalar(
         "SELECT (SELECT COALESCE(MAX(merkle_index) + 1, 0) FROM issued_ticketbook
@@ -258,12 +261,17 @@ async fn store(connection: &mut SqliteConnection, record: IssuedRecord) -> Resul
     } else {
         None
     };
-    super::buyers::remember_buyer(connection, &user, &expiration).await?;
-    sqlx::query(
+    // In one call, because each wakes the connection's thread, which costs more than a statement.
+    sqlx::query(&format!(
         "INSERT INTO issued_ticketbook (deposit_id, dkg_epoch_id, blinded_partial_credential,
             joined_private_commitments, expiration_date, ticketbook_type_repr, merkle_leaf, merkle_index)
-         VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
-    )
+         VALUES ($1, $2, $3, $4, $5, $6, $7, $8);
+         INSERT INTO issued_ticketbooks_count (issuance_date, expiration_date, count) SELECT $9, $5, 1 WHERE $7 IS NOT NULL
+         ON CONFLICT (issuance_date, expiration_date) DO UPDATE SET count = count + 1;
+         INSERT INTO buyer (ecash_pubkey, expiration_date) VALUES ($10, $5)
+         ON CONFLICT (ecash_pubkey) DO UPDATE SET expiration_date = MAX(expiration_date, excluded.expiration_date);
+         {COUNT_RECORD}"
+    ))
     .bind(deposit_id)
     .bind(signed(epoch_id))
     .bind(&answer.to_bytes()[..])
@@ -272,18 +280,10 @@ async fn store(connection: &mut SqliteConnection, record: IssuedRecord) -> Resul
     .bind(request.ticket_type.number())
     .bind(leaf.as_ref().map(|(_, hash)| hash.to_vec()))
     .bind(leaf.as_ref().and_then(|(index, _)| i64::try_from(*index).ok()))
-    .execute(&mut *connection)
+    .bind(today.to_string())
+    .bind(&user[..])
+    .execute(connection)
     .await?;
-    if leaf.is_some() {
-        sqlx::query(
-            "INSERT INTO issued_ticketbooks_count (issuance_date, expiration_date, count) VALUES (?, ?, 1)
-             ON CONFLICT (issuance_date, expiration_date) DO UPDATE SET count = count + 1",
-        )
-        .bind(today.to_string())
-        .bind(&expiration)
-        .execute(connection)
-        .await?;
-    }
     Ok(IssueOutcome::Stored { leaf })
 }
 

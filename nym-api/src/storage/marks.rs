@@ -1,10 +1,11 @@
 //! How much was ever recorded here and by others, which shows a database that is an old one
 //! (`docs/protocol/signer-memory.md` §5).
 
-use sqlx::SqliteConnection;
-
 use super::deposits::{signed, unsigned};
 use super::{Result, Storage};
+
+/// Part of every transaction that records a ticketbook, a ticket or the promise of a vote.
+pub(super) const COUNT_RECORD: &str = "UPDATE own_memory SET records = records + 1";
 
 impl Storage {
     /// How many ticketbooks, tickets and promises of votes were ever recorded here.
@@ -88,12 +89,6 @@ impl Storage {
             })
             .await
     }
-}
-
-/// Part of every transaction that records a ticketbook, a ticket or the promise of a vote.
-pub(super) async fn count_record(connection: &mut SqliteConnection) -> Result<()> {
-    sqlx::query("UPDATE own_memory SET records = records + 1").execute(connection).await?;
-    Ok(())
 }
 
 fn json(texts: &[String]) -> String {

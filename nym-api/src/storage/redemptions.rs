@@ -76,7 +76,7 @@ impl Storage {
                     .bind(Promise::Given as i64)
                     .execute(&mut *connection)
                     .await?;
-                    super::marks::count_record(connection).await?;
+                    sqlx::query(super::marks::COUNT_RECORD).execute(&mut *connection).await?;
                     Ok(None)
                 })
             })

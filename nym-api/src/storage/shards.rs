@@ -3,6 +3,7 @@
 use nym_ecash::EcashDay;
 use sqlx::SqliteConnection;
 
+use super::marks::COUNT_RECORD;
 use super::{Result, Storage, damaged};
 
 impl Storage {
@@ -77,15 +78,15 @@ pub(super) async fn append_to_shard(
     day: EcashDay,
     fingerprint: u64,
 ) -> Result<usize> {
-    let position: i64 = sqlx::query_scalar(
-        "INSERT INTO spent_shard (spending_day, position, fingerprint)
+    let position: i64 = sqlx::query_scalar(&format!(
+        "{COUNT_RECORD};
+         INSERT INTO spent_shard (spending_day, position, fingerprint)
          SELECT ?1, COALESCE(MAX(position) + 1, 0), ?2 FROM spent_shard WHERE spending_day = ?1
-         RETURNING position",
-    )
+         RETURNING position"
+    ))
     .bind(day.julian_day())
     .bind(super::deposits::signed(fingerprint))
-    .fetch_one(&mut *connection)
+    .fetch_one(connection)
     .await?;
-    super::marks::count_record(connection).await?;
     usize::try_from(position).map_err(|error| damaged("shard position")(error.to_string()))
 }

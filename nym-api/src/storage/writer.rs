@@ -111,14 +111,14 @@ async fn serve(mut connection: SqliteConnection, mut jobs: mpsc::Receiver<Box<dy
 /// All in one transaction, each behind a savepoint, so that none suffers for another's failure. But after some failures, such
 /// as a full disk, SQLite undoes the whole transaction: then the savepoint is gone, and no further write may run without it.
 async fn transact(connection: &mut SqliteConnection, group: &mut [Box<dyn Job>]) -> sqlx::Result<()> {
-    let mut before = Some("BEGIN IMMEDIATE; SAVEPOINT one");
+    execute(connection, "BEGIN IMMEDIATE; SAVEPOINT one").await?;
+    let mut left = group.len();
     for job in group {
-        if let Some(statements) = before {
-            execute(connection, statements).await?;
-        }
-        before = job.run(connection).await.then_some("RELEASE one; SAVEPOINT one");
-        if before.is_none() {
+        left -= 1;
+        if !job.run(connection).await {
             execute(connection, "ROLLBACK TO one").await?;
+        } else if left > 0 {
+            execute(connection, "RELEASE one; SAVEPOINT one").await?;
         }
     }
     execute(connection, "COMMIT").await
