@@ -78,6 +78,7 @@ pub(super) async fn append_to_shard(
     day: EcashDay,
     fingerprint: u64,
 ) -> Result<usize> {
+    // In this order: nothing runs after the first row.
     let position: i64 = sqlx::query_scalar(&format!(
         "{COUNT_RECORD};
          INSERT INTO spent_shard (spending_day, position, fingerprint)

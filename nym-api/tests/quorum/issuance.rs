@@ -2,6 +2,7 @@
 
 use cosmwasm_std::coin;
 use ed25519_dalek::{Signer, SigningKey};
+use futures::future::join_all;
 use nym_api_requests::ecash::BlindSignRequestBody;
 use nym_api_requests::{ClientError, Consumed, ErrorCode};
 use nym_contract_scenarios::quorum::PRICE;
@@ -69,6 +70,29 @@ async fn a_deposit_belongs_to_its_first_request_and_key() {
 
     let unknown = BlindSignRequestBody { deposit_id: 9999, ..purchase.body.clone() };
     assert_eq!(refusal(api.blind_sign(&unknown).await), (Some(ErrorCode::UnknownDeposit), Some(Consumed::No)));
+}
+
+/// They have all found the deposit free before the first is on record.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn of_requests_that_race_for_a_deposit_one_is_signed() {
+    let network = Network::start(1).await;
+    let api = network.api(1);
+    let user = SecretKeyUser::random(&mut OsRng);
+    let (expiration, kind) = (network.today(), TicketType::V1MixnetEntry);
+    let (deposit, key) = network.deposit().await;
+    let rivals = [(); 8].map(|()| {
+        let (request, _) = WithdrawalRequest::create(&user, expiration, kind, &mut OsRng);
+        BlindSignRequestBody::new(request, deposit, &key, user.public_key(), expiration, kind)
+    });
+    let answers = join_all(rivals.iter().map(|body| api.blind_sign(body))).await;
+    let refusals: Vec<_> = answers.into_iter().filter(Result::is_err).map(refusal).collect();
+    assert_eq!(refusals, [(Some(ErrorCode::DepositTaken), Some(Consumed::Yes)); 7]);
+
+    let purchase = network.request(&user, kind).await;
+    let copies = join_all([&purchase.body; 8].map(|body| api.blind_sign(body))).await;
+    let answer = api.blind_sign(&purchase.body).await.unwrap();
+    assert!(copies.into_iter().all(|copy| copy.unwrap() == answer));
+    assert_eq!(network.signer(1).storage().records().await.unwrap(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use nym_api::storage::{IssueOutcome, IssuedRecord, RequestIdentity, Storage};
+use nym_api::storage::{IssueOutcome, IssuedCount, IssuedRecord, RequestIdentity, Storage};
 use nym_ecash::{BlindedSignature, EcashDay, SecretKeyUser, TicketType, WithdrawalRequest};
 use proptest::prelude::*;
 use rand::rngs::OsRng;
@@ -100,7 +100,32 @@ proptest! {
             assert_eq!(leaves, owner.len(), "one leaf per deposit");
             let expiration = today.default_expiration().unwrap();
             assert_eq!(storage.leaves(expiration).await.unwrap().len(), owner.len());
+            let counts = storage.issued_counts_for(expiration).await.unwrap();
+            assert_eq!(counts, [IssuedCount { issuance: today, expiration, count: owner.len() as u64 }]);
+            assert_eq!(storage.records().await.unwrap(), answered.len() as u64, "every signature is a record");
             storage.close().await;
         });
     }
+}
+
+/// A double spender is accused only while it is known to have bought.
+#[tokio::test]
+async fn a_buyer_is_known_until_the_last_of_its_ticketbooks_has_expired() {
+    let folder = tempfile::tempdir().unwrap();
+    let storage = Storage::open(&folder.path().join("db.sqlite")).await.unwrap();
+    let today: EcashDay = "2026-11-24".parse().unwrap();
+    let (identity, request) = requests(today).remove(0);
+    let (late, buyer, refused) = (identity.expiration, [1; 48], [2; 48]);
+    for (deposit_id, user, expiration) in [(0, buyer, late), (1, buyer, today), (1, refused, late)] {
+        let answer = BlindedSignature { h: request.joined_commitment_hash, c: request.joined_commitment };
+        let request = RequestIdentity { expiration, ..identity.clone() };
+        let record = IssuedRecord { deposit_id, request, user, epoch_id: 1, answer, today };
+        storage.store_issued(record, |_| true).await.unwrap();
+    }
+    assert!(!storage.has_bought(&refused).await.unwrap());
+    storage.forget_buyers_before(late).await.unwrap();
+    assert!(storage.has_bought(&buyer).await.unwrap());
+    storage.forget_buyers_before(late.plus_days(1).unwrap()).await.unwrap();
+    assert!(!storage.has_bought(&buyer).await.unwrap());
+    storage.close().await;
 }
