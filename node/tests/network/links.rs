@@ -1,7 +1,7 @@
 //! Links between nodes, and who stands in their way.
 
 use crate::client::{Client, Connection};
-use crate::{Network, round_trip};
+use crate::{Network, dropped, listed_network, round_trip};
 use nym_api_requests::directory::SemiSkimmedNode;
 use nym_node::DropReason;
 use nym_node_links::{LinkKey, Sealer, dial};
@@ -47,7 +47,7 @@ async fn is_closed(mut stream: TcpStream) {
 
 #[tokio::test]
 async fn who_encrypts_is_not_believed_without() {
-    let network = Network::listed(|_| {}).await;
+    let network = listed_network(|_| {}).await;
     let client = round_trip(Client::register(&network.directory.nodes).await).await;
     // Somebody at the nodes' address, as if links were plain.
     let (_, packet) = client.packet(b"in clear");
@@ -65,7 +65,7 @@ async fn who_encrypts_is_not_believed_without() {
 
 #[tokio::test]
 async fn a_caller_that_is_listed_later_stays_no_stranger() {
-    let (mut network, own) = (Network::listed(|_| {}).await, SecretKey::generate(&mut OsRng));
+    let (mut network, own) = (listed_network(|_| {}).await, SecretKey::generate(&mut OsRng));
     let client = Client::register(&network.directory.nodes).await;
     let ((mut stream, mut sealer), mut connection) = (call_as(&network, &own).await, client.connect().await);
     let mut gets_through = async |text: &[u8]| loop {
@@ -98,7 +98,7 @@ async fn a_caller_that_is_listed_later_stays_no_stranger() {
 async fn nobody_between_two_nodes_talks_them_out_of_encryption() {
     let between = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = between.local_addr().unwrap().port();
-    let network = Network::listed(|nodes| nodes[0].basic.mix_port = port).await;
+    let network = listed_network(|nodes| nodes[0].basic.mix_port = port).await;
     let node = network.nodes[0].mixnet_address();
     let mut connection = Client::register(&network.directory.nodes).await.connect().await;
     let downgrade = async {
@@ -138,14 +138,14 @@ async fn nobody_takes_a_nodes_place_by_naming_its_address() {
         other.x25519_noise_versioned_key.as_mut().unwrap().x25519_pubkey = [9; 32];
         nodes.insert(0, other);
     };
-    let network = Network::listed(claim).await;
+    let network = listed_network(claim).await;
     let mut connection = Client::register(&network.directory.nodes).await.connect().await;
     deliver(&mut connection, b"for the real one").await;
 }
 
 #[tokio::test]
 async fn silent_and_noisy_callers_stop_nobody() {
-    let network = Network::listed(|_| {}).await;
+    let network = listed_network(|_| {}).await;
     let mut connection = Client::register(&network.directory.nodes).await.connect().await;
 
     let mut silent = TcpStream::connect(network.nodes[0].mixnet_address()).await.unwrap();
@@ -157,7 +157,7 @@ async fn silent_and_noisy_callers_stop_nobody() {
     sealer.seal(&frame.repeat(3000), &mut sealed).unwrap();
     stream.write_all(&sealed).await.unwrap();
     deliver(&mut connection, b"past the flood").await;
-    network.dropped(0, DropReason::Malformed).await;
+    dropped(&network.nodes[0], DropReason::Malformed).await;
 
     // The connection that carried garbage packets goes on; one without any frames does not.
     sealed.clear();
@@ -170,7 +170,7 @@ async fn silent_and_noisy_callers_stop_nobody() {
 
 #[tokio::test]
 async fn what_a_node_sends_to_itself_comes_back() {
-    let network = Network::listed(|_| {}).await;
+    let network = listed_network(|_| {}).await;
     for node in &network.nodes {
         while node.counters().loops().returned < 3 {
             tokio::time::sleep(Duration::from_millis(10)).await;

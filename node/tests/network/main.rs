@@ -9,6 +9,7 @@ mod process;
 mod vpn;
 
 use client::{Client, Delivery};
+use mixnet_rig::Network;
 use mixnet_rig::directory::{self, Directory};
 use nym_api_requests::directory::SemiSkimmedNode;
 use nym_node::{Config, DropReason, Mode, Node, NodeKeys};
@@ -27,50 +28,29 @@ use url::Url;
 /// Mixnodes by layer, then the gateway.
 const MODES: [Mode; 4] = [Mode::Mixnode, Mode::Mixnode, Mode::Mixnode, Mode::EntryGateway];
 
-struct Network {
-    nodes: Vec<Node>,
-    directory: Directory,
+/// Nodes that know each other by a list, after somebody has changed it.
+async fn listed_network(change: impl FnOnce(&mut Vec<SemiSkimmedNode>)) -> Network {
+    let mut directory = Directory::start().await;
+    let api = Url::parse(&directory.url).unwrap();
+    let mut nodes = Vec::new();
+    for mode in MODES {
+        let (nym_apis, look) = (vec![api.clone()], std::time::Duration::from_millis(500));
+        let config = Config { local: false, nym_apis, look, loops_per_minute: 600, ..Config::local(mode) };
+        nodes.push(Node::start(config, NodeKeys::generate(&mut OsRng)).await.unwrap());
+    }
+    directory.ask(&nodes.iter().map(Node::http_address).collect::<Vec<_>>()).await;
+    change(&mut directory.listed);
+    directory.publish();
+    for node in &nodes {
+        node.knows_network().await;
+    }
+    Network { nodes, directory }
 }
 
-impl Network {
-    async fn start() -> Self {
-        let mut nodes = Vec::new();
-        for mode in MODES {
-            nodes.push(Node::start(Config::local(mode), NodeKeys::generate(&mut OsRng)).await.unwrap());
-        }
-        Self::of(nodes, Directory::start().await).await
-    }
-
-    /// Nodes that know each other by a list, after somebody has changed it.
-    async fn listed(change: impl FnOnce(&mut Vec<SemiSkimmedNode>)) -> Self {
-        let mut directory = Directory::start().await;
-        let api = Url::parse(&directory.url).unwrap();
-        let mut nodes = Vec::new();
-        for mode in MODES {
-            let (nym_apis, look) = (vec![api.clone()], std::time::Duration::from_millis(500));
-            let config = Config { local: false, nym_apis, look, loops_per_minute: 600, ..Config::local(mode) };
-            nodes.push(Node::start(config, NodeKeys::generate(&mut OsRng)).await.unwrap());
-        }
-        directory.ask(&nodes.iter().map(Node::http_address).collect::<Vec<_>>()).await;
-        change(&mut directory.listed);
-        directory.publish();
-        for node in &nodes {
-            node.knows_network().await;
-        }
-        Self { nodes, directory }
-    }
-
-    async fn of(nodes: Vec<Node>, mut directory: Directory) -> Self {
-        let addresses: Vec<_> = nodes.iter().map(Node::http_address).collect();
-        directory.describe(&addresses).await;
-        Self { nodes, directory }
-    }
-
-    /// Returns once a node has dropped a packet for this reason.
-    async fn dropped(&self, node: usize, reason: DropReason) {
-        while self.nodes[node].counters().dropped(reason) == 0 {
-            tokio::task::yield_now().await;
-        }
+/// Returns once a node has dropped a packet for this reason.
+async fn dropped(node: &Node, reason: DropReason) {
+    while node.counters().dropped(reason) == 0 {
+        tokio::task::yield_now().await;
     }
 }
 
@@ -86,13 +66,13 @@ async fn round_trip(client: Client) -> Client {
 
 #[tokio::test]
 async fn a_message_comes_back_with_its_ack() {
-    let network = Network::start().await;
+    let network = Network::start(1).await;
     round_trip(Client::register(&network.directory.nodes).await).await;
 }
 
 #[tokio::test]
 async fn a_test_network_takes_no_web_pages_of_other_machines() {
-    let (local, public) = (Network::start().await, Network::listed(|_| {}).await);
+    let (local, public) = (Network::start(1).await, listed_network(|_| {}).await);
     for (network, origin, expected) in [
         (&local, "http://localhost:3000", 101),
         (&local, "http://127.0.0.1:3000", 101),
@@ -117,12 +97,12 @@ async fn a_test_network_takes_no_web_pages_of_other_machines() {
 
 #[tokio::test]
 async fn packets_go_to_listed_nodes_only() {
-    let network = Network::listed(|_| {}).await;
+    let network = listed_network(|_| {}).await;
     let client = round_trip(Client::register(&network.directory.nodes).await).await;
     let (_, packet) = client.packet(b"to a web server");
     let next_hop = SocketAddr::from(([127, 0, 0, 1], 80)).into();
     client.connect().await.forward(OutgoingPacket { next_hop, ..packet }).await;
-    network.dropped(3, DropReason::UnknownNextHop).await;
+    dropped(&network.nodes[3], DropReason::UnknownNextHop).await;
 }
 
 #[tokio::test]
@@ -166,7 +146,7 @@ async fn a_killed_gateway_knows_its_clients_again() {
 
 #[tokio::test]
 async fn messages_wait_for_a_client_that_is_away() {
-    let network = Network::start().await;
+    let network = Network::start(1).await;
     let mut connection = Client::register(&network.directory.nodes).await.connect().await;
     connection.send(b"one").await;
     assert_eq!(connection.receive_message().await, b"one");
@@ -181,7 +161,7 @@ async fn messages_wait_for_a_client_that_is_away() {
 
 #[tokio::test]
 async fn what_is_no_packet_is_dropped_and_nothing_breaks() {
-    let network = Network::start().await;
+    let network = Network::start(1).await;
     let client = Client::register(&network.directory.nodes).await;
     let mix = network.nodes[0].mixnet_address();
     let (_, packet) = client.packet(b"twice");
@@ -190,9 +170,9 @@ async fn what_is_no_packet_is_dropped_and_nothing_breaks() {
     // The same connection goes on after garbage and replays.
     let mut stream = TcpStream::connect(mix).await.unwrap();
     stream.write_all(&frame(&vec![0x5a; packet.packet.len()])).await.unwrap();
-    network.dropped(0, DropReason::Malformed).await;
+    dropped(&network.nodes[0], DropReason::Malformed).await;
     stream.write_all(&[frame(&packet.packet), frame(&packet.packet)].concat()).await.unwrap();
-    network.dropped(0, DropReason::Replayed).await;
+    dropped(&network.nodes[0], DropReason::Replayed).await;
 
     // Half a frame ends with its connection.
     stream.write_all(&frame(&packet.packet)[..1000]).await.unwrap();
@@ -207,7 +187,7 @@ async fn what_is_no_packet_is_dropped_and_nothing_breaks() {
     let mut connection = client.connect().await;
     assert_eq!(connection.receive_message().await, b"twice");
     connection.send_raw(vec![1; 100]).await;
-    network.dropped(3, DropReason::Malformed).await;
+    dropped(&network.nodes[3], DropReason::Malformed).await;
     connection.send(b"still here").await;
     assert_eq!(connection.receive_message().await, b"still here");
     connection.send_raw(vec![1; 1 << 20]).await;
@@ -229,7 +209,7 @@ async fn a_published_client_of_the_current_protocol_gets_its_packets_back() {
 
 /// Runs a program of `tests/mixnet-client` on a network of its own.
 async fn published_client(program: &str) {
-    let network = Network::start().await;
+    let network = Network::start(1).await;
     let client = tokio::process::Command::new("node")
         .args([program, &network.directory.url])
         .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/mixnet-client"))
