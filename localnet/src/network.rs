@@ -1,7 +1,6 @@
 //! A whole network: chain, contracts, bonded nodes, signers and those who use them.
 
 use std::{
-    collections::BTreeSet,
     env, fs,
     os::unix::fs::DirBuilderExt,
     path::{Path, PathBuf},
@@ -11,7 +10,7 @@ use std::{
 use bip39::{Language, Mnemonic};
 use cw4::Member;
 use futures::{
-    FutureExt as _, TryStreamExt,
+    FutureExt as _,
     future::{LocalBoxFuture, join_all, try_join_all},
 };
 use nym_network::{ApiUrl, NymContracts, NymNetworkDetails};
@@ -217,14 +216,13 @@ impl Network {
             self.steps.progress(&words::ceremony(&dkg.current_epoch().await?, self.signers.len()));
             tokio::time::sleep(LOOK).await;
         };
-        let shares: Vec<_> = dkg.verification_keys(generation.epoch_id).try_collect().await?;
-        let verified: BTreeSet<_> = shares.iter().filter(|share| share.verified).map(|share| &share.owner).collect();
+        let verified = nym_api_requests::KeyGeneration::read(dkg, &generation).await?.signers;
         let mut wrong = Vec::new();
         if verified.len() != self.signers.len() {
             wrong.push(format!("{} of {} verification keys were accepted", verified.len(), self.signers.len()));
         }
         for signer in &self.signers {
-            let has_share = verified.iter().any(|owner| owner.as_str() == signer.account.address.as_ref());
+            let has_share = verified.iter().any(|holder| holder.owner == signer.account.address.as_ref());
             let settled = || async { Ok(!signer.is_running() || signer.serves_with(generation.epoch_id).await) };
             if has_share && !until(deadline, settled).await? {
                 wrong.push(format!("{} does not serve with the keys of epoch {}", signer.name(), generation.epoch_id));

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt, TryStreamExt};
-use nym_api_requests::quorum::{KeyGeneration, KeyGenerationError, key_of_base58};
+use nym_api_requests::quorum::{KeyGeneration, KeyGenerationError, announced_api, if_usable, key_of_base58};
 use nyxd_client::dkg::contract::types::{DealerDetails, KeyGeneration as Listed};
 use nyxd_client::{ClientError, Ledger, QuorumContracts};
 use parking_lot::Mutex;
@@ -90,11 +90,8 @@ impl QuorumChain {
         let listed = generations.in_service.iter().chain(&generations.outgoing).map(|listed| listed.epoch_id).collect();
         let mut outgoing = Vec::new();
         for generation in &generations.outgoing {
-            match self.generation(generation).await {
-                Ok(generation) => outgoing.push(at_latest_addresses(generation, &mut addresses)),
-                Err(error @ KeyGenerationError::Chain(_)) => return Err(error),
-                Err(error) => tracing::warn!(%error, "an outgoing key generation cannot be used"),
-            }
+            let generation = if_usable(self.generation(generation).await)?;
+            outgoing.extend(generation.map(|generation| at_latest_addresses(generation, &mut addresses)));
         }
         Ok(Quorum { in_service, outgoing, listed })
     }
@@ -187,7 +184,7 @@ impl QuorumChain {
     async fn dealers(&self, epoch_id: u64) -> Result<HashMap<String, (Url, Option<[u8; 32]>)>, ClientError> {
         let dealers: Vec<DealerDetails> = self.contracts.dkg.epoch_dealers(epoch_id).try_collect().await?;
         let known = dealers.into_iter().filter_map(|dealer| {
-            let api = dealer.announce_address.parse().ok()?;
+            let api = announced_api(&dealer.announce_address).ok()?;
             Some((dealer.address.into_string(), (api, key_of_base58(&dealer.ed25519_identity))))
         });
         Ok(known.collect())

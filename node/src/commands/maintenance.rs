@@ -23,8 +23,8 @@ pub(super) async fn announce(
     let network =
         Network::read_env_file(env_file.context("the chain tells who measures: name it with --config-env-file")?)?;
     let dkg = QuorumContracts::of(&network, QueryClient::connect(Config::from_network(&network)?)?)?.dkg;
-    let generation = dkg.in_service().await?.context("this network has no quorum yet, so nobody measures")?;
-    let members = KeyGeneration::read(&dkg, &generation).await?.signers;
+    let generation = KeyGeneration::in_service(&dkg).await?;
+    let members = generation.context("this network has no quorum yet, so nobody measures")?.signers;
 
     let maintenance = Maintenance { maintenance_of: key.verifying_key().to_bytes(), from: machine_time(), minutes };
     let signed = SignedMessage::sign(maintenance, &key);

@@ -1,4 +1,5 @@
-//! What is asked of the chain's past. A [`Ledger`] knows the present only.
+//! What epochs ask of a node beyond the contracts' state, which is all that a [`Ledger`] has: hashes of blocks, and searches for
+//! transactions.
 
 use std::collections::BTreeMap;
 

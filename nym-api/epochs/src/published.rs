@@ -6,18 +6,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use futures::StreamExt as _;
 use futures::future::join_all;
 use futures::stream::{self, BoxStream, FuturesUnordered};
-use futures::{StreamExt as _, TryStreamExt as _};
-use nym_api_requests::NymApiClient;
 use nym_api_requests::client::http_client;
 use nym_api_requests::scores::{Explanation, Monitors, Scores};
+use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_mixnet_contract::types::{EpochId, Holder, NodeId};
 use nym_network::{Network, variable};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{ClientError, Ledger, QueryClient, QuorumContracts, parse_address};
 use serde::Serialize;
-use url::Url;
 
 use crate::audit::audit_reward;
 use crate::{Audit, EpochError, Evidence, Mixnet, Paid, Sheet, Transition, audit};
@@ -56,13 +55,12 @@ impl Published {
         let mixnet = mixnet_of(network, Arc::new(chain.clone()))?;
         let dkg = QuorumContracts::of(network, chain)?.dkg;
         let mut urls: BTreeSet<_> = network.details.nym_apis().cloned().collect();
-        if let Some(generation) = dkg.in_service().await? {
-            let shares: Vec<_> = dkg.verification_keys(generation.epoch_id).try_collect().await?;
-            urls.extend(shares.iter().filter_map(|share| Url::parse(&share.announce_address).ok()));
-        }
+        let generations = KeyGeneration::accepted(&dkg).await?;
+        let in_service = generations.iter().filter(|generation| generation.usable_until.is_none());
+        urls.extend(in_service.flat_map(|generation| &generation.signers).map(|signer| signer.api.clone()));
         let http = http_client(PATIENCE)?;
         let apis = urls.into_iter().map(|url| NymApiClient::over(http.clone(), url)).collect();
-        Ok(Self { monitors: Monitors::read(&dkg, mixnet.address().as_ref()).await?, mixnet, dkg, apis })
+        Ok(Self { monitors: Monitors::of(&generations, mixnet.address().as_ref()), mixnet, dkg, apis })
     }
 
     /// Checks the end of an epoch.

@@ -70,25 +70,12 @@ impl ProviderClient {
         &self.quorum
     }
 
-    /// The keys that tickets may be signed with: those in service first, unless there are none yet. Outgoing ones that cannot be
-    /// used do not stand in the way of the others.
+    /// The keys that tickets may be signed with: [`KeyGeneration::accepted`].
     ///
     /// # Errors
     /// As [`KeyGeneration::read`].
     pub async fn key_generations(&self) -> Result<Vec<KeyGeneration>, KeyGenerationError> {
-        let listed = self.quorum.dkg.key_generations().await?;
-        let mut generations = Vec::new();
-        if let Some(in_service) = &listed.in_service {
-            generations.push(KeyGeneration::read(&self.quorum.dkg, in_service).await?);
-        }
-        for outgoing in &listed.outgoing {
-            match KeyGeneration::read(&self.quorum.dkg, outgoing).await {
-                Ok(generation) => generations.push(generation),
-                Err(error @ KeyGenerationError::Chain(_)) => return Err(error),
-                Err(error) => tracing::warn!(%error, "tickets of outgoing keys cannot be taken"),
-            }
-        }
-        Ok(generations)
+        KeyGeneration::accepted(&self.quorum.dkg).await
     }
 
     /// Shows a ticket to a signer, which records it for this provider.

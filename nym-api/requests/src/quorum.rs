@@ -143,6 +143,31 @@ impl KeyGeneration {
         })
     }
 
+    /// The generation that signs now; `None` before the first.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub async fn in_service(dkg: &Dkg<impl Ledger>) -> Result<Option<Self>, KeyGenerationError> {
+        let Some(listed) = dkg.in_service().await? else { return Ok(None) };
+        Self::read(dkg, &listed).await.map(Some)
+    }
+
+    /// The generations whose tickets the chain accepts: that in service first, unless there is none, then the [`if_usable`] of
+    /// the outgoing ones.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub async fn accepted(dkg: &Dkg<impl Ledger>) -> Result<Vec<Self>, KeyGenerationError> {
+        let (listed, mut generations) = (dkg.key_generations().await?, Vec::new());
+        if let Some(in_service) = &listed.in_service {
+            generations.push(Self::read(dkg, in_service).await?);
+        }
+        for outgoing in &listed.outgoing {
+            generations.extend(if_usable(Self::read(dkg, outgoing).await)?);
+        }
+        Ok(generations)
+    }
+
     /// The key that tickets of this generation verify under.
     pub fn master(&self) -> &Arc<PreparedKey> {
         &self.master
@@ -159,20 +184,41 @@ impl KeyGeneration {
     }
 }
 
+/// An outgoing generation that cannot be used is named in the log, and does not stand in the way of the others.
+///
+/// # Errors
+/// [`KeyGenerationError::Chain`], which says nothing about the generation.
+pub fn if_usable(
+    outgoing: Result<KeyGeneration, KeyGenerationError>,
+) -> Result<Option<KeyGeneration>, KeyGenerationError> {
+    match outgoing {
+        Err(error @ KeyGenerationError::Chain(_)) => Err(error),
+        other => Ok(other.inspect_err(|error| tracing::warn!(%error, "outgoing keys cannot be used")).ok()),
+    }
+}
+
 fn signer(share: ContractVKShare, dealers: &[DealerDetails]) -> Result<Signer, String> {
     if !share.verified {
         return Err("its share is not verified".into());
     }
     let key = VerificationKeyAuth::from_base58(&share.share).map_err(|reason| reason.to_string())?;
     key.check().map_err(|reason| reason.to_string())?;
-    let wrong = |reason: String| format!("its address {:?} {reason}", share.announce_address);
-    let api: Url = share.announce_address.parse().map_err(|reason| wrong(format!("is no URL: {reason}")))?;
-    if !matches!(api.scheme(), "http" | "https") {
-        return Err(wrong("is neither http nor https".into()));
-    }
+    let api = announced_api(&share.announce_address)?;
     let dealer = dealers.iter().find(|dealer| dealer.address == share.owner);
     let identity = dealer.and_then(|dealer| key_of_base58(&dealer.ed25519_identity));
     Ok(Signer { index: share.node_index, owner: share.owner.into_string(), api, identity, key })
+}
+
+/// The nym-api at an address that a signer has announced on the chain.
+///
+/// # Errors
+/// Why it is none, as a clause about the signer.
+pub fn announced_api(address: &str) -> Result<Url, String> {
+    match address.parse::<Url>() {
+        Ok(api) if matches!(api.scheme(), "http" | "https") => Ok(api),
+        Ok(_) => Err(format!("its address {address:?} is neither http nor https")),
+        Err(reason) => Err(format!("its address {address:?} is no URL: {reason}")),
+    }
 }
 
 /// The 32 bytes of a key in base58.
@@ -230,7 +276,10 @@ mod tests {
         assert!(generation.is_usable_at(99) && !generation.is_usable_at(100));
         assert!(KeyGeneration::new(1, 0, None, Vec::new()).is_err(), "a threshold of nothing is none");
         let few = KeyGeneration::new(1, 4, None, signers());
-        assert!(matches!(few, Err(KeyGenerationError::TooFewShares { usable: 3, threshold: 4, .. })));
+        assert!(matches!(&few, Err(KeyGenerationError::TooFewShares { usable: 3, threshold: 4, .. })));
+        assert!(if_usable(few).unwrap().is_none(), "outgoing, it stops nobody");
+        let away = ClientError::NoContract { name: "the DKG contract" };
+        assert!(if_usable(Err(away.into())).is_err(), "a chain that does not answer ends no keys");
         let mut twice = signers();
         twice[1].index = 1;
         assert!(matches!(KeyGeneration::new(1, 2, None, twice), Err(KeyGenerationError::Shares { .. })));

@@ -3,15 +3,11 @@
 use std::{fmt, time::Duration};
 
 use ed25519_dalek::SigningKey;
-use futures::{TryStreamExt, future::join_all};
-use nym_api_requests::{NymApiClient, PayeeStatement, client::http_client};
+use futures::future::join_all;
+use nym_api_requests::{KeyGeneration, NymApiClient, PayeeStatement, client::http_client, quorum::Signer};
 use nym_ticketbooks::TicketbookError;
-use nyxd_client::{
-    AccountId, Ledger, chain_time,
-    dkg::{Dkg, contract::types::ContractVKShare},
-};
+use nyxd_client::{AccountId, Ledger, chain_time, dkg::Dkg};
 use serde::Serialize;
-use url::Url;
 
 use crate::CliError;
 
@@ -72,23 +68,16 @@ pub async fn state_payee(
     statement: PayeeStatement,
     answer: Duration,
 ) -> Result<StatedPayee, CliError> {
-    let generation = dkg.in_service().await?.ok_or(TicketbookError::NoKeys)?;
-    let shares: Vec<ContractVKShare> = dkg.verification_keys(generation.epoch_id).try_collect().await?;
+    let generation = KeyGeneration::in_service(dkg).await.map_err(TicketbookError::from)?;
+    let generation = generation.ok_or(TicketbookError::NoKeys)?;
     let http = http_client(answer).map_err(|reason| CliError::value("the HTTP client", "", reason))?;
-    let ask = async |api: String| {
-        let answer = match api.parse::<Url>() {
-            Ok(url) => {
-                NymApiClient::over(http.clone(), url).state_payee(&statement).await.map_err(|error| error.to_string())
-            }
-            Err(reason) => Err(format!("its address is none: {reason}")),
-        };
-        let (pays, refusal) = match answer {
-            Ok(counts) => (Some(counts.account), None),
-            Err(reason) => (None, Some(reason)),
-        };
-        SignerAnswer { api, pays, refusal }
+    let ask = async |signer: Signer| {
+        let api = signer.api.to_string();
+        match NymApiClient::over(http.clone(), signer.api).state_payee(&statement).await {
+            Ok(counts) => SignerAnswer { api, pays: Some(counts.account), refusal: None },
+            Err(reason) => SignerAnswer { api, pays: None, refusal: Some(reason.to_string()) },
+        }
     };
-    let signers = shares.into_iter().filter(|share| share.verified);
-    let signers = join_all(signers.map(|share| ask(share.announce_address))).await;
+    let signers = join_all(generation.signers.into_iter().map(ask)).await;
     Ok(StatedPayee { statement, signers })
 }

@@ -19,11 +19,7 @@ impl Monitors {
     /// # Errors
     /// As [`KeyGeneration::read`].
     pub async fn read(dkg: &Dkg<impl Ledger>, mixnet: &str) -> Result<Self, KeyGenerationError> {
-        let (listed, mut generations) = (dkg.key_generations().await?, Vec::new());
-        for generation in listed.in_service.iter().chain(&listed.outgoing) {
-            generations.push(KeyGeneration::read(dkg, generation).await?);
-        }
-        Ok(Self::of(&generations, mixnet))
+        Ok(Self::of(&KeyGeneration::accepted(dkg).await?, mixnet))
     }
 }
 

@@ -2,10 +2,9 @@
 
 use anyhow::{Context, Result, ensure};
 use ed25519_dalek::SigningKey;
-use futures::TryStreamExt;
 use localnet::Network;
 use nym_api_requests::{
-    NymApiClient,
+    KeyGeneration, NymApiClient,
     ecash::{BlindSignRequestBody, BlindedSignatureResponse, VerifyEcashTicketBody},
 };
 use nym_ecash::{
@@ -35,17 +34,16 @@ impl User {
     /// A user of a network with one signer.
     pub async fn of(network: &Network) -> Result<Self> {
         let (dkg, signer) = (&network.quorum.dkg, &network.signers[0]);
-        let generation = dkg.key_generations().await?.in_service.context("no keys are in service")?;
+        let generation = KeyGeneration::in_service(dkg).await?.context("no keys are in service")?;
         ensure!(generation.threshold == 1, "{} signers are needed for a signature, not one", generation.threshold);
-        let shares: Vec<_> = dkg.verification_keys(generation.epoch_id).try_collect().await?;
-        let share = shares.first().context("the keys in service have no share")?;
+        let holder = &generation.signers[0];
         Ok(Self {
             key: SecretKeyUser::random(&mut OsRng),
             ecash: network.quorum_of(&network.accounts.users[0]).ecash,
             api: signer.api().clone(),
             epoch_id: generation.epoch_id,
-            index: share.node_index,
-            share: VerificationKeyAuth::from_base58(&share.share)?,
+            index: holder.index,
+            share: holder.key.clone(),
             secrets: Vec::new(),
         })
     }
