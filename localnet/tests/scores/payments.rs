@@ -3,7 +3,7 @@
 use cosmwasm_std::coin;
 use localnet::{Network, Setup};
 use nym_api::validator_rewarder::{Journal, Payment, PaymentState};
-use nym_ecash::TicketType;
+use nym_ecash::{EcashDay, TicketType};
 use std::time::Duration;
 
 use super::{eventually, get};
@@ -23,7 +23,14 @@ async fn pass_blocks(network: &Network, count: u64) {
 async fn issuers_are_paid_once_through_poverty_and_crashes() {
     let mut network = Network::start(Setup { signers: 3, nodes: Some(0), ..Setup::default() }).await.unwrap();
     let today = network.queries().latest_block().await.unwrap().time / DAY + 1;
-    network.warp_to(i64::try_from(today * DAY + DAY / 2).unwrap()).await.unwrap();
+    let noon = i64::try_from(today * DAY + DAY / 2).unwrap();
+    network.warp_to(noon).await.unwrap();
+    // For a moment signers go by the time that they heard last, and would refuse a ticketbook of the new day.
+    let date = EcashDay::containing(noon).unwrap().to_string();
+    for signer in &network.signers {
+        let has_followed = async || signer.api().signer_status().await.unwrap().body.current_time.starts_with(&date);
+        eventually("a signer's clock has followed", has_followed).await;
+    }
     let payer = network.signer(1);
     payer.stop().await;
     payer
