@@ -126,12 +126,22 @@ fn interleaved<P: Point>(terms: &[Term<P>]) -> P {
         for (digits, table) in &tracks {
             match digits.get(position).copied().unwrap_or(0) {
                 0 => {}
-                digit if digit > 0 => sum += table[usize::from(digit.unsigned_abs() / 2)],
-                digit => sum -= table[usize::from(digit.unsigned_abs() / 2)],
+                digit if digit > 0 => add_public(&mut sum, &table[usize::from(digit.unsigned_abs() / 2)]),
+                digit => add_public(&mut sum, &-table[usize::from(digit.unsigned_abs() / 2)]),
             }
         }
     }
     sum
+}
+
+/// sum += point by the cheaper formula, which gives the identity for equal points: then the complete one decides.
+fn add_public<P: Point>(sum: &mut P, point: &P::Affine) {
+    let before = *sum;
+    sum.add_distinct(point);
+    if sum.is_identity() {
+        *sum = before;
+        *sum += *point;
+    }
 }
 
 /// Width-w non-adjacent form, least significant digit first: odd digits below 2^(w−1) in size, zeros between.

@@ -67,6 +67,7 @@ pub trait Point:
     /// The affine form; costs a field inversion, see [`Self::batch_to_affine`].
     fn to_affine(&self) -> Self::Affine;
     /// self += point in constant time, only for points that are known to differ from self (opposites are fine).
+    /// For an equal one it may give the identity.
     #[doc(hidden)]
     fn add_distinct(&mut self, point: &Self::Affine);
     /// All points in affine form with a single inversion.

@@ -87,7 +87,7 @@ impl<P: Point> FixedBase<P> {
 
     /// Σ scalar·point over several tables, plus loose points, in variable time: only for public scalars.
     pub fn sum_public(terms: &[(&Self, &Scalar)], loose: &[P::Affine]) -> P {
-        let mut entries = Vec::with_capacity(terms.len() * 256 / PUBLIC_WINDOW + loose.len());
+        let mut chosen = Vec::with_capacity(terms.len() * 256 / PUBLIC_WINDOW);
         let (mut points, mut scalars) = (Vec::new(), Vec::new());
         for (base, scalar) in terms {
             let Some(table) = base.public_table() else {
@@ -96,12 +96,14 @@ impl<P: Point> FixedBase<P> {
                 continue;
             };
             let digits = signed_digits(&scalar.to_bytes(), PUBLIC_WINDOW);
-            for (row, digit) in table.chunks_exact(1 << (PUBLIC_WINDOW - 1)).zip(digits) {
-                if digit != 0 {
-                    let entry = row[usize::from(digit.unsigned_abs()) - 1];
-                    entries.push(if digit > 0 { entry } else { -entry });
-                }
-            }
+            let rows = table.chunks_exact(1 << (PUBLIC_WINDOW - 1)).zip(digits).filter(|(_, digit)| *digit != 0);
+            chosen.extend(rows.map(|(row, digit)| (&row[usize::from(digit.unsigned_abs()) - 1], digit < 0)));
+        }
+        // Entries are seldom in the cache. In a loop without a branch to mispredict, the processor fetches many at a time.
+        let mut entries = Vec::with_capacity(chosen.len() + loose.len());
+        entries.extend(chosen.iter().map(|(entry, _)| **entry));
+        for (entry, _) in entries.iter_mut().zip(chosen).filter(|(_, (_, is_negative))| *is_negative) {
+            *entry = -*entry;
         }
         entries.extend_from_slice(loose);
         let sum = P::sum_affine(&entries);

@@ -136,6 +136,19 @@ fn sums_of_products_agree_with_the_definition() {
 }
 
 #[test]
+fn a_sum_goes_on_where_it_meets_the_point_to_add_or_its_opposite() {
+    fn check<P: Point>(scalar: Scalar) {
+        let (point, product) = (P::generator().to_affine(), P::generator() * scalar);
+        assert_eq!(P::msm(&[point, point], &[scalar; 2]), product.double());
+        assert_eq!(P::msm(&[point, -point, point], &[scalar; 3]), product);
+    }
+    for scalar in [Scalar::ONE, Scalar::from(255), Scalar::random(&mut rng(2))] {
+        check::<G1>(scalar);
+        check::<G2>(scalar);
+    }
+}
+
+#[test]
 fn strict_decoding() {
     let q = hex::decode("01000000fffffffffe5bfeff02a4bd5305d8a10908d83933487d9d2953a7ed73").unwrap();
     assert_eq!(Scalar::from_slice(&q), Err(CurveError::NotCanonicalScalar));
