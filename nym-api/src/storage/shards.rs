@@ -1,9 +1,7 @@
 //! Entries of spent-ticket shards, in the order in which they were made.
 
 use nym_ecash::EcashDay;
-use sqlx::SqliteConnection;
 
-use super::marks::COUNT_RECORD;
 use super::{Result, Storage, damaged};
 
 impl Storage {
@@ -70,24 +68,4 @@ impl Storage {
             .map(|entry| u64::try_from(entry).map_err(|error| damaged("shard entry")(error.to_string())))
             .collect()
     }
-}
-
-/// Part of the transaction that stores the ticket, which it counts; returns the entry's position.
-pub(super) async fn append_to_shard(
-    connection: &mut SqliteConnection,
-    day: EcashDay,
-    fingerprint: u64,
-) -> Result<usize> {
-    // In this order: nothing runs after the first row.
-    let position: i64 = sqlx::query_scalar(&format!(
-        "{COUNT_RECORD};
-         INSERT INTO spent_shard (spending_day, position, fingerprint)
-         SELECT ?1, COALESCE(MAX(position) + 1, 0), ?2 FROM spent_shard WHERE spending_day = ?1
-         RETURNING position"
-    ))
-    .bind(day.julian_day())
-    .bind(super::deposits::signed(fingerprint))
-    .fetch_one(connection)
-    .await?;
-    usize::try_from(position).map_err(|error| damaged("shard position")(error.to_string()))
 }

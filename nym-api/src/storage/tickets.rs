@@ -3,8 +3,9 @@
 use nym_ecash::{CredentialSpendingData, EcashDay};
 use sqlx::{Row, SqliteConnection};
 
+use super::deposits::signed;
+use super::marks::COUNT_RECORD;
 use super::payees::{Payee, payee, provider_of_ticket};
-use super::shards::append_to_shard;
 use super::{Result, Storage, damaged};
 
 /// Days without tickets after which a provider's payee statement is forgotten. Every provider here had a ticket.
@@ -13,7 +14,7 @@ const PROVIDERS_KEPT: u32 = 90;
 /// A verified ticket that is to be stored before it is confirmed.
 #[derive(Clone, Debug)]
 pub struct TicketRecord {
-    /// What was presented.
+    /// What was presented: a payment with one ticket.
     pub data: CredentialSpendingData,
     /// Unix seconds.
     pub now: i64,
@@ -120,30 +121,34 @@ async fn find(connection: &mut SqliteConnection, serial: &[u8; 48]) -> Result<Op
 
 async fn store(connection: &mut SqliteConnection, record: TicketRecord) -> Result<SpendOutcome> {
     let TicketRecord { data, now, fingerprint } = record;
-    for serial in data.payment.serial_numbers() {
-        if let Some(earlier) = find(connection, &serial).await? {
-            return Ok(SpendOutcome::Earlier(Box::new(earlier)));
-        }
+    let [serial] = data.payment.serial_numbers()[..] else {
+        return Err(damaged("ticket")("a payment is recorded for exactly one".into()));
+    };
+    if let Some(earlier) = find(connection, &serial).await? {
+        return Ok(SpendOutcome::Earlier(Box::new(earlier)));
     }
     let date = data.spend_date.to_string();
     let (provider, payee) = provider_of_ticket(connection, data.pay_info.provider(), &date).await?;
-    let bytes = data.to_bytes();
-    let proven = !data.payment.zk_proof.responses_r_k.is_empty();
-    for serial in data.payment.serial_numbers() {
-        sqlx::query(
-            "INSERT INTO verified_tickets
-                (ticket_data, serial_number, spending_date, verified_at, provider_id, coin_index_proof)
-             VALUES (?, ?, ?, ?, ?, ?)",
-        )
-        .bind(&bytes)
-        .bind(&serial[..])
-        .bind(&date)
-        .bind(now)
-        .bind(provider)
-        .bind(proven)
-        .execute(&mut *connection)
-        .await?;
-    }
-    let position = append_to_shard(connection, data.spend_date, fingerprint).await?;
+    // In one call, like a ticketbook. The shard comes last: nothing runs after the first row.
+    let position: i64 = sqlx::query_scalar(&format!(
+        "INSERT INTO verified_tickets
+            (ticket_data, serial_number, spending_date, verified_at, provider_id, coin_index_proof)
+         VALUES ($1, $2, $3, $4, $5, $6);
+         {COUNT_RECORD};
+         INSERT INTO spent_shard (spending_day, position, fingerprint)
+         SELECT $7, COALESCE(MAX(position) + 1, 0), $8 FROM spent_shard WHERE spending_day = $7
+         RETURNING position"
+    ))
+    .bind(data.to_bytes())
+    .bind(&serial[..])
+    .bind(&date)
+    .bind(now)
+    .bind(provider)
+    .bind(!data.payment.zk_proof.responses_r_k.is_empty())
+    .bind(data.spend_date.julian_day())
+    .bind(signed(fingerprint))
+    .fetch_one(connection)
+    .await?;
+    let position = usize::try_from(position).map_err(|error| damaged("shard position")(error.to_string()))?;
     Ok(SpendOutcome::Stored { position, payee })
 }
