@@ -1,5 +1,4 @@
-//! What epochs ask of a node beyond the contracts' state, which is all that a [`Ledger`] has: hashes of blocks, and searches for
-//! transactions.
+//! What epochs ask of the chain's past. A [`Ledger`] has neither hashes of blocks nor searches for transactions.
 
 use std::collections::BTreeMap;
 

@@ -16,7 +16,7 @@ use crate::CliError;
 pub struct StatedPayee {
     /// The statement.
     pub statement: PayeeStatement,
-    /// Every signer that votes on payments now.
+    /// Every signer of the keys in service.
     pub signers: Vec<SignerAnswer>,
 }
 
@@ -62,7 +62,7 @@ pub async fn sign_payee_statement(
 /// Tells a statement to all signers. Those that cannot take it are named; the others have it all the same.
 ///
 /// # Errors
-/// [`CliError::Client`] and [`CliError::Ticketbook`] when the chain names no signers.
+/// [`CliError::Client`] and [`CliError::Ticketbook`] when the chain has no keys in service that can be used.
 pub async fn state_payee(
     dkg: &Dkg<impl Ledger>,
     statement: PayeeStatement,

@@ -1,6 +1,6 @@
 //! A monitor's report of an epoch: one file, signed, and chained to the one before.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::Arc;
 use std::{fmt, str::FromStr};
@@ -165,13 +165,16 @@ fn file(signed: &SignedMessage<ReportBody>) -> Vec<u8> {
 }
 
 impl Monitors {
-    /// The signers of key generations, as monitors of the nodes of a mixnet contract.
+    /// The signers of key generations, as monitors of the nodes of a mixnet contract. Each counts by its latest identity only: else it
+    /// would have one more vote for every ceremony in which it registers another.
     pub fn of<'g>(generations: impl IntoIterator<Item = &'g KeyGeneration>, mixnet: &str) -> Self {
-        let signers = generations.into_iter().flat_map(|generation| &generation.signers);
-        Self {
-            mixnet: mixnet.to_owned(),
-            identities: signers.filter_map(|signer| signer.identity.map(MonitorId)).collect(),
+        let mut generations: Vec<_> = generations.into_iter().collect();
+        generations.sort_by_key(|generation| generation.epoch_id);
+        let mut latest = BTreeMap::new();
+        for signer in generations.into_iter().flat_map(|generation| &generation.signers) {
+            latest.insert(signer.index, signer.identity.map(MonitorId));
         }
+        Self { mixnet: mixnet.to_owned(), identities: latest.into_values().flatten().collect() }
     }
 
     /// Whether this is one of them.
