@@ -10,7 +10,10 @@ use nym_credential_storage::storage::Storage;
 use nym_credentials_interface::TicketType;
 use nym_validator_client::{
     client::NymApiClientExt,
-    nyxd::contract_traits::{DkgQueryClient, DkgSigningClient},
+    nyxd::{
+        contract_traits::{DkgQueryClient, DkgSigningClient, GroupSigningClient},
+        cw4::Member,
+    },
 };
 
 use tokio::time::Instant;
@@ -35,6 +38,9 @@ pub async fn by_the_published_admin(network: &Network, nyxd: &Nyxd, book: &Book,
     let store = storage(&folder.join("rotation.db")).await?;
     let issuance = make_deposit(nyxd, USER, None, TicketType::V1MixnetExit).await?;
 
+    // A ceremony can be over before the published client has seen its transaction in a block. It waits for a member that never comes.
+    let (group, absent) = (network.nyxd("group-admin")?, account.to_string());
+    group.update_members(vec![Member { addr: absent.clone(), weight: 1 }], vec![], None).await?;
     admin.trigger_dkg_resharing(None).await?;
     let epoch = nyxd.get_current_epoch().await?;
     ensure!(epoch.epoch_id == book.epoch + 1 && !epoch.state.is_in_progress(), "{epoch:?}");
@@ -44,7 +50,9 @@ pub async fn by_the_published_admin(network: &Network, nyxd: &Nyxd, book: &Book,
         let body = issuance.create_blind_sign_request_body(&issuance.prepare_for_signing());
         ensure!(old[0].api_client.blind_sign(&body).await.is_err(), "signed with keys that the client does not know");
         let ticket = controller.prepare_ecash_ticket(TYPE, provider().to_bytes(), 1).await?.data;
-        all_take(&old, &ticket, &account).await
+        let taken = all_take(&old, &ticket, &account).await;
+        group.update_members(vec![], vec![absent], None).await?;
+        taken
     };
     let (seen, taken) = tokio::try_join!(states(network, nyxd), meanwhile)?;
     ensure!(taken && seen.len() > 2, "only {seen:?} were seen");
