@@ -32,6 +32,7 @@ fn primitives(c: &mut Criterion) {
     }
     c.bench_function("hash to G1", |b| cpu(b, || hash_to_g1(black_box(b"message"), b"D")));
     c.bench_function("hash to G2", |b| cpu(b, || hash_to_g2(black_box(b"message"), b"D")));
+    c.bench_function("lines of a G2 point", |b| cpu(b, || G2Prepared::from(black_box(&qa))));
     let prepared = G2Prepared::from(qa);
     for n in [1usize, 2, 4, 16] {
         let terms = vec![(&pa, &prepared); n];

@@ -5,6 +5,8 @@
 #[cfg(feature = "blst")]
 mod endomorphism;
 #[cfg(feature = "blst")]
+mod miller;
+#[cfg(feature = "blst")]
 mod native;
 #[cfg(feature = "blst")]
 pub(crate) use native::*;

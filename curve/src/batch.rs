@@ -2,6 +2,11 @@
 
 use crate::{G1, G1Affine, G2Affine, G2Prepared, Point, Scalar, multi_miller_loop};
 use rand_core::{CryptoRng, RngCore};
+use std::borrow::Cow;
+use std::ops::Mul;
+
+/// Points that are prepared at a time: their lines should stay in the processor's cache.
+const PREPARED_AT_ONCE: usize = 24;
 
 /// Random 128-bit weights: errors in different equations cancel with probability 2^−128 at most.
 pub fn random_weights<R: RngCore + CryptoRng + ?Sized>(count: usize, rng: &mut R) -> Vec<Scalar> {
@@ -37,14 +42,17 @@ impl<'a> PairingBatch<'a> {
         self.loose.push((p, weight, q));
     }
 
-    /// Whether the product is one: a sum per fixed point, one Miller loop over all, one final exponentiation.
+    /// Whether the product is one: a sum per fixed point, Miller loops over many terms each, one final exponentiation.
     pub fn is_one(&self) -> bool {
         let mut firsts: Vec<G1> = self.fixed.iter().map(|(_, points, weights)| G1::msm(points, weights)).collect();
         firsts.extend(self.loose.iter().map(|(p, weight, _)| G1::msm(&[*p], &[*weight])));
         let firsts = G1::batch_to_affine(&firsts);
-        let loose: Vec<G2Prepared> = self.loose.iter().map(|(_, _, q)| G2Prepared::from(q)).collect();
-        let seconds = self.fixed.iter().map(|(q, _, _)| *q).chain(&loose);
-        let terms: Vec<(&G1Affine, &G2Prepared)> = firsts.iter().zip(seconds).collect();
-        multi_miller_loop(&terms).final_exponentiation().is_one()
+        let fixed = self.fixed.iter().map(|(q, _, _)| Cow::Borrowed(*q));
+        let mut seconds = fixed.chain(self.loose.iter().map(|(_, _, q)| Cow::Owned(G2Prepared::from(q))));
+        let loops = firsts.chunks(PREPARED_AT_ONCE).map(|firsts| {
+            let seconds: Vec<_> = seconds.by_ref().take(firsts.len()).collect();
+            multi_miller_loop(&firsts.iter().zip(seconds.iter().map(Cow::as_ref)).collect::<Vec<_>>())
+        });
+        loops.reduce(Mul::mul).is_none_or(|product| product.final_exponentiation().is_one())
     }
 }

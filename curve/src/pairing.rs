@@ -4,7 +4,8 @@ use crate::{G1Affine, G2Affine, Point, Scalar, backend};
 use std::fmt;
 use std::ops::{Mul, MulAssign};
 
-/// A G2 point prepared for pairings (line coefficients where the backend profits from them).
+/// A G2 point prepared for pairings: the lines of its Miller loop, 19 KiB. They are a third of the work of a term, so keep it
+/// for a point that comes again.
 #[derive(Clone)]
 pub struct G2Prepared(backend::Prepared);
 

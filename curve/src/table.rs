@@ -136,16 +136,13 @@ fn multiples<P: Point>(point: P::Affine, window: usize) -> Vec<P::Affine> {
     let rows = 256usize.div_ceil(window);
     let mut all = Vec::with_capacity(rows * per_row);
     let mut base = P::from(point);
+    // Row by row: in projective form the whole table would take three times its room while it is made.
     for _ in 0..rows {
-        let mut multiple = base;
-        all.push(multiple);
-        for _ in 1..per_row {
-            multiple += base;
-            all.push(multiple);
-        }
-        base = multiple.double();
+        let row: Vec<P> = std::iter::successors(Some(base), |multiple| Some(*multiple + base)).take(per_row).collect();
+        base = row[per_row - 1].double();
+        all.extend(P::batch_to_affine(&row));
     }
-    P::batch_to_affine(&all)
+    all
 }
 
 /// Digits in −2^(w−1)..2^(w−1) with Σ digit_i·2^(w·i) = scalar, without branches on the scalar. 256 bits hold every

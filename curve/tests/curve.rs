@@ -221,11 +221,17 @@ fn pairings_are_bilinear_and_batches_catch_cancelling_errors() {
     ]));
     assert!(!pairing_product_is_one(&[terms]));
     assert!(pairing_product_is_one(&[]));
-    // More terms than the backend's loop takes at once.
-    let many: Vec<G1Affine> = (0..40).map(|i| if i % 2 == 0 { ap } else { -ap }).collect();
-    let prepared = G2Prepared::from(bq);
-    assert!(pairing_product_is_one(&many.iter().map(|p| (p, &prepared)).collect::<Vec<_>>()));
-    assert!(!pairing_product_is_one(&many[1..].iter().map(|p| (p, &prepared)).collect::<Vec<_>>()));
+    // More terms than a batch prepares at once: a wrong one is found wherever it stands.
+    let holds_with_error_at = |wrong: usize| {
+        let mut batch = PairingBatch::new(&[terms.1]);
+        for position in 0..50 {
+            batch.add(if position == wrong { p } else { ap }, Scalar::ONE, bq);
+        }
+        batch.add_fixed(0, -ap, Scalar::from(50));
+        batch.is_one()
+    };
+    assert_eq!((0..=50).filter(|wrong| holds_with_error_at(*wrong)).collect::<Vec<_>>(), [50]);
+    assert!(PairingBatch::new(&[]).is_one());
 
     // e(aP + E, Q) and e(aP − E, Q): unweighted they cancel, weighted they do not.
     let error = G1::random(&mut rng);

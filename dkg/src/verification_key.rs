@@ -1,7 +1,7 @@
 //! The check of a key that a signer publishes (`docs/protocol/crypto.md` §8.8, §8.10).
 
+use crate::setup::setup;
 use crate::{DkgError, KeyComponent};
-use nym_curve::G2Prepared;
 use nym_curve::{G1, G1Affine, G2, G2Affine, Point, pairing_product_is_one, random_weights};
 use rand::{CryptoRng, RngCore};
 
@@ -53,6 +53,5 @@ impl PublishedKey<'_> {
 }
 
 fn same_logarithm(first: &G1Affine, second: &G2Affine) -> bool {
-    let g2 = G2Prepared::from(G2Affine::generator());
-    pairing_product_is_one(&[(first, &g2), (&-G1Affine::generator(), &second.into())])
+    pairing_product_is_one(&[(first, &setup().g2_prepared), (&-G1Affine::generator(), &second.into())])
 }

@@ -11,7 +11,7 @@ use group::{Curve, Group};
 use std::sync::LazyLock;
 
 /// |z|.
-const Z: u64 = 0xd201_0000_0001_0000;
+pub(super) const Z: u64 = 0xd201_0000_0001_0000;
 /// z².
 const Z_SQUARED: u128 = (Z as u128) * (Z as u128);
 

@@ -133,47 +133,10 @@ point_functions!(
     g2_msm
 );
 
-/// A G2 point ready for pairings. blst evaluates all terms in one loop that shares its squarings; for that loop the
-/// affine point is the fastest form (stored lines would have to be evaluated term by term, each with its own squarings).
-#[derive(Clone)]
-pub(crate) struct Prepared(G2Affine);
-
-impl From<&G2Affine> for Prepared {
-    fn from(point: &G2Affine) -> Self {
-        Self(*point)
-    }
-}
+pub(crate) use super::miller::{Prepared, multi_miller_loop};
 
 #[derive(Clone, Copy)]
-pub(crate) struct MillerLoop(blst_fp12);
-
-/// Product of the Miller loops of all terms; terms with an identity contribute one.
-pub(crate) fn multi_miller_loop(terms: &[(&G1Affine, &Prepared)]) -> MillerLoop {
-    let mut ps: Vec<*const blst_p1_affine> = Vec::with_capacity(terms.len());
-    let mut qs: Vec<*const blst_p2_affine> = Vec::with_capacity(terms.len());
-    for (p, q) in terms {
-        if !is_identity_g1(p) && !is_identity_g2(&q.0) {
-            ps.push(p.as_ref());
-            qs.push(q.0.as_ref());
-        }
-    }
-    let mut out = blst_fp12::default();
-    if !ps.is_empty() {
-        // SAFETY: both arrays hold `ps.len()` valid pointers into `terms`, which outlives the call.
-        unsafe { blst::blst_miller_loop_n(&mut out, qs.as_ptr(), ps.as_ptr(), ps.len()) };
-    }
-    MillerLoop(out)
-}
-
-fn is_identity_g1(point: &G1Affine) -> bool {
-    use group::prime::PrimeCurveAffine;
-    bool::from(point.is_identity())
-}
-
-fn is_identity_g2(point: &G2Affine) -> bool {
-    use group::prime::PrimeCurveAffine;
-    bool::from(point.is_identity())
-}
+pub(crate) struct MillerLoop(pub(super) blst_fp12);
 
 impl MillerLoop {
     pub(crate) fn product(self, other: Self) -> Self {
