@@ -83,7 +83,9 @@ impl Spending {
         }
         // A payment without any is refused by its shape.
         let serial = credential.payment.serial_numbers().first().copied().unwrap_or([0; 48]);
-        let known = self.storage.spending(&serial).await?;
+        // Most tickets are new, and the database need not be asked. It has the last word when the ticket is stored.
+        let (shards, fingerprint) = (&self.spent_tickets.shards, fingerprint(&serial));
+        let known = if shards.contain(fingerprint) { self.storage.spending(&serial).await? } else { None };
         let admitted = self.verifier.admit(credential, now, known.as_ref().map(|known| &known.data));
         let admitted = match admitted {
             Ok(admitted) => admitted,
@@ -107,12 +109,10 @@ impl Spending {
         };
         let (mut earlier, mut payee) = (None, None);
         if verified.is_ok() {
-            let fingerprint = fingerprint(&serial);
-            let record = TicketRecord { data: presented.clone(), now, fingerprint };
-            let stored = self.storage.store_spending(record).await;
+            let stored = self.storage.store_spending(TicketRecord { serial, data: presented.clone(), now }).await;
             match stored.map_err(|error| ApiError::from(error).with_consumed(Consumed::Unknown))? {
                 SpendOutcome::Stored { position, payee: stated } => {
-                    self.spent_tickets.shards.append(presented.spend_date, position, fingerprint);
+                    shards.append(presented.spend_date, position, fingerprint);
                     payee = stated;
                 }
                 SpendOutcome::Earlier(known) => (earlier, payee) = (Some(known.data), known.payee),

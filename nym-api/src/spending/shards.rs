@@ -1,6 +1,6 @@
 //! This signer's shards of spent tickets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use ed25519_dalek::SigningKey;
 use nym_api_requests::filter::{MAX_SEGMENT_ENTRIES, ShardKind, ShardLog, ShardPart};
@@ -21,13 +21,15 @@ pub(super) struct Shards {
 struct Day {
     log: ShardLog,
     queue: InOrder<u64>,
+    /// The entries of both, to look one up.
+    fingerprints: HashSet<u64>,
 }
 
 impl Day {
     fn of(day: EcashDay, key: &SigningKey, entries: &[u64]) -> Self {
         let mut log = ShardLog::new(ShardKind::Signer, day, &key.verifying_key());
         entries.iter().for_each(|entry| log.append(*entry));
-        Self { log, queue: InOrder::starting_at(entries.len()) }
+        Self { log, queue: InOrder::starting_at(entries.len()), fingerprints: entries.iter().copied().collect() }
     }
 }
 
@@ -44,9 +46,15 @@ impl Shards {
     pub(super) fn append(&self, day: EcashDay, position: usize, fingerprint: u64) {
         let mut days = self.days.lock();
         let shard = days.entry(day).or_insert_with(|| Day::of(day, &self.key, &[]));
+        shard.fingerprints.insert(fingerprint);
         for fingerprint in shard.queue.push(position, fingerprint) {
             shard.log.append(fingerprint);
         }
+    }
+
+    /// Whether any day has this entry. Different tickets may have the same.
+    pub(super) fn contain(&self, fingerprint: u64) -> bool {
+        self.days.lock().values().any(|shard| shard.fingerprints.contains(&fingerprint))
     }
 
     /// What a segment from an entry on holds; a day without entries has an empty list. `None` beyond the end.

@@ -220,18 +220,18 @@ async fn find(connection: &mut SqliteConnection, deposit_id: u32, epoch_id: u64)
 
 async fn store(connection: &mut SqliteConnection, record: IssuedRecord) -> Result<IssueOutcome> {
     let IssuedRecord { deposit_id, request, user, epoch_id, answer, today } = record;
-    let expiration = request.expiration.to_string();
+    let (digest, expiration) = (request.digest(), request.expiration.to_string());
     let bound = sqlx::query(
         "INSERT INTO deposit_request (deposit_id, request, expiration_date) VALUES (?, ?, ?)
          ON CONFLICT (deposit_id) DO NOTHING",
     )
     .bind(deposit_id)
-    .bind(&request.digest()[..])
+    .bind(&digest[..])
     .bind(&expiration)
     .execute(&mut *connection)
     .await?;
     if bound.rows_affected() == 0 {
-        match find(connection, deposit_id, epoch_id).await?.filter(|stored| stored.request == Some(request.digest())) {
+        match find(connection, deposit_id, epoch_id).await?.filter(|stored| stored.request == Some(digest)) {
             None => return Ok(IssueOutcome::OtherRequest),
             Some(StoredRequest { answer: Some(answer), .. }) => return Ok(IssueOutcome::Already(answer)),
             Some(_) => {}

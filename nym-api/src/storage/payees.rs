@@ -88,33 +88,6 @@ async fn stated(connection: &mut SqliteConnection, provider: [u8; 32]) -> Result
     Ok(Stated::Payee(PayeeStatement { provider, account, issued_at, signature }))
 }
 
-/// The number of the provider that a ticket names, and whom it has named. Part of the transaction that stores the ticket.
-pub(super) async fn provider_of_ticket(
-    connection: &mut SqliteConnection,
-    identity: &[u8; 32],
-    date: &str,
-) -> Result<(i64, Option<Payee>)> {
-    let known = sqlx::query("SELECT account, issued_at, id, last_spent < ? FROM provider WHERE identity = ?")
-        .bind(date)
-        .bind(&identity[..])
-        .fetch_optional(&mut *connection)
-        .await?;
-    let Some(row) = known else {
-        let id = sqlx::query_scalar("INSERT INTO provider (identity, last_spent) VALUES (?, ?) RETURNING id")
-            .bind(&identity[..])
-            .bind(date)
-            .fetch_one(connection)
-            .await?;
-        return Ok((id, None));
-    };
-    let (id, is_first_of_the_day): (i64, bool) = (row.try_get(2)?, row.try_get(3)?);
-    let payee = payee(&row)?;
-    if is_first_of_the_day {
-        sqlx::query("UPDATE provider SET last_spent = ? WHERE id = ?").bind(date).bind(id).execute(connection).await?;
-    }
-    Ok((id, payee))
-}
-
 /// From a row that begins with account and time.
 pub(super) fn payee(row: &SqliteRow) -> Result<Option<Payee>> {
     let (account, issued_at): (Option<String>, Option<i64>) = (row.try_get(0)?, row.try_get(1)?);

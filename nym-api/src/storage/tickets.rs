@@ -1,25 +1,31 @@
 //! Spent tickets, and the providers that they belong to.
 
-use nym_ecash::{CredentialSpendingData, EcashDay};
+use nym_api_requests::filter::fingerprint;
+use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
+use sqlx::sqlite::SqliteRow;
 use sqlx::{Row, SqliteConnection};
 
 use super::deposits::signed;
 use super::marks::COUNT_RECORD;
-use super::payees::{Payee, payee, provider_of_ticket};
+use super::payees::{Payee, payee};
 use super::{Result, Storage, damaged};
 
 /// Days without tickets after which a provider's payee statement is forgotten. Every provider here had a ticket.
 const PROVIDERS_KEPT: u32 = 90;
 
+/// The payment on record for the serial number `$1`, as [`spending`] reads it.
+const FIND: &str = "SELECT p.account, p.issued_at, t.ticket_data FROM verified_tickets t
+    JOIN provider p ON p.id = t.provider_id WHERE t.serial_number = $1";
+
 /// A verified ticket that is to be stored before it is confirmed.
 #[derive(Clone, Debug)]
 pub struct TicketRecord {
-    /// What was presented: a payment with one ticket.
+    /// The ticket's serial number.
+    pub serial: SerialNumber,
+    /// What was presented: a payment with that ticket.
     pub data: CredentialSpendingData,
     /// Unix seconds.
     pub now: i64,
-    /// The shard's entry.
-    pub fingerprint: u64,
 }
 
 /// A ticket on record.
@@ -50,9 +56,8 @@ impl Storage {
     ///
     /// # Errors
     /// Of the database.
-    pub async fn spending(&self, serial: &[u8; 48]) -> Result<Option<Spending>> {
-        let mut connection = self.pool.acquire().await?;
-        find(&mut connection, serial).await
+    pub async fn spending(&self, serial: &SerialNumber) -> Result<Option<Spending>> {
+        sqlx::query(FIND).bind(&serial[..]).fetch_optional(&self.pool).await?.as_ref().map(spending).transpose()
     }
 
     /// Stores a verified ticket and its shard's entry, or returns the one that was there first. One transaction; durable
@@ -105,50 +110,75 @@ impl Storage {
     }
 }
 
-async fn find(connection: &mut SqliteConnection, serial: &[u8; 48]) -> Result<Option<Spending>> {
-    let row = sqlx::query(
-        "SELECT p.account, p.issued_at, t.ticket_data FROM verified_tickets t
-         JOIN provider p ON p.id = t.provider_id WHERE t.serial_number = ?",
-    )
-    .bind(&serial[..])
-    .fetch_optional(connection)
-    .await?;
-    let Some(row) = row else { return Ok(None) };
-    let data: &[u8] = row.try_get(2)?;
-    let data = CredentialSpendingData::from_bytes(data).map_err(|error| damaged("ticket")(error.to_string()))?;
-    Ok(Some(Spending { data, payee: payee(&row)? }))
+fn spending(row: &SqliteRow) -> Result<Spending> {
+    let data =
+        CredentialSpendingData::from_bytes(row.try_get(2)?).map_err(|error| damaged("ticket")(error.to_string()))?;
+    Ok(Spending { data, payee: payee(row)? })
 }
 
 async fn store(connection: &mut SqliteConnection, record: TicketRecord) -> Result<SpendOutcome> {
-    let TicketRecord { data, now, fingerprint } = record;
-    let [serial] = data.payment.serial_numbers()[..] else {
-        return Err(damaged("ticket")("a payment is recorded for exactly one".into()));
-    };
-    if let Some(earlier) = find(connection, &serial).await? {
-        return Ok(SpendOutcome::Earlier(Box::new(earlier)));
-    }
-    let date = data.spend_date.to_string();
-    let (provider, payee) = provider_of_ticket(connection, data.pay_info.provider(), &date).await?;
-    // In one call, like a ticketbook. The shard comes last: nothing runs after the first row.
-    let position: i64 = sqlx::query_scalar(&format!(
-        "INSERT INTO verified_tickets
-            (ticket_data, serial_number, spending_date, verified_at, provider_id, coin_index_proof)
-         VALUES ($1, $2, $3, $4, $5, $6);
+    let TicketRecord { serial, data, now } = record;
+    // In one call, like a ticketbook. Nothing runs after the first row, which is the earlier payment or else comes of the last
+    // statement. And a second payment could not be inserted: serial numbers are unique.
+    let row = sqlx::query(&format!(
+        "{FIND};
+         INSERT INTO provider (identity, last_spent) VALUES ($2, $3)
+         ON CONFLICT (identity) DO UPDATE SET last_spent = $3 WHERE last_spent < $3;
+         INSERT INTO verified_tickets (serial_number, provider_id, spending_date, ticket_data, verified_at, coin_index_proof)
+         VALUES ($1, (SELECT id FROM provider WHERE identity = $2), $3, $4, $5, $6);
          {COUNT_RECORD};
          INSERT INTO spent_shard (spending_day, position, fingerprint)
          SELECT $7, COALESCE(MAX(position) + 1, 0), $8 FROM spent_shard WHERE spending_day = $7
-         RETURNING position"
+         RETURNING (SELECT account FROM provider WHERE identity = $2), (SELECT issued_at FROM provider WHERE identity = $2),
+             position"
     ))
-    .bind(data.to_bytes())
     .bind(&serial[..])
-    .bind(&date)
+    .bind(&data.pay_info.provider()[..])
+    .bind(data.spend_date.to_string())
+    .bind(data.to_bytes())
     .bind(now)
-    .bind(provider)
     .bind(!data.payment.zk_proof.responses_r_k.is_empty())
     .bind(data.spend_date.julian_day())
-    .bind(signed(fingerprint))
+    .bind(signed(fingerprint(&serial)))
     .fetch_one(connection)
     .await?;
-    let position = usize::try_from(position).map_err(|error| damaged("shard position")(error.to_string()))?;
-    Ok(SpendOutcome::Stored { position, payee })
+    if row.try_column("position").is_err() {
+        return Ok(SpendOutcome::Earlier(Box::new(spending(&row)?)));
+    }
+    let position =
+        usize::try_from(row.try_get::<i64, _>(2)?).map_err(|error| damaged("shard position")(error.to_string()))?;
+    Ok(SpendOutcome::Stored { position, payee: payee(&row)? })
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
+
+    use super::*;
+    use crate::storage::Stated;
+
+    #[tokio::test]
+    async fn a_second_payment_with_a_ticket_leaves_nothing_and_a_provider_is_kept_from_its_latest_day() {
+        let folder = tempfile::tempdir().unwrap();
+        let storage = Storage::open(&folder.path().join("db.sqlite")).await.unwrap();
+        let first = crate::test_ticket();
+        let store = async |serial: u8, provider: u8, days_later: u32| {
+            let mut data = first.clone();
+            data.pay_info.0[40..].fill(provider);
+            data.spend_date = data.spend_date.plus_days(days_later).unwrap();
+            storage.store_spending(TicketRecord { serial: [serial; 48], data, now: 0 }).await.unwrap()
+        };
+        assert!(matches!(store(1, 1, 0).await, SpendOutcome::Stored { position: 0, payee: None }));
+        let SpendOutcome::Earlier(earlier) = store(1, 2, 0).await else { panic!("it is stored twice") };
+        assert_eq!(earlier.data.pay_info.provider(), &[1; 32]);
+        assert_eq!(storage.stated_payee(&[2; 32]).await.unwrap(), Stated::Unknown);
+
+        assert!(matches!(store(2, 1, 1).await, SpendOutcome::Stored { position: 0, .. }));
+        assert!(matches!(store(3, 1, 0).await, SpendOutcome::Stored { position: 1, .. }));
+        for (days_later, known) in [(PROVIDERS_KEPT + 1, Stated::Nothing), (PROVIDERS_KEPT + 2, Stated::Unknown)] {
+            storage.remove_spent_before(first.spend_date.plus_days(days_later).unwrap()).await.unwrap();
+            assert_eq!(storage.stated_payee(&[1; 32]).await.unwrap(), known);
+        }
+        storage.close().await;
+    }
 }

@@ -4,7 +4,6 @@ use cosmwasm_std::{Addr, coin};
 use cw3::{Status, Vote};
 use nym_api::storage::{Promise, TicketRecord};
 use nym_api_requests::ecash::{BatchRedeemTicketsBody, TicketRejection, VerifyEcashTicketBody};
-use nym_api_requests::filter::fingerprint;
 use nym_api_requests::{ClientError, ErrorCode, Payable, PayeeStatement};
 use nym_contract_scenarios::quorum::{PRICE, proposal_in};
 use nym_contract_scenarios::{Engine, MultiTest};
@@ -326,8 +325,7 @@ async fn of_two_large_batches_with_the_same_tickets_one_is_claimed() {
         })
         .collect();
     let records = copies.iter().map(|data| {
-        let fingerprint = fingerprint(&data.payment.serial_numbers()[0]);
-        storage.store_spending(TicketRecord { data: data.clone(), now: NOON, fingerprint })
+        storage.store_spending(TicketRecord { serial: data.payment.serial_numbers()[0], data: data.clone(), now: NOON })
     });
     assert!(futures::future::join_all(records).await.into_iter().all(|stored| stored.is_ok()));
     let serials = serials(&copies);
