@@ -332,8 +332,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     /// [`TicketbookError::NoKeys`] before the first key generation, [`TicketbookError::BrokenGeneration`],
     /// [`TicketbookError::OtherNetwork`].
     pub async fn generation(&self) -> Result<KeyGeneration> {
-        let in_service = self.dkg.in_service().await?.ok_or(TicketbookError::NoKeys)?;
-        let generation = KeyGeneration::read(&self.dkg, &in_service).await?;
+        let generation = KeyGeneration::in_service(&self.dkg).await?.ok_or(TicketbookError::NoKeys)?;
         let key = generation.master().key().clone();
         self.store.keep_master_key(&EpochVerificationKey { epoch_id: generation.epoch_id, key }).await?;
         Ok(generation)
