@@ -2,10 +2,6 @@
 
 mod commands;
 
-/// A request is many small allocations, of which some are freed on other threads.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 #[tokio::main]
 async fn main() -> std::process::ExitCode {
     let cli: commands::Cli = nym_program::parse();

@@ -1,9 +1,9 @@
 //! The accounts of a mnemonic: keys at m/44'/118'/0'/0/i, as every wallet of a Cosmos chain derives them.
 
-use bip32::{DerivationPath, XPrv};
+use bip32::{ChildNumber, DerivationPath, PrivateKey, PublicKey as _, XPrv};
 use bip39::Mnemonic;
 use ripemd::Ripemd160;
-use sha2::{Digest as _, Sha256};
+use sha2::{Digest as _, Sha256, Sha512};
 use zeroize::Zeroizing;
 
 use crate::address;
@@ -54,16 +54,24 @@ pub fn derive_accounts(words: &str, count: u32) -> Result<Vec<DerivedAccount>, M
         bip39::Error::InvalidChecksum => MnemonicError::Checksum,
         other => MnemonicError::Derivation(other.to_string()),
     })?;
-    let seed = Zeroizing::new(mnemonic.to_seed(""));
+    // BIP 39's seed without a passphrase. `Mnemonic::to_seed` has a slower SHA-512, and was a quarter of a start.
+    let (sentence, mut seed) = (Zeroizing::new(mnemonic.to_string()), Zeroizing::new([0; 64]));
+    pbkdf2::pbkdf2_hmac::<Sha512>(sentence.as_bytes(), b"mnemonic", 2048, seed.as_mut_slice());
     let wrong = |error: bip32::Error| MnemonicError::Derivation(error.to_string());
     let parent: DerivationPath = "m/44'/118'/0'/0".parse().map_err(wrong)?;
     let parent = XPrv::derive_from_path(seed.as_slice(), &parent).map_err(wrong)?;
+    // Not `XPrv::derive_child`, which computes the parent's public key anew for each child: that was a fifth of a start.
+    let (public_parent, chain_code) = (parent.public_key(), parent.attrs().chain_code);
     (0..count)
         .map(|index| {
-            let key = parent.derive_child(bip32::ChildNumber::new(index, false).map_err(wrong)?).map_err(wrong)?;
-            let public = key.public_key().to_bytes();
-            let hash = Ripemd160::digest(Sha256::digest(public));
-            Ok(DerivedAccount { index, address: address::encode(&hash), secret: Zeroizing::new(key.to_bytes()) })
+            let number = ChildNumber::new(index, false).map_err(wrong)?;
+            let (tweak, _) = public_parent.public_key().derive_tweak(&chain_code, number).map_err(wrong)?;
+            let secret = bip32::secp256k1::SecretKey::from(parent.private_key()).derive_child(tweak).map_err(wrong)?;
+            let secret = Zeroizing::new(PrivateKey::to_bytes(&secret));
+            let mut key = secp256k1::SecretKey::from_byte_array(*secret).map_err(|_| wrong(bip32::Error::Crypto))?;
+            let hash = Ripemd160::digest(Sha256::digest(key.public_key(secp256k1::SECP256K1).serialize()));
+            key.non_secure_erase();
+            Ok(DerivedAccount { index, address: address::encode(&hash), secret })
         })
         .collect()
 }
@@ -80,6 +88,20 @@ mod tests {
         let accounts = derive_accounts(&words, 2).unwrap();
         assert_eq!(accounts[0].address, "n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6");
         assert_ne!(accounts[1].address, accounts[0].address);
+    }
+
+    #[test]
+    fn each_account_is_that_of_its_whole_path() {
+        let seed = Mnemonic::parse(PUBLIC_MNEMONIC).unwrap().to_seed("");
+        for account in derive_accounts(PUBLIC_MNEMONIC, 5).unwrap() {
+            let path = format!("m/44'/118'/0'/0/{}", account.index).parse().unwrap();
+            let key = XPrv::derive_from_path(seed, &path).unwrap();
+            assert_eq!(*account.secret, key.to_bytes());
+            assert_eq!(
+                account.address,
+                address::encode(&Ripemd160::digest(Sha256::digest(key.public_key().to_bytes())))
+            );
+        }
     }
 
     #[test]

@@ -126,6 +126,12 @@ impl Engine {
         } else {
             guarded(|| self.cache.store_code(wasm, true, persist))
         };
+        #[allow(unsafe_code, reason = "a plain C call without pointers, which any thread may make at any time")]
+        // SAFETY: see the allow. Compiling takes tens of megabytes, and the allocator of our programs gives freed memory back
+        // only when it is used again: an idle chain would keep them.
+        unsafe {
+            libmimalloc_sys::mi_collect(true);
+        }
         Outcome { result, gas_used }
     }
 
