@@ -55,7 +55,7 @@ impl Cleaner {
         // Older tickets may be worth more than what was paid for them (`docs/protocol/quorum-contracts.md` §15.1).
         let kept = debug.verified_tickets_retention_period_days.clamp(u32::from(VALIDITY_DAYS), REDEEMABLE_DAYS);
         if let Ok(first) = today.minus_days(kept) {
-            let removed = self.storage.remove_spent_before(first).await?;
+            let removed = self.spent_tickets.remove_before(first).await?;
             if removed > 0 {
                 tracing::info!(removed, "removed tickets that can no longer be spent");
             }

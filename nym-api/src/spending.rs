@@ -85,7 +85,7 @@ impl Spending {
         let serial = credential.payment.serial_numbers().first().copied().unwrap_or([0; 48]);
         // Most tickets are new, and the database need not be asked. It has the last word when the ticket is stored.
         let (shards, fingerprint) = (&self.spent_tickets.shards, fingerprint(&serial));
-        let known = if shards.contain(fingerprint) { self.storage.spending(&serial).await? } else { None };
+        let known = if shards.is_on_record(fingerprint) { self.storage.spending(&serial).await? } else { None };
         let admitted = self.verifier.admit(credential, now, known.as_ref().map(|known| &known.data));
         let admitted = match admitted {
             Ok(admitted) => admitted,
@@ -145,7 +145,8 @@ impl Spending {
             Rejection::ReplayedTicket => refused(TicketRejection::ReplayedTicket, Consumed::Yes),
             Rejection::DoubleSpend { public_key, earlier } => {
                 if let Some(presented) = presented {
-                    self.find_double_spender(public_key, *earlier, presented, now).await?;
+                    // Boxed: it holds several payments, and every ticket that waits would keep room for them.
+                    Box::pin(self.find_double_spender(public_key, *earlier, presented, now)).await?;
                 }
                 refused(TicketRejection::DoubleSpend, Consumed::Yes)
             }

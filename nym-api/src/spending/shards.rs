@@ -15,46 +15,48 @@ use crate::storage::{Result, Storage};
 pub(super) struct Shards {
     key: SigningKey,
     days: Mutex<BTreeMap<EcashDay, Day>>,
+    /// The entries of every ticket in the database, to look one up. A ticket is kept longer than its shard is served.
+    on_record: Mutex<BTreeMap<EcashDay, HashSet<u64>>>,
 }
 
 #[derive(Debug)]
 struct Day {
     log: ShardLog,
     queue: InOrder<u64>,
-    /// The entries of both, to look one up.
-    fingerprints: HashSet<u64>,
 }
 
 impl Day {
     fn of(day: EcashDay, key: &SigningKey, entries: &[u64]) -> Self {
         let mut log = ShardLog::new(ShardKind::Signer, day, &key.verifying_key());
         entries.iter().for_each(|entry| log.append(*entry));
-        Self { log, queue: InOrder::starting_at(entries.len()), fingerprints: entries.iter().copied().collect() }
+        Self { log, queue: InOrder::starting_at(entries.len()) }
     }
 }
 
 impl Shards {
     pub(super) async fn restore(storage: &Storage, key: &SigningKey) -> Result<Self> {
-        let mut days = BTreeMap::new();
+        let (mut days, mut on_record) = (BTreeMap::new(), BTreeMap::new());
         for day in storage.shard_days().await? {
-            days.insert(day, Day::of(day, key, &storage.shard(day).await?));
+            let entries = storage.shard(day).await?;
+            days.insert(day, Day::of(day, key, &entries));
+            on_record.insert(day, HashSet::from_iter(entries));
         }
-        Ok(Self { key: key.clone(), days: Mutex::new(days) })
+        Ok(Self { key: key.clone(), days: Mutex::new(days), on_record: Mutex::new(on_record) })
     }
 
     /// Adds an entry that is stored at this position. Readers see entries in the order of the database, for ever.
     pub(super) fn append(&self, day: EcashDay, position: usize, fingerprint: u64) {
+        self.on_record.lock().entry(day).or_default().insert(fingerprint);
         let mut days = self.days.lock();
         let shard = days.entry(day).or_insert_with(|| Day::of(day, &self.key, &[]));
-        shard.fingerprints.insert(fingerprint);
         for fingerprint in shard.queue.push(position, fingerprint) {
             shard.log.append(fingerprint);
         }
     }
 
-    /// Whether any day has this entry. Different tickets may have the same.
-    pub(super) fn contain(&self, fingerprint: u64) -> bool {
-        self.days.lock().values().any(|shard| shard.fingerprints.contains(&fingerprint))
+    /// Whether a ticket in the database has this entry. Different tickets may have the same.
+    pub(super) fn is_on_record(&self, fingerprint: u64) -> bool {
+        self.on_record.lock().values().any(|entries| entries.contains(&fingerprint))
     }
 
     /// What a segment from an entry on holds; a day without entries has an empty list. `None` beyond the end.
@@ -80,5 +82,31 @@ impl Shards {
 
     pub(super) fn forget_before(&self, day: EcashDay) {
         self.days.lock().retain(|kept, _| *kept >= day);
+    }
+
+    /// For when the database has removed the tickets before a day.
+    pub(super) fn forget_records_before(&self, day: EcashDay) {
+        self.on_record.lock().retain(|kept, _| *kept >= day);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
+
+    use super::*;
+
+    #[test]
+    fn an_entry_is_on_record_until_its_ticket_is_removed() {
+        let key = SigningKey::from_bytes(&[1; 32]);
+        let shards = Shards { key, days: Mutex::default(), on_record: Mutex::default() };
+        let day = crate::test_ticket().spend_date;
+        let next = day.plus_days(1).unwrap();
+        shards.append(day, 0, 7);
+        shards.append(next, 0, 8);
+        shards.forget_before(next);
+        assert!(shards.is_on_record(7) && !shards.is_on_record(9));
+        shards.forget_records_before(next);
+        assert!(!shards.is_on_record(7) && shards.is_on_record(8));
     }
 }

@@ -69,6 +69,13 @@ impl SpentTickets {
         self.aggregates.forget_before(day);
     }
 
+    /// Removes the tickets of days before one; returns how many.
+    pub(crate) async fn remove_before(&self, day: EcashDay) -> Result<u64> {
+        let removed = self.storage.remove_spent_before(day).await?;
+        self.shards.forget_records_before(day);
+        Ok(removed)
+    }
+
     /// One round: what every signer appended since the last one. Returns the number of newly confirmed tickets.
     ///
     /// # Errors

@@ -10,7 +10,7 @@ use nym_api::Handle;
 use nym_api_requests::ecash::{BlindSignRequestBody, TicketRejection};
 use nym_api_requests::memory::{DEPOSITS_PER_PAGE, DepositMemory, DepositPage, DepositsQuestion};
 use nym_api_requests::{Consumed, ErrorCode, SignedMessage};
-use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType, WithdrawalRequest};
+use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType, Wallet, WithdrawalRequest};
 use rand::rngs::OsRng;
 use sqlx::{Connection, SqliteConnection};
 use tempfile::TempDir;
@@ -261,6 +261,35 @@ async fn a_ticket_stays_spent_when_signers_change_and_its_provider_can_show_it_t
     let error = network.api(1).verify_ecash_ticket(&ticket(&book.spend(network.today()))).await.unwrap_err();
     let server = error.server().unwrap();
     assert_eq!((server.code, server.consumed), (Some(ErrorCode::MemoryIncomplete), Some(Consumed::Unknown)));
+}
+
+/// A newcomer asks others about tickets that it does not know, and they tell no more than that one is spent.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_newcomer_names_who_spends_again_in_the_hour_after_the_first_days_shard_has_gone() {
+    let mut network = Network::start(4).await;
+    let user = SecretKeyUser::random(&mut OsRng);
+    let mut book = network.buy(&user, TYPE).await;
+    let (untouched, last_day) = (book.wallet.signatures().clone(), network.today().default_expiration().unwrap());
+    let first = book.spend(network.today());
+    book.wallet = Wallet::new(untouched, 0);
+    let second = book.spend(last_day);
+    let _former = change(&mut network, 4, [1, 2], Former::Stay).await;
+    // Only keys that have bought a ticketbook are named.
+    network.buy(&user, TYPE).await;
+    for index in network.running() {
+        network.api(index).verify_ecash_ticket(&ticket(&first)).await.unwrap().verified.unwrap();
+    }
+
+    network.clock.set(i64::from(last_day.plus_days(1).unwrap().timestamp()) + 1800);
+    // A signer cleans when it starts.
+    network.stop_signer(1).await;
+    network.start_signer(1).await;
+    network.announce().await;
+    eventually("the shard's end", async || network.api(1).spent_tickets().await.unwrap().days.is_empty()).await;
+    let answer = network.api(1).verify_ecash_ticket(&ticket(&second)).await.unwrap();
+    assert_eq!(answer.verified, Err(TicketRejection::DoubleSpend));
+    let named = network.signer(1).storage().all_double_spends("").await.unwrap();
+    assert_eq!(named.iter().map(|record| &record.public_key).collect::<Vec<_>>(), [&user.public_key().to_base58()]);
 }
 
 /// Its payer shows a ticket that is spent elsewhere again and again; one of those who know of it takes long to answer.
