@@ -18,3 +18,6 @@ pub(crate) use portable::*;
 
 #[cfg(not(any(feature = "blst", feature = "pure")))]
 compile_error!("nym-curve needs one backend: enable the feature `blst` (native) or `pure` (wasm32)");
+
+/// |z|, z being the parameter of the curve.
+pub(crate) const Z: u64 = 0xd201_0000_0001_0000;

@@ -135,6 +135,25 @@ fn sums_of_products_agree_with_the_definition() {
     }
 }
 
+/// A payer chooses points whose differences are made affine together: were they all lost, a proof would bind nothing.
+#[test]
+fn an_identity_spoils_no_other_point_that_is_made_affine_with_it() {
+    fn check<P: Point>() {
+        let mut rng = rng(2);
+        for identities in 1..16 {
+            let mut points: Vec<P> = (0..4).map(|_| P::random(&mut rng)).collect();
+            for (place, point) in points.iter_mut().enumerate() {
+                if identities >> place & 1 == 1 {
+                    *point -= point.to_affine();
+                }
+            }
+            assert_eq!(P::batch_to_affine(&points).into_iter().map(P::from).collect::<Vec<_>>(), points);
+        }
+    }
+    check::<G1>();
+    check::<G2>();
+}
+
 #[test]
 fn a_sum_goes_on_where_it_meets_the_point_to_add_or_its_opposite() {
     fn check<P: Point>(scalar: Scalar) {

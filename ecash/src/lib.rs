@@ -52,7 +52,7 @@
 //! decoded, each with a square root and a subgroup check: 0.85 ms, which leaves 350 payments a second and core.
 //!
 //! Tables are built on first use and shared: 0.5 MiB for a point of G1 and 0.9 MiB for one of G2, in all 4 MiB for the
-//! generators and as much for a key. They hold public values only.
+//! generators and 3 MiB for a key. They hold public values only.
 
 mod date;
 pub mod decoders;

@@ -7,12 +7,11 @@ use nym_curve::{FixedBase, G1, G1Affine, G2, G2Affine, Point};
 use std::sync::OnceLock;
 
 /// A checked verification key with its encoding, tables and hashes. Make one per epoch and share it: tables (about
-/// 4 MiB when all are in use) and coin hashes are built as they are needed.
+/// 3 MiB when all are in use) and coin hashes are built as they are needed.
 #[derive(Debug)]
 pub struct PreparedKey {
     key: VerificationKeyAuth,
     pub(crate) bytes: Vec<u8>,
-    pub(crate) alpha: FixedBase<G2>,
     /// β² of sk, v, date and type.
     pub(crate) beta: [FixedBase<G2>; ATTRIBUTES],
     constants: OnceLock<Constants>,
@@ -40,7 +39,6 @@ impl PreparedKey {
         let beta = |j: usize| FixedBase::new(key.beta_g2[j]);
         Ok(Self {
             bytes: key.to_bytes(),
-            alpha: FixedBase::new(key.alpha),
             beta: [beta(0), beta(1), beta(2), beta(3)],
             constants: OnceLock::new(),
             coin_hashes: OnceLock::new(),

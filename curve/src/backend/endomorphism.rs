@@ -5,13 +5,11 @@
 //! cannot disagree with the arithmetic.
 #![allow(unsafe_code, reason = "blst is C; every call passes references to initialised field elements")]
 
-use super::{G1Affine, G1Projective, G2Affine, G2Projective, g1_mul, g2_mul};
+use super::{G1Affine, G1Projective, G2Affine, G2Projective, Z, g1_mul, g2_mul};
 use blst::{blst_fp, blst_fp2};
 use group::{Curve, Group};
 use std::sync::LazyLock;
 
-/// |z|.
-pub(super) const Z: u64 = 0xd201_0000_0001_0000;
 /// z².
 const Z_SQUARED: u128 = (Z as u128) * (Z as u128);
 

@@ -4,14 +4,14 @@
 //! points of G2 come again and again needs both; making the lines is a third of what a term costs.
 #![allow(unsafe_code, reason = "blst is C; every call passes references to initialised field elements")]
 
-use super::endomorphism::Z;
-use super::{G1Affine, G2Affine, MillerLoop};
+use super::{G1Affine, G2Affine, MillerLoop, Z};
 use blst::{blst_fp, blst_fp6, blst_fp12};
 use group::prime::PrimeCurveAffine;
 use zeroize::Zeroize;
 
 /// A tangent for each bit of |z| below the highest, and a chord for each of them that is set.
 const LINES: usize = (Z.ilog2() + Z.count_ones() - 1) as usize;
+const _: () = assert!(LINES == 68, "blst writes as many");
 
 /// The lines of a G2 point's Miller loop in the order of their use, 19 KiB; none for the identity.
 #[derive(Clone)]
@@ -40,19 +40,19 @@ impl Drop for Prepared {
 /// Product of the Miller loops of all terms; terms with an identity contribute one.
 pub(crate) fn multi_miller_loop(terms: &[(&G1Affine, &Prepared)]) -> MillerLoop {
     let terms: Vec<Term<'_>> = terms.iter().filter_map(|(p, q)| Term::new(p, q)).collect();
-    let squares_first =
-        (0..Z.ilog2()).rev().flat_map(|bit| [true, false].into_iter().take(1 + (Z >> bit & 1) as usize));
     let mut product = blst_fp12::default();
     let in_place = &raw mut product;
-    for (step, squares_first) in squares_first.enumerate() {
+    let mut step = 0;
+    for bit in (0..Z.ilog2()).rev() {
         // SAFETY: see the module's allow; blst allows its output to be one of its inputs.
-        unsafe {
-            if squares_first {
-                blst::blst_fp12_sqr(in_place, in_place);
-            }
+        unsafe { blst::blst_fp12_sqr(in_place, in_place) };
+        // The tangent, and the chord if the bit is set.
+        for _ in 0..=(Z >> bit & 1) {
             for term in &terms {
-                blst::blst_fp12_mul_by_xy00z0(in_place, in_place, &term.line(step));
+                // SAFETY: as above.
+                unsafe { blst::blst_fp12_mul_by_xy00z0(in_place, in_place, &term.line(step)) };
             }
+            step += 1;
         }
     }
     // SAFETY: see the module's allow. The loop ran over |z|, and z is negative.
@@ -106,7 +106,6 @@ mod tests {
     /// The form of blst's lines is in none of its documents, so a new release may change it.
     #[test]
     fn the_loop_gives_what_blst_gives_term_by_term() {
-        assert_eq!(LINES, 68);
         let mut rng = ChaCha20Rng::seed_from_u64(1);
         let mut pairs: Vec<_> =
             (0..3).map(|_| (G1::random(&mut rng).to_affine().0, G2::random(&mut rng).to_affine().0)).collect();

@@ -61,16 +61,17 @@ impl Commitments {
         let proof = &payment.zk_proof;
         let c = proof.challenge;
         let [z_sk, z_v, z_e] = [0, 1, 2].map(|j| &proof.responses_attributes[j]);
-        let alpha = key.alpha.mul_public(&(Scalar::ONE - c));
-        let kappa = alpha
-            + mul_g2(&payment.kappa, &c)
+        // (1 − c)·α + c·κ is α + c·(κ − α), which needs no table of α.
+        let alpha = key.key().alpha;
+        let kappas = [&payment.kappa, &payment.kappa_e].into_iter().chain(&payment.kappa_k);
+        let hidden = G2::batch_to_affine(&kappas.map(|kappa| G2::from(*kappa) + -alpha).collect::<Vec<_>>());
+        let kappa = mul_g2(&hidden[0], &c)
             + FixedBase::sum_public(
                 &[(&generators.g2, &proof.response_r), (&key.beta[0], z_sk), (&key.beta[1], z_v), (&key.beta[2], z_e)],
-                &[],
+                &[alpha],
             );
-        let kappa_e = alpha
-            + mul_g2(&payment.kappa_e, &c)
-            + FixedBase::sum_public(&[(&generators.g2, &proof.response_r_e), (&key.beta[0], z_e)], &[]);
+        let kappa_e = mul_g2(&hidden[1], &c)
+            + FixedBase::sum_public(&[(&generators.g2, &proof.response_r_e), (&key.beta[0], z_e)], &[alpha]);
         let cc = mul_g1(&payment.cc, &c)
             + FixedBase::sum_public(&[(&generators.g1, &proof.response_o_c), (&generators.gamma2, z_v)], &[]);
         let mut commitments = Self { kappa, kappa_e, cc, ..Self::default() };
@@ -97,9 +98,8 @@ impl Commitments {
             commitments.tt.push(mul_g1(&payment.tt[k], &c) + generators.g1.mul_public(&tag));
             if let Some(z_r) = proof.responses_r_k.get(k) {
                 commitments.kappa_k.push(
-                    alpha
-                        + mul_g2(&payment.kappa_k[k], &c)
-                        + FixedBase::sum_public(&[(&generators.g2, z_r), (&key.beta[0], z_l)], &[]),
+                    mul_g2(&hidden[2 + k], &c)
+                        + FixedBase::sum_public(&[(&generators.g2, z_r), (&key.beta[0], z_l)], &[alpha]),
                 );
             }
         }

@@ -8,7 +8,7 @@ use crate::prepared_key::PreparedKey;
 use crate::sets::{CoinIndexSignature, ExpirationDateSignature};
 use crate::withdrawal::Wallet;
 use crate::{EcashDay, EcashError, Result, Signature};
-use nym_curve::{G1, G2, G2Affine, Point, Scalar};
+use nym_curve::{G1, G2, Point, Scalar};
 use rand_core::{CryptoRng, RngCore};
 use zeroize::{Zeroize, ZeroizeOnDrop};
 
@@ -260,8 +260,7 @@ fn blind(key: &PreparedKey, attributes: &[(usize, &Scalar, usize)], r: &Scalar) 
     for (j, attribute, bits) in attributes {
         key.beta[*j].add_mul_short(attribute, *bits, &mut sum);
     }
-    let alpha: G2Affine = *key.alpha.point();
-    sum + alpha
+    sum + key.key().alpha
 }
 
 /// o·g1 + value·γ2 in constant time, for a value of at most so many bits.
