@@ -1,5 +1,7 @@
 //! The accounts of a mnemonic: keys at m/44'/118'/0'/0/i, as every wallet of a Cosmos chain derives them.
 
+use std::fmt::Write as _;
+
 use bip32::{ChildNumber, DerivationPath, PrivateKey, PublicKey as _, XPrv};
 use bip39::Mnemonic;
 use ripemd::Ripemd160;
@@ -54,13 +56,15 @@ pub fn derive_accounts(words: &str, count: u32) -> Result<Vec<DerivedAccount>, M
         bip39::Error::InvalidChecksum => MnemonicError::Checksum,
         other => MnemonicError::Derivation(other.to_string()),
     })?;
-    // BIP 39's seed without a passphrase. `Mnemonic::to_seed` has a slower SHA-512, and was a quarter of a start.
-    let (sentence, mut seed) = (Zeroizing::new(mnemonic.to_string()), Zeroizing::new([0; 64]));
+    // BIP 39's seed without a passphrase. `Mnemonic::to_seed` has a slower SHA-512, and every start waits for it.
+    // Room for 24 words of 8 letters: a string that grows leaves copies behind that nobody wipes.
+    let (mut sentence, mut seed) = (Zeroizing::new(String::with_capacity(24 * 9)), Zeroizing::new([0; 64]));
+    write!(sentence, "{mnemonic}").expect("a string takes all text");
     pbkdf2::pbkdf2_hmac::<Sha512>(sentence.as_bytes(), b"mnemonic", 2048, seed.as_mut_slice());
     let wrong = |error: bip32::Error| MnemonicError::Derivation(error.to_string());
     let parent: DerivationPath = "m/44'/118'/0'/0".parse().map_err(wrong)?;
     let parent = XPrv::derive_from_path(seed.as_slice(), &parent).map_err(wrong)?;
-    // Not `XPrv::derive_child`, which computes the parent's public key anew for each child: that was a fifth of a start.
+    // Not `XPrv::derive_child`, which computes the parent's public key anew for each child.
     let (public_parent, chain_code) = (parent.public_key(), parent.attrs().chain_code);
     (0..count)
         .map(|index| {

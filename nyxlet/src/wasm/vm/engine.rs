@@ -121,11 +121,10 @@ impl Engine {
     /// Checks and compiles code and, with `persist`, stores it. The price is due whether or not the code is good.
     pub fn store_code(&self, wasm: &[u8], gas_limit: u64, persist: bool) -> Outcome<Checksum> {
         let gas_used = gas_register::compile_cost(wasm.len());
-        let result = if gas_limit < gas_used {
-            Err(OUT_OF_GAS.to_owned())
-        } else {
-            guarded(|| self.cache.store_code(wasm, true, persist))
-        };
+        if gas_limit < gas_used {
+            return Outcome { result: Err(OUT_OF_GAS.to_owned()), gas_used };
+        }
+        let result = guarded(|| self.cache.store_code(wasm, true, persist));
         #[allow(unsafe_code, reason = "a plain C call without pointers, which any thread may make at any time")]
         // SAFETY: see the allow. Compiling takes tens of megabytes, and the allocator of our programs gives freed memory back
         // only when it is used again: an idle chain would keep them.
