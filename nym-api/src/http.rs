@@ -18,10 +18,11 @@ mod server;
 mod status;
 mod wanted;
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use axum::extract::DefaultBodyLimit;
 use axum::http::Method;
+use axum::http::header::CONTENT_TYPE;
 use axum::middleware;
 use axum::response::Redirect;
 use axum::routing::get;
@@ -43,6 +44,10 @@ const MAX_BODY: usize = 64 << 10;
 /// Longest body of a batch of tickets: ten thousand serial numbers.
 const MAX_BATCH_BODY: usize = 1 << 20;
 
+const DOCUMENT_PATH: &str = "/api-docs/openapi.json";
+/// The OpenAPI document, written once for the first who asks. As structures it would take two megabytes for ever.
+static DOCUMENT: LazyLock<String> = LazyLock::new(|| api().into_openapi().to_json().unwrap_or_default());
+
 /// Longest body of a route.
 fn longest_body(route: &str) -> usize {
     if route.ends_with("/batch-redeem-ecash-tickets") { MAX_BATCH_BODY } else { MAX_BODY }
@@ -56,12 +61,13 @@ pub(crate) fn router(
     with_metrics: bool,
     with_explorer: bool,
 ) -> Router {
-    let (api, document) = api().with_state(Arc::new(roles)).split_for_parts();
+    let api = Router::from(api().with_state(Arc::new(roles)));
     let metrics_route = if with_metrics { metrics_router(metrics.clone()) } else { Router::new() };
     let cors = CorsLayer::new().allow_origin(Any).allow_methods([Method::GET, Method::POST]).allow_headers(Any);
     Router::new()
         .route("/", get(async || Redirect::to("/swagger")))
-        .merge(SwaggerUi::new("/swagger").url("/api-docs/openapi.json", document))
+        .merge(SwaggerUi::new("/swagger").config(DOCUMENT_PATH.into()))
+        .route(DOCUMENT_PATH, get(async || ([(CONTENT_TYPE, "application/json")], DOCUMENT.as_str())))
         .merge(metrics_route)
         .merge(pages::routes(with_explorer))
         .merge(api.layer(Extension(Arc::new(status))))

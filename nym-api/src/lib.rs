@@ -49,6 +49,7 @@ mod directory;
 pub mod dkg;
 pub mod epochs;
 mod error;
+mod heap;
 mod http;
 pub mod identity;
 mod in_order;

@@ -224,6 +224,8 @@ impl Service {
         let chain_node = network.map(|network| node::connect(&config, network).map(|node| (network.clone(), node)));
         let status = Status::new(context.clone(), roles.directory.clone(), chain_node.transpose()?);
         let router = http::router(roles.clone(), status, metrics.clone(), own.is_none(), base.explorer);
+        // Routes are made together with their descriptions.
+        crate::heap::trim();
         let mut servers = vec![tokio::spawn(http::serve(listener, router, access.clone()))];
         let mut metrics_address = address;
         if let Some((listener, address)) = own {

@@ -24,12 +24,17 @@ pub struct Pace {
 pub async fn run(mut controller: Controller, pace: Pace, shutdown: Shutdown) {
     let mut complaints = Complaints::default();
     let mut silence = Duration::ZERO;
+    let mut was_running = false;
     while !shutdown.is_triggered() {
         let pass = tokio::select! {
             pass = controller.pass() => pass,
             () = shutdown.triggered() => return,
         };
         let running = matches!(controller.phase(), Some(phase) if phase != Phase::InProgress && phase != Phase::WaitingInitialisation);
+        if was_running && !running {
+            crate::heap::trim();
+        }
+        was_running = running;
         let interval = if running { pace.running } else { pace.idle };
         let pause = match pass {
             Ok(Pass::Did(step)) => {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
+use futures::TryFutureExt as _;
 use nym_api_requests::ecash::{
     BatchRedeemTicketsBody, BatchRedeemTicketsResponse, BlindSignRequestBody, BlindedSignatureResponse,
     CoinIndicesSignaturesResponse, ExpirationDateSignaturesResponse, VerificationKeyResponse, VerifyEcashTicketBody,
@@ -382,8 +383,11 @@ fn mark(response: &mut Response, consumed: Consumed) {
     response.headers_mut().insert(CONSUMED_HEADER, HeaderValue::from_static(consumed.name()));
 }
 
-async fn to_the_end<T: Send + 'static>(work: impl Future<Output = ApiResult<T>> + Send + 'static) -> ApiResult<T> {
-    tokio::spawn(work).await.unwrap_or_else(|error| {
+/// Has work done even if the client hangs up. No `async fn`: its future, and so every request's, would keep room for the work.
+fn to_the_end<T: Send + 'static>(
+    work: impl Future<Output = ApiResult<T>> + Send + 'static,
+) -> impl Future<Output = ApiResult<T>> {
+    tokio::spawn(work).unwrap_or_else(|error| {
         tracing::error!(%error, "a request failed");
         Err(ApiError::refused(ErrorCode::StorageFailed, "the request failed inside the service: send it again")
             .with_consumed(Consumed::Unknown))
