@@ -24,7 +24,7 @@ use nym_credential_storage::{Item, Purse, ReadyStorage};
 use nym_ecash::SecretKeyUser;
 use nym_network::{Network, NymNetworkDetails};
 use nym_ticketbooks::{Buyer, HttpApis};
-use nyxd_client::{Config, QueryClient, QuorumContracts, Signer, SigningClient};
+use nyxd_client::{AccountKey, Config, QueryClient, QuorumContracts, SigningClient};
 use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
@@ -92,7 +92,7 @@ impl Acquirer {
         let unusable = |error: nyxd_client::ClientError| Error::BadValidatorDetails(error.to_string());
         let queries = Config::from_network(&network).and_then(QueryClient::connect).map_err(unusable)?;
         let invalid = |_| bip39::Mnemonic::parse_normalized(mnemonic).err().unwrap_or(bip39::Error::InvalidChecksum);
-        let signer = Signer::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?;
+        let signer = AccountKey::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?;
         let chain = SigningClient::new(queries, signer);
         let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&network, chain).map_err(unusable)?;
         let apis = HttpApis::new(PATIENCE).map_err(|error| Error::new_unsupported(error.to_string()))?;

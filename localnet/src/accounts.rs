@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bip39::{Language, Mnemonic};
 use sha2::{Digest, Sha256};
 
-use nyxd_client::{AccountId, QueryClient, Signer, SigningClient};
+use nyxd_client::{AccountId, AccountKey, QueryClient, SigningClient};
 
 use crate::{deploy::FILES, error::LocalnetError};
 
@@ -22,7 +22,7 @@ pub struct Account {
     pub mnemonic: Mnemonic,
     /// The `n1…` address of the first key.
     pub address: AccountId,
-    signer: Arc<Signer>,
+    signer: Arc<AccountKey>,
 }
 
 impl Account {
@@ -41,7 +41,7 @@ impl Account {
 
     /// The account whose key is the first one of `mnemonic`.
     pub fn from_mnemonic(role: &str, mnemonic: Mnemonic) -> Result<Self, LocalnetError> {
-        let signer = Signer::from_mnemonic(&mnemonic.to_string(), 0, BECH32_PREFIX)?;
+        let signer = AccountKey::from_mnemonic(&mnemonic.to_string(), 0, BECH32_PREFIX)?;
         Ok(Self { role: role.to_owned(), address: signer.address().clone(), mnemonic, signer: signer.into() })
     }
 

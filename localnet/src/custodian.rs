@@ -10,7 +10,7 @@ use nyxd_client::vesting::{
 use crate::{
     chain::{DENOM, coin},
     error::LocalnetError,
-    network::Network,
+    network::Localnet,
     parameters::NYM,
     steps::Outcome,
     words::nym,
@@ -22,8 +22,8 @@ const VESTING: u128 = 500 * NYM;
 const DELEGATED: u128 = 400 * NYM;
 
 /// Makes the custodian's account, from which the first node gets a delegation; what is there from an earlier run stays.
-pub async fn delegate(network: &Network) -> Result<((), Outcome), LocalnetError> {
-    let Network { accounts, mixnet, contracts, .. } = network;
+pub async fn delegate(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
+    let Localnet { accounts, mixnet, contracts, .. } = network;
     let (custodian, contract) = (&accounts.custodian, &contracts["vesting"]);
     let vesting = Vesting::new(network.client(custodian), contract.clone());
     if vesting.account(&custodian.address).await?.is_none() {

@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 use tokio::sync::mpsc;
 
 use crate::{
-    accounts::Accounts, chain::DENOM, error::LocalnetError, network::Network, parameters, setup::Setup, steps::Outcome,
+    accounts::Accounts, chain::DENOM, error::LocalnetError, network::Localnet, parameters, setup::Setup, steps::Outcome,
 };
 
 /// Salt of every address; the creator and the code make the difference.
@@ -56,7 +56,7 @@ fn read(file: &Path) -> Result<Vec<u8>, LocalnetError> {
 
 /// Uploads and instantiates the contracts; those that stand already, from an earlier run on the
 /// same home, stay as they are.
-pub async fn contracts(network: &Network) -> Result<(), LocalnetError> {
+pub async fn contracts(network: &Localnet) -> Result<(), LocalnetError> {
     let (wanted, (uploaded, mut codes)) = (instantiate_messages(network)?, mpsc::unbounded_channel());
     // Ahead of the steps: the chain compiles one contract while the last is instantiated and read back.
     let uploads = async {
@@ -79,8 +79,8 @@ pub async fn contracts(network: &Network) -> Result<(), LocalnetError> {
 }
 
 /// By the contracts' names, in an order in which each finds those that it asks.
-fn instantiate_messages(network: &Network) -> Result<Vec<(&'static str, Value)>, LocalnetError> {
-    let Network { setup, accounts, contracts, .. } = network;
+fn instantiate_messages(network: &Localnet) -> Result<Vec<(&'static str, Value)>, LocalnetError> {
+    let Localnet { setup, accounts, contracts, .. } = network;
     let mut wanted = Vec::new();
     if setup.node_count() > 0 {
         let set = parameters::rewarded_set(setup.params, setup.node_count())?;
@@ -124,7 +124,7 @@ struct Code {
     new_id: Option<u64>,
 }
 
-async fn upload(network: &Network, name: &str) -> Result<Code, LocalnetError> {
+async fn upload(network: &Localnet, name: &str) -> Result<Code, LocalnetError> {
     let file = FILES.into_iter().find(|(contract, _)| *contract == name).map_or(name, |(_, file)| file);
     let wasm = read(&network.setup.contracts.join(file))?;
     if network.queries().contract_info(&network.contracts[name]).await.is_ok() {
@@ -139,7 +139,7 @@ async fn upload(network: &Network, name: &str) -> Result<Code, LocalnetError> {
 }
 
 async fn instantiate(
-    network: &Network,
+    network: &Localnet,
     name: &str,
     Code { wasm, new_id }: Code,
     message: &Value,

@@ -4,7 +4,7 @@ use crate::{
     accounts::Account,
     chain::{DENOM, coin},
     error::LocalnetError,
-    network::Network,
+    network::Localnet,
     parameters::{NYM, delegation, pledge},
     steps::Outcome,
     words::nym,
@@ -20,8 +20,8 @@ const USER_FUNDS: u128 = 1_000_000 * NYM;
 const RECEIVERS_AT_ONCE: usize = 300;
 
 /// Gives every account what it needs.
-pub async fn fund(network: &Network) -> Result<((), Outcome), LocalnetError> {
-    let Network { chain, accounts, .. } = network;
+pub async fn fund(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
+    let Localnet { chain, accounts, .. } = network;
     let mut wanted: Vec<(&Account, u128)> = vec![(&accounts.rewarder, REWARDER_FEES)];
     wanted.push((&accounts.custodian, FEES));
     wanted.extend(accounts.admins.iter().map(|account| (account, FEES)));
@@ -61,8 +61,8 @@ pub async fn fund(network: &Network) -> Result<((), Outcome), LocalnetError> {
 }
 
 /// Sends the mixnet contract what it pays rewards from.
-pub async fn fund_pool(network: &Network) -> Result<((), Outcome), LocalnetError> {
-    let Network { chain, accounts, mixnet, setup, .. } = network;
+pub async fn fund_pool(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
+    let Localnet { chain, accounts, mixnet, setup, .. } = network;
     let pool = mixnet.rewarding_params().await?.interval.reward_pool;
     let promised = pool.to_uint_ceil().u128();
     if chain.balance(mixnet.address()).await? == 0 {

@@ -5,14 +5,14 @@
 //! It is not a test double: the chain executes the contract wasm, every step is a signed
 //! transaction, and what it starts behaves as a network of many machines does.
 //!
-//! Tests and benches start a [`Network`]; the program is one with a walk, a report and a screen:
+//! Tests and benches start a [`Localnet`]; the program is one with a walk, a report and a screen:
 //!
 //! ```no_run
-//! use localnet::{Network, Setup};
+//! use localnet::{Localnet, Setup};
 //! use nym_ecash::TicketType;
 //!
 //! # async fn example() -> Result<(), localnet::LocalnetError> {
-//! let network = Network::start(Setup { signers: 4, ..Setup::default() }).await?;
+//! let network = Localnet::start(Setup { signers: 4, ..Setup::default() }).await?;
 //! let user = network.user(&network.accounts.users[0], "somebody").await?;
 //! let mut provider = network.provider(&network.accounts.providers[0])?;
 //! user.buy(TicketType::V1MixnetEntry).await?;
@@ -47,13 +47,13 @@ mod words;
 pub use accounts::{Account, Accounts};
 pub use error::LocalnetError;
 pub use monitors::NodeLoss;
-pub use network::Network;
+pub use network::Localnet;
 pub use node::{Node, PacketCounts};
 pub use process::{Process, beside, command};
 pub use program::{Options, appoint_rewarders, mixing, next_epoch, run, walked};
 pub use prompt::Prompt;
 pub use provider::{Provider, Refused};
 pub use setup::{Parameters, Setup};
-pub use signer::{Signer, free_port};
+pub use signer::{LocalSigner, free_port};
 pub use steps::{Outcome, Step};
 pub use user::User;

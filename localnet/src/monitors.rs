@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use crate::{
     error::LocalnetError,
-    network::{Network, until},
+    network::{Localnet, until},
     setup::Setup,
 };
 
@@ -43,8 +43,8 @@ impl FromStr for NodeLoss {
     }
 }
 
-impl Network {
-    /// Where in [`Network::nodes`] the node with an id on the chain is.
+impl Localnet {
+    /// Where in [`Localnet::nodes`] the node with an id on the chain is.
     ///
     /// # Errors
     /// When it is none of them.

@@ -36,7 +36,7 @@ use crate::{
     nodes,
     provider::Provider,
     setup::Setup,
-    signer::{self, Signer},
+    signer::{self, LocalSigner},
     steps::{Outcome, Step, Steps},
     user::User,
     words,
@@ -49,8 +49,8 @@ const CEREMONY_PATIENCE: Duration = Duration::from_secs(600);
 /// The pause between two looks at the chain.
 pub(crate) const LOOK: Duration = Duration::from_millis(100);
 
-/// A running network. What it started ends with it; [`Network::stop`] lets signers write what they have to write.
-pub struct Network {
+/// A running network. What it started ends with it; [`Localnet::stop`] lets signers write what they have to write.
+pub struct Localnet {
     /// Who is who.
     pub accounts: Accounts,
     /// The registry of nodes, delegations and epochs, as anybody may ask it.
@@ -58,7 +58,7 @@ pub struct Network {
     /// The contracts of the quorum, as anybody may ask them.
     pub quorum: QuorumContracts<QueryClient>,
     /// The quorum's members; any of them can be stopped and started again.
-    pub signers: Vec<Signer>,
+    pub signers: Vec<LocalSigner>,
     /// The nodes, in the order of their operators. They go by the machine's clock, as published
     /// clients do, also where the chain's clock is moved.
     pub nodes: Vec<Node>,
@@ -70,7 +70,7 @@ pub struct Network {
     pub(crate) chain: Chain,
 }
 
-impl Network {
+impl Localnet {
     /// Starts a network whose nodes are bonded and delegated to and whose signers have made their keys.
     ///
     /// # Errors
@@ -92,7 +92,7 @@ impl Network {
     /// The same without keys: no signer runs yet, and the group has no members.
     ///
     /// # Errors
-    /// As [`Network::start`].
+    /// As [`Localnet::start`].
     pub fn deploy(setup: Setup) -> LocalBoxFuture<'static, Result<Self, LocalnetError>> {
         async move {
             let mut network = Self::prepare(setup, Steps::announced_by(|_| {})).await?;
@@ -153,11 +153,11 @@ impl Network {
     /// Starts all signers that do not run and waits until they answer.
     ///
     /// # Errors
-    /// As [`Signer::start`].
+    /// As [`LocalSigner::start`].
     pub async fn start_signers(&mut self) -> Result<(), LocalnetError> {
         let Self { signers, setup, steps, .. } = self;
         let start = async {
-            try_join_all(signers.iter_mut().map(Signer::start)).await?;
+            try_join_all(signers.iter_mut().map(LocalSigner::start)).await?;
             let form = if setup.processes { " as processes" } else { "" };
             Ok((
                 (),
@@ -171,7 +171,7 @@ impl Network {
     /// that has keys already, from an earlier run on the same home, keeps them.
     ///
     /// # Errors
-    /// As [`Network::await_keys`].
+    /// As [`Localnet::await_keys`].
     pub async fn make_keys(&self) -> Result<KeyGeneration, LocalnetError> {
         let make = async {
             if self.quorum.dkg.key_generations().await?.in_service.is_none() {
@@ -188,7 +188,7 @@ impl Network {
     /// # Errors
     /// When the chain does not answer.
     pub async fn admit_signers(&self) -> Result<(), LocalnetError> {
-        let member = |signer: &Signer| Member { addr: signer.account.address.to_string(), weight: 1 };
+        let member = |signer: &LocalSigner| Member { addr: signer.account.address.to_string(), weight: 1 };
         self.group_admin().update_members(self.signers.iter().map(member).collect(), &[]).await?;
         Ok(())
     }
@@ -235,7 +235,7 @@ impl Network {
     }
 
     /// The signer with this number, from 1 as in its name; a number that none has is a mistake of the caller's.
-    pub fn signer(&mut self, number: usize) -> &mut Signer {
+    pub fn signer(&mut self, number: usize) -> &mut LocalSigner {
         &mut self.signers[number - 1]
     }
 
@@ -328,7 +328,7 @@ impl Network {
     /// Stops the nodes and the signers, then the chain.
     pub async fn stop(mut self) {
         join_all(self.nodes.drain(..).map(Node::stop)).await;
-        join_all(self.signers.iter_mut().map(Signer::stop)).await;
+        join_all(self.signers.iter_mut().map(LocalSigner::stop)).await;
     }
 
     /// The same, and removes its folder.

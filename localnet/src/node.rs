@@ -21,7 +21,7 @@ use tokio::time::Instant;
 use crate::{
     accounts::Account,
     error::LocalnetError,
-    network::{Network, until},
+    network::{Localnet, until},
     process::{Process, beside},
 };
 
@@ -75,7 +75,7 @@ pub struct PacketCounts {
 
 impl Node {
     /// Starts an operator's node on ports that the system chooses, and waits until it answers.
-    pub(crate) async fn start(network: &Network, operator: &Account, key: SigningKey) -> Result<Self, LocalnetError> {
+    pub(crate) async fn start(network: &Localnet, operator: &Account, key: SigningKey) -> Result<Self, LocalnetError> {
         let (name, identity) = (operator.role.clone(), key.verifying_key().to_bytes());
         let exits = ExitAddresses::of(&key);
         let home = network.path("nodes").join(&name);
@@ -201,7 +201,7 @@ impl PacketCounts {
 }
 
 async fn start_here(
-    network: &Network,
+    network: &Localnet,
     operator: &Account,
     key: SigningKey,
     home: &Path,
@@ -242,7 +242,7 @@ async fn start_here(
 }
 
 async fn start_process(
-    network: &Network,
+    network: &Localnet,
     operator: &Account,
     key: &SigningKey,
     home: &Path,
@@ -271,7 +271,7 @@ async fn start_process(
 
 /// Tells a process what [`start_here`] tells a node.
 fn write_config(
-    network: &Network,
+    network: &Localnet,
     operator: &Account,
     home: &Path,
     [mixnet, http, clients, tunnel, control]: [u16; 5],
@@ -312,12 +312,12 @@ fn write_config(
     Ok(write_private(&home.join("config/config.toml"), text.as_bytes())?)
 }
 
-fn country(network: &Network, operator: &Account) -> &'static str {
+fn country(network: &Localnet, operator: &Account) -> &'static str {
     let index = network.accounts.operators.iter().position(|other| other.role == operator.role);
     COUNTRIES[index.unwrap_or(0) % COUNTRIES.len()]
 }
 
 /// The more nodes there are, the less each may ask of the one machine.
-fn look(network: &Network) -> Duration {
+fn look(network: &Localnet) -> Duration {
     Duration::from_millis(u64::from(network.setup.node_count()).pow(2).max(SHORTEST_LOOK))
 }

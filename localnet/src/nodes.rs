@@ -10,14 +10,14 @@ use nyxd_client::mixnet::Bonding;
 use sha2::{Digest, Sha256};
 
 use crate::{
-    accounts::Account, chain::coin, error::LocalnetError, network::Network, node::Node, parameters, steps::Outcome,
+    accounts::Account, chain::coin, error::LocalnetError, network::Localnet, node::Node, parameters, steps::Outcome,
 };
 
 /// Starts of nodes, and transactions of different accounts, that are under way at one time.
 const AT_ONCE: usize = 16;
 
 /// Starts every operator's node.
-pub async fn start(network: &Network) -> Result<(Vec<Node>, Outcome), LocalnetError> {
+pub async fn start(network: &Localnet) -> Result<(Vec<Node>, Outcome), LocalnetError> {
     let start = |operator| Node::start(network, operator, identity_key(operator));
     let nodes: Vec<_> = stream::iter(&network.accounts.operators).map(start).buffered(AT_ONCE).try_collect().await?;
     let detail =
@@ -26,8 +26,8 @@ pub async fn start(network: &Network) -> Result<(Vec<Node>, Outcome), LocalnetEr
 }
 
 /// Bonds every operator's node, keys and all; those that are bonded already stay.
-pub async fn bond(network: &Network) -> Result<((), Outcome), LocalnetError> {
-    let Network { accounts, mixnet, .. } = network;
+pub async fn bond(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
+    let Localnet { accounts, mixnet, .. } = network;
     let keys = network.path("keys");
     fs::create_dir_all(&keys).map_err(|source| LocalnetError::Write { file: keys.clone(), source })?;
     stream::iter(accounts.operators.iter().enumerate())
@@ -54,7 +54,7 @@ pub async fn bond(network: &Network) -> Result<((), Outcome), LocalnetError> {
     Ok(((), Outcome::of(&wrong, format!("{} nodes", accounts.operators.len()))))
 }
 
-async fn bond_one(network: &Network, operator: &Account, index: usize, keys: &Path) -> Result<(), LocalnetError> {
+async fn bond_one(network: &Localnet, operator: &Account, index: usize, keys: &Path) -> Result<(), LocalnetError> {
     let custom_http_port = Some(network.nodes[index].http_address().port());
     if let Some(node) = network.mixnet.owned_node(&operator.address).await? {
         // From an earlier run on the same home, in which it was at another port.
@@ -81,7 +81,7 @@ async fn bond_one(network: &Network, operator: &Account, index: usize, keys: &Pa
     Ok(())
 }
 
-impl Network {
+impl Localnet {
     /// The exits of each node, in the order of the nodes. They reach this machine and the public internet.
     pub fn exits(&self) -> Vec<nym_node::ExitAddresses> {
         self.nodes.iter().map(Node::exits).collect()
@@ -104,8 +104,8 @@ fn identity_key(operator: &Account) -> SigningKey {
 }
 
 /// Delegates to every node; delegations that are there or on their way stay.
-pub async fn delegate(network: &Network) -> Result<((), Outcome), LocalnetError> {
-    let Network { accounts, mixnet, .. } = network;
+pub async fn delegate(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
+    let Localnet { accounts, mixnet, .. } = network;
     stream::iter(accounts.delegators.iter().enumerate())
         .map(|(number, delegator)| delegate_all(network, number, delegator))
         .buffered(AT_ONCE)
@@ -124,8 +124,8 @@ pub async fn delegate(network: &Network) -> Result<((), Outcome), LocalnetError>
     Ok(((), outcome))
 }
 
-async fn delegate_all(network: &Network, number: usize, delegator: &Account) -> Result<(), LocalnetError> {
-    let Network { accounts, mixnet, setup, .. } = network;
+async fn delegate_all(network: &Localnet, number: usize, delegator: &Account) -> Result<(), LocalnetError> {
+    let Localnet { accounts, mixnet, setup, .. } = network;
     let transactions = network.mixnet_of(delegator);
     for (index, operator) in accounts.operators.iter().enumerate() {
         if index % accounts.delegators.len() != number {

@@ -31,7 +31,7 @@ use serde_json::json;
 
 use crate::{
     error::LocalnetError,
-    network::Network,
+    network::Localnet,
     parameters,
     setup::{Setup, parse_pause},
     steps::Steps,
@@ -95,7 +95,7 @@ pub fn run<'a>(
         let screen = Screen::open(common);
         let told = screen.clone();
         let steps = Steps::announced_by(move |news| told.announce(news));
-        let mut network = Network::prepare(setup, steps).await.inspect_err(|_| screen.rest())?;
+        let mut network = Localnet::prepare(setup, steps).await.inspect_err(|_| screen.rest())?;
 
         let stop = async {
             tokio::select! {
@@ -129,7 +129,7 @@ fn check(Options { setup, json, .. }: &Options) -> Result<(), LocalnetError> {
 }
 
 /// Stops the network, and tells what is left of it. Where something went wrong, its files are worth keeping.
-async fn end(network: Network, has_failed: bool) -> Result<String, LocalnetError> {
+async fn end(network: Localnet, has_failed: bool) -> Result<String, LocalnetError> {
     let left = match (&network.setup.home, network.setup.reset) {
         (Some(_), false) => "the same command goes on from here".to_owned(),
         (Some(_), true) => "without --reset, the same command goes on from here".to_owned(),
@@ -141,14 +141,14 @@ async fn end(network: Network, has_failed: bool) -> Result<String, LocalnetError
 }
 
 /// A network on which the whole walk was done, as the program does it; with `leaving`, a node has earned and left, as with
-/// `--once`. Every step held, and [`Network::steps`] tells how long it took.
+/// `--once`. Every step held, and [`Localnet::steps`] tells how long it took.
 ///
 /// # Errors
-/// As [`Network::start`].
-pub fn walked(setup: Setup, leaving: bool) -> LocalBoxFuture<'static, Result<Network, LocalnetError>> {
+/// As [`Localnet::start`].
+pub fn walked(setup: Setup, leaving: bool) -> LocalBoxFuture<'static, Result<Localnet, LocalnetError>> {
     async move {
         let key_validity = setup.key_validity.or(leaving.then_some(SHORTEST_ROTATION));
-        let mut network = Network::prepare(Setup { key_validity, ..setup }, Steps::announced_by(|_| {})).await?;
+        let mut network = Localnet::prepare(Setup { key_validity, ..setup }, Steps::announced_by(|_| {})).await?;
         walk(&mut network, leaving).await?;
         network.steps.check()?;
         Ok(network)
@@ -160,10 +160,10 @@ pub fn walked(setup: Setup, leaving: bool) -> LocalBoxFuture<'static, Result<Net
 /// otherwise they go by the bandwidth that is free. The roles stay until [`next_epoch`].
 ///
 /// # Errors
-/// As [`Network::start`].
-pub fn mixing(setup: Setup) -> LocalBoxFuture<'static, Result<Network, LocalnetError>> {
+/// As [`Localnet::start`].
+pub fn mixing(setup: Setup) -> LocalBoxFuture<'static, Result<Localnet, LocalnetError>> {
     async move {
-        let mut network = Network::deploy(setup).await?;
+        let mut network = Localnet::deploy(setup).await?;
         network.start_signers().await?;
         next_epoch(&network).await?;
         network.steps.run("directory", directory::complete(&network)).await?;
@@ -178,7 +178,7 @@ pub fn mixing(setup: Setup) -> LocalBoxFuture<'static, Result<Network, LocalnetE
 
 async fn walk_then_turn(
     options: &Options,
-    network: &mut Network,
+    network: &mut Localnet,
     screen: &Screen,
     stop: impl Future<Output = ()>,
 ) -> Result<(), LocalnetError> {
@@ -213,7 +213,7 @@ async fn walk_then_turn(
     }
 }
 
-async fn walk(network: &mut Network, leaving: bool) -> Result<(), LocalnetError> {
+async fn walk(network: &mut Localnet, leaving: bool) -> Result<(), LocalnetError> {
     network.fill().await?;
     if !network.signers.is_empty() {
         network.start_signers().await?;
@@ -270,7 +270,7 @@ async fn walk(network: &mut Network, leaving: bool) -> Result<(), LocalnetError>
     Ok(())
 }
 
-async fn keys_change_next(network: &Network) -> Result<bool, LocalnetError> {
+async fn keys_change_next(network: &Localnet) -> Result<bool, LocalnetError> {
     let epoch = network.mixnet.current_interval().await?.interval.current_epoch_absolute_id();
     Ok(network.mixnet.key_rotation_state().await?.next_rotation_start(epoch) == epoch + 1)
 }

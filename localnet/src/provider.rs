@@ -15,7 +15,7 @@ use nym_ecash::{
 use nyxd_client::{Ledger, chain_time};
 use rand::rngs::OsRng;
 
-use crate::{accounts::Account, chain::DENOM, error::LocalnetError, network::Network};
+use crate::{accounts::Account, chain::DENOM, error::LocalnetError, network::Localnet};
 
 /// Why a provider does not take a ticket.
 #[derive(Debug)]
@@ -59,7 +59,7 @@ pub struct Provider {
 }
 
 impl Provider {
-    pub(crate) fn new(network: &Network, account: &Account) -> Result<Self, LocalnetError> {
+    pub(crate) fn new(network: &Localnet, account: &Account) -> Result<Self, LocalnetError> {
         let client = ProviderClient::new(SigningKey::generate(&mut OsRng), network.quorum_of(account))?;
         Ok(Self {
             account: account.clone(),

@@ -34,7 +34,7 @@ const START_PATIENCE: Duration = Duration::from_secs(60);
 const LOOK: Duration = Duration::from_millis(50);
 
 /// A signer with a home of its own. It can be stopped and started again.
-pub struct Signer {
+pub struct LocalSigner {
     /// Its account, the member of the group; the role is its name, for instance `signer-1`.
     pub account: Account,
     /// Folder of its configuration, keys, database and log.
@@ -60,7 +60,7 @@ pub fn prepare(
     setup: &Setup,
     folder: &Path,
     env_file: &Path,
-) -> Result<Vec<Signer>, LocalnetError> {
+) -> Result<Vec<LocalSigner>, LocalnetError> {
     let program = match &setup.nym_api {
         _ if !setup.processes => None,
         Some(program) => Some(program.clone()),
@@ -74,7 +74,7 @@ pub fn prepare(
         config.base.network_env_file = std::path::absolute(env_file).map_err(|error| failed(account, &error))?;
         config.store(&home.join(CONFIG)).map_err(|error| failed(account, &error))?;
         let identity = identity::load_or_create(&config.base.storage_paths).map_err(|error| failed(account, &error))?;
-        Ok(Signer {
+        Ok(LocalSigner {
             account: account.clone(),
             home,
             api: NymApiClient::new(url.clone())?,
@@ -88,7 +88,7 @@ pub fn prepare(
     accounts.iter().zip(ports(setup.signer_port, accounts.len())?).map(prepare_one).collect()
 }
 
-impl Signer {
+impl LocalSigner {
     /// Its role, for instance `signer-1`.
     pub fn name(&self) -> &str {
         &self.account.role
@@ -157,7 +157,7 @@ impl Signer {
     /// Starts it, if it does not run. A process may need a moment until it answers.
     ///
     /// # Errors
-    /// As [`Signer::start`].
+    /// As [`LocalSigner::start`].
     pub async fn launch(&mut self) -> Result<(), LocalnetError> {
         if self.running.is_some() {
             return Ok(());

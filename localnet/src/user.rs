@@ -7,7 +7,7 @@ use nym_ticketbooks::{Buyer, HttpApis, Store, TicketbookError};
 use nyxd_client::{SigningClient, chain_time};
 use rand::rngs::OsRng;
 
-use crate::{accounts::Account, error::LocalnetError, network::Network};
+use crate::{accounts::Account, error::LocalnetError, network::Localnet};
 
 /// Deadline of one request to a signer.
 const REQUEST_PATIENCE: Duration = Duration::from_secs(20);
@@ -22,7 +22,7 @@ pub struct User {
 
 impl User {
     /// A new person every time: one that was blacklisted in an earlier run buys nothing.
-    pub(crate) async fn open(network: &Network, account: &Account, file: &Path) -> Result<Self, LocalnetError> {
+    pub(crate) async fn open(network: &Localnet, account: &Account, file: &Path) -> Result<Self, LocalnetError> {
         let quorum = network.quorum_of(account);
         let (store, apis) = (Store::open(file).await?, HttpApis::new(REQUEST_PATIENCE)?);
         Ok(Self { key: SecretKeyUser::random(&mut OsRng), buyer: Buyer::new(store, quorum.ecash, quorum.dkg, apis) })

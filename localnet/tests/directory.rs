@@ -6,7 +6,7 @@ mod scores;
 
 use std::time::Duration;
 
-use localnet::{Setup, Signer};
+use localnet::{LocalSigner, Setup};
 use nym_api_requests::directory::{ListStatus, NodeRole, PortCheckRequest, RefreshRequest};
 use nym_api_requests::status::{AccountSummary, ChainStatus, Health, SignersStatus, Supply};
 use nym_api_requests::{ClientError, ErrorCode, SignedMessage};
@@ -17,7 +17,7 @@ fn code(error: &ClientError) -> Option<ErrorCode> {
     error.server().and_then(|error| error.code)
 }
 
-async fn get<T: DeserializeOwned>(signer: &Signer, route: &str) -> T {
+async fn get<T: DeserializeOwned>(signer: &LocalSigner, route: &str) -> T {
     let answer = reqwest::get(signer.url().join(route).unwrap()).await.unwrap();
     answer.error_for_status().unwrap().json().await.unwrap()
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ed25519_dalek::SigningKey;
 use futures::{SinkExt, StreamExt};
-use localnet::{Account, Network, Setup, User, free_port};
+use localnet::{Account, Localnet, Setup, User, free_port};
 use mixnet_rig::vpn::{Gateways, paid_gateway};
 use nym_ecash::TicketType;
 use nym_network::{ApiUrl, NymNetworkDetails};
@@ -31,7 +31,7 @@ const LOOK: Duration = Duration::from_secs(1);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_ticket_gives_bandwidth_once_and_is_paid_once() {
-    let mut network = Network::start(Setup { nodes: Some(0), ..Setup::default() }).await.unwrap();
+    let mut network = Localnet::start(Setup { nodes: Some(0), ..Setup::default() }).await.unwrap();
     let folder = tempfile::tempdir().unwrap();
     let user = network.user(&network.accounts.users[0], "payer").await.unwrap();
     user.buy(TYPE).await.unwrap();
@@ -111,7 +111,7 @@ async fn a_ticket_counts_once_at_a_gateway(user: &User, gateway: &Gateway) {
 }
 
 /// A client does not wait for signers, and its ticket is paid once they are back.
-async fn signers_come_back(network: &mut Network, user: &User, gateway: &Gateway) {
+async fn signers_come_back(network: &mut Localnet, user: &User, gateway: &Gateway) {
     for number in [1, 2] {
         network.signer(number).stop().await;
     }
@@ -126,7 +126,7 @@ async fn signers_come_back(network: &mut Network, user: &User, gateway: &Gateway
 
 /// Somebody restores a copy of their tickets. The second gateway may not know yet; the signers tell it, and it takes more back
 /// than it gave.
-async fn a_ticket_counts_once_at_all_gateways(network: &Network, first: &Gateway, second: &Gateway) {
+async fn a_ticket_counts_once_at_all_gateways(network: &Localnet, first: &Gateway, second: &Gateway) {
     let mut cheater = network.user(&network.accounts.users[1], "cheater").await.unwrap();
     cheater.buy(TYPE).await.unwrap();
     cheater.buyer.store.close().await;
@@ -161,7 +161,7 @@ async fn a_gateway_dies_at_any_moment(user: &User, mut gateway: Gateway) {
     }
 }
 
-async fn both_hops_of_the_vpn_are_paid_and_a_copy_gives_nothing(network: &Network, mut user: User) {
+async fn both_hops_of_the_vpn_are_paid_and_a_copy_gives_nothing(network: &Localnet, mut user: User) {
     let [entry, exit] = [TicketType::V1WireguardEntry, TicketType::V1WireguardExit];
     // The providers' accounts have had their payment of the day.
     let configs = network.accounts.users[..2].iter().map(|payee| paid_gateway("CH", tickets(network, payee), None));
@@ -193,7 +193,7 @@ async fn both_hops_of_the_vpn_are_paid_and_a_copy_gives_nothing(network: &Networ
     assert_eq!(cheater.balance().await, 0);
 }
 
-fn tickets(network: &Network, payee: &Account) -> Tickets {
+fn tickets(network: &Localnet, payee: &Account) -> Tickets {
     Tickets {
         quorum: network.quorum_of(payee),
         enforce_zk_nyms: true,
@@ -204,7 +204,7 @@ fn tickets(network: &Network, payee: &Account) -> Tickets {
 }
 
 /// Returns once the contract has paid for so many tickets in all.
-async fn paid(network: &Network, tickets: u64) {
+async fn paid(network: &Localnet, tickets: u64) {
     while network.quorum.ecash.pool().await.unwrap().tickets_paid < tickets {
         tokio::time::sleep(LOOK).await;
     }
@@ -231,7 +231,7 @@ struct Gateway {
 }
 
 impl Gateway {
-    async fn start(network: &Network, account: &Account, folder: &Path) -> Self {
+    async fn start(network: &Localnet, account: &Account, folder: &Path) -> Self {
         let keys = SigningKey::generate(&mut OsRng);
         let config = Config {
             clients_address: SocketAddr::from(([127, 0, 0, 1], free_port().unwrap())),

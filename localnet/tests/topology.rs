@@ -12,7 +12,7 @@ use std::{
 
 use axum::{Router, body::Bytes, extract::State, http::StatusCode, http::Uri};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use localnet::{Network, Setup};
+use localnet::{Localnet, Setup};
 use nym_contracts_common::Percent;
 use nym_topology::{Confirmation, Follower, Settings, Sources, Topology, TopologyError};
 use serde_json::{Value, json};
@@ -62,11 +62,11 @@ async fn pass_on(State((service, lie)): State<Asked>, uri: Uri, body: Bytes) -> 
     lie(&about, answer).map(|answer| answer.to_string()).ok_or(StatusCode::SERVICE_UNAVAILABLE)
 }
 
-async fn network() -> Network {
+async fn network() -> Localnet {
     localnet::mixing(Setup { signers: 1, nodes: Some(5), ..Setup::default() }).await.unwrap()
 }
 
-fn sources(network: &Network, nym_apis: &[&Url], endpoints: &[&Url]) -> Sources {
+fn sources(network: &Localnet, nym_apis: &[&Url], endpoints: &[&Url]) -> Sources {
     let mut sources = Sources::of(&network.details().unwrap()).unwrap();
     sources.nym_apis = nym_apis.iter().copied().cloned().collect();
     sources.chain.as_mut().unwrap().endpoints = endpoints.iter().copied().cloned().collect();

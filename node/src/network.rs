@@ -20,7 +20,7 @@ use tokio::sync::watch;
 const AGENTS_EVERY: u32 = 4;
 
 /// What a node does with what it hears of the network.
-pub(crate) struct Network {
+pub(crate) struct NetworkListener {
     pub(crate) next_hops: Arc<NextHops>,
     pub(crate) packet_keys: Arc<PacketKeys>,
     /// Signs requests to be asked for new keys.
@@ -29,7 +29,7 @@ pub(crate) struct Network {
     pub(crate) topology: watch::Sender<Option<Arc<Topology>>>,
 }
 
-impl Network {
+impl NetworkListener {
     /// Makes the keys of the current rotation, and returns what keeps them and the list of nodes up to date. A node that has keys
     /// already starts without an answer.
     pub(crate) async fn begin(self, config: &Config) -> Result<impl Future<Output = ()> + use<>, NodeError> {

@@ -14,7 +14,7 @@ use crate::mixing::ingress::Ingress;
 use crate::mixing::loops::{self, Loops};
 use crate::mixing::loss::Loss;
 use crate::mixing::next_hops::NextHops;
-use crate::network::Network;
+use crate::network::NetworkListener;
 use crate::packet_keys::{self, EVERY_ROTATION};
 use crate::router::Router;
 use crate::{NodeError, NodeKeys, exits, http, standing, vpn};
@@ -105,7 +105,7 @@ impl Node {
             None
         } else {
             let (next_hops, packet_keys) = (next_hops.clone(), packet_keys.clone());
-            let network = Network { next_hops, packet_keys, identity: keys.identity.clone(), topology: known };
+            let network = NetworkListener { next_hops, packet_keys, identity: keys.identity.clone(), topology: known };
             Some(network.begin(&config).await?)
         };
         packet_keys.remember()?;

@@ -23,7 +23,7 @@ use nym_api::{Service, identity, instance, node, openapi_json};
 use nym_api_requests::scores::MonitorId;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
 use nym_program::{Common, Exit, Format, end_of_stdin, stop_signal};
-use nyxd_client::Signer;
+use nyxd_client::AccountKey;
 use serde_json::json;
 use settings::Settings;
 use upkeep::IdentityCommand;
@@ -292,7 +292,7 @@ fn check(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> {
 
 fn check_words(config: &Config) -> anyhow::Result<()> {
     if let Some(words) = &config.base.mnemonic {
-        Signer::from_mnemonic(words.expose(), 0, &ChainDetails::nyx().bech32_account_prefix)?;
+        AccountKey::from_mnemonic(words.expose(), 0, &ChainDetails::nyx().bech32_account_prefix)?;
     }
     Ok(())
 }
@@ -304,7 +304,7 @@ async fn doctor(instance: &Instance, env_file: Option<PathBuf>, output: Format) 
     let config = node::settle(config, &network, Duration::ZERO).await;
     let (queries, second) = (node::connect(&config, &network)?, node::connect_second(&config, &network)?);
     let mnemonic = config.base.mnemonic.as_ref().ok_or(Missing::Account)?;
-    let account = Signer::from_mnemonic(mnemonic.expose(), 0, queries.prefix())?.address().clone();
+    let account = AccountKey::from_mnemonic(mnemonic.expose(), 0, queries.prefix())?.address().clone();
     let key = identity::load(&config.base.storage_paths)?.verifying_key();
     let checkup = Checkup {
         dkg_contract: node::dkg_contract(&network)?,

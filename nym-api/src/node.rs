@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use nym_network::Network;
 use nym_topology::is_private;
-use nyxd_client::{AccountId, ClientError, Confirmed, Ledger, QueryClient, Signer, SigningClient, parse_address};
+use nyxd_client::{AccountId, AccountKey, ClientError, Confirmed, Ledger, QueryClient, SigningClient, parse_address};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 use url::Url;
@@ -53,7 +53,7 @@ pub fn ledger(config: &Config, network: &Network, metrics: &Metrics) -> Result<A
     let queries = connect(config, network)?;
     let first: Arc<dyn Ledger> = match &config.base.mnemonic {
         Some(mnemonic) => {
-            let signer = Signer::from_mnemonic(mnemonic.expose(), 0, queries.prefix())?;
+            let signer = AccountKey::from_mnemonic(mnemonic.expose(), 0, queries.prefix())?;
             Arc::new(SigningClient::new(queries, signer))
         }
         None => Arc::new(queries),

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use nym_keyfiles::FileError;
 use nym_network::Network;
 use nyxd_client::dkg::Dkg;
-use nyxd_client::{AccountId, ClientError, QueryClient, Signer, SigningClient};
+use nyxd_client::{AccountId, AccountKey, ClientError, QueryClient, SigningClient};
 
 use crate::config::{Config, Secret, ValidatorRewarding};
 use crate::context::Context;
@@ -69,7 +69,7 @@ impl ValidatorRewarder {
     ) -> Result<Self, RewarderError> {
         let (queries, file) = (node::connect(config, network)?, config.validator_rewards_file());
         let signer =
-            Signer::from_mnemonic(config.base.mnemonic.as_ref().map_or("", Secret::expose), 0, queries.prefix())?;
+            AccountKey::from_mnemonic(config.base.mnemonic.as_ref().map_or("", Secret::expose), 0, queries.prefix())?;
         Ok(Self {
             dkg: Dkg::new(queries.clone(), node::dkg_contract(network)?),
             client: SigningClient::new(queries, signer),

@@ -6,7 +6,7 @@ use bip39::{Language, Mnemonic};
 use cosmwasm_std::Coin;
 use futures::TryStreamExt;
 use nym_network::ChainDetails;
-use nyxd_client::{AccountId, PublicKey, QueryClient, Signer, SigningClient, bank_send};
+use nyxd_client::{AccountId, AccountKey, PublicKey, QueryClient, SigningClient, bank_send};
 use serde::Serialize;
 use zeroize::Zeroizing;
 
@@ -41,7 +41,7 @@ pub fn create(word_count: usize, prefix: &str) -> Result<NewAccount, CliError> {
     let mnemonic = Mnemonic::generate_in(Language::English, word_count)
         .map_err(|_| CliError::value("the word count", word_count, "use 12, 15, 18, 21 or 24"))?;
     let words = Zeroizing::new(mnemonic.to_string());
-    let signer = Signer::from_mnemonic(&words, 0, prefix)?;
+    let signer = AccountKey::from_mnemonic(&words, 0, prefix)?;
     Ok(NewAccount { mnemonic: words, address: signer.address().to_string() })
 }
 

@@ -8,7 +8,7 @@ use std::{
 };
 
 use nym_keyfiles::warn_if_others_can_read;
-use nyxd_client::Signer;
+use nyxd_client::AccountKey;
 use zeroize::Zeroizing;
 
 use crate::CliError;
@@ -50,9 +50,9 @@ impl SecretSource {
     /// # Errors
     /// [`CliError::NoMnemonic`] when nothing is given and nobody can be asked; [`CliError::Mnemonic`] and
     /// [`nyxd_client::ClientError::Mnemonic`] when what is given is unusable.
-    pub fn signer(&self, prefix: &str) -> Result<Signer, CliError> {
+    pub fn signer(&self, prefix: &str) -> Result<AccountKey, CliError> {
         let words = self.words()?;
-        Ok(Signer::from_mnemonic(&words, self.index, prefix)?)
+        Ok(AccountKey::from_mnemonic(&words, self.index, prefix)?)
     }
 
     fn words(&self) -> Result<Zeroizing<String>, CliError> {

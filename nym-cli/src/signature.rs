@@ -3,7 +3,7 @@
 use std::fmt;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
-use nyxd_client::{PublicKey, QueryClient, Signer, parse_address, verify_signature};
+use nyxd_client::{AccountKey, PublicKey, QueryClient, parse_address, verify_signature};
 use serde::Serialize;
 
 use crate::{CliError, account};
@@ -23,7 +23,7 @@ pub struct Signed {
 ///
 /// # Errors
 /// When the key cannot sign.
-pub fn sign(signer: &Signer, message: &str) -> Result<Signed, CliError> {
+pub fn sign(signer: &AccountKey, message: &str) -> Result<Signed, CliError> {
     Ok(Signed {
         account_id: signer.address().to_string(),
         public_key: signer.public_key(),
@@ -91,14 +91,14 @@ pub fn verify(key: &PublicKey, written: &str, message: &str) -> Result<Verified,
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
     use super::{sign, verify, wallet_document};
-    use nyxd_client::{PublicKey, Signer};
+    use nyxd_client::{AccountKey, PublicKey};
 
     const WORDS: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
 
     #[test]
     fn a_text_is_signed_as_by_a_wallet() {
         let of_cosmjs = "d5gjRVN8v2BZ5GrJ9klaJsmzVvbY4gMyFRC3AEDQ+FFPdBPbwqfP9h5he7FUCdWPCXevX7FjKGIEVSquqWN6Qw==";
-        let key = Signer::from_mnemonic(WORDS, 0, "n").unwrap().public_key();
+        let key = AccountKey::from_mnemonic(WORDS, 0, "n").unwrap().public_key();
         for (prefix, text, holds) in [("n", "hello", true), ("n", "hallo", false), ("cosmos", "hello", false)] {
             assert_eq!(verify(&key, of_cosmjs, &wallet_document(&key, prefix, text).unwrap()).is_ok(), holds);
         }
@@ -106,7 +106,7 @@ mod tests {
 
     #[test]
     fn a_signature_holds_for_its_text_and_key_only() {
-        let signer = Signer::from_mnemonic(WORDS, 0, "n").unwrap();
+        let signer = AccountKey::from_mnemonic(WORDS, 0, "n").unwrap();
         let signed = sign(&signer, "hello").unwrap();
         assert_eq!(signed.signature_as_hex.len(), 128);
         assert_eq!(signed.signature_as_hex, signed.signature_as_hex.to_uppercase());
@@ -118,7 +118,7 @@ mod tests {
         assert!(verify(&key, &signed.signature_as_hex.to_lowercase(), "hello").unwrap().valid);
         assert!(verify(&key, &signed.signature_as_hex, "hallo").is_err());
         assert!(verify(&key, "zz", "hello").is_err());
-        let other = Signer::from_mnemonic(WORDS, 1, "n").unwrap().public_key();
+        let other = AccountKey::from_mnemonic(WORDS, 1, "n").unwrap().public_key();
         assert!(verify(&other, &signed.signature_as_hex, "hello").is_err());
     }
 }

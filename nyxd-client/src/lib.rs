@@ -7,11 +7,11 @@
 //! that it asks (there are no proofs), and reads events, never logs; the logs of failures are only passed on to people.
 //!
 //! ```no_run
-//! use nyxd_client::{Config, QueryClient, Signer, SigningClient};
+//! use nyxd_client::{Config, QueryClient, AccountKey, SigningClient};
 //!
 //! # async fn example() -> Result<(), nyxd_client::ClientError> {
 //! let queries = QueryClient::connect(Config::new("http://127.0.0.1:26657".parse().expect("a URL")))?;
-//! let signer = Signer::from_mnemonic(&std::env::var("MNEMONIC").expect("a mnemonic"), 0, "n")?;
+//! let signer = AccountKey::from_mnemonic(&std::env::var("MNEMONIC").expect("a mnemonic"), 0, "n")?;
 //! let client = SigningClient::new(queries, signer);
 //! let to = nyxd_client::parse_address("n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6", "n")?;
 //! let included = client.send(&to, vec![cosmwasm_std::coin(1_000_000, "unym")], "rent").await?;
@@ -52,7 +52,7 @@ pub use failure::{ChainFailure, Stage};
 pub use ledger::{Block, Execution, Ledger, Terms};
 pub use quorum::QuorumContracts;
 pub use rpc::*;
-pub use signer::{Signer, verify_signature};
+pub use signer::{AccountKey, verify_signature};
 
 pub use tendermint::Hash;
 pub use tendermint_rpc::endpoint::block::Response as BlockResponse;

@@ -14,13 +14,13 @@ use zeroize::Zeroizing;
 use crate::ClientError;
 
 /// A secp256k1 key and the account that it signs for.
-pub struct Signer {
+pub struct AccountKey {
     key: secp256k1::SigningKey,
     public_key: PublicKey,
     address: AccountId,
 }
 
-impl Signer {
+impl AccountKey {
     /// The account with this index of a mnemonic: derivation path `m/44'/118'/0'/0/index`, no passphrase
     /// (`docs/protocol/quorum-contracts.md §10.1`).
     ///
@@ -69,13 +69,13 @@ impl Signer {
     }
 }
 
-impl fmt::Debug for Signer {
+impl fmt::Debug for AccountKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Signer").field("address", &self.address.as_ref()).finish_non_exhaustive()
     }
 }
 
-/// Whether the signature is one of the key over the message, as [`Signer::sign`] makes it.
+/// Whether the signature is one of the key over the message, as [`AccountKey::sign`] makes it.
 ///
 /// # Errors
 /// [`ClientError::Message`] for a key that is not secp256k1 or a signature that is not 64 bytes of valid numbers.
@@ -100,22 +100,22 @@ fn describe(error: &bip39::Error) -> String {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::{Signer, verify_signature};
+    use super::{AccountKey, verify_signature};
 
     const WORDS: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon \
         abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon art";
 
     #[test]
     fn the_known_mnemonic_gives_the_known_account() {
-        let signer = Signer::from_mnemonic(WORDS, 0, "n").unwrap();
+        let signer = AccountKey::from_mnemonic(WORDS, 0, "n").unwrap();
         assert_eq!(signer.address().as_ref(), "n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6");
-        let second = Signer::from_mnemonic(&format!("  {}\n", WORDS.replace(' ', "\n")), 1, "n").unwrap();
+        let second = AccountKey::from_mnemonic(&format!("  {}\n", WORDS.replace(' ', "\n")), 1, "n").unwrap();
         assert_ne!(second.address(), signer.address());
     }
 
     #[test]
     fn signatures_verify_and_wrong_ones_do_not() {
-        let signer = Signer::from_mnemonic(WORDS, 0, "n").unwrap();
+        let signer = AccountKey::from_mnemonic(WORDS, 0, "n").unwrap();
         let signature = signer.sign(b"message").unwrap();
         assert_eq!(signature.len(), 64);
         assert!(verify_signature(&signer.public_key(), b"message", &signature).unwrap());
@@ -130,10 +130,10 @@ mod tests {
             (&WORDS.replace("art", "zoo"), "checksum"),
             (&WORDS.replace("art", "arty"), "word 24"),
         ] {
-            let error = Signer::from_mnemonic(words, 0, "n").unwrap_err().to_string();
+            let error = AccountKey::from_mnemonic(words, 0, "n").unwrap_err().to_string();
             assert!(error.contains(reason) && !error.contains("abandon") && !error.contains("arty"), "{error}");
         }
-        let shown = format!("{:?}", Signer::from_mnemonic(WORDS, 0, "n").unwrap());
+        let shown = format!("{:?}", AccountKey::from_mnemonic(WORDS, 0, "n").unwrap());
         assert_eq!(shown, "Signer { address: \"n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6\", .. }");
     }
 }

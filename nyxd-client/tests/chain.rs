@@ -7,7 +7,7 @@ use std::{path::PathBuf, time::Duration};
 use cosmwasm_std::{Coin, coin};
 use futures::{StreamExt, TryStreamExt, future::try_join_all};
 use nyxd_client::{
-    ClientError, Config, Execution, Gas, Instantiation, Ledger, QueryClient, Signer, SigningClient, Stage, Terms,
+    AccountKey, ClientError, Config, Execution, Gas, Instantiation, Ledger, QueryClient, SigningClient, Stage, Terms,
     bank_send, contract_address,
 };
 use nyxlet::{Handle, Nyxlet, chain::Mining, mnemonic::PUBLIC_MNEMONIC};
@@ -21,7 +21,7 @@ fn chain(mining: Mining) -> Handle {
 fn client_with(chain: &Handle, index: u32, adjust: impl FnOnce(&mut Config)) -> SigningClient {
     let mut config = Config::new(chain.rpc_url().parse().unwrap());
     adjust(&mut config);
-    let signer = Signer::from_mnemonic(PUBLIC_MNEMONIC, index, "n").unwrap();
+    let signer = AccountKey::from_mnemonic(PUBLIC_MNEMONIC, index, "n").unwrap();
     SigningClient::new(QueryClient::connect(config).unwrap(), signer)
 }
 
@@ -293,7 +293,7 @@ async fn contracts_are_uploaded_made_asked_and_handed_over() {
     let new = Instantiation { code_id, label: "group".into(), admin: Some(alice.address().clone()), funds: vec![] };
     let members: Vec<Value> = (0..130)
         .map(|index| {
-            let member = Signer::from_mnemonic(PUBLIC_MNEMONIC, index, "n").unwrap();
+            let member = AccountKey::from_mnemonic(PUBLIC_MNEMONIC, index, "n").unwrap();
             json!({"addr": member.address(), "weight": index + 1})
         })
         .collect();
@@ -319,7 +319,7 @@ async fn contracts_are_uploaded_made_asked_and_handed_over() {
     assert!(state.iter().any(|entry| entry.key == b"total" && entry.value == b"8515"));
 
     let remove = |index: u32| {
-        let member = Signer::from_mnemonic(PUBLIC_MNEMONIC, index, "n").unwrap();
+        let member = AccountKey::from_mnemonic(PUBLIC_MNEMONIC, index, "n").unwrap();
         json!({"update_members": {"remove": [member.address()], "add": []}})
     };
     alice.execute(&contract, &remove(0), vec![], "").await.unwrap();

@@ -14,12 +14,12 @@ use std::time::Duration;
 
 const SIZE: PacketSize = PacketSize::Regular;
 
-struct Network {
+struct Mixes {
     nodes: HashMap<NodeAddress, SecretKey>,
     route: Vec<Hop>,
 }
 
-impl Network {
+impl Mixes {
     fn new(rng: &mut ChaCha20Rng) -> Self {
         let mut network = Self { nodes: HashMap::new(), route: Vec::new() };
         for port in 1..=4 {
@@ -68,7 +68,7 @@ impl Client {
         Self { name, key, ack_key, reassembler: Reassembler::default(), reply_keys: HashMap::new() }
     }
 
-    fn reply_blocks(&mut self, count: usize, network: &Network, rng: &mut ChaCha20Rng) -> ReplyBlocks {
+    fn reply_blocks(&mut self, count: usize, network: &Mixes, rng: &mut ChaCha20Rng) -> ReplyBlocks {
         let blocks = ReplyBlock::new_all(&vec![network.plan(self.name); count], rng).unwrap();
         let keyed = blocks.into_iter().map(|block| {
             let key = ReplyKey::generate(rng);
@@ -78,7 +78,7 @@ impl Client {
         ReplyBlocks::new(KeyRotation::Even, keyed.collect()).unwrap()
     }
 
-    fn ack(&self, id: FragmentId, network: &Network, rng: &mut ChaCha20Rng) -> Vec<u8> {
+    fn ack(&self, id: FragmentId, network: &Mixes, rng: &mut ChaCha20Rng) -> Vec<u8> {
         self.ack_key.seal(Acknowledged::Fragment(id), &network.plan(self.name), rng).unwrap()
     }
 
@@ -96,7 +96,7 @@ impl Client {
 #[test]
 fn an_anonymous_message_is_answered() {
     let rng = &mut ChaCha20Rng::from_seed([1; 32]);
-    let network = Network::new(rng);
+    let network = Mixes::new(rng);
     let (mut alice, mut bob) = (Client::new(1, rng), Client::new(2, rng));
 
     let mut question = vec![0; 10_000];

@@ -1,7 +1,7 @@
 //! Programs in other languages, compiled against the header and the library, on mixnets of real nodes.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-use mixnet_rig::Network;
+use mixnet_rig::TestMixnet;
 use std::time::Duration;
 use tokio::process::Command;
 
@@ -28,7 +28,8 @@ async fn kotlin() {
 
 /// Runs a command of the shell with one network in its environment and another one in `ENV_FILE`.
 async fn run(script: &str) {
-    let (network, other, folder) = (Network::start(1).await, Network::start(1).await, tempfile::tempdir().unwrap());
+    let (network, other, folder) =
+        (TestMixnet::start(1).await, TestMixnet::start(1).await, tempfile::tempdir().unwrap());
     let this = std::env::current_exe().unwrap();
     let mut shell = Command::new("sh");
     shell.args(["-c", script]).current_dir(env!("CARGO_MANIFEST_DIR")).kill_on_drop(true);

@@ -5,7 +5,7 @@ use crate::in_time;
 use crate::own_store::OwnStore;
 use futures::FutureExt;
 use futures::channel::mpsc;
-use mixnet_rig::{Network, quiet};
+use mixnet_rig::{TestMixnet, quiet};
 use nym_bandwidth_controller::BandwidthController;
 use nym_credential_storage::models::EmergencyCredentialContent;
 use nym_crypto::asymmetric::{ed25519, x25519};
@@ -45,7 +45,7 @@ async fn urls_are_written_as_text_and_checked_by_the_builder() {
         let nym_api_urls = Some(vec![ApiUrl { url: url.to_owned(), front_hosts: None }]);
         quiet().network_details(NymNetworkDetails { nym_api_urls, ..NymNetworkDetails::new_empty() }).build()
     };
-    let network = in_time(Network::start(1)).await;
+    let network = in_time(TestMixnet::start(1)).await;
     in_time(with(&network.directory.url).unwrap().connect_to_mixnet()).await.unwrap();
     assert!(with("over there").unwrap_err().to_string().contains("over there"));
 
@@ -59,7 +59,7 @@ async fn urls_are_written_as_text_and_checked_by_the_builder() {
 
 #[tokio::test]
 async fn a_programs_own_store_is_asked_for_the_ticket() {
-    let network = in_time(Network::start(1)).await;
+    let network = in_time(TestMixnet::start(1)).await;
     let nodes = in_time(nodes(&network)).await;
     let refusal = async |failing| {
         let router = PacketRouter::new(mpsc::unbounded().0, mpsc::unbounded().0, ShutdownToken::new());
@@ -106,7 +106,7 @@ async fn a_signal_ends_the_tasks_of_a_manager() {
 
 #[tokio::test]
 async fn a_node_that_gets_a_role_loses_its_last() {
-    let mut nodes = in_time(async { nodes(&Network::start(1).await).await }).await;
+    let mut nodes = in_time(async { nodes(&TestMixnet::start(1).await).await }).await;
     let moved = nodes.nodes_with_role(Role::Layer1).next().unwrap().node_id;
     nodes.force_set_active(moved, Role::Layer2);
     assert_eq!((nodes.nodes_with_role(Role::Layer2).count(), nodes.is_minimally_routable()), (2, false));

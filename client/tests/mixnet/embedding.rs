@@ -4,7 +4,7 @@ use crate::companions::gateway_client;
 use crate::{in_time, numbered};
 use futures::StreamExt;
 use futures::channel::{mpsc, oneshot};
-use mixnet_rig::{Network, details, quiet, quiet_config};
+use mixnet_rig::{TestMixnet, details, quiet, quiet_config};
 use nym_mixnet_client::forwarder::mix_forwarding_channels;
 use nym_sdk::config::PacketSize;
 use nym_sdk::mixnet::{
@@ -25,7 +25,7 @@ use tokio::net::TcpListener;
 
 const LANE: TransmissionLane = TransmissionLane::ConnectionId(1);
 
-pub async fn nodes(network: &Network) -> NymTopology {
+pub async fn nodes(network: &TestMixnet) -> NymTopology {
     let nym_api = nym_http_api_client::Client::builder(&network.directory.url).unwrap().build().unwrap();
     NymApiTopologyProvider::new(quiet_config().topology, Vec::new(), nym_api).get_new_topology().await.unwrap()
 }
@@ -39,7 +39,7 @@ async fn answers_itself(client: &mut MixnetClient, len: usize) {
 
 #[tokio::test]
 async fn a_client_needs_nothing_but_a_file_of_nodes_and_takes_a_transport() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let (nodes, file) = (nodes(&network).await, tempfile::NamedTempFile::new().unwrap());
     let mut json = serde_json::to_value(&nodes).unwrap();
     json.as_object_mut().unwrap().remove("metadata").unwrap();
@@ -67,7 +67,7 @@ async fn a_client_needs_nothing_but_a_file_of_nodes_and_takes_a_transport() {
 
 #[tokio::test]
 async fn packets_of_a_local_transport_can_be_sent_by_another_client_and_its_failure_is_told() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let mut other = network.connect(quiet()).await.unwrap();
     let ((packets, mut made), (router, _told), (events, mut heard)) =
         (mix_forwarding_channels(), oneshot::channel(), mpsc::unbounded());
@@ -93,7 +93,7 @@ async fn packets_of_a_local_transport_can_be_sent_by_another_client_and_its_fail
 
 #[tokio::test]
 async fn large_packets_pass_without_mixnodes() {
-    let (mut network, mut config) = (Network::start(1).await, quiet_config());
+    let (mut network, mut config) = (TestMixnet::start(1).await, quiet_config());
     network.nodes.drain(..3);
     (config.traffic.primary_packet_size, config.traffic.disable_mix_hops) = (PacketSize::ExtendedPacket32, true);
     answers_itself(&mut network.connect(quiet().debug_config(config)).await.unwrap(), 100_000).await;
@@ -101,7 +101,7 @@ async fn large_packets_pass_without_mixnodes() {
 
 #[tokio::test]
 async fn an_overwritten_topology_holds_until_it_is_taken_back() {
-    let network = Network::start(2).await;
+    let network = TestMixnet::start(2).await;
     let all = nodes(&network).await;
     let at = |id| quiet().request_gateway(all.find_node(id).unwrap().identity().to_string());
     let (mut client, other) = (network.connect(at(4)).await.unwrap(), network.connect(at(5)).await.unwrap());
@@ -123,7 +123,7 @@ async fn an_overwritten_topology_holds_until_it_is_taken_back() {
 
 #[tokio::test]
 async fn a_gateway_is_set_up_once_and_forgets_when_it_is_asked_to() {
-    let (network, storage) = (Network::start(1).await, Ephemeral::new());
+    let (network, storage) = (TestMixnet::start(1).await, Ephemeral::new());
     let builder = || quiet().set_storage(storage.clone()).network_details(network.details().into());
     let key = async || {
         let active = storage.gateway_details_store().active_gateway().await.unwrap().registration.unwrap();
@@ -156,7 +156,7 @@ async fn a_damaged_key_is_not_replaced() {
 
 #[tokio::test]
 async fn hooks_give_the_identity_see_the_socket_and_end_the_client() {
-    let (network, tracker, seen) = (Network::start(1).await, ShutdownTracker::default(), Arc::new(OnceLock::new()));
+    let (network, tracker, seen) = (TestMixnet::start(1).await, ShutdownTracker::default(), Arc::new(OnceLock::new()));
     let socket = seen.clone();
     let builder = quiet()
         .custom_shutdown(tracker.clone())
@@ -186,7 +186,7 @@ async fn nym_apis_are_told_the_user_agent() {
 
 #[tokio::test]
 async fn a_sink_sends_what_is_written_and_lanes_show_what_waits() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let (visitor, mut server) = (network.connect(quiet()).await.unwrap(), network.connect(quiet()).await.unwrap());
     let mut sink =
         MixnetMessageSink::new_recipient_sink(visitor.split_sender(), *server.nym_address(), IncludedSurbs::new(4));

@@ -1,7 +1,7 @@
 //! The examples as programs. `cargo test --workspace` builds them.
 
 use crate::in_time;
-use mixnet_rig::Network;
+use mixnet_rig::TestMixnet;
 use std::collections::BTreeSet;
 use tokio::process::Command;
 
@@ -11,7 +11,7 @@ const ELSEWHERE: [&str; 4] = ["bandwidth", "control_requests", "ipr_tunnel", "so
 #[tokio::test(flavor = "multi_thread")]
 async fn every_example_does_what_it_says() {
     let _alone = crate::BUSY.lock().await;
-    let (network, folder) = (Network::start(1).await, tempfile::tempdir().unwrap());
+    let (network, folder) = (TestMixnet::start(1).await, tempfile::tempdir().unwrap());
     let [env, files] =
         [network.env_file(folder.path()), folder.path().join("client")].map(|path| path.display().to_string());
     let (echo, json) =

@@ -1,7 +1,7 @@
 //! Members of the published types, where the example `keys_and_routes` does not show them or ours do more.
 
 use crate::in_time;
-use mixnet_rig::{Network, quiet};
+use mixnet_rig::{TestMixnet, quiet};
 use nym_sdk::Error;
 use nym_sdk::mixnet::{NymTopology, OnDiskPersistent, StoragePaths, ed25519, x25519};
 use nym_topology::{EpochRewardedSet, NymRouteProvider, NymTopologyError, Role, RoutingNode, SupportedRoles};
@@ -33,7 +33,7 @@ fn keys_are_read_as_text_too_and_checked() {
 
 #[tokio::test]
 async fn a_storage_of_parts_is_locked_by_its_client_and_names_gateways_as_text() {
-    let (network, folder) = (in_time(Network::start(1)).await, tempfile::tempdir().unwrap());
+    let (network, folder) = (in_time(TestMixnet::start(1)).await, tempfile::tempdir().unwrap());
     let paths = StoragePaths::new_from_dir(folder.path()).unwrap();
     let connect = async || {
         let storage = OnDiskPersistent::new(

@@ -1,7 +1,7 @@
 //! Clients on a mixnet of real nodes in this process.
 
 use futures::StreamExt;
-use mixnet_rig::{Network, details, quiet};
+use mixnet_rig::{TestMixnet, details, quiet};
 use nym_node::{Config, Mode, Node, NodeKeys};
 use nym_sdk::client_pool::ClientPool;
 use nym_sdk::config::Topology;
@@ -24,7 +24,7 @@ async fn a_client_writes_to_itself_and_answers() {
     works_anywhere::<MixnetClient>();
     works_anywhere::<MixnetClientSender>();
 
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     // In a task, so every step can be moved between threads.
     let conversation = tokio::spawn(async move {
         let mut client = network.connect(MixnetClientBuilder::new()).await.unwrap();
@@ -46,7 +46,7 @@ async fn a_client_writes_to_itself_and_answers() {
 #[tokio::test]
 async fn a_megabyte_goes_each_way() {
     let _alone = crate::BUSY.lock().await;
-    let network = Network::start(2).await;
+    let network = TestMixnet::start(2).await;
     let mut clients = Vec::new();
     for node in &network.directory.nodes[3..] {
         let gateway = bs58::encode(node.ed25519_identity_pubkey).into_string();
@@ -65,7 +65,7 @@ async fn a_megabyte_goes_each_way() {
 
 #[tokio::test]
 async fn a_stored_client_has_one_address_and_one_user() {
-    let network = Network::start(2).await;
+    let network = TestMixnet::start(2).await;
     let folder = tempfile::tempdir().unwrap();
     let paths = StoragePaths::new_from_dir(folder.path().join("client")).unwrap();
     let stored = || MixnetClientBuilder::<OnDiskPersistent>::new_with_default_storage(paths.clone());
@@ -92,7 +92,7 @@ async fn a_stored_client_has_one_address_and_one_user() {
 
 #[tokio::test]
 async fn streams_go_both_ways_until_the_client_ends() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let [mut client, mut server] = [network.connect(quiet()).await.unwrap(), network.connect(quiet()).await.unwrap()];
     let address = *server.nym_address();
     let mut listener = server.listener().unwrap();
@@ -148,9 +148,9 @@ async fn restart(folder: &Path, config: &Config) -> Node {
 #[tokio::test]
 async fn a_client_finds_its_gateway_again() {
     let folder = tempfile::tempdir().unwrap();
-    let mut nodes = Network::start(0).await.nodes;
+    let mut nodes = TestMixnet::start(0).await.nodes;
     nodes.push(restart(folder.path(), &Config::local(Mode::EntryGateway)).await);
-    let mut network = Network::of(nodes).await;
+    let mut network = TestMixnet::of(nodes).await;
     let mut client = network.connect(quiet()).await.unwrap();
 
     let gateway = network.nodes.pop().unwrap();
@@ -190,12 +190,12 @@ async fn storage(folder: &Path) -> OnDiskPersistent {
 
 #[tokio::test]
 async fn a_client_has_several_gateways_and_moves_only_if_it_may() {
-    let mut network = Network::start(3).await;
+    let mut network = TestMixnet::start(3).await;
     let folder = tempfile::tempdir().unwrap();
     let storage = storage(folder.path()).await;
     let stored = || quiet().set_storage(storage.clone());
     let [first, second, third] = [3, 4, 5].map(|place| bs58::encode(network.nodes[place].identity()).into_string());
-    let visit = async |network: &Network, builder: MixnetClientBuilder<OnDiskPersistent>| {
+    let visit = async |network: &TestMixnet, builder: MixnetClientBuilder<OnDiskPersistent>| {
         let client = network.connect(builder).await.unwrap();
         let address = *client.nym_address();
         client.disconnect().await;
@@ -226,7 +226,7 @@ async fn a_client_has_several_gateways_and_moves_only_if_it_may() {
 
 #[tokio::test]
 async fn a_pool_is_filled_again_until_it_is_disconnected() {
-    let network = Network::start(2).await;
+    let network = TestMixnet::start(2).await;
     let gateway = bs58::encode(network.nodes[4].identity()).into_string().parse().unwrap();
     let pool = ClientPool::with_builder(2, quiet().network_details(details(&network.directory.url).into()));
     assert!(pool.get_mixnet_client().await.is_none());
@@ -253,7 +253,7 @@ async fn a_pool_is_filled_again_until_it_is_disconnected() {
 
 #[tokio::test]
 async fn a_conversation_outlives_restarts_on_both_sides() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let folder = tempfile::tempdir().unwrap();
     let start =
         async |name| network.connect(quiet().set_storage(storage(&folder.path().join(name)).await)).await.unwrap();

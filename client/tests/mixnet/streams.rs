@@ -2,7 +2,7 @@
 
 use crate::world::World;
 use crate::{in_time, numbered};
-use mixnet_rig::{Network, quiet, quiet_config};
+use mixnet_rig::{TestMixnet, quiet, quiet_config};
 use nym_client_core::streams::{StreamError, StreamKey};
 use nym_client_core::{InputMessage, TransmissionLane};
 use nym_packets::{StreamFrame, StreamFrameKind};
@@ -237,7 +237,7 @@ fn nothing_is_waited_for_of_a_published_listener() {
 #[tokio::test(flavor = "multi_thread")]
 async fn two_hundred_streams_at_once_lose_nothing() {
     let _alone = crate::BUSY.lock().await;
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let [mut client, mut server] = [network.connect(quiet()).await.unwrap(), network.connect(quiet()).await.unwrap()];
     let (mut listener, mut tasks) = (server.listener().unwrap(), JoinSet::new());
     for number in 0..200 {
@@ -266,7 +266,7 @@ async fn two_hundred_streams_at_once_lose_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stream_that_needs_its_end_fails_where_another_just_ends() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let [mut client, mut server] = [network.connect(quiet()).await.unwrap(), network.connect(quiet()).await.unwrap()];
     let (mut listener, to) = (server.listener().unwrap(), *server.nym_address());
     let mut whole = client.open_stream(to, Some(2)).await.unwrap().needing_end();

@@ -2,7 +2,7 @@
 
 use crate::{in_time, numbered};
 use futures::StreamExt;
-use mixnet_rig::{Network, quiet};
+use mixnet_rig::{TestMixnet, quiet};
 use nym_packets::{StreamFrame, StreamFrameKind};
 use nym_sdk::mixnet::{MixnetMessageSender, Recipient};
 use nym_sdk::tcp_proxy::{MessageBuffer, NymProxyClient, NymProxyServer, Payload, ProxiedMessage};
@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 /// A service, and the address of the server before it.
-async fn service(network: &Network) -> (TcpListener, Recipient) {
+async fn service(network: &TestMixnet) -> (TcpListener, Recipient) {
     let service = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let mut server = NymProxyServer::with_client(
         &service.local_addr().unwrap().to_string(),
@@ -24,7 +24,7 @@ async fn service(network: &Network) -> (TcpListener, Recipient) {
 }
 
 /// It answers when a question has ended, with the same.
-pub async fn echo(network: &Network) -> Recipient {
+pub async fn echo(network: &TestMixnet) -> Recipient {
     let (service, address) = service(network).await;
     tokio::spawn(async move {
         while let Ok((mut connection, _)) = service.accept().await {
@@ -37,7 +37,7 @@ pub async fn echo(network: &Network) -> Recipient {
     address
 }
 
-async fn connect(network: &Network, server: Recipient, close_timeout: u64) -> TcpStream {
+async fn connect(network: &TestMixnet, server: Recipient, close_timeout: u64) -> TcpStream {
     let (listener, builder) =
         (TcpListener::bind("127.0.0.1:0").await.unwrap(), quiet().network_details(network.details().into()));
     let proxy = NymProxyClient::with_builder(server, listener, Duration::from_secs(close_timeout), builder, 0);
@@ -60,7 +60,7 @@ fn published(data: Option<&[u8]>, session: [u8; 16], number: u16) -> Vec<u8> {
 
 #[tokio::test]
 async fn a_connection_carries_all_bytes_and_both_ends() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let (mut connection, bytes) = (connect(&network, echo(&network).await, 1800).await, numbered(200_000));
     connection.write_all(&bytes).await.unwrap();
     connection.shutdown().await.unwrap();
@@ -69,7 +69,7 @@ async fn a_connection_carries_all_bytes_and_both_ends() {
 
 #[tokio::test]
 async fn a_service_that_breaks_off_does_not_look_as_if_it_had_finished() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let (service, address) = service(&network).await;
     let mut connection = connect(&network, address, 1800).await;
     let (mut served, _) = in_time(service.accept()).await.unwrap();
@@ -82,7 +82,7 @@ async fn a_service_that_breaks_off_does_not_look_as_if_it_had_finished() {
 
 #[tokio::test]
 async fn connections_to_a_server_that_has_stopped_are_reset() {
-    let (network, service) = (Network::start(1).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let (network, service) = (TestMixnet::start(1).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
     let upstream = service.local_addr().unwrap().to_string();
     let mut server = NymProxyServer::with_client(&upstream, network.connect(quiet()).await.unwrap());
     let first = connect(&network, *server.nym_address(), 4).await;
@@ -100,7 +100,7 @@ async fn connections_to_a_server_that_has_stopped_are_reset() {
 
 #[tokio::test]
 async fn the_server_takes_the_messages_of_a_published_client_in_any_order() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let (server, client) = (echo(&network).await, network.connect(quiet()).await.unwrap());
     for (data, number) in [(None, 3), (Some(b"two".as_slice()), 2), (Some(b"one ".as_slice()), 1)] {
         client.send_plain_message(server, published(data, [5; 16], number)).await.unwrap();
@@ -122,7 +122,7 @@ async fn the_server_takes_the_messages_of_a_published_client_in_any_order() {
 
 #[tokio::test]
 async fn the_client_falls_back_for_a_published_server() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let mut server = network.connect(quiet()).await.unwrap();
     let mut connection = connect(&network, *server.nym_address(), 1).await;
     connection.write_all(b"ping").await.unwrap();
@@ -141,7 +141,7 @@ async fn the_client_falls_back_for_a_published_server() {
 
 #[tokio::test]
 async fn one_sender_does_not_get_all_places() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let (server, mut greedy, mut reads) =
         (echo(&network).await, network.connect(quiet()).await.unwrap(), tokio::task::JoinSet::new());
     for _ in 0..17 {
@@ -153,7 +153,7 @@ async fn one_sender_does_not_get_all_places() {
 
 #[tokio::test]
 async fn a_service_that_speaks_first_is_heard_though_its_server_is_late() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let mut server = network.connect(quiet()).await.unwrap();
     let mut connection = connect(&network, *server.nym_address(), 1).await;
     let (opening, tag) = in_time(server.next()).await.unwrap().into_inner();

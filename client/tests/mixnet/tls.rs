@@ -1,7 +1,7 @@
 //! A gateway behind a proxy that speaks TLS.
 
 use futures::StreamExt;
-use mixnet_rig::{Network, quiet};
+use mixnet_rig::{TestMixnet, quiet};
 use nym_sdk::Error;
 use nym_sdk::mixnet::MixnetMessageSender;
 use std::path::Path;
@@ -33,7 +33,7 @@ async fn a_client_that_wants_tls_takes_nothing_less() {
 }
 
 async fn with_certificate(folder: &Path) {
-    let mut network = Network::start(1).await;
+    let mut network = TestMixnet::start(1).await;
     let error = network.connect(quiet().force_tls(true)).await.unwrap_err();
     assert!(matches!(error, Error::NoTlsGateway), "{error}");
 

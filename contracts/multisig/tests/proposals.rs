@@ -16,7 +16,7 @@ use nym_multisig_contract::contract;
 use nym_multisig_contract::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
 use nym_multisig_contract::state::Config;
 
-struct Quorum {
+struct VotingGroup {
     app: App,
     admin: Addr,
     ecash: Addr,
@@ -27,7 +27,7 @@ struct Quorum {
     code_id: u64,
 }
 
-impl Quorum {
+impl VotingGroup {
     /// A group of `signers` with weight 1 and a multisig over it with `percentage`.
     fn new(signers: usize, percentage: &str) -> Self {
         let mut app = App::default();
@@ -62,7 +62,7 @@ impl Quorum {
         };
         let multisig =
             app.instantiate_contract(code_id, admin.clone(), &msg, &[], "multisig", Some(admin.to_string())).unwrap();
-        Quorum { app, admin, ecash, dkg, signers, group, multisig, code_id }
+        VotingGroup { app, admin, ecash, dkg, signers, group, multisig, code_id }
     }
 
     fn execute(&mut self, sender: &Addr, msg: &ExecuteMsg) -> Result<(), MultisigError> {
@@ -109,7 +109,7 @@ impl Quorum {
 
 #[test]
 fn only_the_ecash_and_the_dkg_contract_propose() {
-    let mut quorum = Quorum::new(3, "0.67");
+    let mut quorum = VotingGroup::new(3, "0.67");
     let refused = [quorum.admin.clone(), quorum.group.clone(), quorum.signers[0].clone()];
     for sender in refused {
         assert_eq!(quorum.propose(&sender, None), Err(StockError::Unauthorized {}.into()));
@@ -121,7 +121,7 @@ fn only_the_ecash_and_the_dkg_contract_propose() {
 
 #[test]
 fn the_proposers_ballot_weighs_nothing() {
-    let mut quorum = Quorum::new(3, "0.67");
+    let mut quorum = VotingGroup::new(3, "0.67");
     let dkg = quorum.dkg.clone();
     quorum.propose(&dkg, None).unwrap();
     assert_eq!(quorum.proposal().status, Status::Open);
@@ -137,7 +137,7 @@ fn two_thirds_let_two_of_three_suffice() {
     for (percentage, signers, needed) in
         [("0.666666666", 3, 2), ("0.67", 3, 3), ("0.67", 4, 3), ("0.67", 1, 1), ("0.67", 7, 5), ("0.67", 10, 7)]
     {
-        let mut quorum = Quorum::new(signers, percentage);
+        let mut quorum = VotingGroup::new(signers, percentage);
         let ecash = quorum.ecash.clone();
         quorum.propose(&ecash, None).unwrap();
         for signer in 0..needed {
@@ -150,7 +150,7 @@ fn two_thirds_let_two_of_three_suffice() {
 
 #[test]
 fn an_empty_group_passes_nothing() {
-    let mut quorum = Quorum::new(0, "0.67");
+    let mut quorum = VotingGroup::new(0, "0.67");
     let dkg = quorum.dkg.clone();
     let group = quorum.group.to_string();
     assert_eq!(quorum.propose(&dkg, None), Err(MultisigError::EmptyGroup { group }));
@@ -166,7 +166,7 @@ fn an_empty_group_passes_nothing() {
 
 #[test]
 fn expiry_is_cut_to_the_voting_period_and_must_be_comparable() {
-    let mut quorum = Quorum::new(1, "0.67");
+    let mut quorum = VotingGroup::new(1, "0.67");
     let dkg = quorum.dkg.clone();
     let now = quorum.app.block_info().time;
     assert_eq!(quorum.propose(&dkg, Some(Expiration::AtHeight(5))), Err(StockError::WrongExpiration {}.into()));
@@ -179,7 +179,7 @@ fn expiry_is_cut_to_the_voting_period_and_must_be_comparable() {
 
 #[test]
 fn members_of_the_creation_block_do_not_vote() {
-    let mut quorum = Quorum::new(3, "0.67");
+    let mut quorum = VotingGroup::new(3, "0.67");
     let late = quorum.app.api().addr_make("late");
     let add = vec![Member { addr: late.to_string(), weight: 5 }];
     let msg = GroupExecuteMsg::UpdateMembers { remove: vec![], add };
@@ -192,7 +192,7 @@ fn members_of_the_creation_block_do_not_vote() {
 
 #[test]
 fn the_configuration_names_both_contracts() {
-    let quorum = Quorum::new(3, "0.666666666");
+    let quorum = VotingGroup::new(3, "0.666666666");
     let config: Config = quorum.query(&QueryMsg::Config {});
     assert_eq!((&config.coconut_bandwidth_addr, &config.coconut_dkg_addr), (&quorum.ecash, &quorum.dkg));
     assert_eq!(quorum.raw::<Config>("config"), config);
@@ -209,7 +209,7 @@ fn the_configuration_names_both_contracts() {
 
 #[test]
 fn migration_replaces_both_contracts_and_nothing_else() {
-    let mut quorum = Quorum::new(3, "0.67");
+    let mut quorum = VotingGroup::new(3, "0.67");
     let before: Config = quorum.query(&QueryMsg::Config {});
     quorum.app.contract_storage_mut(&quorum.multisig).remove(b"contract_build_info");
     quorum.migrate().unwrap();
@@ -228,7 +228,7 @@ fn migration_from_another_contract_or_a_newer_version_is_refused() {
     for (name, version, newer) in
         [("crates.io:cw3-fixed-multisig", "2.0.0", false), ("crates.io:cw3-flex-multisig", "2.1.0", true)]
     {
-        let mut quorum = Quorum::new(3, "0.67");
+        let mut quorum = VotingGroup::new(3, "0.67");
         cw2::set_contract_version(&mut *quorum.app.contract_storage_mut(&quorum.multisig), name, version).unwrap();
         let refusal = quorum.migrate().unwrap_err();
         let is_newer = matches!(refusal, MultisigError::Migration(MigrationError::OlderVersion { .. }));

@@ -16,7 +16,7 @@ mod settings;
 mod sweeps;
 mod wire;
 
-pub use deployment::{PRICE, Quorum, Setup, proposal_in, public_key};
+pub use deployment::{PRICE, QuorumDeployment, Setup, proposal_in, public_key};
 pub use large::a_ceremony_of;
 
 use crate::{Engine, Scenario};

@@ -17,7 +17,7 @@ pub fn rng(seed: u8) -> ChaCha20Rng {
     ChaCha20Rng::from_seed([seed; 32])
 }
 
-pub struct Quorum {
+pub struct Authorities {
     pub keys: DealtKeys,
     pub partial: Vec<VerificationKeyAuth>,
     pub master: PreparedKey,
@@ -27,7 +27,7 @@ pub struct Quorum {
     pub coins: Vec<CoinIndexSignature>,
 }
 
-impl Quorum {
+impl Authorities {
     pub fn new(authorities: u64, threshold: usize, seed: u8) -> Self {
         let mut rng = rng(seed);
         let today = EcashDay::from_timestamp(1_701_907_200).unwrap();
@@ -102,9 +102,9 @@ pub fn shares<'a, T>(keys: &DealtKeys, partial: &'a [VerificationKeyAuth], sets:
 }
 
 /// Shared by the tests that do not need a quorum of their own.
-pub fn quorum() -> &'static Quorum {
-    static QUORUM: OnceLock<Quorum> = OnceLock::new();
-    QUORUM.get_or_init(|| Quorum::new(3, THRESHOLD, 1))
+pub fn quorum() -> &'static Authorities {
+    static QUORUM: OnceLock<Authorities> = OnceLock::new();
+    QUORUM.get_or_init(|| Authorities::new(3, THRESHOLD, 1))
 }
 
 pub fn user() -> SecretKeyUser {

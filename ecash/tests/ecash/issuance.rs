@@ -1,6 +1,6 @@
 //! Withdrawal, and what signers and clients refuse (§11.2).
 
-use crate::fixture::{Quorum, THRESHOLD, TYPE, quorum, rng, user};
+use crate::fixture::{Authorities, THRESHOLD, TYPE, quorum, rng, user};
 use nym_curve::{CurveError, G1, G1Affine, Point, Scalar};
 use nym_ecash::{
     BlindedSignature, EcashError, PartialWallet, RequestInfo, SecretKeyAuth, SecretKeyUser, Share, TicketType,
@@ -199,7 +199,7 @@ proptest! {
     #[test]
     fn any_threshold_of_signers_works_and_fewer_do_not(n in 2u64..6, seed in any::<u8>()) {
         let threshold = usize::try_from(n).unwrap().div_ceil(2).max(2);
-        let quorum = Quorum::new(n, threshold, seed);
+        let quorum = Authorities::new(n, threshold, seed);
         let (request, info) = quorum.request(&user(), seed);
         let answers = quorum.answers(&request, &user());
         let last = &answers[answers.len() - threshold..];

@@ -1,6 +1,6 @@
 //! Payments, double spending, and forgeries that the published peer accepts (§11.4, §11.5).
 
-use crate::fixture::{Quorum, quorum, rng, user};
+use crate::fixture::{Authorities, quorum, rng, user};
 use nym_curve::{G1, G1Affine, G2Affine, Point, Scalar};
 use nym_ecash::{
     Claim, CoinIndexProof, EcashError, Identification, PayInfo, Payment, SecretKeyUser, Signature, SignatureSets,
@@ -262,7 +262,7 @@ fn a_batch_names_its_bad_payments() {
 
 #[test]
 fn another_quorums_key_refuses() {
-    let other = Quorum::new(2, 2, 77);
+    let other = Authorities::new(2, 2, 77);
     let (payment, pay_info) = paid(1);
     let claim = Claim { payment: &payment, pay_info: &pay_info, day: other.today, key: &other.master };
     assert_eq!(verify(&claim, CoinIndexProof::Required, &mut rng(9)), Err(EcashError::SpendProof));

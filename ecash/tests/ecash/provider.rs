@@ -1,6 +1,6 @@
 //! The provider's verifier (§4.7; data-plane.md §6.2).
 
-use crate::fixture::{Quorum, TYPE, quorum, rng, user};
+use crate::fixture::{Authorities, TYPE, quorum, rng, user};
 use nym_ecash::verifier::{
     Accepted, EpochKeys, PaymentVerifier, Rejection, Rules, SpentTicketsInMemory, conclude, verify_admitted,
 };
@@ -41,7 +41,7 @@ impl Provider {
 
 /// Ticket `index` of the one wallet, paid to the provider at a time.
 fn ticket(index: u64, time: i64, seed: u8) -> CredentialSpendingData {
-    let quorum: &Quorum = quorum();
+    let quorum: &Authorities = quorum();
     let base = quorum.ticketbook(&user(), 2);
     let pay_info = PayInfo::new(&PROVIDER, time, &mut rng(seed));
     let payment = quorum.pay(&user(), &mut Wallet::new(base.signatures().clone(), index), 1, &pay_info, seed);

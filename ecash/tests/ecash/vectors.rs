@@ -1,6 +1,6 @@
 //! The vectors of `docs/protocol/crypto.md` §9 that the public interface can reach, and our own.
 
-use crate::fixture::{Quorum, THRESHOLD, rng, user};
+use crate::fixture::{Authorities, THRESHOLD, rng, user};
 use ed25519_dalek::{Signature as Ed25519Signature, VerifyingKey};
 use nym_curve::{G1Affine, G2Prepared, Scalar, pairing_product_is_one};
 use nym_ecash::{
@@ -139,7 +139,7 @@ fn spending_data_of_an_unknown_key() {
 /// bytes; `vectors/own.json` publishes them.
 #[test]
 fn own_vectors() {
-    let quorum = Quorum::new(3, THRESHOLD, 1);
+    let quorum = Authorities::new(3, THRESHOLD, 1);
     let user = user();
     let (request, info) = quorum.request(&user, 2);
     let answers = quorum.answers(&request, &user);

@@ -17,7 +17,7 @@ use crate::{
     accounts::Account,
     chain::DENOM,
     error::LocalnetError,
-    network::{Network, until},
+    network::{Localnet, until},
     steps::Outcome,
     words::nym,
 };
@@ -29,8 +29,8 @@ pub const GATEWAY: usize = 2;
 
 /// A client without free bandwidth buys a ticketbook, pays with a ticket, and sends. The gateway is paid what the ticket is
 /// worth, to the unit, unless it was paid less than a day ago, in an earlier run.
-pub async fn pay(network: &Network, was_paid: bool) -> Result<((), Outcome), LocalnetError> {
-    let Network { accounts, chain, quorum, .. } = network;
+pub async fn pay(network: &Localnet, was_paid: bool) -> Result<((), Outcome), LocalnetError> {
+    let Localnet { accounts, chain, quorum, .. } = network;
     let (operator, pool) = (&accounts.operators[GATEWAY].address, quorum.ecash.address());
     let (price, height) = (quorum.ecash.default_deposit().await?.amount.u128(), network.queries().height().await?);
     let (deposits, earned) = (chain.balance(pool).await?, chain.balance(operator).await?);
@@ -62,7 +62,7 @@ pub async fn pay(network: &Network, was_paid: bool) -> Result<((), Outcome), Loc
 
 /// A client that pays this gateway with tickets that it has just bought.
 pub async fn paying(
-    network: &Network,
+    network: &Localnet,
     builder: MixnetClientBuilder,
     payer: &Account,
     gateway: usize,
@@ -75,7 +75,7 @@ pub async fn paying(
 }
 
 /// What an account has paid for its transactions after a block.
-async fn fees(network: &Network, account: &AccountId, height: u64) -> Result<u128, LocalnetError> {
+async fn fees(network: &Localnet, account: &AccountId, height: u64) -> Result<u128, LocalnetError> {
     let query = format!("message.sender='{account}' AND tx.height>{height}");
     let sent: Vec<_> = network.queries().search_transactions(&query).try_collect().await?;
     sent.iter().map(fee).sum()

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 use crate::{
     error::LocalnetError,
-    network::{LOOK, Network},
+    network::{LOOK, Localnet},
     steps::Outcome,
 };
 
@@ -21,7 +21,7 @@ use crate::{
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Every running signer lists all nodes, with the roles that the chain has given them.
-pub async fn complete(network: &Network) -> Result<((), Outcome), LocalnetError> {
+pub async fn complete(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
     let deadline = Instant::now() + PATIENCE;
     loop {
         let expected = roles(network).await?;
@@ -38,7 +38,7 @@ pub async fn complete(network: &Network) -> Result<((), Outcome), LocalnetError>
 
 /// What nodes are able to do: this network's own can take every role, whether or not anybody has asked them yet; of others
 /// the first signer that answers knows it, or nobody.
-pub async fn offers(network: &Network) -> Result<Offers, LocalnetError> {
+pub async fn offers(network: &Localnet) -> Result<Offers, LocalnetError> {
     let own = SupportedRoles { mixnode: true, entry: true, exit_nr: true, exit_ipr: true };
     let operators: BTreeSet<&str> =
         network.accounts.operators.iter().map(|operator| operator.address.as_ref()).collect();
@@ -54,14 +54,14 @@ pub async fn offers(network: &Network) -> Result<Offers, LocalnetError> {
     Ok(offers)
 }
 
-async fn roles(network: &Network) -> Result<BTreeMap<NodeId, NodeRole>, LocalnetError> {
+async fn roles(network: &Localnet) -> Result<BTreeMap<NodeId, NodeRole>, LocalnetError> {
     let assigned = network.mixnet.rewarded_set().await?.roles();
     let bonds: Vec<_> = network.mixnet.nodes().try_collect().await?;
     let role = |node_id: NodeId| assigned.get(&node_id).map_or(NodeRole::Inactive, |role| (*role).into());
     Ok(bonds.iter().map(|bond| (bond.node_id, role(bond.node_id))).collect())
 }
 
-async fn differences(network: &Network, expected: &BTreeMap<NodeId, NodeRole>) -> Vec<String> {
+async fn differences(network: &Localnet, expected: &BTreeMap<NodeId, NodeRole>) -> Vec<String> {
     let mut wrong = Vec::new();
     for signer in network.signers.iter().filter(|signer| signer.is_running()) {
         match signer.api().skimmed_nodes().await {

@@ -12,7 +12,7 @@ use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Rewarders, Role};
 use tokio::time::Instant;
 
 use super::directory;
-use crate::{error::LocalnetError, network::Network, steps::Outcome, words::nym};
+use crate::{error::LocalnetError, network::Localnet, steps::Outcome, words::nym};
 
 /// Seconds that a signer waits for the one before it, and that it has for a transition: a localnet's epochs are short.
 const STAGGER: u64 = 2;
@@ -30,7 +30,7 @@ pub type Roles = BTreeMap<NodeId, Role>;
 ///
 /// # Errors
 /// When the chain does not answer.
-pub async fn appoint_rewarders(network: &Network, signers: bool) -> Result<(), LocalnetError> {
+pub async fn appoint_rewarders(network: &Localnet, signers: bool) -> Result<(), LocalnetError> {
     if signers {
         network.admit_signers().await?;
         // A node that a signer has not heard of gets no role from it.
@@ -46,7 +46,7 @@ pub async fn appoint_rewarders(network: &Network, signers: bool) -> Result<(), L
 ///
 /// # Errors
 /// When nobody turns it.
-pub async fn next_epoch(network: &Network) -> Result<Transition, LocalnetError> {
+pub async fn next_epoch(network: &Localnet) -> Result<Transition, LocalnetError> {
     let interval = network.mixnet.current_interval().await?.interval;
     network.chain.warp_to(interval.epoch_end_unix()).await?;
     let epoch = interval.current_epoch_absolute_id();
@@ -54,7 +54,7 @@ pub async fn next_epoch(network: &Network) -> Result<Transition, LocalnetError> 
 }
 
 /// Waits until an epoch whose time is over has been turned, and recomputes its rewards and roles.
-pub async fn turned(network: &Network, epoch: EpochId) -> Result<(Transition, Outcome), LocalnetError> {
+pub async fn turned(network: &Localnet, epoch: EpochId) -> Result<(Transition, Outcome), LocalnetError> {
     let (transition, audit) = if network.mixnet.rewarders().await?.group.is_some() {
         (recorded(network, epoch, None).await?, network.published().await?.audit(epoch).await?)
     } else {
@@ -96,7 +96,7 @@ pub fn rewards(transition: &Transition) -> BTreeMap<NodeId, Decimal> {
     transition.rewards().map(|reward| (reward.node_id, reward.total())).collect()
 }
 
-async fn recorded(network: &Network, epoch: EpochId, mut driver: Option<Driver>) -> Result<Transition, LocalnetError> {
+async fn recorded(network: &Localnet, epoch: EpochId, mut driver: Option<Driver>) -> Result<Transition, LocalnetError> {
     let deadline = Instant::now() + PATIENCE;
     loop {
         let facts = network.mixnet.epoch_transition().await?;

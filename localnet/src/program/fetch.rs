@@ -15,7 +15,7 @@ use tokio::{
 };
 
 use super::messages::{client, disconnected};
-use crate::{error::LocalnetError, network::Network, steps::Outcome};
+use crate::{error::LocalnetError, network::Localnet, steps::Outcome};
 
 /// How long a page may take: lost parts are sent again.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -30,7 +30,7 @@ pub struct WebServer {
 }
 
 /// A SOCKS client finds an exit, and an application gets a page through both.
-pub async fn fetch(network: &Network) -> Result<((), Outcome), LocalnetError> {
+pub async fn fetch(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
     let bind_address = (Ipv4Addr::LOCALHOST, 0).into();
     let socks5 = Socks5 { bind_address, ..Socks5::with_selector(&NetworkRequesterSelector::any()) };
     let client = disconnected(network, client(network)?.socks5_config(socks5)).await?;
@@ -41,7 +41,7 @@ pub async fn fetch(network: &Network) -> Result<((), Outcome), LocalnetError> {
 }
 
 /// The same page by IP packets, through a router that the client finds.
-pub async fn tunnel(network: &Network) -> Result<((), Outcome), LocalnetError> {
+pub async fn tunnel(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
     let client = disconnected(network, client(network)?).await?.connect_to_mixnet().await?;
     let (tunnel, server) = (smolmix::Tunnel::builder().client(client).build().await?, WebServer::start().await?);
     let connection = async { tunnel.tcp_connect(server.address).await.map_err(io::Error::other) };

@@ -11,7 +11,7 @@ use nym_keyfiles::{failed, write_private};
 use nym_program::quoted;
 use nym_vpnc::{Home, Settings};
 
-use crate::{error::LocalnetError, network::Network, process::beside};
+use crate::{error::LocalnetError, network::Localnet, process::beside};
 
 /// Below the user's home: the env file of a localnet that has no other lasting place for it.
 const USUAL: &str = ".nym/localnet.env";
@@ -29,7 +29,7 @@ pub struct Invitation {
 
 impl Invitation {
     /// Writes a script that gives a shell the programs, the network and the money of `user-1`.
-    pub fn write(network: &Network) -> Result<Self, LocalnetError> {
+    pub fn write(network: &Localnet) -> Result<Self, LocalnetError> {
         let own = network.env_file();
         let env_file = path::absolute(&own).map_err(failed("find", &own))?;
         let mut invitation = Self { env_file, commands: Vec::new(), written: Vec::new() };
@@ -83,7 +83,7 @@ impl Drop for Invitation {
 }
 
 /// For `nym-vpnc`, which buys what it needs with the money of `user-1`. It goes with the network, as the worth of its tickets does.
-fn vpn_folder(network: &Network) -> Result<PathBuf, LocalnetError> {
+fn vpn_folder(network: &Localnet) -> Result<PathBuf, LocalnetError> {
     let home = Home::open(&network.path("ticketbooks/vpnc"))?;
     let words = home.path(nym_vpnc::WORDS);
     if !words.exists() {

@@ -19,7 +19,7 @@ use tokio::time::{Instant, timeout};
 use super::bandwidth::paying;
 use crate::{
     error::LocalnetError,
-    network::{LOOK, Network, until},
+    network::{LOOK, Localnet, until},
     node::Node,
     steps::Outcome,
 };
@@ -39,7 +39,7 @@ pub struct Conversation {
 }
 
 /// One client writes to another.
-pub async fn send(network: &Network) -> Result<(Conversation, Outcome), LocalnetError> {
+pub async fn send(network: &Localnet) -> Result<(Conversation, Outcome), LocalnetError> {
     let (asking, mut asked) = (connect(network).await?, connect(network).await?);
     let sent = Instant::now();
     asking.send_plain_message(*asked.nym_address(), QUESTION).await?;
@@ -61,7 +61,7 @@ impl Conversation {
     /// Messages go on and arrive while an epoch ends with which the packet keys of all nodes change.
     pub async fn change_keys(
         &mut self,
-        network: &Network,
+        network: &Localnet,
         turn: impl Future<Output = Result<Transition, LocalnetError>>,
     ) -> Result<((), Outcome), LocalnetError> {
         let recipient = *self.asked.nym_address();
@@ -106,13 +106,13 @@ impl Conversation {
     }
 }
 
-async fn connect(network: &Network) -> Result<MixnetClient, LocalnetError> {
+async fn connect(network: &Localnet) -> Result<MixnetClient, LocalnetError> {
     Ok(disconnected(network, client(network)?).await?.connect_to_mixnet().await?)
 }
 
 /// A client that has tickets where it needs them.
 pub async fn disconnected(
-    network: &Network,
+    network: &Localnet,
     builder: MixnetClientBuilder,
 ) -> Result<DisconnectedMixnetClient, LocalnetError> {
     if network.setup.enforce_zk_nyms {
@@ -123,7 +123,7 @@ pub async fn disconnected(
 
 /// A client of the walk. It has delays and loops of cover, but does not fill a schedule: all hops are on this machine, where
 /// three full schedules take most of a slow core, and a machine that cannot keep up with them never catches up.
-pub fn client(network: &Network) -> Result<MixnetClientBuilder, LocalnetError> {
+pub fn client(network: &Localnet) -> Result<MixnetClientBuilder, LocalnetError> {
     let traffic = Traffic { disable_main_poisson_packet_distribution: true, ..Traffic::default() };
     Ok(client_of(network.details()?, traffic))
 }

@@ -16,7 +16,7 @@ use axum::{
 use serde_json::json;
 use tokio::{net::TcpListener, task::JoinSet};
 
-use crate::{error::LocalnetError, network::Network};
+use crate::{error::LocalnetError, network::Localnet};
 
 const INDEX: &str = "index.html";
 const EXAMPLE: &str = "<h1>Hello, whoever you are</h1>\n";
@@ -30,7 +30,7 @@ pub struct Playground {
 
 impl Playground {
     /// Files are read when they are asked for, so they may be built later. They lie beside the contracts.
-    pub async fn start(network: &Network) -> Result<Self, LocalnetError> {
+    pub async fn start(network: &Localnet) -> Result<Self, LocalnetError> {
         let failed =
             |error: io::Error| LocalnetError::Start { name: "the playground".into(), reason: error.to_string() };
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(failed)?;

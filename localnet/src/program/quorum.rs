@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use crate::{
     chain::DENOM,
     error::LocalnetError,
-    network::{LOOK, Network, until},
+    network::{LOOK, Localnet, until},
     provider::{Provider, Refused},
     steps::Outcome,
     user::User,
@@ -28,8 +28,8 @@ const TICKETS: usize = 3;
 
 /// All steps from ticketbooks to paid providers. A quorum that goes on from an earlier run on the same home sells
 /// and verifies; nobody is convicted again, keys stay, and a provider is paid once a day.
-pub async fn walk(network: &Network, goes_on: bool) -> Result<(), LocalnetError> {
-    let Network { accounts, steps, .. } = network;
+pub async fn walk(network: &Localnet, goes_on: bool) -> Result<(), LocalnetError> {
+    let Localnet { accounts, steps, .. } = network;
     let honest = network.user(&accounts.users[0], "user-1").await?;
     let mut first = network.provider(&accounts.providers[0])?;
     let mut second = network.provider(&accounts.providers[1])?;
@@ -63,8 +63,8 @@ pub struct Standing {
 }
 
 /// How the quorum stands now, if there is one.
-pub async fn standing(network: &Network) -> Result<Option<Standing>, LocalnetError> {
-    let Network { quorum, signers, .. } = network;
+pub async fn standing(network: &Localnet) -> Result<Option<Standing>, LocalnetError> {
+    let Localnet { quorum, signers, .. } = network;
     if signers.is_empty() {
         return Ok(None);
     }
@@ -82,8 +82,8 @@ pub async fn standing(network: &Network) -> Result<Option<Standing>, LocalnetErr
 }
 
 /// A ticketbook of each type: paid once, fifty tickets each.
-async fn issue(network: &Network, user: &User) -> Result<((), Outcome), LocalnetError> {
-    let Network { quorum, chain, .. } = network;
+async fn issue(network: &Localnet, user: &User) -> Result<((), Outcome), LocalnetError> {
+    let Localnet { quorum, chain, .. } = network;
     let deposits =
         || async { Ok::<_, LocalnetError>(quorum.ecash.latest_deposit().await?.map_or(0, |last| last.id + 1)) };
     let (before, price) = (deposits().await?, quorum.ecash.default_deposit().await?);
@@ -168,7 +168,7 @@ async fn comes_to_know(provider: &mut Provider, payment: &CredentialSpendingData
 /// Somebody restores a copy of a wallet and spends its ticket again elsewhere: the other provider's filter knows the
 /// ticket, the signers name the spender.
 async fn double_spend(
-    network: &Network,
+    network: &Localnet,
     first: &mut Provider,
     second: &mut Provider,
 ) -> Result<(User, Outcome), LocalnetError> {
@@ -204,7 +204,7 @@ async fn double_spend(
 }
 
 /// The signers accuse and convict the double spender by themselves; the next purchase is refused before it is paid.
-async fn blacklist(network: &Network, cheater: &User) -> Result<((), Outcome), LocalnetError> {
+async fn blacklist(network: &Localnet, cheater: &User) -> Result<((), Outcome), LocalnetError> {
     let quorum = &network.quorum;
     let public_key = cheater.key.public_key().to_base58();
     let listed =
@@ -226,7 +226,7 @@ async fn blacklist(network: &Network, cheater: &User) -> Result<((), Outcome), L
 }
 
 /// New keys, and nobody waits: a ticketbook is bought while the ceremony runs, an old ticket is spent afterwards.
-async fn rotate(network: &Network, user: &User, provider: &mut Provider) -> Result<((), Outcome), LocalnetError> {
+async fn rotate(network: &Localnet, user: &User, provider: &mut Provider) -> Result<((), Outcome), LocalnetError> {
     let in_service = || async {
         let generation = network.quorum.dkg.key_generations().await?.in_service;
         generation.map(|generation| generation.epoch_id).ok_or_else(|| LocalnetError::Quorum("no keys serve".into()))
@@ -256,8 +256,8 @@ async fn rotate(network: &Network, user: &User, provider: &mut Provider) -> Resu
 }
 
 /// The provider's tickets are paid from the deposits, by vote of the signers.
-async fn redeem(network: &Network, provider: &mut Provider) -> Result<((), Outcome), LocalnetError> {
-    let Network { quorum, chain, .. } = network;
+async fn redeem(network: &Localnet, provider: &mut Provider) -> Result<((), Outcome), LocalnetError> {
+    let Localnet { quorum, chain, .. } = network;
     let price = quorum.ecash.default_deposit().await?.amount.u128();
     let address = provider.account().address.clone();
     let pool = chain.balance(quorum.ecash.address()).await?;

@@ -11,7 +11,7 @@ use nym_keyfiles::write_private;
 use nyxd_client::AccountId;
 use serde::Serialize;
 
-use crate::{error::LocalnetError, network::Network, node::Node, process::Process, signer::Signer, steps::Step};
+use crate::{error::LocalnetError, network::Localnet, node::Node, process::Process, signer::LocalSigner, steps::Step};
 
 /// Who and where the signers are, for whoever cannot wait for the walk's end.
 const SIGNERS_FILE: &str = "signers.json";
@@ -128,7 +128,7 @@ pub fn remove(file: &Path) -> Result<(), LocalnetError> {
 /// Writes what was asked for with `--json`. A step that ended with an error is not in the list: `walked_through` says
 /// whether there was one.
 pub fn write(
-    network: &Network,
+    network: &Localnet,
     walked_through: bool,
     playground: Option<&str>,
     file: &Path,
@@ -159,16 +159,16 @@ pub fn write(
 }
 
 /// Writes who and where the signers are.
-pub fn write_signers(network: &Network) -> Result<(), LocalnetError> {
+pub fn write_signers(network: &Localnet) -> Result<(), LocalnetError> {
     write_json(&signers(network), &network.path(SIGNERS_FILE))
 }
 
 /// Those that were started.
-fn signers(network: &Network) -> Vec<SignerReport<'_>> {
+fn signers(network: &Localnet) -> Vec<SignerReport<'_>> {
     network.signers.iter().filter(|signer| signer.pid().is_some()).map(signer).collect()
 }
 
-fn signer(signer: &Signer) -> SignerReport<'_> {
+fn signer(signer: &LocalSigner) -> SignerReport<'_> {
     SignerReport {
         name: signer.name(),
         address: &signer.account.address,

@@ -2,7 +2,7 @@
 
 use nym_mixnet_contract::types::{EpochId, NodeId};
 
-use crate::{error::LocalnetError, network::Network, steps::Outcome, words::nym};
+use crate::{error::LocalnetError, network::Localnet, steps::Outcome, words::nym};
 
 /// Of a hundred packets.
 const LOST: u8 = 30;
@@ -17,7 +17,7 @@ pub struct Example {
 impl Example {
     /// The last node that has a role. It loses packets if it runs in this process, nothing `is_measured` yet, and `--lose` names
     /// no others.
-    pub async fn choose(network: &Network, is_measured: bool) -> Result<Option<Self>, LocalnetError> {
+    pub async fn choose(network: &Localnet, is_measured: bool) -> Result<Option<Self>, LocalnetError> {
         let Some((node_id, _)) = network.mixnet.rewarded_set().await?.roles().pop_last() else { return Ok(None) };
         let epoch = network.mixnet.current_interval().await?.interval.current_epoch_absolute_id();
         let loss = network.loss(node_id).await.ok().filter(|_| !is_measured && network.setup.lose.is_empty());
@@ -25,7 +25,7 @@ impl Example {
     }
 
     /// Waits until all signers have each other's reports. Then the node is well again.
-    pub async fn measure(&self, network: &Network) -> Result<((), Outcome), LocalnetError> {
+    pub async fn measure(&self, network: &Localnet) -> Result<((), Outcome), LocalnetError> {
         network.measured().await?;
         let mut detail = format!("{} signers report on {} nodes", network.signers.len(), network.nodes.len());
         if self.is_lossy {
@@ -36,7 +36,7 @@ impl Example {
     }
 
     /// What `nym-api score --explain` does, once the epoch is paid.
-    pub async fn explain(&self, network: &Network) -> Result<((), Outcome), LocalnetError> {
+    pub async fn explain(&self, network: &Localnet) -> Result<((), Outcome), LocalnetError> {
         let Self { node_id, epoch, is_lossy } = *self;
         let explained = network.published().await?.explain(node_id, Some(epoch)).await?;
         let (score, reports) = (explained.explanation.listed, explained.explanation.reports.len());

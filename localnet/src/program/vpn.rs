@@ -15,7 +15,7 @@ use tokio::{
 use super::fetch::{PAGE, WebServer};
 use crate::{
     error::LocalnetError,
-    network::{Network, until},
+    network::{Localnet, until},
     steps::Outcome,
 };
 
@@ -27,7 +27,7 @@ const ENTRY: usize = super::bandwidth::GATEWAY;
 const EXIT: usize = 3;
 
 /// The exit gets its ticket's worth from the deposits, unless it was paid less than a day ago, in an earlier run.
-pub async fn vpn(network: &Network, was_paid: bool) -> Result<((), Outcome), LocalnetError> {
+pub async fn vpn(network: &Localnet, was_paid: bool) -> Result<((), Outcome), LocalnetError> {
     let account = Box::pin(buy(network)).await?;
     let deposits = async || network.chain.balance(network.quorum.ecash.address()).await;
     let before = deposits().await?;
@@ -53,7 +53,7 @@ pub async fn vpn(network: &Network, was_paid: bool) -> Result<((), Outcome), Loc
 }
 
 /// A new person with tickets for both hops.
-async fn buy(network: &Network) -> Result<Account, LocalnetError> {
+async fn buy(network: &Localnet) -> Result<Account, LocalnetError> {
     let home = Home::open(&network.path("ticketbooks/vpn"))?;
     Account::forget(&home, true).await?;
     let account = Account::open(home, network.details()?.into()).await?;

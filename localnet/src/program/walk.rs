@@ -8,11 +8,11 @@ use nym_mixnet_contract::{
 };
 use nyxd_client::{AccountId, Transaction, mixnet::Mixnet};
 
-use crate::{accounts::Account, chain::DENOM, error::LocalnetError, network::Network, steps::Outcome, words::nym};
+use crate::{accounts::Account, chain::DENOM, error::LocalnetError, network::Localnet, steps::Outcome, words::nym};
 
 /// An operator and its delegator take their rewards: the balance rises by exactly that.
-pub async fn withdraw(network: &Network) -> Result<((), Outcome), LocalnetError> {
-    let Network { chain, mixnet, .. } = network;
+pub async fn withdraw(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
+    let Localnet { chain, mixnet, .. } = network;
     let mut wrong = Vec::new();
     let (operator, delegator) = earners(network).await?;
     let transactions = network.mixnet_of(operator);
@@ -37,8 +37,8 @@ pub async fn withdraw(network: &Network) -> Result<((), Outcome), LocalnetError>
 }
 
 /// The first operator whose delegator has earned something, or else the first of all: of many nodes not each has had a role.
-async fn earners(network: &Network) -> Result<(&Account, &Account), LocalnetError> {
-    let Network { accounts, mixnet, .. } = network;
+async fn earners(network: &Localnet) -> Result<(&Account, &Account), LocalnetError> {
+    let Localnet { accounts, mixnet, .. } = network;
     for (operator, delegator) in accounts.operators.iter().zip(accounts.delegators.iter().cycle()) {
         let reward = mixnet.pending_delegator_reward(&delegator.address, node_of(mixnet, operator).await?).await?;
         if reward.amount_earned.is_some_and(|earned| !earned.amount.is_zero()) {
@@ -60,8 +60,8 @@ pub struct Leaving {
 }
 
 /// The last node's operator unbonds, its delegator undelegates; both wait for the end of the epoch.
-pub async fn leave(network: &Network) -> Result<(Leaving, Outcome), LocalnetError> {
-    let Network { chain, accounts, mixnet, .. } = network;
+pub async fn leave(network: &Localnet) -> Result<(Leaving, Outcome), LocalnetError> {
+    let Localnet { chain, accounts, mixnet, .. } = network;
     let index = accounts.operators.len() - 1;
     let operator = &accounts.operators[index];
     let delegator = &accounts.delegators[index % accounts.delegators.len()];
@@ -92,8 +92,8 @@ pub async fn leave(network: &Network) -> Result<(Leaving, Outcome), LocalnetErro
 }
 
 /// After the turn: stake and rewards are back, to the unit, and the node is gone.
-pub async fn left(network: &Network, leaving: &Leaving, turn: &Transition) -> Result<((), Outcome), LocalnetError> {
-    let Network { chain, mixnet, .. } = network;
+pub async fn left(network: &Localnet, leaving: &Leaving, turn: &Transition) -> Result<((), Outcome), LocalnetError> {
+    let Localnet { chain, mixnet, .. } = network;
     let node_id = leaving.node_id;
     let mut wrong = Vec::new();
     let mut after = leaving.stake.clone();

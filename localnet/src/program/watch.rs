@@ -7,14 +7,14 @@ use nym_epochs::Transition;
 use serde_json::json;
 
 use super::{epochs, quorum, screen::Screen, traffic::Meter, view::View, walk};
-use crate::{error::LocalnetError, network::Network, node::Node};
+use crate::{error::LocalnetError, network::Localnet, node::Node};
 
 /// Between two readings of the nodes' counters, and before a turn that failed is taken up again.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Returns only when the chain does not answer. `advice` stays in sight, and so does the latest failure.
 pub async fn for_ever(
-    network: &Network,
+    network: &Localnet,
     pace: Duration,
     screen: &Screen,
     mut meter: Meter,
@@ -69,7 +69,7 @@ pub async fn for_ever(
     }
 }
 
-async fn wait_for_epoch_end(network: &Network, end: i64, pace: Duration) -> Result<(), LocalnetError> {
+async fn wait_for_epoch_end(network: &Localnet, end: i64, pace: Duration) -> Result<(), LocalnetError> {
     if network.setup.warp {
         tokio::time::sleep(pace).await;
         return network.chain.warp_to(end).await;
@@ -84,7 +84,7 @@ async fn wait_for_epoch_end(network: &Network, end: i64, pace: Duration) -> Resu
 }
 
 /// By the chain's clock, which goes on by itself once a second.
-async fn left_until(network: &Network, end: i64) -> Result<Duration, LocalnetError> {
+async fn left_until(network: &Localnet, end: i64) -> Result<Duration, LocalnetError> {
     let left = end.saturating_sub_unsigned(network.queries().latest_block().await?.time);
     Ok(Duration::from_secs(left.try_into().unwrap_or(0)))
 }

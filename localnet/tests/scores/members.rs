@@ -1,12 +1,12 @@
 //! One member of three misbehaves over the wire, and the other two name it.
 
-use localnet::{Network, Setup};
+use localnet::{Localnet, Setup};
 use nym_api_requests::scores::{Confidence, Fault, Hundredths, Measurement, MonitorId, ReportBody};
 
 use super::{eventually, measuring};
 
 /// The third member comes back with one more report, in which this node is down; a forged one does not verify.
-async fn offer(network: &mut Network, epoch: u32, node: u32, is_forged: bool) {
+async fn offer(network: &mut Localnet, epoch: u32, node: u32, is_forged: bool) {
     let (mixnet, liar) = (network.mixnet.address().to_string(), network.signer(3));
     let nodes = vec![Measurement { node, fault: Some(Fault::MixPort), ..Measurement::default() }];
     let (monitor, confidence) = (MonitorId(liar.identity().to_bytes()), Confidence::default());
@@ -25,7 +25,7 @@ async fn offer(network: &mut Network, epoch: u32, node: u32, is_forged: bool) {
     network.start_signers().await.unwrap();
 }
 
-async fn is_named(network: &Network, kind: &str) {
+async fn is_named(network: &Localnet, kind: &str) {
     for honest in &network.signers[..2] {
         eventually(kind, async || {
             let findings = honest.api().findings().await.unwrap();

@@ -5,7 +5,7 @@ mod outsiders;
 mod payments;
 
 use ed25519_dalek::SigningKey;
-use localnet::{Network, Setup};
+use localnet::{Localnet, Setup};
 use nym_api_requests::scores::{Count, Fault, Hundredths, Maintenance, Measurement, Monitors};
 use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_mixnet_contract::types::NodeConfigUpdate;
@@ -17,12 +17,12 @@ fn measuring() -> Setup {
     Setup { nodes: Some(5), no_monitors: false, warp: true, ..Setup::default() }
 }
 
-async fn get(network: &Network, path: &str) -> String {
+async fn get(network: &Localnet, path: &str) -> String {
     let answer = reqwest::get(network.signers[0].url().join(path).unwrap()).await.unwrap();
     answer.error_for_status().unwrap().text().await.unwrap()
 }
 
-async fn json(network: &Network, path: &str) -> Value {
+async fn json(network: &Localnet, path: &str) -> Value {
     serde_json::from_str(&get(network, path).await).unwrap()
 }
 
@@ -35,7 +35,7 @@ async fn eventually(what: &str, holds: impl AsyncFn() -> bool) {
     tokio::time::timeout(Duration::from_secs(120), waiting).await.expect(what);
 }
 
-async fn announce_maintenance(network: &Network, node_id: u32) {
+async fn announce_maintenance(network: &Localnet, node_id: u32) {
     let key = network.accounts.operators[network.place_of(node_id).await.unwrap()].node_identity();
     // The node's clock is a minute ahead.
     let body = Maintenance {
@@ -128,7 +128,7 @@ async fn who_loses_packets_loses_score_and_nobody_else_does() {
 }
 
 /// Lists, annotation, history and explanation say the same.
-async fn is_published(network: &Network, node_id: u32, score: Hundredths) {
+async fn is_published(network: &Localnet, node_id: u32, score: Hundredths) {
     let nodes = network.signers[0].api().skimmed_nodes().await.unwrap().nodes.data;
     assert_eq!(nodes.iter().find(|node| node.node_id == node_id).unwrap().performance, score.percent());
     let of_node =

@@ -1,7 +1,7 @@
 //! A monitor from outside the quorum: nodes forward to its agent, and its results count while it is listed.
 
 use ed25519_dalek::SigningKey;
-use localnet::{Network, Setup};
+use localnet::{Localnet, Setup};
 use nym_api_requests::SignedMessage;
 use nym_api_requests::scores::{MonitorId, StressBatch, StressResult};
 use nym_packets::{Frame, FrameVersion, KeyRotation, SecretKey};
@@ -31,12 +31,12 @@ fn batch(key: &SigningKey, ahead: u64) -> SignedMessage<StressBatch> {
     )
 }
 
-async fn submit(network: &Network, batch: &SignedMessage<StressBatch>) -> u16 {
+async fn submit(network: &Localnet, batch: &SignedMessage<StressBatch>) -> u16 {
     let url = network.signers[0].url().join("v3/nym-nodes/stress-testing/batch-submit").unwrap();
     reqwest::Client::new().post(url).json(batch).send().await.unwrap().status().as_u16()
 }
 
-async fn tell(network: &Network, message: ExecuteMsg) {
+async fn tell(network: &Localnet, message: ExecuteMsg) {
     network.monitors_admin().execute(&message, Vec::new(), "").await.unwrap();
 }
 

@@ -1,7 +1,7 @@
 //! Signers are paid for what they have issued, once, wherever the payer stops. Blocks need validators: `tests/engines/validators`.
 
 use cosmwasm_std::coin;
-use localnet::{Network, Setup};
+use localnet::{Localnet, Setup};
 use nym_api::validator_rewarder::{Journal, Payment, PaymentState};
 use nym_ecash::{EcashDay, TicketType};
 use std::time::Duration;
@@ -12,7 +12,7 @@ const DAY: u64 = 86_400;
 /// More than the payer has at first.
 const BUDGET: u64 = 300_000_000_000;
 
-async fn pass_blocks(network: &Network, count: u64) {
+async fn pass_blocks(network: &Localnet, count: u64) {
     for _ in 0..count {
         let now = network.queries().latest_block().await.unwrap().time;
         network.warp_to(i64::try_from(now + 2).unwrap()).await.unwrap();
@@ -21,7 +21,7 @@ async fn pass_blocks(network: &Network, count: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn issuers_are_paid_once_through_poverty_and_crashes() {
-    let mut network = Network::start(Setup { signers: 3, nodes: Some(0), ..Setup::default() }).await.unwrap();
+    let mut network = Localnet::start(Setup { signers: 3, nodes: Some(0), ..Setup::default() }).await.unwrap();
     let today = network.queries().latest_block().await.unwrap().time / DAY + 1;
     let noon = i64::try_from(today * DAY + DAY / 2).unwrap();
     network.warp_to(noon).await.unwrap();
@@ -49,7 +49,7 @@ async fn issuers_are_paid_once_through_poverty_and_crashes() {
     network.user(&network.accounts.users[0], "buyer").await.unwrap().buy(TicketType::V1MixnetEntry).await.unwrap();
 
     let earner = network.signers[1].account.address.clone();
-    let balance = async |network: &Network| network.queries().balance(&earner, "unym").await.unwrap().amount.u128();
+    let balance = async |network: &Localnet| network.queries().balance(&earner, "unym").await.unwrap().amount.u128();
     let open = || Journal::read(&file).unwrap().payments.into_iter().find(Payment::is_open);
     network.warp_to(i64::try_from((today + 7) * DAY + DAY / 2).unwrap()).await.unwrap();
     eventually("a payment is owed", async || open().is_some()).await;

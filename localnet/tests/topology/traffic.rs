@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
 
 use futures::StreamExt;
-use localnet::{Network, Setup};
+use localnet::{Localnet, Setup};
 use nym_network::{ApiUrl, NymNetworkDetails};
 use nym_sdk::{
     DebugConfig,
@@ -29,7 +29,7 @@ fn setup(epoch: Duration) -> Setup {
 }
 
 /// A stored client that sends no packet twice, so that one that is lost is noticed.
-async fn client(network: &Network, details: &NymNetworkDetails, name: &str) -> MixnetClient {
+async fn client(network: &Localnet, details: &NymNetworkDetails, name: &str) -> MixnetClient {
     let mut config = DebugConfig::default();
     config.traffic.maximum_number_of_retransmissions = Some(0);
     config.traffic.disable_main_poisson_packet_distribution = true;
@@ -40,7 +40,7 @@ async fn client(network: &Network, details: &NymNetworkDetails, name: &str) -> M
 }
 
 /// Waits until the client and all nodes know the chain's epoch and every node.
-async fn all_follow(network: &Network, client: &MixnetClient) {
+async fn all_follow(network: &Localnet, client: &MixnetClient) {
     let epoch = network.mixnet.current_interval().await.unwrap().interval.current_epoch_absolute_id();
     let follows = |node: &localnet::Node| {
         let known = node.in_process().unwrap().topology();
@@ -75,7 +75,7 @@ async fn nothing_is_lost(from: &MixnetClient, to: &mut MixnetClient, event: impl
 }
 
 /// As many epochs as it takes for all packet keys to change.
-async fn keys_rotate(network: &Network, from: &MixnetClient, to: &mut MixnetClient) {
+async fn keys_rotate(network: &Localnet, from: &MixnetClient, to: &mut MixnetClient) {
     let before = network.nodes[0].key_rotation().await.unwrap();
     for _ in 0..KEY_VALIDITY {
         let turn = async {

@@ -6,7 +6,7 @@ use bip39::{Language, Mnemonic};
 use nym_keyfiles::{Secret, read, write_private};
 use nym_network::Network;
 use nym_node::Tickets;
-use nyxd_client::{Config, QueryClient, QuorumContracts, Signer, SigningClient};
+use nyxd_client::{AccountKey, Config, QueryClient, QuorumContracts, SigningClient};
 use rand::RngCore;
 use rand::rngs::OsRng;
 use std::path::Path;
@@ -42,7 +42,7 @@ pub(super) fn tickets(
         (chain.rpc_url, chain.websocket_url) = (url.clone(), None);
     }
     let chain = QueryClient::connect(chain)?;
-    let account = Signer::from_mnemonic(&words(data)?, 0, chain.prefix())
+    let account = AccountKey::from_mnemonic(&words(data)?, 0, chain.prefix())
         .with_context(|| format!("{} names no account", data.join(MNEMONIC_FILE).display()))?;
     tracing::info!(account = %account.address(), "tickets are paid to this account; it needs some coins for fees");
     let debug = settings.debug;
@@ -64,7 +64,7 @@ fn keep(words: &str, file: &Path) -> anyhow::Result<()> {
         Some(known) if known.trim_ascii() == words.as_bytes() => Ok(()),
         Some(_) => bail!("{} has another account than --mnemonic: move the file to a safe place first", file.display()),
         None => {
-            Signer::from_mnemonic(words, 0, "n").context("--mnemonic names no account")?;
+            AccountKey::from_mnemonic(words, 0, "n").context("--mnemonic names no account")?;
             Ok(write_private(file, words.as_bytes())?)
         }
     }
@@ -100,7 +100,7 @@ mod tests {
         settings.gateway_tasks.enforce_zk_nyms = true;
         assert!(tickets(&settings, None, None, folder.path()).unwrap_err().to_string().contains("--config-env-file"));
 
-        let somebody = Signer::from_mnemonic(&format!("{}about", "abandon ".repeat(11)), 0, "n").unwrap();
+        let somebody = AccountKey::from_mnemonic(&format!("{}about", "abandon ".repeat(11)), 0, "n").unwrap();
         let (file, contract) = (folder.path().join("network.env"), Some(somebody.address().to_string()));
         let network = Network::local("http://127.0.0.1:1", "http://127.0.0.1:2/").unwrap();
         network

@@ -1,7 +1,7 @@
 //! Links between nodes, and who stands in their way.
 
 use crate::client::{Client, Connection};
-use crate::{Network, dropped, listed_network, round_trip};
+use crate::{TestMixnet, dropped, listed_network, round_trip};
 use nym_api_requests::directory::SemiSkimmedNode;
 use nym_node::DropReason;
 use nym_node_links::{LinkKey, Sealer, dial};
@@ -27,11 +27,11 @@ async fn deliver(connection: &mut Connection, text: &[u8]) {
 }
 
 /// Calls the first node as somebody who is none.
-async fn call(network: &Network) -> (TcpStream, Sealer) {
+async fn call(network: &TestMixnet) -> (TcpStream, Sealer) {
     call_as(network, &SecretKey::generate(&mut OsRng)).await
 }
 
-async fn call_as(network: &Network, own: &SecretKey) -> (TcpStream, Sealer) {
+async fn call_as(network: &TestMixnet, own: &SecretKey) -> (TcpStream, Sealer) {
     let mut stream = TcpStream::connect(network.nodes[0].mixnet_address()).await.unwrap();
     let key = network.directory.listed[0].x25519_noise_versioned_key.unwrap();
     let version = NoiseVersion::announced(key.supported_version);

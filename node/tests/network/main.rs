@@ -9,7 +9,7 @@ mod process;
 mod vpn;
 
 use client::{Client, Delivery};
-use mixnet_rig::Network;
+use mixnet_rig::TestMixnet;
 use mixnet_rig::directory::{self, Directory};
 use nym_api_requests::directory::SemiSkimmedNode;
 use nym_node::{Config, DropReason, Mode, Node, NodeKeys};
@@ -29,7 +29,7 @@ use url::Url;
 const MODES: [Mode; 4] = [Mode::Mixnode, Mode::Mixnode, Mode::Mixnode, Mode::EntryGateway];
 
 /// Nodes that know each other by a list, after somebody has changed it.
-async fn listed_network(change: impl FnOnce(&mut Vec<SemiSkimmedNode>)) -> Network {
+async fn listed_network(change: impl FnOnce(&mut Vec<SemiSkimmedNode>)) -> TestMixnet {
     let mut directory = Directory::start().await;
     let api = Url::parse(&directory.url).unwrap();
     let mut nodes = Vec::new();
@@ -44,7 +44,7 @@ async fn listed_network(change: impl FnOnce(&mut Vec<SemiSkimmedNode>)) -> Netwo
     for node in &nodes {
         node.knows_network().await;
     }
-    Network { nodes, directory }
+    TestMixnet { nodes, directory }
 }
 
 /// Returns once a node has dropped a packet for this reason.
@@ -66,13 +66,13 @@ async fn round_trip(client: Client) -> Client {
 
 #[tokio::test]
 async fn a_message_comes_back_with_its_ack() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     round_trip(Client::register(&network.directory.nodes).await).await;
 }
 
 #[tokio::test]
 async fn a_test_network_takes_no_web_pages_of_other_machines() {
-    let (local, public) = (Network::start(1).await, listed_network(|_| {}).await);
+    let (local, public) = (TestMixnet::start(1).await, listed_network(|_| {}).await);
     for (network, origin, expected) in [
         (&local, "http://localhost:3000", 101),
         (&local, "http://127.0.0.1:3000", 101),
@@ -146,7 +146,7 @@ async fn a_killed_gateway_knows_its_clients_again() {
 
 #[tokio::test]
 async fn messages_wait_for_a_client_that_is_away() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let mut connection = Client::register(&network.directory.nodes).await.connect().await;
     connection.send(b"one").await;
     assert_eq!(connection.receive_message().await, b"one");
@@ -161,7 +161,7 @@ async fn messages_wait_for_a_client_that_is_away() {
 
 #[tokio::test]
 async fn what_is_no_packet_is_dropped_and_nothing_breaks() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let client = Client::register(&network.directory.nodes).await;
     let mix = network.nodes[0].mixnet_address();
     let (_, packet) = client.packet(b"twice");
@@ -209,7 +209,7 @@ async fn a_published_client_of_the_current_protocol_gets_its_packets_back() {
 
 /// Runs a program of `tests/mixnet-client` on a network of its own.
 async fn published_client(program: &str) {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let client = tokio::process::Command::new("node")
         .args([program, &network.directory.url])
         .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/mixnet-client"))

@@ -224,7 +224,7 @@ async fn an_exit_on_its_own_answers_and_keeps_its_address() {
     use std::process::Stdio;
     use tokio::io::{AsyncBufReadExt, BufReader};
 
-    let (network, folder) = (mixnet_rig::Network::start(2).await, tempfile::tempdir().unwrap());
+    let (network, folder) = (mixnet_rig::TestMixnet::start(2).await, tempfile::tempdir().unwrap());
     let (mut client, mut addresses) = (network.connect(mixnet_rig::quiet()).await.unwrap(), Vec::new());
     for kind in ["network-requester", "ip-packet-router", "network-requester"] {
         let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_nym-node"));

@@ -12,7 +12,7 @@ use nym_api::{identity, instance, node};
 use nym_network::Network;
 use nym_program::Format;
 use nyxd_client::dkg::Dkg;
-use nyxd_client::{Signer, SigningClient};
+use nyxd_client::{AccountKey, SigningClient};
 use serde_json::json;
 
 use super::{Instance, Missing, network};
@@ -110,6 +110,6 @@ pub(super) fn words(key: &SigningKey) -> String {
 fn dkg(config: &Config, network: &Network) -> anyhow::Result<Dkg<SigningClient>> {
     let mnemonic = config.base.mnemonic.as_ref().ok_or(Missing::Account)?;
     let queries = node::connect(config, network)?;
-    let signer = Signer::from_mnemonic(mnemonic.expose(), 0, queries.prefix())?;
+    let signer = AccountKey::from_mnemonic(mnemonic.expose(), 0, queries.prefix())?;
     Ok(Dkg::new(SigningClient::new(queries, signer), node::dkg_contract(network)?))
 }

@@ -14,7 +14,7 @@ use rand::rngs::OsRng;
 
 use super::CeremonyError;
 use super::facts::{Facts, Phase};
-use super::machine::{Holdings, Plan, Signer, Turns};
+use super::machine::{Holdings, Plan, Planner, Turns};
 use super::memory::Memory;
 use super::messages::{Batches, votes};
 use super::reader::Reader;
@@ -185,7 +185,7 @@ impl Controller {
             judged: &judged,
             leftovers: facts.phase == Phase::InProgress && self.store.has_leftovers()?,
         };
-        let signer = Signer {
+        let signer = Planner {
             address: &self.account,
             announce_address: &self.settings.announce_address,
             turns: Turns { stagger: self.settings.stagger },

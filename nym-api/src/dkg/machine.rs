@@ -57,7 +57,7 @@ pub struct Plan {
 
 /// Plans for one signer.
 #[derive(Clone, Copy, Debug)]
-pub struct Signer<'a> {
+pub struct Planner<'a> {
     /// Its account.
     pub address: &'a str,
     /// Where its nym-api is, as it should stand on chain.
@@ -66,7 +66,7 @@ pub struct Signer<'a> {
     pub turns: Turns,
 }
 
-impl Signer<'_> {
+impl Planner<'_> {
     /// Everything that can be done now.
     pub fn plan(&self, facts: &Facts, holdings: &Holdings<'_>, elapsed: &Elapsed) -> Plan {
         let mut plan = Plan::default();
@@ -242,8 +242,8 @@ mod tests {
 
     const STAGGER: Duration = Duration::from_secs(10);
 
-    fn signer(address: &str) -> Signer<'_> {
-        Signer { address, announce_address: "http://here/", turns: Turns { stagger: STAGGER } }
+    fn signer(address: &str) -> Planner<'_> {
+        Planner { address, announce_address: "http://here/", turns: Turns { stagger: STAGGER } }
     }
 
     fn facts(phase: Phase) -> Facts {

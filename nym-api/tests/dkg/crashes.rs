@@ -5,14 +5,14 @@ use proptest::proptest;
 use std::sync::atomic::Ordering;
 
 use crate::byzantine::{Byzantine, Malice};
-use crate::network::Network;
+use crate::network::Participants;
 use nym_dkg_contract::msg::ExecuteMsg;
 use nym_dkg_contract::types::EpochState;
 
 /// One signer dies right before or right after its n-th transaction, for every n.
 async fn killed_around_each_transaction(after: bool) {
     for number in 0.. {
-        let mut network = Network::new(3, 100 + u64::try_from(number).unwrap()).await;
+        let mut network = Participants::new(3, 100 + u64::try_from(number).unwrap()).await;
         let faults = network.signers[0].faults.clone();
         let fault = if after { &faults.dies_after } else { &faults.dies_before };
         fault.store(number, Ordering::SeqCst);
@@ -39,7 +39,7 @@ async fn killed_after_each_transaction() {
 /// Every signer is killed after every single step: nothing that a step leads to is in memory alone.
 #[tokio::test]
 async fn killed_after_every_step() {
-    let mut network = Network::new(3, 201).await;
+    let mut network = Participants::new(3, 201).await;
     network.kills = 100;
     let epoch = network.first_key().await;
     assert_eq!(epoch, 0);
@@ -49,7 +49,7 @@ async fn killed_after_every_step() {
 /// A crash between the writing of a file and its renaming leaves a file beside it, which must not matter.
 #[tokio::test]
 async fn torn_writes_are_ignored() {
-    let mut network = Network::new(3, 202).await;
+    let mut network = Participants::new(3, 202).await;
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     network.until(|state| matches!(state, EpochState::DealingExchange { .. })).await;
     for name in ["record.json.new", "dealings.new", "encryption.pem.new", "decryption.pem.new", "verdict-1.new"] {
@@ -63,7 +63,7 @@ async fn torn_writes_are_ignored() {
 /// Whoever loses its disk after registration cannot decrypt its shares, but judges and votes all the same.
 #[tokio::test]
 async fn a_lost_disk_costs_one_share() {
-    let mut network = Network::new(4, 203).await;
+    let mut network = Participants::new(4, 203).await;
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     network.until(|state| matches!(state, EpochState::DealingExchange { .. })).await;
     network.signers[2].lose_disk();
@@ -77,7 +77,7 @@ async fn a_lost_disk_costs_one_share() {
 /// The chain is away for a minute in the middle of every phase.
 #[tokio::test]
 async fn the_chain_is_away_for_a_minute() {
-    let mut network = Network::new(3, 204).await;
+    let mut network = Participants::new(3, 204).await;
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     let mut last = EpochState::WaitingInitialisation;
     loop {
@@ -101,7 +101,7 @@ async fn the_chain_is_away_for_a_minute() {
 /// A disk that takes no key: the signer registers none rather than one that it would forget. It can still vote.
 #[tokio::test]
 async fn a_disk_that_takes_no_key_costs_one_share() {
-    let mut network = Network::new(4, 205).await;
+    let mut network = Participants::new(4, 205).await;
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     network.signers[3].fill_disk(0);
     network.until(|state| state == EpochState::InProgress).await;
@@ -123,7 +123,7 @@ proptest! {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
             let byzantine = if away { Vec::new() } else { vec![Byzantine::new(Malice::WrongShares)] };
-            let mut network = Network::with_byzantine(signers, byzantine, seed).await;
+            let mut network = Participants::with_byzantine(signers, byzantine, seed).await;
             network.kills = kills;
             let gone = if away { signers / 3 } else { 0 };
             for signer in network.signers.iter().take(gone) {

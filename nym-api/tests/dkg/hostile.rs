@@ -8,7 +8,7 @@ use rand::Rng;
 use rand::seq::SliceRandom;
 
 use crate::byzantine::{Byzantine, Malice, dealers};
-use crate::network::Network;
+use crate::network::Participants;
 use crate::signer::identity_key;
 
 /// How many more key generations are tried with members that a random number chooses: for long runs.
@@ -83,7 +83,7 @@ fn any_case(rng: &mut impl Rng) -> Case {
 async fn withstand(case: Case, seed: u64) {
     let Case { members, hostile, resharing, reset } = case;
     println!("{members} members, {hostile:?} hostile: {resharing:?}, {reset:?}");
-    let mut network = Network::new(members, seed).await;
+    let mut network = Participants::new(members, seed).await;
     let mut latest = network.first_key().await;
     let master = network.world.master(latest).await;
     network.turn(&hostile, latest).await;
@@ -105,7 +105,7 @@ async fn withstand(case: Case, seed: u64) {
 }
 
 /// What all honest signers say of a key generation, which is the same.
-async fn only_the_hostile_are_blamed(network: &Network, epoch: u64) -> Outcome {
+async fn only_the_hostile_are_blamed(network: &Participants, epoch: u64) -> Outcome {
     let is_hostile = |account: &str| network.byzantine.iter().any(|member| member.account == account);
     let dealers = dealers(&network.world, epoch).await;
     let mut outcomes = Vec::new();
@@ -128,7 +128,7 @@ async fn only_the_hostile_are_blamed(network: &Network, epoch: u64) -> Outcome {
 /// key generation after the first. A key is proven for its owner's account now.
 #[tokio::test]
 async fn a_copied_encryption_key_excludes_the_copier_only() {
-    let mut network = Network::new(4, 41).await;
+    let mut network = Participants::new(4, 41).await;
     let first = network.first_key().await;
     network.turn(&[0], first).await;
     network.byzantine[0].malice = Malice::StolenKey;
@@ -144,7 +144,7 @@ async fn a_copied_encryption_key_excludes_the_copier_only() {
 /// One dealing copied from each of several dealers once cost all of them their place.
 #[tokio::test]
 async fn mixed_copies_of_dealings_exclude_the_copier_only() {
-    let mut network = Network::with_byzantine(3, vec![Byzantine::new(Malice::Mixes)], 42).await;
+    let mut network = Participants::with_byzantine(3, vec![Byzantine::new(Malice::Mixes)], 42).await;
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     assert!(network.byzantine[0].act(&network.world).await, "it registers first, and so has index 1");
     network.until(|state| state == EpochState::InProgress).await;
@@ -159,7 +159,7 @@ async fn mixed_copies_of_dealings_exclude_the_copier_only() {
 /// component, and no dealer.
 #[tokio::test]
 async fn in_format_1_copies_of_dealings_exclude_nobody() {
-    let mut network = Network::with_byzantine(3, vec![Byzantine::new(Malice::Mixes)], 43).await;
+    let mut network = Participants::with_byzantine(3, vec![Byzantine::new(Malice::Mixes)], 43).await;
     network.byzantine[0].format_1 = true;
     for signer in &mut network.signers {
         signer.format_1 = true;
@@ -177,7 +177,7 @@ async fn in_format_1_copies_of_dealings_exclude_nobody() {
 /// The switch is for a whole quorum: who has it alone sits out.
 #[tokio::test]
 async fn a_signer_that_speaks_the_other_format_costs_itself_only() {
-    let mut network = Network::new(4, 44).await;
+    let mut network = Participants::new(4, 44).await;
     network.signers[2].format_1 = true;
     network.signers[2].restart();
     let epoch = network.first_key().await;
@@ -188,7 +188,7 @@ async fn a_signer_that_speaks_the_other_format_costs_itself_only() {
 /// A registration can be seen before it is in a block, and copied into the block before. The contract takes a key once.
 #[tokio::test]
 async fn a_signer_whose_key_was_registered_by_another_makes_a_new_one() {
-    let mut network = Network::new(4, 45).await;
+    let mut network = Participants::new(4, 45).await;
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     let victim = &mut network.signers[0];
     assert!(matches!(victim.pass().await, Pass::Did(StepKind::CreateEncryptionKey)));

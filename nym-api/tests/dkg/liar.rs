@@ -8,7 +8,7 @@ use nym_api::dkg::{CeremonyError, Reader};
 use nym_contract_scenarios::{Answer, Faulty};
 use nyxd_client::{ClientError, Confirmed};
 
-use crate::network::Network;
+use crate::network::Participants;
 use crate::world::id;
 
 /// The truth, except that a resharing has come to the exchange of dealings.
@@ -19,7 +19,7 @@ fn lie(_: &str, truth: Answer) -> Answer {
 
 #[tokio::test]
 async fn a_resharing_that_only_one_of_two_nodes_knows_is_none() {
-    let mut network = Network::new(3, 701).await;
+    let mut network = Participants::new(3, 701).await;
     network.first_key().await;
     let honest = network.signers[0].ledger();
     let liar = Arc::new(Faulty::new(honest.clone(), Arc::default()).telling(Arc::new(lie)));

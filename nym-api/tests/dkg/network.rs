@@ -10,22 +10,22 @@ use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 
 use crate::byzantine::Byzantine;
-use crate::signer::Signer;
+use crate::signer::Participant;
 use crate::world::World;
 
 /// Rounds after which a ceremony that has not ended is stuck.
 const MOST_ROUNDS: usize = 6000;
 
-pub struct Network {
+pub struct Participants {
     pub world: World,
-    pub signers: Vec<Signer>,
+    pub signers: Vec<Participant>,
     pub byzantine: Vec<Byzantine>,
     pub rng: ChaCha20Rng,
     /// How often, in a hundred passes, the process is killed right after one.
     pub kills: u32,
 }
 
-impl Network {
+impl Participants {
     /// Signers that are all members of the group.
     pub async fn new(signers: usize, seed: u64) -> Self {
         Self::with_byzantine(signers, Vec::new(), seed).await
@@ -37,7 +37,7 @@ impl Network {
         let members: Vec<String> =
             accounts.iter().cloned().chain(byzantine.iter().map(|b| b.account.clone())).collect();
         let world = World::new(&members).await;
-        let signers = accounts.iter().map(|account| Signer::new(&world, account)).collect();
+        let signers = accounts.iter().map(|account| Participant::new(&world, account)).collect();
         Self { world, signers, byzantine, rng: ChaCha20Rng::seed_from_u64(seed), kills: 0 }
     }
 

@@ -8,18 +8,18 @@ use nym_dkg_contract::msg::ExecuteMsg;
 use nym_dkg_contract::types::EpochState;
 
 use crate::byzantine::{Byzantine, Malice};
-use crate::network::Network;
-use crate::signer::Signer;
+use crate::network::Participants;
+use crate::signer::Participant;
 use crate::world::{World, id};
 
-async fn status(network: &Network, records: Option<&Store>) -> Status {
-    let observer = Signer::new(&network.world, &World::address("observer"));
+async fn status(network: &Participants, records: Option<&Store>) -> Status {
+    let observer = Participant::new(&network.world, &World::address("observer"));
     Status::read(&mut Reader::new(observer.ledger(), id(&network.world.dkg), false), records).await.unwrap()
 }
 
 #[tokio::test]
 async fn the_status_shows_how_far_every_signer_is() {
-    let mut network = Network::with_byzantine(4, vec![Byzantine::new(Malice::Garbage)], 501).await;
+    let mut network = Participants::with_byzantine(4, vec![Byzantine::new(Malice::Garbage)], 501).await;
     let culprit = network.byzantine[0].account.clone();
     let before = status(&network, None).await;
     assert!(before.signers.iter().all(|signer| signer.member && signer.node.is_none()));
@@ -55,7 +55,7 @@ async fn the_status_shows_how_far_every_signer_is() {
 /// Dealings and proposals of a key generation that is over are of the past: nothing is counted where nothing is due.
 #[tokio::test]
 async fn the_status_of_a_key_generation_that_is_over_counts_nothing() {
-    let mut network = Network::new(4, 507).await;
+    let mut network = Participants::new(4, 507).await;
     network.first_key().await;
     let done = status(&network, None).await;
     assert!(done.signers.iter().all(|signer| signer.dealings.is_none()), "{done:?}");
@@ -86,7 +86,7 @@ async fn the_status_of_a_key_generation_that_is_over_counts_nothing() {
 
 #[tokio::test]
 async fn a_status_in_json_is_one_line() {
-    let network = Network::new(2, 502).await;
+    let network = Participants::new(2, 502).await;
     let reader = Reader::new(network.signers[0].ledger(), id(&network.world.dkg), false);
     let mut out = Vec::new();
     show(reader, None, None, true, &mut out).await.unwrap();
@@ -99,7 +99,7 @@ async fn a_status_in_json_is_one_line() {
 /// Set-up by hand used to go wrong silently: the check-up says what is missing, and what to do.
 #[tokio::test]
 async fn nym_4523_the_check_up_says_what_is_missing() {
-    let network = Network::new(2, 503).await;
+    let network = Participants::new(2, 503).await;
     let ledger = network.signers[0].ledger();
     let stranger = World::address("stranger");
     let mut checkup = Checkup {

@@ -6,15 +6,15 @@ use nym_dkg_contract::msg::{ExecuteMsg, QueryMsg};
 use nym_dkg_contract::types::EpochState;
 
 use crate::byzantine::{Byzantine, Malice};
-use crate::network::Network;
-use crate::signer::Signer;
+use crate::network::Participants;
+use crate::signer::Participant;
 use crate::world::{World, id};
 
 /// The original's tests ran against a hand-written chain and hid six defects. These run on the real contracts: should
 /// the contract refuse what the controller sends, no key comes of it.
 #[tokio::test]
 async fn nym_7069_ceremonies_run_on_the_real_contracts() {
-    let mut network = Network::new(4, 401).await;
+    let mut network = Participants::new(4, 401).await;
     let epoch = network.first_key().await;
     let version: serde_json::Value = network.world.ask(&network.world.dkg, &QueryMsg::GetCW2ContractVersion {}).await;
     assert_eq!(version["contract"], "crate:nym-coconut-dkg");
@@ -24,8 +24,8 @@ async fn nym_7069_ceremonies_run_on_the_real_contracts() {
 /// A look in the middle of a ceremony used to be remembered as "there are no signers".
 #[tokio::test]
 async fn nym_7069_a_look_during_a_ceremony_leaves_nothing_behind() {
-    let mut network = Network::new(3, 402).await;
-    let observer = Signer::new(&network.world, &World::address("observer"));
+    let mut network = Participants::new(3, 402).await;
+    let observer = Participant::new(&network.world, &World::address("observer"));
     let mut reader = Reader::new(observer.ledger(), id(&network.world.dkg), false);
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     assert_eq!(reader.facts().await.unwrap().in_service, None);
@@ -41,7 +41,7 @@ async fn nym_7069_a_look_during_a_ceremony_leaves_nothing_behind() {
 /// One share that was not confirmed used to hide every signer for the whole epoch.
 #[tokio::test]
 async fn nym_7069_one_unverified_share_hides_nobody() {
-    let mut network = Network::with_byzantine(4, vec![Byzantine::new(Malice::GarbageShare)], 403).await;
+    let mut network = Participants::with_byzantine(4, vec![Byzantine::new(Malice::GarbageShare)], 403).await;
     let epoch = network.first_key().await;
     let listed = network.world.shares(epoch).await;
     assert_eq!(listed.len(), 4, "clients see the confirmed shares");
@@ -52,7 +52,7 @@ async fn nym_7069_one_unverified_share_hides_nobody() {
 /// A signer that was away while shares were confirmed used to be lost for the epoch.
 #[tokio::test]
 async fn nym_7069_a_signer_that_missed_finalisation_recovers() {
-    let mut network = Network::new(4, 404).await;
+    let mut network = Participants::new(4, 404).await;
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     network.until(|state| matches!(state, EpochState::VerificationKeyFinalization { .. })).await;
     network.signers[0].set_reachable(false);
@@ -66,7 +66,7 @@ async fn nym_7069_a_signer_that_missed_finalisation_recovers() {
 /// Keys of older generations used to be renamed to files that nothing ever read.
 #[tokio::test]
 async fn nym_7082_keys_of_older_generations_stay_readable() {
-    let mut network = Network::new(3, 405).await;
+    let mut network = Participants::new(3, 405).await;
     let first = network.first_key().await;
     let old = network.signers[1].keys.secret(first).unwrap();
     network.next_ceremony(&ExecuteMsg::TriggerReset {}).await;
@@ -78,7 +78,7 @@ async fn nym_7082_keys_of_older_generations_stay_readable() {
 /// service, and its signers hold it.
 #[tokio::test]
 async fn nym_7082_the_old_key_serves_through_a_ceremony() {
-    let mut network = Network::new(4, 406).await;
+    let mut network = Participants::new(4, 406).await;
     let first = network.first_key().await;
     network.world.as_admin(&ExecuteMsg::TriggerResharing {}).await;
     let mut states = Vec::new();
@@ -99,7 +99,7 @@ async fn nym_7082_the_old_key_serves_through_a_ceremony() {
 /// the epoch before.
 #[tokio::test]
 async fn nym_7096_a_failed_ceremony_is_not_a_generation() {
-    let mut network = Network::new(4, 407).await;
+    let mut network = Participants::new(4, 407).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     for signer in &network.signers[..2] {
@@ -119,7 +119,7 @@ async fn nym_7096_a_failed_ceremony_is_not_a_generation() {
 /// Dealers that sign up and then do nothing.
 #[tokio::test]
 async fn nym_3139_dealers_who_sign_up_and_fail_hold_nobody_up() {
-    let mut network = Network::with_byzantine(4, vec![Byzantine::new(Malice::Silent)], 408).await;
+    let mut network = Participants::with_byzantine(4, vec![Byzantine::new(Malice::Silent)], 408).await;
     let epoch = network.first_key().await;
     assert_eq!(epoch, 0);
     network.check(epoch, 4).await;
@@ -128,7 +128,7 @@ async fn nym_3139_dealers_who_sign_up_and_fail_hold_nobody_up() {
 /// No dealers at all used to lock the state machine, or to "succeed" without any key.
 #[tokio::test]
 async fn nym_3105_without_dealers_registration_stays_open() {
-    let mut network = Network::new(3, 409).await;
+    let mut network = Participants::new(3, 409).await;
     network.signers.iter().for_each(|signer| signer.set_reachable(false));
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     for _ in 0..3 {
@@ -146,12 +146,12 @@ async fn nym_3105_without_dealers_registration_stays_open() {
 /// A new member used to mean a new common key for everybody.
 #[tokio::test]
 async fn nym_2935_a_new_member_joins_by_resharing() {
-    let mut network = Network::new(3, 410).await;
+    let mut network = Participants::new(3, 410).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     let account = World::address("newcomer");
     network.world.update_members(&[&account], &[]).await;
-    network.signers.push(Signer::new(&network.world, &account));
+    network.signers.push(Participant::new(&network.world, &account));
     let second = network.next_ceremony(&ExecuteMsg::TriggerResharing {}).await;
     network.check(second, 4).await;
     assert_eq!(network.world.master(second).await, master);
@@ -160,7 +160,7 @@ async fn nym_2935_a_new_member_joins_by_resharing() {
 /// Bad dealers are named, and the ceremony goes on without them.
 #[tokio::test]
 async fn nym_1938_bad_dealers_are_named_and_left_out() {
-    let mut network = Network::with_byzantine(4, vec![Byzantine::new(Malice::Garbage)], 411).await;
+    let mut network = Participants::with_byzantine(4, vec![Byzantine::new(Malice::Garbage)], 411).await;
     let culprit = network.byzantine[0].account.clone();
     let epoch = network.first_key().await;
     network.check(epoch, 4).await;
@@ -173,7 +173,7 @@ async fn nym_1938_bad_dealers_are_named_and_left_out() {
 /// Ceremonies used to begin by themselves when membership changed; now only the admin begins one.
 #[tokio::test]
 async fn nym_4405_no_signer_begins_a_ceremony_by_itself() {
-    let mut network = Network::new(3, 412).await;
+    let mut network = Participants::new(3, 412).await;
     let first = network.first_key().await;
     network.world.update_members(&[&World::address("somebody")], &[]).await;
     for _ in 0..5 {
@@ -190,7 +190,7 @@ async fn nym_4405_no_signer_begins_a_ceremony_by_itself() {
 /// A signer that moves used to be stuck with its old address.
 #[tokio::test]
 async fn nym_6050_the_announced_address_follows_the_configuration() {
-    let mut network = Network::new(3, 413).await;
+    let mut network = Participants::new(3, 413).await;
     let epoch = network.first_key().await;
     let account = network.signers[1].account.clone();
     network.signers[1].announce_address = "https://moved.example/".into();
@@ -204,7 +204,7 @@ async fn nym_6050_the_announced_address_follows_the_configuration() {
 /// Whoever has left is still asked about tickets of its keys.
 #[tokio::test]
 async fn nym_6050_a_signer_that_left_is_found_where_it_moved() {
-    let mut network = Network::new(4, 416).await;
+    let mut network = Participants::new(4, 416).await;
     let first = network.first_key().await;
     let mut left = network.signers.remove(3);
     network.world.update_members(&[], &[&left.account]).await;
@@ -222,7 +222,7 @@ async fn nym_6050_a_signer_that_left_is_found_where_it_moved() {
 /// A place that changes hands used to leave the share with the old owner.
 #[tokio::test]
 async fn nym_6135_a_place_that_changed_hands_deals_in_the_next_resharing() {
-    let mut network = Network::new(4, 414).await;
+    let mut network = Participants::new(4, 414).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     let old = network.signers.remove(3);
@@ -231,7 +231,7 @@ async fn nym_6135_a_place_that_changed_hands_deals_in_the_next_resharing() {
     let message = ExecuteMsg::TransferOwnership { transfer_to: heir.clone() };
     network.world.execute(&old.account, &network.world.dkg, &message).await.unwrap();
     network.world.update_members(&[], &[&old.account]).await;
-    let signer = Signer::new(&network.world, &heir);
+    let signer = Participant::new(&network.world, &heir);
     signer.keys.store_secret(first, &old.keys.secret(first).unwrap()).unwrap();
     network.signers.push(signer);
     network.check(first, 4).await;
@@ -245,7 +245,7 @@ async fn nym_6135_a_place_that_changed_hands_deals_in_the_next_resharing() {
 /// Words that somebody may know are replaced: the same signer goes on under another account, with all its records.
 #[tokio::test]
 async fn a_signer_goes_on_under_another_account() {
-    let mut network = Network::new(4, 418).await;
+    let mut network = Participants::new(4, 418).await;
     let first = network.first_key().await;
     let heir = World::address("heir");
     network.world.update_members(&[&heir], &[]).await;
@@ -269,7 +269,7 @@ async fn a_signer_goes_on_under_another_account() {
 #[tokio::test]
 async fn nym_5828_hostile_bytes_do_no_harm() {
     for malice in [Malice::Garbage, Malice::WrongSizes, Malice::GarbageShare] {
-        let mut network = Network::with_byzantine(3, vec![Byzantine::new(malice)], 415).await;
+        let mut network = Participants::with_byzantine(3, vec![Byzantine::new(malice)], 415).await;
         let epoch = network.first_key().await;
         network.check(epoch, 3).await;
     }
@@ -278,13 +278,13 @@ async fn nym_5828_hostile_bytes_do_no_harm() {
 /// A crash in the middle of a ceremony used to lose it.
 #[tokio::test]
 async fn nym_1872_a_shutdown_during_the_ceremony_loses_nothing() {
-    let mut network = Network::new(3, 416).await;
+    let mut network = Participants::new(3, 416).await;
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     let mut last = EpochState::WaitingInitialisation;
     while network.world.state().await != EpochState::InProgress {
         let state = network.world.state().await;
         if state != last {
-            network.signers.iter_mut().for_each(Signer::restart);
+            network.signers.iter_mut().for_each(Participant::restart);
             last = state;
         }
         network.round().await;
@@ -295,7 +295,7 @@ async fn nym_1872_a_shutdown_during_the_ceremony_loses_nothing() {
 /// Errors used to flood the console: a step that fails rests ever longer.
 #[tokio::test]
 async fn nym_3139_a_step_that_fails_rests_ever_longer() {
-    let mut network = Network::new(4, 417).await;
+    let mut network = Participants::new(4, 417).await;
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     network.signers[0].fill_disk(0);
     let began = network.world.clock();

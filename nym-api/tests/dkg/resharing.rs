@@ -4,8 +4,8 @@ use nym_dkg_contract::msg::ExecuteMsg;
 use nym_dkg_contract::types::EpochState;
 
 use crate::byzantine::{Byzantine, Malice};
-use crate::network::Network;
-use crate::signer::Signer;
+use crate::network::Participants;
+use crate::signer::Participant;
 use crate::world::{RETRY, World};
 use nym_ecash::DealtKeys;
 use rand::rngs::OsRng;
@@ -13,7 +13,7 @@ use std::time::Duration;
 
 #[tokio::test]
 async fn resharing_keeps_the_common_key_and_changes_every_share() {
-    let mut network = Network::new(4, 301).await;
+    let mut network = Participants::new(4, 301).await;
     let first = network.first_key().await;
     let (master, old) = (network.world.master(first).await, network.world.shares(first).await);
     let second = network.next_ceremony(&ExecuteMsg::TriggerResharing {}).await;
@@ -30,7 +30,7 @@ async fn resharing_keeps_the_common_key_and_changes_every_share() {
 
 #[tokio::test]
 async fn a_reset_makes_another_common_key() {
-    let mut network = Network::new(3, 302).await;
+    let mut network = Participants::new(3, 302).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     let second = network.next_ceremony(&ExecuteMsg::TriggerReset {}).await;
@@ -41,13 +41,13 @@ async fn a_reset_makes_another_common_key() {
 /// From three to six at once: fewer dealers than sign under the new key, but as many as the old one needs.
 #[tokio::test]
 async fn a_quorum_doubles_without_losing_its_key() {
-    let mut network = Network::new(3, 303).await;
+    let mut network = Participants::new(3, 303).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     for number in 3..6 {
         let account = World::address(&format!("signer {number}"));
         network.world.update_members(&[&account], &[]).await;
-        network.signers.push(Signer::new(&network.world, &account));
+        network.signers.push(Participant::new(&network.world, &account));
     }
     let second = network.next_ceremony(&ExecuteMsg::TriggerResharing {}).await;
     network.check(second, 6).await;
@@ -57,7 +57,7 @@ async fn a_quorum_doubles_without_losing_its_key() {
 
 #[tokio::test]
 async fn members_leave_and_the_key_stays() {
-    let mut network = Network::new(5, 304).await;
+    let mut network = Participants::new(5, 304).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     let gone = network.signers.remove(1);
@@ -71,12 +71,12 @@ async fn members_leave_and_the_key_stays() {
 /// Joins the group while the others are already dealing: it waits for the next ceremony, and nobody waits for it.
 #[tokio::test]
 async fn a_late_joiner_breaks_nothing_and_takes_part_next_time() {
-    let mut network = Network::new(4, 305).await;
+    let mut network = Participants::new(4, 305).await;
     network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
     network.until(|state| matches!(state, EpochState::DealingExchange { .. })).await;
     let account = World::address("late");
     network.world.update_members(&[&account], &[]).await;
-    network.signers.push(Signer::new(&network.world, &account));
+    network.signers.push(Participant::new(&network.world, &account));
     network.until(|state| state == EpochState::InProgress).await;
     network.check(0, 4).await;
     let master = network.world.master(0).await;
@@ -88,7 +88,7 @@ async fn a_late_joiner_breaks_nothing_and_takes_part_next_time() {
 /// Whoever lost its old key receives a new share from the others.
 #[tokio::test]
 async fn a_signer_that_lost_its_key_gets_a_share_again() {
-    let mut network = Network::new(4, 306).await;
+    let mut network = Participants::new(4, 306).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     network.signers[0].lose_disk();
@@ -100,7 +100,7 @@ async fn a_signer_that_lost_its_key_gets_a_share_again() {
 /// A dealer that reshares something else than its share would change the key: it is left out, and gets a share again.
 #[tokio::test]
 async fn another_secret_in_a_resharing_is_left_out() {
-    let mut network = Network::new(4, 307).await;
+    let mut network = Participants::new(4, 307).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     let other = DealtKeys::deal(1, 1, &mut OsRng).master;
@@ -116,7 +116,7 @@ async fn another_secret_in_a_resharing_is_left_out() {
 /// A share that the quorum did not confirm gives no right to reshare it.
 #[tokio::test]
 async fn an_unconfirmed_share_is_not_reshared() {
-    let mut network = Network::with_byzantine(4, vec![Byzantine::new(Malice::WrongShare)], 311).await;
+    let mut network = Participants::with_byzantine(4, vec![Byzantine::new(Malice::WrongShare)], 311).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     let second = network.next_ceremony(&ExecuteMsg::TriggerResharing {}).await;
@@ -127,7 +127,7 @@ async fn an_unconfirmed_share_is_not_reshared() {
 /// Too few come: the old key stays in service, the contract tries again, and then it works.
 #[tokio::test]
 async fn a_failed_resharing_leaves_the_old_key_and_is_tried_again() {
-    let mut network = Network::new(4, 308).await;
+    let mut network = Participants::new(4, 308).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     network.signers[0].set_reachable(false);
@@ -152,7 +152,7 @@ async fn a_failed_resharing_leaves_the_old_key_and_is_tried_again() {
 /// All are killed all the time while they reshare.
 #[tokio::test]
 async fn resharing_survives_kills() {
-    let mut network = Network::new(4, 309).await;
+    let mut network = Participants::new(4, 309).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     network.kills = 50;
@@ -164,7 +164,7 @@ async fn resharing_survives_kills() {
 /// Many rotations in a row: every old key stays readable, the common key stays the same.
 #[tokio::test]
 async fn three_rotations_in_a_row() {
-    let mut network = Network::new(3, 310).await;
+    let mut network = Participants::new(3, 310).await;
     let first = network.first_key().await;
     let master = network.world.master(first).await;
     for _ in 0..3 {

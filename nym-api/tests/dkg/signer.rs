@@ -15,7 +15,7 @@ use crate::world::{CHAIN_ID, World, id};
 /// How long each signer waits for the one before it.
 pub const STAGGER: Duration = Duration::from_secs(5);
 
-pub struct Signer {
+pub struct Participant {
     pub account: String,
     pub announce_address: String,
     /// Whether it speaks the format of published signers, from its next start on.
@@ -29,7 +29,7 @@ pub struct Signer {
     controller: Controller,
 }
 
-impl Signer {
+impl Participant {
     pub fn new(world: &World, account: &str) -> Self {
         let disk = tempfile::tempdir().unwrap();
         let faults = Arc::<Faults>::default();

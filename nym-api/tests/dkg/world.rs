@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cosmwasm_std::Addr;
 use cw4::Member;
-use nym_contract_scenarios::quorum::{Quorum, Setup};
+use nym_contract_scenarios::quorum::{QuorumDeployment, Setup};
 use nym_contract_scenarios::{Engine, LocalChain, LocalLedger, MultiTest};
 use nym_dkg_contract::msg::{ExecuteMsg, KeyGenerationsResponse, PagedVKSharesResponse, QueryMsg};
 use nym_dkg_contract::types::{CeremonyRules, Epoch, EpochState, TimeConfiguration};
@@ -50,7 +50,7 @@ impl World {
         };
         let chain = LocalChain::default();
         let deployed = chain.with(move |engine| {
-            let quorum = Quorum::deploy_as(engine, setup);
+            let quorum = QuorumDeployment::deploy_as(engine, setup);
             [quorum.admin, quorum.group, quorum.dkg]
         });
         let [admin, group, dkg] = deployed.await;

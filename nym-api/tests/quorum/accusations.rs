@@ -11,13 +11,13 @@ use rand::rngs::OsRng;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 
-use crate::network::{Book, GATEWAY, NOON, Network, Purchase, eventually, ticket};
+use crate::network::{Book, DealtQuorum, GATEWAY, NOON, Purchase, eventually, ticket};
 use crate::payment::{asked, payout, serials};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 
 /// Buys a ticketbook whose wallet secret is that of the seed.
-async fn buy_with(network: &Network, user: &SecretKeyUser, seed: u8) -> Book {
+async fn buy_with(network: &DealtQuorum, user: &SecretKeyUser, seed: u8) -> Book {
     let (deposit, key) = network.deposit().await;
     let expiration = network.today().default_expiration().unwrap();
     let (request, info) = WithdrawalRequest::create(user, expiration, TYPE, &mut ChaCha20Rng::from_seed([seed; 32]));
@@ -25,7 +25,7 @@ async fn buy_with(network: &Network, user: &SecretKeyUser, seed: u8) -> Book {
     network.complete(user, &Purchase { body, info, key }).await
 }
 
-async fn verified(network: &Network, index: usize, spent: &CredentialSpendingData) -> Result<(), TicketRejection> {
+async fn verified(network: &DealtQuorum, index: usize, spent: &CredentialSpendingData) -> Result<(), TicketRejection> {
     network.api(index).verify_ecash_ticket(&ticket(spent)).await.unwrap().verified
 }
 
@@ -33,7 +33,7 @@ async fn verified(network: &Network, index: usize, spent: &CredentialSpendingDat
 /// key that belongs to nobody, another one for every payment.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ticketbooks_that_share_their_secret_convict_who_bought_them_and_no_inventions() {
-    let network = Network::start(3).await;
+    let network = DealtQuorum::start(3).await;
     let (one, other) = (SecretKeyUser::random(&mut OsRng), SecretKeyUser::random(&mut OsRng));
     let mut first = buy_with(&network, &one, 9).await;
     let mut second = buy_with(&network, &other, 9).await;
@@ -62,7 +62,7 @@ async fn ticketbooks_that_share_their_secret_convict_who_bought_them_and_no_inve
 /// One member accuses its friend with worthless evidence, again and again; then the friend spends twice.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn worthless_accusations_protect_no_double_spender() {
-    let network = Network::start(3).await;
+    let network = DealtQuorum::start(3).await;
     let friend = SecretKeyUser::random(&mut OsRng);
     let public_key = friend.public_key().to_base58();
     let mut book = network.buy(&friend, TYPE).await;
@@ -90,7 +90,7 @@ async fn worthless_accusations_protect_no_double_spender() {
 /// The chain has no answer about some deposits; proposals about them stand before all others.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_proposal_that_nobody_can_judge_holds_up_no_other() {
-    let network = Network::start(3).await;
+    let network = DealtQuorum::start(3).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TYPE).await;
     let [first, second] = book.spend_twice(network.today());
@@ -119,7 +119,7 @@ async fn a_proposal_that_nobody_can_judge_holds_up_no_other() {
 /// Accusations can be many, and a payment's proposal lives for an hour.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn providers_are_paid_before_a_flood_of_accusations_is_judged() {
-    let network = Network::start(2).await;
+    let network = DealtQuorum::start(2).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let spent = network.buy(&user, TYPE).await.spend(network.today());
     for index in network.running() {

@@ -2,11 +2,11 @@
 
 use nym_api_requests::ErrorCode;
 
-use crate::network::Network;
+use crate::network::DealtQuorum;
 
 #[tokio::test]
 async fn a_network_without_nodes_says_so() {
-    let network = Network::without_keys(1).await;
+    let network = DealtQuorum::without_keys(1).await;
     let error = network.api(1).rewarded_set().await.unwrap_err();
     let error = error.server().unwrap();
     assert_eq!((error.status, error.code), (404, Some(ErrorCode::NoMixnet)));

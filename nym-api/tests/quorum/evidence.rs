@@ -4,7 +4,7 @@ use cw3::Vote;
 use futures::TryStreamExt;
 use nym_api::storage::{DoubleSpendRecord, ForfeitRecord, PAGE, Storage};
 
-use crate::network::{NOON, Network, eventually};
+use crate::network::{DealtQuorum, NOON, eventually};
 
 const DAY: i64 = 86_400;
 
@@ -74,7 +74,7 @@ async fn no_more_than_ten_thousand_accusations_wait() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_accusation_gets_its_turn() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let storage = network.signer(1).storage();
     let mut keys: Vec<String> = (0..=PAGE + 20).map(|number| bs58::encode([number as u8; 48]).into_string()).collect();
     keys.sort();

@@ -10,7 +10,7 @@ use nym_api_requests::ecash::{CoinIndicesSignaturesResponse, ExpirationDateSigna
 use nym_ecash::{DealtKeys, EcashDay, PreparedKey, sign_coin_indices, sign_expiration_dates, verify_coin_indices};
 use rand::rngs::OsRng;
 
-use crate::network::{Network, settled};
+use crate::network::{DealtQuorum, settled};
 
 /// A peer that answers well-formed parts made with a key of its own.
 async fn liar(expiration: EcashDay) -> url::Url {
@@ -41,7 +41,7 @@ async fn liar(expiration: EcashDay) -> url::Url {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_missing_and_one_lying_signer_do_not_matter_while_t_answer() {
-    let mut network = Network::start(6).await;
+    let mut network = DealtQuorum::start(6).await;
     let expiration = network.today().default_expiration().unwrap();
     network.stop_signer(4).await;
     // Signer 2 is listed at the address of a liar.
@@ -58,7 +58,7 @@ async fn one_missing_and_one_lying_signer_do_not_matter_while_t_answer() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn with_too_few_honest_signers_the_answer_says_so_and_recovers() {
-    let mut network = Network::start(2).await;
+    let mut network = DealtQuorum::start(2).await;
     network.stop_signer(2).await;
     network.lead_ceremony(network.dealers.clone(), false).await;
     network.refresh().await;
@@ -74,7 +74,7 @@ async fn with_too_few_honest_signers_the_answer_says_so_and_recovers() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn while_the_chain_is_down_tickets_are_verified_and_deposits_stay_good() {
-    let network = Network::start(2).await;
+    let network = DealtQuorum::start(2).await;
     let user = nym_ecash::SecretKeyUser::random(&mut OsRng);
     let ticket_type = nym_ecash::TicketType::V1MixnetEntry;
     let mut book = network.buy(&user, ticket_type).await;

@@ -16,21 +16,21 @@ use rand::rngs::OsRng;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 
-use crate::network::{Book, GATEWAY, NOON, Network, eventually, ticket};
+use crate::network::{Book, DealtQuorum, GATEWAY, NOON, eventually, ticket};
 use crate::payment::{asked, payout, present, redemption, serials};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 const DAY: i64 = 86_400;
 
 /// New keys, because the old ones have leaked, and the leak.
-async fn replace_leaked_keys(network: &mut Network) -> SecretKeyAuth {
+async fn replace_leaked_keys(network: &mut DealtQuorum) -> SecretKeyAuth {
     let leaked = network.keys.master.clone();
     network.make_keys(3).await;
     leaked
 }
 
 /// Has the quorum end them before their time.
-async fn end_leaked_keys(network: &Network) {
+async fn end_leaked_keys(network: &DealtQuorum) {
     network.chain.as_dkg_admin(DkgMsg::EndKeyGeneration { epoch_id: 1 }).await;
     network.refresh().await;
 }
@@ -52,7 +52,7 @@ fn forge(leaked: &SecretKeyAuth, today: EcashDay) -> Book {
     Book { user, wallet, dates, coins, master, epoch: 1 }
 }
 
-async fn nobody_accepts(network: &Network, book: &mut Book, today: EcashDay) {
+async fn nobody_accepts(network: &DealtQuorum, book: &mut Book, today: EcashDay) {
     for index in network.running() {
         let refused = network.api(index).verify_ecash_ticket(&ticket(&book.spend(today))).await.unwrap_err();
         assert_eq!(refused.server().unwrap().code, Some(ErrorCode::UnknownEpoch), "signer {index}");
@@ -64,7 +64,7 @@ async fn nobody_accepts(network: &Network, book: &mut Book, today: EcashDay) {
 /// The signers' clocks end replaced keys, also without the chain and after a restart; then their shares are wiped.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replaced_keys_end_when_their_last_tickets_do() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let leaked = replace_leaked_keys(&mut network).await;
     let archived = network.folders[0].path().join("data/epoch-1-coconut.pem.archived");
     let mut book = forge(&leaked, network.today());
@@ -95,7 +95,7 @@ async fn replaced_keys_end_when_their_last_tickets_do() {
 /// The quorum need not wait for that when keys have leaked.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn keys_that_the_chain_ends_are_refused_at_once() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let leaked = replace_leaked_keys(&mut network).await;
     end_leaked_keys(&network).await;
     nobody_accepts(&network, &mut forge(&leaked, network.today()), network.today()).await;
@@ -106,7 +106,7 @@ async fn keys_that_the_chain_ends_are_refused_at_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn keys_that_nobody_can_read_put_no_others_out_of_service() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let mut book = network.buy(&SecretKeyUser::random(&mut OsRng), TYPE).await;
     network.chain.begin_ceremony(&mut network.dealers).await;
     network.chain.end_ceremony(vec!["nonsense".into(); 3]).await;
@@ -123,7 +123,7 @@ async fn keys_that_nobody_can_read_put_no_others_out_of_service() {
 /// Tickets that a thief had recorded before are worth nothing either, nor is a vote that was promised for them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nobody_is_paid_for_tickets_of_keys_that_the_chain_has_ended() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let user = SecretKeyUser::random(&mut OsRng);
     network.buy(&user, TYPE).await;
     let leaked = replace_leaked_keys(&mut network).await;
@@ -156,7 +156,7 @@ async fn nobody_is_paid_for_tickets_of_keys_that_the_chain_has_ended() {
 /// An accusation that was not decided before the keys ended could only be repeated for ever.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nobody_is_accused_of_payments_that_no_signer_can_verify_any_more() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     network.hold_votes().await;
     let mut book = network.buy(&SecretKeyUser::random(&mut OsRng), TYPE).await;
     for spent in book.spend_twice(network.today()) {
@@ -200,7 +200,7 @@ pub async fn tarpit(route: &'static str) -> (url::Url, Arc<AtomicUsize>) {
 /// are asked once for all who want to know.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn questions_about_signers_that_are_gone_keep_out_no_ticket_and_no_purchase() {
-    let mut network = Network::start(1).await;
+    let mut network = DealtQuorum::start(1).await;
     let (address, asked) = tarpit("partial-coin-indices-signatures").await;
     let mut gone = [network.newcomer(), network.newcomer(), network.newcomer()];
     gone[0].api = address;

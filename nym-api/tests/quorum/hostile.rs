@@ -7,11 +7,11 @@ use rand::rngs::OsRng;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpSocket;
 
-use crate::network::{Network, eventually, ticket};
+use crate::network::{DealtQuorum, eventually, ticket};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn malformed_and_oversized_bodies_are_refused_and_the_service_goes_on() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let base = network.signer(1).url();
     let http = reqwest::Client::new();
     let post = async |path: &str, content_type: &str, body: Vec<u8>| {
@@ -70,7 +70,7 @@ async fn malformed_and_oversized_bodies_are_refused_and_the_service_goes_on() {
 /// Points are checked while they are read: a body full of them would cost more than ten tickets.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn more_points_than_a_payment_holds_are_not_read() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TicketType::V1MixnetEntry).await;
     let good = serde_json::to_value(ticket(&book.spend(network.today()))).unwrap();
@@ -90,7 +90,7 @@ async fn more_points_than_a_payment_holds_are_not_read() {
 /// Connections that ask a dozen times for the longest answer there is, and read none of them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_does_not_read_leaves_room_for_others_and_is_hung_up_on() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let (address, metrics) = (network.signer(1).address(), network.signer(1).metrics().clone());
     let questions = b"GET /swagger/swagger-ui-bundle.js HTTP/1.1\r\nhost: x\r\n\r\n".repeat(12);
     let mut held = Vec::new();
@@ -114,7 +114,7 @@ async fn who_does_not_read_leaves_room_for_others_and_is_hung_up_on() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_changed_ticket_is_never_accepted() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TicketType::V1MixnetEntry).await;
     let good = serde_json::to_value(ticket(&book.spend(network.today()))).unwrap();

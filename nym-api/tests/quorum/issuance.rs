@@ -12,7 +12,7 @@ use nyxd_client::ecash::contract::constants::EXCHANGE_SECS;
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use rand::rngs::OsRng;
 
-use crate::network::{NOON, Network, ticket};
+use crate::network::{DealtQuorum, NOON, ticket};
 
 fn refusal(result: Result<BlindedSignature, ClientError>) -> (Option<ErrorCode>, Option<Consumed>) {
     let error = result.unwrap_err();
@@ -23,7 +23,7 @@ fn refusal(result: Result<BlindedSignature, ClientError>) -> (Option<ErrorCode>,
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_ticketbook_of_each_type_is_bought_and_spent() {
-    let network = Network::start(4).await;
+    let network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     for ticket_type in TicketType::ALL {
         let mut book = network.buy(&user, ticket_type).await;
@@ -40,7 +40,7 @@ async fn a_ticketbook_of_each_type_is_bought_and_spent() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deposit_belongs_to_its_first_request_and_key() {
-    let network = Network::start(3).await;
+    let network = DealtQuorum::start(3).await;
     let api = network.api(1);
     let user = SecretKeyUser::random(&mut OsRng);
     let purchase = network.request(&user, TicketType::V1MixnetEntry).await;
@@ -75,7 +75,7 @@ async fn a_deposit_belongs_to_its_first_request_and_key() {
 /// They have all found the deposit free before the first is on record.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn of_requests_that_race_for_a_deposit_one_is_signed() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let api = network.api(1);
     let user = SecretKeyUser::random(&mut OsRng);
     let (expiration, kind) = (network.today(), TicketType::V1MixnetEntry);
@@ -97,7 +97,7 @@ async fn of_requests_that_race_for_a_deposit_one_is_signed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dates_and_proofs_are_checked_before_anything_is_taken() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let api = network.api(1);
     let user = SecretKeyUser::random(&mut OsRng);
     let today = network.today();
@@ -122,7 +122,7 @@ async fn dates_and_proofs_are_checked_before_anything_is_taken() {
 /// The price has risen, and the time is over in which deposits of before are enough.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deposit_that_is_too_small_says_what_to_pay_and_is_good_afterwards() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let purchase = network.request(&user, TicketType::V1MixnetEntry).await;
     let rise = async |price| {
@@ -142,7 +142,7 @@ async fn a_deposit_that_is_too_small_says_what_to_pay_and_is_good_afterwards() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn both_signature_encodings_are_accepted() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let purchase = network.request(&user, TicketType::V1WireguardEntry).await;
     let http = reqwest::Client::new();
@@ -167,7 +167,7 @@ async fn both_signature_encodings_are_accepted() {
 /// each failure: signed with the older keys, its deposit would be lost to it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_client_that_does_not_keep_its_request_waits_for_new_keys_and_loses_nothing() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let purchase = network.request(&user, TicketType::V1MixnetEntry).await;
     let url = network.signer(1).url().join("v1/ecash/blind-sign").unwrap();
@@ -200,7 +200,7 @@ async fn a_client_that_does_not_keep_its_request_waits_for_new_keys_and_loses_no
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_book_is_recovered_across_a_rotation_and_old_tickets_stay_good() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut old_book = network.buy(&user, TicketType::V1MixnetEntry).await;
     // One signer answered before the rotation, the others did not, and the client vanished.

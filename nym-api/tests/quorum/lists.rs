@@ -16,7 +16,7 @@ use nym_ecash::{EcashDay, SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 use serde::Deserialize;
 
-use crate::network::{Network, config, ticket};
+use crate::network::{DealtQuorum, config, ticket};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 /// Entries of each of the slow signer's lists.
@@ -62,7 +62,7 @@ async fn slow(key: SigningKey, today: EcashDay) -> (url::Url, Arc<AtomicU64>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_slow_signer_holds_up_nobodys_aggregate() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let spent = ticket(&network.buy(&user, TYPE).await.spend(network.today()));
     network.stop_signer(1).await;
@@ -88,18 +88,18 @@ async fn a_slow_signer_holds_up_nobodys_aggregate() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_lists_of_a_restored_signer_are_read_anew() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TYPE).await;
     let today = network.today();
-    let mut spend = async |network: &Network, signers: &[usize]| {
+    let mut spend = async |network: &DealtQuorum, signers: &[usize]| {
         let spent = book.spend(today);
         for index in signers {
             network.api(*index).verify_ecash_ticket(&ticket(&spent)).await.unwrap().verified.unwrap();
         }
         spent.payment.serial_numbers()[0]
     };
-    let aggregate = async |network: &Network, index: usize| {
+    let aggregate = async |network: &DealtQuorum, index: usize| {
         // A list that turns out to be another is read with the next round.
         for _ in 0..2 {
             network.signer(index).spent_tickets().aggregate().await.unwrap();

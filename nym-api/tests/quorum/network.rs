@@ -24,7 +24,7 @@ pub const NOON: i64 = 1_795_521_600;
 pub const GATEWAY: &str = "n1f6j7u6875p2cvyrgjr0d2uecyzah0kgeek38h39czwdhe5em3zyst35eks";
 
 /// Signers have places from 1. Whoever takes over a place has an account, a disk and an identity of its own.
-pub struct Network {
+pub struct DealtQuorum {
     pub chain: Chain,
     pub clock: Clock,
     pub keys: DealtKeys,
@@ -49,7 +49,7 @@ pub fn config(folder: &TempDir, index: usize) -> Config {
     config
 }
 
-impl Network {
+impl DealtQuorum {
     /// Services that all hold a share.
     pub async fn start(signers: usize) -> Self {
         let mut network = Self::without_keys(signers).await;

@@ -14,7 +14,7 @@ use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 use tempfile::TempDir;
 
-use crate::network::{Network, config, eventually, ticket};
+use crate::network::{DealtQuorum, config, eventually, ticket};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 
@@ -34,7 +34,7 @@ fn assert_private(folder: &Path) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_taken_while_tickets_are_recorded_serves_elsewhere() {
-    let mut network = Network::start(1).await;
+    let mut network = DealtQuorum::start(1).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TYPE).await;
     let purchase = network.request(&user, TYPE).await;
@@ -79,7 +79,7 @@ async fn a_backup_taken_while_tickets_are_recorded_serves_elsewhere() {
 /// Others verify with the key that they know; a new one would be refused by all of them, for no reason that anybody sees.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_identity_is_not_replaced_in_silence() {
-    let mut network = Network::start(1).await;
+    let mut network = DealtQuorum::start(1).await;
     let identity = network.signer(1).identity();
     network.stop_signer(1).await;
     let file = network.folders[0].path().join("data/private_identity.pem");
@@ -97,7 +97,7 @@ async fn a_lost_identity_is_not_replaced_in_silence() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_would_stop_a_signer_shows_before_it_does() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let vitals = network.signer(1).metrics().vitals.clone();
     network
         .chain
@@ -133,7 +133,7 @@ async fn what_would_stop_a_signer_shows_before_it_does() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn metrics_with_an_address_of_their_own_are_nowhere_else() {
-    let mut network = Network::start(1).await;
+    let mut network = DealtQuorum::start(1).await;
     let get = async |url: url::Url| reqwest::get(url).await.unwrap();
     let beside = network.signer(1).metrics_url();
     assert_eq!(beside, network.signer(1).url().join("metrics").unwrap());

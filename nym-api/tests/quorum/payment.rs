@@ -13,20 +13,20 @@ use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use rand::rngs::OsRng;
 
 use crate::chain::CHAIN;
-use crate::network::{GATEWAY, NOON, Network, eventually, payee, published_ticket, ticket};
+use crate::network::{DealtQuorum, GATEWAY, NOON, eventually, payee, published_ticket, ticket};
 use crate::turnover::{Former, change};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 const HOUR: i64 = 3600;
 
-pub async fn spent(network: &Network, tickets: usize) -> Vec<CredentialSpendingData> {
+pub async fn spent(network: &DealtQuorum, tickets: usize) -> Vec<CredentialSpendingData> {
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TYPE).await;
     (0..tickets).map(|_| book.spend(network.today())).collect()
 }
 
 /// Shows tickets to all signers, who must accept them.
-pub async fn present(network: &Network, spent: &[CredentialSpendingData]) {
+pub async fn present(network: &DealtQuorum, spent: &[CredentialSpendingData]) {
     for index in network.running() {
         for spent in spent {
             let presented = network.api(index).present_ecash_ticket(&ticket(spent)).await.unwrap();
@@ -40,14 +40,14 @@ pub fn serials(spent: &[CredentialSpendingData]) -> Vec<Vec<u8>> {
 }
 
 /// A proposal that an account is paid for tickets, and the request for votes. An account has one that is open.
-pub async fn payout(network: &Network, serials: &[Vec<u8>], account: &str) -> BatchRedeemTicketsBody {
+pub async fn payout(network: &DealtQuorum, serials: &[Vec<u8>], account: &str) -> BatchRedeemTicketsBody {
     let ecash = network.chain.of(&Addr::unchecked(account)).ecash;
     let (proposal, _) = ecash.request_payout(&commitment(serials), serials.len() as u16).await.unwrap();
     BatchRedeemTicketsBody::new(serials.to_vec(), proposal, account)
 }
 
 /// The same of the old kind, which only counts tickets. It can be open beside the other.
-pub async fn redemption(network: &Network, serials: &[Vec<u8>], account: &str) -> BatchRedeemTicketsBody {
+pub async fn redemption(network: &DealtQuorum, serials: &[Vec<u8>], account: &str) -> BatchRedeemTicketsBody {
     let ecash = network.chain.of(&Addr::unchecked(account)).ecash;
     let (proposal, _) = ecash.request_redemption(&commitment(serials), serials.len() as u16).await.unwrap();
     BatchRedeemTicketsBody::new(serials.to_vec(), proposal, account)
@@ -62,7 +62,7 @@ fn other(name: &str) -> String {
     MultiTest::address(name).into_string()
 }
 
-pub async fn asked(network: &Network, index: usize, body: &BatchRedeemTicketsBody) -> Result<bool, ErrorCode> {
+pub async fn asked(network: &DealtQuorum, index: usize, body: &BatchRedeemTicketsBody) -> Result<bool, ErrorCode> {
     let answer = network.api(index).batch_redeem_ecash_tickets(body).await;
     answer.map(|answer| answer.proposal_accepted).map_err(code)
 }
@@ -73,7 +73,7 @@ fn code(error: ClientError) -> ErrorCode {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_payer_gets_nothing_back_for_tickets_that_a_provider_served() {
-    let network = Network::start(3).await;
+    let network = DealtQuorum::start(3).await;
     let spent = spent(&network, 3).await;
     // The payer is faster than the provider, and claims to be paid for what it paid.
     let payer = other("payer");
@@ -110,7 +110,7 @@ async fn a_payer_gets_nothing_back_for_tickets_that_a_provider_served() {
 /// Their gateways know nothing of payee statements; the operator sends one by hand.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn tickets_of_published_gateways_are_paid_once_their_key_has_signed() {
-    let network = Network::start(3).await;
+    let network = DealtQuorum::start(3).await;
     let spent = spent(&network, 2).await;
     let early = network.api(1).state_payee(&payee(GATEWAY, NOON)).await.map_err(code);
     assert_eq!(early, Err(ErrorCode::PayeeStatement), "nothing is kept of providers without tickets");
@@ -134,7 +134,7 @@ async fn tickets_of_published_gateways_are_paid_once_their_key_has_signed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_provider_s_latest_word_counts_and_old_ones_bring_no_account_back() {
-    let network = Network::start(2).await;
+    let network = DealtQuorum::start(2).await;
     let spent = spent(&network, 1).await;
     present(&network, &spent).await;
     // Both of these are from the same second; signers hear them in different order and agree.
@@ -160,7 +160,7 @@ async fn the_provider_s_latest_word_counts_and_old_ones_bring_no_account_back() 
     }
 
     // A signer that is new knows no statement: it takes none that is old, nor one that could not be revoked.
-    let fresh = Network::start(1).await;
+    let fresh = DealtQuorum::start(1).await;
     let spent = self::spent(&fresh, 1).await;
     let answer = fresh.api(1).present_ecash_ticket(&published_ticket(&spent[0])).await.unwrap();
     assert_eq!(answer.payable, Some(Payable::NoStatement));
@@ -173,7 +173,7 @@ async fn the_provider_s_latest_word_counts_and_old_ones_bring_no_account_back() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_provider_is_paid_once_for_verified_tickets_only() {
-    let network = Network::start(3).await;
+    let network = DealtQuorum::start(3).await;
     let spent = spent(&network, 3).await;
     present(&network, &spent).await;
     let serials = serials(&spent);
@@ -208,14 +208,14 @@ async fn a_provider_is_paid_once_for_verified_tickets_only() {
 /// One signer leaves while a payment is open, and of those that stay one is hostile: it votes for everything.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn tickets_of_a_payment_that_is_open_while_signers_change_are_in_no_other() {
-    let mut network = Network::start(4).await;
+    let mut network = DealtQuorum::start(4).await;
     let spent = spent(&network, 2).await;
     present(&network, &spent).await;
     let mut serials = serials(&spent);
     let first = payout(&network, &serials, GATEWAY).await;
     assert_eq!(asked(&network, 1, &first).await, Ok(true));
     let votes =
-        async |network: &Network, body: &BatchRedeemTicketsBody| network.chain.votes(body.proposal_id).await.len();
+        async |network: &DealtQuorum, body: &BatchRedeemTicketsBody| network.chain.votes(body.proposal_id).await.len();
     eventually("the vote of the signer that leaves", async || votes(&network, &first).await == 1).await;
     let _former = change(&mut network, 4, [1], Former::Stay).await;
     for spent in &spent {
@@ -238,7 +238,7 @@ async fn tickets_of_a_payment_that_is_open_while_signers_change_are_in_no_other(
 /// Whoever shows some signers another payment of a ticket first spoils the batch there: its provider leaves the ticket out.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_refusal_names_all_tickets_that_spoil_a_batch() {
-    let network = Network::start(4).await;
+    let network = DealtQuorum::start(4).await;
     let mut tickets = spent(&network, 5).await;
     let missing = tickets.split_off(3);
     present(&network, &tickets).await;
@@ -258,7 +258,7 @@ async fn a_refusal_names_all_tickets_that_spoil_a_batch() {
 /// Two of four signers hear of a provider's batch before its proposal's hour is over.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_batch_that_missed_its_vote_is_paid_by_the_next_one() {
-    let network = Network::start(4).await;
+    let network = DealtQuorum::start(4).await;
     let spent = spent(&network, 3).await;
     present(&network, &spent).await;
     let late = redemption(&network, &serials(&spent), GATEWAY).await;
@@ -282,7 +282,7 @@ async fn a_batch_that_missed_its_vote_is_paid_by_the_next_one() {
 /// What has passed can be executed at any time, however long ago it was.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn tickets_of_a_passed_payment_are_in_no_other() {
-    let network = Network::start(3).await;
+    let network = DealtQuorum::start(3).await;
     let spent = spent(&network, 2).await;
     present(&network, &spent).await;
     let passed = payout(&network, &serials(&spent), GATEWAY).await;
@@ -312,7 +312,7 @@ async fn tickets_of_a_passed_payment_are_in_no_other() {
 /// Two proposals for the same ten thousand tickets, at once at one signer.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn of_two_large_batches_with_the_same_tickets_one_is_claimed() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let template = spent(&network, 1).await.remove(0);
     present(&network, std::slice::from_ref(&template)).await;
     let storage = network.signer(1).storage();
@@ -346,7 +346,7 @@ async fn of_two_large_batches_with_the_same_tickets_one_is_claimed() {
 /// Else everybody who was ever named by a payment would stay in the database.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn providers_are_forgotten_three_months_after_their_last_ticket() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     present(&network, &spent(&network, 2).await).await;
     let storage = network.signer(1).storage();
     let today = network.today();

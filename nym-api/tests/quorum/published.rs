@@ -7,12 +7,13 @@ use nym_api_requests::SignedMessage;
 use nym_api_requests::issued::IssuedTicketbooksRequestBody;
 use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
+use sqlx::{Connection, SqliteConnection};
 
-use crate::network::Network;
+use crate::network::DealtQuorum;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn issued_ticketbooks_are_committed_to_and_proven() {
-    let network = Network::start(2).await;
+    let network = DealtQuorum::start(2).await;
     let user = SecretKeyUser::random(&mut OsRng);
     for ticket_type in TicketType::ALL.iter().chain(&TicketType::ALL) {
         network.buy(&user, *ticket_type).await;
@@ -71,7 +72,7 @@ async fn issued_ticketbooks_are_committed_to_and_proven() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signer_says_whether_it_signs() {
-    let network = Network::start(2).await;
+    let network = DealtQuorum::start(2).await;
     let status = network.api(1).signer_status().await.unwrap().body;
     assert!(status.is_ecash_signer && status.has_signing_keys && !status.signer_disabled);
     assert_eq!((status.dkg_ecash_epoch_id, status.current_time.as_str()), (1, "2026-11-24T12:00:00Z"));
@@ -80,7 +81,7 @@ async fn a_signer_says_whether_it_signs() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn answers_come_in_json_yaml_and_bincode() {
     use nym_api_requests::ecash::VerificationKeyResponse;
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let url = network.signer(1).url().join("v1/ecash/master-verification-key").unwrap();
     let expected = network.keys.master.verification_key();
     for (output, content_type) in
@@ -100,7 +101,7 @@ async fn answers_come_in_json_yaml_and_bincode() {
 /// Signers look at the chain at moments of their own. Whoever has seen new keys first needs the others' parts.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signer_that_is_asked_for_newer_keys_looks_at_the_chain() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     network.stop_signer(1).await;
     let seldom = Duration::from_secs(3600);
     network.start_signer_with(1, |config| config.ecash_signer.debug.quorum_polling_rate = seldom).await;
@@ -108,4 +109,33 @@ async fn a_signer_that_is_asked_for_newer_keys_looks_at_the_chain() {
     network.lead_ceremony(dealers, true).await;
     let answer = network.api(1).partial_coin_indices_signatures(Some(2)).await.unwrap();
     assert_eq!(answer.epoch_id, 2);
+}
+
+/// Whoever asks has the list encoded and signed, however many ticketbooks there are.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_long_list_of_ticketbooks_comes_in_bounded_parts() {
+    const PART: u64 = 1 << 16;
+    let mut network = DealtQuorum::start(1).await;
+    let expiration = network.today().default_expiration().unwrap();
+    network.stop_signer(1).await;
+    let database = network.folders[0].path().join("data/db.sqlite");
+    let mut connection = SqliteConnection::connect(&format!("sqlite://{}", database.display())).await.unwrap();
+    sqlx::query(
+        "WITH RECURSIVE leaf (number) AS (SELECT 0 UNION ALL SELECT number + 1 FROM leaf WHERE number < ?)
+         INSERT INTO issued_ticketbook (deposit_id, dkg_epoch_id, blinded_partial_credential, joined_private_commitments,
+             expiration_date, ticketbook_type_repr, merkle_leaf, merkle_index)
+         SELECT number, 1, x'', x'', ?, 0, zeroblob(32), number FROM leaf",
+    )
+    .bind(i64::try_from(PART).unwrap())
+    .bind(expiration.to_string())
+    .execute(&mut connection)
+    .await
+    .unwrap();
+    connection.close().await.unwrap();
+    network.start_signer(1).await;
+    network.announce().await;
+    for (from, length) in [(0, PART), (PART, 1)] {
+        let part = network.api(1).issued_ticketbooks_from(expiration, from).await.unwrap().body;
+        assert_eq!(part.deposits.len() as u64, length);
+    }
 }

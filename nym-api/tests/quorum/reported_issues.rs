@@ -8,7 +8,7 @@ use nym_dkg_contract::msg::ExecuteMsg as DkgMsg;
 use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 
-use crate::network::{NOON, Network, eventually, settled, ticket};
+use crate::network::{DealtQuorum, NOON, eventually, settled, ticket};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 
@@ -19,7 +19,7 @@ fn user() -> SecretKeyUser {
 /// A question before there were signers used to be remembered until the restart.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_7069_an_empty_signer_set_is_not_cached() {
-    let mut network = Network::without_keys(3).await;
+    let mut network = DealtQuorum::without_keys(3).await;
     network.signer(3).keys().refresh().await.unwrap();
     let error = network.api(3).aggregated_coin_indices_signatures(None).await.unwrap_err();
     assert_eq!(error.server().unwrap().code, Some(ErrorCode::NoKeys));
@@ -30,7 +30,7 @@ async fn nym_7069_an_empty_signer_set_is_not_cached() {
 /// Ticketbooks outlive the keys that signed them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_7082_new_keys_take_no_valid_ticketbook_out_of_service() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let mut book = network.buy(&user(), TYPE).await;
     network.make_keys(network.signers.len()).await;
     for index in 1..=3 {
@@ -42,7 +42,7 @@ async fn nym_7082_new_keys_take_no_valid_ticketbook_out_of_service() {
 /// Whoever is no signer any more is still one of those whose word makes older tickets final.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_7082_signers_that_left_verify_tickets_of_their_keys() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let mut book = network.buy(&user(), TYPE).await;
     let others = vec![network.newcomer(), network.newcomer()];
     network.lead_ceremony(others, true).await;
@@ -57,7 +57,7 @@ async fn nym_7082_signers_that_left_verify_tickets_of_their_keys() {
 /// What spending needs of older keys used to be unobtainable, as nothing read those keys again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_7082_signatures_of_older_keys_are_still_made() {
-    let mut network = Network::start(2).await;
+    let mut network = DealtQuorum::start(2).await;
     network.make_keys(network.signers.len()).await;
     network.stop_signer(1).await;
     network.start_signer(1).await;
@@ -77,7 +77,7 @@ async fn nym_7082_signatures_of_older_keys_are_still_made() {
 /// A ceremony used to close every route.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_7082_a_running_ceremony_closes_no_route() {
-    let network = Network::start(2).await;
+    let network = DealtQuorum::start(2).await;
     let mut book = network.buy(&user(), TYPE).await;
     network.chain.as_dkg_admin(DkgMsg::TriggerReset {}).await;
     let buyer = user();
@@ -94,7 +94,7 @@ async fn nym_7082_a_running_ceremony_closes_no_route() {
 /// A client that collected across a change of keys used to get one stale share every time.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_7088_a_request_sent_again_after_new_keys_is_signed_with_them() {
-    let mut network = Network::start(2).await;
+    let mut network = DealtQuorum::start(2).await;
     let buyer = user();
     let purchase = network.request(&buyer, TYPE).await;
     let stale = network.api(1).blind_sign(&purchase.body).await.unwrap();
@@ -110,7 +110,7 @@ async fn nym_7088_a_request_sent_again_after_new_keys_is_signed_with_them() {
 /// Signers learn of new keys one after another; meanwhile they used to refuse each other's tickets.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_7088_outgoing_keys_are_honoured_while_signers_learn_of_the_new_ones() {
-    let mut network = Network::start(2).await;
+    let mut network = DealtQuorum::start(2).await;
     let mut book = network.buy(&user(), TYPE).await;
     network.lead_ceremony(network.dealers.clone(), true).await;
     // The first signer knows, the second may not.
@@ -124,7 +124,7 @@ async fn nym_7088_outgoing_keys_are_honoured_while_signers_learn_of_the_new_ones
 /// Without enough signers nothing could be bought, and purchases under way were lost.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_5957_a_quorum_that_was_lost_goes_on_where_it_stopped() {
-    let mut network = Network::start(2).await;
+    let mut network = DealtQuorum::start(2).await;
     let buyer = user();
     let mut book = network.buy(&buyer, TYPE).await;
     let purchase = network.request(&buyer, TYPE).await;
@@ -141,7 +141,7 @@ async fn nym_5957_a_quorum_that_was_lost_goes_on_where_it_stopped() {
 /// Nobody could see how many signers sign.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_5890_each_signer_says_whether_it_signs() {
-    let mut network = Network::start(2).await;
+    let mut network = DealtQuorum::start(2).await;
     network.stop_signer(2).await;
     let status = network.api(1).signer_status().await.unwrap().body;
     assert!(status.is_ecash_signer && status.has_signing_keys && !status.signer_disabled);
@@ -155,7 +155,7 @@ async fn nym_5890_each_signer_says_whether_it_signs() {
 /// Honest clients used to be taken for double spenders.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_4892_an_honest_client_is_no_double_spender() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let mut book = network.buy(&user(), TYPE).await;
     for _ in 0..50 {
         let spent = ticket(&book.spend(network.today()));
@@ -170,7 +170,7 @@ async fn nym_4892_an_honest_client_is_no_double_spender() {
 /// A ticket that is not valid used to be marked as spent.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_6683_an_invalid_ticket_uses_nothing_up() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let mut book = network.buy(&user(), TYPE).await;
     let good = book.spend(network.today());
     let mut wrong = good.clone();
@@ -183,7 +183,7 @@ async fn nym_6683_an_invalid_ticket_uses_nothing_up() {
 /// Errors did not say whether the ticket or deposit was used up.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_6176_every_refusal_says_whether_something_is_used_up() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let http = reqwest::Client::new();
     let post = async |route: &str, body: String| {
         let url = network.signer(1).url().join("v1/ecash/").unwrap().join(route).unwrap();
@@ -209,7 +209,7 @@ async fn nym_6176_every_refusal_says_whether_something_is_used_up() {
 /// Credentials were asked for before there were keys.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_6579_before_there_are_keys_the_answer_says_so() {
-    let network = Network::without_keys(1).await;
+    let network = DealtQuorum::without_keys(1).await;
     let purchase = network.request(&user(), TYPE).await;
     let error = network.api(1).blind_sign(&purchase.body).await.unwrap_err();
     let refused = error.server().unwrap();
@@ -219,7 +219,7 @@ async fn nym_6579_before_there_are_keys_the_answer_says_so() {
 /// Whole filters were shipped again and again until they were switched off.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_4960_only_what_is_new_is_sent() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let mut book = network.buy(&user(), TYPE).await;
     let (api, today) = (network.api(1), network.today());
     for _ in 0..20 {
@@ -234,7 +234,7 @@ async fn nym_4960_only_what_is_new_is_sent() {
 /// One malicious signer could set any bit of everybody's filter.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_4459_one_signer_alone_makes_no_ticket_suspect() {
-    let network = Network::start(3).await;
+    let network = DealtQuorum::start(3).await;
     let mut book = network.buy(&user(), TYPE).await;
     let spent = ticket(&book.spend(network.today()));
     network.api(2).verify_ecash_ticket(&spent).await.unwrap().verified.unwrap();
@@ -251,7 +251,7 @@ async fn nym_4459_one_signer_alone_makes_no_ticket_suspect() {
 /// One ticketbook could be sold to a hundred people until the end of the day.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_4780_a_resold_ticket_is_found_at_its_second_provider() {
-    let network = Network::start(3).await;
+    let network = DealtQuorum::start(3).await;
     let seller = user();
     let mut book = network.buy(&seller, TYPE).await;
     let [first, second] = book.spend_twice(network.today());
@@ -269,7 +269,7 @@ async fn nym_4780_a_resold_ticket_is_found_at_its_second_provider() {
 /// Aggregated signatures were to be had from signers only.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_5155_an_api_that_signs_nothing_has_the_aggregated_signatures() {
-    let mut network = Network::start(2).await;
+    let mut network = DealtQuorum::start(2).await;
     network.add_place();
     network.start_signer(3).await;
     network.refresh().await;
@@ -286,7 +286,7 @@ async fn nym_5155_an_api_that_signs_nothing_has_the_aggregated_signatures() {
 /// Routes were described and did not work.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nym_5065_every_described_route_is_there() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let document: serde_json::Value = serde_json::from_str(&nym_api::openapi_json()).unwrap();
     let http = reqwest::Client::new();
     for (path, methods) in document["paths"].as_object().unwrap() {

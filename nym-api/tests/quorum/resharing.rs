@@ -7,11 +7,11 @@ use nym_api_requests::ecash::TicketRejection;
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 
-use crate::network::{GATEWAY, Network, ticket};
+use crate::network::{DealtQuorum, GATEWAY, ticket};
 use crate::payment::{asked, payout, present, serials, spent};
 
 /// Puts the same key in service with some of the signers.
-async fn reshare(network: &mut Network, signers: RangeInclusive<usize>) {
+async fn reshare(network: &mut DealtQuorum, signers: RangeInclusive<usize>) {
     network.gather().await;
     let dealers = network.dealers[signers.start() - 1..*signers.end()].to_vec();
     network.lead_ceremony(dealers, false).await;
@@ -21,12 +21,12 @@ async fn reshare(network: &mut Network, signers: RangeInclusive<usize>) {
 /// Nothing in a payment says which of these keys it is of: its payer does.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_ticket_is_spent_once_whichever_keys_its_payer_names() {
-    let mut network = Network::start(6).await;
+    let mut network = DealtQuorum::start(6).await;
     let mut book = network.buy(&SecretKeyUser::random(&mut OsRng), TicketType::V1MixnetEntry).await;
     let (before, after) = (book.spend_twice(network.today()), book.spend_twice(network.today()));
     let as_of =
         |epoch_id, spent: &CredentialSpendingData| ticket(&CredentialSpendingData { epoch_id, ..spent.clone() });
-    let verify = async |network: &Network, index, epoch_id, spent| {
+    let verify = async |network: &DealtQuorum, index, epoch_id, spent| {
         network.api(index).verify_ecash_ticket(&as_of(epoch_id, spent)).await.unwrap().verified
     };
     reshare(&mut network, 1..=4).await;
@@ -51,7 +51,7 @@ async fn a_ticket_is_spent_once_whichever_keys_its_payer_names() {
 /// Meanwhile somebody else voted in its place, perhaps for the very tickets that it has on record, too.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signer_that_comes_back_does_not_vote_for_tickets_of_the_time_without_it() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let spent = spent(&network, 2).await;
     present(&network, &spent).await;
     // Whether it runs meanwhile or not.
@@ -67,7 +67,7 @@ async fn a_signer_that_comes_back_does_not_vote_for_tickets_of_the_time_without_
 /// The chain takes any key for an identity. A hostile signer that takes another's must not be asked instead of it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_registers_the_identity_of_another_silences_nobody() {
-    let mut network = Network::start(6).await;
+    let mut network = DealtQuorum::start(6).await;
     let [spent] = &spent(&network, 1).await[..] else { panic!("it is one ticket") };
     reshare(&mut network, 1..=4).await;
     reshare(&mut network, 3..=6).await;

@@ -6,11 +6,11 @@ use nym_api_requests::filter::ShardKind;
 use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 
-use crate::network::{Network, ticket};
+use crate::network::{DealtQuorum, ticket};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restart_keeps_everything_and_serves_before_the_chain_answers() {
-    let mut network = Network::start(2).await;
+    let mut network = DealtQuorum::start(2).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TicketType::V1MixnetEntry).await;
     let purchase = network.request(&user, TicketType::V1MixnetExit).await;
@@ -52,7 +52,7 @@ async fn a_restart_keeps_everything_and_serves_before_the_chain_answers() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn secrets_are_readable_by_their_owner_only() {
     use std::os::unix::fs::PermissionsExt;
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let data = network.folders[0].path().join("data");
     for file in ["coconut.pem", "private_identity.pem", "db.sqlite"] {
         let mode = std::fs::metadata(data.join(file)).unwrap().permissions().mode() & 0o777;
@@ -63,7 +63,7 @@ async fn secrets_are_readable_by_their_owner_only() {
 /// At midnight everybody asks at once; each signer then has the new day's signatures and asks nobody.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_next_days_signatures_are_there_before_midnight() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let tomorrow = network.today().plus_days(1).unwrap();
     let expiration = tomorrow.default_expiration().unwrap();
     let storage = network.signer(1).storage().clone();

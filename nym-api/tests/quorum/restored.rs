@@ -7,17 +7,17 @@ use nym_api_requests::{Consumed, ErrorCode};
 use nym_ecash::{EcashDay, SecretKeyUser, TicketType, WithdrawalRequest};
 use rand::rngs::OsRng;
 
-use crate::network::{GATEWAY, NOON, Network, Purchase, config, eventually, ticket};
+use crate::network::{DealtQuorum, GATEWAY, NOON, Purchase, config, eventually, ticket};
 use crate::payment::{asked, payout, present, serials, spent};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 
-fn database(network: &Network, index: usize) -> PathBuf {
+fn database(network: &DealtQuorum, index: usize) -> PathBuf {
     network.folders[index - 1].path().join("data/db.sqlite")
 }
 
 /// Stops a signer, has its database changed, and starts it again where the others find it.
-async fn with_database(network: &mut Network, index: usize, change: impl FnOnce(&Path)) {
+async fn with_database(network: &mut DealtQuorum, index: usize, change: impl FnOnce(&Path)) {
     network.stop_signer(index).await;
     change(&database(network, index));
     network.start_signer(index).await;
@@ -38,7 +38,7 @@ fn another(purchase: &Purchase, today: EcashDay) -> BlindSignRequestBody {
 }
 
 async fn refusal(
-    network: &Network,
+    network: &DealtQuorum,
     index: usize,
     body: &BlindSignRequestBody,
 ) -> (Option<ErrorCode>, Option<Consumed>) {
@@ -49,7 +49,7 @@ async fn refusal(
 
 /// What a signer has forgotten it notices by itself, and it learns it anew.
 async fn forgets(lose: impl FnOnce(&Path, &Path)) {
-    let mut network = Network::start(4).await;
+    let mut network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     network.buy(&user, TYPE).await;
     let copy = network.folders[1].path().join("copy.sqlite");
@@ -107,7 +107,7 @@ async fn a_signer_that_lost_its_database_asks_the_others() {
 /// What was promised counts like what was recorded.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signer_with_an_old_database_does_not_vote_for_the_same_tickets_again() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let spent = spent(&network, 2).await;
     present(&network, &spent).await;
     let copy = network.folders[0].path().join("copy.sqlite");
@@ -131,7 +131,7 @@ async fn a_signer_with_an_old_database_does_not_vote_for_the_same_tickets_again(
 /// Others remember how much a signer has recorded by its identity key.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signer_with_a_new_identity_does_not_rely_on_its_database() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let purchase = network.request(&SecretKeyUser::random(&mut OsRng), TYPE).await;
     let paths = config(&network.folders[0], 1).base.storage_paths;
     with_database(&mut network, 1, |_| drop(nym_api::identity::create(&paths).unwrap())).await;
@@ -147,7 +147,7 @@ async fn a_signer_with_a_new_identity_does_not_rely_on_its_database() {
 /// Nobody can tell, so nobody guesses; whoever answers decides at once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signer_that_started_alone_waits_for_others_before_it_signs() {
-    let mut network = Network::start(3).await;
+    let mut network = DealtQuorum::start(3).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let purchase = network.request(&user, TYPE).await;
     for index in 1..=3 {

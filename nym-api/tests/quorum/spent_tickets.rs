@@ -5,11 +5,11 @@ use nym_api_requests::filter::SpentTicketsFollower;
 use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 
-use crate::network::{Network, ticket};
+use crate::network::{DealtQuorum, ticket};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_ticket_is_suspect_once_t_signers_report_it() {
-    let network = Network::start(4).await;
+    let network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TicketType::V1MixnetEntry).await;
     let today = network.today();
@@ -47,14 +47,14 @@ async fn a_ticket_is_suspect_once_t_signers_report_it() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_aggregate_survives_restart_and_rotation() {
-    let mut network = Network::start(2).await;
+    let mut network = DealtQuorum::start(2).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TicketType::V1MixnetEntry).await;
     let spent = ticket(&book.spend(network.today()));
     for index in 1..=2 {
         network.api(index).verify_ecash_ticket(&spent).await.unwrap().verified.unwrap();
     }
-    let aggregated = async |network: &Network| {
+    let aggregated = async |network: &DealtQuorum| {
         network.signer(1).spent_tickets().aggregate().await.unwrap();
         network.api(1).spent_tickets().await.unwrap().days[0].aggregate_entries
     };

@@ -17,7 +17,7 @@ use tempfile::TempDir;
 
 use crate::chain::Dealer;
 use crate::generations::tarpit;
-use crate::network::{NOON, Network, Purchase, config, eventually, serve, ticket};
+use crate::network::{DealtQuorum, NOON, Purchase, config, eventually, serve, ticket};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 
@@ -42,7 +42,7 @@ pub struct Predecessor {
 
 /// New keys for some number of signers; newcomers begin with nothing. Returns who was at their places before.
 pub async fn change(
-    network: &mut Network,
+    network: &mut DealtQuorum,
     signers: usize,
     newcomers: impl IntoIterator<Item = usize>,
     former: Former,
@@ -69,7 +69,7 @@ pub async fn change(
 }
 
 /// Waits until everybody knows everything.
-async fn take_over(network: &Network) {
+async fn take_over(network: &DealtQuorum) {
     for _ in 0..200 {
         if network.gather().await == 0 {
             return;
@@ -80,7 +80,7 @@ async fn take_over(network: &Network) {
 }
 
 /// Another request for the deposit of a purchase.
-fn another(network: &Network, purchase: &Purchase) -> BlindSignRequestBody {
+fn another(network: &DealtQuorum, purchase: &Purchase) -> BlindSignRequestBody {
     let user = SecretKeyUser::random(&mut OsRng);
     let expiration = network.today().default_expiration().unwrap();
     let (request, _) = WithdrawalRequest::create(&user, expiration, TYPE, &mut OsRng);
@@ -89,7 +89,7 @@ fn another(network: &Network, purchase: &Purchase) -> BlindSignRequestBody {
 }
 
 /// What all signers say to another request.
-async fn refusals(network: &Network, purchase: &Purchase) -> Vec<(Option<ErrorCode>, Option<Consumed>)> {
+async fn refusals(network: &DealtQuorum, purchase: &Purchase) -> Vec<(Option<ErrorCode>, Option<Consumed>)> {
     let body = another(network, purchase);
     let mut refusals = Vec::new();
     for index in network.running() {
@@ -101,7 +101,7 @@ async fn refusals(network: &Network, purchase: &Purchase) -> Vec<(Option<ErrorCo
 }
 
 /// A purchase that all but the last signer signed.
-async fn bought(network: &Network, user: &SecretKeyUser) -> Purchase {
+async fn bought(network: &DealtQuorum, user: &SecretKeyUser) -> Purchase {
     let purchase = network.request(user, TYPE).await;
     for index in 1..network.signers.len() {
         network.api(index).blind_sign(&purchase.body).await.unwrap();
@@ -111,7 +111,7 @@ async fn bought(network: &Network, user: &SecretKeyUser) -> Purchase {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deposit_buys_one_ticketbook_though_half_of_the_signers_change() {
-    let mut network = Network::start(4).await;
+    let mut network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let (purchase, unused) = (bought(&network, &user).await, network.request(&user, TYPE).await);
     // One signer answered, and the client made another request, as those of earlier releases do.
@@ -132,7 +132,7 @@ async fn a_deposit_buys_one_ticketbook_though_half_of_the_signers_change() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deposit_stays_used_while_all_signers_change_one_by_one() {
-    let mut network = Network::start(4).await;
+    let mut network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let (purchase, unused) = (bought(&network, &user).await, network.request(&user, TYPE).await);
     for index in 1..=4 {
@@ -145,7 +145,7 @@ async fn a_deposit_stays_used_while_all_signers_change_one_by_one() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deposit_stays_used_when_a_quorum_grows_and_shrinks() {
-    let mut network = Network::start(4).await;
+    let mut network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let purchase = bought(&network, &user).await;
     change(&mut network, 10, 5..=10, Former::Stay).await;
@@ -169,7 +169,7 @@ async fn a_deposit_stays_used_when_a_quorum_grows_and_shrinks() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn with_too_few_former_signers_old_deposits_wait_and_new_ones_do_not() {
-    let mut network = Network::start(4).await;
+    let mut network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let (purchase, unused) = (bought(&network, &user).await, network.request(&user, TYPE).await);
     let mut former = change(&mut network, 4, [1, 2], Former::Go).await;
@@ -207,7 +207,7 @@ async fn claimant(identity: SigningKey) -> url::Url {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signer_that_claims_all_deposits_spoils_none() {
-    let mut network = Network::start(4).await;
+    let mut network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let (purchase, unused) = (bought(&network, &user).await, network.request(&user, TYPE).await);
     network.stop_signer(4).await;
@@ -223,7 +223,7 @@ async fn a_signer_that_claims_all_deposits_spoils_none() {
 }
 
 /// Has a signer remember that it voted for the payment of a ticket.
-async fn claim(network: &Network, index: usize, spent: &CredentialSpendingData) {
+async fn claim(network: &DealtQuorum, index: usize, spent: &CredentialSpendingData) {
     let database = network.folders[index - 1].path().join("data/db.sqlite");
     let mut connection = SqliteConnection::connect(&format!("sqlite://{}", database.display())).await.unwrap();
     sqlx::query("UPDATE verified_tickets SET redemption = 7 WHERE serial_number = ?")
@@ -235,7 +235,7 @@ async fn claim(network: &Network, index: usize, spent: &CredentialSpendingData) 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_ticket_stays_spent_when_signers_change_and_its_provider_can_show_it_to_them() {
-    let mut network = Network::start(4).await;
+    let mut network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TYPE).await;
     let ([first, second], fresh) = (book.spend_twice(network.today()), book.spend(network.today()));
@@ -266,7 +266,7 @@ async fn a_ticket_stays_spent_when_signers_change_and_its_provider_can_show_it_t
 /// A newcomer asks others about tickets that it does not know, and they tell no more than that one is spent.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_newcomer_names_who_spends_again_in_the_hour_after_the_first_days_shard_has_gone() {
-    let mut network = Network::start(4).await;
+    let mut network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TYPE).await;
     let (untouched, last_day) = (book.wallet.signatures().clone(), network.today().default_expiration().unwrap());
@@ -295,7 +295,7 @@ async fn a_newcomer_names_who_spends_again_in_the_hour_after_the_first_days_shar
 /// Its payer shows a ticket that is spent elsewhere again and again; one of those who know of it takes long to answer.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_ticket_that_stays_undecided_keeps_no_other_from_newcomers() {
-    let mut network = Network::start(4).await;
+    let mut network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let mut book = network.buy(&user, TYPE).await;
     let ([first, second], other) = (book.spend_twice(network.today()), book.spend(network.today()));
@@ -328,7 +328,7 @@ async fn a_ticket_that_stays_undecided_keeps_no_other_from_newcomers() {
 /// Lists of deposits are for signers, and cost a stranger's question nothing but its signature.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn strangers_and_old_questions_get_no_list() {
-    let network = Network::start(1).await;
+    let network = DealtQuorum::start(1).await;
     let api = network.api(1);
     assert_eq!(network.gather().await, 0);
     let own = nym_api::identity::load_or_create(&config(&network.folders[0], 1).base.storage_paths).unwrap();

@@ -105,7 +105,7 @@ pub(super) enum Generate {
     /// Of the mixnet contract
     Mixnet(GenerateMixnet),
     #[command(flatten)]
-    Quorum(super::init_messages::Quorum),
+    Quorum(super::init_messages::QuorumCommand),
     /// Of the name service
     Names(super::leases::Generate),
     /// Of the directory of services

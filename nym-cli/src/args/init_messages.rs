@@ -8,7 +8,7 @@ use super::{Ran, cosmwasm::given_or};
 use crate::{Amount, CliError, Session, output::Output};
 
 #[derive(Debug, Subcommand)]
-pub(super) enum Quorum {
+pub(super) enum QuorumCommand {
     /// Of the key generation contract
     #[command(visible_alias = "dkg")]
     CoconutDkg {
@@ -72,7 +72,7 @@ pub(super) struct Times {
     in_progress_time_secs: u64,
 }
 
-impl Quorum {
+impl QuorumCommand {
     pub(super) fn run(self, session: &Session) -> Ran {
         let (chain, contracts) = match session.network_if_named()? {
             Some(network) => (network.details.chain_details, network.details.contracts),

@@ -191,7 +191,7 @@ mod tests {
     use nyxlet::{Nyxlet, chain::Mining, mnemonic::PUBLIC_MNEMONIC};
     use sha2::{Digest, Sha256};
 
-    use crate::{Config, Gas, QueryClient, Signer, SigningClient, bank_send};
+    use crate::{AccountKey, Config, Gas, QueryClient, SigningClient, bank_send};
 
     /// Far more than it takes: only a notification that never comes takes this long.
     const NEVER: Duration = Duration::from_secs(30);
@@ -202,7 +202,7 @@ mod tests {
         let chain = Nyxlet::start(nyxlet::Config { mining, ..nyxlet::Config::default() }).unwrap();
         let queries = QueryClient::connect(Config::new(chain.rpc_url().parse().unwrap())).unwrap();
         let inclusions = queries.inclusions().clone();
-        let signer = Signer::from_mnemonic(PUBLIC_MNEMONIC, 0, "n").unwrap();
+        let signer = AccountKey::from_mnemonic(PUBLIC_MNEMONIC, 0, "n").unwrap();
         let client = SigningClient::new(queries, signer);
         let message = bank_send(client.address(), client.address(), &[cosmwasm_std::coin(1, "unym")]);
         let pending = client.submit(vec![message], "", Gas::Limit(200_000)).await.unwrap();

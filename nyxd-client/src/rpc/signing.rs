@@ -24,7 +24,7 @@ use super::{
     messages,
     sequence::{Lease, Sequences},
 };
-use crate::{ChainFailure, ClientError, Signer, Stage, Terms};
+use crate::{AccountKey, ChainFailure, ClientError, Stage, Terms};
 
 const SIMULATE: &str = "/cosmos.tx.v1beta1.Service/Simulate";
 
@@ -42,7 +42,7 @@ pub enum Gas {
 #[derive(Clone)]
 pub struct SigningClient {
     queries: QueryClient,
-    signer: Arc<Signer>,
+    signer: Arc<AccountKey>,
     sequences: Arc<Sequences>,
 }
 
@@ -57,7 +57,7 @@ impl fmt::Debug for SigningClient {
 
 impl SigningClient {
     /// A client that sends from the signer's account.
-    pub fn new(queries: QueryClient, signer: impl Into<Arc<Signer>>) -> Self {
+    pub fn new(queries: QueryClient, signer: impl Into<Arc<AccountKey>>) -> Self {
         Self { queries, signer: signer.into(), sequences: Arc::default() }
     }
 
@@ -72,7 +72,7 @@ impl SigningClient {
     }
 
     /// The account's key.
-    pub fn signer(&self) -> &Signer {
+    pub fn signer(&self) -> &AccountKey {
         &self.signer
     }
 

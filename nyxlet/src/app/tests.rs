@@ -9,4 +9,4 @@ mod ledger;
 mod measure;
 mod signer;
 
-pub(crate) use signer::{Signer, TestChain, Tweak};
+pub(crate) use signer::{TestAccount, TestChain, Tweak};

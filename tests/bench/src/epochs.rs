@@ -3,7 +3,7 @@
 mod scores;
 
 use anyhow::{Context, Result, ensure};
-use localnet::{Network, Setup};
+use localnet::{Localnet, Setup};
 use nym_epochs::History as _;
 use nym_mixnet_contract::events::epoch_record;
 
@@ -26,7 +26,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
 async fn turning(options: &Options) -> Result<Vec<Row>> {
     let contracts = options.contracts.clone();
     let mut network =
-        Network::deploy(Setup { nodes: Some(NODES), signers: 7, warp: true, contracts, ..Setup::default() }).await?;
+        Localnet::deploy(Setup { nodes: Some(NODES), signers: 7, warp: true, contracts, ..Setup::default() }).await?;
     network.start_signers().await?;
     localnet::appoint_rewarders(&network, true).await?;
     // The first has nothing to reward.

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use localnet::{Network, Setup};
+use localnet::{Localnet, Setup};
 use nym_api_requests::NymApiClient;
 
 use crate::{
@@ -24,7 +24,7 @@ pub async fn measure(options: &Options) -> Result<[Row; 2]> {
     let nodes = Some(u32::try_from(NODES)?);
     let setup =
         Setup { nodes, signers: 1, processes: true, nodes_in_process: true, nym_api, contracts, ..Setup::default() };
-    let network = Network::start(setup).await?;
+    let network = Localnet::start(setup).await?;
     let signer = &network.signers[0];
     let api = NymApiClient::new(signer.url().clone())?;
     let started = Instant::now();
@@ -34,7 +34,7 @@ pub async fn measure(options: &Options) -> Result<[Row; 2]> {
     }
     let pid = signer.pid().context("the signer has ended")?;
     let mut load =
-        load::Signer::new(signer.url().as_str(), pid).read("v2/unstable/nym-nodes/skimmed", REQUESTS, 16).await?;
+        load::LoadTarget::new(signer.url().as_str(), pid).read("v2/unstable/nym-nodes/skimmed", REQUESTS, 16).await?;
     network.discard().await?;
     load.answers.sort_by(f64::total_cmp);
     Ok([

@@ -5,7 +5,7 @@ pub mod load;
 mod user;
 
 use anyhow::{Context, Result};
-use localnet::{Network, Process, Setup, Signer};
+use localnet::{LocalSigner, Localnet, Process, Setup};
 use nym_api::Config;
 
 use crate::{
@@ -61,7 +61,7 @@ pub async fn measure_signer(options: &Options) -> Result<Vec<Row>> {
 }
 
 /// A network whose walk is over.
-async fn start(options: &Options, signers: u16) -> Result<Network> {
+async fn start(options: &Options, signers: u16) -> Result<Localnet> {
     let (contracts, nym_api) = (options.contracts.clone(), Some(options.programs.join("nym-api")));
     Ok(localnet::walked(
         Setup { signers, processes: true, nodes_in_process: true, nym_api, contracts, ..Setup::default() },
@@ -71,7 +71,7 @@ async fn start(options: &Options, signers: u16) -> Result<Network> {
 }
 
 /// Its signer looks at the chain as often as an operator's does. At a localnet's pace that would be a twentieth of what is counted.
-async fn lone_signer(options: &Options) -> Result<Network> {
+async fn lone_signer(options: &Options) -> Result<Localnet> {
     let mut network = start(options, 1).await?;
     let signer = network.signer(1);
     signer.stop().await;
@@ -87,16 +87,16 @@ async fn lone_signer(options: &Options) -> Result<Network> {
 
 /// The most memory that a signer's process has had, in millions of bytes.
 #[allow(clippy::cast_precision_loss, reason = "far below 2^52")]
-fn peak_megabytes(network: &Network) -> f64 {
-    let kibibytes = network.signers.iter().filter_map(Signer::process).filter_map(Process::peak_memory).max();
+fn peak_megabytes(network: &Localnet) -> f64 {
+    let kibibytes = network.signers.iter().filter_map(LocalSigner::process).filter_map(Process::peak_memory).max();
     kibibytes.unwrap_or_default() as f64 * 1024.0 / 1e6
 }
 
 /// What one signer does per second of its own processor time, user and system: neither the chain that it asks nor the
 /// client that loads it enters, but everything else that the process does meanwhile.
-async fn per_core(network: &Network) -> Result<Vec<Row>> {
+async fn per_core(network: &Localnet) -> Result<Vec<Row>> {
     let signer = &network.signers[0];
-    let signer = load::Signer::new(signer.url().as_str(), signer.pid().context("the signer has ended")?);
+    let signer = load::LoadTarget::new(signer.url().as_str(), signer.pid().context("the signer has ended")?);
     let mut user = User::of(network).await?;
     let requests = user.requests(WARM_UP + TICKETBOOKS).await?;
     signer.load("blind-sign?keeps_request=true", &requests[..WARM_UP], 8).await?;

@@ -33,7 +33,7 @@ use crate::{
     chain::{Chain, Delivery},
     messages::{self, FEE, GAS},
     recording::{Recorded, Step, hash},
-    signer::{Numbered, Signer, sign},
+    signer::{EngineAccount, Numbered, sign},
 };
 
 const ACCOUNT: &str = "/cosmos.auth.v1beta1.Query/Account";
@@ -50,13 +50,13 @@ pub struct OnChain<C> {
     contracts: PathBuf,
     /// The number of each stored code, by artefact.
     codes: BTreeMap<String, CodeId>,
-    payer: Signer,
+    payer: EngineAccount,
     /// Account number and next sequence, by address.
     numbers: BTreeMap<String, (u64, u64)>,
     gas_used: i64,
     scenario: String,
     /// By address.
-    accounts: BTreeMap<String, Signer>,
+    accounts: BTreeMap<String, EngineAccount>,
     deployed: Vec<String>,
     steps: Vec<Step>,
 }
@@ -77,7 +77,7 @@ impl<C: Chain> OnChain<C> {
             chain,
             contracts: contracts.to_owned(),
             codes: BTreeMap::new(),
-            payer: Signer::new(rich),
+            payer: EngineAccount::new(rich),
             numbers: BTreeMap::new(),
             gas_used: 0,
             scenario: String::new(),
@@ -258,7 +258,7 @@ impl<C: Chain> OnChain<C> {
 
 impl<C: Chain> Engine for OnChain<C> {
     fn account(&mut self, name: &str, funds: &[Coin]) -> Addr {
-        let signer = Signer::named(&format!("{}/{name}", self.scenario));
+        let signer = EngineAccount::named(&format!("{}/{name}", self.scenario));
         let (address, payer) = (signer.address.to_string(), self.payer.address.to_string());
         let is_new = self.accounts.insert(address.clone(), signer).is_none();
         if !funds.is_empty() {

@@ -12,7 +12,7 @@ use sha2::{Digest as _, Sha256};
 pub const CHAIN_ID: &str = nym_network::LOCAL_CHAIN_ID;
 
 /// An account with its key.
-pub struct Signer {
+pub struct EngineAccount {
     key: SigningKey,
     /// Its address.
     pub address: AccountId,
@@ -21,14 +21,14 @@ pub struct Signer {
 /// A signer with the numbers that the chain has for its account.
 pub struct Numbered<'a> {
     /// The signer.
-    pub signer: &'a Signer,
+    pub signer: &'a EngineAccount,
     /// Account number.
     pub account: u64,
     /// The sequence of the account's next transaction.
     pub sequence: u64,
 }
 
-impl Signer {
+impl EngineAccount {
     /// The account of a secret key.
     ///
     /// # Panics
@@ -37,13 +37,13 @@ impl Signer {
     pub fn new(secret: &[u8; 32]) -> Self {
         let key = SigningKey::from_slice(secret).expect("a hash or a derived key is a key");
         let address = key.public_key().account_id("n").expect("the prefix is valid");
-        Signer { key, address }
+        EngineAccount { key, address }
     }
 
     /// An account whose key follows from its name.
     #[must_use]
     pub fn named(name: &str) -> Self {
-        Signer::new(&Sha256::digest(name.as_bytes()).into())
+        EngineAccount::new(&Sha256::digest(name.as_bytes()).into())
     }
 }
 

@@ -1,5 +1,5 @@
 //! A mixnet of real nodes in the process of a test. It has no chain and no signers, so it starts in milliseconds; what needs
-//! them is tested on `localnet::Network`.
+//! them is tested on `localnet::Localnet`.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
 pub mod directory;
@@ -18,14 +18,14 @@ use std::path::{Path, PathBuf};
 const NO_CHAIN: &str = "http://127.0.0.1:1";
 
 /// Nodes and their directory. They stop when this is dropped.
-pub struct Network {
+pub struct TestMixnet {
     /// Three mixnodes, then gateways. The directory goes on listing one that is taken out.
     pub nodes: Vec<Node>,
     /// What stands in the place of `nym-api`.
     pub directory: Directory,
 }
 
-impl Network {
+impl TestMixnet {
     /// One mixnode in each layer, and so many gateways.
     pub async fn start(gateways: usize) -> Self {
         let mut nodes = Vec::new();

@@ -6,7 +6,7 @@ mod peer;
 pub use mint::Mint;
 pub use peer::{Gateway, Peer};
 
-use crate::Network;
+use crate::TestMixnet;
 use crate::directory::Directory;
 use nym_exits::{Counters, Policy};
 use nym_node::{About, Config, Mode, Node, NodeError, NodeKeys, Tickets, Vpn};
@@ -22,7 +22,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// A network with gateways of the VPN, which are numbered from 0. They stop when this is dropped.
 pub struct Gateways {
     /// Three mixnodes, and the directory, which goes on listing gateways that are away.
-    pub network: Network,
+    pub network: TestMixnet,
     /// What each is told at its next start.
     pub configs: Vec<Config>,
     /// What each says of itself.
@@ -79,7 +79,7 @@ impl Gateways {
         for node in mixnodes.iter().chain(nodes.iter().flatten()) {
             node.knows_network().await;
         }
-        Self { network: Network { nodes: mixnodes, directory }, configs, described, nodes, folder }
+        Self { network: TestMixnet { nodes: mixnodes, directory }, configs, described, nodes, folder }
     }
 
     /// What one has counted, in all its runs.

@@ -1,6 +1,6 @@
 //! What can go wrong, and a network that has to live with it.
 
-use crate::network::{Fault, Network, Setup};
+use crate::network::{Fault, Setup, SimulatedNetwork};
 use nym_sdk::DebugConfig;
 use nym_sdk::config::{CoverTraffic, Traffic};
 use std::time::Duration;
@@ -13,7 +13,7 @@ const EPOCH: Duration = Duration::from_secs(3600);
 pub struct Trial {
     /// What it is.
     pub name: &'static str,
-    happens: fn(&mut Network),
+    happens: fn(&mut SimulatedNetwork),
 }
 
 /// All of them.
@@ -78,13 +78,14 @@ pub const TRIALS: [Trial; 7] = [
 impl Trial {
     /// What a network has gone through: two hundred clients, each of which writes every ten seconds. There is no cover
     /// traffic, so that hours take seconds.
-    pub fn run(&self, seed: u64) -> Network {
+    pub fn run(&self, seed: u64) -> SimulatedNetwork {
         let config = DebugConfig {
             traffic: Traffic { disable_main_poisson_packet_distribution: true, ..Traffic::default() },
             cover_traffic: CoverTraffic { disable_loop_cover_traffic_stream: true, ..CoverTraffic::default() },
             ..DebugConfig::default()
         };
-        let mut network = Network::new(&Setup { seed, gateways: 30, clients: 200, config, ..Setup::default() });
+        let mut network =
+            SimulatedNetwork::new(&Setup { seed, gateways: 30, clients: 200, config, ..Setup::default() });
         network.everybody_writes(Duration::from_secs(10));
         (self.happens)(&mut network);
         network.settle(10 * MINUTE);

@@ -3,7 +3,7 @@
 #![allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "shares and counts of a simulation")]
 
 use crate::faults::TRIALS;
-use crate::network::{Fault, Network, Setup};
+use crate::network::{Fault, Setup, SimulatedNetwork};
 use crate::observer::{Found, Observer, of_busy_mixnode};
 use crate::report::{Loops, quantile};
 use nym_sdk::DebugConfig;
@@ -15,8 +15,8 @@ const CONFIDENT: f64 = 1.96;
 const CONSPICUOUS: f64 = 3.09;
 
 /// Everybody writes every ten seconds, with the usual cover traffic.
-pub fn traffic(setup: &Setup, time: Duration) -> Network {
-    let mut network = Network::new(setup);
+pub fn traffic(setup: &Setup, time: Duration) -> SimulatedNetwork {
+    let mut network = SimulatedNetwork::new(setup);
     network.everybody_writes(Duration::from_secs(10));
     network.run(time);
     network.settle(Duration::from_secs(600));
@@ -24,7 +24,7 @@ pub fn traffic(setup: &Setup, time: Duration) -> Network {
 }
 
 /// What a network has delivered.
-pub fn summary(network: &Network) -> String {
+pub fn summary(network: &SimulatedNetwork) -> String {
     let tally = &network.tally;
     let (latencies, once) = (tally.latencies(), tally.arrived(1));
     let [median, most, slowest] = [0.5, 0.99, 1.0].map(|share| quantile(&latencies, share).as_millis());
@@ -134,7 +134,7 @@ pub fn observe(setup: &Setup) -> [Found; 3] {
     let filled = Duration::from_secs(1) + 20 * setup.config.traffic.average_packet_delay;
     let watched = (20_000.0 / rate).max(0.5);
     let stride = (3.0 * rate * watched / 15_000.0).max(1.0) as u32;
-    let mut network = Network::new(setup);
+    let mut network = SimulatedNetwork::new(setup);
     network.observer = Some(Observer::new(setup.mixnodes, setup.clients, filled, stride));
     network.run(filled + Duration::from_secs_f64(watched));
     network.observer.map(|observer| observer.found).unwrap_or_default()
@@ -145,7 +145,7 @@ pub fn counting(seed: u64) -> String {
     const PAIRS: usize = 25;
     let pauses = [10_000, 2000, 500, 100].map(Duration::from_millis);
     let talking = 2 * PAIRS * pauses.len();
-    let mut network = Network::new(&Setup { seed, clients: 2 * talking, ..Setup::default() });
+    let mut network = SimulatedNetwork::new(&Setup { seed, clients: 2 * talking, ..Setup::default() });
     for (group, pause) in pauses.into_iter().enumerate() {
         for pair in 0..PAIRS {
             let from = 2 * (group * PAIRS + pair);
@@ -183,7 +183,7 @@ pub fn scores(seed: u64) -> String {
     const BAD: usize = 12;
     const DROPPED: f64 = 0.1;
     let setup = Setup { seed, clients: 100, ..Setup::default() };
-    let mut network = Network::new(&setup);
+    let mut network = SimulatedNetwork::new(&setup);
     (0..BAD).for_each(|node| network.set_fault(node, Fault::Drops(DROPPED)));
     network.run(Duration::from_secs(60));
     network.settle(Duration::from_secs(600));

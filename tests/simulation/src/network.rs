@@ -65,7 +65,7 @@ pub enum Fault {
 }
 
 /// A network at a moment.
-pub struct Network {
+pub struct SimulatedNetwork {
     /// Time since the beginning.
     pub now: Duration,
     /// What has happened so far.
@@ -138,7 +138,7 @@ enum Event {
     Keys(usize, u32, RangeInclusive<u32>),
 }
 
-impl Network {
+impl SimulatedNetwork {
     /// A network that begins.
     pub fn new(setup: &Setup) -> Self {
         let Setup { seed, mixnodes, gateways, clients, config } = *setup;

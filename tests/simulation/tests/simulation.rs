@@ -4,10 +4,10 @@
 
 use simulation::faults::TRIALS;
 use simulation::figures::{observe, summary, traffic};
-use simulation::network::{Network, Setup};
+use simulation::network::{Setup, SimulatedNetwork};
 use std::time::Duration;
 
-fn assert_everything_has_arrived_once(network: &Network, what: &str) {
+fn assert_everything_has_arrived_once(network: &SimulatedNetwork, what: &str) {
     let tally = &network.tally;
     assert!(tally.messages.len() > 1000, "{what}: nobody writes");
     let outcome = (tally.arrived(1), tally.unacknowledged);

@@ -9,7 +9,9 @@ use nym_network::Network;
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, HttpApis, Progress, Store, TicketbookError};
 use nym_topology::Sources;
-use nyxd_client::{AccountId, Config, QueryClient, QuorumContracts, Signer, SigningClient, chain_time, machine_time};
+use nyxd_client::{
+    AccountId, AccountKey, Config, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time,
+};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
@@ -215,9 +217,9 @@ impl Account {
         Ok(Zeroizing::new(String::from_utf8_lossy(&words).into_owned()))
     }
 
-    fn signer(&self, words: &str) -> Result<Signer> {
+    fn signer(&self, words: &str) -> Result<AccountKey> {
         let prefix = &self.network.details.chain_details.bech32_account_prefix;
-        Signer::from_mnemonic(words, 0, prefix).map_err(|error| Error::Words(Box::new(error)))
+        AccountKey::from_mnemonic(words, 0, prefix).map_err(|error| Error::Words(Box::new(error)))
     }
 }
 

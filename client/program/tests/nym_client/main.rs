@@ -6,7 +6,7 @@ mod management;
 mod proxies;
 mod websocket;
 
-use mixnet_rig::{Network, quiet};
+use mixnet_rig::{TestMixnet, quiet};
 use nix::sys::signal::{SIGTERM, kill};
 use nix::unistd::Pid;
 use nym_exits::{Exit, Policy};
@@ -18,7 +18,7 @@ use tokio::process::{Child, Command};
 
 /// A network, and a home folder with its `network.env`.
 struct User {
-    network: Network,
+    network: TestMixnet,
     home: tempfile::TempDir,
 }
 
@@ -30,7 +30,7 @@ struct Running {
 
 impl User {
     async fn new(gateways: usize) -> Self {
-        let (network, home) = (Network::start(gateways).await, tempfile::tempdir().unwrap());
+        let (network, home) = (TestMixnet::start(gateways).await, tempfile::tempdir().unwrap());
         network.env_file(home.path());
         Self { network, home }
     }

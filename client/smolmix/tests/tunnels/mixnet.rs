@@ -4,7 +4,7 @@ use crate::direct::{LOOPBACK, PATIENT};
 use crate::servers::{self, V4, assert_echoes, echo, endless, loopbacks};
 use crate::{counting, soon, until};
 use futures::{SinkExt, StreamExt};
-use mixnet_rig::{Network, directory::Directory, quiet};
+use mixnet_rig::{TestMixnet, directory::Directory, quiet};
 use nym_exits::{Counters, Exit, Policy};
 use nym_node::{Config, Mode, Node, NodeKeys};
 use nym_sdk::Error;
@@ -24,7 +24,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObj
 /// The place of the clients' gateway among the nodes. Those after it have routers.
 const GATEWAY: usize = 3;
 
-async fn network(routers: usize) -> (Network, Vec<Counters>) {
+async fn network(routers: usize) -> (TestMixnet, Vec<Counters>) {
     let (mut directory, mut nodes) = (Directory::start().await, Vec::new());
     let exits: Vec<_> = (0..routers).map(|_| Exit::ip_packet_router(Policy::new(LOOPBACK.parse().unwrap()))).collect();
     let gateway = Config {
@@ -37,15 +37,15 @@ async fn network(routers: usize) -> (Network, Vec<Counters>) {
         nodes.push(Node::start(config, NodeKeys::generate(&mut rand::rngs::OsRng)).await.unwrap());
     }
     directory.describe(&nodes.iter().map(Node::http_address).collect::<Vec<_>>()).await;
-    (Network { nodes, directory }, exits.into_iter().map(|exit| exit.counters).collect())
+    (TestMixnet { nodes, directory }, exits.into_iter().map(|exit| exit.counters).collect())
 }
 
-async fn builder(network: &Network) -> TunnelBuilder {
+async fn builder(network: &TestMixnet) -> TunnelBuilder {
     let gateway = NodeIdentity::from_bytes(&network.nodes[GATEWAY].identity()).unwrap().to_string();
     Tunnel::builder().client(network.connect(quiet().request_gateway(gateway)).await.unwrap()).patience(PATIENT)
 }
 
-async fn listed_router(network: &Network) -> Recipient {
+async fn listed_router(network: &TestMixnet) -> Recipient {
     get_best_ipr(create_nym_api_client(vec![ApiUrl { url: network.directory.url.clone(), front_hosts: None }]).unwrap())
         .await
         .unwrap()

@@ -6,14 +6,14 @@ use nym_ecash::{
 };
 use nym_ticketbooks::{ALL_TICKETS, Include, Store, TicketbookError};
 
-use super::quorum::{Quorum, user};
+use super::quorum::{Issuers, user};
 
 const TYPE: TicketType = TicketType::V1MixnetExit;
 const PROVIDER: [u8; 32] = [9; 32];
 const EVERYTHING: Include =
     Include { expiration_date_signatures: true, coin_index_signatures: true, master_verification_key: true };
 
-async fn bought(quorum: &Quorum) -> Store {
+async fn bought(quorum: &Issuers) -> Store {
     let store = Store::in_memory().await.unwrap();
     quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
     store
@@ -21,7 +21,7 @@ async fn bought(quorum: &Quorum) -> Store {
 
 #[tokio::test]
 async fn an_exported_ticketbook_is_spent_by_its_importer_alone() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let (now, today) = (quorum.now().await, quorum.day().await);
     let store = bought(&quorum).await;
     store.pay(TYPE, 7, &PROVIDER, now).await.unwrap();
@@ -40,7 +40,7 @@ async fn an_exported_ticketbook_is_spent_by_its_importer_alone() {
 
 #[tokio::test]
 async fn one_ticketbook_is_split_between_two_stores() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let (now, today) = (quorum.now().await, quorum.day().await);
     let store = bought(&quorum).await;
     let held = store.ticketbooks().await.unwrap().remove(0);
@@ -61,7 +61,7 @@ async fn one_ticketbook_is_split_between_two_stores() {
 
 #[tokio::test]
 async fn what_spending_needs_must_be_there_or_come_along() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let today = quorum.day().await;
     let store = bought(&quorum).await;
     let held = store.ticketbooks().await.unwrap().remove(0);
@@ -94,7 +94,7 @@ async fn what_spending_needs_must_be_there_or_come_along() {
 
 #[tokio::test]
 async fn wrong_public_data_is_found_out_before_a_ticket_is_spent() {
-    let (quorum, other) = (Quorum::new(3).await, Quorum::new(3).await);
+    let (quorum, other) = (Issuers::new(3).await, Issuers::new(3).await);
     let today = quorum.day().await;
     let (store, foreign) = (bought(&quorum).await, bought(&other).await);
     let unpacked = |data: &[u8]| ImportableTicketBook::unpack(data, 1).unwrap();
@@ -122,7 +122,7 @@ async fn wrong_public_data_is_found_out_before_a_ticket_is_spent() {
 
 #[tokio::test]
 async fn expired_and_malformed_files_are_refused() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let today = quorum.day().await;
     let store = bought(&quorum).await;
     let held = store.ticketbooks().await.unwrap().remove(0);
@@ -145,7 +145,7 @@ async fn expired_and_malformed_files_are_refused() {
 
 #[tokio::test]
 async fn a_second_master_key_of_an_epoch_is_refused() {
-    let (quorum, other) = (Quorum::new(3).await, Quorum::new(3).await);
+    let (quorum, other) = (Issuers::new(3).await, Issuers::new(3).await);
     let (store, foreign) = (bought(&quorum).await, bought(&other).await);
     let packed = foreign.master_key(3).await.unwrap().unwrap().pack();
     let error = store.import_master_verification_key(&packed.data, packed.revision).await.unwrap_err();

@@ -8,14 +8,14 @@ use nyxd_client::machine_time;
 
 use super::{
     payer::DepositEnd,
-    quorum::{Quorum, Signing, Stop, user},
+    quorum::{Issuers, Signing, Stop, user},
 };
 
 const TYPE: TicketType = TicketType::V1WireguardEntry;
 const SIGNERS: usize = 4;
 
 /// Buys until the stop, then drops everything in the middle of it.
-async fn killed_at(quorum: &Quorum, file: &Path, stop: Stop) {
+async fn killed_at(quorum: &Issuers, file: &Path, stop: Stop) {
     quorum.state.lock().stop = Some(stop);
     let store = Store::open(file).await.unwrap();
     let buyer = quorum.buyer(store.clone());
@@ -42,7 +42,7 @@ async fn a_purchase_goes_on_from_every_step() {
     for stop in all_stops() {
         // All signers are needed, so that the purchase cannot pass a stopped one: a third of the group has missed the
         // ceremony.
-        let quorum = Quorum::without_keys(SIGNERS + 2).await;
+        let quorum = Issuers::without_keys(SIGNERS + 2).await;
         quorum.make_keys(3, SIGNERS).await;
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("credentials.db");
@@ -71,7 +71,7 @@ async fn a_purchase_goes_on_from_every_step() {
 
 #[tokio::test]
 async fn recovery_of_an_unpaid_purchase_says_that_nothing_was_paid() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("credentials.db");
     killed_at(&quorum, &file, Stop::BeforePrice).await;
@@ -84,7 +84,7 @@ async fn recovery_of_an_unpaid_purchase_says_that_nothing_was_paid() {
 
 #[tokio::test]
 async fn two_programs_with_one_store_pay_for_one_purchase_once() {
-    let quorum = Quorum::new(4).await;
+    let quorum = Issuers::new(4).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("credentials.db");
     killed_at(&quorum, &file, Stop::AfterDeposit).await;
@@ -106,7 +106,7 @@ async fn only_the_owner_can_read_the_files() {
     let file = folder.path().join("credentials.db");
     std::fs::write(&file, "").unwrap();
     std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o644)).unwrap();
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let store = Store::open(&file).await.unwrap();
     quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
     let mut seen = 0;
@@ -139,7 +139,7 @@ async fn other_files_and_later_versions_are_refused() {
 /// The chain stands still with the deposit in its mempool while the machine's clock goes on.
 #[tokio::test]
 async fn a_deposit_that_a_standing_chain_takes_later_is_paid_once() {
-    let quorum = Quorum::new(4).await;
+    let quorum = Issuers::new(4).await;
     let store = Store::in_memory().await.unwrap();
     let mut buyer = quorum.buyer(store.clone());
     quorum.state.lock().next_deposit = Some(DepositEnd::NotMadeAndLost);
@@ -163,7 +163,7 @@ async fn a_deposit_that_a_standing_chain_takes_later_is_paid_once() {
 #[tokio::test]
 async fn the_key_of_a_deposit_that_was_given_up_is_kept_for_weeks() {
     for end in [DepositEnd::NotMadeAndLost, DepositEnd::RefusedByNode] {
-        let quorum = Quorum::new(4).await;
+        let quorum = Issuers::new(4).await;
         let store = Store::in_memory().await.unwrap();
         let buyer = quorum.buyer(store.clone());
         quorum.state.lock().next_deposit = Some(end);
@@ -190,7 +190,7 @@ async fn the_key_of_a_deposit_that_was_given_up_is_kept_for_weeks() {
 
 #[tokio::test]
 async fn a_deposit_that_never_comes_is_forgotten_in_the_end() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let store = Store::in_memory().await.unwrap();
     let buyer = quorum.buyer(store.clone());
     quorum.state.lock().next_deposit = Some(DepositEnd::NotMadeAndLost);
@@ -209,7 +209,7 @@ async fn a_deposit_that_never_comes_is_forgotten_in_the_end() {
 /// date.
 #[tokio::test]
 async fn a_wrong_clock_costs_no_request() {
-    let quorum = Quorum::new(4).await;
+    let quorum = Issuers::new(4).await;
     quorum.set(3, Signing::Offline);
     quorum.set(4, Signing::Offline);
     let store = Store::in_memory().await.unwrap();
@@ -226,7 +226,7 @@ async fn a_wrong_clock_costs_no_request() {
 /// Deposits of version 1 were sent without a last block.
 #[tokio::test]
 async fn purchases_of_an_earlier_version_go_on() {
-    let quorum = Quorum::new(4).await;
+    let quorum = Issuers::new(4).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("credentials.db");
     killed_at(&quorum, &file, Stop::BeforeDeposit).await;

@@ -5,7 +5,7 @@ use cosmwasm_std::Coin;
 use nym_contract_scenarios::LocalLedger;
 use nyxd_client::{AccountId, Block, ChainFailure, ClientError, Execution, Ledger, Stage, Terms, Transaction};
 
-use super::quorum::{Quorum, Stop};
+use super::quorum::{Issuers, Stop};
 
 /// What comes of a deposit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub enum DepositEnd {
 #[derive(Clone, Debug)]
 pub struct Payer {
     pub ledger: LocalLedger,
-    pub quorum: Quorum,
+    pub quorum: Issuers,
 }
 
 fn lost() -> ClientError {

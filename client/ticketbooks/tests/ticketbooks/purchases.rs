@@ -8,14 +8,14 @@ use nym_ticketbooks::{Progress, Recovered, Store, TicketbookError};
 
 use super::{
     payer::DepositEnd,
-    quorum::{Quorum, Signing, user},
+    quorum::{Issuers, Signing, user},
 };
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 
 #[tokio::test]
 async fn a_ticketbook_of_each_type_is_bought_and_kept() {
-    let quorum = Quorum::new(4).await;
+    let quorum = Issuers::new(4).await;
     let store = Store::in_memory().await.unwrap();
     let buyer = quorum.buyer(store.clone());
     for ticket_type in TicketType::ALL {
@@ -30,7 +30,7 @@ async fn a_ticketbook_of_each_type_is_bought_and_kept() {
 
 #[tokio::test]
 async fn progress_counts_shares_up_to_the_threshold() {
-    let quorum = Quorum::new(7).await;
+    let quorum = Issuers::new(7).await;
     quorum.set(2, Signing::Offline);
     quorum.set(5, Signing::WrongKey);
     let buyer = quorum.buyer(Store::in_memory().await.unwrap());
@@ -52,7 +52,7 @@ async fn progress_counts_shares_up_to_the_threshold() {
 #[tokio::test]
 async fn lying_and_absent_signers_do_not_matter_while_enough_answer() {
     for bad in [Signing::Offline, Signing::WrongKey, Signing::Foreign] {
-        let quorum = Quorum::new(4).await;
+        let quorum = Issuers::new(4).await;
         quorum.set(3, bad);
         let store = Store::in_memory().await.unwrap();
         quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
@@ -62,7 +62,7 @@ async fn lying_and_absent_signers_do_not_matter_while_enough_answer() {
 
 #[tokio::test]
 async fn too_few_shares_name_the_culprits_and_lose_nothing() {
-    let quorum = Quorum::new(4).await;
+    let quorum = Issuers::new(4).await;
     quorum.set(1, Signing::Offline);
     quorum.set(4, Signing::WrongKey);
     let store = Store::in_memory().await.unwrap();
@@ -87,7 +87,7 @@ async fn too_few_shares_name_the_culprits_and_lose_nothing() {
 
 #[tokio::test]
 async fn an_interrupted_purchase_is_finished_before_another_is_paid_for() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     for index in 1..=3 {
         quorum.set(index, Signing::Offline);
     }
@@ -108,7 +108,7 @@ async fn an_interrupted_purchase_is_finished_before_another_is_paid_for() {
 
 #[tokio::test]
 async fn one_bad_published_share_hides_no_others() {
-    let quorum = Quorum::new(4).await;
+    let quorum = Issuers::new(4).await;
     quorum.state.lock().unverified.insert(2);
     quorum.make_keys(4, 4).await;
     quorum.buyer(Store::in_memory().await.unwrap()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
@@ -126,7 +126,7 @@ async fn one_bad_published_share_hides_no_others() {
 
 #[tokio::test]
 async fn networks_with_older_contracts_sell_too() {
-    for (quorum, has_keys) in [(Quorum::new(3).await, true), (Quorum::without_keys(3).await, false)] {
+    for (quorum, has_keys) in [(Issuers::new(3).await, true), (Issuers::without_keys(3).await, false)] {
         quorum.state.lock().has_old_contracts = true;
         let bought = quorum.buyer(Store::in_memory().await.unwrap()).issue(&user(1), TYPE, &mut |_| {}).await;
         match bought {
@@ -138,7 +138,7 @@ async fn networks_with_older_contracts_sell_too() {
 
 #[tokio::test]
 async fn one_lying_api_breaks_no_public_data() {
-    let quorum = Quorum::new(4).await;
+    let quorum = Issuers::new(4).await;
     quorum.state.lock().lying_apis.extend([1, 2, 3]);
     let store = Store::in_memory().await.unwrap();
     quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
@@ -154,7 +154,7 @@ async fn one_lying_api_breaks_no_public_data() {
 
 #[tokio::test]
 async fn a_blacklisted_user_pays_nothing() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     quorum.blacklist(&user(1).public_key()).await;
     let store = Store::in_memory().await.unwrap();
     let error = quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap_err();
@@ -165,14 +165,14 @@ async fn a_blacklisted_user_pays_nothing() {
 
 #[tokio::test]
 async fn a_quorum_without_keys_takes_nothing() {
-    let quorum = Quorum::without_keys(3).await;
+    let quorum = Issuers::without_keys(3).await;
     let error = quorum.buyer(Store::in_memory().await.unwrap()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap_err();
     assert!(matches!(error, TicketbookError::NoKeys), "{error}");
 }
 
 #[tokio::test]
 async fn a_refused_deposit_leaves_nothing_behind() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     quorum.state.lock().next_deposit = Some(DepositEnd::Refused);
     let store = Store::in_memory().await.unwrap();
     let error = quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap_err();
@@ -183,7 +183,7 @@ async fn a_refused_deposit_leaves_nothing_behind() {
 /// The price was raised since: signers want the difference first.
 #[tokio::test]
 async fn a_short_deposit_says_what_to_pay_and_is_good_afterwards() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let store = Store::in_memory().await.unwrap();
     let buyer = quorum.buyer(store.clone());
     (1..=3).for_each(|index| quorum.set(index, Signing::Offline));
@@ -204,7 +204,7 @@ async fn a_short_deposit_says_what_to_pay_and_is_good_afterwards() {
 
 #[tokio::test]
 async fn a_deposit_whose_answer_is_lost_is_found() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     quorum.state.lock().next_deposit = Some(DepositEnd::MadeAndLost);
     let store = Store::in_memory().await.unwrap();
     quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
@@ -214,7 +214,7 @@ async fn a_deposit_whose_answer_is_lost_is_found() {
 
 #[tokio::test]
 async fn a_deposit_in_doubt_is_not_paid_again_before_it_is_certain() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     quorum.state.lock().next_deposit = Some(DepositEnd::NotMadeAndLost);
     let store = Store::in_memory().await.unwrap();
     let buyer = quorum.buyer(store.clone());
@@ -242,7 +242,7 @@ async fn a_deposit_in_doubt_is_not_paid_again_before_it_is_certain() {
 /// which keys sign.
 #[tokio::test]
 async fn keys_that_change_while_shares_come_in_are_followed() {
-    let quorum = Quorum::new(4).await;
+    let quorum = Issuers::new(4).await;
     quorum.set(1, Signing::Offline);
     quorum.set(2, Signing::Offline);
     quorum.state.lock().rotate_after = Some((3, 9));
@@ -269,7 +269,7 @@ async fn keys_that_change_while_shares_come_in_are_followed() {
 
 #[tokio::test]
 async fn a_purchase_interrupted_before_a_rotation_is_recovered_after_it() {
-    let quorum = Quorum::new(4).await;
+    let quorum = Issuers::new(4).await;
     quorum.set(1, Signing::Offline);
     quorum.set(2, Signing::Offline);
     let store = Store::in_memory().await.unwrap();
@@ -287,7 +287,7 @@ async fn a_purchase_interrupted_before_a_rotation_is_recovered_after_it() {
 
 #[tokio::test]
 async fn a_deposit_outlives_its_requests_date() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     for index in 1..=3 {
         quorum.set(index, Signing::Offline);
     }
@@ -304,7 +304,7 @@ async fn a_deposit_outlives_its_requests_date() {
 
 #[tokio::test]
 async fn a_store_of_another_network_is_refused_before_anything_is_paid() {
-    let (first, second) = (Quorum::new(3).await, Quorum::new(3).await);
+    let (first, second) = (Issuers::new(3).await, Issuers::new(3).await);
     let store = Store::in_memory().await.unwrap();
     first.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
     let error = second.buyer(store).issue(&user(1), TYPE, &mut |_| {}).await.unwrap_err();

@@ -8,7 +8,7 @@ use rand::rngs::OsRng;
 
 use super::{
     own_store::OwnStore,
-    quorum::{Quorum, Signing, user},
+    quorum::{Issuers, Signing, user},
 };
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
@@ -17,7 +17,7 @@ const PROVIDER: [u8; 32] = [9; 32];
 #[tokio::test]
 async fn a_programs_own_store_loses_no_deposit_and_spends_no_ticket_twice() {
     let all = async {
-        let (quorum, store) = (Quorum::new(3).await, OwnStore::default());
+        let (quorum, store) = (Issuers::new(3).await, OwnStore::default());
         // Stores go by the machine's date.
         quorum.pass_days((nyxd_client::machine_time() - quorum.now().await).max(0).cast_unsigned() / 86_400).await;
         purchases_go_on_in_the_next_run(&quorum, &store).await;
@@ -26,7 +26,7 @@ async fn a_programs_own_store_loses_no_deposit_and_spends_no_ticket_twice() {
     tokio::time::timeout(Duration::from_secs(240), all).await.unwrap();
 }
 
-async fn purchases_go_on_in_the_next_run(quorum: &Quorum, store: &OwnStore) {
+async fn purchases_go_on_in_the_next_run(quorum: &Issuers, store: &OwnStore) {
     let run = async |failing| {
         let purse = Purse::new(OwnStore { failing, ..store.clone() });
         purse.issue(&quorum.buyer(purse.store().await?.clone()), &user(1), TYPE, &mut |_| {}).await
@@ -52,7 +52,7 @@ async fn purchases_go_on_in_the_next_run(quorum: &Quorum, store: &OwnStore) {
     assert_eq!(counts().await, (1, 0, 1), "a purchase from a backup gives no second copy");
 }
 
-async fn payments_take_each_ticket_once(quorum: &Quorum, store: &OwnStore) {
+async fn payments_take_each_ticket_once(quorum: &Issuers, store: &OwnStore) {
     let (now, book) = (quorum.now().await, async || store.get_ticketbooks_info().await.unwrap().remove(0));
     let broken = Purse::new(OwnStore { failing: "get_coin_index_signatures", ..store.clone() });
     broken.payment(TYPE, &PROVIDER, now).await.unwrap_err();

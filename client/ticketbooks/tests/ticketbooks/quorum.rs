@@ -13,7 +13,7 @@ use cw3::Vote;
 use nym_api_requests::{ecash::BlindSignRequestBody, quorum::key_of_base58};
 use nym_contract_scenarios::{
     Engine, LocalChain, LocalLedger, MultiTest,
-    quorum::{PRICE, Quorum as Contracts, proposal_in},
+    quorum::{PRICE, QuorumDeployment, proposal_in},
 };
 use nym_ecash::{
     BlindedSignature, CoinIndexSignature, DealtKeys, EcashDay, ExpirationDateSignature, PreparedKey, PublicKeyUser,
@@ -88,21 +88,21 @@ pub struct State {
 }
 
 #[derive(Clone)]
-pub struct Quorum {
+pub struct Issuers {
     chain: LocalChain,
-    contracts: Arc<Contracts<'static, ()>>,
+    contracts: Arc<QuorumDeployment<'static, ()>>,
     pub state: Arc<Mutex<State>>,
     /// Told when a stop is reached.
     pub stopped: Arc<Notify>,
 }
 
-impl fmt::Debug for Quorum {
+impl fmt::Debug for Issuers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Quorum")
     }
 }
 
-impl Quorum {
+impl Issuers {
     /// Signers with keys of epoch 3. Two thirds of them are needed.
     pub async fn new(signers: usize) -> Self {
         let quorum = Self::without_keys(signers).await;
@@ -115,7 +115,7 @@ impl Quorum {
         let chain = LocalChain::default();
         let deploy = move |engine: &mut MultiTest| {
             engine.account("payer", &[coin(1000 * PRICE, "unym")]);
-            Contracts::deploy(engine, members).on(Box::leak(Box::new(())))
+            QuorumDeployment::deploy(engine, members).on(Box::leak(Box::new(())))
         };
         let contracts = Arc::new(chain.with(deploy).await);
         Self { chain, contracts, state: Arc::default(), stopped: Arc::default() }
@@ -128,7 +128,7 @@ impl Quorum {
             let state = self.state.lock();
             (state.unverified.clone(), state.garbage.clone())
         };
-        let lead = move |quorum: &mut Contracts<'_, MultiTest>| {
+        let lead = move |quorum: &mut QuorumDeployment<'_, MultiTest>| {
             for number in quorum.signers.len() + 1..=signers {
                 let newcomer = quorum.engine.account(&format!("signer {number}"), &[]);
                 quorum.update_members(&[(&newcomer, 1)], &[]);
@@ -181,7 +181,7 @@ impl Quorum {
 
     async fn with<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&mut Contracts<'_, MultiTest>) -> T + Send + 'static,
+        work: impl FnOnce(&mut QuorumDeployment<'_, MultiTest>) -> T + Send + 'static,
     ) -> T {
         let contracts = self.contracts.clone();
         self.chain.with(move |engine| work(&mut contracts.on(engine))).await
@@ -243,7 +243,7 @@ impl Quorum {
     pub async fn blacklist(&self, user: &PublicKeyUser) {
         let evidence = DoubleSpendEvidence { first: vec![1].into(), second: vec![2].into() };
         let message = EcashMsg::ProposeBlacklisting { public_key: user.to_base58(), evidence };
-        let convict = move |quorum: &mut Contracts<'_, MultiTest>| {
+        let convict = move |quorum: &mut QuorumDeployment<'_, MultiTest>| {
             let signer = quorum.signers[0].clone();
             let proposal = proposal_in(&quorum.ecash_takes(&signer, &message, &[]));
             quorum.pass(proposal);
@@ -268,7 +268,7 @@ fn index_of(api: &Url) -> u64 {
     api.host_str().unwrap().trim_start_matches("signer").trim_end_matches(".example").parse().unwrap()
 }
 
-impl Apis for Quorum {
+impl Apis for Issuers {
     async fn blind_sign(&self, api: &Url, body: &BlindSignRequestBody) -> Result<BlindedSignature, String> {
         let index = index_of(api);
         self.pass(Stop::BeforeSigner(index)).await;
@@ -324,7 +324,7 @@ impl Apis for Quorum {
     }
 }
 
-impl Quorum {
+impl Issuers {
     async fn sign(&self, index: u64, body: &BlindSignRequestBody) -> Result<BlindedSignature, String> {
         let (key, rotation) = {
             let mut state = self.state.lock();

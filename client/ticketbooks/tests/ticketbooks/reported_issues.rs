@@ -6,12 +6,12 @@ use std::collections::HashSet;
 use nym_ecash::TicketType;
 use nym_ticketbooks::{ALL_TICKETS, Include, Store, TicketbookError};
 
-use super::quorum::{Quorum, user};
+use super::quorum::{Issuers, user};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 const PROVIDER: [u8; 32] = [9; 32];
 
-async fn bought(quorum: &Quorum) -> Store {
+async fn bought(quorum: &Issuers) -> Store {
     let store = Store::in_memory().await.unwrap();
     quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
     store
@@ -30,7 +30,7 @@ async fn nym_3210_the_lack_of_tickets_is_said_with_what_to_do() {
 /// Two tasks read the same count and spent the same ticket.
 #[tokio::test(flavor = "multi_thread")]
 async fn nym_6101_two_tasks_never_spend_the_same_ticket() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let store = bought(&quorum).await;
     let now = quorum.now().await;
     let tasks = (0..50).map(|_| {
@@ -47,7 +47,7 @@ async fn nym_6101_two_tasks_never_spend_the_same_ticket() {
 /// The question whether a ticketbook is held was always answered with yes.
 #[tokio::test]
 async fn nym_5787_only_a_ticketbook_that_is_held_is_refused() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let everything =
         Include { expiration_date_signatures: true, coin_index_signatures: true, master_verification_key: true };
     let mut files = Vec::new();
@@ -66,7 +66,7 @@ async fn nym_5787_only_a_ticketbook_that_is_held_is_refused() {
 /// Credentials were asked for, and paid, before there were keys.
 #[tokio::test]
 async fn nym_6579_before_there_are_keys_nothing_is_paid() {
-    let quorum = Quorum::without_keys(3).await;
+    let quorum = Issuers::without_keys(3).await;
     let store = Store::in_memory().await.unwrap();
     let error = quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap_err();
     assert!(matches!(error, TicketbookError::NoKeys), "{error}");
@@ -76,7 +76,7 @@ async fn nym_6579_before_there_are_keys_nothing_is_paid() {
 /// Spending asked the signers for what it had, and failed when they did not answer.
 #[tokio::test]
 async fn nym_5508_spending_asks_nobody() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let store = bought(&quorum).await;
     let now = quorum.now().await;
     quorum.state.lock().asked.clear();

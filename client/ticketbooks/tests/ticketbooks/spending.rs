@@ -7,12 +7,12 @@ use nym_ticketbooks::{Store, TicketPayment, TicketbookError};
 use nyxd_client::Block;
 use rand::rngs::OsRng;
 
-use super::quorum::{Quorum, user};
+use super::quorum::{Issuers, user};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 const PROVIDER: [u8; 32] = [9; 32];
 
-async fn store_with_books(quorum: &Quorum, books: usize) -> Store {
+async fn store_with_books(quorum: &Issuers, books: usize) -> Store {
     let store = Store::in_memory().await.unwrap();
     for _ in 0..books {
         quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
@@ -26,7 +26,7 @@ fn serials(payments: &[TicketPayment]) -> HashSet<[u8; 48]> {
 
 #[tokio::test]
 async fn providers_accept_what_is_paid() {
-    let quorum = Quorum::new(4).await;
+    let quorum = Issuers::new(4).await;
     let store = store_with_books(&quorum, 1).await;
     let now = quorum.now().await;
     let payments = store.pay(TYPE, 3, &PROVIDER, now).await.unwrap();
@@ -43,7 +43,7 @@ async fn providers_accept_what_is_paid() {
 
 #[tokio::test]
 async fn tickets_are_counted_across_ticketbooks_and_never_twice() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let store = store_with_books(&quorum, 2).await;
     let now = quorum.now().await;
     let mut all = HashSet::new();
@@ -63,7 +63,7 @@ async fn tickets_are_counted_across_ticketbooks_and_never_twice() {
 /// nym#6101: two tasks read the same count and spent the same ticket.
 #[tokio::test(flavor = "multi_thread")]
 async fn tasks_and_programs_that_pay_at_once_spend_different_tickets() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("credentials.db");
     let store = Store::open(&file).await.unwrap();
@@ -84,7 +84,7 @@ async fn tasks_and_programs_that_pay_at_once_spend_different_tickets() {
 
 #[tokio::test]
 async fn the_count_outlives_the_program() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("credentials.db");
     let now = quorum.now().await;
@@ -100,7 +100,7 @@ async fn the_count_outlives_the_program() {
 
 #[tokio::test]
 async fn an_index_is_spent_once_and_takes_those_before_it_along() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let store = store_with_books(&quorum, 1).await;
     let now = quorum.now().await;
     assert_eq!(store.pay_with(TYPE, 10, &PROVIDER, now).await.unwrap().index, 10);
@@ -115,7 +115,7 @@ async fn an_index_is_spent_once_and_takes_those_before_it_along() {
 
 #[tokio::test]
 async fn a_payment_by_index_is_had_again_for_its_provider_alone() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let store = store_with_books(&quorum, 2).await;
     let now = quorum.now().await;
     let pay = async |index| Some(store.pay_with(TYPE, index, &PROVIDER, now).await.unwrap().data.to_bytes());
@@ -135,7 +135,7 @@ async fn a_payment_by_index_is_had_again_for_its_provider_alone() {
 
 #[tokio::test]
 async fn the_ticketbook_that_expires_first_is_spent_first_and_expired_ones_never() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let store = store_with_books(&quorum, 1).await;
     let first_expiration = quorum.day().await.plus_days(6).unwrap();
     quorum.pass_days(2).await;
@@ -164,7 +164,7 @@ async fn the_ticketbook_that_expires_first_is_spent_first_and_expired_ones_never
 
 #[tokio::test]
 async fn signatures_that_a_wrong_clock_has_removed_come_back_with_the_next_purchase() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let store = store_with_books(&quorum, 2).await;
     let next_week = u64::from(quorum.day().await.plus_days(7).unwrap().timestamp());
     store.remove_expired(Block { height: 1, time: next_week }).await.unwrap();
@@ -174,7 +174,7 @@ async fn signatures_that_a_wrong_clock_has_removed_come_back_with_the_next_purch
 
 #[tokio::test]
 async fn a_closed_store_is_one_file() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("credentials.db");
     let store = Store::open(&file).await.unwrap();
@@ -188,7 +188,7 @@ async fn a_closed_store_is_one_file() {
 
 #[tokio::test]
 async fn a_payment_is_made_again_until_it_is_answered() {
-    let quorum = Quorum::new(3).await;
+    let quorum = Issuers::new(3).await;
     let store = store_with_books(&quorum, 1).await;
     let (now, today) = (quorum.now().await, quorum.day().await);
     let first = store.payment(TYPE, &PROVIDER, now).await.unwrap();

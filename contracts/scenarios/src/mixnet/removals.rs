@@ -1,7 +1,7 @@
 //! Nodes that the admin removes, or the quorum votes out.
 
 use super::deployment::{Mixnet, attributes_of, nym, usual_costs};
-use crate::quorum::{Quorum, proposal_in};
+use crate::quorum::{QuorumDeployment, proposal_in};
 use crate::{Contract, Engine};
 use cosmwasm_std::Timestamp;
 use cw3::Vote;
@@ -52,7 +52,7 @@ pub(super) fn a_removed_node_returns_all_stakes<E: Engine>(engine: &mut E) {
 
 pub(super) fn by_a_vote_of_the_quorum<E: Engine>(engine: &mut E) {
     let mut nowhere = ();
-    let quorum = Quorum::deploy(engine, 3).on(&mut nowhere);
+    let quorum = QuorumDeployment::deploy(engine, 3).on(&mut nowhere);
     let mut mixnet = Mixnet::deploy(engine);
     let (operator, node_id) = mixnet.bond(1, 100_000_000, usual_costs());
     let (_, spared) = mixnet.bond(2, 100_000_000, usual_costs());

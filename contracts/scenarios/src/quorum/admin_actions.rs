@@ -1,7 +1,7 @@
 //! What the quorum decides as admin. In the multisig what has passed stays so for ever, and anybody can carry it out: it must
 //! do no harm at a time that somebody else chooses.
 
-use super::deployment::{PRICE, Quorum, proposal_in};
+use super::deployment::{PRICE, QuorumDeployment, proposal_in};
 use super::deposits::deposit_for;
 use crate::Engine;
 use crate::mixnet::nym;
@@ -15,8 +15,8 @@ const DAY: u64 = 86_400;
 const SUPERSEDED: &str = "was changed after this was proposed";
 
 /// A quorum whose multisig administers both contracts.
-fn governed<E: Engine>(engine: &mut E, signers: usize) -> Quorum<'_, E> {
-    let mut quorum = Quorum::with_keys(engine, signers);
+fn governed<E: Engine>(engine: &mut E, signers: usize) -> QuorumDeployment<'_, E> {
+    let mut quorum = QuorumDeployment::with_keys(engine, signers);
     let (admin, multisig) = (quorum.admin.clone(), quorum.multisig.to_string());
     quorum.ecash_takes(&admin, &EcashMsg::UpdateAdmin { admin: multisig.clone() }, &[]);
     quorum.dkg_takes(&admin, &DkgMsg::UpdateAdmin { admin: multisig });
@@ -24,14 +24,14 @@ fn governed<E: Engine>(engine: &mut E, signers: usize) -> Quorum<'_, E> {
 }
 
 /// Votes for an action without carrying it out.
-fn passed<E: Engine>(quorum: &mut Quorum<E>, member: usize, action: AdminAction) -> u64 {
+fn passed<E: Engine>(quorum: &mut QuorumDeployment<E>, member: usize, action: AdminAction) -> u64 {
     let member = quorum.signers[member].clone();
     let proposal = proposal_in(&quorum.ecash_takes(&member, &EcashMsg::ProposeAdminAction { action }, &[]));
     quorum.vote(proposal, Vote::Yes);
     proposal
 }
 
-fn refused<E: Engine>(quorum: &mut Quorum<E>, proposal: u64, words: &str) {
+fn refused<E: Engine>(quorum: &mut QuorumDeployment<E>, proposal: u64, words: &str) {
     let refusal = quorum.try_execute(proposal).expect_err(words);
     assert!(refusal.contains(words), "{refusal}");
 }
@@ -40,7 +40,7 @@ fn refused<E: Engine>(quorum: &mut Quorum<E>, proposal: u64, words: &str) {
 pub(super) fn a_forgotten_price_is_never_set<E: Engine>(engine: &mut E) {
     let mut quorum = governed(engine, 3);
     let price = |amount| AdminAction::UpdateDefaultDepositValue { new_deposit: nym(amount) };
-    let reduced = |name: &str, quorum: &mut Quorum<E>| {
+    let reduced = |name: &str, quorum: &mut QuorumDeployment<E>| {
         let address = quorum.engine.account(name, &[]).to_string();
         AdminAction::SetReducedDepositPrice { address, deposit: nym(PRICE / 3) }
     };
@@ -80,7 +80,7 @@ pub(super) fn a_former_admin_does_not_come_back<E: Engine>(engine: &mut E) {
 /// Nobody ends a ceremony with what was decided about an earlier one.
 pub(super) fn a_spare_cancellation_ends_no_later_ceremony<E: Engine>(engine: &mut E) {
     let mut quorum = governed(engine, 3);
-    let passed = |quorum: &mut Quorum<E>, member: usize, action: DkgAction| {
+    let passed = |quorum: &mut QuorumDeployment<E>, member: usize, action: DkgAction| {
         let member = quorum.signers[member].clone();
         let proposal = proposal_in(&quorum.dkg_takes(&member, &DkgMsg::ProposeAdminAction { action }));
         quorum.vote(proposal, Vote::Yes);

@@ -1,6 +1,6 @@
 //! The blacklist, and deposits that are withheld.
 
-use super::deployment::{PRICE, Quorum, proposal_in, public_key};
+use super::deployment::{PRICE, QuorumDeployment, proposal_in, public_key};
 use super::deposits::deposit_for;
 use crate::Engine;
 use crate::mixnet::{NodeIdentity, attributes_of, nym};
@@ -22,20 +22,20 @@ fn against(number: u8) -> EcashMsg {
     EcashMsg::ProposeBlacklisting { public_key: public_key(number), evidence: evidence() }
 }
 
-fn entry<E: Engine>(quorum: &mut Quorum<E>, number: u8) -> Option<Blacklisting> {
+fn entry<E: Engine>(quorum: &mut QuorumDeployment<E>, number: u8) -> Option<Blacklisting> {
     let question = EcashQuery::GetBlacklistedAccount { public_key: public_key(number) };
     quorum.ecash_asks::<BlacklistedAccountResponse>(&question).account
 }
 
 /// Puts a key on the blacklist for good.
-fn blacklisted<E: Engine>(quorum: &mut Quorum<E>, number: u8) {
+fn blacklisted<E: Engine>(quorum: &mut QuorumDeployment<E>, number: u8) {
     let signer = quorum.signers[0].clone();
     let proposal = proposal_in(&quorum.ecash_takes(&signer, &against(number), &[]));
     quorum.pass(proposal);
 }
 
 pub(super) fn a_double_spender<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     let signer = quorum.signers[1].clone();
     assert_eq!(entry(&mut quorum, 1), None);
     let proposed = quorum.ecash_takes(&signer, &against(1), &[]);
@@ -85,7 +85,7 @@ pub(super) fn a_double_spender<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn a_proposal_that_is_voted_down<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     let (liar, honest) = (quorum.signers[0].clone(), quorum.signers[1].clone());
     let drop = EcashMsg::DropRejectedBlacklisting { public_key: public_key(1) };
     let first = proposal_in(&quorum.ecash_takes(&liar, &against(1), &[]));
@@ -111,7 +111,7 @@ pub(super) fn a_proposal_that_is_voted_down<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn several_proposals_against_one_key<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     let [liar, honest, third] = [0, 1, 2].map(|n| quorum.signers[n].clone());
     let bad = proposal_in(&quorum.ecash_takes(&liar, &against(1), &[]));
     // A bad one does not stand in the way of a good one.
@@ -134,7 +134,7 @@ pub(super) fn several_proposals_against_one_key<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn refusals<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let signer = quorum.signers[0].clone();
     let stranger = quorum.engine.account("stranger", &[]);
     quorum.ecash_refuses(&stranger, &against(1), &[], "only voting members of the group");
@@ -171,14 +171,14 @@ fn withhold(deposit_id: u32, number: u8, evidence: ForfeitEvidence) -> EcashMsg 
 }
 
 pub(super) fn withholding_a_deposit<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     let (signer, other) = (quorum.signers[0].clone(), quorum.signers[1].clone());
     let alice = quorum.engine.account("alice", &[nym(2 * PRICE)]);
     for number in [7, 8] {
         quorum.ecash_takes(&alice, &deposit_for(number), &[nym(PRICE)]);
     }
     blacklisted(&mut quorum, 1);
-    let standing = |quorum: &mut Quorum<E>, deposit_id, number| -> IssuanceStandingResponse {
+    let standing = |quorum: &mut QuorumDeployment<E>, deposit_id, number| -> IssuanceStandingResponse {
         quorum.ecash_asks(&EcashQuery::GetIssuanceStanding { deposit_id, public_key: public_key(number) })
     };
     let before = standing(&mut quorum, 1, 1);
@@ -220,7 +220,7 @@ pub(super) fn withholding_a_deposit<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn refusals_of_withholding<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let signer = quorum.signers[0].clone();
     let alice = quorum.engine.account("alice", &[nym(PRICE)]);
     quorum.ecash_takes(&alice, &deposit_for(7), &[nym(PRICE)]);
@@ -257,7 +257,7 @@ fn spending_of(seconds: u64, filler: u8) -> Binary {
 /// Programs have double-spent through mistakes of their own: the quorum can forgive, and old evidence convicts no more.
 pub(super) fn a_pardon<E: Engine>(engine: &mut E) {
     const DAY: u64 = 86_400;
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     let [signer, other] = [0, 1].map(|n| quorum.signers[n].clone());
     let now = quorum.engine.block_time();
     let convicted = |first, second| {
@@ -305,7 +305,7 @@ pub(super) fn a_pardon<E: Engine>(engine: &mut E) {
 /// Of the day of the pardon only what was shown is forgiven, or the key could be spent from for the rest of it.
 pub(super) fn a_pardon_forgives_nothing_to_come<E: Engine>(engine: &mut E) {
     const DAY: u64 = 86_400;
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let signer = quorum.signers[0].clone();
     let now = quorum.engine.block_time();
     let convicted = |days_ago: u64, first, second| {
@@ -327,7 +327,7 @@ pub(super) fn a_pardon_forgives_nothing_to_come<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn giving_a_deposit_back<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     let [signer, other] = [0, 1].map(|n| quorum.signers[n].clone());
     let alice = quorum.engine.account("alice", &[nym(2 * PRICE)]);
     for number in [7, 8] {
@@ -357,7 +357,7 @@ pub(super) fn giving_a_deposit_back<E: Engine>(engine: &mut E) {
 
 /// A credential proxy signs what its customers ask for. One who is blacklisted must not cost it a deposit each time.
 pub(super) fn deposits_of_proxies_are_not_withheld<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let (admin, signer) = (quorum.admin.clone(), quorum.signers[0].clone());
     let proxy = quorum.engine.account("proxy", &[nym(2 * PRICE)]);
     quorum.ecash_takes(&proxy, &deposit_for(7), &[nym(PRICE)]);

@@ -1,6 +1,6 @@
 //! Ceremonies that succeed.
 
-use super::deployment::{KEY_SIZE, Quorum, TIMES};
+use super::deployment::{KEY_SIZE, QuorumDeployment, TIMES};
 use crate::mixnet::attributes_of;
 use crate::{Engine, HOUR};
 use cw3::Status;
@@ -10,16 +10,16 @@ use nym_dkg_contract::msg::{
 };
 use nym_dkg_contract::types::{EpochState, StateProgress, TimeConfiguration};
 
-fn threshold<E: Engine>(quorum: &mut Quorum<E>) -> Option<u64> {
+fn threshold<E: Engine>(quorum: &mut QuorumDeployment<E>) -> Option<u64> {
     quorum.dkg_asks(&DkgQuery::GetCurrentEpochThreshold {})
 }
 
-fn keys<E: Engine>(quorum: &mut Quorum<E>, epoch_id: u64) -> PagedVKSharesResponse {
+fn keys<E: Engine>(quorum: &mut QuorumDeployment<E>, epoch_id: u64) -> PagedVKSharesResponse {
     quorum.dkg_asks(&DkgQuery::GetVerificationKeys { epoch_id, limit: None, start_after: None })
 }
 
 pub(super) fn the_first_one<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     let anyone = quorum.engine.account("anyone", &[]);
     assert_eq!(quorum.epoch().state, EpochState::WaitingInitialisation);
     assert_eq!(quorum.dkg_asks::<StateAdvanceResponse>(&DkgQuery::CanAdvanceState {}), StateAdvanceResponse::default());
@@ -104,7 +104,7 @@ pub(super) fn the_first_one<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn resharing<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     // One leaves, two come.
     let leaver = quorum.signers.remove(0);
     for name in ["signer 4", "signer 5"] {
@@ -123,11 +123,11 @@ pub(super) fn resharing<E: Engine>(engine: &mut E) {
     assert_eq!((ceremony.epoch_id, ceremony.state), (1, EpochState::PublicKeySubmission { resharing: true }));
     assert_eq!(keys(&mut quorum, 0).shares.len(), 3);
     assert!(threshold(&mut quorum).is_none());
-    quorum.dkg_refuses(&leaver, &Quorum::<E>::registration(0, true), "only voting members of the group");
+    quorum.dkg_refuses(&leaver, &QuorumDeployment::<E>::registration(0, true), "only voting members of the group");
 
     let holder = quorum.signers[0].clone();
     let newcomer = newcomers[0].clone();
-    quorum.dkg_refuses(&holder, &Quorum::<E>::registration(0, false), "not possible during");
+    quorum.dkg_refuses(&holder, &QuorumDeployment::<E>::registration(0, false), "not possible during");
     quorum.register_all(true);
     let progress = quorum.epoch().state_progress;
     assert_eq!((progress.registered_dealers, progress.registered_resharing_dealers), (4, 2));
@@ -158,7 +158,7 @@ pub(super) fn resharing<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn phases_close_at_their_deadline<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 5);
+    let mut quorum = QuorumDeployment::deploy(engine, 5);
     quorum.initiate();
     // One of five never registers, and another one never deals.
     for signer in 0..4 {
@@ -186,7 +186,7 @@ pub(super) fn phases_close_at_their_deadline<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn a_reset_makes_other_keys<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     quorum.trigger(false);
     // Everybody deals, as in the first one.
     quorum.ceremony(false);
@@ -198,7 +198,7 @@ pub(super) fn a_reset_makes_other_keys<E: Engine>(engine: &mut E) {
 
 /// Whoever got hold of enough shares forges ticketbooks until their keys are over.
 pub(super) fn leaked_keys_are_ended<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     let (admin, signer) = (quorum.admin.clone(), quorum.signers[0].clone());
     let end = |epoch_id| DkgMsg::EndKeyGeneration { epoch_id };
     quorum.trigger(true);
@@ -213,7 +213,7 @@ pub(super) fn leaked_keys_are_ended<E: Engine>(engine: &mut E) {
     quorum.ceremony(false);
     quorum.trigger(false);
     quorum.ceremony(false);
-    let outgoing = |quorum: &mut Quorum<E>| -> Vec<u64> {
+    let outgoing = |quorum: &mut QuorumDeployment<E>| -> Vec<u64> {
         quorum.generations().outgoing.iter().map(|generation| generation.epoch_id).collect()
     };
     assert_eq!(outgoing(&mut quorum), [2, 1, 0]);
@@ -233,13 +233,13 @@ pub(super) fn leaked_keys_are_ended<E: Engine>(engine: &mut E) {
 
 pub(super) fn old_generations_stay_readable<E: Engine>(engine: &mut E) {
     const DAY: u64 = 86_400;
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     quorum.trigger(true);
     quorum.ceremony(true);
     quorum.engine.advance_time(4 * DAY);
     quorum.trigger(true);
     quorum.ceremony(true);
-    let outgoing = |quorum: &mut Quorum<E>| -> Vec<u64> {
+    let outgoing = |quorum: &mut QuorumDeployment<E>| -> Vec<u64> {
         quorum.generations().outgoing.iter().map(|generation| generation.epoch_id).collect()
     };
     assert_eq!(outgoing(&mut quorum), [1, 0]);

@@ -1,6 +1,6 @@
 //! Dealers.
 
-use super::deployment::Quorum;
+use super::deployment::QuorumDeployment;
 use crate::Engine;
 use crate::mixnet::{NodeIdentity, attributes_of};
 use cosmwasm_std::Addr;
@@ -10,7 +10,7 @@ use nym_dkg_contract::msg::{
 };
 use nym_dkg_contract::types::DealerType;
 
-fn details<E: Engine>(quorum: &mut Quorum<E>, dealer: &Addr) -> DealerDetailsResponse {
+fn details<E: Engine>(quorum: &mut QuorumDeployment<E>, dealer: &Addr) -> DealerDetailsResponse {
     quorum.dkg_asks(&DkgQuery::GetDealerDetails { dealer_address: dealer.to_string() })
 }
 
@@ -26,12 +26,16 @@ const NO_URLS: [&str; 7] = [
 ];
 
 pub(super) fn registration<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let [signer, other, third] = [0, 1, 2].map(|n| quorum.signers[n].clone());
-    let good = Quorum::<E>::registration(0, false);
+    let good = QuorumDeployment::<E>::registration(0, false);
     quorum.dkg_refuses(&signer, &good, "not possible during 'waiting for initialisation'");
     quorum.initiate();
-    quorum.dkg_refuses(&signer, &Quorum::<E>::registration(0, true), "not possible during 'registration of dealers'");
+    quorum.dkg_refuses(
+        &signer,
+        &QuorumDeployment::<E>::registration(0, true),
+        "not possible during 'registration of dealers'",
+    );
     let stranger = quorum.engine.account("stranger", &[]);
     quorum.dkg_refuses(&stranger, &good, "only voting members of the group");
     // A member without weight does not vote.
@@ -87,10 +91,10 @@ pub(super) fn registration<E: Engine>(engine: &mut E) {
 /// Of two dealers with one encryption key the others can serve only one. Whoever copies another's must not put that one out
 /// of this ceremony or of the next.
 pub(super) fn a_copied_encryption_key<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     let [thief, victim] = [0, 1].map(|n| quorum.signers[n].clone());
     let with = |start: u8, rest: u8, resharing| {
-        let mut message = Quorum::<E>::registration(1, resharing);
+        let mut message = QuorumDeployment::<E>::registration(1, resharing);
         if let DkgMsg::RegisterDealer { bte_key_with_proof, .. } = &mut message {
             let bytes = [vec![start; 48], vec![rest; 80]].concat();
             *bte_key_with_proof = bs58::encode(bytes).into_string();
@@ -121,7 +125,7 @@ pub(super) fn a_copied_encryption_key<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn changing_the_identity_key<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     let signer = quorum.signers[0].clone();
     let change = |number| DkgMsg::UpdateIdentityKey { identity_key: NodeIdentity::number(number).to_base58() };
     let stranger = quorum.engine.account("stranger", &[]);
@@ -159,7 +163,7 @@ fn attributes_of_plain(executed: &crate::Executed) -> Vec<String> {
 }
 
 pub(super) fn lists<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     quorum.initiate();
     for signer in 0..3 {
         quorum.register(signer, false);
@@ -192,7 +196,7 @@ pub(super) fn lists<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn handing_a_place_over<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     quorum.trigger(true);
     quorum.ceremony(true);
     let [from, other] = [0, 1].map(|n| quorum.signers[n].clone());
@@ -223,7 +227,7 @@ pub(super) fn handing_a_place_over<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn announcing_another_address<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     let signer = quorum.signers[0].clone();
     let update = |address: &str| DkgMsg::UpdateAnnounceAddress { new_address: address.to_owned() };
     let stranger = quorum.engine.account("stranger", &[]);

@@ -1,6 +1,6 @@
 //! Dealings.
 
-use super::deployment::{KEY_SIZE, Quorum};
+use super::deployment::{KEY_SIZE, QuorumDeployment};
 use crate::Engine;
 use nym_contracts_common::ContractSafeBytes;
 use nym_dkg_contract::msg::{
@@ -20,7 +20,7 @@ fn chunk(dealing_index: u32, chunk_index: u16, data: &[u8]) -> DkgMsg {
 }
 
 pub(super) fn metadata<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     quorum.initiate();
     let [signer, late] = [0, 2].map(|n| quorum.signers[n].clone());
     quorum.register(0, false);
@@ -57,7 +57,7 @@ pub(super) fn metadata<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn chunks<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     quorum.initiate();
     quorum.register_all(false);
     let signer = quorum.signers[0].clone();
@@ -115,10 +115,10 @@ pub(super) fn chunks<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn pruning<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     let dealer = quorum.signers[0].to_string();
     let anyone = quorum.engine.account("anyone", &[]);
-    let dealings = |quorum: &mut Quorum<E>, epoch_id| {
+    let dealings = |quorum: &mut QuorumDeployment<E>, epoch_id| {
         (0..KEY_SIZE).all(|dealing_index| {
             let question = DkgQuery::GetDealing { epoch_id, dealer: dealer.clone(), dealing_index };
             quorum.dkg_asks::<DealingResponse>(&question).dealing.is_some()

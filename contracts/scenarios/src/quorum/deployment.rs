@@ -27,7 +27,7 @@ const VOTING: u64 = 3;
 pub(super) const KEY_SIZE: u32 = 2;
 
 /// The contracts of a quorum and those who run them.
-pub struct Quorum<'e, E> {
+pub struct QuorumDeployment<'e, E> {
     /// The chain.
     pub engine: &'e mut E,
     /// Its admin, also for migrations.
@@ -88,18 +88,18 @@ pub(super) const TIMES: TimeConfiguration = TimeConfiguration {
     in_progress_time_secs: IN_PROGRESS * HOUR,
 };
 
-impl<E> Quorum<'_, E> {
+impl<E> QuorumDeployment<'_, E> {
     /// The same contracts for whoever holds their chain now.
-    pub fn on<'f, F>(&self, engine: &'f mut F) -> Quorum<'f, F> {
+    pub fn on<'f, F>(&self, engine: &'f mut F) -> QuorumDeployment<'f, F> {
         let Self { dkg_code, ecash_code, .. } = *self;
         let [admin, group, multisig, dkg, ecash] =
             [&self.admin, &self.group, &self.multisig, &self.dkg, &self.ecash].map(Addr::clone);
         let signers = self.signers.clone();
-        Quorum { engine, admin, signers, group, multisig, dkg, dkg_code, ecash, ecash_code }
+        QuorumDeployment { engine, admin, signers, group, multisig, dkg, dkg_code, ecash, ecash_code }
     }
 }
 
-impl<'e, E: Engine> Quorum<'e, E> {
+impl<'e, E: Engine> QuorumDeployment<'e, E> {
     /// Deploys the contracts for a group of `signers` who all count the same.
     pub fn deploy(engine: &'e mut E, signers: usize) -> Self {
         Self::deploy_with(engine, signers, 1)
@@ -160,12 +160,12 @@ impl<'e, E: Engine> Quorum<'e, E> {
         // Who becomes a member in a block does not vote on what is proposed in it.
         engine.advance_time(1);
         let signers = setup.members.into_iter().map(|(address, _)| address).collect();
-        Quorum { engine, admin, signers, group, multisig, dkg, dkg_code, ecash, ecash_code }
+        QuorumDeployment { engine, admin, signers, group, multisig, dkg, dkg_code, ecash, ecash_code }
     }
 
     /// Deploys the contracts and runs the first ceremony with all signers.
     pub fn with_keys(engine: &'e mut E, signers: usize) -> Self {
-        let mut quorum = Quorum::deploy(engine, signers);
+        let mut quorum = QuorumDeployment::deploy(engine, signers);
         quorum.initiate();
         quorum.ceremony(false);
         quorum

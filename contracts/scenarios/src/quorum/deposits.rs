@@ -1,6 +1,6 @@
 //! Deposits and their prices.
 
-use super::deployment::{PRICE, Quorum};
+use super::deployment::{PRICE, QuorumDeployment};
 use crate::mixnet::{NodeIdentity, attributes_of, nym};
 use crate::{Engine, Executed};
 use cosmwasm_std::{Addr, Coin, coin};
@@ -13,7 +13,7 @@ pub(super) fn deposit_for(number: u8) -> EcashMsg {
     EcashMsg::DepositTicketBookFunds { identity_key: NodeIdentity::number(number).to_base58() }
 }
 
-fn statistics<E: Engine>(quorum: &mut Quorum<E>) -> DepositsStatistics {
+fn statistics<E: Engine>(quorum: &mut QuorumDeployment<E>) -> DepositsStatistics {
     quorum.ecash_asks(&EcashQuery::GetDepositsStatistics {})
 }
 
@@ -24,7 +24,7 @@ fn id_of(executed: &Executed) -> u32 {
 }
 
 pub(super) fn default_price<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 1);
+    let mut quorum = QuorumDeployment::deploy(engine, 1);
     let alice = quorum.engine.account("alice", &[nym(3 * PRICE)]);
     for question in [EcashQuery::GetDefaultDepositAmount {}, EcashQuery::GetRequiredDepositAmount {}] {
         assert_eq!(quorum.ecash_asks::<Coin>(&question), nym(PRICE));
@@ -52,10 +52,10 @@ pub(super) fn default_price<E: Engine>(engine: &mut E) {
 
 pub(super) fn reduced_price<E: Engine>(engine: &mut E) {
     const REDUCED: u128 = 20_000_000;
-    let mut quorum = Quorum::deploy(engine, 1);
+    let mut quorum = QuorumDeployment::deploy(engine, 1);
     let (admin, proxy) = (quorum.admin.clone(), quorum.engine.account("proxy", &[nym(10 * PRICE)]));
     let address = proxy.to_string();
-    let reduced = |quorum: &mut Quorum<E>, account: &Addr| -> Option<Coin> {
+    let reduced = |quorum: &mut QuorumDeployment<E>, account: &Addr| -> Option<Coin> {
         quorum.ecash_asks(&EcashQuery::GetReducedDepositAmount { address: account.to_string() })
     };
     let set = |amount| EcashMsg::SetReducedDepositPrice { address: address.clone(), deposit: nym(amount) };
@@ -105,13 +105,13 @@ pub(super) fn reduced_price<E: Engine>(engine: &mut E) {
 }
 
 /// Changes the default price.
-pub(super) fn set_price<E: Engine>(quorum: &mut Quorum<E>, amount: u128) {
+pub(super) fn set_price<E: Engine>(quorum: &mut QuorumDeployment<E>, amount: u128) {
     let admin = quorum.admin.clone();
     quorum.ecash_takes(&admin, &EcashMsg::UpdateDefaultDepositValue { new_deposit: nym(amount) }, &[]);
 }
 
 pub(super) fn prices_are_changed<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 1);
+    let mut quorum = QuorumDeployment::deploy(engine, 1);
     let (admin, alice) = (quorum.admin.clone(), quorum.engine.account("alice", &[nym(PRICE)]));
     let default = |new_deposit: Coin| EcashMsg::UpdateDefaultDepositValue { new_deposit };
     let reduced = |deposit: Coin| EcashMsg::SetReducedDepositPrice { address: alice.to_string(), deposit };
@@ -138,7 +138,7 @@ pub(super) fn prices_are_changed<E: Engine>(engine: &mut E) {
 /// A slip of units would take weeks of income from all providers, in one step or in several that follow each other at once.
 pub(super) fn a_price_falls_by_a_tenth_a_day<E: Engine>(engine: &mut E) {
     const DAY: u64 = 86_400;
-    let mut quorum = Quorum::deploy(engine, 1);
+    let mut quorum = QuorumDeployment::deploy(engine, 1);
     let admin = quorum.admin.clone();
     let to = |amount| EcashMsg::UpdateDefaultDepositValue { new_deposit: nym(amount) };
     quorum.ecash_takes(&admin, &to(PRICE / 5), &[]);
@@ -158,14 +158,14 @@ pub(super) fn a_price_falls_by_a_tenth_a_day<E: Engine>(engine: &mut E) {
 
 /// Whoever asks for the price and pays it a moment later gets the ticketbook, also when the price rises in between.
 pub(super) fn a_rise_in_the_middle_of_a_purchase<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 1);
+    let mut quorum = QuorumDeployment::deploy(engine, 1);
     let alice = quorum.engine.account("alice", &[nym(10 * PRICE)]);
     let told: Coin = quorum.ecash_asks(&EcashQuery::GetRequiredDepositAmount {});
     set_price(&mut quorum, 2 * PRICE);
     quorum.ecash_takes(&alice, &deposit_for(1), std::slice::from_ref(&told));
     set_price(&mut quorum, 3 * PRICE);
     quorum.ecash_takes(&alice, &deposit_for(2), std::slice::from_ref(&told));
-    let standing = |quorum: &mut Quorum<E>, deposit_id| -> IssuanceStandingResponse {
+    let standing = |quorum: &mut QuorumDeployment<E>, deposit_id| -> IssuanceStandingResponse {
         quorum.ecash_asks(&EcashQuery::GetIssuanceStanding { deposit_id, public_key: String::new() })
     };
     assert_eq!(standing(&mut quorum, 1).missing, None);
@@ -178,9 +178,9 @@ pub(super) fn a_rise_in_the_middle_of_a_purchase<E: Engine>(engine: &mut E) {
 /// A deposit from before a rise buys a ticketbook for two weeks, and then needs what is missing from it.
 pub(super) fn old_deposits_are_topped_up<E: Engine>(engine: &mut E) {
     const DAY: u64 = 86_400;
-    let mut quorum = Quorum::deploy(engine, 1);
+    let mut quorum = QuorumDeployment::deploy(engine, 1);
     let alice = quorum.engine.account("alice", &[nym(10 * PRICE)]);
-    let missing = |quorum: &mut Quorum<E>, deposit_id| -> Option<Coin> {
+    let missing = |quorum: &mut QuorumDeployment<E>, deposit_id| -> Option<Coin> {
         let question = EcashQuery::GetIssuanceStanding { deposit_id, public_key: String::new() };
         quorum.ecash_asks::<IssuanceStandingResponse>(&question).missing
     };
@@ -212,7 +212,7 @@ pub(super) fn old_deposits_are_topped_up<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn refusals<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 1);
+    let mut quorum = QuorumDeployment::deploy(engine, 1);
     let alice = quorum.engine.account("alice", &[nym(10 * PRICE), coin(PRICE, "unyx")]);
     quorum.ecash_refuses(&alice, &deposit_for(1), &[], "No funds sent");
     quorum.ecash_refuses(&alice, &deposit_for(1), &[coin(PRICE, "unyx")], "a deposit is one coin");
@@ -237,7 +237,7 @@ pub(super) fn refusals<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn lists<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 1);
+    let mut quorum = QuorumDeployment::deploy(engine, 1);
     let alice = quorum.engine.account("alice", &[nym(5 * PRICE)]);
     for number in 1..=5 {
         quorum.ecash_takes(&alice, &deposit_for(number), &[nym(PRICE)]);

@@ -1,13 +1,13 @@
 //! Ceremonies that fail, and signers that are late.
 
-use super::deployment::Quorum;
+use super::deployment::QuorumDeployment;
 use crate::mixnet::attributes_of;
 use crate::{Engine, HOUR};
 use cw3::Vote;
 use nym_dkg_contract::msg::{ExecuteMsg as DkgMsg, PagedVKSharesResponse, QueryMsg as DkgQuery};
 use nym_dkg_contract::types::{CeremonyFailure, CeremonyRules, EpochState};
 
-fn verified_owners<E: Engine>(quorum: &mut Quorum<E>, epoch_id: u64) -> usize {
+fn verified_owners<E: Engine>(quorum: &mut QuorumDeployment<E>, epoch_id: u64) -> usize {
     let question = DkgQuery::GetVerificationKeys { epoch_id, limit: None, start_after: None };
     let page: PagedVKSharesResponse = quorum.dkg_asks(&question);
     assert!(page.shares.iter().all(|share| share.verified), "{page:?}");
@@ -15,7 +15,7 @@ fn verified_owners<E: Engine>(quorum: &mut Quorum<E>, epoch_id: u64) -> usize {
 }
 
 /// A ceremony in which nobody's key is accepted.
-fn fail_at_the_end<E: Engine>(quorum: &mut Quorum<E>, resharing: bool) {
+fn fail_at_the_end<E: Engine>(quorum: &mut QuorumDeployment<E>, resharing: bool) {
     quorum.register_all(resharing);
     quorum.deal_all(quorum.signers.len(), resharing);
     quorum.share_and_vote(resharing);
@@ -24,7 +24,7 @@ fn fail_at_the_end<E: Engine>(quorum: &mut Quorum<E>, resharing: bool) {
 }
 
 pub(super) fn a_failed_ceremony_leaves_the_keys_in_service<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     let before = quorum.epoch();
     quorum.trigger(true);
     fail_at_the_end(&mut quorum, true);
@@ -70,7 +70,7 @@ pub(super) fn a_failed_ceremony_leaves_the_keys_in_service<E: Engine>(engine: &m
 }
 
 pub(super) fn the_first_ceremony_is_tried_again_at_once<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     quorum.initiate();
     fail_at_the_end(&mut quorum, false);
     let epoch = quorum.epoch();
@@ -82,7 +82,7 @@ pub(super) fn the_first_ceremony_is_tried_again_at_once<E: Engine>(engine: &mut 
 }
 
 pub(super) fn registration_waits_for_enough<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     quorum.initiate();
     // Two of four are as many as the rules want, and fewer than two thirds.
     quorum.register(0, false);
@@ -121,7 +121,7 @@ pub(super) fn registration_waits_for_enough<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn too_few_dealings_or_shares<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     quorum.trigger(false);
     quorum.register_all(false);
     quorum.deal(0, false);
@@ -142,7 +142,7 @@ pub(super) fn too_few_dealings_or_shares<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn too_few_holders_of_the_key<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     // Two of the three who hold the key are replaced.
     let leavers: Vec<_> = quorum.signers.drain(..2).collect();
     for name in ["signer 4", "signer 5"] {
@@ -162,7 +162,7 @@ pub(super) fn too_few_holders_of_the_key<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn a_removed_member_gets_no_share<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     quorum.initiate();
     quorum.register_all(false);
     let removed = quorum.signers[3].clone();
@@ -205,7 +205,7 @@ pub(super) fn a_removed_member_gets_no_share<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn one_unverified_share_hides_nobody<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     quorum.initiate();
     quorum.register_all(false);
     quorum.deal_all(4, false);
@@ -233,7 +233,7 @@ pub(super) fn one_unverified_share_hides_nobody<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn a_late_signer_recovers<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     quorum.initiate();
     quorum.register_all(false);
     quorum.deal_all(3, false);
@@ -255,7 +255,7 @@ pub(super) fn a_late_signer_recovers<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn a_stale_proposal_verifies_nothing<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     quorum.initiate();
     quorum.register_all(false);
     quorum.deal_all(3, false);
@@ -280,7 +280,7 @@ pub(super) fn a_stale_proposal_verifies_nothing<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn cancelling<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let (admin, signer) = (quorum.admin.clone(), quorum.signers[0].clone());
     let cancel = DkgMsg::CancelCeremony {};
     quorum.dkg_refuses(&admin, &cancel, "no ceremony is running");

@@ -1,6 +1,6 @@
 //! A group as large as the contracts are meant for.
 
-use super::deployment::Quorum;
+use super::deployment::QuorumDeployment;
 use crate::Engine;
 use cw3::Vote;
 use nym_dkg_contract::types::EpochState;
@@ -9,7 +9,7 @@ use nym_dkg_contract::types::EpochState;
 /// gas of one question, however many there are. The first member decides all votes, to save the others' transactions.
 pub fn a_ceremony_of<E: Engine>(engine: &mut E, members: usize) {
     let decisive = 3 * u64::try_from(members).expect("there are few");
-    let mut quorum = Quorum::deploy_with(engine, members, decisive);
+    let mut quorum = QuorumDeployment::deploy_with(engine, members, decisive);
     quorum.initiate();
     quorum.register_all(false);
     quorum.deal_all(members, false);

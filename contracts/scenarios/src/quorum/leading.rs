@@ -1,6 +1,6 @@
 //! Ceremonies that are led by hand, step by step. The contract takes dealings and keys as bytes.
 
-use super::deployment::{KEY_SIZE, Quorum, proposal_in};
+use super::deployment::{KEY_SIZE, QuorumDeployment, proposal_in};
 use crate::Engine;
 use crate::mixnet::NodeIdentity;
 use cw3::Vote;
@@ -13,7 +13,7 @@ fn some_key() -> String {
     bs58::encode([9; 40]).into_string()
 }
 
-impl<E: Engine> Quorum<'_, E> {
+impl<E: Engine> QuorumDeployment<'_, E> {
     /// The current epoch.
     pub fn epoch(&mut self) -> Epoch {
         self.dkg_asks(&DkgQuery::GetCurrentEpochState {})

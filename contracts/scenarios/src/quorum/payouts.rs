@@ -1,6 +1,6 @@
 //! Redemption of tickets, with and without a payment.
 
-use super::deployment::{PRICE, Quorum, proposal_in, public_key};
+use super::deployment::{PRICE, QuorumDeployment, proposal_in, public_key};
 use super::deposits::{deposit_for, set_price};
 use crate::Engine;
 use crate::mixnet::{attributes_of, nym};
@@ -19,23 +19,23 @@ pub(super) fn request(number: u8, number_of_tickets: u16) -> EcashMsg {
     EcashMsg::RequestPayout { commitment_bs58: commitment(number), number_of_tickets }
 }
 
-pub(super) fn pool<E: Engine>(quorum: &mut Quorum<E>) -> PoolResponse {
+pub(super) fn pool<E: Engine>(quorum: &mut QuorumDeployment<E>) -> PoolResponse {
     quorum.ecash_asks(&EcashQuery::GetPool {})
 }
 
-pub(super) fn buy<E: Engine>(quorum: &mut Quorum<E>, books: u8) {
+pub(super) fn buy<E: Engine>(quorum: &mut QuorumDeployment<E>, books: u8) {
     let alice = quorum.engine.account("alice", &[nym(PRICE * u128::from(books))]);
     for number in 0..books {
         quorum.ecash_takes(&alice, &deposit_for(number + 1), &[nym(PRICE)]);
     }
 }
 
-fn payout<E: Engine>(quorum: &mut Quorum<E>, gateway: &Addr, number: u8) -> PayoutResponse {
+fn payout<E: Engine>(quorum: &mut QuorumDeployment<E>, gateway: &Addr, number: u8) -> PayoutResponse {
     quorum.ecash_asks(&EcashQuery::GetPayout { gateway: gateway.to_string(), commitment_bs58: commitment(number) })
 }
 
 pub(super) fn redemption_of_the_old_kind<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     buy(&mut quorum, 1);
     let gateway = quorum.engine.account("gateway", &[]);
     let message = EcashMsg::RequestRedemption { commitment_bs58: commitment(1), number_of_tickets: 120 };
@@ -60,7 +60,7 @@ pub(super) fn redemption_of_the_old_kind<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn paying_for_tickets<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 4);
+    let mut quorum = QuorumDeployment::deploy(engine, 4);
     buy(&mut quorum, 2);
     let gateway = quorum.engine.account("gateway", &[]);
     let requested = quorum.ecash_takes(&gateway, &request(1, 33), &[]);
@@ -101,7 +101,7 @@ pub(super) fn paying_for_tickets<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn no_more_than_deposits<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let [one, two] = ["gateway one", "gateway two"].map(|name| quorum.engine.account(name, &[]));
     quorum.ecash_refuses(&one, &request(1, 1), &[], "1 tickets cannot be paid for: deposits cover 0 more");
     buy(&mut quorum, 1);
@@ -134,7 +134,7 @@ pub(super) fn no_more_than_deposits<E: Engine>(engine: &mut E) {
 /// Tickets cannot be told apart. Whoever got some cheaply and redeems them like all others would be paid with what others
 /// have deposited.
 pub(super) fn reduced_prices_take_nothing_from_others<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let admin = quorum.admin.clone();
     buy(&mut quorum, 10);
     // A credential proxy sells ten ticketbooks to a customer who runs a gateway.
@@ -161,7 +161,7 @@ pub(super) fn reduced_prices_take_nothing_from_others<E: Engine>(engine: &mut E)
 /// can be redeemed any more.
 pub(super) fn old_tickets_are_worth_what_they_cost<E: Engine>(engine: &mut E) {
     const DAY: u64 = 86_400;
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     buy(&mut quorum, 20);
     set_price(&mut quorum, 2 * PRICE);
     let [speculator, gateway] = ["speculator", "gateway"].map(|name| quorum.engine.account(name, &[]));
@@ -175,7 +175,7 @@ pub(super) fn old_tickets_are_worth_what_they_cost<E: Engine>(engine: &mut E) {
     for number in 1..=4 {
         quorum.ecash_takes(&bob, &deposit_for(number), &[nym(2 * PRICE)]);
     }
-    let worth = |quorum: &mut Quorum<E>| pool(quorum).paid_per_ticketbook;
+    let worth = |quorum: &mut QuorumDeployment<E>| pool(quorum).paid_per_ticketbook;
     assert_eq!(worth(&mut quorum), nym(PRICE));
     // It was asked for while tickets were cheap, and nobody carries it out until they are not.
     let cheap = proposal_in(&quorum.ecash_takes(&speculator, &request(3, 50), &[]));
@@ -201,7 +201,7 @@ pub(super) fn old_tickets_are_worth_what_they_cost<E: Engine>(engine: &mut E) {
 /// Signers count in days, and forget some time after midnight. Until then tickets from before a rise earn nothing from it.
 pub(super) fn signers_forget_some_time_after_midnight<E: Engine>(engine: &mut E) {
     const DAY: u64 = 86_400;
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     buy(&mut quorum, 1);
     let now = quorum.engine.block_time();
     quorum.engine.advance_time(DAY - now % DAY + 30);
@@ -218,7 +218,7 @@ pub(super) fn signers_forget_some_time_after_midnight<E: Engine>(engine: &mut E)
 
 /// Signers look at all that is open. One account can give them one thing to look at.
 pub(super) fn one_open_request_per_account<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     buy(&mut quorum, 2);
     let [one, two] = ["gateway one", "gateway two"].map(|name| quorum.engine.account(name, &[]));
     let count = |number, number_of_tickets| EcashMsg::RequestRedemption {
@@ -265,7 +265,7 @@ pub(super) fn one_open_request_per_account<E: Engine>(engine: &mut E) {
 }
 
 /// Everything open, read in pages of one.
-fn open<E: Engine>(quorum: &mut Quorum<E>, kinds: &[ProposalKind]) -> Vec<(u64, ProposalKind, bool)> {
+fn open<E: Engine>(quorum: &mut QuorumDeployment<E>, kinds: &[ProposalKind]) -> Vec<(u64, ProposalKind, bool)> {
     let (mut all, mut start_after) = (vec![], None);
     loop {
         let question = EcashQuery::GetOpenProposals { limit: Some(1), start_after, kinds: kinds.to_vec() };
@@ -281,7 +281,7 @@ fn open<E: Engine>(quorum: &mut Quorum<E>, kinds: &[ProposalKind]) -> Vec<(u64, 
 
 /// What has passed and cannot be paid any more, because another was paid for the same tickets, bars no other request.
 pub(super) fn nobody_is_locked_out<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     buy(&mut quorum, 2);
     let [one, two] = ["gateway one", "gateway two"].map(|name| quorum.engine.account(name, &[]));
     let first = proposal_in(&quorum.ecash_takes(&one, &request(1, 30), &[]));
@@ -298,7 +298,7 @@ pub(super) fn nobody_is_locked_out<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn refusals<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     buy(&mut quorum, 1);
     let gateway = quorum.engine.account("gateway", &[]);
     quorum.ecash_refuses(&gateway, &request(1, 0), &[], "nothing to pay for no tickets");

@@ -1,6 +1,6 @@
 //! Instantiation, administration and migration.
 
-use super::deployment::{Quorum, TIMES, json, proposal_in};
+use super::deployment::{QuorumDeployment, TIMES, json, proposal_in};
 use crate::mixnet::nym;
 use crate::{Contract, Engine};
 use cw_controllers::AdminResponse;
@@ -70,7 +70,7 @@ pub(super) fn instantiation<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn who_may_do_what<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     let signer = quorum.signers[0].clone();
     let rules = CeremonyRules::default();
     for message in [
@@ -114,7 +114,7 @@ pub(super) fn who_may_do_what<E: Engine>(engine: &mut E) {
 
 /// Coins that come with a message that needs none could never be given back.
 pub(super) fn coins_are_refused<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     let alice = quorum.engine.account("alice", &[nym(100)]);
     let (dkg, ecash, group, multisig) =
         (quorum.dkg.clone(), quorum.ecash.clone(), quorum.group.clone(), quorum.multisig.clone());
@@ -138,14 +138,14 @@ pub(super) fn coins_are_refused<E: Engine>(engine: &mut E) {
 
 /// A valid but wrong address costs nothing when nobody accepts there.
 pub(super) fn administration_is_handed_over_in_two_steps<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let admin = quorum.admin.clone();
     let [wrong, right] = ["wrong", "right"].map(|name| quorum.engine.account(name, &[]));
     let (dkg, ecash, group) = (quorum.dkg.clone(), quorum.ecash.clone(), quorum.group.clone());
     let offer = |to: &cosmwasm_std::Addr| format!(r#"{{"offer_admin":{{"admin":"{to}"}}}}"#).into_bytes();
     let accept = br#"{"accept_admin":{}}"#;
     for contract in [&dkg, &ecash, &group] {
-        let named = |quorum: &mut Quorum<E>| quorum.text(contract, r#"{"admin":{}}"#);
+        let named = |quorum: &mut QuorumDeployment<E>| quorum.text(contract, r#"{"admin":{}}"#);
         let mut send = |sender, message: &[u8]| quorum.engine.execute(sender, contract, message, &[]);
         assert!(send(&wrong, &offer(&wrong)).expect_err("it is no admin").contains("Caller is not admin"));
         send(&admin, &offer(&wrong)).expect("the admin may offer");
@@ -176,7 +176,7 @@ pub(super) fn administration_is_handed_over_in_two_steps<E: Engine>(engine: &mut
 }
 
 pub(super) fn times_and_rules<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let admin = quorum.admin.clone();
     quorum.initiate();
     let deadline = quorum.epoch().deadline;
@@ -198,7 +198,7 @@ pub(super) fn times_and_rules<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn the_multisig_as_admin<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let (admin, multisig, signer) = (quorum.admin.clone(), quorum.multisig.clone(), quorum.signers[0].clone());
     let initiate = DkgMsg::ProposeAdminAction { action: DkgAction::InitiateDkg {} };
     quorum.dkg_refuses(&signer, &initiate, "the admin is not the multisig");
@@ -239,7 +239,7 @@ pub(super) fn the_multisig_as_admin<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn migration<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     let (admin, dkg, ecash) = (quorum.admin.clone(), quorum.dkg.clone(), quorum.ecash.clone());
     let before = (quorum.epoch(), quorum.generations());
     let dkg_code = quorum.dkg_code;

@@ -1,6 +1,6 @@
 //! Deposits whose tickets have expired.
 
-use super::deployment::{PRICE, Quorum, proposal_in};
+use super::deployment::{PRICE, QuorumDeployment, proposal_in};
 use super::payouts::{buy, pool, request};
 use crate::Engine;
 use crate::mixnet::nym;
@@ -11,18 +11,18 @@ use nym_ecash_contract::msg::{ExecuteMsg, IssuanceStandingResponse, QueryMsg, Sw
 const DAY: u64 = 86_400;
 const FINISH: ExecuteMsg = ExecuteMsg::FinishSweep {};
 
-fn propose<E: Engine>(quorum: &mut Quorum<E>, recipient: &Addr) -> u64 {
+fn propose<E: Engine>(quorum: &mut QuorumDeployment<E>, recipient: &Addr) -> u64 {
     let member = quorum.signers[0].clone();
     proposal_in(&quorum.ecash_takes(&member, &ExecuteMsg::ProposeSweep { recipient: Some(recipient.to_string()) }, &[]))
 }
 
-fn begin<E: Engine>(quorum: &mut Quorum<E>, recipient: &Addr) {
+fn begin<E: Engine>(quorum: &mut QuorumDeployment<E>, recipient: &Addr) {
     let proposal = propose(quorum, recipient);
     quorum.pass(proposal);
 }
 
 /// What signers want for each of the first four deposits before they sign.
-fn missing<E: Engine>(quorum: &mut Quorum<E>) -> [u128; 4] {
+fn missing<E: Engine>(quorum: &mut QuorumDeployment<E>) -> [u128; 4] {
     [0, 1, 2, 3].map(|deposit_id| {
         let question = QueryMsg::GetIssuanceStanding { deposit_id, public_key: String::new() };
         quorum.ecash_asks::<IssuanceStandingResponse>(&question).missing.map_or(0, |coin| coin.amount.u128())
@@ -30,7 +30,7 @@ fn missing<E: Engine>(quorum: &mut Quorum<E>) -> [u128; 4] {
 }
 
 pub(super) fn only_what_no_ticket_can_claim_is_swept<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let [treasury, gateway] = ["treasury", "gateway"].map(|name| quorum.engine.account(name, &[]));
     let late = quorum.engine.account("late", &[nym(PRICE + 7)]);
     quorum.ecash_takes(&late, &ExecuteMsg::PaySubsidy { address: late.to_string() }, &[nym(7)]);
@@ -66,7 +66,7 @@ pub(super) fn only_what_no_ticket_can_claim_is_swept<E: Engine>(engine: &mut E) 
 }
 
 pub(super) fn the_quorum_decides_where_it_goes<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let [wrong, right] = ["wrong", "right"].map(|name| quorum.engine.account(name, &[]));
     let (admin, until) = (quorum.admin.clone(), Timestamp::from_nanos(u64::MAX));
     quorum.ecash_refuses(&admin, &ExecuteMsg::ProposeSweep { recipient: Some(admin.to_string()) }, &[], "member");
@@ -98,7 +98,7 @@ pub(super) fn the_quorum_decides_where_it_goes<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn a_mistake_is_refused_or_called_off<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let member = quorum.signers[0].clone();
     for recipient in [&quorum.multisig, &quorum.group, &quorum.ecash].map(|contract| Some(contract.to_string())) {
         quorum.ecash_refuses(&member, &ExecuteMsg::ProposeSweep { recipient }, &[], "could never spend");

@@ -1,7 +1,7 @@
 //! What published clients read: the text of answers, proposals, and storage
 //! (`docs/protocol/quorum-contracts.md` §1, §3.3, §4.8, §6.4).
 
-use super::deployment::{PRICE, Quorum, public_key};
+use super::deployment::{PRICE, QuorumDeployment, public_key};
 use super::deposits::deposit_for;
 use crate::Engine;
 use crate::mixnet::{NodeIdentity, nym};
@@ -9,7 +9,7 @@ use cosmwasm_std::{CosmosMsg, WasmMsg};
 use nym_ecash_contract::msg::ExecuteMsg as EcashMsg;
 
 pub(super) fn answers_of_the_dkg_contract<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let dkg = quorum.dkg.clone();
     let times = concat!(
         r#""time_configuration":{"public_key_submission_time_secs":3600,"dealing_exchange_time_secs":3600,"#,
@@ -99,7 +99,7 @@ pub(super) fn answers_of_the_dkg_contract<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn answers_of_the_ecash_contract<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     let ecash = quorum.ecash.clone();
     let alice = quorum.engine.account("alice", &[nym(PRICE)]);
     let price = r#"{"denom":"unym","amount":"75000000"}"#;
@@ -151,7 +151,7 @@ pub(super) fn answers_of_the_ecash_contract<E: Engine>(engine: &mut E) {
 }
 
 /// The one message that a proposal sends, and its target.
-fn message_of<E: Engine>(quorum: &mut Quorum<E>, proposal_id: u64) -> (String, String) {
+fn message_of<E: Engine>(quorum: &mut QuorumDeployment<E>, proposal_id: u64) -> (String, String) {
     let mut messages = quorum.proposal(proposal_id).msgs;
     match (messages.pop(), messages.pop()) {
         (Some(CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, funds })), None) if funds.is_empty() => {
@@ -162,7 +162,7 @@ fn message_of<E: Engine>(quorum: &mut Quorum<E>, proposal_id: u64) -> (String, S
 }
 
 pub(super) fn proposals<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::deploy(engine, 3);
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
     quorum.initiate();
     quorum.register_all(false);
     quorum.deal_all(3, false);
@@ -194,9 +194,9 @@ pub(super) fn proposals<E: Engine>(engine: &mut E) {
 }
 
 pub(super) fn storage<E: Engine>(engine: &mut E) {
-    let mut quorum = Quorum::with_keys(engine, 3);
+    let mut quorum = QuorumDeployment::with_keys(engine, 3);
     let (dkg, ecash, signer) = (quorum.dkg.clone(), quorum.ecash.clone(), quorum.signers[0].clone());
-    let raw = |quorum: &mut Quorum<E>, contract: &cosmwasm_std::Addr, key: &[u8]| {
+    let raw = |quorum: &mut QuorumDeployment<E>, contract: &cosmwasm_std::Addr, key: &[u8]| {
         quorum.engine.query_raw(contract, key).map(|value| String::from_utf8_lossy(&value).into_owned())
     };
     // len16(namespace) ‖ namespace ‖ len16(part) ‖ part … ‖ last part

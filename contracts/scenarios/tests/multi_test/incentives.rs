@@ -9,7 +9,7 @@ use cosmwasm_std::{Addr, Coin};
 use cw3::Vote;
 use nym_contract_scenarios::MultiTest;
 use nym_contract_scenarios::mixnet::{NodeIdentity, nym};
-use nym_contract_scenarios::quorum::{PRICE, Quorum, proposal_in};
+use nym_contract_scenarios::quorum::{PRICE, QuorumDeployment, proposal_in};
 use nym_contract_scenarios::{Engine, Executed};
 use nym_ecash_contract::msg::{ExecuteMsg, IssuanceStandingResponse, PoolResponse, QueryMsg};
 use proptest::prelude::*;
@@ -101,7 +101,7 @@ struct Request {
 }
 
 struct World<'e> {
-    quorum: Quorum<'e, MultiTest>,
+    quorum: QuorumDeployment<'e, MultiTest>,
     players: Vec<Addr>,
     prices: Vec<Coin>,
     deposits: Vec<Vec<Deposit>>,
@@ -116,7 +116,7 @@ struct World<'e> {
 
 impl<'e> World<'e> {
     fn new(engine: &'e mut MultiTest) -> Self {
-        let quorum = Quorum::deploy(engine, 3);
+        let quorum = QuorumDeployment::deploy(engine, 3);
         let players: Vec<Addr> =
             (0..PLAYERS).map(|n| quorum.engine.account(&format!("player {n}"), &[nym(WEALTH)])).collect();
         let empty = || (0..PLAYERS).map(|_| vec![]).collect();

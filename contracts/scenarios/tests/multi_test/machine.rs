@@ -5,7 +5,7 @@ use cosmwasm_std::Addr;
 use cw3::Vote;
 use nym_contract_scenarios::Engine;
 use nym_contract_scenarios::MultiTest;
-use nym_contract_scenarios::quorum::{Quorum, proposal_in};
+use nym_contract_scenarios::quorum::{QuorumDeployment, proposal_in};
 use nym_contracts_common::ContractSafeBytes;
 use nym_dkg_contract::msg::{ExecuteMsg, PagedVKSharesResponse, QueryMsg};
 use nym_dkg_contract::types::{DealingChunkInfo, EpochState, PartialContractDealing};
@@ -76,7 +76,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 struct World<'e> {
-    quorum: Quorum<'e, MultiTest>,
+    quorum: QuorumDeployment<'e, MultiTest>,
     proposals: Vec<u64>,
     in_service: Option<u64>,
     ceremonies: Option<u64>,
@@ -263,7 +263,7 @@ proptest! {
     #[test]
     fn every_ceremony_ends_and_keys_stay_in_service(steps in proptest::collection::vec(step(), 1..120)) {
         let mut engine = MultiTest::default();
-        let quorum = Quorum::deploy(&mut engine, SIGNERS);
+        let quorum = QuorumDeployment::deploy(&mut engine, SIGNERS);
         let mut world = World { quorum, proposals: vec![], in_service: None, ceremonies: None };
         for step in &steps {
             world.take(step);

@@ -6,7 +6,7 @@ use cw3::Vote;
 use nym_contract_scenarios::Engine;
 use nym_contract_scenarios::MultiTest;
 use nym_contract_scenarios::mixnet::{NodeIdentity, nym};
-use nym_contract_scenarios::quorum::{PRICE, Quorum, proposal_in};
+use nym_contract_scenarios::quorum::{PRICE, QuorumDeployment, proposal_in};
 use nym_ecash_contract::msg::{ExecuteMsg, PoolResponse, QueryMsg};
 use proptest::prelude::*;
 
@@ -46,7 +46,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 struct World<'e> {
-    quorum: Quorum<'e, MultiTest>,
+    quorum: QuorumDeployment<'e, MultiTest>,
     buyer: Addr,
     gateways: Vec<Addr>,
     sponsor: Addr,
@@ -58,7 +58,7 @@ struct World<'e> {
 
 impl<'e> World<'e> {
     fn new(engine: &'e mut MultiTest) -> Self {
-        let quorum = Quorum::deploy(engine, 3);
+        let quorum = QuorumDeployment::deploy(engine, 3);
         let buyer = quorum.engine.account("buyer", &[nym(WEALTH)]);
         let gateways = (0..GATEWAYS).map(|n| quorum.engine.account(&format!("gateway {n}"), &[])).collect();
         let sponsor = quorum.engine.account("sponsor", &[nym(WEALTH)]);

@@ -3,7 +3,7 @@
 use crate::rig::{Rig, bound, echo, endless, loopback, server, soon, until};
 use futures::StreamExt;
 use mixnet_rig::directory::{Directory, ask};
-use mixnet_rig::{Network, quiet};
+use mixnet_rig::{TestMixnet, quiet};
 use nym_exits::{Counters, Exit};
 use nym_node::{About, Config, Mode, Node, NodeKeys};
 use nym_node_requests::{Announcement, Signed};
@@ -18,7 +18,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 /// Three mixnodes, a gateway for the client, and an exit in each country, which all count together.
-async fn network(countries: &[&str]) -> (Network, Counters) {
+async fn network(countries: &[&str]) -> (TestMixnet, Counters) {
     let (mut directory, exit) = (Directory::start().await, Exit::network_requester(loopback()));
     let exits = countries.iter().map(|country| Config {
         exits: vec![exit.clone()],
@@ -33,10 +33,10 @@ async fn network(countries: &[&str]) -> (Network, Counters) {
         nodes.push(Node::start(config, NodeKeys::generate(&mut OsRng)).await.unwrap());
     }
     directory.describe(&nodes.iter().map(Node::http_address).collect::<Vec<_>>()).await;
-    (Network { nodes, directory }, exit.counters)
+    (TestMixnet { nodes, directory }, exit.counters)
 }
 
-async fn proxy(network: &Network, socks5: Socks5) -> Result<Socks5MixnetClient, Error> {
+async fn proxy(network: &TestMixnet, socks5: Socks5) -> Result<Socks5MixnetClient, Error> {
     let gateway = bs58::encode(network.nodes[3].identity()).into_string();
     let socks5 = Socks5 { bind_address: ([127, 0, 0, 1], 0).into(), ..socks5 };
     let builder = quiet().network_details(network.details().into()).request_gateway(gateway).socks5_config(socks5);
@@ -154,7 +154,7 @@ async fn a_killed_exit_resets_the_download_and_another_takes_the_next() {
 
 #[tokio::test]
 async fn an_exit_on_its_own_outlasts_a_quiet_server_and_its_restart_is_noticed() {
-    let (network, folder) = (Network::start(1).await, tempfile::tempdir().unwrap());
+    let (network, folder) = (TestMixnet::start(1).await, tempfile::tempdir().unwrap());
     let exit = Exit::network_requester(loopback());
     let start = async || loop {
         // The files are free once the tasks of the earlier run have ended.
@@ -182,7 +182,7 @@ async fn an_exit_on_its_own_outlasts_a_quiet_server_and_its_restart_is_noticed()
 /// The published requester is no crate. This is ours behind a filter that knows the published messages only.
 #[tokio::test]
 async fn a_requester_that_overlooks_the_greeting_hears_nothing_of_ours() {
-    let (network, requester) = (Network::start(1).await, Rig::start(Default::default()).client().0);
+    let (network, requester) = (TestMixnet::start(1).await, Rig::start(Default::default()).client().0);
     let (mut front, mut tag) = (network.connect(quiet()).await.unwrap(), None);
     let proxy = proxy(&network, Socks5::new(front.nym_address().to_string())).await.unwrap();
     let filter = async {
@@ -228,7 +228,7 @@ async fn the_examples_find_an_exit_and_curl_gets_a_page() {
 
 #[tokio::test]
 async fn foreign_web_pages_do_not_get_to_the_exits_of_a_local_network() {
-    let network = Network::start(1).await;
+    let network = TestMixnet::start(1).await;
     let port = network.directory.nodes[3].entry.as_ref().unwrap().ws_port;
     for (origin, status) in [("http://localhost:81", b"101"), ("https://localhost.example", b"403"), ("null", b"403")] {
         let (mut socket, mut answer) = (TcpStream::connect(("127.0.0.1", port)).await.unwrap(), [0; 12]);

@@ -7,7 +7,7 @@ use cosmos_sdk_proto::{
 use prost::Message;
 
 use super::{
-    Signer, TestChain, Tweak,
+    TestAccount, TestChain, Tweak,
     signer::{FUNDS, coin},
 };
 use crate::tx::TxBody;
@@ -112,7 +112,7 @@ fn memo_and_timeouts() {
 #[test]
 fn unknown_payers_and_foreign_keys() {
     let chain = TestChain::new();
-    let stranger = Signer::new(7, 0);
+    let stranger = TestAccount::new(7, 0);
     let tx = stranger.sign(vec![stranger.send(&chain.bob.address(), vec![coin(1, "unym")])], &Tweak::sequence(0));
     let answer = chain.app.check_tx(&tx);
     assert_eq!(answer.code, 9);

@@ -25,7 +25,7 @@ use crate::{
 pub(crate) const CHAIN_ID: &str = "nyx";
 
 /// An account with its key.
-pub(crate) struct Signer {
+pub(crate) struct TestAccount {
     key: SigningKey,
     pub(crate) number: u64,
 }
@@ -66,7 +66,7 @@ pub(crate) fn coin(amount: u128, denom: &str) -> Coin {
     Coin { denom: denom.into(), amount: amount.to_string() }
 }
 
-impl Signer {
+impl TestAccount {
     pub(crate) fn new(seed: u8, number: u64) -> Self {
         Self { key: SigningKey::from_slice(&[seed; 32]).unwrap(), number }
     }
@@ -125,7 +125,7 @@ impl Signer {
     }
 }
 
-impl Signer {
+impl TestAccount {
     /// The amino JSON of a transaction with sends of unym, written out by hand.
     fn amino_bytes(&self, body: &TxBody, tweak: &Tweak) -> Vec<u8> {
         let msg = MsgSend::decode(&body.messages[0].value[..]).unwrap();
@@ -156,8 +156,8 @@ impl Signer {
 pub(crate) struct TestChain {
     pub(crate) db: Db,
     pub(crate) app: App,
-    pub(crate) alice: Signer,
-    pub(crate) bob: Signer,
+    pub(crate) alice: TestAccount,
+    pub(crate) bob: TestAccount,
 }
 
 /// What each account has of each denom at genesis.
@@ -171,7 +171,7 @@ impl TestChain {
     /// Opens the chain on a database, writing the genesis when it is empty.
     pub(crate) fn on(db: Db) -> Self {
         let app = App::open(db.clone(), AppOptions::default()).unwrap();
-        let (alice, bob) = (Signer::new(1, 0), Signer::new(2, 1));
+        let (alice, bob) = (TestAccount::new(1, 0), TestAccount::new(2, 1));
         if app.last().is_none() {
             let accounts = [&alice, &bob]
                 .map(|signer| GenesisAccount {

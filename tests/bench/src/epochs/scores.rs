@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use localnet::{Network, Parameters, Setup};
+use localnet::{Localnet, Parameters, Setup};
 use nym_api_requests::scores::{Monitors, Report, ReportBody, Scores, WINDOW};
 use tokio::time::{sleep, timeout};
 
@@ -60,7 +60,7 @@ async fn round(setup: Setup, options: &Options) -> Result<(f64, Arc<Report>)> {
 
 /// Seven members have signed this report for every epoch of a window.
 async fn recomputing(setup: Setup, report: &ReportBody, options: &Options) -> Result<[Row; 2]> {
-    let mut network = Network::deploy(Setup { nodes: Some(5), signers: MEMBERS, ..setup }).await?;
+    let mut network = Localnet::deploy(Setup { nodes: Some(5), signers: MEMBERS, ..setup }).await?;
     let mut reports = Vec::new();
     for epoch in 1..=WINDOW {
         localnet::next_epoch(&network).await?;

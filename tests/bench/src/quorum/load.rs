@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 use futures::{StreamExt, TryStreamExt};
 
 /// A signer's process.
-pub struct Signer {
+pub struct LoadTarget {
     url: String,
     pid: u32,
     http: reqwest::Client,
@@ -29,7 +29,7 @@ impl<Answer> Load<Answer> {
     }
 }
 
-impl Signer {
+impl LoadTarget {
     /// A signer by the base URL of its API and its process.
     pub fn new(url: &str, pid: u32) -> Self {
         Self { url: url.to_owned(), pid, http: reqwest::Client::new() }

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use ed25519_dalek::SigningKey;
-use localnet::Network;
+use localnet::Localnet;
 use nym_api_requests::{
     KeyGeneration, NymApiClient,
     ecash::{BlindSignRequestBody, BlindedSignatureResponse, VerifyEcashTicketBody},
@@ -32,7 +32,7 @@ pub struct User {
 
 impl User {
     /// A user of a network with one signer.
-    pub async fn of(network: &Network) -> Result<Self> {
+    pub async fn of(network: &Localnet) -> Result<Self> {
         let (dkg, signer) = (&network.quorum.dkg, &network.signers[0]);
         let generation = KeyGeneration::in_service(dkg).await?.context("no keys are in service")?;
         ensure!(generation.threshold == 1, "{} signers are needed for a signature, not one", generation.threshold);

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use localnet::{Network, Setup};
+use localnet::{Localnet, Setup};
 use nym_vpnc::{Account, Home, Kind, ProxySettings, Settings, State, Status, Vpn, ticket_type};
 
 use crate::{
@@ -24,7 +24,7 @@ pub async fn measure(options: &Options) -> Result<Row> {
     Ok(Row::new("connecting on a localnet, with a ticket for each hop", median(seconds), "s", Goal::Below(1.0)))
 }
 
-async fn first_tunnel(network: &Network, person: usize) -> Result<Duration> {
+async fn first_tunnel(network: &Localnet, person: usize) -> Result<Duration> {
     let home = Home::open(&network.path(&format!("vpn-{person}")))?;
     let account = Account::open(home, network.details()?.into()).await?;
     account.set(&network.accounts.users[0].mnemonic.to_string())?;

@@ -13,7 +13,7 @@ use engines::{engine::OnChain, local::Local};
 use nym_contract_scenarios::{
     Engine,
     mixnet::{Mixnet, NodeIdentity, nym, usual_costs},
-    quorum::{PRICE, Quorum},
+    quorum::{PRICE, QuorumDeployment},
 };
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use nyxd_client::mixnet::contract::{
@@ -124,7 +124,7 @@ fn measure(more: u32) -> Record {
     mixnet.begin();
     note("reconcile an undelegation", gas_of(mixnet, |mixnet| drop(mixnet.reconcile())));
 
-    let mut quorum = Quorum::deploy(&mut engine, 1);
+    let mut quorum = QuorumDeployment::deploy(&mut engine, 1);
     let (before, identity_key) = (quorum.engine.gas_used(), NodeIdentity::number(1).to_base58());
     quorum.ecash_takes(&user, &EcashMsg::DepositTicketBookFunds { identity_key }, &[nym(PRICE)]);
     note("deposit", engine.gas_used() - before);

@@ -8,7 +8,7 @@ use engines::{engine::OnChain, local::Local};
 use nym_contract_scenarios::{
     Contract, Engine,
     mixnet::{Mixnet, NodeIdentity, nym, usual_costs},
-    quorum::{PRICE, Quorum, proposal_in},
+    quorum::{PRICE, QuorumDeployment, proposal_in},
     samples,
     vesting::Vesting,
 };
@@ -78,7 +78,7 @@ fn the_previous_release_migrates_answers_the_same_and_goes_on() {
     let [gateway, validator] = ["gateway", "validator"].map(|name| engine.account(name, &[]));
     let [dkg_code, ecash_code, code] = [Contract::Dkg, Contract::Ecash, Contract::Mixnet].map(|one| engine.store(one));
     let user = signers[0].clone();
-    let mut quorum = Quorum {
+    let mut quorum = QuorumDeployment {
         engine: &mut engine,
         admin: admin.clone(),
         signers,
@@ -108,7 +108,7 @@ fn the_previous_release_migrates_answers_the_same_and_goes_on() {
 /// A network with keys, deposits, an open vote, stakes, rewards and a queue. One account has a part in all of it.
 fn record(wasm: &Path) -> Value {
     let mut engine = OnChain::in_memory(wasm).unwrap();
-    let mut quorum = Quorum::with_keys(&mut engine, 2);
+    let mut quorum = QuorumDeployment::with_keys(&mut engine, 2);
     quorum.trigger(true);
     quorum.ceremony(true);
     let (user, key) = (quorum.engine.account("signer 1", &[nym(2 * PRICE)]), NodeIdentity::number(1).to_base58());

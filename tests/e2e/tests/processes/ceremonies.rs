@@ -17,7 +17,7 @@ use nyxd_client::dkg::{
 use rand::{RngCore, rngs::OsRng};
 
 use crate::{
-    network::{Network, eventually},
+    network::{Processes, eventually},
     operators::{Watch, doctor},
     user::{TYPE, ticket_of},
 };
@@ -35,7 +35,7 @@ fn phase(state: EpochState) -> usize {
     }
 }
 
-async fn progress(network: &Network, account: &Account) -> Option<DealerProgress> {
+async fn progress(network: &Processes, account: &Account) -> Option<DealerProgress> {
     let all: Vec<DealerProgress> = network.quorum.dkg.ceremony_progress(0).try_collect().await.unwrap();
     all.into_iter().find(|dealer| dealer.dealer.as_str() == account.address.as_ref())
 }
@@ -44,7 +44,7 @@ async fn progress(network: &Network, account: &Account) -> Option<DealerProgress
 /// right after it, before it knows. Nothing is lost, and later a third that is away for a whole ceremony stops nobody.
 #[tokio::test(flavor = "multi_thread")]
 async fn signers_killed_in_every_phase_go_on_and_one_of_four_may_be_away() {
-    let mut network = Network::start(4).await;
+    let mut network = Processes::start(4).await;
     network.start_signers().await.unwrap();
     network.dkg_admin().initiate().await.unwrap();
     let (mut seen, mut killed_after) = (0, 0);
@@ -105,7 +105,7 @@ async fn signers_killed_in_every_phase_go_on_and_one_of_four_may_be_away() {
 
 /// A third is not there at all, from the first ceremony on.
 async fn with_a_third_away(signers: usize) {
-    let mut network = Network::start(u16::try_from(signers).unwrap()).await;
+    let mut network = Processes::start(u16::try_from(signers).unwrap()).await;
     let present = signers - signers / 3;
     for signer in &mut network.signers[..present] {
         signer.start().await.unwrap();
@@ -154,7 +154,7 @@ async fn a_third_of_seven_is_away() {
 /// sends garbage, wrong sizes and everything twice, and stops halfway.
 #[tokio::test(flavor = "multi_thread")]
 async fn two_of_seven_send_wrong_shares_wrong_sizes_garbage_duplicates_and_stop_halfway() {
-    let mut network = Network::start(5).await;
+    let mut network = Processes::start(5).await;
     let [liar, vandal] = [1, 2].map(|number| network.accounts.users[number].clone());
     let member = |account: &Account| Member { addr: account.address.to_string(), weight: 1 };
     network.group_admin().update_members(vec![member(&liar), member(&vandal)], &[]).await.unwrap();
@@ -235,18 +235,18 @@ fn chunk(dealing_index: u32, chunk_index: u16, data: &[u8]) -> PartialContractDe
 }
 
 /// What keys and dealings of the first ceremony are bound to.
-async fn session(network: &Network) -> Session {
+async fn session(network: &Processes) -> Session {
     let chain_id = network.queries().chain_id().await.unwrap();
     Session::new(chain_id.as_str(), network.quorum.dkg.address().as_ref(), 0)
 }
 
-async fn node_of(network: &Network, account: &str) -> NodeIndex {
+async fn node_of(network: &Processes, account: &str) -> NodeIndex {
     let dealers: Vec<_> = network.quorum.dkg.epoch_dealers(0).try_collect().await.unwrap();
     let dealer = dealers.iter().find(|dealer| dealer.address.as_str() == account).unwrap();
     NodeIndex::new(dealer.assigned_index).unwrap()
 }
 
-async fn receivers(network: &Network) -> Vec<(NodeIndex, nym_dkg::PublicKey)> {
+async fn receivers(network: &Processes) -> Vec<(NodeIndex, nym_dkg::PublicKey)> {
     let dealers: Vec<_> = network.quorum.dkg.epoch_dealers(0).try_collect().await.unwrap();
     let key = |text: &str| PublicKeyWithProof::from_base58(text).unwrap().key();
     dealers
@@ -262,7 +262,7 @@ struct Dealer {
 }
 
 impl Dealer {
-    fn new(network: &Network, account: &Account) -> Self {
+    fn new(network: &Processes, account: &Account) -> Self {
         Self { transactions: network.quorum_of(account).dkg, name: account.address.to_string() }
     }
 

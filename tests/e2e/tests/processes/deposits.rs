@@ -8,7 +8,7 @@ use nyxd_client::ecash::Ecash;
 use rand::rngs::OsRng;
 use serde_json::json;
 
-use crate::network::Network;
+use crate::network::Processes;
 
 async fn deposit(payer: Ecash<SigningClient>) -> (u32, String) {
     let key = bs58::encode(SigningKey::generate(&mut OsRng).verifying_key()).into_string();
@@ -20,7 +20,7 @@ async fn deposit(payer: Ecash<SigningClient>) -> (u32, String) {
 /// Deposits ran into each other's account sequence.
 #[tokio::test(flavor = "multi_thread")]
 async fn nym_5187_deposits_of_two_programs_with_one_account_all_succeed() {
-    let network = Network::start(1).await;
+    let network = Processes::start(1).await;
     let programs = [0, 1].map(|_| network.quorum_of(&network.accounts.users[0]).ecash);
     let deposits = (0..12).map(|number| tokio::spawn(deposit(programs[number % 2].clone())));
     let mut numbers = BTreeSet::new();
@@ -36,7 +36,7 @@ async fn nym_5187_deposits_of_two_programs_with_one_account_all_succeed() {
 /// What transactions did vanished from their logs.
 #[tokio::test(flavor = "multi_thread")]
 async fn nym_4764_the_number_of_a_deposit_is_read_from_events() {
-    let network = Network::start(1).await;
+    let network = Processes::start(1).await;
     let (number, hash) = deposit(network.quorum_of(&network.accounts.users[0]).ecash).await;
     assert_eq!(number, 0);
     let found = network.chain.call("tx_search", json!({"query": format!("tx.hash='{hash}'")})).await;

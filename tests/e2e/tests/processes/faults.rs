@@ -26,7 +26,7 @@ use tokio::net::TcpListener;
 use url::Url;
 
 use crate::{
-    network::{Network, eventually},
+    network::{Processes, eventually},
     user::{Request, TYPE, ticket_of},
 };
 
@@ -82,7 +82,7 @@ async fn neither_lying_signers_nor_a_missing_chain_nor_an_old_database_nor_a_ful
     let folder = tempfile::tempdir().unwrap();
     // Its log is elsewhere, so that a full disk does not silence the signer.
     let disk = SmallDisk::mount(folder.path().join("signer-3/data"));
-    let mut network = Network::start_in(folder.path(), 4).await;
+    let mut network = Processes::start_in(folder.path(), 4).await;
     let payer = network.accounts.users[0].clone();
     network.signers[3].configure(|config| config.ecash_signer.announce_address = Some(announced)).unwrap();
     *mode.lock() = Mode::To(network.signers[3].url().clone());
@@ -102,7 +102,7 @@ async fn neither_lying_signers_nor_a_missing_chain_nor_an_old_database_nor_a_ful
 
 /// A signer whose answers are wrong, or none, costs nothing while enough others answer; when too few do, the purchase
 /// waits until they do.
-async fn lies_and_silence(network: &mut Network, payer: &Account, mode: &Switch) {
+async fn lies_and_silence(network: &mut Processes, payer: &Account, mode: &Switch) {
     let (own, other) = (network.signers[3].url().clone(), network.signers[2].url().clone());
     let mut user = network.user(payer, "lied to").await.unwrap();
     user.buyer.deadlines.answer = Duration::from_secs(3);
@@ -114,7 +114,7 @@ async fn lies_and_silence(network: &mut Network, payer: &Account, mode: &Switch)
 
     *mode.lock() = Mode::To(other);
     network.signer(2).kill().await;
-    let deposits = async |network: &Network| network.quorum.ecash.latest_deposit().await.unwrap().unwrap().id;
+    let deposits = async |network: &Processes| network.quorum.ecash.latest_deposit().await.unwrap().unwrap().id;
     let before = deposits(network).await;
     let failed = user.buy(TYPE).await.unwrap_err();
     let words = failed.to_string();
@@ -130,7 +130,7 @@ async fn lies_and_silence(network: &mut Network, payer: &Account, mode: &Switch)
 }
 
 /// While the chain is away, tickets are verified, and signers that restart serve at once; deposits stay good.
-async fn the_chain_goes_away(network: &mut Network, payer: &Account) {
+async fn the_chain_goes_away(network: &mut Processes, payer: &Account) {
     let user = network.user(payer, "patient").await.unwrap();
     user.buy(TYPE).await.unwrap();
     let tickets = [ticket_of(&user).await, ticket_of(&user).await];
@@ -170,7 +170,7 @@ async fn the_chain_goes_away(network: &mut Network, payer: &Account) {
 }
 
 /// Another program sends from a signer's account all the time, while the key is shared anew.
-async fn somebody_else_uses_an_account(network: &mut Network) {
+async fn somebody_else_uses_an_account(network: &mut Processes) {
     let account = network.signers[0].account.clone();
     let (client, to) = (network.client(&account), account.address.clone());
     let sending = tokio::spawn(async move {
@@ -193,7 +193,7 @@ static SENT: std::sync::atomic::AtomicU32 = std::sync::atomic::AtomicU32::new(0)
 
 /// A signer whose database is from before a purchase has forgotten the request and the ticket. It notices that by itself,
 /// since the others remember how much it had recorded, and asks them.
-async fn an_old_database(network: &mut Network, payer: &Account) {
+async fn an_old_database(network: &mut Processes, payer: &Account) {
     let user = network.user(payer, "remembered").await.unwrap();
     assert!(network.signer(1).stop().await);
     let (database, copy) = (network.signers[0].home.join("data/db.sqlite"), network.path("old.sqlite"));
@@ -250,7 +250,7 @@ async fn an_old_database(network: &mut Network, payer: &Account) {
 }
 
 /// A signer whose disk is full says so, and that nothing is taken; the others go on, and so does it when there is space.
-async fn a_full_disk(network: &mut Network, payer: &Account, disk: &SmallDisk) {
+async fn a_full_disk(network: &mut Processes, payer: &Account, disk: &SmallDisk) {
     let user = network.user(payer, "with space").await.unwrap();
     user.buy(TYPE).await.unwrap();
     let (ticket, later) = (ticket_of(&user).await, ticket_of(&user).await);

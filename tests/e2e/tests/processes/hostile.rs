@@ -12,7 +12,7 @@ use tokio::{
 };
 
 use crate::{
-    network::Network,
+    network::Processes,
     user::{TYPE, ticket_of},
 };
 
@@ -31,7 +31,7 @@ const ROUTES: [&str; 5] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn garbage_floods_and_slow_requests_stop_nobody_and_fill_no_memory() {
-    let network = Network::with_keys(1).await;
+    let network = Processes::with_keys(1).await;
     let port = network.signers[0].url().port().unwrap();
     let user = network.user(&network.accounts.users[0], "user").await.unwrap();
 
@@ -92,7 +92,7 @@ async fn garbage(port: u16) {
 }
 
 /// Bodies beyond every limit, announced and not, many at a time.
-async fn too_much(network: &Network, port: u16) {
+async fn too_much(network: &Processes, port: u16) {
     let http = reqwest::Client::new();
     let base = network.signers[0].url();
     let requests = (0..60).map(|number| {

@@ -7,7 +7,7 @@ use std::{
 };
 
 use futures::{TryStreamExt, future::join_all};
-use localnet::{Setup, Signer};
+use localnet::{LocalSigner, Setup};
 use nym_api_requests::ecash::{TicketRejection, VerifyEcashTicketBody};
 use nym_ecash::CredentialSpendingData;
 use nyxd_client::dkg::contract::types::{ContractVKShare, EpochState, KeyGeneration};
@@ -21,28 +21,28 @@ const LOOK: Duration = Duration::from_millis(100);
 /// How long a phase of a ceremony may last on the chain's clock. It ends when all have acted.
 const PHASE: Duration = Duration::from_secs(600);
 
-pub struct Network {
+pub struct Processes {
     // Signers end before the chain, and the folder goes last.
-    network: localnet::Network,
+    network: localnet::Localnet,
     pub chain: Chain,
     folder: Option<TempDir>,
 }
 
-impl Deref for Network {
-    type Target = localnet::Network;
+impl Deref for Processes {
+    type Target = localnet::Localnet;
 
     fn deref(&self) -> &Self::Target {
         &self.network
     }
 }
 
-impl DerefMut for Network {
+impl DerefMut for Processes {
     fn deref_mut(&mut self) -> &mut Self::Target {
         &mut self.network
     }
 }
 
-impl Network {
+impl Processes {
     /// A chain whose group has all signers as members. None of them runs, and no ceremony has begun.
     pub async fn start(signers: u16) -> Self {
         let folder = TempDir::new().unwrap();
@@ -54,7 +54,7 @@ impl Network {
     /// The same in a folder of the caller's.
     pub async fn start_in(folder: &Path, signers: u16) -> Self {
         let chain = Chain::start(folder).await;
-        let network = localnet::Network::deploy(Setup {
+        let network = localnet::Localnet::deploy(Setup {
             nodes: Some(0),
             signers,
             processes: true,
@@ -153,10 +153,10 @@ impl Network {
     }
 }
 
-impl Drop for Network {
+impl Drop for Processes {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            for process in self.signers.iter().filter_map(Signer::process).chain(&self.chain.process) {
+            for process in self.signers.iter().filter_map(LocalSigner::process).chain(&self.chain.process) {
                 eprintln!("the last words in {}:\n  {}", process.log().display(), process.last_lines(12).join("\n  "));
             }
         }

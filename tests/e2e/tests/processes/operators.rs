@@ -16,7 +16,7 @@ use nym_api::{Config, Secret};
 use serde_json::Value;
 
 use crate::{
-    network::{Network, eventually},
+    network::{Processes, eventually},
     user::{TYPE, ticket_of},
 };
 
@@ -133,7 +133,7 @@ fn a_signer_is_installed_without_its_words_and_every_slip_is_named() {
 /// A signer's account gets new words, and the signer another machine; shares and records go with it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_signer_moves_to_another_account_and_another_machine() {
-    let mut network = Network::with_keys(2).await;
+    let mut network = Processes::with_keys(2).await;
     let [payer, heir] = [0, 1].map(|number| network.accounts.users[number].clone());
     let member = Member { addr: heir.address.to_string(), weight: 1 };
     network.group_admin().update_members(vec![member], &[]).await.unwrap();
@@ -183,7 +183,7 @@ async fn a_signer_moves_to_another_account_and_another_machine() {
 }
 
 /// The check-up of a signer before a ceremony.
-pub fn doctor(network: &Network, index: usize) -> Output {
+pub fn doctor(network: &Processes, index: usize) -> Output {
     let home = network.signers[index - 1].home.to_str().unwrap();
     nym_api(&["doctor", "--folder", home])
 }
@@ -197,7 +197,7 @@ pub struct Watch {
 
 impl Watch {
     /// Returns once the first status is shown.
-    pub fn start(network: &Network) -> Self {
+    pub fn start(network: &Processes) -> Self {
         let home = network.signers[0].home.to_str().unwrap();
         let arguments = ["dkg", "status", "--watch", "-o", "json"];
         let mut watch = command("nym-api").unwrap();

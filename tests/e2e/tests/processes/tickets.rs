@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use localnet::{Process, Signer, command};
+use localnet::{LocalSigner, Process, command};
 use nym_api_requests::{
     Payable,
     ecash::{TicketRejection, VerifyEcashTicketBody},
@@ -19,13 +19,13 @@ use nym_ecash::{CredentialSpendingData, SecretKeyUser};
 use serde_json::Value;
 
 use crate::{
-    network::{Network, eventually},
+    network::{Processes, eventually},
     user::provider,
 };
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ticketbooks_of_the_command_line_survive_kills_and_rotations_and_no_ticket_is_spent_twice() {
-    let network = Network::with_keys(4).await;
+    let network = Processes::with_keys(4).await;
     let client = Client::new(&network);
 
     a_ticketbook_is_bought_and_spent(&network, &client).await;
@@ -38,7 +38,7 @@ async fn ticketbooks_of_the_command_line_survive_kills_and_rotations_and_no_tick
     network.nobody_panicked();
 }
 
-async fn a_ticketbook_is_bought_and_spent(network: &Network, client: &Client) {
+async fn a_ticketbook_is_bought_and_spent(network: &Processes, client: &Client) {
     let output = client.run(&["issue-ticket-book", "--client-config", &client.config()]);
     let book = json(&output);
     assert_eq!(
@@ -59,7 +59,7 @@ async fn a_ticketbook_is_bought_and_spent(network: &Network, client: &Client) {
 }
 
 /// The operator of a gateway that sends no payee statement along does it by hand, with the gateway's key file.
-async fn a_provider_says_who_is_paid(network: &Network, client: &Client) {
+async fn a_provider_says_who_is_paid(network: &Processes, client: &Client) {
     nym_cli::identity_key::write_private_key(client.file("gateway.pem").as_ref(), &provider()).unwrap();
     let ticket = client.ticket();
     let payable = async |provider: &str| {
@@ -78,8 +78,8 @@ async fn a_provider_says_who_is_paid(network: &Network, client: &Client) {
 
 /// The client vanishes right after its deposit: once it recovers at once, once after the keys have changed. Both times it
 /// gets the whole ticketbook, and pays nothing again.
-async fn a_killed_purchase_is_recovered(network: &Network, client: &Client) {
-    let deposits = async |network: &Network| network.quorum.ecash.latest_deposit().await.unwrap().unwrap().id + 1;
+async fn a_killed_purchase_is_recovered(network: &Processes, client: &Client) {
+    let deposits = async |network: &Processes| network.quorum.ecash.latest_deposit().await.unwrap().unwrap().id + 1;
     for epoch in [0, 1] {
         let before = deposits(network).await;
         let deposit = client.killed_after_its_deposit(network);
@@ -106,7 +106,7 @@ async fn a_killed_purchase_is_recovered(network: &Network, client: &Client) {
 }
 
 /// A ticketbook for somebody else goes to a file, and from there in parts into two stores.
-async fn a_ticketbook_is_split(network: &Network, client: &Client) {
+async fn a_ticketbook_is_split(network: &Processes, client: &Client) {
     let (book, one, other) = (client.file("book"), client.file("one.db"), client.file("other.db"));
     let mut issue = client.command(&[
         "issue-ticket-book",
@@ -150,7 +150,7 @@ async fn a_ticketbook_is_split(network: &Network, client: &Client) {
 }
 
 /// Forged and malformed payments are refused, and each refusal says that the ticket is not used up.
-async fn wrong_payments(network: &Network, client: &Client) {
+async fn wrong_payments(network: &Processes, client: &Client) {
     let ticket = client.ticket();
     let good = body_of(&ticket);
     let mut forged = ticket.clone();
@@ -169,7 +169,7 @@ async fn wrong_payments(network: &Network, client: &Client) {
 
 /// The same ticket, from a copy of the store, at two providers at the same time: at most one gets enough acceptances. The
 /// signers find out who it was, and sell nothing to that client any more.
-async fn a_ticket_spent_at_two_providers_at_once(network: &Network, client: &Client) {
+async fn a_ticket_spent_at_two_providers_at_once(network: &Processes, client: &Client) {
     let copy = client.file("copy.db");
     for suffix in ["", "-wal"] {
         // What was written last may still be beside the database.
@@ -198,7 +198,7 @@ async fn a_ticket_spent_at_two_providers_at_once(network: &Network, client: &Cli
 }
 
 /// A ticket that was made yesterday, and one whose ticketbook is over.
-async fn a_ticket_of_another_day(network: &Network, client: &Client) {
+async fn a_ticket_of_another_day(network: &Processes, client: &Client) {
     let ticket = client.ticket();
     for days in [2, 30] {
         network.chain.warp(Duration::from_secs(days * 86_400)).await;
@@ -219,7 +219,7 @@ fn body_of(ticket: &CredentialSpendingData) -> String {
 }
 
 /// What the first signer answers, and what it says about the ticket.
-async fn present_raw(network: &Network, body: &str) -> (String, Option<String>) {
+async fn present_raw(network: &Processes, body: &str) -> (String, Option<String>) {
     let url = network.signers[0].url().join("v1/ecash/verify-ecash-ticket").unwrap();
     let request = reqwest::Client::new().post(url).header("content-type", "application/json").body(body.to_owned());
     let response = request.send().await.unwrap();
@@ -235,7 +235,7 @@ struct Client {
 }
 
 impl Client {
-    fn new(network: &Network) -> Self {
+    fn new(network: &Processes) -> Self {
         let folder = network.path("client");
         fs::create_dir(&folder).unwrap();
         let client = Self {
@@ -296,21 +296,21 @@ impl Client {
     }
 
     /// Buys and is killed when the deposit is made and no signer has answered. Returns the deposit's number.
-    fn killed_after_its_deposit(&self, network: &Network) -> String {
+    fn killed_after_its_deposit(&self, network: &Processes) -> String {
         let mut buying = self.command(&["issue-ticket-book", "--client-config", &self.config()]);
         let mut buying = buying.stderr(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
         let mut steps = BufReader::new(buying.stderr.take().unwrap()).lines().map(Result::unwrap);
         assert!(steps.any(|step| step.starts_with("depositing ")));
-        network.signers.iter().filter_map(Signer::process).for_each(Process::pause);
+        network.signers.iter().filter_map(LocalSigner::process).for_each(Process::pause);
         let made = steps.find(|step| step.ends_with(" is made")).unwrap();
         buying.kill().unwrap();
         buying.wait().unwrap();
-        network.signers.iter().filter_map(Signer::process).for_each(Process::resume);
+        network.signers.iter().filter_map(LocalSigner::process).for_each(Process::resume);
         made.split(' ').nth(1).unwrap().to_owned()
     }
 
     /// What an operator sees.
-    fn nym_api_status(&self, network: &Network) -> String {
+    fn nym_api_status(&self, network: &Processes) -> String {
         let arguments = ["-c", &self.env_file, "dkg", "status", "--json", "--folder", &self.signer_home];
         let output = command("nym-api").unwrap().args(arguments).output().unwrap();
         assert!(output.status.success(), "{}", text(&output.stderr));

@@ -7,7 +7,7 @@ use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType, Wit
 use nyxd_client::chain_time;
 use rand::rngs::OsRng;
 
-use crate::network::Network;
+use crate::network::Processes;
 
 pub const TYPE: TicketType = TicketType::V1MixnetEntry;
 
@@ -29,7 +29,7 @@ pub struct Request {
 
 impl Request {
     /// Pays a deposit and makes a request for it.
-    pub async fn paid(network: &Network, payer: &Account, user: &SecretKeyUser) -> Self {
+    pub async fn paid(network: &Processes, payer: &Account, user: &SecretKeyUser) -> Self {
         let key = SigningKey::generate(&mut OsRng);
         let ecash = network.quorum_of(payer).ecash;
         let (text, price) = (bs58::encode(key.verifying_key()).into_string(), ecash.default_deposit().await.unwrap());

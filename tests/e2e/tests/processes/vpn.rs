@@ -5,7 +5,7 @@ mod person;
 
 use std::time::{Duration, Instant};
 
-use localnet::{Network, Process, Setup, beside};
+use localnet::{Localnet, Process, Setup, beside};
 use nym_ecash::EcashDay;
 use nym_ticketbooks::Store;
 use nym_vpnc::{Kind, TICKETS, ticket_type};
@@ -80,7 +80,7 @@ async fn a_long_download_is_paid_on_its_way() {
 }
 
 /// A network of processes, and somebody who has given the client a wallet.
-async fn begin(vpn_ticket_bytes: Option<u64>) -> (Network, Person) {
+async fn begin(vpn_ticket_bytes: Option<u64>) -> (Localnet, Person) {
     let setup = Setup {
         nodes: Some(5),
         signers: 1,

@@ -50,14 +50,14 @@ pub struct Exit {
 }
 
 /// A running localnet; stopped when dropped.
-pub struct Localnet {
+pub struct ChainProgram {
     child: Child,
     _files: tempfile::TempDir,
     /// What it reported.
     pub report: Report,
 }
 
-impl Localnet {
+impl ChainProgram {
     /// Without a quorum, and with hour-long epochs, so that none turns while a test looks.
     pub fn start() -> Result<Self> {
         Self::with(&["--no-quorum", "--epoch", "1h"])
@@ -101,7 +101,7 @@ impl Localnet {
     }
 }
 
-impl Drop for Localnet {
+impl Drop for ChainProgram {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();

@@ -29,7 +29,7 @@ pub fn through_json<A: Serialize, B: DeserializeOwned>(value: &A) -> Result<B> {
 }
 
 /// A quorum known to both sides.
-pub struct Quorum {
+pub struct SharedQuorum {
     /// Evaluation points.
     pub indices: Vec<u64>,
     /// Our form of the secret shares.
@@ -46,7 +46,7 @@ pub struct Quorum {
     pub peer_master: peer::VerificationKeyAuth,
 }
 
-impl Quorum {
+impl SharedQuorum {
     /// From our trusted dealer (four components) or the peer's (five).
     pub fn new(authorities: u64, threshold: u64, dealt_by_peer: bool) -> Result<Self> {
         let bytes: Vec<Vec<u8>> = if dealt_by_peer {
@@ -87,7 +87,7 @@ pub struct Sets {
 
 impl Sets {
     /// Made by our side and carried over.
-    pub fn new(quorum: &Quorum, expiration: ours::EcashDay, threshold: usize) -> Result<Self> {
+    pub fn new(quorum: &SharedQuorum, expiration: ours::EcashDay, threshold: usize) -> Result<Self> {
         let rng = &mut rand::rngs::OsRng;
         let mut dates = Vec::new();
         let mut coins = Vec::new();
@@ -110,7 +110,7 @@ impl Sets {
 }
 
 /// Shares of all authorities for our aggregation.
-pub fn shares<'a, T>(quorum: &'a Quorum, sets: &'a [Vec<T>]) -> Vec<ours::SetShare<'a, T>> {
+pub fn shares<'a, T>(quorum: &'a SharedQuorum, sets: &'a [Vec<T>]) -> Vec<ours::SetShare<'a, T>> {
     quorum
         .indices
         .iter()

@@ -1,7 +1,7 @@
 //! Rows of the e-cash scheme, ours against the published crate. Both start from the same decoded values, except where a
 //! row says `from bytes`.
 
-use crate::bridge::{Quorum, Sets, from_bin, shares, to_bin};
+use crate::bridge::{Sets, SharedQuorum, from_bin, shares, to_bin};
 use crate::rows::Row;
 use anyhow::Result;
 use nym_ecash as ours;
@@ -27,15 +27,19 @@ const BATCH: u32 = 100;
 pub fn ecash_rows(done: &mut dyn FnMut(Row)) -> Result<()> {
     let today = EcashDay::from_timestamp(1_701_907_200)?;
     let expiration = today.default_expiration()?;
-    let bench =
-        Bench { quorum: Quorum::new(10, 7, false)?, user: ours::SecretKeyUser::from_seed(&[1; 32]), today, expiration };
+    let bench = Bench {
+        quorum: SharedQuorum::new(10, 7, false)?,
+        user: ours::SecretKeyUser::from_seed(&[1; 32]),
+        today,
+        expiration,
+    };
     let wallet = bench.issuance(done)?;
     bench.sets(done);
     bench.payments(&wallet, done)
 }
 
 struct Bench {
-    quorum: Quorum,
+    quorum: SharedQuorum,
     user: ours::SecretKeyUser,
     today: EcashDay,
     expiration: EcashDay,

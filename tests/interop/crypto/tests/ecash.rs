@@ -1,7 +1,7 @@
 //! Issuance, sets, spending, identification, Merkle proofs and stored types across the two implementations.
 
 use anyhow::{Result, anyhow, ensure};
-use interop_crypto::bridge::{Quorum, Sets, from_bin, shares, through_json, to_bin};
+use interop_crypto::bridge::{Sets, SharedQuorum, from_bin, shares, through_json, to_bin};
 use nym_curve::{G1, G1Affine, Point};
 use nym_ecash as ours;
 use nym_ecash::{CoinIndexProof, EcashDay, PayInfo, Stored, TicketType};
@@ -27,7 +27,7 @@ fn days() -> Result<(EcashDay, EcashDay)> {
 
 /// A ticketbook requested by one side, signed by one side, aggregated by the requester; as stored bytes.
 fn ticketbook(
-    quorum: &Quorum,
+    quorum: &SharedQuorum,
     user: &ours::SecretKeyUser,
     client_is_peer: bool,
     signer_is_peer: bool,
@@ -81,7 +81,7 @@ fn ticketbook(
 
 /// The next tickets of a stored ticketbook, spent by one side; as bytes.
 fn spend(
-    quorum: &Quorum,
+    quorum: &SharedQuorum,
     sets: &Sets,
     user: &ours::SecretKeyUser,
     wallet: &[u8],
@@ -113,14 +113,14 @@ fn spend(
     }
 }
 
-fn verified_by_peer(quorum: &Quorum, payment: &[u8], pay_info: &PayInfo) -> Result<()> {
+fn verified_by_peer(quorum: &SharedQuorum, payment: &[u8], pay_info: &PayInfo) -> Result<()> {
     let (today, _) = days()?;
     let payment: peer::scheme::Payment = from_bin(payment)?;
     let pay_info = peer::PayInfo { pay_info_bytes: pay_info.0 };
     Ok(payment.spend_verify(&quorum.peer_master, &pay_info, today.timestamp())?)
 }
 
-fn verified_by_us(quorum: &Quorum, payment: &[u8], pay_info: &PayInfo, policy: CoinIndexProof) -> Result<()> {
+fn verified_by_us(quorum: &SharedQuorum, payment: &[u8], pay_info: &PayInfo, policy: CoinIndexProof) -> Result<()> {
     let (day, _) = days()?;
     let payment = ours::Payment::from_bytes(payment)?;
     let claim = ours::Claim { payment: &payment, pay_info, day, key: &quorum.master };
@@ -130,7 +130,7 @@ fn verified_by_us(quorum: &Quorum, payment: &[u8], pay_info: &PayInfo, policy: C
 #[test]
 fn keys_have_the_same_bytes() -> Result<()> {
     for dealt_by_peer in BOTH {
-        let quorum = Quorum::new(3, 2, dealt_by_peer)?;
+        let quorum = SharedQuorum::new(3, 2, dealt_by_peer)?;
         ensure!(quorum.master.key().to_bytes() == quorum.peer_master.to_bytes());
         let json: ours::VerificationKeyAuth = through_json(&quorum.peer_master)?;
         ensure!(&json == quorum.master.key());
@@ -153,7 +153,7 @@ fn tickets_travel_between_all_roles() -> Result<()> {
     let (_, expiration) = days()?;
     let user = ours::SecretKeyUser::from_seed(&[1; 32]);
     for dealt_by_peer in BOTH {
-        let quorum = Quorum::new(3, 2, dealt_by_peer)?;
+        let quorum = SharedQuorum::new(3, 2, dealt_by_peer)?;
         let sets = Sets::new(&quorum, expiration, 2)?;
         for client_is_peer in BOTH {
             for signer_is_peer in BOTH {
@@ -179,7 +179,7 @@ fn tickets_travel_between_all_roles() -> Result<()> {
 fn double_spenders_are_identified_by_both() -> Result<()> {
     let (_, expiration) = days()?;
     let user = ours::SecretKeyUser::from_seed(&[1; 32]);
-    let quorum = Quorum::new(3, 2, false)?;
+    let quorum = SharedQuorum::new(3, 2, false)?;
     let sets = Sets::new(&quorum, expiration, 2)?;
     let wallet = ticketbook(&quorum, &user, false, true)?;
     let infos = [PayInfo([6; 72]), PayInfo([7; 72])];
@@ -207,7 +207,7 @@ fn double_spenders_are_identified_by_both() -> Result<()> {
 #[test]
 fn signature_sets_aggregate_on_both_sides() -> Result<()> {
     let (_, expiration) = days()?;
-    let quorum = Quorum::new(3, 2, true)?;
+    let quorum = SharedQuorum::new(3, 2, true)?;
     let params = peer::ecash_parameters();
     let date = expiration.timestamp();
     let made = Sets::new(&quorum, expiration, 2)?;
@@ -245,7 +245,7 @@ fn signature_sets_aggregate_on_both_sides() -> Result<()> {
 fn forgeries_that_only_the_peer_accepts() -> Result<()> {
     let (_, expiration) = days()?;
     let user = ours::SecretKeyUser::from_seed(&[1; 32]);
-    let quorum = Quorum::new(3, 2, false)?;
+    let quorum = SharedQuorum::new(3, 2, false)?;
     let sets = Sets::new(&quorum, expiration, 2)?;
     let wallet = ticketbook(&quorum, &user, false, false)?;
     let pay_info = PayInfo([6; 72]);
@@ -282,7 +282,7 @@ fn spending_data_in_all_forms() -> Result<()> {
     use peer_credentials_interface::{BandwidthCredential, CredentialSpendingData};
     let (today, expiration) = days()?;
     let user = ours::SecretKeyUser::from_seed(&[1; 32]);
-    let quorum = Quorum::new(3, 2, false)?;
+    let quorum = SharedQuorum::new(3, 2, false)?;
     let sets = Sets::new(&quorum, expiration, 2)?;
     let wallet = ticketbook(&quorum, &user, false, false)?;
     let pay_info = PayInfo([6; 72]);
@@ -313,7 +313,7 @@ fn stored_ticketbooks() -> Result<()> {
     use peer_credentials::ecash::bandwidth::serialiser::VersionedSerialise;
     let (_, expiration) = days()?;
     let user = ours::SecretKeyUser::from_seed(&[1; 32]);
-    let quorum = Quorum::new(3, 2, false)?;
+    let quorum = SharedQuorum::new(3, 2, false)?;
     let sets = Sets::new(&quorum, expiration, 2)?;
     let wallet = ours::Wallet::from_bytes(&ticketbook(&quorum, &user, false, false)?)?;
     let ticketbook = ours::IssuedTicketBook {

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow};
-use interop_chain::{Exit, Localnet};
+use interop_chain::{ChainProgram, Exit};
 use nym_credential_storage::persistent_storage::PersistentStorage;
 use nym_network_defaults::NymNetworkDetails;
 use nym_validator_client::{
@@ -18,17 +18,17 @@ use nym_validator_client::{
 pub type Nyxd = DirectSigningHttpRpcNyxdClient;
 
 /// A localnet with four signers. Its walk has made two key generations, convicted a double spender and paid a provider.
-pub struct Network {
-    localnet: Localnet,
+pub struct LocalnetProgram {
+    localnet: ChainProgram,
 }
 
-impl Network {
+impl LocalnetProgram {
     /// The only network of the project under the compatibility policy: payments of the published release lack the
     /// proof of their ticket indices.
     pub fn start() -> Result<Self> {
         let compat = "--compat-payments-without-coin-index-proof";
         Ok(Self {
-            localnet: Localnet::with(&[
+            localnet: ChainProgram::with(&[
                 "--signers",
                 "4",
                 "--signer-port",
@@ -43,7 +43,7 @@ impl Network {
 
     /// One whose signers measure the nodes. On two cores that leaves no time for published clients.
     pub fn measured() -> Result<Self> {
-        Ok(Self { localnet: Localnet::with(&["--signers", "2", "--nodes", "5", "--signer-port", "0"])? })
+        Ok(Self { localnet: ChainProgram::with(&["--signers", "2", "--nodes", "5", "--signer-port", "0"])? })
     }
 
     /// The published client of the chain for one of the localnet's accounts.

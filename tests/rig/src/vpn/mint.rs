@@ -10,7 +10,7 @@ use nym_ecash::{
 };
 use nym_network::{Network, NymContracts};
 use nym_node::Tickets;
-use nyxd_client::{Config, QueryClient, QuorumContracts, Signer, SigningClient, machine_time};
+use nyxd_client::{AccountKey, Config, QueryClient, QuorumContracts, SigningClient, machine_time};
 use rand::rngs::OsRng;
 
 const EPOCH: u64 = 1;
@@ -40,7 +40,7 @@ impl Default for Mint {
 impl Mint {
     /// What makes a gateway take them. Its clients of the mixnet need none.
     pub fn tickets(&self) -> Tickets {
-        let account = Signer::from_mnemonic(&format!("{}about", "abandon ".repeat(11)), 0, "n").unwrap();
+        let account = AccountKey::from_mnemonic(&format!("{}about", "abandon ".repeat(11)), 0, "n").unwrap();
         let any = || Some(account.address().to_string());
         let network = Network::local(NO_CHAIN, NO_CHAIN).unwrap().with_contracts(NymContracts {
             ecash_contract_address: any(),

@@ -4,7 +4,7 @@
 use anyhow::{Context, Result, ensure};
 use cosmwasm_std::{Addr, Decimal};
 use ed25519_dalek::{Signer as _, SigningKey};
-use interop_chain::Localnet;
+use interop_chain::ChainProgram;
 use nym_contracts_common::{Percent, signing::MessageSignature};
 use nym_mixnet_contract_common::{
     self as mixnet, ContractBuildInformation, NodeCostParams, NymNode, QueryMsg,
@@ -45,7 +45,7 @@ const DELEGATION: u128 = 25_000_000;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_published_client_drives_our_chain() -> Result<()> {
-    let localnet = Localnet::start()?;
+    let localnet = ChainProgram::start()?;
     let user = client(&localnet, "user-1")?;
 
     accounts_and_bank(&localnet, &user).await?;
@@ -59,7 +59,7 @@ async fn the_published_client_drives_our_chain() -> Result<()> {
     transactions_are_found(&user).await
 }
 
-async fn accounts_and_bank(localnet: &Localnet, user: &DirectSigningHttpRpcNyxdClient) -> Result<()> {
+async fn accounts_and_bank(localnet: &ChainProgram, user: &DirectSigningHttpRpcNyxdClient) -> Result<()> {
     ensure!(user.get_chain_id().await?.as_str() == localnet.report.chain_id);
     ensure!(user.get_current_block_height().await?.value() > 1);
     let supply = user.get_total_supply().await?;
@@ -86,7 +86,7 @@ async fn accounts_and_bank(localnet: &Localnet, user: &DirectSigningHttpRpcNyxdC
     Ok(())
 }
 
-async fn contract_information(localnet: &Localnet, user: &DirectSigningHttpRpcNyxdClient) -> Result<()> {
+async fn contract_information(localnet: &ChainProgram, user: &DirectSigningHttpRpcNyxdClient) -> Result<()> {
     let contract: AccountId = parse(&localnet.report.contracts["mixnet"])?;
     let information = user.get_contract(&contract).await?;
     ensure!(information.address == contract);
@@ -110,7 +110,7 @@ async fn contract_information(localnet: &Localnet, user: &DirectSigningHttpRpcNy
 
 /// Every query of the contract: the published type decodes the answer and encodes it to the same JSON.
 async fn every_answer_keeps_its_json(
-    localnet: &Localnet,
+    localnet: &ChainProgram,
     user: &DirectSigningHttpRpcNyxdClient,
     owner: &AccountId,
     delegator: &AccountId,
@@ -224,7 +224,7 @@ async fn paging_queries(user: &DirectSigningHttpRpcNyxdClient) -> Result<()> {
     Ok(())
 }
 
-async fn bonding_and_delegating(localnet: &Localnet, user: &DirectSigningHttpRpcNyxdClient) -> Result<()> {
+async fn bonding_and_delegating(localnet: &ChainProgram, user: &DirectSigningHttpRpcNyxdClient) -> Result<()> {
     let key = SigningKey::from_bytes(&[7; 32]);
     let node = NymNode {
         host: "203.0.113.77".to_owned(),
@@ -316,7 +316,7 @@ async fn a_closed_port_is_an_error() -> Result<()> {
     Ok(())
 }
 
-fn client(localnet: &Localnet, role: &str) -> Result<DirectSigningHttpRpcNyxdClient> {
+fn client(localnet: &ChainProgram, role: &str) -> Result<DirectSigningHttpRpcNyxdClient> {
     let contracts = &localnet.report.contracts;
     let mut details = NymNetworkDetails::new_mainnet().with_mixnet_contract(contracts.get("mixnet"));
     details.contracts.group_contract_address = contracts.get("group").cloned();
@@ -334,7 +334,7 @@ async fn balance(user: &DirectSigningHttpRpcNyxdClient, address: &AccountId) -> 
     Ok(user.get_balance(address, "unym".to_owned()).await?.map_or(0, |coin| coin.amount))
 }
 
-fn address(localnet: &Localnet, role: &str) -> Result<AccountId> {
+fn address(localnet: &ChainProgram, role: &str) -> Result<AccountId> {
     parse(&localnet.report.addresses[role])
 }
 

@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result, ensure};
 use ed25519_dalek::SigningKey;
-use interop_chain::Localnet;
+use interop_chain::ChainProgram;
 use nym_validator_client::nyxd::{
     CosmWasmClient,
     contract_traits::{
@@ -24,7 +24,7 @@ use crate::{
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_published_client_runs_a_quorum() -> Result<()> {
-    let localnet = &mut Localnet::start()?;
+    let localnet = &mut ChainProgram::start()?;
     let [group, multisig] = ["group", "multisig"].map(|name| localnet.report.contracts[name].clone());
     let [first, next] = [ADMIN, "user-2"].map(|role| localnet.report.addresses[role].clone());
     let price = json!({"denom": "unym", "amount": "75000000"});

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use cosmwasm_std::Addr;
 use ed25519_dalek::{Signer as _, SigningKey};
-use interop_chain::Localnet;
+use interop_chain::ChainProgram;
 use nym_contracts_common::signing::MessageSignature;
 use nym_mixnet_contract_common::{
     Gateway, MixNode, NodeCostParams, NodeId, construct_gateway_bonding_sign_payload,
@@ -25,7 +25,7 @@ pub const PLEDGE: u128 = 200;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_published_client_runs_a_registry() -> Result<()> {
-    let localnet = &mut Localnet::start()?;
+    let localnet = &mut ChainProgram::start()?;
     let [admin, mixer, other] = new_registry(localnet).await?;
     messages_of_old(&mixer, &other).await?;
     stakes_earn_and_leave(&admin, &mixer, &other).await?;
@@ -114,7 +114,7 @@ async fn administration(admin: &Client, next: &Client) -> Result<()> {
 }
 
 /// New mixnet and vesting contracts with epochs of a second: clients of their admin and rewarder, and of two others.
-pub async fn new_registry(localnet: &mut Localnet) -> Result<[Client; 3]> {
+pub async fn new_registry(localnet: &mut ChainProgram) -> Result<[Client; 3]> {
     let changes = json!({
         "vesting_contract_address": replace(localnet, "vesting", json!({})).await?,
         "rewarding_validator_address": localnet.report.addresses[ADMIN],

@@ -1,7 +1,7 @@
 //! Contracts of a test's own on the localnet's chain, on which nobody but the published client acts.
 
 use anyhow::{Context, Result, anyhow, ensure};
-use interop_chain::Localnet;
+use interop_chain::ChainProgram;
 use nym_validator_client::nyxd::{Coin, CosmWasmClient, error::NyxdError};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ pub use nym_validator_client::DirectSigningHttpRpcNyxdClient as Client;
 pub const ADMIN: &str = "user-1";
 
 /// Makes a contract once more, with the localnet's message but for `changes`. Clients that are made afterwards use the new one.
-pub async fn replace(localnet: &mut Localnet, name: &str, changes: Value) -> Result<String> {
+pub async fn replace(localnet: &mut ChainProgram, name: &str, changes: Value) -> Result<String> {
     let history = client(localnet, ADMIN)?.get_contract_code_history(&parse(&localnet.report.contracts[name])?).await?;
     let mut message: serde_json::Map<String, Value> = serde_json::from_slice(&history[0].msg)?;
     message.append(&mut typed(changes)?);
@@ -22,13 +22,13 @@ pub async fn replace(localnet: &mut Localnet, name: &str, changes: Value) -> Res
 }
 
 /// Makes a contract that a localnet without a quorum leaves out.
-pub async fn deploy(localnet: &mut Localnet, name: &str, file: &str, message: Value) -> Result<String> {
+pub async fn deploy(localnet: &mut ChainProgram, name: &str, file: &str, message: Value) -> Result<String> {
     let wasm = std::fs::read(format!("{}/../../../target/contracts/{file}", env!("CARGO_MANIFEST_DIR")))?;
     let uploaded = client(localnet, ADMIN)?.upload(wasm, "", None).await?;
     instantiate(localnet, name, uploaded.code_id, message).await
 }
 
-async fn instantiate(localnet: &mut Localnet, name: &str, code_id: u64, message: Value) -> Result<String> {
+async fn instantiate(localnet: &mut ChainProgram, name: &str, code_id: u64, message: Value) -> Result<String> {
     let made = client(localnet, ADMIN)?.instantiate(code_id, &message, name.to_owned(), "", None, None).await?;
     localnet.report.contracts.insert(name.to_owned(), made.contract_address.to_string());
     Ok(made.contract_address.to_string())

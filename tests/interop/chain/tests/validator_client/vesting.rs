@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 use cosmwasm_std::{Coin, Timestamp};
-use interop_chain::Localnet;
+use interop_chain::ChainProgram;
 use nym_contracts_common::ContractBuildInformation;
 use nym_validator_client::nyxd::{
     contract_traits::{MixnetSigningClient, PagedVestingQueryClient, VestingQueryClient, VestingSigningClient},
@@ -20,7 +20,7 @@ const DAY: u64 = 86_400;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_published_client_stakes_locked_tokens() -> Result<()> {
-    let localnet = &mut Localnet::start()?;
+    let localnet = &mut ChainProgram::start()?;
     let [admin, owner, staker] = new_registry(localnet).await?;
     let address = owner.address().to_string();
     // Two days of four are over.
@@ -76,7 +76,7 @@ async fn amounts(user: &Client, address: &str) -> Result<()> {
     Ok(())
 }
 
-async fn every_answer_keeps_its_json(localnet: &Localnet, user: &Client, owner: &str) -> Result<()> {
+async fn every_answer_keeps_its_json(localnet: &ChainProgram, user: &Client, owner: &str) -> Result<()> {
     use QueryMsg::*;
     let contract = parse(&localnet.report.contracts["vesting"])?;
     let block_timestamp_secs = user.get_delegation_timestamps(owner, 1).await?.delegation_timestamps[0];

@@ -11,7 +11,7 @@ use interop_crypto::{
     rows::{Row, Unit},
 };
 use interop_mixnet::{Client, Sdk, WebServer};
-use interop_quorum::Network;
+use interop_quorum::LocalnetProgram;
 
 const BYTES: usize = 10_000_000;
 /// Bytes a second that can be sent to an anonymous client: it sends 50 packets a second with 1604 bytes each, and every 460 of
@@ -26,7 +26,7 @@ async fn main() -> Result<()> {
         [group, option, file] if option == "--json" => (group, Some(Path::new(file))),
         _ => bail!("mixnet-bench takes a group and, if wanted, --json FILE"),
     };
-    let network = Network::start()?;
+    let network = LocalnetProgram::start()?;
     let mut report = Report::new("Whole network", this_machine());
     match group.as_str() {
         "client" => client(&network, &mut report).await?,
@@ -37,7 +37,7 @@ async fn main() -> Result<()> {
 }
 
 /// Packets leave as soon as they are made: with the usual pauses between packets, both would wait most of the time.
-async fn client(network: &Network, report: &mut Report) -> Result<()> {
+async fn client(network: &LocalnetProgram, report: &mut Report) -> Result<()> {
     let description = network.description().await?;
     let start = async |sdk| {
         let started = Instant::now();
@@ -56,7 +56,7 @@ async fn client(network: &Network, report: &mut Report) -> Result<()> {
 }
 
 /// Pages through SOCKS5, anonymously.
-async fn applications(network: &Network, report: &mut Report) -> Result<()> {
+async fn applications(network: &LocalnetProgram, report: &mut Report) -> Result<()> {
     let description = network.description().await?;
     let at_once = ["--at-once", &description, "anonymous-socks5", &network.exit()?.network_requester];
     let as_usual = &at_once[1..];

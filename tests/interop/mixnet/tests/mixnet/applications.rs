@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail, ensure};
 use etherparse::{IpNumber, Ipv4Header, SlicedPacket, TransportSlice, UdpHeader};
 use futures::StreamExt;
 use interop_mixnet::{Client, Sdk, WebServer};
-use interop_quorum::Network;
+use interop_quorum::LocalnetProgram;
 use nym_ip_packet_client::{IprClientConnect, IprListener, MixnetMessageOutcome, current::request::IpPacketRequest};
 use nym_ip_packet_requests::codec::MultiIpPacketCodec;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender};
@@ -15,7 +15,7 @@ use tokio::{net::UdpSocket, time::timeout};
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Each kind opens a stream to the other, and gets back what it has written.
-pub async fn streams_are_echoed(network: &Network) -> Result<()> {
+pub async fn streams_are_echoed(network: &LocalnetProgram) -> Result<()> {
     let details = network.description().await?;
     for (opening, listening) in [(Sdk::Published, Sdk::Ours), (Sdk::Ours, Sdk::Published)] {
         let listener = Client::start(listening, &[&details, "stream"]).await?;
@@ -26,7 +26,7 @@ pub async fn streams_are_echoed(network: &Network) -> Result<()> {
 }
 
 /// With the published defaults, which name the client's address, and anonymously.
-pub async fn a_page_comes_by_socks(network: &Network) -> Result<()> {
+pub async fn a_page_comes_by_socks(network: &LocalnetProgram) -> Result<()> {
     let (details, server) = (network.description().await?, WebServer::start(100_000).await?);
     for task in ["socks5", "anonymous-socks5"] {
         let proxy = Client::start(Sdk::Published, &[&details, task, &network.exit()?.network_requester]).await?;
@@ -36,7 +36,7 @@ pub async fn a_page_comes_by_socks(network: &Network) -> Result<()> {
 }
 
 /// The router gives the client addresses; a datagram from them reaches a server, and its answer the client.
-pub async fn a_datagram_is_answered(network: &Network) -> Result<()> {
+pub async fn a_datagram_is_answered(network: &LocalnetProgram) -> Result<()> {
     let details = serde_json::from_str(&network.description().await?)?;
     let client = MixnetClientBuilder::new_ephemeral().network_details(details).build()?.connect_to_mixnet().await?;
     let router = network.exit()?.ip_packet_router.parse()?;

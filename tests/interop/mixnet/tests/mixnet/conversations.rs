@@ -4,13 +4,13 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use interop_mixnet::{Client, Sdk};
-use interop_quorum::Network;
+use interop_quorum::LocalnetProgram;
 use tokio::process::Command;
 
 const MEGABYTE: &str = "1000000";
 
 /// Published clients write to themselves, ask ours and are answered without saying who they are; ours asks, too.
-pub async fn between_published_clients_and_ours(network: &Network) -> Result<()> {
+pub async fn between_published_clients_and_ours(network: &LocalnetProgram) -> Result<()> {
     let details = network.description().await?;
     // One after the other. A published client takes a third of an old core, and on cores that are full it sends everything
     // again for ever, which fills them more.
@@ -31,7 +31,7 @@ async fn talk(sdk: Sdk, arguments: &[&str]) -> Result<()> {
 }
 
 /// The published client for browsers: `scripts/interop` installs it.
-async fn from_npm(network: &Network, address: &str) -> Result<bool> {
+async fn from_npm(network: &LocalnetProgram, address: &str) -> Result<bool> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../mixnet-client");
     let mut client = Command::new("node");
     client.args(["client.mjs", network.nym_api_url(), address, MEGABYTE]).current_dir(folder).kill_on_drop(true);

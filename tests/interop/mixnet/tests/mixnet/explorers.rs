@@ -1,7 +1,7 @@
 //! What explorers, exchanges and checks of signers ask our nym-api, read with the published types.
 
 use anyhow::{Context, Result, ensure};
-use interop_quorum::Network;
+use interop_quorum::LocalnetProgram;
 use nym_api_requests::{
     models::{self, ChainBlocksStatusResponse, DetailedSignersStatusResponse, SignersStatusResponse},
     nym_nodes::{CachedNodesResponse, PaginatedCachedNodesResponseV1, SkimmedNodeV1},
@@ -17,7 +17,7 @@ struct Reader {
 }
 
 /// In JSON and in bincode.
-pub async fn answers_are_read(network: &Network) -> Result<()> {
+pub async fn answers_are_read(network: &LocalnetProgram) -> Result<()> {
     for output in ["json", "bincode"] {
         let reader = Reader { api: network.nym_api()?, output };
         reader.lists().await?;

@@ -10,16 +10,16 @@ mod scores;
 mod tickets;
 
 use anyhow::{Context, Result};
-use interop_quorum::Network;
+use interop_quorum::LocalnetProgram;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn published_clients_live_on_our_mixnet() -> Result<()> {
-    let network = Network::measured()?;
+    let network = LocalnetProgram::measured()?;
     scores::are_read(&network).await.context("scores")?;
     scores::are_submitted(&network).await.context("a monitor from outside")?;
     drop(network);
 
-    let network = Network::start()?;
+    let network = LocalnetProgram::start()?;
     nym_api::answers_are_read(&network).await.context("routes of nym-api")?;
     explorers::answers_are_read(&network).await.context("routes for explorers")?;
     nodes::answers_are_read(&network).await.context("routes of nodes")?;

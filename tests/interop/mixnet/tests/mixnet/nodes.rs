@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use interop_quorum::Network;
+use interop_quorum::LocalnetProgram;
 use nym_http_api_client::ApiClient;
 use nym_node_requests::{
     api::{
@@ -21,7 +21,7 @@ use nym_node_requests::{
 use nym_validator_client::client::NymApiClientExt;
 
 /// Every route that both sides know, from each node; the host information is signed by the bonded identity.
-pub async fn answers_are_read(network: &Network) -> Result<()> {
+pub async fn answers_are_read(network: &LocalnetProgram) -> Result<()> {
     for bonded in network.nym_api()?.get_all_bonded_nym_nodes().await? {
         let node = &bonded.bond_information.node;
         let port = node.custom_http_port.context("no port")?;

@@ -1,7 +1,7 @@
 //! What our nym-api tells of the network, as the published client reads it.
 
 use anyhow::{Context, Result, ensure};
-use interop_quorum::Network;
+use interop_quorum::LocalnetProgram;
 use nym_http_api_client::Client;
 use nym_validator_client::client::NymApiClientExt;
 
@@ -9,7 +9,7 @@ use nym_validator_client::client::NymApiClientExt;
 const NODES: usize = 9;
 
 /// Every route for clients and nodes that both sides know, in JSON and, where the published client asks for it, bincode.
-pub async fn answers_are_read(network: &Network) -> Result<()> {
+pub async fn answers_are_read(network: &LocalnetProgram) -> Result<()> {
     let api = network.nym_api()?;
     // As the SDK asks.
     for api in [&api, &Client::builder(network.nym_api_url())?.with_bincode().build()?] {

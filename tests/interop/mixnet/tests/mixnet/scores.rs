@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result, ensure};
-use interop_quorum::Network;
+use interop_quorum::LocalnetProgram;
 use nym_api_requests::models::{self, v3};
 use nym_api_requests::signable::SignableMessageBody;
 use nym_http_api_client::{ApiClient, NO_PARAMS};
@@ -13,7 +13,7 @@ use nym_validator_client::nyxd::contract_traits::{
     NetworkMonitorsQueryClient, NetworkMonitorsSigningClient, PagedNetworkMonitorsQueryClient,
 };
 
-pub async fn are_read(network: &Network) -> Result<()> {
+pub async fn are_read(network: &LocalnetProgram) -> Result<()> {
     let api = network.nym_api()?;
     let days = async || anyhow::Ok(api.get_node_performance_history(1, None, None).await?.history.data);
     until(async || {
@@ -31,7 +31,7 @@ pub async fn are_read(network: &Network) -> Result<()> {
     Ok(())
 }
 
-pub async fn are_submitted(network: &Network) -> Result<()> {
+pub async fn are_submitted(network: &LocalnetProgram) -> Result<()> {
     let (api, nyxd, key) =
         (network.nym_api()?, network.nyxd("monitors-admin")?, ed25519::PrivateKey::from_bytes(&[1; 32])?);
     let (identity, agent) = (key.public_key().to_base58_string(), "203.0.113.9:1789".parse()?);

@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result, ensure};
 use futures::StreamExt;
-use interop_quorum::{Network, storage};
+use interop_quorum::{LocalnetProgram, storage};
 use nym_credential_storage::storage::Storage;
 use nym_credentials_interface::TicketType;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
@@ -11,7 +11,7 @@ use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
 const BUYER: &str = "user-3";
 
 /// With credentials the SDK asks for no free bandwidth, so that it connects only if its ticket is taken.
-pub async fn are_bought_and_spent(network: &Network) -> Result<()> {
+pub async fn are_bought_and_spent(network: &LocalnetProgram) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let paths = StoragePaths::new_from_dir(folder.path())?;
     let tickets = paths.credential_database_path.clone();

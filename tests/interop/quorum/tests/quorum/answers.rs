@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
 use cosmwasm_std::Coin;
-use interop_quorum::{Network, Nyxd};
+use interop_quorum::{LocalnetProgram, Nyxd};
 use nym_coconut_dkg_common::{self as dkg, msg::QueryMsg as Dkg};
 use nym_ecash_contract_common::{self as ecash, msg::QueryMsg as Ecash};
 use nym_validator_client::nyxd::{
@@ -22,7 +22,7 @@ use serde_json::{Value, json};
 const NOBODY: &str = "11111111111111111111111111111111";
 
 /// Every question to both contracts, about the current epoch and the first one.
-pub async fn keep_their_json(network: &Network, nyxd: &Nyxd) -> Result<()> {
+pub async fn keep_their_json(network: &LocalnetProgram, nyxd: &Nyxd) -> Result<()> {
     let mut failures = Vec::new();
     macro_rules! same_json {
         ($contract:expr; $($kind:ty: $query:expr;)*) => {
@@ -114,7 +114,7 @@ where
 }
 
 /// The query client's own methods after two ceremonies, with what they must say.
-pub async fn of_the_ecash_contract(network: &Network, nyxd: &Nyxd) -> Result<()> {
+pub async fn of_the_ecash_contract(network: &LocalnetProgram, nyxd: &Nyxd) -> Result<()> {
     let price = nyxd.get_default_deposit_amount().await?;
     ensure!(price.denom == "unym" && price.amount.u128() > 0);
     let deposits = nyxd.get_all_deposits().await?;
@@ -152,7 +152,7 @@ pub async fn of_the_ecash_contract(network: &Network, nyxd: &Nyxd) -> Result<()>
 }
 
 /// See [`of_the_ecash_contract`].
-pub async fn of_the_dkg_contract(network: &Network, nyxd: &Nyxd) -> Result<()> {
+pub async fn of_the_dkg_contract(network: &LocalnetProgram, nyxd: &Nyxd) -> Result<()> {
     let state = nyxd.get_state().await?;
     ensure!(state.key_size == 5 && state.mix_denom == "unym");
     ensure!(state.multisig_addr.as_str() == network.contract("multisig")?.as_ref());

@@ -12,11 +12,11 @@ mod routes;
 mod spending;
 
 use anyhow::{Context, Result};
-use interop_quorum::Network;
+use interop_quorum::LocalnetProgram;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_published_clients_live_on_our_quorum() -> Result<()> {
-    let network = Network::start()?;
+    let network = LocalnetProgram::start()?;
     let folder = tempfile::tempdir()?;
     let user = network.nyxd(purchase::BUYER)?;
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use cosmwasm_std::Coin;
-use interop_quorum::{Network, Nyxd, post, signers, storage};
+use interop_quorum::{LocalnetProgram, Nyxd, post, signers, storage};
 use nym_bandwidth_controller::{
     BandwidthController,
     acquire::{get_ticket_book, make_deposit, query_and_persist_required_global_data},
@@ -37,7 +37,7 @@ pub struct Book {
 
 impl Book {
     /// The published client's controller over the file.
-    pub async fn controller(&self, network: &Network) -> Result<BandwidthController<Nyxd, PersistentStorage>> {
+    pub async fn controller(&self, network: &LocalnetProgram) -> Result<BandwidthController<Nyxd, PersistentStorage>> {
         Ok(BandwidthController::new(storage(&self.file).await?, network.nyxd(BUYER)?))
     }
 }
@@ -108,7 +108,7 @@ pub async fn both_encodings_of_signatures_buy(nyxd: &Nyxd) -> Result<()> {
 }
 
 /// The admin's calls of the published client, and a purchase at the price they set.
-pub async fn reduced_prices(network: &Network) -> Result<()> {
+pub async fn reduced_prices(network: &LocalnetProgram) -> Result<()> {
     let (admin, buyer) = (network.nyxd("ecash-admin")?, network.nyxd("user-1")?);
     let price = buyer.get_default_deposit_amount().await?;
     let reduction = 1_000_000;

@@ -3,7 +3,7 @@
 //! pays with tickets that are.
 
 use anyhow::{Context, Result, anyhow, ensure};
-use interop_quorum::{Network, Nyxd, post, signers};
+use interop_quorum::{LocalnetProgram, Nyxd, post, signers};
 use nym_api_requests::ecash::models::BatchRedeemTicketsBody;
 use nym_bandwidth_controller::BandwidthTicketProvider as _;
 use nym_credentials::ecash::bandwidth::serialiser::VersionedSerialise as _;
@@ -32,7 +32,7 @@ use crate::{
 };
 
 /// See the module.
-pub async fn of_the_published_gateway(network: &Network, nyxd: &Nyxd, book: &Book) -> Result<()> {
+pub async fn of_the_published_gateway(network: &LocalnetProgram, nyxd: &Nyxd, book: &Book) -> Result<()> {
     // An account has one open request at a time, and the refused one stays open for its hour.
     let (gateway, other) = (network.nyxd("provider-2")?, network.nyxd("provider-1")?);
     let (key, other_key) = (ed25519::PrivateKey::new(&mut OsRng), ed25519::PrivateKey::new(&mut OsRng));
@@ -116,7 +116,7 @@ async fn request(gateway: &Nyxd, data: &CredentialSpendingData) -> Result<BatchR
 
 /// Takes a ticket out of the published client's store and spends it with our code.
 async fn spent_by_us(
-    network: &Network,
+    network: &LocalnetProgram,
     nyxd: &Nyxd,
     book: &Book,
     gateway: &ed25519::PrivateKey,

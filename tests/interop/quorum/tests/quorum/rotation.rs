@@ -3,7 +3,7 @@
 use std::{path::Path, time::Duration};
 
 use anyhow::{Context, Result, ensure};
-use interop_quorum::{Network, Nyxd, signers, storage};
+use interop_quorum::{LocalnetProgram, Nyxd, signers, storage};
 use nym_bandwidth_controller::acquire::{get_ticket_book, make_deposit};
 use nym_coconut_dkg_common::types::EpochState;
 use nym_credential_storage::storage::Storage;
@@ -29,7 +29,7 @@ const CEREMONY: Duration = Duration::from_secs(120);
 
 /// The published client cannot buy while a ceremony runs, because it knows of no older keys; it loses nothing: the deposit
 /// that it made buys afterwards. Tickets of the older keys are taken all the time.
-pub async fn by_the_published_admin(network: &Network, nyxd: &Nyxd, book: &Book, folder: &Path) -> Result<()> {
+pub async fn by_the_published_admin(network: &LocalnetProgram, nyxd: &Nyxd, book: &Book, folder: &Path) -> Result<()> {
     let admin = network.nyxd("dkg-admin")?;
     ensure!(nyxd.trigger_dkg_resharing(None).await.is_err(), "anybody begins a ceremony");
     let old = signers(nyxd).await?;
@@ -85,7 +85,7 @@ pub async fn by_the_published_admin(network: &Network, nyxd: &Nyxd, book: &Book,
 }
 
 /// Follows a ceremony to its end; every answer keeps its JSON in every state.
-async fn states(network: &Network, nyxd: &Nyxd) -> Result<Vec<EpochState>> {
+async fn states(network: &LocalnetProgram, nyxd: &Nyxd) -> Result<Vec<EpochState>> {
     let mut seen: Vec<EpochState> = Vec::new();
     let deadline = Instant::now() + CEREMONY;
     loop {

@@ -3,7 +3,7 @@
 use std::{fs, path::Path, time::Duration};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use interop_quorum::{Network, Nyxd, post, signers, storage};
+use interop_quorum::{LocalnetProgram, Nyxd, post, signers, storage};
 use nym_api_requests::ecash::models::{EcashTicketVerificationRejection as Rejected, VerifyEcashTicketBody};
 use nym_bandwidth_controller::{
     BandwidthController, BandwidthTicketProvider,
@@ -40,7 +40,7 @@ pub fn provider() -> ed25519::PublicKey {
 }
 
 /// Both ways of the bandwidth controller; our gateway's verifier and all signers take what they make.
-pub async fn tickets_are_taken(network: &Network, nyxd: &Nyxd, book: &Book) -> Result<()> {
+pub async fn tickets_are_taken(network: &LocalnetProgram, nyxd: &Nyxd, book: &Book) -> Result<()> {
     let controller = book.controller(network).await?;
     let (gateway, account) = (provider(), network.address("provider-1")?);
     let apis = signers(nyxd).await?;
@@ -83,7 +83,7 @@ pub async fn tickets_are_taken(network: &Network, nyxd: &Nyxd, book: &Book) -> R
 }
 
 /// Our words for what is wrong with a ticket are those that the published client knows.
-pub async fn tickets_are_rejected(network: &Network, nyxd: &Nyxd, book: &Book) -> Result<()> {
+pub async fn tickets_are_rejected(network: &LocalnetProgram, nyxd: &Nyxd, book: &Book) -> Result<()> {
     let controller = book.controller(network).await?;
     let account = network.address("provider-1")?;
     let apis = signers(nyxd).await?;
@@ -123,7 +123,7 @@ pub async fn tickets_are_rejected(network: &Network, nyxd: &Nyxd, book: &Book) -
 
 /// A published client whose store was copied pays two providers with one ticket: every signer says so, the published code
 /// names the same key as the blacklist, and the key's next deposit is withheld.
-pub async fn double_spenders_are_found(network: &Network, folder: &Path) -> Result<()> {
+pub async fn double_spenders_are_found(network: &LocalnetProgram, folder: &Path) -> Result<()> {
     let nyxd = network.nyxd("user-2")?;
     let files = [folder.join("cheater.db"), folder.join("cheater-copy.db")];
     let store = storage(&files[0]).await?;

@@ -2,13 +2,13 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use futures::StreamExt;
-use interop_quorum::Network;
+use interop_quorum::LocalnetProgram;
 use nym_credentials_interface::TicketType::V1WireguardEntry;
 use nym_sdk::mixnet::{IncludedSurbs, MixnetClientBuilder, MixnetMessageSender, Recipient};
 
 use crate::{Gateway, TICKET_BYTES, Tickets, new_secret, pair_of};
 
-pub async fn registers_and_tops_up(network: &Network, gateway: &Gateway, tickets: &Tickets) -> Result<()> {
+pub async fn registers_and_tops_up(network: &LocalnetProgram, gateway: &Gateway, tickets: &Tickets) -> Result<()> {
     let address: Recipient = gateway.authenticator.as_ref().context("no authenticator")?.address.parse()?;
     let details = serde_json::from_str(&network.description().await?)?;
     let mut client = MixnetClientBuilder::new_ephemeral().network_details(details).build()?.connect_to_mixnet().await?;

@@ -9,7 +9,7 @@ mod vectors;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use interop_quorum::{Network, Nyxd};
+use interop_quorum::{LocalnetProgram, Nyxd};
 use nym_api_requests::models::NymNodeDataV2 as Gateway;
 use nym_authenticator_requests::models::BandwidthClaim;
 use nym_bandwidth_controller::BandwidthController;
@@ -24,11 +24,11 @@ const TICKET_BYTES: i64 = 500_000_000;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn published_clients_register_and_pay() -> Result<()> {
-    let network = Network::start()?;
+    let network = LocalnetProgram::start()?;
     tokio::time::timeout(Duration::from_secs(300), Box::pin(register_and_pay(&network))).await?
 }
 
-async fn register_and_pay(network: &Network) -> Result<()> {
+async fn register_and_pay(network: &LocalnetProgram) -> Result<()> {
     let nodes = network.nym_api()?.get_all_described_nodes_v2().await?;
     let [entry, exit, ..] = &nodes[..] else { bail!("the directory lists {} nodes", nodes.len()) };
     let (entry, exit) = (&entry.description, &exit.description);
@@ -45,7 +45,7 @@ async fn register_and_pay(network: &Network) -> Result<()> {
 struct Tickets(BandwidthController<Nyxd, EphemeralStorage>);
 
 impl Tickets {
-    async fn buy(network: &Network) -> Result<Self> {
+    async fn buy(network: &LocalnetProgram) -> Result<Self> {
         let (nyxd, store) = (network.nyxd("user-3")?, EphemeralStorage::default());
         for kind in [TicketType::V1WireguardEntry, TicketType::V1WireguardExit] {
             get_ticket_book(&make_deposit(&nyxd, b"interop vpn", None, kind).await?, &nyxd, &store, None).await?;
