@@ -56,6 +56,7 @@ async fn malformed_and_oversized_bodies_are_refused_and_the_service_goes_on() {
     assert_eq!(get("v1/ecash/double-spending-filter-v1").await, 410);
     assert_eq!(get("v1/ecash/nothing").await, 404);
     let served = http.get(base.join("api-docs/openapi.json").unwrap()).send().await.unwrap();
+    assert_eq!(served.status().as_u16(), 200);
     let printed: serde_json::Value = serde_json::from_str(&nym_api::openapi_json()).unwrap();
     assert_eq!(served.json::<serde_json::Value>().await.unwrap(), printed);
     let page = http.get(base.join("swagger/swagger-initializer.js").unwrap()).send().await.unwrap();

@@ -110,7 +110,7 @@ async fn the_lists_of_a_restored_signer_are_read_anew() {
 
     spend(&network, &[1, 2]).await;
     network.stop_signer(1).await;
-    let database = network.folders[0].path().join("data/db.sqlite");
+    let database = network.database(1);
     let copy = network.folders[0].path().join("copy.sqlite");
     std::fs::copy(&database, &copy).unwrap();
     network.start_signer(1).await;

@@ -1,5 +1,6 @@
 //! A quorum of services on loopback with keys of a trusted dealer, and a user who buys and spends.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use cosmwasm_std::coin;
@@ -15,6 +16,7 @@ use nym_ecash::{
     RequestInfo, SecretKeyAuth, SecretKeyUser, Share, SignatureSets, Spend, TicketType, Wallet, WithdrawalRequest,
 };
 use rand::rngs::OsRng;
+use sqlx::{Connection, SqliteConnection};
 use tempfile::TempDir;
 
 use crate::chain::{CHAIN, Chain, Dealer, MEMBER};
@@ -182,6 +184,16 @@ impl DealtQuorum {
 
     pub fn signer(&self, index: usize) -> &Handle {
         self.signers[index - 1].as_ref().unwrap()
+    }
+
+    /// The file of a signer's database.
+    pub fn database(&self, index: usize) -> PathBuf {
+        self.folders[index - 1].path().join("data/db.sqlite")
+    }
+
+    /// A connection to it, past the signer.
+    pub async fn open_database(&self, index: usize) -> SqliteConnection {
+        SqliteConnection::connect(&format!("sqlite://{}", self.database(index).display())).await.unwrap()
     }
 
     pub fn api(&self, index: usize) -> NymApiClient {

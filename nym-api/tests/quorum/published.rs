@@ -7,7 +7,7 @@ use nym_api_requests::SignedMessage;
 use nym_api_requests::issued::IssuedTicketbooksRequestBody;
 use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
-use sqlx::{Connection, SqliteConnection};
+use sqlx::Connection;
 
 use crate::network::DealtQuorum;
 
@@ -118,8 +118,7 @@ async fn a_long_list_of_ticketbooks_comes_in_bounded_parts() {
     let mut network = DealtQuorum::start(1).await;
     let expiration = network.today().default_expiration().unwrap();
     network.stop_signer(1).await;
-    let database = network.folders[0].path().join("data/db.sqlite");
-    let mut connection = SqliteConnection::connect(&format!("sqlite://{}", database.display())).await.unwrap();
+    let mut connection = network.open_database(1).await;
     sqlx::query(
         "WITH RECURSIVE leaf (number) AS (SELECT 0 UNION ALL SELECT number + 1 FROM leaf WHERE number < ?)
          INSERT INTO issued_ticketbook (deposit_id, dkg_epoch_id, blinded_partial_credential, joined_private_commitments,

@@ -1,6 +1,6 @@
 //! A signer whose database is an old copy, or new on an old signer's place.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use nym_api_requests::ecash::{BlindSignRequestBody, TicketRejection};
 use nym_api_requests::{Consumed, ErrorCode};
@@ -12,14 +12,10 @@ use crate::payment::{asked, payout, present, serials, spent};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 
-fn database(network: &DealtQuorum, index: usize) -> PathBuf {
-    network.folders[index - 1].path().join("data/db.sqlite")
-}
-
 /// Stops a signer, has its database changed, and starts it again where the others find it.
 async fn with_database(network: &mut DealtQuorum, index: usize, change: impl FnOnce(&Path)) {
     network.stop_signer(index).await;
-    change(&database(network, index));
+    change(&network.database(index));
     network.start_signer(index).await;
     network.announce().await;
 }

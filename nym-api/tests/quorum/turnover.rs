@@ -12,7 +12,6 @@ use nym_api_requests::memory::{DEPOSITS_PER_PAGE, DepositMemory, DepositPage, De
 use nym_api_requests::{Consumed, ErrorCode, SignedMessage};
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType, Wallet, WithdrawalRequest};
 use rand::rngs::OsRng;
-use sqlx::{Connection, SqliteConnection};
 use tempfile::TempDir;
 
 use crate::chain::Dealer;
@@ -224,8 +223,7 @@ async fn a_signer_that_claims_all_deposits_spoils_none() {
 
 /// Has a signer remember that it voted for the payment of a ticket.
 async fn claim(network: &DealtQuorum, index: usize, spent: &CredentialSpendingData) {
-    let database = network.folders[index - 1].path().join("data/db.sqlite");
-    let mut connection = SqliteConnection::connect(&format!("sqlite://{}", database.display())).await.unwrap();
+    let mut connection = network.open_database(index).await;
     sqlx::query("UPDATE verified_tickets SET redemption = 7 WHERE serial_number = ?")
         .bind(&spent.payment.serial_numbers()[0][..])
         .execute(&mut connection)
