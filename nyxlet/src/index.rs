@@ -12,7 +12,7 @@ mod search;
 mod write;
 
 pub use search::{Found, search_blocks, search_txs};
-pub use write::write_events;
+pub use write::BlockIndex;
 
 use crate::store::Table;
 
@@ -25,16 +25,18 @@ const MAX_KEY_VALUE: usize = 200;
 
 /// The part of a key that all values of a tag share.
 fn tag_prefix(tag: &str) -> Vec<u8> {
-    let tag = &tag.as_bytes()[..tag.len().min(usize::from(u16::MAX))];
-    let length = u16::try_from(tag.len()).unwrap_or(u16::MAX);
-    [&length.to_be_bytes()[..], tag].concat()
+    tag_prefix_and(tag, [&[], &[]])
 }
 
 /// The part of a key that all places of a value share.
 fn value_prefix(tag: &str, value: &str) -> Vec<u8> {
-    let mut key = tag_prefix(tag);
     let length = u32::try_from(value.len()).unwrap_or(u32::MAX);
-    key.extend_from_slice(&length.to_be_bytes());
-    key.extend_from_slice(&value.as_bytes()[..value.len().min(MAX_KEY_VALUE)]);
-    key
+    tag_prefix_and(tag, [&length.to_be_bytes(), &value.as_bytes()[..value.len().min(MAX_KEY_VALUE)]])
+}
+
+/// In one allocation: a block of transfers has twenty keys for each.
+fn tag_prefix_and(tag: &str, rest: [&[u8]; 2]) -> Vec<u8> {
+    let tag = &tag.as_bytes()[..tag.len().min(usize::from(u16::MAX))];
+    let length = u16::try_from(tag.len()).unwrap_or(u16::MAX);
+    [&length.to_be_bytes(), tag, rest[0], rest[1]].concat()
 }

@@ -13,7 +13,7 @@ use super::{
     block::{self, Parent},
     control::{Command, ControlError, Moment, Progress},
     mempool::Waiting,
-    record::{self, BlockRecord},
+    record::{self, BlockRecord, Recorder},
     snapshots::Snapshots,
     validator::Validator,
 };
@@ -22,7 +22,6 @@ use crate::{
     clock::Nanos,
     error::ExecError,
     genesis_doc::GenesisDoc,
-    index,
     modules::bank::{self, Coin},
     store::{Db, Snapshot, StoreError, WriteBatch},
 };
@@ -125,12 +124,17 @@ fn execute(
     if let Some((owner, coin)) = balance {
         app.amend_block(|ctx| bank::overwrite_balance(ctx, owner, coin))?;
     }
-    let results = txs.iter().map(|(tx, _)| app.deliver_tx(tx)).collect::<Result<Vec<_>, _>>()?;
+    let (bytes, hashes): (Vec<_>, Vec<_>) = txs.into_iter().unzip();
+    let (mut txs, mut recorder) = (Vec::with_capacity(bytes.len()), Recorder::new(snapshot));
+    for ((tx, hash), index) in bytes.iter().zip(&hashes).zip(0..) {
+        let result = Some(app.deliver_tx(tx)?);
+        let tx = TxResult { height: i64::try_from(height).unwrap_or(i64::MAX), index, tx: tx.clone().into(), result };
+        recorder.add(&tx, hash)?;
+        txs.push(tx);
+    }
     let outcome = app.end_block()?;
 
-    let results_hash = block::results_hash(&results);
-    let hashes: Vec<[u8; 32]> = txs.iter().map(|(_, hash)| *hash).collect();
-    let bytes: Vec<Vec<u8>> = txs.into_iter().map(|(tx, _)| tx).collect();
+    let results_hash = block::results_hash(txs.iter().flat_map(|tx| &tx.result));
     let built = block::build(chain_id, validator, parent, time, bytes);
     let record = BlockRecord {
         seen_commit: Some(validator.commit(chain_id, height, &built.block_id, time.after(Duration::from_nanos(1)))),
@@ -138,26 +142,13 @@ fn execute(
         block_id: Some(built.block_id),
         last_commit: Some(built.last_commit),
         size: built.size,
-        num_txs: u32::try_from(built.txs.len()).unwrap_or(u32::MAX),
+        num_txs: u32::try_from(txs.len()).unwrap_or(u32::MAX),
         events: outcome.events,
         app_hash: outcome.app_hash.to_vec(),
         results_hash: results_hash.to_vec(),
     };
-    let txs: Vec<TxResult> = built
-        .txs
-        .into_iter()
-        .zip(results)
-        .zip(0..)
-        .map(|((tx, result), index)| TxResult {
-            height: i64::try_from(height).unwrap_or(i64::MAX),
-            index,
-            tx: tx.into(),
-            result: Some(result),
-        })
-        .collect();
     let mut batch = outcome.batch;
-    record::write_block(&mut batch, snapshot, &record, &txs, &hashes)?;
-    index::write_events(&mut batch, height, &txs, &record.events);
+    batch.append(recorder.finish(&record));
     Ok(Executed { batch, block: CommittedBlock { record, txs, hashes } })
 }
 

@@ -13,6 +13,7 @@ use tendermint_proto::v0_38::{
 use super::block::Parent;
 use crate::{
     clock::Nanos,
+    index::BlockIndex,
     store::{Order, Snapshot, StoreError, Table, WriteBatch},
 };
 
@@ -101,39 +102,54 @@ impl TxPlace {
     }
 }
 
-/// Adds a block to a batch. `earlier` tells of each transaction hash whether it is already known from a successful
-/// transaction: a failure does not take its place.
+/// Writes a block, its transactions and their entries in the index of events.
 ///
-/// # Errors
-/// The database cannot be read.
-pub fn write_block(
-    batch: &mut WriteBatch,
-    snapshot: &Snapshot,
-    record: &BlockRecord,
-    txs: &[TxResult],
-    hashes: &[[u8; 32]],
-) -> Result<(), StoreError> {
-    let height = record.height();
-    batch.put(BLOCKS, height.to_be_bytes().to_vec(), record.encode_to_vec());
-    if let Some(block_id) = &record.block_id {
-        batch.put(BLOCK_HASHES, block_id.hash.clone(), height.to_be_bytes().to_vec());
+/// It takes each transaction as soon as that has run, while its events are in the processor's cache: those of a full block are
+/// tens of megabytes.
+pub struct Recorder<'a> {
+    before: &'a Snapshot,
+    batch: WriteBatch,
+    index: BlockIndex,
+}
+
+impl<'a> Recorder<'a> {
+    /// For the block that follows this state.
+    pub fn new(before: &'a Snapshot) -> Self {
+        Self { before, batch: WriteBatch::new(), index: BlockIndex::default() }
     }
-    for (tx, hash) in txs.iter().zip(hashes) {
-        let place = TxPlace { height, index: tx.index };
-        batch.put(TXS, place.key(), tx.encode_to_vec());
+
+    /// Adds the block's next transaction. A failure does not take the hash of an earlier success.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub fn add(&mut self, tx: &TxResult, hash: &[u8; 32]) -> Result<(), StoreError> {
+        let place = TxPlace { height: u64::try_from(tx.height).unwrap_or_default(), index: tx.index };
+        self.batch.put(TXS, place.key(), tx.encode_to_vec());
+        self.index.add(tx);
         let failed = tx.result.as_ref().is_some_and(|result| result.code != 0);
         let hides_success = failed
-            && match find_tx(snapshot, hash)? {
+            && match find_tx(self.before, hash)? {
                 Some(earlier) => {
-                    load_tx(snapshot, earlier)?.is_some_and(|tx| tx.result.is_some_and(|result| result.code == 0))
+                    load_tx(self.before, earlier)?.is_some_and(|tx| tx.result.is_some_and(|result| result.code == 0))
                 }
                 None => false,
             };
         if !hides_success {
-            batch.put(TX_HASHES, hash.to_vec(), place.key());
+            self.batch.put(TX_HASHES, hash.to_vec(), place.key());
         }
+        Ok(())
     }
-    Ok(())
+
+    /// All that the block adds.
+    pub fn finish(self, record: &BlockRecord) -> WriteBatch {
+        let (mut batch, height) = (self.batch, record.height());
+        batch.put(BLOCKS, height.to_be_bytes().to_vec(), record.encode_to_vec());
+        if let Some(block_id) = &record.block_id {
+            batch.put(BLOCK_HASHES, block_id.hash.clone(), height.to_be_bytes().to_vec());
+        }
+        self.index.write(&mut batch, height, &record.events);
+        batch
+    }
 }
 
 /// The last block.

@@ -139,9 +139,8 @@ mod tests {
     use super::*;
     use crate::{
         app::event,
-        chain::record::{BlockRecord, write_block},
-        index::write_events,
-        store::{Db, WriteBatch},
+        chain::record::{BlockRecord, Recorder},
+        store::Db,
     };
 
     /// Three blocks of two transactions. Each transaction moves `height * 10 + index` coins to its own receiver, in one
@@ -153,11 +152,10 @@ mod tests {
             let events = vec![event("mint", [("amount", format!("{height}00"))])];
             let header = Header { height: i64::try_from(height).unwrap(), ..Header::default() };
             let record = BlockRecord { header: Some(header), num_txs: 2, events, ..BlockRecord::default() };
-            let hashes: Vec<[u8; 32]> = txs.iter().map(|tx| hash(&tx.tx)).collect();
-            let mut batch = WriteBatch::new();
-            write_block(&mut batch, &db.snapshot().unwrap(), &record, &txs, &hashes).unwrap();
-            write_events(&mut batch, height, &txs, &record.events);
-            db.commit(batch).unwrap();
+            let before = db.snapshot().unwrap();
+            let mut recorder = Recorder::new(&before);
+            txs.iter().for_each(|tx| recorder.add(tx, &hash(&tx.tx)).unwrap());
+            db.commit(recorder.finish(&record)).unwrap();
         }
         db.snapshot().unwrap()
     }

@@ -7,23 +7,25 @@ use tendermint_proto::v0_38::abci::{Event, TxResult};
 use super::{BLOCK_EVENTS, TX_EVENTS, query::can_name, value_prefix};
 use crate::store::{Table, WriteBatch};
 
-/// Adds the events of a block and of its transactions to a batch. One entry holds all places of a value in the block,
-/// so that a thousand transfers name their action once.
-pub fn write_events(batch: &mut WriteBatch, height: u64, txs: &[TxResult], block_events: &[Event]) {
-    let mut entries = Entries::default();
-    for tx in txs {
-        let Some(result) = &tx.result else { continue };
-        for (ordinal, event) in result.events.iter().enumerate() {
-            entries.add(tx.index, ordinal, event);
+/// The entries of one block. One holds all places of a value in it, so that a thousand transfers name their action once.
+#[derive(Default)]
+pub struct BlockIndex(Entries);
+
+impl BlockIndex {
+    /// Adds the events of the block's next transaction.
+    pub fn add(&mut self, tx: &TxResult) {
+        if let Some(result) = &tx.result {
+            self.0.add(tx.index, &result.events);
         }
     }
-    entries.write(batch, TX_EVENTS, height);
 
-    let mut entries = Entries::default();
-    for (ordinal, event) in block_events.iter().enumerate() {
-        entries.add(0, ordinal, event);
+    /// Adds the entries to a batch, with those of the block's own events.
+    pub fn write(self, batch: &mut WriteBatch, height: u64, block_events: &[Event]) {
+        self.0.write(batch, TX_EVENTS, height);
+        let mut entries = Entries::default();
+        entries.add(0, block_events);
+        entries.write(batch, BLOCK_EVENTS, height);
     }
-    entries.write(batch, BLOCK_EVENTS, height);
 }
 
 #[derive(Default)]
@@ -32,15 +34,14 @@ struct Entries {
 }
 
 impl Entries {
-    fn add(&mut self, tx_index: u32, ordinal: usize, event: &Event) {
-        if !can_name(&event.r#type) {
-            return;
-        }
-        for attribute in event.attributes.iter().filter(|attribute| attribute.index && !attribute.key.is_empty()) {
-            let tag = format!("{}.{}", event.r#type, attribute.key);
-            let places = self.places.entry(value_prefix(&tag, &attribute.value)).or_default();
-            places.extend_from_slice(&tx_index.to_be_bytes());
-            places.extend_from_slice(&u32::try_from(ordinal).unwrap_or(u32::MAX).to_be_bytes());
+    fn add(&mut self, tx_index: u32, events: &[Event]) {
+        for (ordinal, event) in events.iter().enumerate().filter(|(_, event)| can_name(&event.r#type)) {
+            for attribute in event.attributes.iter().filter(|attribute| attribute.index && !attribute.key.is_empty()) {
+                let tag = [&event.r#type, ".", &attribute.key].concat();
+                let places = self.places.entry(value_prefix(&tag, &attribute.value)).or_default();
+                places.extend_from_slice(&tx_index.to_be_bytes());
+                places.extend_from_slice(&u32::try_from(ordinal).unwrap_or(u32::MAX).to_be_bytes());
+            }
         }
     }
 

@@ -8,9 +8,9 @@ use nyxlet::{
     app::event,
     chain::{
         Mining,
-        record::{BlockRecord, write_block},
+        record::{BlockRecord, Recorder},
     },
-    index::{query::Query, search_txs, write_events},
+    index::{BlockIndex, query::Query, search_txs},
     store::{Db, WriteBatch},
 };
 use serde_json::{Value, json};
@@ -121,15 +121,15 @@ fn a_search_finds_the_same_whichever_condition_leads() {
                 ..TxResult::default()
             }
         };
-        let (txs, mut batch): (Vec<_>, _) = ((0..100).map(tx).collect(), WriteBatch::new());
         let record = BlockRecord {
             header: Some(Header { height, ..Header::default() }),
             num_txs: 100,
             ..BlockRecord::default()
         };
-        write_block(&mut batch, &db.snapshot().unwrap(), &record, &txs, &[[0; 32]; 100]).unwrap();
-        write_events(&mut batch, record.height(), &txs, &[]);
-        db.commit(batch).unwrap();
+        let before = db.snapshot().unwrap();
+        let mut recorder = Recorder::new(&before);
+        (0..100).for_each(|index| recorder.add(&tx(index), &[0; 32]).unwrap());
+        db.commit(recorder.finish(&record)).unwrap();
     }
     for (query, expected) in [
         ("tx.height>0", (0..1_500).collect()),
@@ -169,7 +169,9 @@ fn a_type_that_no_query_can_name_is_not_indexed() {
         let (db, mut batch, kind) = (Db::memory(), WriteBatch::new(), "e".repeat(length));
         let events = vec![event(kind.as_str(), [("a", "1".to_owned())])];
         let result = Some(ExecTxResult { events, ..ExecTxResult::default() });
-        write_events(&mut batch, 1, &[TxResult { result, ..TxResult::default() }], &[]);
+        let mut index = BlockIndex::default();
+        index.add(&TxResult { result, ..TxResult::default() });
+        index.write(&mut batch, 1, &[]);
         db.commit(batch).unwrap();
         let mut query = Query::parse("e.a=1").unwrap();
         query.0[0].tag = format!("{kind}.a");
