@@ -7,7 +7,7 @@
 //! that it asks (there are no proofs), and reads events, never logs; the logs of failures are only passed on to people.
 //!
 //! ```no_run
-//! use nyxd_client::{Config, QueryClient, AccountKey, SigningClient};
+//! use nyxd_client::{AccountKey, Config, QueryClient, SigningClient};
 //!
 //! # async fn example() -> Result<(), nyxd_client::ClientError> {
 //! let queries = QueryClient::connect(Config::new("http://127.0.0.1:26657".parse().expect("a URL")))?;

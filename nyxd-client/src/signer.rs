@@ -71,7 +71,7 @@ impl AccountKey {
 
 impl fmt::Debug for AccountKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Signer").field("address", &self.address.as_ref()).finish_non_exhaustive()
+        f.debug_struct("AccountKey").field("address", &self.address.as_ref()).finish_non_exhaustive()
     }
 }
 
@@ -134,6 +134,6 @@ mod tests {
             assert!(error.contains(reason) && !error.contains("abandon") && !error.contains("arty"), "{error}");
         }
         let shown = format!("{:?}", AccountKey::from_mnemonic(WORDS, 0, "n").unwrap());
-        assert_eq!(shown, "Signer { address: \"n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6\", .. }");
+        assert_eq!(shown, "AccountKey { address: \"n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6\", .. }");
     }
 }

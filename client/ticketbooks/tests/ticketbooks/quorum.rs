@@ -98,7 +98,7 @@ pub struct Issuers {
 
 impl fmt::Debug for Issuers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Quorum")
+        f.write_str("Issuers")
     }
 }
 
