@@ -19,7 +19,7 @@ use tokio::net::TcpStream;
 use tokio::sync::{MutexGuard, Notify, watch};
 use tokio::time::timeout;
 
-/// Times that an answer is waited for until the exit is given up: 8.2 s with the usual settings.
+/// Times that an answer is waited for until the exit is given up.
 const SILENCES: u32 = 5;
 /// Reply blocks of the first greeting. Published requesters keep ten back.
 const FIRST_BLOCKS: u32 = 13;
@@ -214,9 +214,7 @@ impl Session {
 
     /// Acks come from its gateway, and a quiet server is no dead exit: so it is greeted whenever it is needed and says nothing.
     async fn falls_silent(&self) {
-        let DebugConfig { traffic, acknowledgements, .. } = self.manners.config;
-        let delays = traffic.average_packet_delay + traffic.message_sending_average_delay;
-        let (patience, mut silences) = (acknowledgements.ack_wait_addition + 4 * delays, 0);
+        let (patience, mut silences) = (patience(&self.manners.config), 0);
         self.greet(FIRST_BLOCKS).await;
         loop {
             if timeout(patience, self.heard.notified()).await.is_ok() {
@@ -263,6 +261,11 @@ impl Session {
     }
 }
 
+/// How long an answer of the exit is waited for.
+fn patience(DebugConfig { traffic, acknowledgements, .. }: &DebugConfig) -> Duration {
+    acknowledgements.ack_wait_addition + 4 * (traffic.average_packet_delay + traffic.message_sending_average_delay)
+}
+
 impl Connection {
     pub(super) async fn carry(&self, socket: TcpStream) -> Result<(), Failure> {
         relay(socket, &self.entry.inbound, self, self.is_extended.then_some(UPLOAD_WINDOW)).await
@@ -295,5 +298,17 @@ impl Peer for Connection {
 impl Drop for Connection {
     fn drop(&mut self) {
         self.session.connections.lock().remove(&self.number);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_silent_exit_is_given_up_within_ten_seconds() {
+        // What it has said last may still be on its way when it dies.
+        let on_its_way = Duration::from_secs(1);
+        assert!(on_its_way + SILENCES * patience(&DebugConfig::default()) < Duration::from_secs(10));
     }
 }
