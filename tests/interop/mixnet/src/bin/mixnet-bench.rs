@@ -17,6 +17,8 @@ const BYTES: usize = 10_000_000;
 /// Bytes a second that can be sent to an anonymous client: it sends 50 packets a second with 1604 bytes each, and every 460 of
 /// these are a reply block, which carries one such packet back (`docs/protocol/data-plane.md` 4).
 const CARRIED_BY_REPLY_BLOCKS: f64 = 50.0 * 1604.0 / 460.0 * 1604.0;
+/// Downloads whose mean is taken. One draws 1,800 pauses, so its schedule alone is off the nominal rate by 2.4 % (1 / √1800).
+const SCHEDULES: u32 = 3;
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -77,9 +79,16 @@ async fn applications(network: &LocalnetProgram, report: &mut Report) -> Result<
         Ok(large.fetch(&proxy.address).await?.whole.as_secs_f64() * 1000.0)
     };
     let goal = 1000.0 * BYTES as f64 / (0.9 * CARRIED_BY_REPLY_BLOCKS);
-    let row = compare("10 MB, at 90 % of what reply blocks carry", goal, 1, async |sdk| download(sdk, as_usual).await);
+    let usual = async |sdk| {
+        let mut sum = 0.0;
+        for _ in 0..SCHEDULES {
+            sum += download(sdk, as_usual).await?;
+        }
+        Ok(sum / f64::from(SCHEDULES))
+    };
+    let row = compare("10 MB, at 90 % of what reply blocks carry", goal, 1, usual);
     report.add(Row { unit: Unit::Latency, ..row.await? });
-    report.add(compare("10 MB without pauses", 1.5, 1, async |sdk| download(sdk, &at_once).await).await?);
+    report.add(compare("10 MB without pauses", 1.5, 3, async |sdk| download(sdk, &at_once).await).await?);
     Ok(())
 }
 
