@@ -9,7 +9,8 @@ use nym_sdk::mixnet::{
     ClientKeys, LaneQueueLengths, MixnetClientStorage, NymTopology, OnDiskPersistent, Recipient, ReplyStorage, Socks5,
     StoragePaths, TransmissionLane, ed25519, x25519,
 };
-use rand::rngs::OsRng;
+use rand::SeedableRng;
+use rand::rngs::{OsRng, StdRng};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::json;
 
@@ -31,6 +32,7 @@ async fn main() -> Result<()> {
     let identity = ed25519::KeyPair::from(IDENTITY.parse::<ed25519::PrivateKey>()?);
     let encryption = x25519::KeyPair::from(ENCRYPTION.parse::<x25519::PrivateKey>()?);
     keys(&identity, &encryption)?;
+    seeded();
     stores().await?;
     route(Recipient::new(*identity.public_key(), *encryption.public_key(), *identity.public_key()))?;
 
@@ -70,6 +72,13 @@ fn forms<T: Serialize + DeserializeOwned>(name: &str, value: &T) -> Result<()> {
     Ok(())
 }
 
+/// The same seed gives the same address.
+fn seeded() {
+    let keys = ClientKeys::generate_new(&mut StdRng::from_seed([3; 32]));
+    let (identity, encryption) = (keys.identity_keypair(), keys.encryption_keypair());
+    println!("seeded: {} {} {}", identity.public_key(), json!(*identity)["index"], encryption.public_key());
+}
+
 async fn stores() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let paths = StoragePaths::new_from_dir(folder.path())?;
@@ -94,8 +103,10 @@ async fn stores() -> Result<()> {
 fn route(recipient: Recipient) -> Result<()> {
     let mixnode = |id: u8| *ed25519::KeyPair::from_secret([id; 32], 0).public_key();
     let node = |id: u8, identity: ed25519::PublicKey| {
+        let hostname = (id == 2).then_some("gateway.example");
         json!({
-            "node_id": id, "mix_host": format!("10.0.0.{id}:1789"), "entry": null,
+            "node_id": id, "mix_host": format!("10.0.0.{id}:1789"),
+            "entry": {"ip_addresses": ["10.1.0.1", "10.1.0.2"], "clients_ws_port": 9000, "hostname": hostname},
             "identity_key": identity, "sphinx_key": x25519::PublicKey::from([id; 32]),
             "supported_roles": {"mixnode": true, "mixnet_entry": true, "mixnet_exit": false},
         })
@@ -116,6 +127,11 @@ fn route(recipient: Recipient) -> Result<()> {
     let ends =
         [(1, false), (1, true), (5, true)].map(|(id, any)| topology.egress_by_identity(mixnode(id), any).is_ok());
     println!("may end there: {ends:?}");
+    for id in [1, 2] {
+        let node = topology.egress_by_identity(mixnode(id), true).ok().context("no node")?;
+        let pairs = [false, true].map(|no_hostname| node.ws_entry_address_with_fallback(true, no_hostname));
+        println!("entry: {:?} {pairs:?}", node.ws_entry_address(false));
+    }
     Ok(())
 }
 

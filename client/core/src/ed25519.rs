@@ -137,9 +137,10 @@ impl PrivateKey {
 }
 
 impl KeyPair {
-    /// A new key.
+    /// A new key. The index is drawn first, as published: a program that seeds its generator keeps its address.
     pub fn new(rng: &mut (impl RngCore + CryptoRng)) -> Self {
-        Self::from_private(&seed(rng))
+        let index = rng.next_u32();
+        Self { index, ..Self::from_private(&seed(rng)) }
     }
 
     /// The pair of a key that was kept.

@@ -32,24 +32,33 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 /// Where a proxy listens, and how it speaks to which exit.
+///
+/// serde needs the two addresses, and takes the rest from [`Self::new`]. It refuses unknown fields, so a typo changes nothing
+/// unnoticed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Socks5 {
     /// Whoever reaches it can use it. With port 0 the system chooses one.
     pub bind_address: SocketAddr,
     /// The exit's address, or any other [`NetworkRequesterSelector`] as text.
     pub provider_mix_address: String,
     /// Of the envelope.
+    #[serde(default = "ProviderInterfaceVersion::new_current")]
     pub provider_interface_version: ProviderInterfaceVersion,
     /// Of what is in it.
+    #[serde(default = "Socks5ProtocolVersion::new_current")]
     pub socks5_protocol_version: Socks5ProtocolVersion,
     /// False tells the exit this client's address.
+    #[serde(default = "anonymously")]
     pub send_anonymously: bool,
     /// How many reply blocks go with what.
+    #[serde(default)]
     pub socks5_debug: Socks5Debug,
 }
 
 /// Reply blocks that an exit gets without asking.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct Socks5Debug {
     /// With each new connection.
     pub connection_start_surbs: u32,
@@ -73,7 +82,7 @@ impl Socks5 {
             provider_mix_address: provider_mix_address.into(),
             provider_interface_version: Versions::CURRENT.interface,
             socks5_protocol_version: Versions::CURRENT.protocol,
-            send_anonymously: true,
+            send_anonymously: anonymously(),
             socks5_debug: Socks5Debug::default(),
         }
     }
@@ -90,6 +99,11 @@ impl Socks5 {
     pub fn get_provider_mix_address(&self) -> Recipient {
         self.provider_mix_address.parse().expect("the caller has given an address as `provider_mix_address`")
     }
+}
+
+/// The published default tells the exit the client's address.
+fn anonymously() -> bool {
+    true
 }
 
 impl Default for Socks5Debug {

@@ -3,7 +3,7 @@
 use crate::in_time;
 use mixnet_rig::{TestMixnet, quiet};
 use nym_sdk::Error;
-use nym_sdk::mixnet::{NymTopology, OnDiskPersistent, StoragePaths, ed25519, x25519};
+use nym_sdk::mixnet::{NymTopology, OnDiskPersistent, Socks5, StoragePaths, ed25519, x25519};
 use nym_topology::{EpochRewardedSet, NymRouteProvider, NymTopologyError, Role, RoutingNode, SupportedRoles};
 use rand::rngs::OsRng;
 use serde_json::{Value, from_value, json};
@@ -81,4 +81,27 @@ fn routes_take_every_node_of_a_layer_or_the_one_under_test() {
     assert_eq!(routes.topology.random_mix_route(&mut OsRng).unwrap_err(), NymTopologyError::NoMixnodesAvailable);
     routes.clear_topology();
     assert!(matches!(routes.egress_by_identity(gateway), Err(NymTopologyError::NonExistentNode { .. })));
+}
+
+#[test]
+fn an_ipv6_entry_is_a_url_and_comes_first_if_preferred() {
+    let node: RoutingNode = from_value(json!({
+        "node_id": 1, "mix_host": "10.0.0.1:1789",
+        "identity_key": ed25519::KeyPair::new(&mut OsRng).public_key(), "sphinx_key": x25519::PublicKey::from([1; 32]),
+        "entry": {"ip_addresses": ["10.0.0.1", "2001:db8::1"], "clients_ws_port": 9000},
+        "supported_roles": {"mixnode": false, "mixnet_entry": true, "mixnet_exit": false},
+    }))
+    .unwrap();
+    let [v4, v6] = ["ws://10.0.0.1:9000", "ws://[2001:db8::1]:9000"].map(|url| Some(url.to_owned()));
+    assert_eq!(node.ws_entry_address_with_fallback(true, false), (v6.clone(), v4.clone()));
+    assert_eq!(node.ws_entry_address_with_fallback(false, false), (v4, v6));
+}
+
+#[test]
+fn what_socks5_settings_leave_out_is_anonymous_and_a_typo_is_refused() {
+    let mut written = json!({"bind_address": "127.0.0.1:1080", "provider_mix_address": "any"});
+    assert_eq!(from_value::<Socks5>(written.clone()).unwrap(), Socks5::new("any"));
+    assert!(Socks5::new("any").send_anonymously);
+    written["send_anonymusly"] = json!(false);
+    assert!(from_value::<Socks5>(written).unwrap_err().to_string().contains("unknown field"));
 }

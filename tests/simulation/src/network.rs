@@ -143,7 +143,7 @@ impl SimulatedNetwork {
     pub fn new(setup: &Setup) -> Self {
         let Setup { seed, mixnodes, gateways, clients, config } = *setup;
         let mut rng = ChaCha20Rng::seed_from_u64(seed);
-        let identities: Vec<_> = (0..gateways).map(|_| *ed25519::KeyPair::new(&mut rng).public_key()).collect();
+        let identities: Vec<_> = (0..gateways).map(|_| identity(&mut rng)).collect();
         let numbers: Vec<_> = (0..mixnodes).collect();
         let latest = topology(&numbers, &identities, 1);
         let nodes = mixnodes + gateways;
@@ -247,7 +247,7 @@ impl SimulatedNetwork {
 
     fn add_client(&mut self, config: DebugConfig) {
         let number = self.clients.len();
-        let identity = ed25519::KeyPair::new(&mut self.rng).public_key().to_bytes();
+        let identity = identity(&mut self.rng).to_bytes();
         let identity = Identity::from_bytes(identity).expect("it was made as a key");
         let gateway = self.rng.gen_range(0..self.gateways.len());
         let gateway_identity = Identity::from_bytes(self.gateways[gateway].to_bytes()).expect("it is one");
@@ -459,4 +459,11 @@ impl Node {
 
 fn distance(rng: &mut ChaCha20Rng) -> Duration {
     Duration::from_millis(rng.gen_range(DISTANCES))
+}
+
+/// Not `KeyPair::new`, whose draws follow the published SDK: recorded figures depend on every draw.
+fn identity(rng: &mut ChaCha20Rng) -> NodeIdentity {
+    let mut seed = [0; 32];
+    rng.fill(&mut seed);
+    *ed25519::KeyPair::from_private(&seed).public_key()
 }

@@ -182,10 +182,23 @@ impl RoutingNode {
         Some(format!("wss://{}:{}", entry.hostname.as_ref()?, entry.clients_wss_port?))
     }
 
-    /// The one without.
+    /// The one without, by name if it has one.
     pub fn ws_entry_address_no_tls(&self, prefer_ipv6: bool) -> Option<String> {
-        let entry = self.entry.as_ref()?;
-        let ip = entry.ip_addresses.iter().min_by_key(|ip| ip.is_ipv6() != prefer_ipv6)?;
-        Some(format!("ws://{}", SocketAddr::new(*ip, entry.clients_ws_port)))
+        self.ws_entry_address_with_fallback(prefer_ipv6, false).0
+    }
+
+    /// The first two without TLS: its name unless that is unwanted, then its addresses as it lists them, or IPv6 first.
+    /// An IPv6 address stands in brackets; the published text has none, and is no URL.
+    pub fn ws_entry_address_with_fallback(
+        &self,
+        prefer_ipv6: bool,
+        no_hostname: bool,
+    ) -> (Option<String>, Option<String>) {
+        let Some(entry) = &self.entry else { return (None, None) };
+        let (port, mut ips) = (entry.clients_ws_port, entry.ip_addresses.clone());
+        ips.sort_by_key(|ip| prefer_ipv6 && ip.is_ipv4());
+        let named = entry.hostname.iter().filter(|_| !no_hostname).map(|name| format!("ws://{name}:{port}"));
+        let mut urls = named.chain(ips.into_iter().map(|ip| format!("ws://{}", SocketAddr::new(ip, port))));
+        (urls.next(), urls.next())
     }
 }
