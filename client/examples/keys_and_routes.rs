@@ -1,4 +1,4 @@
-//! Keys in their forms, stores put together by hand, and a route, all without a network.
+//! Keys and settings in their forms, stores put together by hand, and a route, all without a network.
 //!
 //! It prints the same each time, and the same with the published SDK. Its keys are known to everybody (RFC 8032 7.1, RFC 7748 6.1).
 #![allow(clippy::print_stdout, reason = "an example")]
@@ -13,6 +13,7 @@ use rand::SeedableRng;
 use rand::rngs::{OsRng, StdRng};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::json;
+use std::collections::BTreeMap;
 
 const IDENTITY: &str = "BbMQkQYZspmkytduTWvXEtc4mMURjsekJDvty2WtKeSb";
 const ENCRYPTION: &str = "91e5r98drPSsxzLHWEa83gKyGgpSRcQezLWUNX656vaM";
@@ -34,7 +35,10 @@ async fn main() -> Result<()> {
     keys(&identity, &encryption)?;
     seeded();
     stores().await?;
-    route(Recipient::new(*identity.public_key(), *encryption.public_key(), *identity.public_key()))?;
+    let address = Recipient::new(*identity.public_key(), *encryption.public_key(), *identity.public_key());
+    route(address)?;
+    settings(address)?;
+    ending().await?;
 
     let mut lanes = LaneQueueLengths::new();
     lanes.set(&TransmissionLane::General, Some(3));
@@ -77,6 +81,39 @@ fn seeded() {
     let keys = ClientKeys::generate_new(&mut StdRng::from_seed([3; 32]));
     let (identity, encryption) = (keys.identity_keypair(), keys.encryption_keypair());
     println!("seeded: {} {} {}", identity.public_key(), json!(*identity)["index"], encryption.public_key());
+    let identity = ed25519::PrivateKey::new(&mut StdRng::from_seed([3; 32]));
+    let encryption = x25519::PrivateKey::new(&mut StdRng::from_seed([3; 32]));
+    println!("seeded halves: {:.8} {:.8}", identity.public_key(), encryption.public_key());
+}
+
+/// Settings as a program keeps them in a file of its own.
+fn settings(collector: Recipient) -> Result<()> {
+    let config: nym_sdk::DebugConfig = serde_json::from_value(json!({
+        "traffic": {"packet_type": "sphinx"},
+        "gateway_connection": {"gateway_response_timeout": "1500ms"},
+        "stats_reporting": {"provider_address": collector.to_string()},
+    }))?;
+    let config: nym_sdk::DebugConfig = bincode::deserialize(&bincode::serialize(&config)?)?;
+    let tables: BTreeMap<String, BTreeMap<String, serde_json::Value>> = serde_json::from_value(json!(config))?;
+    for (name, table) in tables {
+        let values = table.iter().map(|(key, value)| match value.get("secs") {
+            Some(secs) => format!("{key}={secs}+{}", value["nanos"]),
+            None => format!("{key}={value}"),
+        });
+        println!("{name}: {}", values.collect::<Vec<_>>().join(" "));
+    }
+    Ok(())
+}
+
+/// Work that is done when the end comes is not lost.
+async fn ending() -> Result<()> {
+    let (token, (result, awaited)) = (nym_sdk::ShutdownToken::new(), tokio::sync::oneshot::channel());
+    let mut work = Box::pin(token.run_until_cancelled(awaited));
+    let waits = futures::poll!(&mut work).is_pending();
+    result.send(7).ok().context("nobody waits")?;
+    token.cancel();
+    println!("at the end: {waits} {:?}", work.await);
+    Ok(())
 }
 
 async fn stores() -> Result<()> {

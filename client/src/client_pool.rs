@@ -44,7 +44,7 @@ impl ClientPool {
 
     /// The same with the network and the settings of a builder. The published SDK does not have this.
     pub fn with_builder(reserve: usize, builder: MixnetClientBuilder) -> Self {
-        let ready = Mutex::new(Some(VecDeque::new()));
+        let (builder, ready) = (builder.for_many(), Mutex::new(Some(VecDeque::new())));
         Self(Arc::new(Shared { reserve, builder, ready, changed: Notify::new(), filling: Default::default() }))
     }
 

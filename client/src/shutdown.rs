@@ -79,13 +79,9 @@ impl ShutdownToken {
         ShutdownDropGuard(self.0.drop_guard())
     }
 
-    /// What the work gives; `None` if it is dropped because the token is cancelled.
+    /// What the work gives; `None` if it is dropped because the token is cancelled. Work that has begun and is done wins.
     pub async fn run_until_cancelled<F: Future>(&self, work: F) -> Option<F::Output> {
-        tokio::select! {
-            biased;
-            () = self.cancelled() => None,
-            done = work => Some(done),
-        }
+        self.0.run_until_cancelled(work).await
     }
 
     /// The same without borrowing.

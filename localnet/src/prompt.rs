@@ -14,8 +14,8 @@ use nym_keyfiles::Secret;
 use nym_network::NymNetworkDetails;
 use nym_program::{Exit, Format};
 use nym_sdk::mixnet::{
-    AnonymousSenderTag, MixnetClient, MixnetClientBuilder, MixnetClientStorage, MixnetMessageSender,
-    ReconstructedMessage, StoragePaths, resolve_recipient,
+    AnonymousSenderTag, InputMessage, MixnetClient, MixnetClientBuilder, MixnetClientStorage, MixnetMessageSender,
+    ReconstructedMessage, StoragePaths, TransmissionLane, resolve_recipient,
 };
 use serde::Deserialize;
 use serde_json::json;
@@ -155,7 +155,10 @@ impl Session {
             }
             "reply" => {
                 let unknown = || format!("message {target} has not come, or came without reply blocks");
-                self.client.send_reply(*self.senders.get(&number()?).ok_or_else(unknown)?, text).await?;
+                let sender = *self.senders.get(&number()?).ok_or_else(unknown)?;
+                self.client
+                    .try_send(InputMessage::new_reply(sender, text.into(), TransmissionLane::General, None))
+                    .await?;
             }
             "wait" => self.wait_for(number()?).await?,
             _ => return Err(format!("'{command}' is no command: there are send, reply, wait, help and quit").into()),

@@ -251,6 +251,7 @@ fn ticketbook_exit_code_of(error: &TicketbookError) -> Exit {
         | TicketbookError::File { .. }
         | TicketbookError::Database { .. }
         | TicketbookError::StoreVersion { .. }
+        | TicketbookError::PublishedStore { .. }
         | TicketbookError::Corrupt { .. }
         | TicketbookError::OtherNetwork { .. }
         | TicketbookError::Missing { .. }

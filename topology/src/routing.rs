@@ -216,7 +216,9 @@ impl NymTopology {
     /// [`NymTopologyError::InsufficientMixingNodes`].
     pub fn ensure_minimally_routable(&self) -> Result<(), NymTopologyError> {
         let is_filled = |layer| self.nodes().any(|node| self.rewarded_set.layer(node.node_id) == Some(layer));
-        (1..=3).all(is_filled).then_some(()).ok_or(NymTopologyError::InsufficientMixingNodes)
+        ((1..=3).all(is_filled) && !self.rewarded_set.gateways().is_empty())
+            .then_some(())
+            .ok_or(NymTopologyError::InsufficientMixingNodes)
     }
 }
 

@@ -3,6 +3,7 @@
 //! A few are there only because programs name them, and say so.
 
 mod farewell;
+mod text;
 
 pub use farewell::{ForgetMe, RememberMe, SessionType};
 
@@ -44,7 +45,7 @@ pub struct Traffic {
     pub message_sending_average_delay: Duration,
     /// Packets leave as soon as they are made, and only if there is something to say: faster, and visible.
     pub disable_main_poisson_packet_distribution: bool,
-    /// How often a packet is sent again until its message is given up. `None` is ten times, over about six minutes.
+    /// How often a packet is sent again at most, whatever its message says. `None` is ten times, over about six minutes.
     pub maximum_number_of_retransmissions: Option<u32>,
     /// The size of packets.
     pub primary_packet_size: PacketSize,
@@ -65,6 +66,7 @@ pub struct Traffic {
 #[serde(default)]
 pub struct CoverTraffic {
     /// Time between two of them, on average. They come besides those that fill the gaps between messages.
+    #[serde(with = "text::duration")]
     pub loop_cover_traffic_average_delay: Duration,
     /// There are none of them.
     pub disable_loop_cover_traffic_stream: bool,
@@ -77,10 +79,12 @@ pub struct CoverTraffic {
 #[serde(default)]
 pub struct Acknowledgements {
     /// How long each node keeps an ack, on average.
+    #[serde(with = "text::duration")]
     pub average_ack_delay: Duration,
     /// How many times the expected delays to wait for an ack,
     pub ack_wait_multiplier: f64,
     /// and how much longer. Each further wait for the same packet is twice as long, up to 32 times.
+    #[serde(with = "text::duration")]
     pub ack_wait_addition: Duration,
 }
 
@@ -89,16 +93,20 @@ pub struct Acknowledgements {
 #[serde(default)]
 pub struct Topology {
     /// Time between two looks at the list of nodes.
+    #[serde(with = "text::duration")]
     pub topology_refresh_rate: Duration,
     /// How long a nym-api may take for an answer.
+    #[serde(with = "text::duration")]
     pub topology_resolution_timeout: Duration,
     /// Percent of its packets that a mixnode must deliver to be used.
     pub minimum_mixnode_performance: u8,
     /// The same for gateways.
     pub minimum_gateway_performance: u8,
     /// How long the builder's `with_wait_for_gateway` waits.
+    #[serde(with = "text::duration")]
     pub max_startup_gateway_waiting_period: Duration,
     /// How long the builder's `with_wait_for_initial_topology` waits.
+    #[serde(with = "text::duration")]
     pub max_startup_network_waiting_period: Duration,
     /// The list of the start is kept. It is good until the nodes change their keys.
     pub disable_refreshing: bool,
@@ -115,6 +123,7 @@ pub struct Topology {
 #[serde(default)]
 pub struct GatewayConnection {
     /// How long a gateway may take for each step until the client is connected. The published SDK waits five minutes.
+    #[serde(with = "text::duration")]
     pub gateway_response_timeout: Duration,
 }
 
@@ -133,12 +142,15 @@ pub struct ReplySurbs {
     /// Most that are given to somebody who asks.
     pub maximum_allowed_reply_surb_request_size: u32,
     /// After how much silence they are asked for again,
+    #[serde(with = "text::duration")]
     pub maximum_reply_surb_rerequest_waiting_period: Duration,
     /// how often,
     pub maximum_reply_surbs_rerequests: usize,
     /// and after how much silence the answers are given up.
+    #[serde(with = "text::duration")]
     pub maximum_reply_surb_drop_waiting_period: Duration,
     /// How long an answer may take.
+    #[serde(with = "text::duration")]
     pub maximum_reply_key_age: Duration,
     /// So many more than the minimum are kept in stock.
     pub minimum_reply_surb_threshold_buffer: usize,
@@ -171,8 +183,10 @@ pub struct StatsReporting {
     /// Whether reports are wanted.
     pub enabled: bool,
     /// The collector.
+    #[serde(with = "text::address")]
     pub provider_address: Option<Recipient>,
     /// Time between two reports.
+    #[serde(with = "text::duration")]
     pub reporting_interval: Duration,
 }
 

@@ -307,8 +307,8 @@ impl<F: PacketFormat> Engine<F> {
     }
 
     fn terms(&self, target: Target, lane: TransmissionLane, retransmissions: Option<u32>) -> Terms {
-        let usual = self.config.traffic.maximum_number_of_retransmissions.unwrap_or(RETRANSMISSIONS);
-        Terms { target, lane, retransmissions: retransmissions.unwrap_or(usual) }
+        let limits = retransmissions.into_iter().chain(self.config.traffic.maximum_number_of_retransmissions);
+        Terms { target, lane, retransmissions: limits.min().unwrap_or(RETRANSMISSIONS) }
     }
 
     /// Has a message sent to an address.

@@ -39,7 +39,7 @@ macro_rules! key_forms {
         impl PrivateKey {
             /// A new key.
             pub fn new(rng: &mut (impl RngCore + CryptoRng)) -> Self {
-                KeyPair::new(rng).private
+                Self::from_bytes(&*crate::keys::seed(rng)).expect("any 32 bytes are a private key")
             }
 
             /// The key as text, which nothing wipes.
@@ -163,7 +163,7 @@ macro_rules! public_forms {
 
         impl std::fmt::Display for $name {
             fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                formatter.write_str(&self.to_base58_string())
+                formatter.pad(&self.to_base58_string())
             }
         }
 

@@ -65,6 +65,7 @@ pub type MixPacket = nym_packets::ForwardRequest;
 pub enum PacketType {
     /// Sphinx packets.
     #[default]
+    #[serde(alias = "sphinx")]
     Mix,
 }
 
@@ -104,8 +105,8 @@ pub struct ReconstructedMessage {
 
 impl InputMessage {
     /// See [`Self::Regular`].
-    pub fn new_regular(recipient: Recipient, data: Vec<u8>, lane: TransmissionLane, _: Option<PacketType>) -> Self {
-        Self::Regular { recipient, data, lane, max_retransmissions: None }
+    pub fn new_regular(recipient: Recipient, data: Vec<u8>, lane: TransmissionLane, kind: Option<PacketType>) -> Self {
+        Self::Regular { recipient, data, lane, max_retransmissions: None }.wrapped(kind)
     }
 
     /// See [`Self::Anonymous`].
@@ -114,14 +115,14 @@ impl InputMessage {
         data: Vec<u8>,
         reply_surbs: u32,
         lane: TransmissionLane,
-        _: Option<PacketType>,
+        kind: Option<PacketType>,
     ) -> Self {
-        Self::Anonymous { recipient, data, reply_surbs, lane, max_retransmissions: None }
+        Self::Anonymous { recipient, data, reply_surbs, lane, max_retransmissions: None }.wrapped(kind)
     }
 
-    /// See [`Self::Reply`].
-    pub fn new_reply(tag: AnonymousSenderTag, data: Vec<u8>, lane: TransmissionLane, _: Option<PacketType>) -> Self {
-        Self::Reply { recipient_tag: tag, data, lane, max_retransmissions: None }
+    /// See [`Self::Reply`]. Its packets are sent again ten times at most, whatever the settings allow: each takes a reply block.
+    pub fn new_reply(tag: AnonymousSenderTag, data: Vec<u8>, lane: TransmissionLane, kind: Option<PacketType>) -> Self {
+        Self::Reply { recipient_tag: tag, data, lane, max_retransmissions: Some(10) }.wrapped(kind)
     }
 
     /// See [`Self::Premade`].
@@ -132,6 +133,10 @@ impl InputMessage {
     /// See [`Self::MessageWrapper`].
     pub fn new_wrapper(message: Self, packet_type: PacketType) -> Self {
         Self::MessageWrapper { message: Box::new(message), packet_type }
+    }
+
+    fn wrapped(self, kind: Option<PacketType>) -> Self {
+        kind.into_iter().fold(self, Self::new_wrapper)
     }
 
     /// The queue that it waits in.

@@ -6,8 +6,8 @@ use crate::options::Options;
 use crate::stream::Stream;
 use futures::StreamExt;
 use nym_sdk::mixnet::{
-    AddressBook, AnonymousSenderTag, IncludedSurbs, MixnetClient, MixnetClientSender, MixnetListener,
-    MixnetMessageSender, Recipient, ReconstructedMessage,
+    AddressBook, AnonymousSenderTag, IncludedSurbs, InputMessage, MixnetClient, MixnetClientSender, MixnetListener,
+    MixnetMessageSender, Recipient, ReconstructedMessage, TransmissionLane,
 };
 use std::sync::Arc;
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
@@ -50,7 +50,7 @@ impl Client {
     }
 
     pub async fn reply(self: Arc<Self>, sender: AnonymousSenderTag, message: Vec<u8>) -> Result<()> {
-        Ok(self.sender.send_reply(sender, message).await?)
+        Ok(self.sender.try_send(InputMessage::new_reply(sender, message, TransmissionLane::General, None)).await?)
     }
 
     /// One at a time: the others stay in the client.

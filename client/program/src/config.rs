@@ -135,12 +135,16 @@ fn replace(setting: &mut Value, written: Value, name: &str) -> Result<()> {
                 }
             }
         }
-        Value::String(text) if setting.get("secs").is_some() => {
+        Value::String(text) if is_duration(setting) => {
             *setting = json!(humantime::parse_duration(&text).map_err(|error| Error::value(name, error))?);
         }
         written => *setting = written,
     }
     Ok(())
+}
+
+fn is_duration(default: &Value) -> bool {
+    default.get("secs").is_some() || default.as_str().is_some_and(|text| humantime::parse_duration(text).is_ok())
 }
 
 impl Default for Client {

@@ -48,6 +48,8 @@ pub(super) struct Settings {
     pub(super) transceiver: Option<Arc<Mutex<Option<Transceiver>>>>,
     pub(super) user_agent: Option<UserAgent>,
     pub(super) shutdown: ShutdownTracker,
+    /// The tracker is cancelled when the client has ended.
+    pub(super) ends_tracker: bool,
     pub(super) events: Option<EventSender>,
     pub(super) on_socket: Option<SocketCallback>,
 }
@@ -195,10 +197,17 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
         self
     }
 
-    /// The client ends at once when the tracker's token is cancelled, and the tracker waits for it.
+    /// The client ends at once when the tracker's token is cancelled, and the tracker waits for it. The token is cancelled when
+    /// the client has disconnected or given up, as published; give a child of the tracker to go on after that.
     #[must_use]
     pub fn custom_shutdown(mut self, shutdown: ShutdownTracker) -> Self {
-        self.settings.shutdown = shutdown;
+        (self.settings.shutdown, self.settings.ends_tracker) = (shutdown, true);
+        self
+    }
+
+    /// For clients that come and go side by side: the end of one is not that of the others.
+    pub(crate) fn for_many(mut self) -> Self {
+        self.settings.ends_tracker = false;
         self
     }
 

@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{DebugConfig, Error, Result, ShutdownToken};
 use async_trait::async_trait;
+use futures::future::BoxFuture;
 use futures::{Stream, StreamExt};
 use nym_topology::{NymRouteProvider, NymTopology};
 use parking_lot::Mutex;
@@ -283,6 +284,10 @@ impl MixnetClient {
 impl MixnetMessageSender for MixnetClient {
     async fn send(&self, message: InputMessage) -> Result<()> {
         self.handles.sender.send(message).await
+    }
+
+    fn try_send(&self, message: InputMessage) -> BoxFuture<'_, Result<()>> {
+        self.handles.sender.try_send(message)
     }
 }
 

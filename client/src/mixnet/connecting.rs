@@ -321,7 +321,7 @@ impl Plan {
         directory: Directory,
         listing: Listing,
     ) -> Result<MixnetClient> {
-        let (keys, Settings { config, shutdown, events, stream_idle_timeout, .. }) =
+        let (keys, Settings { config, shutdown, ends_tracker, events, stream_idle_timeout, .. }) =
             (self.keys().await?, self.settings.clone());
         let mut engine = Engine::new(
             keys.clone(),
@@ -340,6 +340,7 @@ impl Plan {
 
         let (ended, mut tasks) = (shutdown.child_shutdown_token(), JoinSet::new());
         let (token, ending) = (ended.clone(), ended.clone().drop_guard());
+        let programs_token = ends_tracker.then(|| shutdown.clone_shutdown_token());
         tasks.spawn(shutdown.track(Box::pin(async move {
             let carrying = match carrier {
                 Carrier::Websocket(account, connection, wallet) => {
@@ -348,7 +349,8 @@ impl Plan {
                 Carrier::Program(transport) => transport.run(&mut work, to_say, last_word).boxed(),
             };
             let carried = token.run_until_cancelled(carrying).await;
-            if let Some(Err(error)) = carried {
+            // A transport of the program may fail because of the same cancellation.
+            if let Some(Err(error)) = carried.filter(|_| !token.is_cancelled()) {
                 work.fail();
                 tracing::error!(%error, "the client ends: it does not get to its gateway any more");
                 if let Some(EventSender(events)) = events {
@@ -358,6 +360,9 @@ impl Plan {
             }
             work.finish().await;
             drop(ending);
+            if let Some(token) = programs_token {
+                token.cancel();
+            }
         })));
         if !config.topology.disable_refreshing {
             let (token, following) = (ended.clone(), directory.follow(listings.clone()).boxed());

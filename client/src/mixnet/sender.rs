@@ -2,10 +2,11 @@
 
 use super::{
     AnonymousSenderTag, ConnectionCommand, ConnectionCommandSender, IncludedSurbs, InputMessage, LaneQueueLengths,
-    PacketType, Recipient, TransmissionLane,
+    PacketType, Recipient, TransmissionLane, engine,
 };
 use crate::{Error, Result};
 use async_trait::async_trait;
+use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -25,10 +26,21 @@ pub trait MixnetMessageSender {
 
     /// Sends a message. Returns when it is queued: it leaves packet by packet, and each packet again until it has arrived.
     ///
+    /// An answer to a sender who has given no reply blocks, or fetches no answers, is dropped with a warning, as published:
+    /// an error would let any stranger end a service that passes errors on. [`Self::try_send`] tells of it.
+    ///
     /// # Errors
-    /// [`Error::UnknownGateway`], [`Error::UnknownSender`], [`Error::MessageTooLong`]; [`Error::Deadline`] if the gateway is
-    /// away or others' messages take too long; [`Error::MessageSendingFailure`].
+    /// [`Error::UnknownGateway`], [`Error::MessageTooLong`]; [`Error::Deadline`] if the gateway is away or others' messages take
+    /// too long; [`Error::MessageSendingFailure`].
     async fn send(&self, message: InputMessage) -> Result<()>;
+
+    /// The same, and an answer that is dropped is an error.
+    ///
+    /// # Errors
+    /// As [`Self::send`]; [`Error::UnknownSender`], and [`Error::ClientCoreError`] if too many answers wait for their sender.
+    fn try_send(&self, message: InputMessage) -> BoxFuture<'_, Result<()>> {
+        self.send(message)
+    }
 
     /// Sends a message that can be answered, without telling who has sent it.
     ///
@@ -118,9 +130,21 @@ impl MixnetClientSender {
 #[async_trait]
 impl MixnetMessageSender for MixnetClientSender {
     async fn send(&self, message: InputMessage) -> Result<()> {
-        if self.streams.load(Ordering::Relaxed) {
-            return Err(Error::StreamModeActive);
+        match self.try_send(message).await {
+            Err(error @ (Error::UnknownSender(_) | Error::ClientCoreError(engine::Error::Backlog(_)))) => {
+                tracing::warn!(%error, "an answer is dropped");
+                Ok(())
+            }
+            result => result,
         }
-        self.queue(message).await
+    }
+
+    fn try_send(&self, message: InputMessage) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            if self.streams.load(Ordering::Relaxed) {
+                return Err(Error::StreamModeActive);
+            }
+            self.queue(message).await
+        })
     }
 }

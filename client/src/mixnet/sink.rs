@@ -52,25 +52,27 @@ impl MixnetMessageSink<DefaultMixnetMessageSinkTranslator> {
         recipient: Recipient,
         surbs: IncludedSurbs,
     ) -> Self {
-        Self::new_with_custom_translator(
-            sender,
-            DefaultMixnetMessageSinkTranslator(Destination::Address(recipient, surbs)),
-        )
+        Self::start(sender, DefaultMixnetMessageSinkTranslator(Destination::Address(recipient, surbs)), true)
     }
 
     /// To an anonymous sender.
     pub fn new_reply_sink(sender: impl MixnetMessageSender + Send + 'static, tag: AnonymousSenderTag) -> Self {
-        Self::new_with_custom_translator(sender, DefaultMixnetMessageSinkTranslator(Destination::Sender(tag)))
+        Self::start(sender, DefaultMixnetMessageSinkTranslator(Destination::Sender(tag)), true)
     }
 }
 
 impl<F: MixnetMessageSinkTranslator> MixnetMessageSink<F> {
-    /// To wherever the translator says.
+    /// To wherever the translator says. A sender who cannot be answered does not end it for the others.
     pub fn new_with_custom_translator(sender: impl MixnetMessageSender + Send + 'static, translator: F) -> Self {
+        Self::start(sender, translator, false)
+    }
+
+    fn start(sender: impl MixnetMessageSender + Send + 'static, translator: F, has_one_peer: bool) -> Self {
         let (queue, mut messages) = mpsc::channel::<(InputMessage, oneshot::Sender<()>)>(QUEUE);
         let sending = tokio::spawn(async move {
             while let Some((message, taken)) = messages.recv().await {
-                sender.send(message).await?;
+                let sending = if has_one_peer { sender.try_send(message) } else { sender.send(message) };
+                sending.await?;
                 // Only the latest is waited for.
                 let _ = taken.send(());
             }

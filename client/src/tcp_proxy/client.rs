@@ -8,11 +8,14 @@ use crate::socket::Socket;
 use anyhow::{Context, Result};
 use futures::future::BoxFuture;
 use nym_client_core::streams::Peer;
+use parking_lot::Mutex;
+use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::Poll;
 use std::time::{Duration, Instant};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
@@ -21,6 +24,8 @@ use uuid::Uuid;
 const MOST_CONNECTIONS: usize = 64;
 /// For a server to acknowledge a stream, at least.
 const ACKNOWLEDGEMENT: Duration = Duration::from_secs(2);
+/// The same until it is taken for gone: the opening or its answer may be lost twice.
+const SILENCE: Duration = Duration::from_secs(10);
 /// For the last bytes of a connection to arrive.
 const FAREWELL: Duration = Duration::from_secs(120);
 /// After the system has refused to accept.
@@ -33,7 +38,8 @@ pub struct NymProxyClient(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     server: Recipient,
-    listener: TcpListener,
+    /// `None` after the end: its port is free again.
+    listener: Mutex<Option<TcpListener>>,
     close_timeout: Duration,
     builder: MixnetClientBuilder,
     pool: ClientPool,
@@ -70,7 +76,8 @@ impl NymProxyClient {
 
     /// With `pool` clients of this builder in reserve. After an application has finished writing, the server may be silent for
     /// `close_timeout`. One that acknowledges no stream in a sixth of that, nor before the application writes, is taken for a
-    /// published one. Once it has acknowledged one, a connection is reset if it does not within half of that.
+    /// published one. Once it has acknowledged one, a connection is reset if it does not within half of that,
+    /// or ten seconds if that is more.
     pub fn with_builder(
         server: Recipient,
         listener: TcpListener,
@@ -81,9 +88,9 @@ impl NymProxyClient {
         let pool = ClientPool::with_builder(pool, builder.clone());
         Self(Arc::new(Shared {
             server,
-            listener,
+            listener: Mutex::new(Some(listener)),
             close_timeout,
-            builder,
+            builder: builder.for_many(),
             pool,
             has_streams: false.into(),
             ended: ShutdownToken::new(),
@@ -93,9 +100,9 @@ impl NymProxyClient {
     /// Where it listens.
     ///
     /// # Errors
-    /// The system does not say.
+    /// The proxy has ended.
     pub fn local_addr(&self) -> std::io::Result<SocketAddr> {
-        self.0.listener.local_addr()
+        self.0.listener.lock().as_ref().ok_or(std::io::ErrorKind::NotConnected)?.local_addr()
     }
 
     /// Works until [`Self::disconnect`].
@@ -106,9 +113,10 @@ impl NymProxyClient {
         self.work().await
     }
 
-    /// Ends the proxy, and resets its connections.
+    /// Ends the proxy, frees its port, and resets its connections.
     pub async fn disconnect(&self) {
         self.0.ended.cancel();
+        self.0.listener.lock().take();
         self.0.pool.disconnect_pool().await;
     }
 
@@ -119,7 +127,7 @@ impl NymProxyClient {
             let (mut filling, mut connections) = (Box::pin(self.0.pool.start()), JoinSet::new());
             loop {
                 tokio::select! {
-                    accepted = self.0.listener.accept(), if connections.len() < MOST_CONNECTIONS => match accepted {
+                    accepted = self.0.accept(), if connections.len() < MOST_CONNECTIONS => match accepted {
                         Ok((socket, _)) => drop(connections.spawn(self.0.clone().serve(Socket::new(socket)))),
                         Err(error) => {
                             tracing::warn!(%error, "a connection is not accepted");
@@ -138,6 +146,10 @@ impl NymProxyClient {
 }
 
 impl Shared {
+    async fn accept(&self) -> std::io::Result<(TcpStream, SocketAddr)> {
+        poll_fn(|context| self.listener.lock().as_ref().map_or(Poll::Pending, |port| port.poll_accept(context))).await
+    }
+
     async fn serve(self: Arc<Self>, socket: Socket) -> Result<()> {
         let mut client = match self.pool.get_mixnet_client().await {
             Some(client) => client,
@@ -179,7 +191,7 @@ impl Shared {
     async fn serve_by_stream(&self, stream: MixnetStream, socket: Socket) {
         let active = Instant::now().into();
         // The server's gateway acknowledges packets without it, so nothing else would tell that the server is gone.
-        let answer = timeout(ACKNOWLEDGEMENT.max(self.close_timeout / 2), stream.acknowledgement());
+        let answer = timeout(SILENCE.max(self.close_timeout / 2), stream.acknowledgement());
         tokio::select! {
             () = Link::stream(stream).carry(Ok(socket), self.close_timeout, &active) => {}
             Err(_) = answer => tracing::warn!("the server has stopped answering: start it again"),

@@ -165,7 +165,7 @@ impl Session {
             Peer::Listener(server) => InputMessage::new_anonymous(server, data, REPLY_BLOCKS, self.lane, None),
             Peer::Opener(tag) => InputMessage::new_reply(tag, data, self.lane, None),
         };
-        Ok(self.sender.send(message).await?)
+        Ok(self.sender.try_send(message).await?)
     }
 
     async fn receive(&self) -> Result<Option<Vec<u8>>> {

@@ -224,3 +224,37 @@ fn _tickets_move_between_threads(
             .await
     });
 }
+
+#[tokio::test]
+async fn a_stranger_without_reply_blocks_does_not_end_a_service() {
+    let network = TestMixnet::start(1).await;
+    let (mut visitor, mut service) = (network.connect(quiet()).await.unwrap(), network.connect(quiet()).await.unwrap());
+    for blocks in [0, 4] {
+        visitor.send_message(*service.nym_address(), [blocks], IncludedSurbs::new(blocks.into())).await.unwrap();
+        let question = in_time(service.next()).await.unwrap();
+        service.send_reply(question.sender_tag.unwrap(), question.message).await.unwrap();
+    }
+    assert_eq!(in_time(visitor.next()).await.unwrap().message, [4]);
+}
+
+#[tokio::test]
+async fn a_client_that_disconnects_ends_the_programs_tracker_unless_it_is_of_a_pool() {
+    let (network, tracker) = (TestMixnet::start(1).await, ShutdownTracker::default());
+    let builder = quiet().network_details(network.details().into()).custom_shutdown(tracker.clone());
+    let pool = nym_sdk::client_pool::ClientPool::with_builder(1, builder.clone());
+    let pooled = async {
+        loop {
+            match pool.get_mixnet_client().await {
+                Some(client) => break client,
+                None => tokio::time::sleep(std::time::Duration::from_millis(10)).await,
+            }
+        }
+    };
+    tokio::select! {
+        client = in_time(pooled) => client.disconnect().await,
+        ended = pool.start() => panic!("{ended:?}"),
+    }
+    assert!(!tracker.clone_shutdown_token().is_cancelled());
+    network.connect(builder).await.unwrap().disconnect().await;
+    assert!(tracker.clone_shutdown_token().is_cancelled());
+}

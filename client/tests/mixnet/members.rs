@@ -65,6 +65,15 @@ fn routes_take_every_node_of_a_layer_or_the_one_under_test() {
     let roles =
         EpochRewardedSet { layer1: [1].into(), layer2: [2, 3].into(), layer3: [4].into(), ..Default::default() };
     let mut routes = NymRouteProvider::from(NymTopology::new_empty(roles).with_additional_nodes((1..=5).map(node)));
+    assert!(!routes.topology.is_minimally_routable(), "it has no gateway");
+    let roles = EpochRewardedSet { entry_gateways: [5].into(), exit_gateways: [5].into(), ..Default::default() };
+    assert_eq!(
+        NymTopology::new_empty(roles)
+            .with_additional_nodes([node(5)].into_iter())
+            .nodes_with_role(Role::ExitGateway)
+            .count(),
+        1
+    );
     let (gateway, mixnode) = (node(5).identity(), node(1).identity());
     let taken = |routes: &NymRouteProvider| {
         let route = || routes.random_route_to_egress(&mut OsRng, gateway).unwrap();
@@ -84,11 +93,11 @@ fn routes_take_every_node_of_a_layer_or_the_one_under_test() {
 }
 
 #[test]
-fn an_ipv6_entry_is_a_url_and_comes_first_if_preferred() {
+fn an_entry_is_a_url_of_a_host_alone_and_ipv6_comes_first_if_preferred() {
     let node: RoutingNode = from_value(json!({
         "node_id": 1, "mix_host": "10.0.0.1:1789",
         "identity_key": ed25519::KeyPair::new(&mut OsRng).public_key(), "sphinx_key": x25519::PublicKey::from([1; 32]),
-        "entry": {"ip_addresses": ["10.0.0.1", "2001:db8::1"], "clients_ws_port": 9000},
+        "entry": {"ip_addresses": ["10.0.0.1", "2001:db8::1"], "clients_ws_port": 9000, "hostname": "127.0.0.1:80/admin?"},
         "supported_roles": {"mixnode": false, "mixnet_entry": true, "mixnet_exit": false},
     }))
     .unwrap();

@@ -5,6 +5,8 @@ use mixnet_rig::{TestMixnet, details, quiet};
 use nym_node::{Config, Mode, Node, NodeKeys};
 use nym_sdk::client_pool::ClientPool;
 use nym_sdk::config::Topology;
+use nym_sdk::mixnet::InputMessage;
+use nym_sdk::mixnet::TransmissionLane;
 use nym_sdk::mixnet::{
     IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetClientSender, MixnetMessageSender, NymNetworkDetails,
     OnDiskPersistent, StoragePaths,
@@ -277,5 +279,6 @@ async fn a_conversation_outlives_restarts_on_both_sides() {
 
     bob.disconnect().await;
     std::fs::write(&file, [0xff; 100]).unwrap();
-    assert!(matches!(start("bob").await.send_reply(tag, "lost").await, Err(Error::UnknownSender(_))));
+    let lost = InputMessage::new_reply(tag, b"lost".to_vec(), TransmissionLane::General, None);
+    assert!(matches!(start("bob").await.try_send(lost).await, Err(Error::UnknownSender(_))));
 }

@@ -167,3 +167,15 @@ async fn a_service_that_speaks_first_is_heard_though_its_server_is_late() {
     }
     assert_eq!(in_time(connection.read_u8()).await.unwrap(), b'!');
 }
+
+#[tokio::test]
+async fn a_proxy_that_has_ended_lets_go_of_its_port() {
+    let (network, listener) = (TestMixnet::start(1).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let builder = quiet().network_details(network.details().into());
+    let proxy = NymProxyClient::with_builder(echo(&network).await, listener, Duration::from_secs(60), builder, 0);
+    // It waits in the system's queue, which ends with the port. Binding the port anew could meet another test.
+    let mut waiting = TcpStream::connect(proxy.local_addr().unwrap()).await.unwrap();
+    proxy.disconnect().await;
+    assert!(all_of(&mut waiting).await.is_err());
+    in_time(proxy.run()).await.unwrap();
+}

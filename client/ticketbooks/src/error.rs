@@ -39,6 +39,15 @@ pub enum TicketbookError {
         /// Latest known version.
         known: i64,
     },
+    /// A database of the published client, with money in it.
+    #[error(
+        "the store is the published client's and holds {ticketbooks} ticketbooks, which this program cannot read: spend them \
+         with that client, or move the file away"
+    )]
+    PublishedStore {
+        /// Those that can still be spent, and purchases that are not finished.
+        ticketbooks: i64,
+    },
     /// A row that this program cannot have written.
     #[error("the store holds an unusable {what}: {reason}; restore the file from a copy")]
     Corrupt {

@@ -7,6 +7,7 @@ mod books;
 mod by_index;
 mod emergency;
 mod globals;
+mod published;
 mod purchases;
 mod unanswered;
 
@@ -193,6 +194,9 @@ impl Store {
         let found: i64 = row.try_get(0).map_err(failed())?;
         if found > VERSION {
             return Err(TicketbookError::StoreVersion { found, known: VERSION });
+        }
+        if found == 0 {
+            published::set_aside(&mut change).await?;
         }
         if found == 1 {
             sqlx::raw_sql(FROM_1).execute(&mut *change).await.map_err(failed())?;

@@ -1,6 +1,8 @@
 //! What programs ask of a topology, and change in it.
 
-use super::{EpochRewardedSet, NymRouteProvider, NymTopology, NymTopologyError, NymTopologyMetadata, RoutingNode};
+use super::{
+    EntryDetails, EpochRewardedSet, NymRouteProvider, NymTopology, NymTopologyError, NymTopologyMetadata, RoutingNode,
+};
 use crate::{NodeId, Role};
 use nym_client_core::NodeIdentity;
 use std::collections::HashSet;
@@ -52,7 +54,7 @@ impl NymTopology {
 
     /// The nodes with a role.
     pub fn nodes_with_role(&self, role: Role) -> impl Iterator<Item = &RoutingNode> {
-        self.nodes().filter(move |node| self.rewarded_set.role(node.node_id) == Some(role))
+        self.nodes().filter(move |node| self.rewarded_set.roles(node.node_id).any(|its| its == role))
     }
 
     /// The entry gateways of this epoch.
@@ -142,7 +144,12 @@ impl From<NymTopology> for NymRouteProvider {
 impl EpochRewardedSet {
     /// The role of a node.
     pub fn role(&self, node_id: NodeId) -> Option<Role> {
-        ROLES.into_iter().zip(self.sets()).find_map(|(role, ids)| ids.contains(&node_id).then_some(role))
+        self.roles(node_id).next()
+    }
+
+    /// A topology that is written by hand may name a gateway as entry and as exit.
+    fn roles(&self, node_id: NodeId) -> impl Iterator<Item = Role> {
+        ROLES.into_iter().zip(self.sets()).filter_map(move |(role, ids)| ids.contains(&node_id).then_some(role))
     }
 
     /// Whether nobody has one.
@@ -179,7 +186,7 @@ impl RoutingNode {
     /// The one with TLS.
     pub fn ws_entry_address_tls(&self) -> Option<String> {
         let entry = self.entry.as_ref()?;
-        Some(format!("wss://{}:{}", entry.hostname.as_ref()?, entry.clients_wss_port?))
+        Some(format!("wss://{}:{}", entry.name()?, entry.clients_wss_port?))
     }
 
     /// The one without, by name if it has one.
@@ -197,8 +204,16 @@ impl RoutingNode {
         let Some(entry) = &self.entry else { return (None, None) };
         let (port, mut ips) = (entry.clients_ws_port, entry.ip_addresses.clone());
         ips.sort_by_key(|ip| prefer_ipv6 && ip.is_ipv4());
-        let named = entry.hostname.iter().filter(|_| !no_hostname).map(|name| format!("ws://{name}:{port}"));
-        let mut urls = named.chain(ips.into_iter().map(|ip| format!("ws://{}", SocketAddr::new(ip, port))));
+        let named = entry.name().filter(|_| !no_hostname).map(|name| format!("ws://{name}:{port}"));
+        let mut urls = named.into_iter().chain(ips.into_iter().map(|ip| format!("ws://{}", SocketAddr::new(ip, port))));
         (urls.next(), urls.next())
+    }
+}
+
+impl EntryDetails {
+    /// A node says it itself: as `127.0.0.1:8080/admin?` it would choose a whole request of whoever connects.
+    fn name(&self) -> Option<&str> {
+        let is_plain = |name: &&str| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
+        self.hostname.as_deref().filter(|name| !name.is_empty()).filter(is_plain)
     }
 }

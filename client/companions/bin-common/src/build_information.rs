@@ -11,6 +11,7 @@ pub type BinaryBuildInformationOwned = BuildInformation<String>;
 /// A program and its version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[allow(missing_docs, reason = "the names say what")]
+#[serde(bound(deserialize = "T: Deserialize<'de> + From<&'static str>"))]
 pub struct BuildInformation<T> {
     pub binary_name: T,
     pub build_timestamp: T,
@@ -21,7 +22,13 @@ pub struct BuildInformation<T> {
     pub rustc_version: T,
     pub rustc_channel: T,
     pub cargo_profile: T,
+    #[serde(default = "unknown")]
     pub cargo_triple: T,
+}
+
+/// Older programs do not say it.
+fn unknown<T: From<&'static str>>() -> T {
+    "unknown".into()
 }
 
 /// The [`BinaryBuildInformation`] of the package that calls it.

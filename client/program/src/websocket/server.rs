@@ -175,7 +175,7 @@ impl Server {
                 }
             }
         };
-        self.sender.send(message).await.map_err(|error| Kind::Other.because(error))
+        self.sender.try_send(message).await.map_err(|error| Kind::Other.because(error))
     }
 }
 

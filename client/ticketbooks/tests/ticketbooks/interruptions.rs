@@ -136,6 +136,32 @@ async fn other_files_and_later_versions_are_refused() {
     assert!(error.to_string().contains("99"), "{error}");
 }
 
+#[tokio::test]
+async fn a_file_of_the_published_client_is_taken_over_only_without_money_in_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("published.db");
+    let pool = sqlx::SqlitePool::connect(&format!("sqlite://{}?mode=rwc", file.display())).await.unwrap();
+    let run = async |sql| sqlx::raw_sql(sql).execute(&pool).await.map(drop);
+    run("CREATE TABLE master_verification_key (epoch_id, serialised_key);
+         CREATE TABLE pending_issuance (expiration_date DATE);
+         CREATE TABLE ecash_ticketbook (expiration_date DATE, total_tickets, used_tickets);
+         INSERT INTO pending_issuance VALUES ('2999-01-01'), ('2020-01-01');
+         INSERT INTO ecash_ticketbook VALUES ('2999-01-01', 50, 49), ('2999-01-01', 50, 50), ('2020-01-01', 50, 0);")
+    .await
+    .unwrap();
+    let refusal = Store::open(&file).await.unwrap_err();
+    assert!(matches!(refusal, TicketbookError::PublishedStore { ticketbooks: 2 }), "{refusal}");
+    let published_keys = "SELECT serialised_key FROM master_verification_key";
+    run(published_keys).await.unwrap();
+
+    run("DELETE FROM pending_issuance; UPDATE ecash_ticketbook SET used_tickets = 50 WHERE used_tickets = 49")
+        .await
+        .unwrap();
+    Store::open(&file).await.unwrap().close().await;
+    run("SELECT serialised_key FROM published_master_verification_key").await.unwrap();
+    assert!(run(published_keys).await.is_err(), "that is ours now");
+}
+
 /// The chain stands still with the deposit in its mempool while the machine's clock goes on.
 #[tokio::test]
 async fn a_deposit_that_a_standing_chain_takes_later_is_paid_once() {

@@ -36,7 +36,7 @@ impl Mixnet {
 impl Carrier for Mixnet {
     async fn send(&self, message: InputMessage) -> bool {
         let Some(sender) = self.0.get() else { return false };
-        sender.send(message).await.is_ok()
+        sender.try_send(message).await.is_ok()
     }
 
     fn backlog(&self, lane: TransmissionLane) -> Backlog {
