@@ -3,6 +3,8 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use tendermint_proto::google::protobuf::Timestamp;
+
 /// Nanoseconds since the Unix epoch. Good until the year 2262, as the time of a CosmWasm block is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Nanos(pub i64);
@@ -51,6 +53,18 @@ impl Nanos {
         let moment = time::OffsetDateTime::parse(text, &time::format_description::well_known::Rfc3339).ok()?;
         i64::try_from(moment.unix_timestamp_nanos()).ok().map(Self)
     }
+}
+
+/// A moment as protobuf has it.
+pub fn timestamp(time: Nanos) -> Timestamp {
+    Timestamp { seconds: time.seconds(), nanos: time.subsecond() }
+}
+
+/// A moment out of protobuf.
+pub fn from_timestamp(time: Option<&Timestamp>) -> Nanos {
+    time.map_or(Nanos(0), |time| {
+        Nanos(time.seconds.saturating_mul(1_000_000_000).saturating_add(i64::from(time.nanos)))
+    })
 }
 
 /// Why the clock cannot be set.

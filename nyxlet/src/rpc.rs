@@ -13,6 +13,7 @@ mod http;
 mod info;
 mod json;
 mod jsonrpc;
+mod paging;
 mod params;
 mod query;
 mod routes;

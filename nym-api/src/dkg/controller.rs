@@ -148,7 +148,9 @@ impl Controller {
             Err(error) => {
                 let (now, first) = ((self.clock)(), self.settings.first_rest);
                 match error {
-                    CeremonyError::Chain(ClientError::SequenceContended { .. }) => self.memory.outrun(kind, now, first),
+                    CeremonyError::Chain(ClientError::SequenceContended { .. }) => {
+                        self.memory.lost_race(kind, now, first)
+                    }
                     _ => self.memory.failed(kind, now, first),
                 }
                 Ok(Pass::Failed(kind, error))

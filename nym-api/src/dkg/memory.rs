@@ -86,7 +86,7 @@ impl Memory {
     }
 
     /// Another program took the account's number: that is won by trying again soon, so rests do not grow.
-    pub(super) fn outrun(&mut self, kind: StepKind, now: Duration, first: Duration) {
+    pub(super) fn lost_race(&mut self, kind: StepKind, now: Duration, first: Duration) {
         self.rest(kind, now, first);
     }
 

@@ -126,7 +126,7 @@ impl Reader {
             facts.in_service = self.in_service(keys.in_service, facts.resharing).await?;
             facts.threshold = self.dkg.threshold(id).await?;
             facts.dealers = self.dealers(id).await?;
-            // Who only looks is nobody's account.
+            // Read-only clients have no account.
             if let Some(account) = &account
                 && phase == Phase::InProgress
                 && facts.dealer(account.as_ref()).is_none()

@@ -42,6 +42,4 @@ pub use error::NetworkError;
 pub use known::{KnownNetwork, LOCAL_CHAIN_ID, warning_of_live_id};
 pub use loopback::is_loopback;
 pub use network::Network;
-pub use ticket::{
-    DEFAULT_DEPOSIT, MINIMUM_SERVED_TICKETBOOKS, TICKETBOOK_VALIDITY_DAYS, TICKETS_PER_TICKETBOOK, TicketType,
-};
+pub use ticket::{TICKETBOOK_VALIDITY_DAYS, TICKETS_PER_TICKETBOOK};

@@ -2,17 +2,14 @@
 
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
-use tendermint_proto::{
-    google::protobuf::Timestamp,
-    v0_38::{
-        abci::ExecTxResult,
-        types::{Block, BlockId, Commit, Data, EvidenceList, HashedParams, Header, PartSetHeader},
-        version::Consensus,
-    },
+use tendermint_proto::v0_38::{
+    abci::ExecTxResult,
+    types::{Block, BlockId, Commit, Data, EvidenceList, HashedParams, Header, PartSetHeader},
+    version::Consensus,
 };
 
 use super::{merkle, validator::Validator};
-use crate::clock::Nanos;
+use crate::clock::{Nanos, timestamp};
 
 /// The version of the block format.
 pub const BLOCK_PROTOCOL: u64 = 11;
@@ -22,18 +19,6 @@ pub const MAX_BLOCK_BYTES: i64 = 22_020_096;
 pub const MAX_BLOCK_GAS: i64 = -1;
 /// Blocks travel in parts of this many bytes.
 const PART_SIZE: usize = 65_536;
-
-/// A moment as protobuf has it.
-pub fn timestamp(time: Nanos) -> Timestamp {
-    Timestamp { seconds: time.seconds(), nanos: time.subsecond() }
-}
-
-/// A moment out of protobuf.
-pub fn from_timestamp(time: Option<&Timestamp>) -> Nanos {
-    time.map_or(Nanos(0), |time| {
-        Nanos(time.seconds.saturating_mul(1_000_000_000).saturating_add(i64::from(time.nanos)))
-    })
-}
 
 /// What a block's header takes from the block before it.
 #[derive(Debug, Clone, PartialEq)]

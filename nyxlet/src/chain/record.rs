@@ -12,7 +12,7 @@ use tendermint_proto::v0_38::{
 
 use super::block::Parent;
 use crate::{
-    clock::Nanos,
+    clock::{Nanos, from_timestamp},
     index::BlockIndex,
     store::{Order, Snapshot, StoreError, Table, WriteBatch},
 };
@@ -68,7 +68,7 @@ impl BlockRecord {
 
     /// The moment of the block.
     pub fn time(&self) -> Nanos {
-        super::block::from_timestamp(self.header.as_ref().and_then(|header| header.time.as_ref()))
+        from_timestamp(self.header.as_ref().and_then(|header| header.time.as_ref()))
     }
 
     /// What the next block takes from this one.

@@ -17,8 +17,8 @@ use tendermint_proto::v0_38::{
 };
 use zeroize::Zeroizing;
 
-use super::{block::timestamp, merkle};
-use crate::clock::Nanos;
+use super::merkle;
+use crate::clock::{Nanos, timestamp};
 
 /// The voting power of the validator; any positive number serves, since it is alone.
 pub const VOTING_POWER: i64 = 10;

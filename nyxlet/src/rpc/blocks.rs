@@ -10,8 +10,8 @@ use super::{
     answers::{BlockAnswer, BlockMetaJson, BlockResults, CommitJson, HeaderJson},
     json::Text,
     jsonrpc::{Answer, RpcError, answer},
+    paging::{Descending, Page, descending, page_bounds},
     params::Params,
-    txs::{Descending, Page, descending, page_bounds},
 };
 use crate::{
     chain::{

@@ -12,8 +12,8 @@ use super::{
     blocks::{read, wanted_height},
     json::Text,
     jsonrpc::{Answer, RpcError, answer},
+    paging::{Page, page_bounds},
     params::Params,
-    txs::{Page, page_bounds},
 };
 use crate::{chain::record, genesis_doc};
 

@@ -34,10 +34,11 @@ use crate::{
     address,
     chain::{
         Tip,
-        block::{BLOCK_PROTOCOL, timestamp, tx_hashes},
+        block::{BLOCK_PROTOCOL, tx_hashes},
         record::{self, BlockRecord},
         validator::VOTING_POWER,
     },
+    clock::timestamp,
     index::{query::Query, search_txs},
     store::{Snapshot, StoreError},
 };

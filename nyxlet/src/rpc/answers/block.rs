@@ -8,7 +8,8 @@ use tendermint_proto::v0_38::{
 
 use super::{AbciEvent, ExecResult};
 use crate::{
-    chain::{block::from_timestamp, record::BlockRecord},
+    chain::record::BlockRecord,
+    clock::from_timestamp,
     genesis_doc::consensus_params,
     rpc::json::{Base64, Base64OrNull, Text, UpperHex},
 };
