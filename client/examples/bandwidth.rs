@@ -2,11 +2,12 @@
 //! The other tickets stay in the folder. `NYM_ENV_PATH` names the network's env file.
 #![allow(clippy::print_stdout, reason = "an example")]
 
+use std::env;
+
 use anyhow::{Context, Result};
 use futures::StreamExt;
 use nym_credentials_interface::TicketType;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
-use std::env;
 
 #[tokio::main]
 async fn main() -> Result<()> {

@@ -3,11 +3,12 @@
 //! The first argument is the network's env file; without one the network is the environment's.
 #![allow(clippy::print_stdout, reason = "an example")]
 
+use std::time::Duration;
+
 use anyhow::{Context, Result};
 use futures::StreamExt;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender};
 use nym_sdk::{DebugConfig, ForgetMe};
-use std::time::Duration;
 
 #[tokio::main]
 async fn main() -> Result<()> {

@@ -1,10 +1,11 @@
 //! Two clients from a pool, and a stream between them: `client_pool ENV_FILE`.
 #![allow(clippy::print_stdout, reason = "an example")]
 
+use std::time::Duration;
+
 use anyhow::{Context, Result};
 use nym_sdk::client_pool::ClientPool;
 use nym_sdk::mixnet::{MixnetClient, MixnetListener, MixnetStream, Recipient};
-use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 
 #[tokio::main]

@@ -1,11 +1,12 @@
 //! What every service provider tells about itself, asked of a network requester: `control_requests [ADDRESS]`.
 #![allow(clippy::print_stdout, reason = "an example")]
 
+use std::time::Duration;
+
 use anyhow::{Context, Result};
 use futures::StreamExt;
 use nym_sdk::mixnet::{ExitKind, MixnetClient, MixnetMessageSender};
 use nym_service_providers_common::interface::{ControlRequest, ProviderInterfaceVersion, Request, Response};
-use std::time::Duration;
 
 #[tokio::main]
 async fn main() -> Result<()> {

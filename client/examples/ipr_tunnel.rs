@@ -2,11 +2,12 @@
 //! `ipr_tunnel [--ipr ADDRESS] [--dns IP:PORT]`, on the environment's network. For sockets see `smolmix`.
 #![allow(clippy::print_stdout, reason = "an example")]
 
+use std::net::{IpAddr, SocketAddr};
+
 use anyhow::{Result, bail};
 use nym_ip_packet_requests::codec::MultiIpPacketCodec;
 use nym_netstack::packet::{Packet, datagram};
 use nym_sdk::ipr_wrapper::IpMixStream;
-use std::net::{IpAddr, SocketAddr};
 
 /// Asks for the address of example.org.
 const QUESTION: &[u8] = b"\0\x07\x01\0\0\x01\0\0\0\0\0\0\x07example\x03org\0\0\x01\0\x01";

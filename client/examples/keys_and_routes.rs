@@ -3,6 +3,8 @@
 //! It prints the same each time, and the same with the published SDK. Its keys are known to everybody (RFC 8032 7.1, RFC 7748 6.1).
 #![allow(clippy::print_stdout, reason = "an example")]
 
+use std::collections::BTreeMap;
+
 use anyhow::{Context, Result};
 use nym_crypto::hkdf::DerivationMaterial;
 use nym_sdk::mixnet::{
@@ -11,9 +13,9 @@ use nym_sdk::mixnet::{
 };
 use rand::SeedableRng;
 use rand::rngs::{OsRng, StdRng};
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
-use std::collections::BTreeMap;
 
 const IDENTITY: &str = "BbMQkQYZspmkytduTWvXEtc4mMURjsekJDvty2WtKeSb";
 const ENCRYPTION: &str = "91e5r98drPSsxzLHWEa83gKyGgpSRcQezLWUNX656vaM";

@@ -3,14 +3,15 @@
 //! The first argument is the network's env file; without one the network is the environment's.
 #![allow(clippy::print_stdout, reason = "an example")]
 
+use std::io;
+use std::sync::{Arc, OnceLock};
+
 use anyhow::{Result, ensure};
 use async_trait::async_trait;
 use nym_sdk::mixnet::{
     ClientKeys, EmptyReplyStorage, EphemeralCredentialStorage, GatewaysDetails, KeyStore, MixnetClientBuilder,
     MixnetClientStorage,
 };
-use std::io;
-use std::sync::{Arc, OnceLock};
 
 #[tokio::main]
 async fn main() -> Result<()> {

@@ -3,9 +3,10 @@
 //! The first argument is the network's env file; without one the network is the environment's.
 #![allow(clippy::print_stdout, reason = "an example")]
 
+use std::time::Duration;
+
 use anyhow::Result;
 use nym_sdk::mixnet::MixnetClientBuilder;
-use std::time::Duration;
 use tokio::io::AsyncReadExt;
 
 #[tokio::main]

@@ -3,9 +3,10 @@
 //! The first argument is the network's env file; without one the network is the environment's.
 #![allow(clippy::print_stdout, reason = "an example")]
 
+use std::time::Instant;
+
 use anyhow::{Context, Result, ensure};
 use nym_sdk::mixnet::MixnetClient;
-use std::time::Instant;
 use tokio::io::AsyncWriteExt;
 
 #[tokio::main]

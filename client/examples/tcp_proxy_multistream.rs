@@ -2,10 +2,11 @@
 //! `tcp_proxy_multistream SERVER_ADDRESS ENV_FILE CLIENT_PORT`.
 #![allow(clippy::print_stdout, reason = "an example")]
 
+use std::net::SocketAddr;
+
 use anyhow::{Result, bail};
 use futures::future::try_join_all;
 use nym_sdk::tcp_proxy::NymProxyClient;
-use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 

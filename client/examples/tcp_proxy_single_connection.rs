@@ -2,9 +2,10 @@
 //! `tcp_proxy_single_connection SERVER_PORT ENV_FILE CLIENT_PORT`. Port 0 is any free one.
 #![allow(clippy::print_stdout, reason = "an example")]
 
+use std::net::SocketAddr;
+
 use anyhow::{Result, bail};
 use nym_sdk::tcp_proxy::{NymProxyClient, NymProxyServer};
-use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 

@@ -17,22 +17,23 @@
 //! # }
 //! ```
 
-use crate::{Error, Result};
-use futures::future::BoxFuture;
-use nym_credential_storage::error::StorageError;
-use nym_credential_storage::{Item, Purse, ReadyStorage};
-use nym_ecash::SecretKeyUser;
-use nym_network::{Network, NymNetworkDetails};
-use nym_ticketbooks::{Buyer, HttpApis};
-use nyxd_client::{AccountKey, Config, QueryClient, QuorumContracts, SigningClient};
 use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
+use nym_credential_storage::error::StorageError;
+use nym_credential_storage::{Item, Purse, ReadyStorage};
 pub use nym_credentials::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, IssuedTicketBook,
 };
+use nym_ecash::SecretKeyUser;
 pub use nym_ecash::TicketType;
+use nym_network::{Network, NymNetworkDetails};
+use nym_ticketbooks::{Buyer, HttpApis};
+use nyxd_client::{AccountKey, Config, QueryClient, QuorumContracts, SigningClient};
+
+use crate::{Error, Result};
 
 /// For a signer's answer.
 const PATIENCE: Duration = Duration::from_secs(20);

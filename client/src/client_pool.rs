@@ -2,16 +2,18 @@
 
 #![allow(clippy::unused_async, reason = "programs await every method")]
 
-use crate::mixnet::{MixnetClient, MixnetClientBuilder, NodeIdentity};
-use futures::future::join_all;
-use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
+
+use futures::future::join_all;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
+
+use crate::mixnet::{MixnetClient, MixnetClientBuilder, NodeIdentity};
 
 /// Clients that connect at the same time.
 const AT_ONCE: usize = 8;

@@ -1,7 +1,8 @@
 //! What can go wrong, and what to do about it.
 
-use crate::mixnet::topology::TopologyError;
-use crate::mixnet::{AnonymousSenderTag, NodeIdentity, engine};
+use std::path::PathBuf;
+use std::time::Duration;
+
 use nym_ip_packet_requests::session::End;
 use nym_ip_packet_requests::v9::response::ConnectFailureReason;
 use nym_keyfiles::{FileError, KeyFileError};
@@ -9,8 +10,9 @@ use nym_network::NetworkError;
 use nym_node_requests::GatewayProtocolError;
 use nym_packets::PacketError;
 use nym_ticketbooks::TicketbookError;
-use std::path::PathBuf;
-use std::time::Duration;
+
+use crate::mixnet::topology::TopologyError;
+use crate::mixnet::{AnonymousSenderTag, NodeIdentity, engine};
 
 /// What most functions of this crate return.
 pub type Result<T, E = Error> = std::result::Result<T, E>;

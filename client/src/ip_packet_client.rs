@@ -7,9 +7,10 @@ pub use nym_ip_packet_requests::v9 as current;
 
 /// Single messages of a router.
 pub mod listener {
-    use crate::{Error, Result};
     use nym_ip_packet_requests::response_helpers;
     pub use nym_ip_packet_requests::response_helpers::MixnetMessageOutcome;
+
+    use crate::{Error, Result};
 
     /// What a message without its frame means; nothing for notices and what cannot be read.
     ///

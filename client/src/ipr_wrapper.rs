@@ -2,19 +2,20 @@
 
 mod carrier;
 
-pub use nym_ip_packet_requests::session::Patience;
+use std::time::Duration;
 
-use crate::mixnet::{ExitKind, MixnetClient, Recipient};
-use crate::{Error, Result};
 use bytes::Bytes;
 use carrier::Carrier;
 use futures::future::BoxFuture;
 use nym_ip_packet_requests::IpPair;
 use nym_ip_packet_requests::codec::unbundle;
-use std::time::Duration;
+pub use nym_ip_packet_requests::session::Patience;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
+
+use crate::mixnet::{ExitKind, MixnetClient, Recipient};
+use crate::{Error, Result};
 
 /// Routers that are tried, and for how long while another one is left.
 const MOST_ROUTERS: usize = 4;

@@ -10,11 +10,11 @@ mod session;
 pub mod utils;
 
 pub use client::NymProxyClient;
+use nym_network::Network;
 pub use server::NymProxyServer;
 pub use utils::{DecayWrapper, MessageBuffer, Payload, ProxiedMessage};
 
 use crate::mixnet::MixnetClientBuilder;
-use nym_network::Network;
 
 /// For the network of an env file, or without one for the environment's.
 fn builder(env_file: Option<String>) -> crate::Result<MixnetClientBuilder> {

@@ -1,6 +1,8 @@
 //! The primitives that every count in the READMEs is made of.
 #![allow(clippy::unwrap_used, missing_docs, reason = "a bench may fail loudly and exports nothing")]
 
+use std::hint::black_box;
+
 use cpu_time::ThreadTime;
 use criterion::{Bencher, Criterion, criterion_group, criterion_main};
 use nym_curve::{
@@ -8,7 +10,6 @@ use nym_curve::{
 };
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
-use std::hint::black_box;
 
 fn primitives(c: &mut Criterion) {
     let rng = &mut ChaCha20Rng::from_seed([1; 32]);

@@ -1,9 +1,11 @@
 //! Many pairing equations checked as one, each with its own random weight.
 
-use crate::{G1, G1Affine, G2Affine, G2Prepared, Point, Scalar, multi_miller_loop};
-use rand_core::{CryptoRng, RngCore};
 use std::borrow::Cow;
 use std::ops::Mul;
+
+use rand_core::{CryptoRng, RngCore};
+
+use crate::{G1, G1Affine, G2Affine, G2Prepared, Point, Scalar, multi_miller_loop};
 
 /// Points that are prepared at a time: their lines should stay in the processor's cache.
 const PREPARED_AT_ONCE: usize = 24;

@@ -1,8 +1,9 @@
 //! Secret multiples of a point that is multiplied a few dozen times: a table small enough to be worth building.
 
-use crate::{Point, Scalar};
 use subtle::{Choice, ConditionallySelectable, ConstantTimeEq};
 use zeroize::Zeroize;
+
+use crate::{Point, Scalar};
 
 /// Signed digits have five bits, as in [`crate::FixedBase`].
 const WINDOW: usize = 5;

@@ -1,7 +1,8 @@
 //! Small discrete logarithms: a table of multiples of a base, searched by baby steps and giant steps.
 
-use crate::{G1, G1Affine, Point};
 use std::ops::ControlFlow;
+
+use crate::{G1, G1Affine, Point};
 
 /// A group in which small logarithms can be looked up. Implemented by [`G1`] and, with the blst backend, by
 /// [`crate::Gt`].

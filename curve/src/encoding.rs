@@ -1,11 +1,13 @@
 //! The two serde forms of scalars and points (`docs/protocol/crypto.md` §0.3): hexadecimal text where the format is
 //! meant for people, a length-prefixed byte string elsewhere.
 
-use crate::CurveError;
-use serde::de::{Error, SeqAccess, Visitor};
-use serde::{Deserializer, Serializer};
 use std::fmt;
 use std::marker::PhantomData;
+
+use serde::de::{Error, SeqAccess, Visitor};
+use serde::{Deserializer, Serializer};
+
+use crate::CurveError;
 
 pub(crate) fn serialize<const N: usize, S: Serializer>(bytes: &[u8; N], serializer: S) -> Result<S::Ok, S::Error> {
     if serializer.is_human_readable() {

@@ -1,7 +1,8 @@
 //! Hashing to scalars and to points (RFC 9380; `docs/protocol/crypto.md` §0.4).
 
-use crate::{G1, G2, Scalar, backend};
 use sha2::{Digest, Sha256};
+
+use crate::{G1, G2, Scalar, backend};
 
 const BLOCK: usize = 64;
 const DIGEST: usize = 32;

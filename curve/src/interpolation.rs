@@ -1,9 +1,11 @@
 //! Polynomials over the scalars and interpolation at the origin.
 
-use crate::{CurveError, Point, Scalar};
-use rand_core::{CryptoRng, RngCore};
 use std::collections::HashSet;
+
+use rand_core::{CryptoRng, RngCore};
 use zeroize::{Zeroize, ZeroizeOnDrop};
+
+use crate::{CurveError, Point, Scalar};
 
 /// A polynomial with secret coefficients, lowest degree first.
 #[derive(Clone, Zeroize, ZeroizeOnDrop)]

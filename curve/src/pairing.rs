@@ -1,8 +1,9 @@
 //! Pairings: products of Miller loops with one final exponentiation.
 
-use crate::{G1Affine, G2Affine, Point, Scalar, backend};
 use std::fmt;
 use std::ops::{Mul, MulAssign};
+
+use crate::{G1Affine, G2Affine, Point, Scalar, backend};
 
 /// A G2 point prepared for pairings: the lines of its Miller loop, 19 KiB. They are a third of the work of a term, so keep it
 /// for a point that comes again.

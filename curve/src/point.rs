@@ -1,17 +1,19 @@
 //! Points of the two source groups, in projective form for arithmetic and in affine form for storage, transport,
 //! pairings and tables.
 
-use crate::{CurveError, Scalar, backend, msm};
+use std::fmt::{self, Debug};
+use std::iter::Sum;
+use std::ops::{Add, AddAssign, Mul, Neg, Sub, SubAssign};
+
 #[cfg(feature = "blst")]
 use group::prime::PrimeCurveAffine;
 use group::{Curve, Group};
 use rand_core::{CryptoRng, RngCore};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use std::fmt::{self, Debug};
-use std::iter::Sum;
-use std::ops::{Add, AddAssign, Mul, Neg, Sub, SubAssign};
 use subtle::{Choice, ConditionallySelectable};
 use zeroize::Zeroize;
+
+use crate::{CurveError, Scalar, backend, msm};
 
 mod sealed {
     pub trait Sealed {}

@@ -1,14 +1,16 @@
 //! Integers modulo the group order q.
 
-use crate::{CurveError, backend};
-use ff::{Field, PrimeField};
-use rand_core::{CryptoRng, RngCore};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 use std::iter::{Product, Sum};
 use std::ops::{Add, AddAssign, Mul, MulAssign, Neg, Sub, SubAssign};
+
+use ff::{Field, PrimeField};
+use rand_core::{CryptoRng, RngCore};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use subtle::{Choice, ConditionallySelectable, ConstantTimeEq};
 use zeroize::Zeroize;
+
+use crate::{CurveError, backend};
 
 /// An integer modulo q = 0x73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff00000001.
 ///

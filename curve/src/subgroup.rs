@@ -4,8 +4,9 @@
 //! is not the identity, −t, 0 and t differ, so whatever the other points add, at most one of the three factors −1, 0, 1 brings a
 //! sum of all into the subgroup. Larger factors would gain nothing: 3 divides the cofactor.
 
-use crate::{CurveError, G1, G1Affine, Point, backend};
 use rand_core::{CryptoRng, RngCore};
+
+use crate::{CurveError, G1, G1Affine, Point, backend};
 
 /// Random sums that must be in the subgroup: 3^−81 < 2^−128.
 const SUMS: usize = 81;
@@ -84,8 +85,10 @@ fn three_sums<R: RngCore + CryptoRng + ?Sized>(points: &[G1Affine], rng: &mut R)
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
+    use rand_chacha::ChaCha20Rng;
+    use rand_chacha::rand_core::SeedableRng;
+
     use super::*;
-    use rand_chacha::{ChaCha20Rng, rand_core::SeedableRng};
 
     /// Among equal points, parts of a sum are the identity or of order 3 all the time.
     #[test]

@@ -1,10 +1,12 @@
 //! Multiples of a fixed point, computed once: products cost additions only.
 
-use crate::{Point, Scalar};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
+
 use subtle::{ConditionallySelectable, ConstantTimeEq};
 use zeroize::Zeroize;
+
+use crate::{Point, Scalar};
 
 /// Window of the tables for public scalars: 2^(w−1) entries for each of ⌈256/w⌉ windows.
 const PUBLIC_WINDOW: usize = 8;

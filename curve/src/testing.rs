@@ -5,10 +5,12 @@
 //! decoder, so most inputs are made from a skeleton: the same encoding with the identity in place of every point whose
 //! decoder accepts that. Lengths, counts and structure are reached all the same; a share of the inputs keeps the points.
 
-use crate::{G1Affine, G2Affine};
+use std::ops::Range;
+
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
-use std::ops::Range;
+
+use crate::{G1Affine, G2Affine};
 
 /// A decoder that says whether it accepted the bytes; it must not panic whatever they are.
 pub type Accepts = fn(&[u8]) -> bool;

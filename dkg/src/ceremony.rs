@@ -1,15 +1,17 @@
 //! One key generation, as every signer computes it (`docs/protocol/crypto.md` §8.7–8.10): who takes part, whose dealings
 //! count, and the keys that come of them. Bad dealers are named and left out.
 
+use std::collections::{BTreeMap, HashMap};
+
+use nym_curve::{G1Decoder, G2Affine, Scalar};
+use rand::{CryptoRng, RngCore};
+use zeroize::Zeroizing;
+
 use crate::combination::{Component, Contribution, CopiedDealing, Keys};
 use crate::{
     Binding, Dealing, DecryptionKey, DkgError, NodeIndex, Receivers, Refused, Registration, Session, keep_searching,
     verify_dealings,
 };
-use nym_curve::{G1Decoder, G2Affine, Scalar};
-use rand::{CryptoRng, RngCore};
-use std::collections::{BTreeMap, HashMap};
-use zeroize::Zeroizing;
 
 /// Components of an e-cash key: x, y_0..y_3. Each is shared by a dealing of its own.
 pub const KEY_SIZE: usize = 5;

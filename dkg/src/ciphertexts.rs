@@ -1,12 +1,13 @@
 //! Encrypted shares (`docs/protocol/crypto.md` §8.3).
 
+use nym_curve::{Comb, G1, G1Affine, G2, G2Affine, Point, Scalar};
+use rand::{CryptoRng, RngCore};
+use zeroize::{Zeroize, ZeroizeOnDrop};
+
 use crate::chunks::{CHUNKS, Chunked, recombine, recombine_points};
 use crate::encoding::{Reader, no_identity, put_count, put_g1s, put_g2s};
 use crate::setup::setup;
 use crate::{DkgError, Receivers};
-use nym_curve::{Comb, G1, G1Affine, G2, G2Affine, Point, Scalar};
-use rand::{CryptoRng, RngCore};
-use zeroize::{Zeroize, ZeroizeOnDrop};
 
 /// The chunks of all shares of one dealing, encrypted with common randomness: R_j = r_j·g1, S_j = s_j·g1,
 /// Z_j = r_j·f + s_j·h and C_ij = r_j·y_i + chunk_ij·g1.

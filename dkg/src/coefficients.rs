@@ -1,10 +1,11 @@
 //! Public coefficients: the commitment to a dealing's polynomial (`docs/protocol/crypto.md` §8.4).
 
+use nym_curve::{G2, G2Affine, Point, Polynomial, Scalar};
+use serde::{Deserialize, Serialize};
+
 use crate::encoding::{Reader, put_count, put_g2s};
 use crate::setup::setup;
 use crate::{DkgError, NodeIndex};
-use nym_curve::{G2, G2Affine, Point, Polynomial, Scalar};
-use serde::{Deserialize, Serialize};
 
 /// A_k = p_k·g2 for k = 0..t−1.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,11 +1,13 @@
 //! From valid dealings to keys (`docs/protocol/crypto.md` §8.8): Lagrange interpolation at zero over the dealers' indices,
 //! the same for a fresh key and for resharing.
 
-use crate::{DkgError, PublicCoefficients, Receivers};
+use std::collections::BTreeMap;
+
 use nym_curve::{G2, G2Affine, Point, Scalar, lagrange_at_zero};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use zeroize::Zeroizing;
+
+use crate::{DkgError, PublicCoefficients, Receivers};
 
 /// What dealings hold for a receiver, one value a component, or why it could not be decrypted.
 pub type Decrypted = Result<Zeroizing<Vec<Scalar>>, String>;

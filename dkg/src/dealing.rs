@@ -1,14 +1,15 @@
 //! A dealing: one secret shared among all receivers, with everything that proves it (`docs/protocol/crypto.md` §8.4).
 
+use nym_curve::{G1Decoder, Polynomial, Scalar};
+use rand::{CryptoRng, RngCore};
+use zeroize::Zeroizing;
+
 use crate::chunks::Chunked;
 use crate::ciphertexts::Ciphertexts;
 use crate::encoding::{Reader, put_count};
 use crate::proofs::chunking::ProofOfChunking;
 use crate::proofs::sharing::ProofOfSharing;
 use crate::{Binding, DkgError, PublicCoefficients, Receivers};
-use nym_curve::{G1Decoder, Polynomial, Scalar};
-use rand::{CryptoRng, RngCore};
-use zeroize::Zeroizing;
 
 /// The most bytes that the contract stores for one dealing: fifty chunks of 2048. A dealing takes 6876 + 96t + 848n.
 pub const MAX_DEALING_BYTES: usize = 102_400;

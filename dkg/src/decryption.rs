@@ -6,13 +6,15 @@
 //! the value. Honest chunks are found with one table look-up; the others by a bounded search that reports its progress
 //! and can be stopped. Look-ups depend on the chunk: an observer of this machine's caches learns about it.
 
+use std::ops::ControlFlow;
+use std::sync::LazyLock;
+
+use nym_curve::{DiscreteLogs, G1, LogarithmGroup, Point, Scalar};
+use zeroize::Zeroizing;
+
 use crate::chunks::{CHUNK_BASE, CHUNKS, recombine};
 use crate::proofs::chunking::Bounds;
 use crate::{Dealing, DecryptionKey, DkgError, NodeIndex, PublicKey, Receivers};
-use nym_curve::{DiscreteLogs, G1, LogarithmGroup, Point, Scalar};
-use std::ops::ControlFlow;
-use std::sync::LazyLock;
-use zeroize::Zeroizing;
 
 /// Largest divisor that the search tries: differences of two challenges.
 const MAX_DIVISOR: u64 = 255;
@@ -82,8 +84,9 @@ impl Dealing {
         confirm_key: impl FnOnce() -> Result<(), DkgError>,
         progress: &mut dyn FnMut(&SearchProgress) -> ControlFlow<()>,
     ) -> Result<Zeroizing<[Scalar; CHUNKS]>, DkgError> {
-        use crate::setup::setup;
         use nym_curve::{G2Prepared, pairing_product};
+
+        use crate::setup::setup;
         let ciphertexts = &self.ciphertexts;
         let folded = G2Prepared::from(-*key.folded());
         let e = G2Prepared::from(-*key.e());

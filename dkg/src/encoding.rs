@@ -1,7 +1,8 @@
 //! Reading and writing the byte forms (`docs/protocol/crypto.md` §8): fixed-size elements and big-endian 32-bit counts.
 
-use crate::DkgError;
 use nym_curve::{G1Affine, G1Decoder, G2Affine, Scalar};
+
+use crate::DkgError;
 
 /// Bytes from outside, consumed front to back. Counts are checked against what is left before anything is allocated.
 pub(crate) struct Reader<'a> {

@@ -5,9 +5,10 @@
 //! multiplication, because both speak of the R_j: a sum in G1 that must vanish is paired with f, which is not the
 //! identity, and the sum in G2 that must vanish is paired with g1.
 
+use nym_curve::{G1, G1Affine, G2, G2Affine, Point, Scalar, pairing_product_is_one};
+
 use crate::chunks::CHUNKS;
 use crate::setup::setup;
-use nym_curve::{G1, G1Affine, G2, G2Affine, Point, Scalar, pairing_product_is_one};
 
 /// What the parts of one dealing say about its R_j and C_ij, gathered before it enters the sum once.
 pub(crate) struct CiphertextWeights {

@@ -1,8 +1,9 @@
 //! What can be wrong in a ceremony, and whose fault it is.
 
-use crate::NodeIndex;
 use nym_curve::CurveError;
 use thiserror::Error;
+
+use crate::NodeIndex;
 
 /// Why bytes, a key, a dealing or a step of the ceremony cannot be used.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]

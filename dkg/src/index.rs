@@ -1,9 +1,11 @@
 //! Who takes part: node indices.
 
-use crate::DkgError;
-use nym_curve::Scalar;
 use std::fmt;
 use std::num::NonZeroU64;
+
+use nym_curve::Scalar;
+
+use crate::DkgError;
 
 /// The index that the contract gave a dealer; also where the polynomial is evaluated for that dealer's share.
 ///

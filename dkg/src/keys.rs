@@ -1,12 +1,13 @@
 //! Encryption keys, the proof that their owner can decrypt, and the two forms of the decryption key
 //! (`docs/protocol/crypto.md` §8.2).
 
-use crate::encoding::{Reader, put_count, put_g1s, put_g2s};
-use crate::setup::{TREE_HEIGHT, setup, tree};
-use crate::{Binding, DkgError, pem};
 use nym_curve::{G1, G1Affine, G2, G2Affine, Point, Scalar, hash_parts_to_scalar};
 use rand::{CryptoRng, RngCore};
 use zeroize::{Zeroize, Zeroizing};
+
+use crate::encoding::{Reader, put_count, put_g1s, put_g2s};
+use crate::setup::{TREE_HEIGHT, setup, tree};
+use crate::{Binding, DkgError, pem};
 
 const PROOF_DOMAIN: &[u8] = b"NYM_COCONUT_NIDKG_V01_CS01_WITH_BLS12381_XMD:SHA-256_SSWU_RO_PROOF_DISCRETE_LOG";
 
@@ -312,10 +313,11 @@ impl KeyPair {
 #[cfg(test)]
 #[allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 mod tests {
-    use super::*;
-    use crate::Session;
     use rand_chacha::ChaCha20Rng;
     use rand_chacha::rand_core::SeedableRng;
+
+    use super::*;
+    use crate::Session;
 
     #[test]
     fn proof_matches_the_published_bytes() {

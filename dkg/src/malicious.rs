@@ -1,12 +1,14 @@
 //! Dealers that stay valid and still put chunks where a plain table look-up does not find them.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-use crate::chunks::Chunked;
-use crate::{Binding, Dealing, DkgError, KeyPair, NodeIndex, Receivers, SearchProgress, keep_searching};
+use std::ops::ControlFlow;
+
 use nym_curve::{G1, G1Affine, Point, Polynomial, Scalar};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
-use std::ops::ControlFlow;
+
+use crate::chunks::Chunked;
+use crate::{Binding, Dealing, DkgError, KeyPair, NodeIndex, Receivers, SearchProgress, keep_searching};
 
 const THRESHOLD: usize = 2;
 const PLACE: Binding = Binding::FORMAT_1;

@@ -1,9 +1,10 @@
 //! The textual form of key files: one block of base64 between tagged lines (RFC 7468).
 
-use crate::DkgError;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use zeroize::Zeroizing;
+
+use crate::DkgError;
 
 const COLUMNS: usize = 64;
 

@@ -1,9 +1,11 @@
 //! Who receives shares: the registered dealers whose encryption keys hold up (`docs/protocol/crypto.md` §8.3, §11.6).
 
-use crate::{DkgError, NodeIndex, PublicKey, PublicKeyWithProof, Session};
-use nym_curve::{Comb, G1, G1Affine};
 use std::collections::HashMap;
 use std::sync::OnceLock;
+
+use nym_curve::{Comb, G1, G1Affine};
+
+use crate::{DkgError, NodeIndex, PublicKey, PublicKeyWithProof, Session};
 
 /// The receivers of a ceremony, ascending by node index, with distinct indices and distinct keys.
 ///
@@ -152,10 +154,11 @@ impl Receivers {
 #[cfg(test)]
 #[allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 mod tests {
-    use super::*;
-    use crate::KeyPair;
     use rand_chacha::ChaCha20Rng;
     use rand_chacha::rand_core::SeedableRng;
+
+    use super::*;
+    use crate::KeyPair;
 
     #[test]
     fn bad_registrations_are_named_and_do_not_shift_the_others() {

@@ -1,8 +1,9 @@
 //! What proofs are bound to (`docs/protocol/crypto.md` §8.11): a key or a dealing counts only for the account or dealer
 //! that made it, in the key generation that it was made for.
 
-use crate::NodeIndex;
 use sha2::{Digest, Sha256};
+
+use crate::NodeIndex;
 
 const DOMAIN: &[u8] = b"NYM_DKG_FORMAT_2";
 const KEY: u8 = 1;

@@ -1,7 +1,8 @@
 //! The public parameters (`docs/protocol/crypto.md` §8.1).
 
-use nym_curve::{FixedBase, G1, G1Affine, G2, G2Affine, G2Prepared, Point, hash_to_g2};
 use std::sync::LazyLock;
+
+use nym_curve::{FixedBase, G1, G1Affine, G2, G2Affine, G2Prepared, Point, hash_to_g2};
 use subtle::{ConditionallySelectable, ConstantTimeEq};
 
 const SETUP_DOMAIN: &[u8] = b"NYM_COCONUT_NIDKG_V01_CS01_WITH_BLS12381G2_XMD:SHA-256_SSWU_RO_SETUP";

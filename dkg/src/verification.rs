@@ -1,9 +1,10 @@
 //! Verification of dealings (`docs/protocol/crypto.md` §8.7): everybody reaches the same verdict from public data.
 
-use crate::equations::{CiphertextWeights, Equations};
-use crate::{Binding, Dealing, DealingPart, DkgError, Receivers};
 use nym_curve::{G2Affine, Scalar};
 use rand::{CryptoRng, RngCore};
+
+use crate::equations::{CiphertextWeights, Equations};
+use crate::{Binding, Dealing, DealingPart, DkgError, Receivers};
 
 impl Dealing {
     /// Whether this dealing is valid where `binding` says, for these receivers and threshold, and, when resharing, continues

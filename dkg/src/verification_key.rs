@@ -1,9 +1,10 @@
 //! The check of a key that a signer publishes (`docs/protocol/crypto.md` §8.8, §8.10).
 
-use crate::setup::setup;
-use crate::{DkgError, KeyComponent};
 use nym_curve::{G1, G1Affine, G2, G2Affine, Point, pairing_product_is_one, random_weights};
 use rand::{CryptoRng, RngCore};
+
+use crate::setup::setup;
+use crate::{DkgError, KeyComponent};
 
 /// A published verification key α, β¹_0.., β²_0.., as its owner claims it.
 #[derive(Clone, Copy, Debug)]

@@ -3,6 +3,8 @@
 
 mod common;
 
+use std::collections::BTreeMap;
+
 use common::{ceremony, key_pairs, node, on_chain, parties, rng};
 use nym_curve::{G1, G1Affine, G2, G2Affine, Point, Scalar, interpolate_at_zero};
 use nym_dkg::{
@@ -13,7 +15,6 @@ use proptest::prelude::*;
 use rand_chacha::ChaCha20Rng;
 use serde::Deserialize;
 use serde_json::json;
-use std::collections::BTreeMap;
 use zeroize::Zeroizing;
 
 type SecretKeys = BTreeMap<NodeIndex, Zeroizing<Vec<Scalar>>>;

@@ -6,11 +6,12 @@
 
 mod common;
 
+use std::path::PathBuf;
+
 use common::{node, rng};
 use nym_dkg::{Binding, Dealing, KeyPair, PublicKeyWithProof, Registration, Session, keep_searching};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use std::path::PathBuf;
 
 #[derive(Deserialize)]
 struct Published {

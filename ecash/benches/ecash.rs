@@ -2,6 +2,8 @@
 //! prints them and leaves JSON under `target/criterion`; ratios to the published peer are `tests/interop`'s.
 #![allow(clippy::unwrap_used, missing_docs, reason = "a bench may fail loudly and exports nothing")]
 
+use std::hint::black_box;
+
 use cpu_time::ThreadTime;
 use criterion::{Bencher, Criterion, criterion_group, criterion_main};
 use nym_ecash::{
@@ -11,7 +13,6 @@ use nym_ecash::{
 };
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
-use std::hint::black_box;
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 

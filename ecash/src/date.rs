@@ -1,13 +1,15 @@
 //! E-cash days: UTC dates that stand in signatures as the Unix time of their midnight (`docs/protocol/crypto.md` §6.2).
 
-use crate::parameters::{SECONDS_PER_DAY, VALIDITY_DAYS};
-use crate::{EcashError, Result};
+use std::fmt;
+use std::str::FromStr;
+
 use nym_curve::Scalar;
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use std::fmt;
-use std::str::FromStr;
 use time::{Date, Month};
+
+use crate::parameters::{SECONDS_PER_DAY, VALIDITY_DAYS};
+use crate::{EcashError, Result};
 
 /// A UTC day whose midnight fits an unsigned 32-bit Unix time and is not zero.
 ///
@@ -193,8 +195,10 @@ impl<'de> Visitor<'de> for DayVisitor {
 
 /// Serde for fields that are `YYYY-MM-DD` in every format.
 pub(crate) mod date_string {
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+
     use super::EcashDay;
-    use serde::{Deserialize, Deserializer, Serializer, de::Error};
 
     pub(crate) fn serialize<S: Serializer>(day: &EcashDay, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(day)

@@ -1,12 +1,14 @@
 //! The binary encoding of composite types: bincode 1.3, big-endian, variable-length integers, no trailing bytes
 //! (`docs/protocol/crypto.md` §0.3). It is not injective (over-long integers decode), so encodings never serve as keys.
 
-use crate::{EcashError, Result};
+use std::fmt;
+use std::marker::PhantomData;
+
 use bincode::Options;
 use serde::de::{DeserializeOwned, Error, IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
-use std::fmt;
-use std::marker::PhantomData;
+
+use crate::{EcashError, Result};
 
 fn options() -> impl Options {
     bincode::DefaultOptions::new().with_big_endian().with_varint_encoding()

@@ -1,12 +1,13 @@
 //! Keys of users and of authorities (`docs/protocol/crypto.md` §1.3–§1.5).
 
-use crate::encoding::{Parts, at_most};
-use crate::parameters::{ATTRIBUTES, generators, hs};
-use crate::{EcashError, Result};
 use nym_curve::{G1, G1Affine, G2, G2Affine, Point, Polynomial, Scalar, interpolate_at_zero, lagrange_at_zero};
 use rand_core::{CryptoRng, RngCore};
 use serde::{Deserialize, Serialize};
 use zeroize::{Zeroize, ZeroizeOnDrop};
+
+use crate::encoding::{Parts, at_most};
+use crate::parameters::{ATTRIBUTES, generators, hs};
+use crate::{EcashError, Result};
 
 /// Components of a key that a peer sends: those of the four attributes, and room for more.
 const MOST_COMPONENTS: usize = 16;

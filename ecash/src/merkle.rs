@@ -1,10 +1,11 @@
 //! The commitment of a signer to the ticketbooks it issued: one Merkle tree per expiration date
 //! (`docs/protocol/crypto.md` §7).
 
-use crate::withdrawal::verify_blinded_signature;
-use crate::{BlindedSignature, EcashDay, EcashError, Result, TicketType, VerificationKeyAuth};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+
+use crate::withdrawal::verify_blinded_signature;
+use crate::{BlindedSignature, EcashDay, EcashError, Result, TicketType, VerificationKeyAuth};
 
 type Hash = [u8; 32];
 
@@ -260,7 +261,8 @@ fn node(left: &Hash, right: &Hash) -> Hash {
 mod base64_bytes {
     use base64::Engine;
     use base64::engine::general_purpose::STANDARD;
-    use serde::{Deserialize, Deserializer, Serializer, de::Error};
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
 
     pub(super) fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&STANDARD.encode(bytes))
@@ -272,7 +274,8 @@ mod base64_bytes {
 }
 
 mod hex_hash {
-    use serde::{Deserialize, Deserializer, Serializer, de::Error};
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
 
     pub(super) fn serialize<S: Serializer>(hash: &[u8; 32], serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&hex::encode(hash))

@@ -1,7 +1,8 @@
 //! Constants and generators of the scheme (`docs/protocol/crypto.md` §0.4, §1.1, §1.2).
 
-use nym_curve::{FixedBase, G1, G1Affine, G2, G2Affine, G2Prepared, Point, Scalar, hash_parts_to_scalar, hash_to_g1};
 use std::sync::LazyLock;
+
+use nym_curve::{FixedBase, G1, G1Affine, G2, G2Affine, G2Prepared, Point, Scalar, hash_parts_to_scalar, hash_to_g1};
 
 /// Tickets in a ticketbook.
 pub const TICKETBOOK_SIZE: u64 = 50;

@@ -1,10 +1,12 @@
 //! A verification key with everything that is constant while it serves.
 
+use std::sync::OnceLock;
+
+use nym_curve::{FixedBase, G1, G1Affine, G2, G2Affine, Point};
+
 use crate::keys::VerificationKeyAuth;
 use crate::parameters::{ATTRIBUTES, SET_SIZE_COINS, generators, h1};
 use crate::{EcashDay, Result, TicketType};
-use nym_curve::{FixedBase, G1, G1Affine, G2, G2Affine, Point};
-use std::sync::OnceLock;
 
 /// A checked verification key with its encoding, tables and hashes. Make one per epoch and share it: tables (about
 /// 3 MiB when all are in use) and coin hashes are built as they are needed.

@@ -4,16 +4,17 @@
 //! Both are one construction: entry i has a base h_i by hashing and the signature (x + constant + component·m_i)·h_i,
 //! affine in one public number m_i. A whole set is therefore checked with three Miller loops, whatever its size.
 
-use crate::encoding::{from_bin, to_bin};
-use crate::keys::{SecretKeyAuth, VerificationKeyAuth};
-use crate::parameters::{ATTRIBUTES, SECONDS_PER_DAY, SET_SIZE_COINS, SET_SIZE_DATES, generators, h1};
-use crate::prepared_key::PreparedKey;
-use crate::{EcashDay, EcashError, Result, Signature};
 use nym_curve::{
     G1, G1Affine, G2, G2Affine, G2Prepared, Point, Scalar, lagrange_at_zero, pairing_product_is_one, random_weights,
 };
 use rand_core::{CryptoRng, RngCore};
 use serde::{Deserialize, Serialize};
+
+use crate::encoding::{from_bin, to_bin};
+use crate::keys::{SecretKeyAuth, VerificationKeyAuth};
+use crate::parameters::{ATTRIBUTES, SECONDS_PER_DAY, SET_SIZE_COINS, SET_SIZE_DATES, generators, h1};
+use crate::prepared_key::PreparedKey;
+use crate::{EcashDay, EcashError, Result, Signature};
 
 /// Signature on one spending day of ticketbooks with one expiration date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,10 +1,11 @@
 //! The two-point signatures of the scheme.
 
-use crate::encoding::Parts;
-use crate::{EcashError, Result};
 use nym_curve::{G1Affine, Point, Scalar};
 use rand_core::{CryptoRng, RngCore};
 use serde::{Deserialize, Serialize};
+
+use crate::encoding::Parts;
+use crate::{EcashError, Result};
 
 /// A signature (h, s) on attributes m_j: e(h, α + Σ m_j·β²_j) = e(s, g2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,10 +1,11 @@
 //! What a client hands to a provider, and a provider to the signers (`docs/protocol/crypto.md` §6.4).
 
+use serde::{Deserialize, Serialize};
+
 use crate::encoding::{from_bin, to_bin};
 use crate::payment::{Claim, PayInfo, Payment};
 use crate::prepared_key::PreparedKey;
 use crate::{EcashDay, EcashError, Result};
-use serde::{Deserialize, Serialize};
 
 /// A payment with its payment info, day and epoch.
 ///

@@ -1,10 +1,12 @@
 //! What a ticket pays for (`docs/protocol/crypto.md` §6.1).
 
-use crate::{EcashError, Result};
-use nym_curve::Scalar;
-use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
+
+use nym_curve::Scalar;
+use serde::{Deserialize, Serialize};
+
+use crate::{EcashError, Result};
 
 /// The kind of service a ticketbook pays for; part of what the signers sign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -1,13 +1,14 @@
 //! What clients store and exchange as files (`docs/protocol/crypto.md` §6.3).
 
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroize;
+
 use crate::date::date_string;
 use crate::encoding::{from_bin, to_bin};
 use crate::keys::{KeyPairUser, SecretKeyUser, VerificationKeyAuth};
 use crate::sets::{CoinIndexSignature, ExpirationDateSignature};
 use crate::withdrawal::{Wallet, WalletSignatures};
 use crate::{EcashDay, EcashError, Result, TicketType};
-use serde::{Deserialize, Serialize};
-use zeroize::Zeroize;
 
 /// Serialised data with its revision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

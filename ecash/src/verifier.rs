@@ -7,13 +7,15 @@
 //! the payment is stored. Of payments that are made with one ticket at the same moment the database takes one, since it
 //! stores a payment only if it has no other with one of its tickets, in one transaction.
 
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use rand_core::{CryptoRng, RngCore};
+use thiserror::Error;
+
 use crate::payment::{CoinIndexProof, Identification, SerialNumber, identify, verify_batch};
 use crate::spending::CredentialSpendingData;
 use crate::{EcashDay, EcashError, PreparedKey, PublicKeyUser, TicketType};
-use rand_core::{CryptoRng, RngCore};
-use std::collections::{BTreeMap, HashMap};
-use std::sync::Arc;
-use thiserror::Error;
 
 /// Seconds by which a payment's time may differ from a gateway's clock.
 pub const PAY_INFO_WINDOW: i64 = 30;

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use bip39::{Language, Mnemonic};
+use nyxd_client::{AccountId, AccountKey, QueryClient, SigningClient};
 use sha2::{Digest, Sha256};
 
-use nyxd_client::{AccountId, AccountKey, QueryClient, SigningClient};
-
-use crate::{deploy::FILES, error::LocalnetError};
+use crate::deploy::FILES;
+use crate::error::LocalnetError;
 
 /// Address prefix of the chain.
 pub const BECH32_PREFIX: &str = "n";

@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use cosmwasm_std::Coin;
 use nyxd_client::{AccountId, Config, QueryClient};
-use nyxlet::{
-    Handle, Nyxlet,
-    chain::{Mining, Moment},
-    clock::Nanos,
-};
+use nyxlet::chain::{Mining, Moment};
+use nyxlet::clock::Nanos;
+use nyxlet::{Handle, Nyxlet};
 
-use crate::{error::LocalnetError, setup::Setup};
+use crate::error::LocalnetError;
+use crate::setup::Setup;
 
 /// Denomination of everything that a localnet pays.
 pub const DENOM: &str = "unym";

@@ -2,19 +2,15 @@
 
 use futures::{TryStreamExt, future};
 use nym_mixnet_contract::types::PendingEpochEventKind;
-use nyxd_client::vesting::{
-    Vesting,
-    contract::types::{PledgeCap, VestingSpecification},
-};
+use nyxd_client::vesting::Vesting;
+use nyxd_client::vesting::contract::types::{PledgeCap, VestingSpecification};
 
-use crate::{
-    chain::{DENOM, coin},
-    error::LocalnetError,
-    network::Localnet,
-    parameters::NYM,
-    steps::Outcome,
-    words::nym,
-};
+use crate::chain::{DENOM, coin};
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::parameters::NYM;
+use crate::steps::Outcome;
+use crate::words::nym;
 
 /// What vests.
 const VESTING: u128 = 500 * NYM;

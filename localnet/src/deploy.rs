@@ -1,7 +1,9 @@
 //! Contracts at addresses that are known before anything is deployed: instantiate2 with a fixed
 //! salt, so contracts that need each other's address get it at once.
 
-use std::{collections::BTreeMap, fs, io, path::Path};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::{fs, io};
 
 use nym_contracts_common::ContractBuildInformation;
 use nyxd_client::{AccountId, Gas, Instantiation, contract_address};
@@ -9,9 +11,13 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use tokio::sync::mpsc;
 
-use crate::{
-    accounts::Accounts, chain::DENOM, error::LocalnetError, network::Localnet, parameters, setup::Setup, steps::Outcome,
-};
+use crate::accounts::Accounts;
+use crate::chain::DENOM;
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::parameters;
+use crate::setup::Setup;
+use crate::steps::Outcome;
 
 /// Salt of every address; the creator and the code make the difference.
 const SALT: &[u8] = b"localnet";

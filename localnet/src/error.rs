@@ -1,6 +1,7 @@
 //! What can go wrong, said in one sentence that tells what to do.
 
-use std::{io, path::PathBuf};
+use std::io;
+use std::path::PathBuf;
 
 use nym_program::Exit;
 

@@ -1,14 +1,12 @@
 //! Who has how much when the network begins.
 
-use crate::{
-    accounts::Account,
-    chain::{DENOM, coin},
-    error::LocalnetError,
-    network::Localnet,
-    parameters::{NYM, delegation, pledge},
-    steps::Outcome,
-    words::nym,
-};
+use crate::accounts::Account;
+use crate::chain::{DENOM, coin};
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::parameters::{NYM, delegation, pledge};
+use crate::steps::Outcome;
+use crate::words::nym;
 
 /// Money for fees, for each account that sends.
 const FEES: u128 = 1000 * NYM;

@@ -1,9 +1,7 @@
 //! The `localnet` program.
 
-use std::{
-    io::{IsTerminal, Write, stderr},
-    process::ExitCode,
-};
+use std::io::{IsTerminal, Write, stderr};
+use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use localnet::{LocalnetError, Options, Prompt};

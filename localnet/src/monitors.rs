@@ -1,17 +1,18 @@
 //! The signers as monitors, and nodes that give them something to find.
 
-use std::{collections::BTreeSet, str::FromStr, time::Duration};
+use std::collections::BTreeSet;
+use std::str::FromStr;
+use std::time::Duration;
 
 use nym_api::config::{MonitorDebug, NetworkMonitor};
-use nym_api_requests::{ClientError, scores::MonitorId};
+use nym_api_requests::ClientError;
+use nym_api_requests::scores::MonitorId;
 use nym_epochs::Published;
 use tokio::time::Instant;
 
-use crate::{
-    error::LocalnetError,
-    network::{Localnet, until},
-    setup::Setup,
-};
+use crate::error::LocalnetError;
+use crate::network::{Localnet, until};
+use crate::setup::Setup;
 
 /// How long a round of measurements may take on a machine that has other things to do.
 const PATIENCE: Duration = Duration::from_secs(180);

@@ -1,46 +1,36 @@
 //! A whole network: chain, contracts, bonded nodes, signers and those who use them.
 
-use std::{
-    env, fs,
-    os::unix::fs::DirBuilderExt,
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{env, fs};
 
 use bip39::{Language, Mnemonic};
 use cw4::Member;
-use futures::{
-    FutureExt as _,
-    future::{LocalBoxFuture, join_all, try_join_all},
-};
+use futures::FutureExt as _;
+use futures::future::{LocalBoxFuture, join_all, try_join_all};
 use nym_network::{ApiUrl, NymContracts, NymNetworkDetails};
-use nyxd_client::{
-    Ledger, QueryClient, QuorumContracts, SigningClient,
-    dkg::{Dkg, contract::types::KeyGeneration},
-    ecash::Ecash,
-    group::Group,
-    mixnet::Mixnet,
-    multisig::Multisig,
-    network_monitors::NetworkMonitors,
-};
+use nyxd_client::dkg::Dkg;
+use nyxd_client::dkg::contract::types::KeyGeneration;
+use nyxd_client::ecash::Ecash;
+use nyxd_client::group::Group;
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::multisig::Multisig;
+use nyxd_client::network_monitors::NetworkMonitors;
+use nyxd_client::{Ledger, QueryClient, QuorumContracts, SigningClient};
 use tokio::time::Instant;
 
-use crate::{
-    accounts::{Account, Accounts},
-    chain::Chain,
-    custodian,
-    deploy::{self, Contracts},
-    error::LocalnetError,
-    funds,
-    node::Node,
-    nodes,
-    provider::Provider,
-    setup::Setup,
-    signer::{self, LocalSigner},
-    steps::{Outcome, Step, Steps},
-    user::User,
-    words,
-};
+use crate::accounts::{Account, Accounts};
+use crate::chain::Chain;
+use crate::deploy::{self, Contracts};
+use crate::error::LocalnetError;
+use crate::node::Node;
+use crate::provider::Provider;
+use crate::setup::Setup;
+use crate::signer::{self, LocalSigner};
+use crate::steps::{Outcome, Step, Steps};
+use crate::user::User;
+use crate::{custodian, funds, nodes, words};
 
 /// Where the first signer usually answers. Without one, the env file still has to name something, and nothing of another network.
 pub(crate) const USUAL_NYM_API: &str = "http://127.0.0.1:8000/";

@@ -1,12 +1,10 @@
 //! One node: in this process, or a `nym-node` process of its own.
 
-use std::{
-    collections::BTreeMap,
-    fs,
-    net::SocketAddr,
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::collections::BTreeMap;
+use std::fs;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
 use nym_exits::{Exit, Policy};
@@ -18,12 +16,10 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use crate::{
-    accounts::Account,
-    error::LocalnetError,
-    network::{Localnet, until},
-    process::{Process, beside},
-};
+use crate::accounts::Account;
+use crate::error::LocalnetError;
+use crate::network::{Localnet, until};
+use crate::process::{Process, beside};
 
 /// Between two looks of a node at the chain, whose epochs may be short, in milliseconds.
 const SHORTEST_LOOK: u64 = 500;

@@ -1,6 +1,8 @@
 //! Nodes that run, bonded and delegated to.
 
-use std::{fs, net::Ipv4Addr, path::Path};
+use std::fs;
+use std::net::Ipv4Addr;
+use std::path::Path;
 
 use ed25519_dalek::{Signer, SigningKey};
 use futures::{StreamExt, TryStreamExt, stream};
@@ -9,9 +11,13 @@ use nym_mixnet_contract::types::NodeConfigUpdate;
 use nyxd_client::mixnet::Bonding;
 use sha2::{Digest, Sha256};
 
-use crate::{
-    accounts::Account, chain::coin, error::LocalnetError, network::Localnet, node::Node, parameters, steps::Outcome,
-};
+use crate::accounts::Account;
+use crate::chain::coin;
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::node::Node;
+use crate::parameters;
+use crate::steps::Outcome;
 
 /// Starts of nodes, and transactions of different accounts, that are under way at one time.
 const AT_ONCE: usize = 16;

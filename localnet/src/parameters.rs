@@ -4,19 +4,16 @@ use std::time::Duration;
 
 use cosmwasm_std::Decimal;
 use nym_contracts_common::Percent;
-use nym_mixnet_contract::{
-    msg::InstantiateMsg,
-    types::{InitialRewardingParams, RewardedSetParams},
-};
+use nym_mixnet_contract::msg::InstantiateMsg;
+use nym_mixnet_contract::types::{InitialRewardingParams, RewardedSetParams};
+use nyxd_client::AccountId;
+use nyxd_client::dkg::contract as dkg;
+use nyxd_client::ecash::contract::msg as ecash;
 
-use nyxd_client::{AccountId, dkg::contract as dkg, ecash::contract::msg as ecash};
-
-use crate::{
-    accounts::Account,
-    chain::{DENOM, coin},
-    error::LocalnetError,
-    setup::Parameters,
-};
+use crate::accounts::Account;
+use crate::chain::{DENOM, coin};
+use crate::error::LocalnetError;
+use crate::setup::Parameters;
 
 /// A NYM in base units.
 pub const NYM: u128 = 1_000_000;

@@ -1,17 +1,15 @@
 //! Programs as processes of their own, with their log and their end.
 
-use std::{
-    env, fs, io,
-    path::{Path, PathBuf},
-    process::{Command, ExitStatus, Stdio},
-    time::Duration,
-};
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus, Stdio};
+use std::time::Duration;
+use std::{env, fs, io};
 
-use nix::{
-    sys::signal::{Signal, kill},
-    unistd::Pid,
-};
-use tokio::{process::ChildStdin, sync::watch, task::JoinHandle};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use tokio::process::ChildStdin;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
 
 use crate::error::LocalnetError;
 

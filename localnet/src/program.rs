@@ -18,30 +18,27 @@ mod vpn;
 mod walk;
 mod watch;
 
-use std::{
-    num::NonZeroU8,
-    path::PathBuf,
-    time::{Duration, Instant},
-};
+use std::num::NonZeroU8;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use clap::Parser;
-use futures::{FutureExt as _, future::LocalBoxFuture};
-use nym_program::Common;
-use serde_json::json;
-
-use crate::{
-    error::LocalnetError,
-    network::Localnet,
-    parameters,
-    setup::{Setup, parse_pause},
-    steps::Steps,
-};
 pub use epochs::{appoint_rewarders, next_epoch};
+use futures::FutureExt as _;
+use futures::future::LocalBoxFuture;
 use invitation::Invitation;
 pub(crate) use messages::client_of;
+use nym_program::Common;
 use playground::Playground;
 use screen::Screen;
+use serde_json::json;
 use traffic::Meter;
+
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::parameters;
+use crate::setup::{Setup, parse_pause};
+use crate::steps::Steps;
 
 /// Epochs turned at once, so that there is something to see: the first assigns roles, the second rewards them.
 const FIRST_EPOCHS: u32 = 2;

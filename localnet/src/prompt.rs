@@ -1,11 +1,9 @@
 //! `localnet client`: messages and replies by hand, on a localnet that runs.
 
-use std::{
-    collections::BTreeMap,
-    io::{self, IsTerminal, Write},
-    path::PathBuf,
-    time::Duration,
-};
+use std::collections::BTreeMap;
+use std::io::{self, IsTerminal, Write};
+use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
 use futures::StreamExt;
@@ -19,10 +17,13 @@ use nym_sdk::mixnet::{
 };
 use serde::Deserialize;
 use serde_json::json;
-use tokio::{sync::mpsc, time::timeout};
+use tokio::sync::mpsc;
+use tokio::time::timeout;
 use url::Url;
 
-use crate::{error::LocalnetError, network::USUAL_NYM_API, program::client_of};
+use crate::error::LocalnetError;
+use crate::network::USUAL_NYM_API;
+use crate::program::client_of;
 
 const HELP: &str = "\
 send ADDRESS TEXT   a message that can be answered; also to a name, or `me`

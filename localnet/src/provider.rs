@@ -1,21 +1,24 @@
 //! A stand-in for an entry gateway: takes tickets by the rules of the gateways' own verifier and has the signers confirm
 //! them. A ticket is final once as many signers as its key generation needs have accepted it.
 
-use std::{collections::BTreeMap, fmt, sync::Arc};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
 
 use ed25519_dalek::SigningKey;
 use futures::future::join_all;
-use nym_api_requests::{
-    ClientError, KeyGeneration, ProviderClient, SpentTickets, ecash::TicketRejection, provider::Payout,
-};
-use nym_ecash::{
-    CredentialSpendingData, EcashDay, PreparedKey,
-    verifier::{PaymentVerifier, Rejection, Rules, SpentTicketsInMemory},
-};
+use nym_api_requests::ecash::TicketRejection;
+use nym_api_requests::provider::Payout;
+use nym_api_requests::{ClientError, KeyGeneration, ProviderClient, SpentTickets};
+use nym_ecash::verifier::{PaymentVerifier, Rejection, Rules, SpentTicketsInMemory};
+use nym_ecash::{CredentialSpendingData, EcashDay, PreparedKey};
 use nyxd_client::{Ledger, chain_time};
 use rand::rngs::OsRng;
 
-use crate::{accounts::Account, chain::DENOM, error::LocalnetError, network::Localnet};
+use crate::accounts::Account;
+use crate::chain::DENOM;
+use crate::error::LocalnetError;
+use crate::network::Localnet;
 
 /// Why a provider does not take a ticket.
 #[derive(Debug)]

@@ -1,11 +1,15 @@
 //! What a network is made of.
 
-use std::{net::SocketAddr, num::NonZeroU8, path::PathBuf, time::Duration};
+use std::net::SocketAddr;
+use std::num::NonZeroU8;
+use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{Args, Parser, ValueEnum};
 use url::Url;
 
-use crate::{monitors::NodeLoss, program::Options};
+use crate::monitors::NodeLoss;
+use crate::program::Options;
 
 /// What a network is made of. [`Setup::default`] is what the program does without options, at ports that are free
 /// and without monitors.

@@ -1,14 +1,10 @@
 //! One signer: a service in this process, or a `nym-api` process of its own.
 
-use std::{
-    net::{Ipv4Addr, SocketAddr, TcpListener},
-    path::{Path, PathBuf},
-    sync::{
-        OnceLock,
-        atomic::{AtomicU16, Ordering},
-    },
-    time::Duration,
-};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU16, Ordering};
+use std::time::Duration;
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use nym_api::{Config, Handle, Secret, Service, identity};
@@ -17,12 +13,10 @@ use nym_api_requests::scores::{MonitorId, Report, ReportBody};
 use tokio::time::Instant;
 use url::Url;
 
-use crate::{
-    accounts::Account,
-    error::LocalnetError,
-    process::{Process, beside},
-    setup::Setup,
-};
+use crate::accounts::Account;
+use crate::error::LocalnetError;
+use crate::process::{Process, beside};
+use crate::setup::Setup;
 
 /// Its configuration in its home.
 const CONFIG: &str = "config/config.toml";

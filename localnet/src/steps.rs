@@ -1,7 +1,8 @@
 //! The walk's steps: what was done, how long it took, and whether reading it back from the
 //! chain showed what it should.
 
-use std::{future::Future, time::Instant};
+use std::future::Future;
+use std::time::Instant;
 
 use parking_lot::Mutex;
 use serde::Serialize;

@@ -1,13 +1,16 @@
 //! Somebody who buys ticketbooks and spends them.
 
-use std::{path::Path, time::Duration};
+use std::path::Path;
+use std::time::Duration;
 
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType};
 use nym_ticketbooks::{Buyer, HttpApis, Store, TicketbookError};
 use nyxd_client::{SigningClient, chain_time};
 use rand::rngs::OsRng;
 
-use crate::{accounts::Account, error::LocalnetError, network::Localnet};
+use crate::accounts::Account;
+use crate::error::LocalnetError;
+use crate::network::Localnet;
 
 /// Deadline of one request to a signer.
 const REQUEST_PATIENCE: Duration = Duration::from_secs(20);

@@ -21,7 +21,8 @@ use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
 use nym_ticketbooks::Store;
 use rand::rngs::OsRng;
 use tokio::net::TcpStream;
-use tokio_tungstenite::{WebSocketStream, client_async, tungstenite::Message as Frame};
+use tokio_tungstenite::tungstenite::Message as Frame;
+use tokio_tungstenite::{WebSocketStream, client_async};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 /// Bytes for a ticket.

@@ -4,19 +4,22 @@
 #[path = "topology/traffic.rs"]
 mod traffic;
 
-use std::{
-    path::Path,
-    sync::{Arc, Mutex},
-    time::Duration,
-};
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
-use axum::{Router, body::Bytes, extract::State, http::StatusCode, http::Uri};
-use base64::{Engine as _, prelude::BASE64_STANDARD};
+use axum::Router;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::{StatusCode, Uri};
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
 use localnet::{Localnet, Setup};
 use nym_contracts_common::Percent;
 use nym_topology::{Confirmation, Follower, Settings, Sources, Topology, TopologyError};
 use serde_json::{Value, json};
-use tokio::{net::TcpListener, task::JoinSet};
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
 use url::Url;
 
 /// Changes an answer to a path, or to a method of an RPC; `None` is silence.

@@ -1,9 +1,10 @@
 //! Taking connections, a bounded number at a time.
 
-use nym_admission::{Peer, Places};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
 use std::time::Duration;
+
+use nym_admission::{Peer, Places};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 

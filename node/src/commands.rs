@@ -12,6 +12,9 @@ mod run;
 mod settings;
 mod vpn;
 
+use std::path::PathBuf;
+use std::process::ExitCode;
+
 use anyhow::{Context, bail};
 use clap::{Args, Parser, Subcommand};
 use exits::{Alone, Kind};
@@ -20,8 +23,6 @@ use nym_program::Common;
 use run::Run;
 use serde_json::{Value, json};
 use settings::Settings;
-use std::path::PathBuf;
-use std::process::ExitCode;
 
 /// What a command lacks; each has an exit code of its own.
 #[derive(Debug, thiserror::Error)]
@@ -162,8 +163,9 @@ impl Instance {
 
 #[cfg(test)]
 mod tests {
-    use super::Cli;
     use clap::CommandFactory;
+
+    use super::Cli;
 
     #[test]
     fn the_arguments_do_not_contradict_each_other() {

@@ -1,13 +1,14 @@
 //! What a node is told.
 
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
+use std::time::Duration;
+
 use nym_api_requests::KeyGeneration;
 use nym_keyfiles::Secret;
 use nym_node_requests::NodeDescription;
 use nym_topology::ChainSource;
 use nyxd_client::{QuorumContracts, SigningClient};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
-use std::time::Duration;
 use url::Url;
 
 /// What a node does with packets.

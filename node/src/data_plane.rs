@@ -1,5 +1,12 @@
 //! Carries packets between connections, the router that decides about them, and the queue that keeps them.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use nym_packets::ForwardRequest;
+use tokio::sync::{Mutex, mpsc};
+
 use crate::NodeError;
 use crate::counters::{Counters, DropReason, add};
 use crate::gateway::acks::Arrival;
@@ -8,11 +15,6 @@ use crate::mixing::egress::{Egress, Load, Outgoing};
 use crate::mixing::processor::{Processor, Received};
 use crate::packet_keys::PacketKeys;
 use crate::router::{Departure, Router};
-use nym_packets::ForwardRequest;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
-use tokio::sync::{Mutex, mpsc};
 
 /// Packets that are delayed at a time: 150 MiB of the usual size.
 const MOST_DELAYED: usize = 1 << 16;

@@ -1,8 +1,9 @@
 //! What the node says of itself.
 
-use crate::ExitAddresses;
-use crate::config::{Config, Shown};
-use crate::packet_keys::{PacketKey, PacketKeys};
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{SystemTime, UNIX_EPOCH};
+
 use ed25519_dalek::SigningKey;
 use nym_exits::{Exit, Service};
 use nym_node_requests::{
@@ -12,9 +13,10 @@ use nym_node_requests::{
 use nym_packets::{NoiseVersion, PublicKey};
 use nym_sdk::mixnet::Recipient;
 use parking_lot::Mutex;
-use std::net::IpAddr;
-use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
+
+use crate::ExitAddresses;
+use crate::config::{Config, Shown};
+use crate::packet_keys::{PacketKey, PacketKeys};
 
 /// The release of the published node whose behaviour this one has. Clients and directories compare versions with it.
 pub const COMPATIBLE_RELEASE: &str = "1.31.0";

@@ -1,9 +1,10 @@
 //! Why a node does not start.
 
-use nym_api_requests::ClientError;
-use nym_keyfiles::KeyFileError;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+
+use nym_api_requests::ClientError;
+use nym_keyfiles::KeyFileError;
 
 /// Why a node does not start.
 #[derive(Debug, thiserror::Error)]

@@ -1,10 +1,9 @@
 //! Exits as clients inside their gateway (3.11): a mailbox like every client's, but no socket, no tickets, and the node's own
 //! knowledge of the network.
 
-use crate::data_plane::DataPlane;
-use crate::gateway::clients::{Attachment, Clients};
-use crate::gateway::connection::BACKPRESSURE;
-use crate::mixing::egress::Load;
+use std::sync::Arc;
+use std::time::Duration;
+
 use async_trait::async_trait;
 use ed25519_dalek::SigningKey;
 use futures::FutureExt;
@@ -20,10 +19,13 @@ use nym_sdk::mixnet::{
 use nym_sdk::{DebugConfig, Error};
 use nym_topology::Topology;
 use rand::rngs::OsRng;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+
+use crate::data_plane::DataPlane;
+use crate::gateway::clients::{Attachment, Clients};
+use crate::gateway::connection::BACKPRESSURE;
+use crate::mixing::egress::Load;
 
 /// The name of the client that registers peers of the VPN.
 pub(crate) const AUTHENTICATOR: &str = "authenticator";

@@ -9,10 +9,9 @@ mod machine;
 mod metrics;
 mod services;
 
-use crate::accept::accept;
-use crate::counters::Counters;
-use crate::description::Description;
-use crate::standing::Standing;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
 use axum::Router;
 use axum::http::Method;
 use axum::response::Redirect;
@@ -21,8 +20,6 @@ use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use nym_keyfiles::Secret;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -32,6 +29,11 @@ use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 use utoipa_swagger_ui::SwaggerUi;
+
+use crate::accept::accept;
+use crate::counters::Counters;
+use crate::description::Description;
+use crate::standing::Standing;
 
 /// Connections at a time.
 const MOST_CONNECTIONS: usize = 256;

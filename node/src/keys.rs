@@ -1,16 +1,18 @@
 //! The node's keys and their files (5.6).
 
-use crate::packet_keys::PacketKeys;
-use crate::{ExitAddresses, NodeError};
+use std::fs;
+use std::path::Path;
+
 use ed25519_dalek::SigningKey;
 use nym_keyfiles::{ED25519, KeyKind, X25519, create_private, write_public};
 use nym_packets::SecretKey;
 use rand::rngs::OsRng;
 use rand::{CryptoRng, RngCore};
 use sha2::{Digest, Sha256};
-use std::fs;
-use std::path::Path;
 use zeroize::Zeroizing;
+
+use crate::packet_keys::PacketKeys;
+use crate::{ExitAddresses, NodeError};
 
 const IDENTITY_FILE: &str = "ed25519_identity";
 const LINK_FILE: &str = "x25519_noise";

@@ -1,20 +1,22 @@
 //! Following the network (7): which nodes there are, and which packet keys are in use.
 
-use crate::NodeError;
-use crate::config::Config;
-use crate::mixing::next_hops::NextHops;
-use crate::packet_keys::PacketKeys;
-use crate::standing::be_asked;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+
 use ed25519_dalek::SigningKey;
 use futures::future::join_all;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::KeyRotationInfo;
 use nym_topology::{Agents, Follower, Settings, Sources, Topology};
 use rand::rngs::OsRng;
-use std::ops::RangeInclusive;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::watch;
+
+use crate::NodeError;
+use crate::config::Config;
+use crate::mixing::next_hops::NextHops;
+use crate::packet_keys::PacketKeys;
+use crate::standing::be_asked;
 
 /// Looks at the chain after which the agents of monitors are read again.
 const AGENTS_EVERY: u32 = 4;
@@ -115,8 +117,9 @@ fn rotations(KeyRotationInfo { current_absolute_epoch_id, progress, .. }: &KeyRo
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use nym_mixnet_contract::types::{Interval, KeyRotationState};
+
+    use super::*;
 
     #[test]
     fn keys_overlap_by_an_epoch_on_both_sides() {

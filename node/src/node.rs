@@ -1,5 +1,20 @@
 //! A running node.
 
+use std::net::SocketAddr;
+use std::num::NonZero;
+use std::sync::Arc;
+use std::thread::available_parallelism;
+use std::time::{Duration, Instant};
+
+use futures::future::BoxFuture;
+use nym_api_requests::{NymApiClient, ProviderClient};
+use nym_topology::Topology;
+use rand::rngs::OsRng;
+use tokio::net::TcpListener;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
 use crate::config::Config;
 use crate::counters::Counters;
 use crate::data_plane::DataPlane;
@@ -18,19 +33,6 @@ use crate::network::NetworkListener;
 use crate::packet_keys::{self, EVERY_ROTATION};
 use crate::router::Router;
 use crate::{NodeError, NodeKeys, exits, http, standing, vpn};
-use futures::future::BoxFuture;
-use nym_api_requests::{NymApiClient, ProviderClient};
-use nym_topology::Topology;
-use rand::rngs::OsRng;
-use std::net::SocketAddr;
-use std::num::NonZero;
-use std::sync::Arc;
-use std::thread::available_parallelism;
-use std::time::{Duration, Instant};
-use tokio::net::TcpListener;
-use tokio::sync::{mpsc, watch};
-use tokio::task::JoinSet;
-use tokio::time::timeout;
 
 /// Between looks for messages that nobody has fetched.
 const SWEEP: Duration = Duration::from_secs(3600);

@@ -1,18 +1,20 @@
 //! The keys that packets are made for: one for each key rotation that is in use or near (2.6).
 
-use crate::NodeError;
-use crate::mixing::replay::{Journal, ReplayFilter};
-use nym_keyfiles::{create_private, failed, pem, read, wipe};
-use nym_packets::{KeyRotation, SecretKey};
-use parking_lot::{Mutex, RwLock};
-use rand::{CryptoRng, RngCore};
 use std::iter::once;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, fs, io};
+
+use nym_keyfiles::{create_private, failed, pem, read, wipe};
+use nym_packets::{KeyRotation, SecretKey};
+use parking_lot::{Mutex, RwLock};
+use rand::{CryptoRng, RngCore};
 use zeroize::Zeroizing;
+
+use crate::NodeError;
+use crate::mixing::replay::{Journal, ReplayFilter};
 
 /// The number of a key that serves all rotations, in networks that nobody turns.
 pub(crate) const EVERY_ROTATION: u32 = u32::MAX;
@@ -217,8 +219,9 @@ impl fmt::Debug for PacketKey {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
-    use super::*;
     use rand::rngs::OsRng;
+
+    use super::*;
 
     fn rotations(keys: &PacketKeys) -> Vec<u32> {
         keys.all().iter().map(|key| key.rotation).collect()

@@ -1,5 +1,10 @@
 //! What becomes of packets (2.4, 2.7, 2.8): whoever has one asks here, and does what the answer says. No sockets, no clock.
 
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use nym_packets::{ForwardRequest, KeyRotation, OutgoingPacket};
+
 use crate::config::Mode;
 use crate::counters::{Counters, DropReason, add};
 use crate::gateway::acks::Arrival;
@@ -8,9 +13,6 @@ use crate::mixing::egress::Outgoing;
 use crate::mixing::loops::Loops;
 use crate::mixing::next_hops::NextHops;
 use crate::mixing::processor::Wish;
-use nym_packets::{ForwardRequest, KeyRotation, OutgoingPacket};
-use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 /// The longest delay that a sender can ask for (2.4).
 const LONGEST_DELAY: Duration = Duration::from_secs(10);

@@ -1,12 +1,13 @@
 //! What the network makes of the node: whether it is bonded and listed, and its role.
 
+use std::fmt;
+use std::time::Duration;
+
 use ed25519_dalek::SigningKey;
 use futures::future::join_all;
 use nym_api_requests::directory::{NodeRole, RefreshRequest};
 use nym_api_requests::{ClientError, ErrorCode, NymApiClient};
 use nym_mixnet_contract::types::NymNodeDetails;
-use std::fmt;
-use std::time::Duration;
 use tokio::sync::watch;
 
 /// Between two looks whether an epoch has begun, which is a short question.

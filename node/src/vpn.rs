@@ -12,11 +12,8 @@ mod metadata;
 pub(crate) mod peers;
 pub(crate) mod registry;
 
-use crate::gateway::payments::Payments;
-use crate::gateway::store::Store;
-use crate::keys::derive;
-use crate::mixing::next_hops::NextHops;
-use crate::{Config, ExitAddresses, NodeError, config};
+use std::sync::Arc;
+
 use authenticator::Authenticator;
 use desk::{Desk, MOST_PAYING};
 use ed25519_dalek::SigningKey;
@@ -30,9 +27,14 @@ use nym_topology::Topology;
 use nym_tunnels::{MetadataConnection, PublicKey, Settings, StaticSecret, Tunnels};
 use nym_vpn_requests::lp::{Digests, Keys};
 use peers::Peers;
-use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
+
+use crate::gateway::payments::Payments;
+use crate::gateway::store::Store;
+use crate::keys::derive;
+use crate::mixing::next_hops::NextHops;
+use crate::{Config, ExitAddresses, NodeError, config};
 
 /// The published record has to name one. Published gateways drop what comes there, and this one does not listen.
 const DATA_PORT: u16 = 51264;

@@ -14,9 +14,8 @@ use nym_api_requests::quorum::{KeyGeneration, KeyGenerationError, announced_api,
 use nyxd_client::dkg::contract::types::{DealerDetails, KeyGeneration as Listed};
 use nyxd_client::{ClientError, Ledger, QuorumContracts};
 use parking_lot::Mutex;
-use url::Url;
-
 pub use proposals::{Matter, Proposal};
+use url::Url;
 
 /// Generations that are remembered.
 const REMEMBERED: usize = 32;

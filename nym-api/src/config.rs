@@ -14,19 +14,18 @@ mod validator_rewarder;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::settings::{self, SettingsError, wipe};
-use nym_keyfiles::{FileError, empty_is_none, write_private};
-use serde::{Deserialize, Serialize};
-use url::Url;
-use zeroize::Zeroizing;
-
 pub use addresses::AddressRange;
 pub use directory::{DescribeCache, DescribeCacheDebug};
 pub use ecash::{EcashDebug, EcashPaths, EcashSigner};
 pub use monitor::{MonitorDebug, NetworkMonitor};
 pub use nym_keyfiles::Secret;
+use nym_keyfiles::settings::{self, SettingsError, wipe};
+use nym_keyfiles::{FileError, empty_is_none, write_private};
 pub use rewarding::{Rewarding, RewardingDebug};
+use serde::{Deserialize, Serialize};
+use url::Url;
 pub use validator_rewarder::ValidatorRewarding;
+use zeroize::Zeroizing;
 
 /// Names of earlier releases, with those that replaced them.
 const EARLIER: [(&str, &str); 3] =

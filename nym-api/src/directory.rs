@@ -19,8 +19,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
+use asking::Asker;
+pub(crate) use asking::Description;
+pub(crate) use document::Document;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+pub(crate) use lists::{Ability, Form, Selection};
 use nym_api_requests::ErrorCode;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, RefreshRequest};
 use nym_api_requests::scores::Scores;
@@ -29,22 +33,18 @@ use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, NymNodeBond};
 use nyxd_client::{ClientError, Ledger, parse_address};
 use parking_lot::{Mutex, RwLock};
-
-use crate::Clock;
-use crate::context::Context;
-use crate::error::{ApiError, ApiResult};
-use crate::metrics::Metrics;
-use crate::shutdown::Shutdown;
-use asking::Asker;
-pub(crate) use asking::Description;
-pub(crate) use document::Document;
-pub(crate) use lists::{Ability, Form, Selection};
 use ports::PortChecks;
 use records::Records;
 pub(crate) use registry::Registry;
 use saved::Saved;
 use snapshot::Facts;
 pub(crate) use snapshot::Snapshot;
+
+use crate::Clock;
+use crate::context::Context;
+use crate::error::{ApiError, ApiResult};
+use crate::metrics::Metrics;
+use crate::shutdown::Shutdown;
 
 /// Nodes that are asked at the same time.
 const AT_ONCE: usize = 50;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+pub use doctor::check;
 use futures::StreamExt as _;
 use nym_api_requests::scores::Scores;
 use nym_epochs::{Driver, Evidence, Mixnet, Observer, Offers, Sheet, Step, fetch_sheet, monitors_of};
@@ -19,7 +20,6 @@ use nyxd_client::mixnet::contract::types::{EpochId, Holder};
 use crate::metrics::EpochMetrics;
 use crate::service::Roles;
 use crate::shutdown::Shutdown;
-pub use doctor::check;
 
 /// After failures in a row a member rests for at most so many looks: a transaction that fails in its block costs a fee.
 const LONGEST_REST: u32 = 10;

@@ -23,10 +23,10 @@ use std::sync::{Arc, LazyLock};
 use axum::extract::DefaultBodyLimit;
 use axum::http::Method;
 use axum::http::header::CONTENT_TYPE;
-use axum::middleware;
 use axum::response::Redirect;
 use axum::routing::get;
-use axum::{Extension, Router};
+use axum::{Extension, Router, middleware};
+pub(crate) use server::{Access, listen, serve};
 use tower_http::cors::{Any, CorsLayer};
 use utoipa::OpenApi;
 use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouterExt};
@@ -36,8 +36,6 @@ use utoipa_swagger_ui::SwaggerUi;
 use crate::metrics::Metrics;
 use crate::service::Roles;
 use crate::status::Status;
-
-pub(crate) use server::{Access, listen, serve};
 
 /// Longest body; a request for a ticketbook or with a ticket is below 8 KiB.
 const MAX_BODY: usize = 64 << 10;

@@ -8,6 +8,7 @@ mod published;
 
 use std::sync::Arc;
 
+pub(crate) use commitments::Commitments;
 use cosmwasm_std::Coin;
 use nym_api_requests::ecash::BlindSignRequestBody;
 use nym_api_requests::quorum::key_of_base58;
@@ -23,7 +24,6 @@ use crate::memory::{Memory, Recalled, keys_changing};
 use crate::metrics::Metrics;
 use crate::storage::{ForfeitRecord, IssueOutcome, IssuedRecord, RequestIdentity, Storage};
 use crate::workers::Workers;
-pub(crate) use commitments::Commitments;
 
 /// Signs ticketbooks, and publishes which.
 #[derive(Debug)]

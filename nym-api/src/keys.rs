@@ -17,14 +17,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+pub use follower::{FollowError, KeyFollower};
 use nym_api_requests::KeyGeneration;
 use nym_dkg_contract::constants::OUTGOING_KEYS_SECS;
 use nym_ecash::{PreparedKey, SecretKeyAuth};
 use nym_keyfiles::FileError;
 use parking_lot::RwLock;
 use tokio::sync::watch;
-
-pub use follower::{FollowError, KeyFollower};
 
 /// How long this signer's share of a replaced key is kept: as long as its tickets are accepted.
 const KEPT_SECS: i64 = 8 * 86_400;
@@ -307,10 +306,11 @@ impl Generations {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
-    use super::*;
     use nym_api_requests::quorum::Signer;
     use nym_ecash::DealtKeys;
     use rand::rngs::OsRng;
+
+    use super::*;
 
     fn public(keys: &DealtKeys, epoch_id: u64, threshold: usize) -> KeyGeneration {
         let signers = keys

@@ -14,6 +14,8 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use inheritance::{Witnesses, always_meets};
+use inquiry::Inquiries;
 use nym_api_requests::memory::{DEPOSITS_PER_PAGE, MemoryMark, MemoryStatus};
 use nym_api_requests::quorum::KeyGeneration;
 use nym_api_requests::{Consumed, ErrorCode, SignedMessage};
@@ -29,8 +31,6 @@ use crate::keys::{Generation, KeyFollower};
 use crate::metrics::Metrics;
 use crate::storage::{GenerationMemory, Recollection, Result, Storage};
 use crate::workers::{Busy, Workers};
-use inheritance::{Witnesses, always_meets};
-use inquiry::Inquiries;
 
 /// Seconds after which no request and no ticket of before can be presented any more: a ticketbook's week, and a day.
 const FORGETTABLE: i64 = (VALIDITY_DAYS as i64 + 1) * 86_400;

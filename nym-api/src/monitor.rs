@@ -19,6 +19,7 @@ use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{ConfigScoreParams, HistoricalNymNodeVersion};
 use nyxd_client::{ClientError, Ledger};
 use parking_lot::Mutex;
+use probes::Probes;
 use tokio::time::{Instant, sleep};
 
 use crate::config::{MonitorDebug, NetworkMonitor};
@@ -28,7 +29,6 @@ use crate::metrics::{self, Metrics};
 use crate::scores::{Scoreboard, StressTests};
 use crate::service::Roles;
 use crate::shutdown::Shutdown;
-use probes::Probes;
 
 /// Measures nodes.
 pub(crate) struct Monitor {

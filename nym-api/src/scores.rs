@@ -12,7 +12,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use archive::Archive;
 use ed25519_dalek::VerifyingKey;
+use kept::Kept;
 use nym_api_requests::scores::{
     Finding, Hundredths, Maintenance, MaintenanceError, Misconduct, MonitorId, Monitors, Report, ReportEntry,
     ReportHash, Scores, WINDOW,
@@ -21,15 +23,13 @@ use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_keyfiles::FileError;
 use nyxd_client::machine_time;
 use parking_lot::Mutex;
+pub(crate) use stress::StressTests;
 
 use crate::context::Context;
 use crate::directory::Directory;
 use crate::error::{ApiError, ApiResult};
 use crate::metrics::{self, Metrics};
 use crate::shutdown::Shutdown;
-use archive::Archive;
-use kept::Kept;
-pub(crate) use stress::StressTests;
 
 /// Days of which the last scores are kept.
 const DAYS: usize = 30;

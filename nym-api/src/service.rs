@@ -13,10 +13,10 @@ use nym_epochs::mixnet_of;
 use nym_network::Network;
 use nyxd_client::network_monitors::NetworkMonitors;
 use nyxd_client::{ClientError, Ledger, QuorumContracts, parse_address};
+pub(crate) use roles::Roles;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-use crate::Clock;
 use crate::chain::QuorumChain;
 use crate::config::{Config, ConfigError};
 use crate::context::Context;
@@ -29,14 +29,13 @@ use crate::keys::{Generations, KeyError, KeyFollower};
 use crate::memory::Memory;
 use crate::metrics::Metrics;
 use crate::monitor::Monitor;
-use crate::node;
 use crate::shutdown::Shutdown;
 use crate::spending::SpentTickets;
 use crate::status::Status;
 use crate::storage::{Storage, StorageError};
 use crate::validator_rewarder::{RewarderError, ValidatorRewarder};
 use crate::vitals::Vitals;
-pub(crate) use roles::Roles;
+use crate::{Clock, node};
 
 /// Rounds of looking at the chain after which the signers' addresses are read again.
 const ADDRESSES_EVERY: u32 = 6;

@@ -1,6 +1,7 @@
 //! One signal that stops all tasks of a service.
 
 use std::time::Duration;
+
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

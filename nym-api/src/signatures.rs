@@ -20,6 +20,8 @@ use nym_ecash::{
     aggregate_expiration_dates, sign_coin_indices, sign_expiration_dates,
 };
 use rand::rngs::OsRng;
+pub(crate) use sets::Cache;
+use sets::Key;
 
 use crate::context::Context;
 use crate::error::{ApiError, ApiResult};
@@ -28,8 +30,6 @@ use crate::metrics::Metrics;
 use crate::shutdown::Shutdown;
 use crate::storage::Storage;
 use crate::workers::Workers;
-pub(crate) use sets::Cache;
-use sets::Key;
 
 /// Signers asked at the same time.
 const CONCURRENCY: usize = 8;

@@ -11,20 +11,20 @@ mod spent_tickets;
 
 use std::sync::Arc;
 
+pub(crate) use batches::{Batches, Limits};
 use nym_api_requests::ecash::{TicketRejection, VerifyEcashTicketBody};
 use nym_api_requests::filter::fingerprint;
 use nym_api_requests::{Consumed, ErrorCode, Payable};
 use nym_ecash::verifier::{PaymentVerifier, Rejection, conclude};
 use nym_ecash::{CredentialSpendingData, Identification, PublicKeyUser, identify};
+pub(crate) use payees::{Payees, Standing};
+pub use spent_tickets::SpentTickets;
 
 use crate::context::Context;
 use crate::error::{ApiError, ApiResult};
 use crate::memory::Memory;
 use crate::metrics::Metrics;
 use crate::storage::{Contest, DoubleSpendRecord, Payee, SpendOutcome, Storage, TicketRecord};
-pub(crate) use batches::{Batches, Limits};
-pub(crate) use payees::{Payees, Standing};
-pub use spent_tickets::SpentTickets;
 
 /// What a signer says of a ticket.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -11,6 +11,8 @@ mod signers;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use cached::Cached;
+use contracts::{Contracts, Releases};
 use cosmwasm_std::Coin;
 use nym_api_requests::status::{
     AccountSummary, ApiStatus, BlocksStatus, ChainDetails, ChainStatus, ChainStatusResponse, Health, SignerInformation,
@@ -20,6 +22,7 @@ use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_network::Network;
 use nyxd_client::QueryClient;
 use semver::Version;
+use signers::Survey;
 use time::OffsetDateTime;
 use tokio::sync::Semaphore;
 
@@ -27,9 +30,6 @@ use crate::context::Context;
 use crate::directory::Directory;
 use crate::error::{ApiError, ApiResult};
 use crate::workers::Busy;
-use cached::Cached;
-use contracts::{Contracts, Releases};
-use signers::Survey;
 
 /// The first published release of nym-api that signs its status. Published checks take earlier ones for outdated.
 pub(crate) const COMPATIBLE_RELEASE: Version = Version::new(1, 1, 64);

@@ -24,10 +24,6 @@ use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use sqlx::SqlitePool;
-use sqlx::migrate::{Migration, MigrationType, Migrator};
-use sqlx::sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
-
 pub use buyers::Contest;
 pub use counts::IssuedCount;
 pub use deposits::{IssueOutcome, IssuedRecord, RequestIdentity, StoredRequest};
@@ -37,9 +33,11 @@ pub use obstacles::{Flaw, Obstacle};
 pub use payees::{Payee, Stated};
 pub use quorum::{DoubleSpendRecord, ForfeitRecord, PAGE};
 pub use redemptions::{Batch, Promise};
+use sqlx::SqlitePool;
+use sqlx::migrate::{Migration, MigrationType, Migrator};
+use sqlx::sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
 pub use tickets::{SpendOutcome, Spending, TicketRecord};
 pub use upkeep::{Backlog, copy};
-
 use writer::Writer;
 
 /// Why the database gave no answer.

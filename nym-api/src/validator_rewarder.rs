@@ -10,6 +10,7 @@ mod paying;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+pub use journal::{Journal, Payment, PaymentState};
 use nym_keyfiles::FileError;
 use nym_network::Network;
 use nyxd_client::dkg::Dkg;
@@ -21,7 +22,6 @@ use crate::dkg::{Check, CheckResult};
 use crate::metrics::{Metrics, ValidatorRewards};
 use crate::node;
 use crate::shutdown::Shutdown;
-pub use journal::{Journal, Payment, PaymentState};
 
 /// In seconds.
 const DAY: u64 = 86_400;

@@ -1,6 +1,7 @@
 //! Accounts: making them, what they hold, sending from them.
 
-use std::{fmt, path::Path};
+use std::fmt;
+use std::path::Path;
 
 use bip39::{Language, Mnemonic};
 use cosmwasm_std::Coin;
@@ -10,10 +11,8 @@ use nyxd_client::{AccountId, AccountKey, PublicKey, QueryClient, SigningClient, 
 use serde::Serialize;
 use zeroize::Zeroizing;
 
-use crate::{
-    Amount, CliError, Receipt, csv_rows,
-    output::{display_amount, once_sent},
-};
+use crate::output::{display_amount, once_sent};
+use crate::{Amount, CliError, Receipt, csv_rows};
 
 /// What a transfer says for itself unless told otherwise.
 pub const DEFAULT_MEMO: &str = "Sending tokens with nym-cli";
@@ -213,9 +212,10 @@ pub async fn append_receipts(queries: &QueryClient, sent: &Sent, path: &Path) ->
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::{Balance, BalanceDisplay, create, read_transfers};
     use cosmwasm_std::coin;
     use nym_network::ChainDetails;
+
+    use super::{Balance, BalanceDisplay, create, read_transfers};
 
     const ACCOUNT: &str = "n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6";
 

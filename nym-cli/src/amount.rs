@@ -5,7 +5,8 @@ use std::str::FromStr;
 use cosmwasm_std::{Coin, coin};
 use nym_network::ChainDetails;
 
-use crate::{CliError, output::base_units};
+use crate::CliError;
+use crate::output::base_units;
 
 /// A number and its unit: `500nym`, `1.5nym`, `500000000unym`. Without a unit it counts base units of the mix denom.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -16,15 +16,19 @@ mod signature;
 mod vested_nodes;
 mod vesting;
 
-use std::{ffi::OsString, path::PathBuf};
+use std::ffi::OsString;
+use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
-use futures::{FutureExt as _, future::LocalBoxFuture};
+use futures::FutureExt as _;
+use futures::future::LocalBoxFuture;
 use nym_network::{NetworkChoice, Overrides};
 use nym_program::Common;
 use zeroize::Zeroizing;
 
-use crate::{CliError, SecretSource, Session, mixnet::NodeName, output::Output};
+use crate::mixnet::NodeName;
+use crate::output::Output;
+use crate::{CliError, SecretSource, Session};
 
 const AFTER_HELP: &str = "\
 Exit codes: 0 done, 2 wrong arguments, 3 network unknown or incomplete, 4 mnemonic or key unusable, 5 node does not
@@ -258,8 +262,9 @@ type Ran = Result<Output, CliError>;
 
 #[cfg(test)]
 mod tests {
-    use super::Cli;
     use clap::CommandFactory;
+
+    use super::Cli;
 
     #[test]
     fn the_arguments_do_not_contradict_each_other() {

@@ -1,6 +1,7 @@
 //! Codes and contracts of any kind.
 
-use std::{fmt, fs, path::Path};
+use std::path::Path;
+use std::{fmt, fs};
 
 use cosmwasm_std::Coin;
 use futures::TryStreamExt;
@@ -114,7 +115,8 @@ pub async fn execute(
 /// # Errors
 /// When there is no such contract.
 pub async fn raw_state(queries: &QueryClient, contract: &AccountId) -> Result<Vec<DumpedEntry>, CliError> {
-    use base64::{Engine, engine::general_purpose::STANDARD};
+    use base64::Engine;
+    use base64::engine::general_purpose::STANDARD;
     // The list of a contract that is not there is empty, which would look like an answer.
     queries.contract_info(contract).await?;
     let entries: Vec<_> = queries

@@ -1,6 +1,7 @@
 //! Tables that come and go as CSV files.
 
-use std::{fs, path::Path};
+use std::fs;
+use std::path::Path;
 
 use csv::{ReaderBuilder, StringRecord, Trim, WriterBuilder};
 use nym_keyfiles::failed;

@@ -6,23 +6,23 @@ mod client_config;
 mod files;
 mod payee;
 
-use std::{
-    fmt, fs,
-    ops::Range,
-    path::{Path, PathBuf},
-};
-
-use cosmwasm_std::Coin;
-use nym_ecash::{EcashDay, IssuedTicketBook, SecretKeyUser, TICKETBOOK_SIZE, TicketType};
-use nym_ticketbooks::{Buyer, HttpApis, Include, Progress, Recovered, Store, TicketPayment, TicketbookError};
-use nyxd_client::{Ledger, ecash::Ecash};
-use serde::Serialize;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::{fmt, fs};
 
 pub use client_config::ClientFiles;
+use cosmwasm_std::Coin;
+use nym_ecash::{EcashDay, IssuedTicketBook, SecretKeyUser, TICKETBOOK_SIZE, TicketType};
 pub use nym_ticketbooks::Encoded;
+use nym_ticketbooks::{Buyer, HttpApis, Include, Progress, Recovered, Store, TicketPayment, TicketbookError};
+use nyxd_client::Ledger;
+use nyxd_client::ecash::Ecash;
 pub use payee::{SignerAnswer, StatedPayee, sign_payee_statement, state_payee};
+use serde::Serialize;
 
-use crate::{CliError, Receipt, output::once_sent, session::AnyLedger};
+use crate::output::once_sent;
+use crate::session::AnyLedger;
+use crate::{CliError, Receipt};
 
 /// Buys from the quorum of a network into a store.
 pub type QuorumBuyer = Buyer<AnyLedger, HttpApis>;

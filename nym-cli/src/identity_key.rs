@@ -1,12 +1,15 @@
 //! A node's identity key: ed25519, in PEM files with the tags `ED25519 PRIVATE KEY` and `ED25519 PUBLIC KEY` over the raw
 //! 32 bytes (`docs/protocol/crypto.md §12`, `docs/protocol/data-plane.md §4.1`).
 
-use std::{fmt, fs, path::Path};
+use std::path::Path;
+use std::{fmt, fs};
 
-use base64::{Engine, engine::general_purpose::STANDARD};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use ed25519_dalek::{Signer, SigningKey};
 use nym_keyfiles::{ED25519, KeyFileError, create_private, warn_if_others_can_read};
-use rand::{RngCore, rngs::OsRng};
+use rand::RngCore;
+use rand::rngs::OsRng;
 use serde::Serialize;
 use zeroize::Zeroizing;
 

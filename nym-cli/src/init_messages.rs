@@ -5,9 +5,9 @@ use std::time::Duration;
 use cosmwasm_std::{Decimal, Uint128};
 use nym_contracts_common::Percent;
 use nym_group_contract::msg::InstantiateMsg as GroupInstantiate;
-use nym_mixnet_contract::{
-    msg::InstantiateMsg as MixnetInstantiate,
-    types::{InitialRewardingParams, OutdatedVersionWeights, Range, RewardedSetParams, VersionScoreFormulaParams},
+use nym_mixnet_contract::msg::InstantiateMsg as MixnetInstantiate;
+use nym_mixnet_contract::types::{
+    InitialRewardingParams, OutdatedVersionWeights, Range, RewardedSetParams, VersionScoreFormulaParams,
 };
 use nym_multisig_contract::msg::InstantiateMsg as MultisigInstantiate;
 

@@ -3,14 +3,17 @@
 use std::fmt;
 
 use cosmwasm_std::Coin;
-use futures::{StreamExt as _, TryStreamExt as _, future::ready};
+use futures::future::ready;
+use futures::{StreamExt as _, TryStreamExt as _};
 use nym_contracts_common::MessageSignature;
 use nyxd_client::leases::common::{LEASE_BEGUN, LEASE_SETTLED, LeaseId, MOST_LEASES, Standing, Subject as _};
 use nyxd_client::leases::{Leased, Leases, Names};
 use nyxd_client::{AccountId, Ledger, SigningClient, Transaction};
 use serde::Serialize;
 
-use crate::{CliError, Done, Receipt, output::for_people, vesting::date};
+use crate::output::for_people;
+use crate::vesting::date;
+use crate::{CliError, Done, Receipt};
 
 /// A term that has begun.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

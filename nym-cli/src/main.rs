@@ -1,6 +1,7 @@
 //! `nym-cli`: see the library.
 
-use std::{io::Write, process::ExitCode};
+use std::io::Write;
+use std::process::ExitCode;
 
 #[tokio::main]
 async fn main() -> ExitCode {

@@ -6,10 +6,10 @@ pub mod operators;
 mod overview;
 pub mod query;
 
-pub use overview::{Overview, overview};
-
 use nym_mixnet_contract::types::{NodeId, NymNodeDetails};
-use nyxd_client::{AccountId, Ledger, mixnet::Mixnet};
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::{AccountId, Ledger};
+pub use overview::{Overview, overview};
 
 use crate::CliError;
 

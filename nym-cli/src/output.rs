@@ -1,6 +1,7 @@
 //! Results as text for people or JSON for programs.
 
-use std::{fmt, io::Write};
+use std::fmt;
+use std::io::Write;
 
 use comfy_table::{ContentArrangement, Table, presets};
 use cosmwasm_std::Coin;

@@ -1,11 +1,9 @@
 //! Where the mnemonic comes from. The first of these that is there counts: the flag, the file, the variable `MNEMONIC`,
 //! a question on the terminal.
 
-use std::{
-    fmt, fs,
-    io::{IsTerminal, Read},
-    path::{Path, PathBuf},
-};
+use std::io::{IsTerminal, Read};
+use std::path::{Path, PathBuf};
+use std::{fmt, fs};
 
 use nym_keyfiles::warn_if_others_can_read;
 use nyxd_client::AccountKey;
@@ -95,8 +93,9 @@ fn read_file(path: &Path) -> Result<Zeroizing<String>, CliError> {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::SecretSource;
     use zeroize::Zeroizing;
+
+    use super::SecretSource;
 
     const WORDS: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
 

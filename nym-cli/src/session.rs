@@ -1,19 +1,19 @@
 //! What a command works with: the network, the chain, the account. Each is looked for when it is first needed, so a
 //! command that needs no network runs without one.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use cosmwasm_std::Coin;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
-use nyxd_client::{
-    AccountId, Config, Ledger, QueryClient, SigningClient, chain_time, dkg::Dkg, ecash::Ecash, machine_time,
-    mixnet::Mixnet, vesting::Vesting,
-};
+use nyxd_client::dkg::Dkg;
+use nyxd_client::ecash::Ecash;
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::vesting::Vesting;
+use nyxd_client::{AccountId, Config, Ledger, QueryClient, SigningClient, chain_time, machine_time};
 
-use crate::{
-    Amount, CliError, SecretSource,
-    output::{display_number, say},
-};
+use crate::output::{display_number, say};
+use crate::{Amount, CliError, SecretSource};
 
 /// Age of the last block in seconds from which on the machine's clock is doubted. Providers take payments within half a
 /// minute of their date.

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use nyxd_client::{AccountKey, PublicKey, QueryClient, parse_address, verify_signature};
 use serde::Serialize;
 
@@ -90,8 +91,9 @@ pub fn verify(key: &PublicKey, written: &str, message: &str) -> Result<Verified,
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::{sign, verify, wallet_document};
     use nyxd_client::{AccountKey, PublicKey};
+
+    use super::{sign, verify, wallet_document};
 
     const WORDS: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
 

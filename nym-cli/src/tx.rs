@@ -3,7 +3,8 @@
 use futures::TryStreamExt;
 use nyxd_client::{ClientError, Hash, QueryClient, Transaction};
 
-use crate::{CliError, output::table};
+use crate::CliError;
+use crate::output::table;
 
 /// The transaction with a hash, whatever came of it.
 ///

@@ -1,23 +1,20 @@
 //! The vesting contract: accounts whose tokens become their owner's over time, and what is staked of them.
 
-use std::{fmt, path::Path};
+use std::fmt;
+use std::path::Path;
 
 use cosmwasm_std::{Coin, coin};
 use ed25519_dalek::Signer;
 use nym_contracts_common::MessageSignature;
 use nym_mixnet_contract::signing::SigningPayload;
 use nym_vesting_contract::types::{Period, PledgeCap, VestingSpecification};
-use nyxd_client::{
-    AccountId, SigningClient,
-    vesting::{Schedule, Vesting},
-};
+use nyxd_client::vesting::{Schedule, Vesting};
+use nyxd_client::{AccountId, SigningClient};
 use serde::Serialize;
 use time::OffsetDateTime;
 
-use crate::{
-    CliError, Receipt, identity_key,
-    output::{display_amount, for_people, once_sent, table},
-};
+use crate::output::{display_amount, for_people, once_sent, table};
+use crate::{CliError, Receipt, identity_key};
 
 /// What a new owner gets besides the account, to pay fees with: one token.
 const FEE_MONEY: u32 = 1;

@@ -1,6 +1,8 @@
 //! Two nodes instead of one: an answer counts only if both give it.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use cosmrs::AccountId;

@@ -1,20 +1,16 @@
 //! One contract of a chain, in its own words.
 
-use std::{
-    marker::PhantomData,
-    sync::{
-        Arc,
-        atomic::{AtomicU32, Ordering},
-    },
-};
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use cosmwasm_std::Coin;
 use futures::stream::BoxStream;
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
-use crate::{
-    AccountId, ChainFailure, ClientError, Execution, Ledger, QueryClient, Terms, Transaction, ledger, paging::paged,
-};
+use crate::paging::paged;
+use crate::{AccountId, ChainFailure, ClientError, Execution, Ledger, QueryClient, Terms, Transaction, ledger};
 
 /// The questions to a kind of contract that has an admin.
 pub trait Administered {

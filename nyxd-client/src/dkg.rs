@@ -7,7 +7,6 @@ mod queries;
 mod transactions;
 
 pub use nym_dkg_contract as contract;
-
 use nym_dkg_contract::msg::{ExecuteMsg, QueryMsg};
 
 use crate::{Administered, Contract, QueryClient};

@@ -6,11 +6,9 @@
 mod queries;
 mod transactions;
 
-pub use transactions::deposit_id_of;
-
 pub use nym_ecash_contract as contract;
-
 use nym_ecash_contract::msg::{ExecuteMsg, QueryMsg};
+pub use transactions::deposit_id_of;
 
 use crate::{Administered, Contract, QueryClient};
 

@@ -4,15 +4,12 @@
 
 use cw4::{Member, MemberListResponse, MemberResponse, TotalWeightResponse};
 use futures::stream::BoxStream;
+pub use nym_group_contract as contract;
 use nym_group_contract::msg::{ExecuteMsg, QueryMsg};
 
-use crate::{
-    AccountId, Administered, ClientError, Contract, Ledger, QueryClient,
-    contract::Sent,
-    paging::{CW_PAGE, cw_page, paged},
-};
-
-pub use nym_group_contract as contract;
+use crate::contract::Sent;
+use crate::paging::{CW_PAGE, cw_page, paged};
+use crate::{AccountId, Administered, ClientError, Contract, Ledger, QueryClient};
 
 /// The group contract, on any ledger.
 pub type Group<L = QueryClient> = Contract<(QueryMsg, ExecuteMsg), L>;

@@ -4,19 +4,19 @@ use std::fmt::Debug;
 
 use cosmwasm_std::{Addr, Coin};
 use futures::stream::BoxStream;
+pub use names::types::NameDetails;
 use nym_contracts_common::MessageSignature;
+pub use nym_leases as common;
 use nym_leases::{
     ConfigResponse, LEASE_BEGUN, LeaseId, LeasesResponse, OwnerSignature, PAGE, Standing, Subject, payload,
 };
-use serde::Serialize;
-
-use crate::{AccountId, ClientError, Contract, Ledger, QueryClient, Transaction, contract::Sent};
-
-pub use names::types::NameDetails;
-pub use nym_leases as common;
 pub use nym_name_service as names;
 pub use nym_service_provider_directory as services;
+use serde::Serialize;
 pub use services::types::{ServiceDetails, ServiceType};
+
+use crate::contract::Sent;
+use crate::{AccountId, ClientError, Contract, Ledger, QueryClient, Transaction};
 
 /// The name service, on any ledger.
 pub type Names<L = QueryClient> = Leases<NameDetails, L>;

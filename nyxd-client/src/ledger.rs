@@ -1,11 +1,13 @@
 //! The narrow waist: what typed contract clients need of a chain, and all that a chain has to offer them.
 
-use std::{fmt, sync::Arc};
+use std::fmt;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use cosmrs::AccountId;
 use cosmwasm_std::Coin;
-use serde::{Serialize, de::DeserializeOwned};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::{ClientError, Gas, Transaction};
 

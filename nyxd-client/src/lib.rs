@@ -46,13 +46,13 @@ pub use clock::{chain_time, machine_time};
 pub use config::Config;
 pub use confirmed::Confirmed;
 pub use contract::{Administered, Contract};
-pub use cosmrs::{AccountId, Any, crypto::PublicKey};
+pub use cosmrs::crypto::PublicKey;
+pub use cosmrs::{AccountId, Any};
 pub use error::ClientError;
 pub use failure::{ChainFailure, Stage};
 pub use ledger::{Block, Execution, Ledger, Terms};
 pub use quorum::QuorumContracts;
 pub use rpc::*;
 pub use signer::{AccountKey, verify_signature};
-
 pub use tendermint::Hash;
 pub use tendermint_rpc::endpoint::block::Response as BlockResponse;

@@ -11,12 +11,10 @@ mod rewarders;
 mod transactions;
 
 pub use bonding::{Bonding, UnsignedBonding, check_host, cost_params};
+pub use nym_mixnet_contract as contract;
+use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
 pub use queries::ContractVersion;
 pub use rewarded_set::RewardedSet;
-
-pub use nym_mixnet_contract as contract;
-
-use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
 
 use crate::{Administered, Contract, QueryClient};
 

@@ -9,18 +9,13 @@ use cw3::{
     VoterListResponse, VoterResponse,
 };
 use futures::stream::BoxStream;
-use nym_multisig_contract::{
-    msg::{ExecuteMsg, QueryMsg},
-    state::Config,
-};
-
-use crate::{
-    AccountId, ClientError, Contract, Ledger, QueryClient,
-    contract::Sent,
-    paging::{CW_PAGE, cw_page, paged},
-};
-
 pub use nym_multisig_contract as contract;
+use nym_multisig_contract::msg::{ExecuteMsg, QueryMsg};
+use nym_multisig_contract::state::Config;
+
+use crate::contract::Sent;
+use crate::paging::{CW_PAGE, cw_page, paged};
+use crate::{AccountId, ClientError, Contract, Ledger, QueryClient};
 
 /// A proposal as the contract tells it; its status is the one at the time of the question.
 pub type Proposal = ProposalResponse<Empty>;

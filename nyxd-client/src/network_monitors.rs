@@ -1,12 +1,11 @@
 //! The network-monitors contract: who tests nodes from outside the quorum (`docs/protocol/nym-api.md` §6.4).
 
 use futures::{StreamExt as _, TryStreamExt as _};
+pub use nym_network_monitors_contract as contract;
 use nym_network_monitors_contract::msg::{Agent, Agents, ExecuteMsg, Orchestrator, Orchestrators, QueryMsg};
 use nym_network_monitors_contract::{AGENTS_PAGE, MOST_AGENTS, MOST_ORCHESTRATORS};
 
 use crate::{ClientError, Contract, Ledger, QueryClient};
-
-pub use nym_network_monitors_contract as contract;
 
 /// The network-monitors contract, on any ledger.
 pub type NetworkMonitors<L = QueryClient> = Contract<(QueryMsg, ExecuteMsg), L>;

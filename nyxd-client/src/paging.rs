@@ -1,6 +1,7 @@
 //! Lists that come in pages, read as streams.
 
-use std::{collections::VecDeque, future::Future};
+use std::collections::VecDeque;
+use std::future::Future;
 
 use cosmrs::proto::cosmos::base::query::v1beta1::{PageRequest, PageResponse};
 use futures::stream::{self, BoxStream, StreamExt};
@@ -64,9 +65,10 @@ pub(crate) fn next_key(page: Option<PageResponse>) -> Option<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+    use futures::TryStreamExt;
+
     use super::paged;
     use crate::ClientError;
-    use futures::TryStreamExt;
 
     async fn collect(pages: Vec<(Vec<u32>, Option<usize>)>) -> Vec<u32> {
         paged(|key: Option<usize>| {

@@ -2,7 +2,11 @@
 
 use nym_network::{Network, variable};
 
-use crate::{AccountId, ClientError, Ledger, dkg::Dkg, ecash::Ecash, group::Group, multisig::Multisig, parse_address};
+use crate::dkg::Dkg;
+use crate::ecash::Ecash;
+use crate::group::Group;
+use crate::multisig::Multisig;
+use crate::{AccountId, ClientError, Ledger, parse_address};
 
 /// The contracts that the signers of ticketbooks share.
 #[derive(Clone, Debug)]

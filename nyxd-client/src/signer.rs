@@ -3,12 +3,11 @@
 use std::fmt;
 
 use bip39::{Language, Mnemonic};
-use cosmrs::{
-    AccountId,
-    bip32::{DerivationPath, XPrv},
-    crypto::{PublicKey, secp256k1},
-};
-use k256::ecdsa::{Signature, VerifyingKey, signature::Verifier};
+use cosmrs::AccountId;
+use cosmrs::bip32::{DerivationPath, XPrv};
+use cosmrs::crypto::{PublicKey, secp256k1};
+use k256::ecdsa::signature::Verifier;
+use k256::ecdsa::{Signature, VerifyingKey};
 use zeroize::Zeroizing;
 
 use crate::ClientError;

@@ -6,11 +6,9 @@
 mod queries;
 mod transactions;
 
-pub use queries::Schedule;
-
 pub use nym_vesting_contract as contract;
-
 use nym_vesting_contract::msg::{ExecuteMsg, QueryMsg};
+pub use queries::Schedule;
 
 use crate::{Administered, Contract, QueryClient};
 

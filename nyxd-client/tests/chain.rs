@@ -2,15 +2,19 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
-use std::{path::PathBuf, time::Duration};
+use std::path::PathBuf;
+use std::time::Duration;
 
 use cosmwasm_std::{Coin, coin};
-use futures::{StreamExt, TryStreamExt, future::try_join_all};
+use futures::future::try_join_all;
+use futures::{StreamExt, TryStreamExt};
 use nyxd_client::{
     AccountKey, ClientError, Config, Execution, Gas, Instantiation, Ledger, QueryClient, SigningClient, Stage, Terms,
     bank_send, contract_address,
 };
-use nyxlet::{Handle, Nyxlet, chain::Mining, mnemonic::PUBLIC_MNEMONIC};
+use nyxlet::chain::Mining;
+use nyxlet::mnemonic::PUBLIC_MNEMONIC;
+use nyxlet::{Handle, Nyxlet};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 

@@ -17,15 +17,12 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
+pub use self::auth::{AuthState, LoadedAccount, ModuleName};
+pub use self::bank::{BankState, LoadedBalance};
+pub use self::bonds::Bond;
+pub use self::dump::dump;
+pub use self::wasm::{LoadedCode, LoadedContract, WasmState};
 use crate::clock::Nanos;
-
-pub use self::{
-    auth::{AuthState, LoadedAccount, ModuleName},
-    bank::{BankState, LoadedBalance},
-    bonds::Bond,
-    dump::dump,
-    wasm::{LoadedCode, LoadedContract, WasmState},
-};
 
 /// Why a text is not the state of a node.
 #[derive(Debug, thiserror::Error)]

@@ -10,35 +10,30 @@ pub mod record;
 mod snapshots;
 pub mod validator;
 
-use std::{
-    panic::{AssertUnwindSafe, catch_unwind},
-    path::PathBuf,
-    sync::{Arc, mpsc},
-    thread::JoinHandle,
-    time::Duration,
-};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
+use std::sync::{Arc, mpsc};
+use std::thread::JoinHandle;
+use std::time::Duration;
 
+use audience::{Audience, Listener};
+use control::Command;
+pub use control::{ControlError, Moment, Progress};
+use mempool::Mempool;
+pub use mempool::{Limits, SubmitError, TxHash};
 use parking_lot::{Mutex, RwLock};
+use producer::Producer;
+pub use producer::ProductionError;
+use record::BlockRecord;
 use sha2::{Digest as _, Sha256};
 use tendermint_proto::v0_38::abci::{ExecTxResult, TxResult};
 use tokio::sync::{broadcast, oneshot};
-
-pub use control::{ControlError, Moment, Progress};
-pub use mempool::{Limits, SubmitError, TxHash};
-pub use producer::ProductionError;
-
-use crate::{
-    app::App,
-    clock::{ChainClock, Nanos},
-    genesis_doc::GenesisDoc,
-    store::{Db, Snapshot, StoreError},
-};
-use audience::{Audience, Listener};
-use control::Command;
-use mempool::Mempool;
-use producer::Producer;
-use record::BlockRecord;
 use validator::{Validator, ValidatorError};
+
+use crate::app::App;
+use crate::clock::{ChainClock, Nanos};
+use crate::genesis_doc::GenesisDoc;
+use crate::store::{Db, Snapshot, StoreError};
 
 /// How many blocks a subscriber may lag behind before its subscription is cancelled.
 const BLOCKS_IN_FLIGHT: usize = 256;

@@ -1,11 +1,12 @@
 //! How a chain is set up.
 
-use std::{
-    net::{Ipv4Addr, SocketAddr},
-    path::PathBuf,
-};
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
 
-use crate::{chain::Mining, clock::Nanos, fork::Fork, mnemonic::PUBLIC_MNEMONIC};
+use crate::chain::Mining;
+use crate::clock::Nanos;
+use crate::fork::Fork;
+use crate::mnemonic::PUBLIC_MNEMONIC;
 
 /// The denominations that every account of the mnemonic gets.
 pub const DENOMS: [&str; 2] = ["unym", "unyx"];

@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use crate::{gas::GasError, store::StoreError};
+use crate::gas::GasError;
+use crate::store::StoreError;
 
 /// A registered error of a module with what led to it: what a client sees as codespace, code and log.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -3,30 +3,24 @@
 
 mod node;
 
-use std::{collections::BTreeSet, time::Duration};
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 use cosmos_sdk_proto::cosmos::bank::v1beta1::QueryAllBalancesResponse;
 use url::Url;
 
 use self::node::Node;
-use crate::{
-    address,
-    app_state::{
-        AppState, AuthState, BankState, LoadedAccount, LoadedBalance, LoadedCode, LoadedContract, NodeGenesis,
-        WasmState,
-    },
-    mnemonic::DerivedAccount,
-    modules::{auth, bank},
-    wasm::{
-        keys,
-        service::{
-            proto::{AccessConfig, AccessType, CodeInfo, Params},
-            proto_query::{
-                QueryAllContractStateResponse, QueryCodeRequest, QueryCodeResponse, QueryContractHistoryResponse,
-                QueryContractInfoRequest, QueryContractInfoResponse, QueryPinnedCodesResponse,
-            },
-        },
-    },
+use crate::address;
+use crate::app_state::{
+    AppState, AuthState, BankState, LoadedAccount, LoadedBalance, LoadedCode, LoadedContract, NodeGenesis, WasmState,
+};
+use crate::mnemonic::DerivedAccount;
+use crate::modules::{auth, bank};
+use crate::wasm::keys;
+use crate::wasm::service::proto::{AccessConfig, AccessType, CodeInfo, Params};
+use crate::wasm::service::proto_query::{
+    QueryAllContractStateResponse, QueryCodeRequest, QueryCodeResponse, QueryContractHistoryResponse,
+    QueryContractInfoRequest, QueryContractInfoResponse, QueryPinnedCodesResponse,
 };
 
 /// How long everything together may take.

@@ -2,21 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json, value::RawValue};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use tendermint_proto::{google::protobuf::Duration, v0_38::types};
+use tendermint_proto::google::protobuf::Duration;
+use tendermint_proto::v0_38::types;
 
-use crate::{
-    app::{Genesis, GenesisAccount},
-    app_state::{AppStateError, LoadedState},
-    chain::{
-        block::{MAX_BLOCK_BYTES, MAX_BLOCK_GAS},
-        validator::{VOTING_POWER, Validator},
-    },
-    clock::Nanos,
-};
+use crate::app::{Genesis, GenesisAccount};
+use crate::app_state::{AppStateError, LoadedState};
+use crate::chain::block::{MAX_BLOCK_BYTES, MAX_BLOCK_GAS};
+use crate::chain::validator::{VOTING_POWER, Validator};
+use crate::clock::Nanos;
 
 /// CometBFT's defaults for the age and size of evidence.
 const EVIDENCE_BLOCKS: i64 = 100_000;

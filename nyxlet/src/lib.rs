@@ -36,9 +36,7 @@ pub mod store;
 pub mod tx;
 pub mod wasm;
 
-pub use self::{
-    config::{Config, Controllers, RpcLimits},
-    fork::Fork,
-    nyxlet::{Handle, Nyxlet, NyxletError},
-    rpc::{RpcStartError, control_methods},
-};
+pub use self::config::{Config, Controllers, RpcLimits};
+pub use self::fork::Fork;
+pub use self::nyxlet::{Handle, Nyxlet, NyxletError};
+pub use self::rpc::{RpcStartError, control_methods};

@@ -1,22 +1,23 @@
 //! Starting and stopping a whole chain inside a process.
 
-use std::{net::SocketAddr, path::Path, time::Duration};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::Duration;
 
 use nym_network::{KnownNetwork, LOCAL_CHAIN_ID, warning_of_live_id};
-use tokio::{runtime::Runtime, sync::watch};
+use tokio::runtime::Runtime;
+use tokio::sync::watch;
 
-use crate::{
-    app::{App, AppOptions, GenesisAccount},
-    app_state::NodeGenesis,
-    chain::{Chain, ChainError, Limits, Production, Start, record},
-    clock::Nanos,
-    config::{Config, DENOMS},
-    genesis_doc::GenesisDoc,
-    mnemonic::{DerivedAccount, MAX_ACCOUNTS, MnemonicError, derive_accounts},
-    rpc::{self, Faucet, RpcStartError},
-    store::{Db, StoreError},
-    wasm::Wasm,
-};
+use crate::app::{App, AppOptions, GenesisAccount};
+use crate::app_state::NodeGenesis;
+use crate::chain::{Chain, ChainError, Limits, Production, Start, record};
+use crate::clock::Nanos;
+use crate::config::{Config, DENOMS};
+use crate::genesis_doc::GenesisDoc;
+use crate::mnemonic::{DerivedAccount, MAX_ACCOUNTS, MnemonicError, derive_accounts};
+use crate::rpc::{self, Faucet, RpcStartError};
+use crate::store::{Db, StoreError};
+use crate::wasm::Wasm;
 
 /// Why a chain does not start. Each text is one sentence that says what to do.
 #[derive(Debug, thiserror::Error)]

@@ -23,19 +23,17 @@ mod tx_service;
 mod txs;
 mod websocket;
 
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
 
-use tokio::{
-    net::TcpListener,
-    sync::{Semaphore, watch},
-};
+use tokio::net::TcpListener;
+use tokio::sync::{Semaphore, watch};
 
 pub(crate) use self::faucet::Faucet;
 pub use self::routes::control_methods;
-use crate::{
-    chain::Chain,
-    config::{Controllers, RpcLimits},
-};
+use crate::chain::Chain;
+use crate::config::{Controllers, RpcLimits};
 
 /// Why the RPC cannot listen.
 #[derive(Debug, thiserror::Error)]

@@ -3,13 +3,12 @@
 
 mod support;
 
-use std::{
-    io::{Read as _, Write as _},
-    net::TcpStream,
-    time::Duration,
-};
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+use std::time::Duration;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use nym_network::LOCAL_CHAIN_ID;
 use nyxlet::{Config, Handle, Nyxlet, NyxletError, RpcLimits};
 use serde_json::{Value, json};

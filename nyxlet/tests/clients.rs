@@ -13,21 +13,20 @@ use nyxlet::{Config, Nyxlet};
 use serde_json::json;
 use support::{commit, transfer};
 use tendermint::block;
-use tendermint_light_client_verifier::{
-    ProdVerifier, Verdict, Verifier as _,
-    options::Options,
-    types::{LightBlock, TrustThreshold},
-};
-use tendermint_rpc::{
-    Order, Paging, Response as _,
-    client::{Client as _, CompatMode},
-    endpoint::status,
-    event::{Event, EventData, v0_38::DeEvent},
-    query::{EventType, Query},
-    response::Wrapper,
-};
-use tokio::{net::TcpStream, time::timeout};
-use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async, tungstenite::Message};
+use tendermint_light_client_verifier::options::Options;
+use tendermint_light_client_verifier::types::{LightBlock, TrustThreshold};
+use tendermint_light_client_verifier::{ProdVerifier, Verdict, Verifier as _};
+use tendermint_rpc::client::{Client as _, CompatMode};
+use tendermint_rpc::endpoint::status;
+use tendermint_rpc::event::v0_38::DeEvent;
+use tendermint_rpc::event::{Event, EventData};
+use tendermint_rpc::query::{EventType, Query};
+use tendermint_rpc::response::Wrapper;
+use tendermint_rpc::{Order, Paging, Response as _};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 
 /// Far more than an answer takes.
 const WAIT: Duration = Duration::from_secs(60);

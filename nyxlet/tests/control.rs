@@ -22,7 +22,9 @@ mod support;
 use std::time::{Duration, Instant};
 
 use nym_network::LOCAL_CHAIN_ID;
-use nyxlet::{Config, Nyxlet, chain::Mining, clock::Nanos};
+use nyxlet::chain::Mining;
+use nyxlet::clock::Nanos;
+use nyxlet::{Config, Nyxlet};
 use serde_json::json;
 use support::{account, broadcast, call, call_raw, commit, post, refusal, transfer};
 

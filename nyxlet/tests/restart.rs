@@ -3,12 +3,16 @@
 
 mod support;
 
-use std::{net::SocketAddr, path::Path, time::Duration};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::Duration;
 
 use nym_network::LOCAL_CHAIN_ID;
-use nyxlet::{Config, Nyxlet, NyxletError, chain::ChainError};
+use nyxlet::chain::ChainError;
+use nyxlet::{Config, Nyxlet, NyxletError};
 use serde_json::{Value, json};
-use support::{broadcast, call, commit, process::Process, transfer};
+use support::process::Process;
+use support::{broadcast, call, commit, transfer};
 
 fn config(home: &Path) -> Config {
     Config { home: Some(home.to_owned()), ..Config::default() }
@@ -151,7 +155,8 @@ fn next_sequence(address: SocketAddr, sequence: u64) -> u64 {
 }
 
 fn try_commit(address: SocketAddr, sequence: u64) -> Option<Value> {
-    use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+    use base64::Engine as _;
+    use base64::engine::general_purpose::STANDARD as BASE64;
     let tx = BASE64.encode(transfer(LOCAL_CHAIN_ID, 0, 1, 1, sequence));
     try_call(address, "broadcast_tx_commit", json!({ "tx": tx }))
 }
@@ -162,6 +167,7 @@ fn try_call(address: SocketAddr, method: &str, params: Value) -> Option<Value> {
 }
 
 fn base64_of_hex(hash: &str) -> String {
-    use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+    use base64::Engine as _;
+    use base64::engine::general_purpose::STANDARD as BASE64;
     BASE64.encode(hex::decode(hash).unwrap())
 }

@@ -12,23 +12,21 @@ mod support;
 
 use std::net::SocketAddr;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
-use cosmos_sdk_proto::cosmos::{
-    base::{
-        node::v1beta1::{ConfigRequest, ConfigResponse},
-        query::v1beta1::PageRequest,
-        tendermint::v1beta1::{
-            GetBlockByHeightRequest, GetBlockByHeightResponse, GetLatestBlockRequest, GetLatestBlockResponse,
-            GetLatestValidatorSetRequest, GetLatestValidatorSetResponse, GetNodeInfoRequest, GetNodeInfoResponse,
-        },
-    },
-    tx::v1beta1::{
-        GetBlockWithTxsRequest, GetBlockWithTxsResponse, GetTxRequest, GetTxResponse, GetTxsEventRequest,
-        GetTxsEventResponse, OrderBy,
-    },
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use cosmos_sdk_proto::cosmos::base::node::v1beta1::{ConfigRequest, ConfigResponse};
+use cosmos_sdk_proto::cosmos::base::query::v1beta1::PageRequest;
+use cosmos_sdk_proto::cosmos::base::tendermint::v1beta1::{
+    GetBlockByHeightRequest, GetBlockByHeightResponse, GetLatestBlockRequest, GetLatestBlockResponse,
+    GetLatestValidatorSetRequest, GetLatestValidatorSetResponse, GetNodeInfoRequest, GetNodeInfoResponse,
+};
+use cosmos_sdk_proto::cosmos::tx::v1beta1::{
+    GetBlockWithTxsRequest, GetBlockWithTxsResponse, GetTxRequest, GetTxResponse, GetTxsEventRequest,
+    GetTxsEventResponse, OrderBy,
 };
 use nym_network::LOCAL_CHAIN_ID;
-use nyxlet::{Config, Nyxlet, chain::Mining};
+use nyxlet::chain::Mining;
+use nyxlet::{Config, Nyxlet};
 use prost::Message;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};

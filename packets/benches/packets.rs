@@ -2,6 +2,10 @@
 //! thread.
 #![allow(clippy::unwrap_used, missing_docs, reason = "a bench that fails should say where")]
 
+use std::hint::black_box;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
 use cpu_time::ThreadTime;
 use criterion::{Bencher, Criterion, criterion_group, criterion_main};
 use nym_packets::{
@@ -12,9 +16,6 @@ use rand_chacha::rand_core::SeedableRng;
 use sphinx_packet::header::delays::Delay;
 use sphinx_packet::route::{Destination as PeerDestination, DestinationAddressBytes, Node, NodeAddressBytes};
 use sphinx_packet::{SphinxPacket, SphinxPacketBuilder};
-use std::hint::black_box;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::time::Duration;
 
 const HOPS: usize = 4;
 

@@ -1,12 +1,14 @@
 //! Acknowledgements that travel in front of each message and come back to its sender (4.4, 2.8).
 
+use std::fmt;
+
+use rand::{CryptoRng, RngCore};
+use zeroize::{Zeroize, ZeroizeOnDrop};
+
 use crate::error::exactly;
 use crate::node_address::ADDRESS_LEN;
 use crate::sphinx::stream;
 use crate::{FragmentId, HeaderPlan, NodeAddress, OutgoingPacket, PacketError, PacketSize, ReplyBlock};
-use rand::{CryptoRng, RngCore};
-use std::fmt;
-use zeroize::{Zeroize, ZeroizeOnDrop};
 
 /// Bytes of an ack in front of a message: the address of its first hop and the packet.
 pub(crate) const ACK_PREFIX_LEN: usize = ADDRESS_LEN + PacketSize::Ack.packet_len();

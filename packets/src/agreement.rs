@@ -1,7 +1,8 @@
 //! Keys that two sides derive from their X25519 keys.
 
-use crate::{PublicKey, SecretKey};
 use zeroize::Zeroizing;
+
+use crate::{PublicKey, SecretKey};
 
 /// HKDF (RFC 5869) over HMAC-BLAKE3, without info, of what the keys share. No salt is an empty one.
 pub(crate) fn agreed_key<const N: usize>(secret: &SecretKey, public: &PublicKey, salt: &[u8]) -> Zeroizing<[u8; N]> {

@@ -2,6 +2,8 @@
 //!
 //! Each entry decodes arbitrary bytes and, when they decode, encodes the value again; it panics if the result differs.
 
+use std::time::Duration;
+
 use crate::error::PacketError;
 use crate::sphinx::packet_with_instructions;
 use crate::{
@@ -9,7 +11,6 @@ use crate::{
     Reassembler, ReassemblyLimits, Recipient, ReplyBlock, SecretKey, SenderTag, SessionKey, StreamFrame, open,
     split_ack,
 };
-use std::time::Duration;
 
 /// A decoder under test.
 #[derive(Clone, Copy, Debug)]

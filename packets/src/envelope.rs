@@ -4,13 +4,15 @@
 //! reply block. Nothing here is authenticated beyond what Sphinx does: who controls the recipient's gateway can change
 //! messages.
 
+use std::fmt;
+
+use rand::{CryptoRng, RngCore};
+use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
+
 use crate::agreement::agreed_key;
 use crate::error::take;
 use crate::sphinx::stream;
 use crate::{PacketError, PublicKey, SecretKey, X25519_LEN};
-use rand::{CryptoRng, RngCore};
-use std::fmt;
-use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
 
 /// What cover packets carry instead of a fragment.
 const COVER: &[u8] = b"The cake is a lie!";

@@ -67,6 +67,7 @@ mod size;
 mod sphinx;
 mod x25519;
 
+pub(crate) use ack::ACK_PREFIX_LEN;
 pub use ack::{AckKey, Acknowledged, split_ack};
 pub use envelope::{Opened, ReplyKey, ReplyKeyDigest, open, seal, seal_cover};
 pub use error::PacketError;
@@ -83,8 +84,6 @@ pub use sphinx::{
     Destination, HeaderPlan, Hop, MAX_HOPS, OutgoingPacket, PacketSecrets, Processed, ReplayTag, ReplyBlock, SphinxKey,
     Version,
 };
-pub use x25519::{PublicKey, SecretKey};
-
-pub(crate) use ack::ACK_PREFIX_LEN;
 pub(crate) use sphinx::{HEADER_LEN, PAYLOAD_OVERHEAD};
 pub(crate) use x25519::X25519_LEN;
+pub use x25519::{PublicKey, SecretKey};

@@ -1,8 +1,9 @@
 //! Where a node listens for packets, in the three lengths that the formats have for it.
 
-use crate::PacketError;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use crate::PacketError;
 
 const IPV4: u8 = 4;
 const IPV6: u8 = 6;

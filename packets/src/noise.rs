@@ -1,8 +1,9 @@
 //! The frames around Noise messages between nodes (2.2), and the secret that goes into their handshake.
 
+use sha2::{Digest, Sha256};
+
 use crate::error::take;
 use crate::{PacketError, PublicKey};
-use sha2::{Digest, Sha256};
 
 const PSK_CONTEXT: &[u8] = b"NYMTECH_NOISE_dQw4w9WgXcQ";
 

@@ -1,9 +1,11 @@
 //! The names under which programs for the published SDK store keys and carry packets (`docs/protocol/clients-and-exit.md` 2.8).
 
+use std::net::SocketAddr;
+
+use rand::{CryptoRng, RngCore};
+
 use crate::error::exactly;
 use crate::{AckKey, ForwardForm, ForwardRequest, NodeAddress, PacketError, SessionKey};
-use rand::{CryptoRng, RngCore};
-use std::net::SocketAddr;
 
 impl SessionKey {
     /// A copy of the bytes, which nothing wipes.

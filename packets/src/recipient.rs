@@ -1,11 +1,13 @@
 //! Who a message goes to, and whom a reply goes to.
 
-use crate::error::exactly;
-use crate::{PacketError, PublicKey};
-use curve25519_dalek::edwards::CompressedEdwardsY;
-use rand::{CryptoRng, RngCore};
 use std::fmt;
 use std::str::FromStr;
+
+use curve25519_dalek::edwards::CompressedEdwardsY;
+use rand::{CryptoRng, RngCore};
+
+use crate::error::exactly;
+use crate::{PacketError, PublicKey};
 
 /// The ed25519 public key that names a client or a gateway.
 ///

@@ -1,13 +1,15 @@
 //! The key of a client and its gateway (3.5), and the binary frames between them (3.8).
 
-use crate::agreement::agreed_key;
-use crate::error::{exactly, take};
-use crate::{ForwardForm, ForwardRequest, PacketError, PublicKey, SecretKey};
+use std::fmt;
+
 use aes_gcm_siv::aead::{Aead, KeyInit};
 use aes_gcm_siv::{Aes256GcmSiv, Nonce};
 use rand::{CryptoRng, RngCore};
-use std::fmt;
 use zeroize::{Zeroize, ZeroizeOnDrop};
+
+use crate::agreement::agreed_key;
+use crate::error::{exactly, take};
+use crate::{ForwardForm, ForwardRequest, PacketError, PublicKey, SecretKey};
 
 const ENCRYPTED: u8 = 1;
 /// Kinds of frames from clients: the two forms of a request to forward a packet.

@@ -15,11 +15,10 @@ mod unwrap;
 pub(crate) use forgery::packet_with_instructions;
 pub use header::HeaderPlan;
 pub use hop::{Destination, Hop, SphinxKey};
+use keys::MAC_LEN;
 pub(crate) use keys::stream;
 pub use reply_block::{OutgoingPacket, ReplyBlock};
 pub use unwrap::{PacketSecrets, Processed, ReplayTag};
-
-use keys::MAC_LEN;
 
 /// Most hops of a route.
 pub const MAX_HOPS: usize = 5;

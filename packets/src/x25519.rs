@@ -4,10 +4,10 @@
 mod ifma;
 mod multiplication;
 
-pub(crate) use multiplication::{Factor, Point, Product, multiply, multiply_all};
-
-use rand::{CryptoRng, RngCore};
 use std::fmt;
+
+pub(crate) use multiplication::{Factor, Point, Product, multiply, multiply_all};
+use rand::{CryptoRng, RngCore};
 use zeroize::{Zeroize, ZeroizeOnDrop};
 
 /// Bytes of a key.

@@ -1,6 +1,10 @@
 //! Two clients and four nodes: an anonymous message in several packets, its acks, and the answer over a reply block.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+use std::collections::HashMap;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
 use nym_packets::{
     AckKey, Acknowledged, Destination, FragmentId, Fragments, HeaderPlan, Hop, KeyRotation, KeyedReplyBlock, Message,
     NodeAddress, Opened, OutgoingPacket, PacketSecrets, PacketSize, Processed, Reassembler, Repliable, Reply,
@@ -8,9 +12,6 @@ use nym_packets::{
 };
 use rand::{RngCore, SeedableRng};
 use rand_chacha::ChaCha20Rng;
-use std::collections::HashMap;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::time::Duration;
 
 const SIZE: PacketSize = PacketSize::Regular;
 

@@ -1,12 +1,13 @@
 //! Messages of every length through any order of fragments, and what stands in their way.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+use std::time::Duration;
+
 use nym_packets::{Fragment, Fragments, PacketError, PacketSize, Reassembler, ReassemblyLimits};
 use proptest::prelude::*;
 use rand::seq::SliceRandom;
 use rand::{RngCore, SeedableRng};
 use rand_chacha::ChaCha20Rng;
-use std::time::Duration;
 
 const MINUTE: Duration = Duration::from_secs(60);
 

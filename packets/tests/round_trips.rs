@@ -1,6 +1,9 @@
 //! Whatever is written is read again, for values that the vectors do not have.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+use std::net::IpAddr;
+use std::time::Duration;
+
 use nym_packets::{
     Destination, HeaderPlan, Hop, KeyRotation, KeyedReplyBlock, Message, NodeAddress, PacketError, PacketSecrets,
     PacketSize, Processed, PublicKey, Repliable, ReplyBlock, ReplyBlocks, ReplyKey, SecretKey, SenderTag, SessionKey,
@@ -9,8 +12,6 @@ use nym_packets::{
 use proptest::prelude::*;
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
-use std::net::IpAddr;
-use std::time::Duration;
 
 fn rotation() -> impl Strategy<Value = KeyRotation> {
     prop_oneof![Just(KeyRotation::Unknown), Just(KeyRotation::Odd), Just(KeyRotation::Even)]

@@ -3,6 +3,9 @@
 //! The long run is `cargo test --release -p nym-packets --test witness -- --ignored`.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::time::Duration;
+
 use nym_packets::{
     Destination, HeaderPlan, Hop, NodeAddress, OutgoingPacket, PacketSecrets, PacketSize, Processed, ReplyBlock,
     SecretKey, Version,
@@ -13,8 +16,6 @@ use sphinx_packet::header::delays::Delay;
 use sphinx_packet::route::{DestinationAddressBytes, Node, NodeAddressBytes};
 use sphinx_packet::version::Version as PeerVersion;
 use sphinx_packet::{ProcessedPacketData, SphinxPacket, SphinxPacketBuilder};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-use std::time::Duration;
 
 const CASES: u64 = 1000;
 const MANY: u64 = 100_000;

@@ -1,6 +1,7 @@
 //! The options and the command that every program has.
 
-use std::{ffi::OsString, io::Write};
+use std::ffi::OsString;
+use std::io::Write;
 
 use clap::{Args, Command, CommandFactory, Parser};
 

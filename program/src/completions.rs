@@ -5,7 +5,8 @@
 
 use std::io::{Read, stdin};
 
-use clap::{Arg, ArgAction, ArgMatches, Command, builder::StyledStr};
+use clap::builder::StyledStr;
+use clap::{Arg, ArgAction, ArgMatches, Command};
 
 pub(crate) const NAME: &str = "completions";
 /// Bytes of a typed line that are read.

@@ -1,6 +1,10 @@
 //! Results on standard output and errors on standard error, for people or for programs.
 
-use std::{error::Error, fmt::Display, io::Write, path::Path, process::ExitCode};
+use std::error::Error;
+use std::fmt::Display;
+use std::io::Write;
+use std::path::Path;
+use std::process::ExitCode;
 
 use clap::ValueEnum;
 use serde_json::{Value, json};

@@ -1,14 +1,14 @@
 //! The log, on standard error.
 
-use std::{
-    collections::VecDeque,
-    io::{self, IsTerminal, Write, stderr},
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::collections::VecDeque;
+use std::io::{self, IsTerminal, Write, stderr};
+use std::sync::{Arc, Mutex, PoisonError};
 
-use tracing_subscriber::{
-    EnvFilter, Layer, filter::LevelFilter, fmt::layer, layer::SubscriberExt, util::SubscriberInitExt,
-};
+use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::fmt::layer;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{EnvFilter, Layer};
 
 use crate::Common;
 

@@ -2,14 +2,16 @@
 //!
 //! They are read apart from the nodes: whatever becomes of their contract, it cannot keep anybody from knowing the network.
 
-use crate::asking::is_allowed;
-use crate::chain::Chain;
-use crate::{ChainSource, Settings, TopologyError};
+use std::net::SocketAddr;
+
 use nym_api_requests::directory::NoiseKey;
 use nym_api_requests::quorum::key_of_base58;
 use nyxd_client::AccountId;
 use nyxd_client::network_monitors::NetworkMonitors;
-use std::net::SocketAddr;
+
+use crate::asking::is_allowed;
+use crate::chain::Chain;
+use crate::{ChainSource, Settings, TopologyError};
 
 /// Reads where test packets may go.
 #[derive(Debug)]

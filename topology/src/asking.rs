@@ -3,12 +3,14 @@
 //! Whoever bonds a node chooses where this connects to. So only the bonded host is asked, at the bonded port or the usual ones,
 //! nothing is followed elsewhere, and addresses inside of anybody's network are left alone.
 
-use nym_node_requests::{Announcement, Signed, SignedDescription, SignedHostInformation};
-use nyxd_client::{innermost, mixnet::contract::types::NymNode};
-use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use serde::de::DeserializeOwned;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
+
+use nym_node_requests::{Announcement, Signed, SignedDescription, SignedHostInformation};
+use nyxd_client::innermost;
+use nyxd_client::mixnet::contract::types::NymNode;
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
+use serde::de::DeserializeOwned;
 use url::{Host, Url};
 
 /// For a connection: those that are not there shall not hold up others.
@@ -275,9 +277,10 @@ impl Resolve for Resolver {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
-    use super::*;
     use ed25519_dalek::SigningKey;
     use nym_node_requests::{HostInformation, HostKeys, SphinxPublicKey};
+
+    use super::*;
 
     fn said_by(identity: &SigningKey, named: &SigningKey, address: &str) -> SignedHostInformation {
         let public_key = [7; 32];

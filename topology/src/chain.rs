@@ -1,14 +1,16 @@
 //! What the mixnet contract says, as far as two endpoints of the chain agree.
 
-use crate::{ChainSource, Confirmation, TopologyError};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use futures::future::{BoxFuture, join_all};
 use futures::{StreamExt, TryStreamExt};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState, NodeId, NymNode, Role};
 use nyxd_client::{AccountId, Block, ClientError, Config, QueryClient};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
-use std::time::Duration;
+
+use crate::{ChainSource, Confirmation, TopologyError};
 
 /// Endpoints that are asked; more than two let one be away or lie.
 const MOST_ENDPOINTS: usize = 4;

@@ -1,17 +1,19 @@
 //! What nodes have signed of themselves, whoever passed it on.
 
-use crate::chain::Registry;
-use crate::topology::{Node, packet_key};
-use crate::{Asker, AskingError};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap};
+use std::net::{IpAddr, SocketAddr};
+use std::time::{Duration, Instant};
+
 use futures::StreamExt;
 use nym_api_requests::directory::{AnnouncedNode, EntryDetails, NodeRole, SupportedRoles};
 use nym_contracts_common::Percent;
 use nym_node_requests::{Announcement, SignedDescription};
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode};
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap};
-use std::net::{IpAddr, SocketAddr};
-use std::time::{Duration, Instant};
+
+use crate::chain::Registry;
+use crate::topology::{Node, packet_key};
+use crate::{Asker, AskingError};
 
 /// Nodes that are asked at the same time, and at one reading.
 const AT_ONCE: usize = 64;
@@ -187,11 +189,12 @@ fn rank(said: &Announcement) -> (u32, u64) {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
-    use crate::chain::Epoch;
     use ed25519_dalek::SigningKey;
     use nym_node_requests::{HostInformation, HostKeys, Roles, Signed, SphinxPublicKey, Websockets};
     use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState, Role};
+
+    use super::*;
+    use crate::chain::Epoch;
 
     fn key(node_id: NodeId) -> SigningKey {
         SigningKey::from_bytes(&[u8::try_from(node_id).unwrap(); 32])

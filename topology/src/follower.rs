@@ -1,18 +1,20 @@
 //! Keeps a topology up to date.
 
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures::future::{join, join_all};
+use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo, KeyRotationProgress};
+use nym_api_requests::{ClientError, NymApiClient};
+
 use crate::asking::Asker;
 use crate::chain::{Chain, Epoch};
 use crate::descriptions::Descriptions;
 use crate::known::{Known, Stored};
 use crate::topology::now;
 use crate::{Confirmation, Node, Sources, Status, Topology, TopologyError};
-use futures::future::{join, join_all};
-use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo, KeyRotationProgress};
-use nym_api_requests::{ClientError, NymApiClient};
-use std::collections::HashMap;
-use std::path::PathBuf;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 /// Between two looks, however short epochs are.
 const SHORTEST_LOOK: Duration = Duration::from_millis(200);

@@ -1,15 +1,17 @@
 //! What was last verified, on disk.
 
-use crate::Confirmation;
-use crate::chain::Registry;
-use crate::topology::now;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
 use nym_keyfiles::{FileError, read, write_private};
 use nym_node_requests::SignedDescription;
 use nyxd_client::mixnet::contract::types::NodeId;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+
+use crate::Confirmation;
+use crate::chain::Registry;
+use crate::topology::now;
 
 /// For so long one endpoint of the chain does not overrule what two have said: whoever runs one and silences the other would
 /// otherwise decide who is there.

@@ -1,12 +1,14 @@
 //! The addresses that names stand for (`docs/protocol/names.md` §6).
 
-use crate::chain::Chain;
-use crate::{Confirmation, Sources, TopologyError};
+use std::time::Duration;
+
 use nym_network::NymNetworkDetails;
 use nyxd_client::leases::common::{LeaseId, LeasesResponse, Subject};
 use nyxd_client::leases::{Leased, NameDetails, Names};
 use nyxd_client::parse_address;
-use std::time::Duration;
+
+use crate::chain::Chain;
+use crate::{Confirmation, Sources, TopologyError};
 
 /// For reading all names.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -1,10 +1,11 @@
 //! Where a client gets its nodes from if a program chooses them (`docs/protocol/clients-and-exit.md` 2.5).
 
-use crate::{NymTopology, NymTopologyMetadata};
-use nym_api_requests::directory::ListMetadata;
 use std::path::Path;
 
 pub use async_trait::async_trait;
+use nym_api_requests::directory::ListMetadata;
+
+use crate::{NymTopology, NymTopologyMetadata};
 
 /// A program's own source of nodes. Nothing that it says is verified.
 #[async_trait]

@@ -3,15 +3,17 @@
 mod queries;
 mod routes;
 
-use crate::{Node, Topology};
-use nym_api_requests::directory::{NodeRole, RewardedSet, SemiSkimmedNode, SkimmedNode};
-use nym_client_core::{ed25519, x25519};
-use serde::{Deserialize, Serialize};
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, HashSet};
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
+
+use nym_api_requests::directory::{NodeRole, RewardedSet, SemiSkimmedNode, SkimmedNode};
+use nym_client_core::{ed25519, x25519};
+use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
+
+use crate::{Node, Topology};
 
 /// Nodes and their roles. A node mixes if it is both described and in a layer.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

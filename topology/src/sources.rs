@@ -1,9 +1,10 @@
 //! Whom to ask.
 
-use crate::{TopologyError, is_private};
 use nym_network::NymNetworkDetails;
 use nyxd_client::{AccountId, parse_address};
 use url::{Host, Url};
+
+use crate::{TopologyError, is_private};
 
 /// Where the network's nodes are read.
 #[derive(Clone, Debug, Default)]

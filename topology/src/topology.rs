@@ -1,12 +1,13 @@
 //! What nodes and clients get.
 
+use std::fmt;
+use std::net::{IpAddr, SocketAddr};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
 use nym_api_requests::directory::{EntryDetails, KeyRotationInfo, NodeRole, NoiseKey, SemiSkimmedNode, SupportedRoles};
 use nym_contracts_common::Percent;
 use nym_node_requests::{Exits, HostKeys, Vpn};
 use serde::{Deserialize, Serialize};
-use std::fmt;
-use std::net::{IpAddr, SocketAddr};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// The rotation of a packet key that serves them all.
 const EVERY_ROTATION: u32 = u32::MAX;

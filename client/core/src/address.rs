@@ -1,13 +1,15 @@
 //! Whom messages go to, and whom answers go to.
 
-use super::sphinx::Destination;
-use super::{ed25519, x25519};
+use std::fmt;
+use std::str::FromStr;
+
 use nym_packets::SenderTag;
 use rand::{CryptoRng, RngCore};
 use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use std::fmt;
-use std::str::FromStr;
+
+use super::sphinx::Destination;
+use super::{ed25519, x25519};
 
 /// Who a client is.
 pub type ClientIdentity = ed25519::PublicKey;

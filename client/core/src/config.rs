@@ -5,11 +5,12 @@
 mod farewell;
 mod text;
 
+use std::time::Duration;
+
 pub use farewell::{ForgetMe, RememberMe, SessionType};
+use serde::{Deserialize, Serialize};
 
 use crate::{PacketType, Recipient};
-use serde::{Deserialize, Serialize};
-use std::time::Duration;
 
 /// All settings: `DebugConfig { traffic: …, ..Default::default() }`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -1,19 +1,20 @@
 //! Identity keys: they name clients and gateways, and sign.
 
-use super::key_forms::{key_forms, public_forms};
-use super::keys::{KeyFormatError, seed};
-use super::sphinx::DestinationAddressBytes;
-use super::x25519;
+use std::fmt;
+
+pub use ed25519_dalek::{PUBLIC_KEY_LENGTH, SECRET_KEY_LENGTH, SIGNATURE_LENGTH, SignatureError, Verifier};
 use ed25519_dalek::{Signer, SigningKey, VerifyingKey};
 use nym_packets::Identity;
 use rand::{CryptoRng, RngCore};
 use serde::{Deserialize, Serialize};
-use std::fmt;
+pub use serde_helpers::*;
 use zeroize::Zeroizing;
 
+use super::key_forms::{key_forms, public_forms};
 pub use super::keys::KeyFormatError as Ed25519RecoveryError;
-pub use ed25519_dalek::{PUBLIC_KEY_LENGTH, SECRET_KEY_LENGTH, SIGNATURE_LENGTH, SignatureError, Verifier};
-pub use serde_helpers::*;
+use super::keys::{KeyFormatError, seed};
+use super::sphinx::DestinationAddressBytes;
+use super::x25519;
 
 /// A public key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -230,8 +231,10 @@ pub mod serde_helpers {
 
     /// For `#[serde(with = "…")]`: each as base58.
     pub mod vec_bs58_ed25519_pubkey {
+        use serde::de::Error;
+        use serde::{Deserialize, Deserializer, Serializer};
+
         use super::super::PublicKey;
-        use serde::{Deserialize, Deserializer, Serializer, de::Error};
 
         /// Writes them.
         pub fn serialize<S: Serializer>(keys: &[PublicKey], serializer: S) -> Result<S::Ok, S::Error> {

@@ -18,17 +18,12 @@ mod poisson;
 mod saved;
 mod unacknowledged;
 
-pub use crate::{Error, Result};
-pub use format::{Arrived, Content, PacketFormat, Sphinx};
-pub use poisson::exponential;
-pub use saved::SavedReplies;
-pub use unacknowledged::LaneNews;
+use std::sync::Arc;
+use std::time::Duration;
 
-use super::topology::Topology;
-use super::{AnonymousSenderTag, ClientKeys, InputMessage, NodeIdentity, ReconstructedMessage, TransmissionLane};
-use crate::DebugConfig;
 use answers::Answers;
 use departure::{Ready, Way};
+pub use format::{Arrived, Content, PacketFormat, Sphinx};
 use given::{Correspondent, Given};
 use held::Held;
 use lanes::Lanes;
@@ -37,10 +32,16 @@ use nym_packets::{
     SenderTag,
 };
 use poisson::Stream;
+pub use poisson::exponential;
 use rand_chacha::ChaCha20Rng;
-use std::sync::Arc;
-use std::time::Duration;
+pub use saved::SavedReplies;
+pub use unacknowledged::LaneNews;
 use unacknowledged::{Target, Terms, Unacknowledged};
+
+use super::topology::Topology;
+use super::{AnonymousSenderTag, ClientKeys, InputMessage, NodeIdentity, ReconstructedMessage, TransmissionLane};
+use crate::DebugConfig;
+pub use crate::{Error, Result};
 
 /// Packets that only wait for their turn, about 26 MB, with which no more messages should be given.
 const MOST_READY: usize = 1 << 14;

@@ -1,7 +1,8 @@
 //! What the engine refuses.
 
-use crate::{AnonymousSenderTag, NodeIdentity};
 use nym_packets::PacketError;
+
+use crate::{AnonymousSenderTag, NodeIdentity};
 
 /// What the engine's functions return.
 pub type Result<T, E = Error> = std::result::Result<T, E>;

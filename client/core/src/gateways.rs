@@ -1,13 +1,14 @@
 //! What a store keeps of a client's gateways (`docs/protocol/clients-and-exit.md` 2.3). It reads the clock, so browsers do not
 //! have it.
 
-use crate::{KeyFormatError, NodeIdentity};
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+
+pub use nym_packets::SessionKey as SharedSymmetricKey;
+use serde::{Deserialize, Serialize};
 use time::{Duration, OffsetDateTime};
 use url::Url;
 
-pub use nym_packets::SessionKey as SharedSymmetricKey;
+use crate::{KeyFormatError, NodeIdentity};
 
 /// The gateway in the address that a client had last.
 #[derive(Clone, Debug, Default)]

@@ -1,10 +1,12 @@
 //! What keys of both curves have in common.
 
-use super::keys::KeyFormatError;
+use std::fmt;
+
 use ed25519_dalek::SIGNATURE_LENGTH;
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use std::fmt;
+
+use super::keys::KeyFormatError;
 
 /// For the `PublicKey`, `PrivateKey` and `KeyPair` of the module that calls it, with the [`Form`] of the first.
 macro_rules! key_forms {
@@ -180,8 +182,10 @@ macro_rules! text_helper {
     ($module:ident, $name:ident) => {
         /// For `#[serde(with = "…")]`: as base58.
         pub mod $module {
+            use serde::de::Error;
+            use serde::{Deserialize, Deserializer, Serializer};
+
             use super::super::$name;
-            use serde::{Deserialize, Deserializer, Serializer, de::Error};
 
             /// Writes it.
             pub fn serialize<S: Serializer>(value: &$name, serializer: S) -> Result<S::Ok, S::Error> {
@@ -196,7 +200,9 @@ macro_rules! text_helper {
     };
 }
 
-pub(crate) use {key_forms, public_forms, text_helper};
+pub(crate) use key_forms;
+pub(crate) use public_forms;
+pub(crate) use text_helper;
 
 /// How the published crates hand something public to serde. In JSON both are lists of numbers.
 #[derive(Clone, Copy)]

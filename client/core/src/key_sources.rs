@@ -1,12 +1,13 @@
 //! Where a program's client gets its keys: from a store, or from a secret. Browsers have neither.
 
-use crate::{ClientKeys, ed25519, x25519};
 use async_trait::async_trait;
 use hkdf::Hkdf;
 use nym_packets::AckKey;
 use rand::{CryptoRng, RngCore};
 use sha2::{Digest, Sha256, Sha512};
 use zeroize::Zeroizing;
+
+use crate::{ClientKeys, ed25519, x25519};
 
 /// Keeps a client's keys.
 #[async_trait]

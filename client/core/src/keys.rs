@@ -1,10 +1,12 @@
 //! A client's three keys (4.1).
 
-use super::{ed25519, x25519};
+use std::sync::Arc;
+
 use nym_packets::AckKey;
 use rand::{CryptoRng, RngCore};
-use std::sync::Arc;
 use zeroize::Zeroizing;
+
+use super::{ed25519, x25519};
 
 /// Text or bytes that are no key, or no signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -1,9 +1,11 @@
 //! Hops and destinations as programs for the published SDK see them. The engine has its own, those of `nym-packets`.
 
-use super::x25519;
-use nym_packets::NodeAddress;
 use std::fmt;
 use std::net::SocketAddr;
+
+use nym_packets::NodeAddress;
+
+use super::x25519;
 
 /// A hop of a route.
 #[derive(Clone, Debug)]

@@ -8,16 +8,17 @@ mod ordered;
 mod signal;
 mod stream;
 
-pub use ordered::Ordered;
-
-use crate::engine::{Engine, LaneNews, PacketFormat, Received};
-use crate::{AnonymousSenderTag, InputMessage, Recipient, TransmissionLane};
-use nym_packets::{StreamFrame, StreamFrameKind};
-use signal::{Signal, UNDERSTOOD};
 use std::collections::{HashMap, VecDeque};
 use std::task::{Poll, Waker};
 use std::time::Duration;
+
+use nym_packets::{StreamFrame, StreamFrameKind};
+pub use ordered::Ordered;
+use signal::{Signal, UNDERSTOOD};
 use stream::Stream;
+
+use crate::engine::{Engine, LaneNews, PacketFormat, Received};
+use crate::{AnonymousSenderTag, InputMessage, Recipient, TransmissionLane};
 
 /// Streams with which no more are accepted: in all, and of one sender.
 const MOST_STREAMS: usize = 4096;

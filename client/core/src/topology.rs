@@ -1,14 +1,16 @@
 //! The network of an epoch as clients see it, and the routes through it (4.7, 4.10).
 
-use super::NodeIdentity;
-use super::engine::exponential;
-use crate::{Error, Result};
-use nym_packets::{Hop, Identity, KeyRotation, NodeAddress, PublicKey, SphinxKey};
-use rand::seq::SliceRandom;
-use rand::{CryptoRng, RngCore};
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::time::Duration;
+
+use nym_packets::{Hop, Identity, KeyRotation, NodeAddress, PublicKey, SphinxKey};
+use rand::seq::SliceRandom;
+use rand::{CryptoRng, RngCore};
+
+use super::NodeIdentity;
+use super::engine::exponential;
+use crate::{Error, Result};
 
 /// The nodes that carry packets in an epoch.
 #[derive(Clone, Debug)]

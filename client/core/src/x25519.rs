@@ -1,12 +1,12 @@
 //! Encryption keys: messages are encrypted for them.
 
-use super::key_forms::key_forms;
-use super::keys::KeyFormatError;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use nym_packets::SecretKey;
 use rand::{CryptoRng, RngCore};
 use serde::{Deserialize, Serialize};
 
+use super::key_forms::key_forms;
+use super::keys::KeyFormatError;
 pub use super::keys::KeyFormatError as KeyRecoveryError;
 
 /// Bytes of a private key.
@@ -154,8 +154,10 @@ pub mod serde_helpers {
 
     /// For `#[serde(with = "…")]`: as base58, if there is one.
     pub mod option_bs58_x25519_pubkey {
+        use serde::de::Error;
+        use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
         use super::super::PublicKey;
-        use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
 
         /// Writes it.
         pub fn serialize<S: Serializer>(key: &Option<PublicKey>, serializer: S) -> Result<S::Ok, S::Error> {

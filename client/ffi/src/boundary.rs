@@ -1,13 +1,15 @@
 //! What crosses between C and Rust: arguments, results, failures, and the wait for the library's threads.
 
-use crate::error::{Error, Result};
 use std::cell::RefCell;
 use std::ffi::{CStr, CString, c_char};
 use std::mem::MaybeUninit;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::ptr;
 use std::sync::LazyLock;
+
 use tokio::runtime::{Builder, Runtime};
+
+use crate::error::{Error, Result};
 
 /// More than a message can have. A negative size that was converted ends here, and not in the allocator.
 const MOST_BYTES: usize = 1 << 30;

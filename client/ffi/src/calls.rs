@@ -1,5 +1,10 @@
 //! The functions of `include/nym.h`, in its order. They are safe if their pointers are NULL or what the header says.
 
+use std::ffi::c_char;
+use std::time::Duration;
+
+use nym_sdk::mixnet::{AnonymousSenderTag, IncludedSurbs};
+
 use crate::boundary::{Bytes, Out, bytes, last_error, out, run, status, text};
 use crate::client::{CLIENTS, Client};
 use crate::error::Error;
@@ -7,9 +12,6 @@ use crate::handles::within;
 use crate::options::Options;
 use crate::proxy::{PROXIES, Proxy};
 use crate::stream::{STREAMS, Stream};
-use nym_sdk::mixnet::{AnonymousSenderTag, IncludedSurbs};
-use std::ffi::c_char;
-use std::time::Duration;
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn nym_free(result: Option<&mut Bytes>) {

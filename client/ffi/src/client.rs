@@ -1,17 +1,19 @@
 //! A client that several threads use at once.
 
-use crate::error::{Error, Result};
-use crate::handles::Handles;
-use crate::options::Options;
-use crate::stream::Stream;
+use std::sync::Arc;
+
 use futures::StreamExt;
 use nym_sdk::mixnet::{
     AddressBook, AnonymousSenderTag, IncludedSurbs, InputMessage, MixnetClient, MixnetClientSender, MixnetListener,
     MixnetMessageSender, Recipient, ReconstructedMessage, TransmissionLane,
 };
-use std::sync::Arc;
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
+
+use crate::error::{Error, Result};
+use crate::handles::Handles;
+use crate::options::Options;
+use crate::stream::Stream;
 
 pub static CLIENTS: Handles<Client> = Handles::new();
 

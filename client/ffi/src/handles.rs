@@ -1,12 +1,14 @@
 //! Numbers in the place of pointers: one that is wrong or closed is an error, and never somebody else's memory.
 
-use crate::error::{Error, Result};
-use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
+
+use crate::error::{Error, Result};
 
 /// One count for all kinds, so that a stream's number is no client's.
 static NEXT: AtomicU64 = AtomicU64::new(1);

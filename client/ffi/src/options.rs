@@ -1,12 +1,14 @@
 //! What a client is told. It is JSON, so that a new option breaks no program that was compiled before.
 
-use crate::error::{Error, Result};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
 use nym_network::{Network, NetworkChoice, NetworkError, NymNetworkDetails};
 use nym_sdk::DebugConfig;
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, StoragePaths};
 use serde::Deserialize;
-use std::collections::BTreeMap;
-use std::path::PathBuf;
+
+use crate::error::{Error, Result};
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]

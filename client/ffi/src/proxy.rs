@@ -1,16 +1,18 @@
 //! Either end of a TCP proxy, running by itself.
 
-use crate::error::{Error, Result};
-use crate::handles::Handles;
-use crate::options::Options;
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
 use nym_sdk::mixnet::AddressBook;
 use nym_sdk::tcp_proxy::{NymProxyClient, NymProxyServer};
-use std::fmt::Display;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::net::TcpListener;
+
+use crate::error::{Error, Result};
+use crate::handles::Handles;
+use crate::options::Options;
 
 pub static PROXIES: Handles<Proxy> = Handles::new();
 

@@ -1,12 +1,14 @@
 //! The functions of `include/nym_cpp_ffi.h`: those of the published library (`docs/protocol/clients-and-exit.md` 7).
 
+use std::ffi::{CStr, c_char, c_int};
+
+use nym_sdk::mixnet::{AnonymousSenderTag, IncludedSurbs};
+use parking_lot::Mutex;
+
 use crate::boundary::{null, run, status, text};
 use crate::client::{CLIENTS, Client};
 use crate::error::{Error, Result};
 use crate::options::Options;
-use nym_sdk::mixnet::{AnonymousSenderTag, IncludedSurbs};
-use parking_lot::Mutex;
-use std::ffi::{CStr, c_char, c_int};
 
 const NOT_CONNECTED: c_int = -1;
 const NO_ADDRESS: c_int = -3;

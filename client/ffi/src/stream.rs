@@ -1,11 +1,13 @@
 //! A stream that one thread reads while another writes.
 
-use crate::error::Result;
-use crate::handles::Handles;
-use nym_sdk::mixnet::MixnetStream;
 use std::sync::Arc;
+
+use nym_sdk::mixnet::MixnetStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::Mutex;
+
+use crate::error::Result;
+use crate::handles::Handles;
 
 /// Bytes that are read or written at a time.
 const PIECE: usize = 64 << 10;

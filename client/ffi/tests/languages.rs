@@ -1,8 +1,9 @@
 //! Programs in other languages, compiled against the header and the library, on mixnets of real nodes.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-use mixnet_rig::TestMixnet;
 use std::time::Duration;
+
+use mixnet_rig::TestMixnet;
 use tokio::process::Command;
 
 #[tokio::test]

@@ -1,7 +1,8 @@
 //! Pings, with which programs try a tunnel.
 
-use nym_netstack::packet::{Content, Echo, Packet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+use nym_netstack::packet::{Content, Echo, Packet};
 
 /// An IPv4 packet with an echo request of this number.
 pub fn build_icmp_ping(source: Ipv4Addr, destination: Ipv4Addr, number: u16) -> Option<Vec<u8>> {

@@ -9,10 +9,11 @@ pub mod order;
 pub mod response_helpers;
 pub mod session;
 
-use bincode::Options;
-use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
+
+use bincode::Options;
+use serde::{Deserialize, Serialize};
 
 /// The last version whose messages travel bare.
 pub const MAX_NON_STREAM_VERSION: u8 = v8::VERSION;
@@ -30,10 +31,11 @@ pub mod v8 {
 
 /// Messages in the frames of a stream.
 pub mod v9 {
-    pub use super::v8::{request, response};
     use bytes::Bytes;
     use request::IpPacketRequest;
     use response::IpPacketResponse;
+
+    pub use super::v8::{request, response};
 
     /// The first byte of its messages.
     pub const VERSION: u8 = 9;

@@ -1,11 +1,12 @@
 //! Reading single responses, for programs that do without a [`crate::session::Session`].
 
+use bytes::Bytes;
+
 use crate::IpPair;
 use crate::codec::unbundle;
 use crate::v8::response::{
     ConnectFailureReason, ConnectResponseReply, ControlResponse, IpPacketResponse, IpPacketResponseData,
 };
-use bytes::Bytes;
 
 /// A response is not the one that was hoped for.
 #[derive(Debug, thiserror::Error)]

@@ -2,6 +2,11 @@
 //!
 //! Times count from any moment that the caller keeps to.
 
+use std::time::Duration;
+
+use bytes::Bytes;
+use nym_packets::{StreamFrame, StreamFrameKind};
+
 use crate::codec::unbundle;
 use crate::order::Order;
 use crate::v8::request::{ControlRequest, IpPacketRequest};
@@ -10,9 +15,6 @@ use crate::v8::response::{
     IpPacketResponseData, UnrequestedDisconnectReason,
 };
 use crate::{IpPair, v9, v10};
-use bytes::Bytes;
-use nym_packets::{StreamFrame, StreamFrameKind};
-use std::time::Duration;
 
 /// What routers carry that tell no MTU.
 pub const USUAL_MTU: u16 = 1420;

@@ -1,18 +1,20 @@
 //! One connection of TCP. Each has an interface of `smoltcp` to itself, so that a packet finds it without a search, it can
 //! have any address, and the stack decides whose turn it is.
 
-use crate::packet::Packet;
-use crate::stack::{Ends, Settings, Waiting};
+use std::collections::VecDeque;
+use std::io::{self, ErrorKind, Read};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
 use smoltcp::iface::{Config, Interface, SocketHandle, SocketSet, SocketStorage};
 use smoltcp::phy::{Checksum, Device, DeviceCapabilities, Medium, RxToken, TxToken};
 use smoltcp::socket::tcp::{CongestionControl, RecvError, Socket, SocketBuffer, State};
 use smoltcp::time::Instant;
 use smoltcp::wire::HardwareAddress;
-use std::collections::VecDeque;
-use std::io::{self, ErrorKind, Read};
-use std::task::{Context, Poll};
-use std::time::Duration;
 use tokio::io::ReadBuf;
+
+use crate::packet::Packet;
+use crate::stack::{Ends, Settings, Waiting};
 
 /// Bytes for each direction of a wide connection: 20 Mbit/s where a round trip takes 100 ms.
 const WIDE_BUFFER: usize = 256 << 10;

@@ -3,16 +3,17 @@
 mod message;
 mod query;
 
-pub use query::Query;
-
-use crate::Stack;
-use crate::stack::reachable;
-use message::{Answer, Question};
-use rand::Rng;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
+
+use message::{Answer, Question};
+pub use query::Query;
+use rand::Rng;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use crate::Stack;
+use crate::stack::reachable;
 
 const ASK_AGAIN: Duration = Duration::from_secs(3);
 const MOST_ALIASES: usize = 8;

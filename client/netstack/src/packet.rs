@@ -1,11 +1,12 @@
 //! Reading IP packets, and writing those that belong to no connection.
 
+use std::net::{IpAddr, SocketAddr};
+
 use smoltcp::phy::ChecksumCapabilities;
 use smoltcp::wire::{
     IPV4_HEADER_LEN, Icmpv4Packet, Icmpv6Packet, IpProtocol, IpRepr, Ipv4Packet, Ipv6Packet, TCP_HEADER_LEN, TcpPacket,
     TcpSeqNumber, UDP_HEADER_LEN, UdpPacket, UdpRepr,
 };
-use std::net::{IpAddr, SocketAddr};
 
 const HOP_LIMIT: u8 = 64;
 

@@ -1,12 +1,5 @@
 //! All sockets of one end of a tunnel, and what their driver calls.
 
-use crate::connection::Connection;
-use crate::packet::{Content, Packet};
-use crate::timer::Timers;
-use crate::udp::Port;
-use parking_lot::Mutex;
-use rand::{Rng, SeedableRng};
-use rand_chacha::ChaCha20Rng;
 use std::collections::{BTreeMap, VecDeque};
 use std::future::poll_fn;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -15,6 +8,15 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 use std::{fmt, io, mem};
+
+use parking_lot::Mutex;
+use rand::{Rng, SeedableRng};
+use rand_chacha::ChaCha20Rng;
+
+use crate::connection::Connection;
+use crate::packet::{Content, Packet};
+use crate::timer::Timers;
+use crate::udp::Port;
 
 /// Packets that wait for the driver. Segments of TCP are only made when it asks for them.
 const MOST_QUEUED: usize = 64;

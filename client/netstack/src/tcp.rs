@@ -1,16 +1,18 @@
 //! Connections as programs see them.
 
-use crate::connection::Connection;
-use crate::packet::Packet;
-use crate::stack::{Ends, Stack, State, reachable};
-use rand::RngCore;
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
+
+use rand::RngCore;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+use crate::connection::Connection;
+use crate::packet::Packet;
+use crate::stack::{Ends, Stack, State, reachable};
 
 /// A connection. Reading gives no bytes only where the peer has ended in order; every other end is an error. What was
 /// written is still sent after it is dropped.

@@ -1,10 +1,12 @@
 //! Waiting by the driver's time.
 
-use crate::Stack;
-use futures::channel::oneshot;
-use futures::future::{Either, select};
 use std::pin::pin;
 use std::time::Duration;
+
+use futures::channel::oneshot;
+use futures::future::{Either, select};
+
+use crate::Stack;
 
 /// A timer rings when its sender is dropped.
 #[derive(Default)]

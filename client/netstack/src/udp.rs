@@ -1,12 +1,13 @@
 //! Datagrams.
 
-use crate::packet::datagram;
-use crate::stack::{Stack, Waiting, reachable};
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::task::{Context, Poll};
+
+use crate::packet::datagram;
+use crate::stack::{Stack, Waiting, reachable};
 
 /// Datagrams that wait for a socket's reader; further ones are dropped.
 const MOST_UNREAD: usize = 256;

@@ -1,9 +1,11 @@
 //! The command lines of the published programs, each of which is a command here.
 
-use crate::{Cli, management, websocket};
-use clap::{CommandFactory, Subcommand};
 use std::ffi::OsString;
 use std::path::Path;
+
+use clap::{CommandFactory, Subcommand};
+
+use crate::{Cli, management, websocket};
 
 /// Names that a link to this program may have, with their commands.
 const PROGRAMS: [(&str, &str); 5] = [

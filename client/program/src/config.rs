@@ -1,14 +1,16 @@
 //! A client's `config.toml`, with the tables of the published clients (3.5, 3.6).
 
-use crate::error::{Error, Result};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
+
 use nym_keyfiles::empty_is_none;
 use nym_sdk::DebugConfig;
 use nym_sdk::mixnet::NodeIdentity;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
 use url::Url;
+
+use crate::error::{Error, Result};
 
 /// The file. A SOCKS5 client has its settings under `core`, a websocket client at the top.
 #[derive(Default, Serialize, Deserialize)]

@@ -3,19 +3,21 @@
 mod packets;
 mod report;
 
-use crate::Global;
-use crate::config::Config;
-use crate::error::{Error, Result};
-use crate::query::Question;
-use crate::setup::{Connection, Setup, base58};
+use std::time::Duration;
+
 use clap::Args;
 use futures::future::join_all;
 use nym_program::sentence;
 use nym_sdk::mixnet::ExitKind;
 use nym_topology::{ChainSource, Follower, Settings, Sources};
 use report::{Outcome, Report, Stage};
-use std::time::Duration;
 use url::Url;
+
+use crate::Global;
+use crate::config::Config;
+use crate::error::{Error, Result};
+use crate::query::Question;
+use crate::setup::{Connection, Setup, base58};
 
 #[derive(Args)]
 pub struct Diagnose {

@@ -1,14 +1,15 @@
 //! What can go wrong, what to do about it, and its exit code.
 
+use std::io;
+use std::path::PathBuf;
+use std::time::Duration;
+
 use nym_keyfiles::settings::SettingsError;
 use nym_keyfiles::{FileError, KeyFileError};
 use nym_network::NetworkError;
 use nym_program::Exit;
 use nym_ticketbooks::TicketbookError;
 use nym_topology::TopologyError;
-use std::io;
-use std::path::PathBuf;
-use std::time::Duration;
 
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 

@@ -1,11 +1,13 @@
 //! The folder of a client that lasts: `config/config.toml` and `data/`, where the published clients have them.
 
-use crate::config::{Config, File, Paths};
-use crate::error::{Error, Result};
+use std::path::{Path, PathBuf};
+
 use nym_keyfiles::{failed, settings, write_private};
 use nym_sdk::mixnet::{OnDiskPersistent, StoragePaths};
 use serde_json::json;
-use std::path::{Path, PathBuf};
+
+use crate::config::{Config, File, Paths};
+use crate::error::{Error, Result};
 
 /// The clients that have a configuration.
 #[derive(Clone, Copy)]

@@ -13,11 +13,12 @@ mod socks5;
 mod tickets;
 mod websocket;
 
+use std::path::PathBuf;
+use std::process::ExitCode;
+
 use clap::{Args, Parser, Subcommand};
 use error::Result;
 use nym_program::Common;
-use std::path::PathBuf;
-use std::process::ExitCode;
 
 /// The mixnet for programs that know nothing of it.
 #[derive(Parser)]

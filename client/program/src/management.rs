@@ -1,16 +1,18 @@
 //! The commands that the SOCKS5 client and the websocket client have alike.
 
-use crate::config::Config;
-use crate::error::{Error, Result};
-use crate::home::{Home, Kind};
-use crate::setup::{Connection, Setup, base58, tls};
-use crate::{Global, tickets};
+use std::net::SocketAddr;
+
 use clap::{Args, Subcommand};
 use nym_keyfiles::{ED25519, X25519, failed};
 use nym_program::Format;
 use nym_sdk::mixnet::{NodeIdentity, OnDiskPersistent};
 use serde_json::{Value, json};
-use std::net::SocketAddr;
+
+use crate::config::Config;
+use crate::error::{Error, Result};
+use crate::home::{Home, Kind};
+use crate::setup::{Connection, Setup, base58, tls};
+use crate::{Global, tickets};
 
 /// What one of the two clients has of its own.
 pub trait Service: Args {

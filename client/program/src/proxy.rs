@@ -1,16 +1,18 @@
 //! Both ends of a TCP proxy (2.7): neither learns the other's IP address, and no exit is between them.
 
-use crate::config::Config;
-use crate::error::{Error, Result};
-use crate::setup::{Connection, listen};
-use crate::{Global, home};
+use std::fmt::Display;
+use std::time::Duration;
+
 use clap::Args;
 use nym_program::stop_signal;
 use nym_sdk::mixnet::StoragePaths;
 use nym_sdk::tcp_proxy::{NymProxyClient, NymProxyServer};
 use serde_json::json;
-use std::fmt::Display;
-use std::time::Duration;
+
+use crate::config::Config;
+use crate::error::{Error, Result};
+use crate::setup::{Connection, listen};
+use crate::{Global, home};
 
 #[derive(Args)]
 pub struct Client {

@@ -1,9 +1,7 @@
 //! Questions to a network requester (3.7).
 
-use crate::Global;
-use crate::config::Config;
-use crate::error::{Error, Result};
-use crate::setup::Connection;
+use std::time::{Duration, Instant};
+
 use clap::{Args, ValueEnum};
 use nym_sdk::mixnet::{MixnetClient, MixnetMessageSender, Recipient};
 use nym_service_providers_common::interface::{ControlRequest, ControlResponse, Request, Response, ResponseContent};
@@ -12,7 +10,11 @@ use nym_service_providers_common::socks5::{
 };
 use serde::Serialize;
 use serde_json::json;
-use std::time::{Duration, Instant};
+
+use crate::Global;
+use crate::config::Config;
+use crate::error::{Error, Result};
+use crate::setup::Connection;
 
 #[derive(Args)]
 pub struct Query {

@@ -1,21 +1,24 @@
 //! From options and a configuration to a client of the mixnet: what all commands share.
 
-use crate::Global;
-use crate::config::Config;
-use crate::error::{Error, Result};
-use clap::Args;
-use futures::{StreamExt, stream::FuturesUnordered};
-use nym_network::{ApiUrl, NetworkChoice, NetworkError, NymNetworkDetails, ValidatorDetails};
-use nym_sdk::mixnet::{AddressBook, MixnetClient, MixnetClientBuilder, NodeIdentity, OnDiskPersistent, Recipient};
-use nym_topology::{Follower, HardcodedTopologyProvider, Node, Settings, Sources, Topology};
-use rand::seq::SliceRandom;
 use std::net::SocketAddr;
 use std::path::{PathBuf, absolute};
 use std::sync::Arc;
 use std::time::Duration;
+
+use clap::Args;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use nym_network::{ApiUrl, NetworkChoice, NetworkError, NymNetworkDetails, ValidatorDetails};
+use nym_sdk::mixnet::{AddressBook, MixnetClient, MixnetClientBuilder, NodeIdentity, OnDiskPersistent, Recipient};
+use nym_topology::{Follower, HardcodedTopologyProvider, Node, Settings, Sources, Topology};
+use rand::seq::SliceRandom;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use url::Url;
+
+use crate::Global;
+use crate::config::Config;
+use crate::error::{Error, Result};
 
 /// Gateways among which the nearest is taken. Each of them sees the client's IP address.
 const MEASURED: usize = 20;

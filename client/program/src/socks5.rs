@@ -1,15 +1,17 @@
 //! The SOCKS proxy (3.5).
 
+use std::net::IpAddr;
+
+use clap::Args;
+use nym_program::{Format, stop_signal};
+use nym_sdk::mixnet::{NetworkRequesterSelector, Socks5};
+use serde_json::json;
+
 use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::home::Kind;
 use crate::management::Service;
 use crate::setup::{Setup, listen};
-use clap::Args;
-use nym_program::{Format, stop_signal};
-use nym_sdk::mixnet::{NetworkRequesterSelector, Socks5};
-use serde_json::json;
-use std::net::IpAddr;
 
 #[derive(Args)]
 pub struct Options {

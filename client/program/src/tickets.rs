@@ -1,10 +1,8 @@
 //! Ticketbooks that were bought elsewhere, into a client's store.
 
-use crate::Global;
-use crate::error::{Error, Result};
-use crate::home::{Home, Kind};
-use crate::management::Id;
-use crate::setup::Connection;
+use std::path::PathBuf;
+use std::time::Duration;
+
 use clap::{Args, Subcommand};
 use nym_ecash::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EcashDay, EpochVerificationKey,
@@ -14,8 +12,12 @@ use nym_network::NymNetworkDetails;
 use nym_ticketbooks::{ALL_TICKETS, Encoded, Store, TicketbookError};
 use nyxd_client::{Config, QueryClient, chain_time, machine_time};
 use serde_json::{Value, json};
-use std::path::PathBuf;
-use std::time::Duration;
+
+use crate::Global;
+use crate::error::{Error, Result};
+use crate::home::{Home, Kind};
+use crate::management::Id;
+use crate::setup::Connection;
 
 const PATIENCE: Duration = Duration::from_secs(2);
 

@@ -6,20 +6,22 @@ mod messages;
 mod server;
 mod text;
 
-use crate::config::{Config, SocketType};
-use crate::error::{Error, Result};
-use crate::home::Kind;
-use crate::management::Service;
-use crate::setup::{Setup, listen};
+use std::net::IpAddr;
+use std::path::{PathBuf, absolute};
+
 use clap::Args;
 use door::Door;
 use nym_program::{Format, stop_signal};
 use nym_sdk::mixnet::AddressBook;
 use serde_json::json;
 use server::Server;
-use std::net::IpAddr;
-use std::path::{PathBuf, absolute};
 use tokio::net::TcpListener;
+
+use crate::config::{Config, SocketType};
+use crate::error::{Error, Result};
+use crate::home::Kind;
+use crate::management::Service;
+use crate::setup::{Setup, listen};
 
 #[derive(Args)]
 pub struct Options {

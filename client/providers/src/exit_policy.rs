@@ -1,11 +1,13 @@
 //! Rules that say where an exit connects to, as text, JSON and bytes (3.4).
 
-use crate::Error;
-use ipnet::IpNet;
-use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
+
+use ipnet::IpNet;
+use serde::{Deserialize, Serialize};
+
+use crate::Error;
 
 /// Rules, of which the first that matches decides. What none matches is refused.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,12 +2,13 @@
 
 mod control;
 
-pub use crate::Error as ServiceProviderMessagingError;
-pub use control::{BinaryInformation, ControlRequest, ControlResponse, ErrorResponse, SupportedVersions};
-
-use crate::{Error, take};
-use serde::{Deserialize, Serialize};
 use std::fmt;
+
+pub use control::{BinaryInformation, ControlRequest, ControlResponse, ErrorResponse, SupportedVersions};
+use serde::{Deserialize, Serialize};
+
+pub use crate::Error as ServiceProviderMessagingError;
+use crate::{Error, take};
 
 /// The first version with a number, and the current one.
 pub(crate) const VERSION: u8 = 3;

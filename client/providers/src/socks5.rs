@@ -2,12 +2,12 @@
 
 mod encoding;
 
-pub use crate::interface::ProviderInterfaceVersion as Socks5ProtocolVersion;
-
-use crate::exit_policy::ExitPolicy;
-use crate::interface::{ProviderInterfaceVersion, Request, Response};
 use nym_packets::Recipient;
 use serde::{Deserialize, Serialize};
+
+use crate::exit_policy::ExitPolicy;
+pub use crate::interface::ProviderInterfaceVersion as Socks5ProtocolVersion;
+use crate::interface::{ProviderInterfaceVersion, Request, Response};
 
 /// What a requester is asked.
 #[derive(Clone, Debug, PartialEq, Eq)]

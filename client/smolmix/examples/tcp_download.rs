@@ -3,8 +3,9 @@
 
 mod shared;
 
-use anyhow::{Context, ensure};
 use std::time::Instant;
+
+use anyhow::{Context, ensure};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use url::Url;
 

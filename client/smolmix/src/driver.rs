@@ -1,10 +1,11 @@
 //! The task that moves packets between sockets and the router.
 
+use std::time::Duration;
+
 use nym_ip_packet_requests::IpPair;
 use nym_ip_packet_requests::session::USUAL_MTU;
 use nym_netstack::{Settings, Stack};
 use nym_sdk::ipr_wrapper::IpMixStream;
-use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
 

@@ -6,17 +6,17 @@
 
 mod driver;
 
-pub use nym_ip_packet_requests::IpPair;
-pub use nym_netstack::dns::Resolver;
-pub use nym_netstack::{TcpStream, UdpSocket};
-pub use nym_sdk::ipr_wrapper::Patience;
-pub use nym_sdk::mixnet::Recipient;
+use std::net::{IpAddr, SocketAddr};
 
 use driver::Attached;
+pub use nym_ip_packet_requests::IpPair;
 use nym_netstack::Stack;
+pub use nym_netstack::dns::Resolver;
+pub use nym_netstack::{TcpStream, UdpSocket};
 use nym_sdk::ipr_wrapper::IpMixStream;
+pub use nym_sdk::ipr_wrapper::Patience;
 use nym_sdk::mixnet::MixnetClient;
-use std::net::{IpAddr, SocketAddr};
+pub use nym_sdk::mixnet::Recipient;
 use tokio::sync::{mpsc, watch};
 
 /// Why a tunnel or a socket cannot be had.

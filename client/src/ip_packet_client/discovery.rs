@@ -1,14 +1,16 @@
 //! The packet routers that one nym-api tells of. It has to be believed: a connected client knows better, by
 //! [`MixnetClient::exits`](crate::mixnet::MixnetClient::exits).
 
+use std::collections::HashMap;
+
+use nym_api_requests::directory::DescribedNode;
+use nym_http_api_client::Client;
+use rand::seq::SliceRandom;
+
 use super::current::MIN_RELEASE_VERSION;
 use crate::mixnet::topology::percent;
 use crate::mixnet::{ApiUrl, Recipient, ed25519};
 use crate::{Error, Result};
-use nym_api_requests::directory::DescribedNode;
-use nym_http_api_client::Client;
-use rand::seq::SliceRandom;
-use std::collections::HashMap;
 
 /// A router and how well its node works.
 #[derive(Clone, Debug)]

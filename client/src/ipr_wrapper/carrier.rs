@@ -1,14 +1,16 @@
 //! Carries the messages of a session between a client and a router.
 
-use crate::mixnet::{InputMessage, MixnetClient, MixnetMessageSender, Recipient, TransmissionLane};
-use crate::{Error, Result};
+use std::time::Duration;
+
 use bytes::Bytes;
 use nym_ip_packet_requests::IpPair;
 use nym_ip_packet_requests::codec::Bundler;
 use nym_ip_packet_requests::session::{End, Event, Outgoing, Patience, Session};
-use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
+
+use crate::mixnet::{InputMessage, MixnetClient, MixnetMessageSender, Recipient, TransmissionLane};
+use crate::{Error, Result};
 
 const LANE: TransmissionLane = TransmissionLane::General;
 /// Messages in the client's queue. Packets wait before it, where they can still share a bundle.

@@ -1,12 +1,14 @@
 //! Names that have been looked up.
 
-use super::{Recipient, resolve_recipient};
-use crate::Result;
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
 use futures::future::BoxFuture;
 use nym_network::NymNetworkDetails;
 use parking_lot::Mutex;
-use std::collections::HashMap;
-use std::time::{Duration, Instant};
+
+use super::{Recipient, resolve_recipient};
+use crate::Result;
 
 /// How long a name may still lead to an address that its owner has replaced.
 const KEPT_FOR: Duration = Duration::from_secs(10 * 60);

@@ -1,15 +1,17 @@
 //! When a client asks its gateway for bandwidth (3.9): for nothing, or with tickets.
 
-use super::gateway::{Account, Connection};
-use super::wallet::Wallet;
-use crate::{Error, Result};
+use std::sync::Arc;
+use std::time::Duration;
+
 use nym_node_requests::{ClientMessage, GatewayMessage, TypedError};
 use nym_packets::SessionKey;
 use rand::rngs::OsRng;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
+
+use super::gateway::{Account, Connection};
+use super::wallet::Wallet;
+use crate::{Error, Result};
 
 /// Below so many bytes it asks for more.
 const LOW: i64 = 40_000_000;

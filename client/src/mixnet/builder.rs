@@ -1,5 +1,14 @@
 //! What a client is told before it connects.
 
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use nym_credential_storage::{Purse, ReadyStorage};
+use nym_network_defaults::NymNetworkDetails;
+use parking_lot::Mutex;
+
 use super::directory::Provider;
 use super::gateway::SocketCallback;
 use super::registrations::GatewayChoice;
@@ -10,13 +19,6 @@ use super::{
 };
 use crate::config::{ForgetMe, RememberMe, StatsReporting};
 use crate::{DebugConfig, Result, ShutdownTracker, TopologyProvider, UserAgent};
-use nym_credential_storage::{Purse, ReadyStorage};
-use nym_network_defaults::NymNetworkDetails;
-use parking_lot::Mutex;
-use std::fmt;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::time::Duration;
 
 /// What a client is told. A clone makes another client with the same settings.
 #[derive(Debug, Default)]

@@ -1,5 +1,21 @@
 //! A connected client.
 
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use futures::future::BoxFuture;
+use futures::{Stream, StreamExt};
+use nym_topology::{NymRouteProvider, NymTopology};
+use parking_lot::Mutex;
+use tokio::sync::{RwLock, RwLockReadGuard};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
+
 use super::directory::Listings;
 use super::ed25519::{KeyPair, Signature};
 use super::inbox::Inbox;
@@ -10,20 +26,6 @@ use super::{
     MixnetStream, Recipient, ReconstructedMessage,
 };
 use crate::{DebugConfig, Error, Result, ShutdownToken};
-use async_trait::async_trait;
-use futures::future::BoxFuture;
-use futures::{Stream, StreamExt};
-use nym_topology::{NymRouteProvider, NymTopology};
-use parking_lot::Mutex;
-use std::pin::Pin;
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::task::{Context, Poll};
-use std::time::Duration;
-use tokio::sync::{RwLock, RwLockReadGuard};
-use tokio::task::JoinSet;
-use tokio::time::{Instant, timeout};
-use tokio_util::sync::CancellationToken;
 
 /// How long [`MixnetClient::disconnect`] waits for what was sent last to arrive.
 const FAREWELL: Duration = Duration::from_secs(5);

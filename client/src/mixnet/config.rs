@@ -1,10 +1,11 @@
 //! Settings as values.
 
+use serde::{Deserialize, Serialize};
+use url::Url;
+
 #[cfg(doc)]
 use super::MixnetClientBuilder;
 use crate::{DebugConfig, NymNetworkDetails};
-use serde::{Deserialize, Serialize};
-use url::Url;
 
 /// The most common settings as a value, for [`MixnetClientBuilder::config`].
 #[derive(Clone, Debug)]

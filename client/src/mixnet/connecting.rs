@@ -1,5 +1,23 @@
 //! From settings to a connected client.
 
+use std::fmt;
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use nym_credential_storage::Purse;
+use nym_ecash::SecretKeyUser;
+use nym_network::{Network, NetworkError, NymNetworkDetails};
+use rand::SeedableRng;
+use rand::rngs::OsRng;
+use rand_chacha::ChaCha20Rng;
+use tokio::sync::OnceCell;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+use zeroize::Zeroizing;
+
 use super::bandwidth::top_up;
 use super::builder::Settings;
 use super::directory::{Directory, Gateway, Listing, Listings};
@@ -17,22 +35,6 @@ use super::{
 };
 use crate::bandwidth::{Acquirer, BandwidthAcquireClient, BandwidthImporter, TicketType};
 use crate::{Error, Result};
-use futures::FutureExt;
-use futures::future::BoxFuture;
-use nym_credential_storage::Purse;
-use nym_ecash::SecretKeyUser;
-use nym_network::{Network, NetworkError, NymNetworkDetails};
-use rand::SeedableRng;
-use rand::rngs::OsRng;
-use rand_chacha::ChaCha20Rng;
-use std::fmt;
-use std::marker::PhantomData;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::OnceCell;
-use tokio::task::JoinSet;
-use tokio::time::Instant;
-use zeroize::Zeroizing;
 
 /// Between looks for a network that is not there yet.
 const RETRY: Duration = Duration::from_secs(2);

@@ -1,8 +1,10 @@
 //! The network's nodes, as the client sees them (4.10).
 
-use super::NodeIdentity;
-use super::topology::{Topology, chosen_routes, percent, routes};
-use crate::{Error, Result, config};
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
 use nym_client_core::gateways::GatewayListeners;
 use nym_client_core::topology::working;
 use nym_network::NymNetworkDetails;
@@ -11,12 +13,12 @@ use nym_topology::{
 };
 use parking_lot::Mutex;
 use rand::seq::SliceRandom;
-use std::net::SocketAddr;
-use std::path::PathBuf;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
+
+use super::NodeIdentity;
+use super::topology::{Topology, chosen_routes, percent, routes};
+use crate::{Error, Result, config};
 
 /// Between two looks whether an epoch has begun, at least.
 const SHORTEST_LOOK: Duration = Duration::from_secs(1);

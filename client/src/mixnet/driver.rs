@@ -1,5 +1,19 @@
 //! Carries frames between the engine and the gateway, and looks for the gateway when it has gone away.
 
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::stream::{SplitSink, SplitStream};
+use futures::{FutureExt, SinkExt, StreamExt};
+use nym_node_requests::GatewayMessage;
+use nym_packets::{ForwardForm, SessionKey};
+use rand::rngs::OsRng;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio_tungstenite::tungstenite::{Bytes, Message as Frame};
+
 use super::ClientRequest;
 use super::bandwidth::{Bandwidth, top_up};
 use super::directory::Listing;
@@ -7,18 +21,6 @@ use super::gateway::{Account, Connection, Socket};
 use super::wallet::Wallet;
 use super::work::Work;
 use crate::Result;
-use futures::stream::{SplitSink, SplitStream};
-use futures::{FutureExt, SinkExt, StreamExt};
-use nym_node_requests::GatewayMessage;
-use nym_packets::{ForwardForm, SessionKey};
-use rand::rngs::OsRng;
-use std::pin::pin;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::{mpsc, watch};
-use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
-use tokio_tungstenite::tungstenite::{Bytes, Message as Frame};
 
 /// Frames that wait for the network; then packets wait in the engine.
 const FRAMES: usize = 16;

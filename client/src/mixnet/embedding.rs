@@ -1,16 +1,18 @@
 //! What passes between a client and a program that embeds it, besides messages.
 
-use crate::bandwidth::TicketType;
-use crate::config::{ForgetMe, RememberMe, SessionType};
-use crate::{Error, Result};
+use std::fmt;
+use std::str::FromStr;
+
 use futures::channel::mpsc::{UnboundedReceiver, UnboundedSender};
 use nym_bin_common::build_information::{BinaryBuildInformation, BinaryBuildInformationOwned};
 use nym_node_requests::{ClientMessage, EncryptedRequest, Sealed};
 use nym_packets::SessionKey;
 use rand::rngs::OsRng;
-use std::fmt;
-use std::str::FromStr;
 use tokio_tungstenite::tungstenite::Message as Frame;
+
+use crate::bandwidth::TicketType;
+use crate::config::{ForgetMe, RememberMe, SessionType};
+use crate::{Error, Result};
 
 /// The number of a socket on Unix.
 pub type RawFd = std::ffi::c_int;

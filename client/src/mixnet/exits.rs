@@ -1,8 +1,8 @@
 //! The exits that a network lists.
 
-use super::directory::Listings;
-use super::topology::percent;
-use super::{MixnetClient, Recipient};
+use std::collections::HashMap;
+use std::sync::Arc;
+
 use futures::future::{BoxFuture, FutureExt};
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{DescribedNode, NodeRole};
@@ -10,9 +10,11 @@ use nym_client_core::topology::working;
 use nym_node_requests::Exits;
 use nym_topology::Node;
 use rand::seq::SliceRandom;
-use std::collections::HashMap;
-use std::sync::Arc;
 use url::Url;
+
+use super::directory::Listings;
+use super::topology::percent;
+use super::{MixnetClient, Recipient};
 
 /// What an exit does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

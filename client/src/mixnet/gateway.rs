@@ -1,10 +1,10 @@
 //! The way into the mixnet: registration, authentication, and the connection that results (3.5 to 3.7).
 
-use super::directory::Gateway;
-use super::ed25519::KeyPair;
-use super::storage::Store;
-use super::{GatewayConnection, RawFd};
-use crate::{Error, Result};
+use std::borrow::BorrowMut;
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
 use futures::{SinkExt, StreamExt};
 use nym_node_requests::{
     Authentication, ClientMessage, ClientRegistration, GatewayMessage, HandshakePayload, PROTOCOL, REGISTERED,
@@ -12,15 +12,17 @@ use nym_node_requests::{
 use nym_packets::SessionKey;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
-use std::borrow::BorrowMut;
-use std::fmt::Display;
-use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{self, Bytes, Message as Frame};
 use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async_tls_with_config};
+
+use super::directory::Gateway;
+use super::ed25519::KeyPair;
+use super::storage::Store;
+use super::{GatewayConnection, RawFd};
+use crate::{Error, Result};
 
 /// Longest message of a gateway: the content of the largest packet takes 33 KiB.
 const LONGEST_MESSAGE: usize = 128 << 10;

@@ -1,11 +1,13 @@
 //! Messages that the application has not fetched yet.
 
-use super::engine::Received;
 use std::fmt;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use super::engine::Received;
 
 /// Bytes that wait at most; what comes then is lost.
 const MOST_BYTES: usize = 128 << 20;

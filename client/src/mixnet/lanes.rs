@@ -1,12 +1,14 @@
 //! How much waits in a client's lanes, so that whoever fills one can slow down.
 
-use super::TransmissionLane;
-use super::engine::LaneNews;
-use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+
+use parking_lot::Mutex;
 use tokio::sync::watch;
+
+use super::TransmissionLane;
+use super::engine::LaneNews;
 
 /// Packets that have not left yet, those that wait for reply blocks among them. A message is counted by the time that sending it
 /// returns. Clones see the same.

@@ -1,10 +1,12 @@
 //! Names in the place of addresses.
 
-use super::Recipient;
-use crate::{Error, Result};
+use std::time::Duration;
+
 use nym_network::NymNetworkDetails;
 use nyxd_client::leases::names::types::outline;
-use std::time::Duration;
+
+use super::Recipient;
+use crate::{Error, Result};
 
 /// For one answer of the chain.
 const PATIENCE: Duration = Duration::from_secs(10);

@@ -2,13 +2,12 @@
 //!
 //! The packets are those of any client, made by the same code, with the same delays and an ack.
 
-use super::bandwidth::top_up;
-use super::directory::Gateway;
-use super::engine::{Arrived, Content, PacketFormat, Sphinx, exponential};
-use super::gateway::{Access, Account, Connection};
-use super::wallet::Wallet;
-use super::{ClientKeys, NodeIdentity};
-use crate::{DebugConfig, Error, Result};
+use std::collections::HashMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
 use futures::{SinkExt, StreamExt};
 use nym_credential_storage::{Purse, ReadyStorage};
 use nym_network::NymNetworkDetails;
@@ -18,13 +17,16 @@ use nym_packets::{
 use rand::rngs::OsRng;
 use rand::{RngCore, SeedableRng};
 use rand_chacha::ChaCha20Rng;
-use std::collections::HashMap;
-use std::net::SocketAddr;
-use std::path::PathBuf;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::Message as Frame;
+
+use super::bandwidth::top_up;
+use super::directory::Gateway;
+use super::engine::{Arrived, Content, PacketFormat, Sphinx, exponential};
+use super::gateway::{Access, Account, Connection};
+use super::wallet::Wallet;
+use super::{ClientKeys, NodeIdentity};
+use crate::{DebugConfig, Error, Result};
 
 /// For each step with the gateway.
 const PATIENCE: Duration = Duration::from_secs(10);

@@ -1,11 +1,12 @@
 //! A provider of topologies for programs to wrap.
 
-use super::topology::percent;
-use crate::config;
 use nym_api_requests::directory::NodeRole;
 use nym_topology::provider_trait::async_trait;
 use nym_topology::{Follower, NymTopology, Settings, Sources, TopologyError, TopologyProvider};
 use url::Url;
+
+use super::topology::percent;
+use crate::config;
 
 /// The nodes as nym-apis list them. **Nothing is verified**, whereas a client without a provider asks the chain.
 #[derive(Debug)]

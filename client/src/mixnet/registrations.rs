@@ -1,10 +1,11 @@
 //! The gateways that a client is registered with, and which of them it goes to.
 
+use nym_client_core::gateways::GatewayRegistration;
+use nym_packets::SessionKey;
+
 use super::NodeIdentity;
 use super::directory::{Gateway, Listing};
 use crate::{Error, Result};
-use nym_client_core::gateways::GatewayRegistration;
-use nym_packets::SessionKey;
 
 /// How many of the gateways that know the client are tried at a start, and how many others.
 const MOST_TRIED: usize = 4;

@@ -1,17 +1,19 @@
 //! How messages get into a client.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use futures::future::BoxFuture;
+use tokio::sync::{broadcast, mpsc, oneshot};
+use tokio::time::timeout;
+
 use super::{
     AnonymousSenderTag, ConnectionCommand, ConnectionCommandSender, IncludedSurbs, InputMessage, LaneQueueLengths,
     PacketType, Recipient, TransmissionLane, engine,
 };
 use crate::{Error, Result};
-use async_trait::async_trait;
-use futures::future::BoxFuture;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
-use tokio::sync::{broadcast, mpsc, oneshot};
-use tokio::time::timeout;
 
 /// How long a message waits for room behind others, or for the gateway to come back.
 const PATIENCE: Duration = Duration::from_secs(5 * 60);

@@ -1,15 +1,17 @@
 //! Messages by `AsyncWrite`.
 
-use super::{AnonymousSenderTag, IncludedSurbs, InputMessage, MixnetMessageSender, Recipient, TransmissionLane};
-use crate::{Error, Result};
-use futures::FutureExt;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
+
+use futures::FutureExt;
 use tokio::io::AsyncWrite;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use tokio_util::sync::PollSender;
+
+use super::{AnonymousSenderTag, IncludedSurbs, InputMessage, MixnetMessageSender, Recipient, TransmissionLane};
+use crate::{Error, Result};
 
 /// Messages that wait for the client.
 const QUEUE: usize = 8;

@@ -10,26 +10,27 @@ pub mod relay;
 mod selector;
 mod session;
 
-pub use selector::NetworkRequesterSelector;
+use std::fmt;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
 
-use super::connecting::Plan;
-use super::inbox::Inbox;
-use super::{DisconnectedMixnetClient, LaneQueueLengths, MixnetClient, MixnetClientBuilder, Recipient};
-use crate::{Error, Result};
 use futures::future::{BoxFuture, FutureExt};
 use nym_service_providers_common::interface::ProviderInterfaceVersion;
 use nym_service_providers_common::socks5::{Socks5ProtocolVersion, Versions};
 use nym_topology::{NymTopology, NymTopologyError};
 use proxy::Proxy;
 use selector::Candidates;
+pub use selector::NetworkRequesterSelector;
 use serde::{Deserialize, Serialize};
 use session::Manners;
-use std::fmt;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
+
+use super::connecting::Plan;
+use super::inbox::Inbox;
+use super::{DisconnectedMixnetClient, LaneQueueLengths, MixnetClient, MixnetClientBuilder, Recipient};
+use crate::{Error, Result};
 
 /// Where a proxy listens, and how it speaks to which exit.
 ///

@@ -6,24 +6,25 @@ mod keys;
 mod paths;
 mod replies;
 
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use async_trait::async_trait;
 pub use files::{OnDiskPersistent, StoragePaths};
 pub use gateways::{GatewaysDetails, GatewaysDetailsStore};
 pub use keys::{InMemEphemeralKeys, OnDiskKeys};
+use nym_client_core::gateways::{GatewayDetails, GatewayPublishedData, GatewayRegistration};
+use nym_credential_storage::ReadyStorage;
+use nym_packets::SessionKey;
 pub use paths::{ClientKeysPaths, CommonClientPaths};
 pub(super) use replies::Keeper;
 pub use replies::{CombinedReplyStorage, EmptyReplyStorage, ReplyStorage, ReplyStorageBackend};
+use time::OffsetDateTime;
 
 use super::directory::Gateway;
 use super::registrations::Registrations;
 use super::{ClientKeys, CredentialStorage, KeyStore};
 use crate::{Error, Result};
-use async_trait::async_trait;
-use nym_client_core::gateways::{GatewayDetails, GatewayPublishedData, GatewayRegistration};
-use nym_credential_storage::ReadyStorage;
-use nym_packets::SessionKey;
-use std::path::PathBuf;
-use std::sync::Arc;
-use time::OffsetDateTime;
 
 /// Where a client keeps what has to survive it: [`Ephemeral`], [`OnDiskPersistent`], or stores that a program puts together.
 ///

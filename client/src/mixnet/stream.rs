@@ -2,11 +2,6 @@
 //!
 //! What they decide is in [`nym_client_core::streams`]; here are the ends that applications hold.
 
-use super::Recipient;
-use super::engine::Received;
-use super::inbox::{Deliveries, Inbox};
-use nym_client_core::streams::{StreamKey, Streams};
-use parking_lot::Mutex;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -14,11 +9,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use std::{fmt, io};
+
+pub use nym_client_core::streams::StreamError;
+use nym_client_core::streams::{StreamKey, Streams};
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
-pub use nym_client_core::streams::StreamError;
+use super::Recipient;
+use super::engine::Received;
+use super::inbox::{Deliveries, Inbox};
 
 /// The number of a stream, chosen at random by the one who opens it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]

@@ -1,14 +1,15 @@
 //! The network of an epoch as clients see it (4.10).
 
-use crate::config;
+use std::time::Duration;
+
 use nym_api_requests::directory::NodeRole;
 use nym_client_core::topology::Node;
+pub use nym_client_core::topology::{Topology, TopologyError};
 use nym_contracts_common::Percent;
 use nym_packets::NodeAddress;
 use nym_topology::NymTopology;
-use std::time::Duration;
 
-pub use nym_client_core::topology::{Topology, TopologyError};
+use crate::config;
 
 /// A program's topology does not say how long its epoch is.
 const USUAL_EPOCH: Duration = Duration::from_secs(3600);

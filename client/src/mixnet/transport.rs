@@ -4,17 +4,19 @@ pub mod forwarder;
 pub mod gateway_client;
 mod ready_made;
 
+use std::time::Duration;
+
+use async_trait::async_trait;
+use futures::channel::mpsc::UnboundedSender;
 pub use ready_made::{LocalGateway, LocalGatewayError, MockGateway, MockGatewayError, RemoteGateway};
+use tokio::sync::mpsc::error::TrySendError;
+use tokio::sync::mpsc::{self};
+use tokio::task::coop::consume_budget;
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::work::Work;
 use super::{ClientRequest, MixPacket, NodeIdentity, RawFd};
 use crate::{Error, Result, ShutdownToken};
-use async_trait::async_trait;
-use futures::channel::mpsc::UnboundedSender;
-use std::time::Duration;
-use tokio::sync::mpsc::{self, error::TrySendError};
-use tokio::task::coop::consume_budget;
-use tokio::time::{Instant, sleep_until, timeout};
 
 /// Deliveries that wait for the client, about 26 MB.
 const DELIVERIES: usize = 1 << 14;

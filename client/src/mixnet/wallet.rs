@@ -1,14 +1,17 @@
 //! What a client pays its gateway with (3.9).
 
-use crate::bandwidth::{TicketType, stored};
-use crate::{Error, Result};
-use nym_credential_storage::{Purse, error::StorageError};
-use nym_network::{Network, NymNetworkDetails};
-use nyxd_client::{Config, QueryClient, chain_time, machine_time};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
+
+use nym_credential_storage::Purse;
+use nym_credential_storage::error::StorageError;
+use nym_network::{Network, NymNetworkDetails};
+use nyxd_client::{Config, QueryClient, chain_time, machine_time};
 use tokio::time::timeout;
+
+use crate::bandwidth::{TicketType, stored};
+use crate::{Error, Result};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 /// Tickets in a row for which a gateway gives nothing, after which it gets no more.

@@ -1,5 +1,16 @@
 //! The engine with its side towards the application, which is the same whatever carries its packets.
 
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::channel::mpsc::{UnboundedReceiver, unbounded};
+use futures::{FutureExt, StreamExt};
+use tokio::runtime::Handle;
+use tokio::sync::{broadcast, mpsc, watch};
+use tokio::task::coop::consume_budget;
+use tokio::time::{Instant, sleep_until};
+
 use super::directory::Listing;
 use super::engine::Engine;
 use super::inbox::{Deliveries, Inbox};
@@ -11,15 +22,6 @@ use super::{
     TransmissionLane,
 };
 use crate::Error;
-use futures::channel::mpsc::{UnboundedReceiver, unbounded};
-use futures::{FutureExt, StreamExt};
-use std::ops::ControlFlow;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::runtime::Handle;
-use tokio::sync::{broadcast, mpsc, watch};
-use tokio::task::coop::consume_budget;
-use tokio::time::{Instant, sleep_until};
 
 /// When the engine has nothing to do.
 const LATER: Duration = Duration::from_secs(3600);

@@ -1,24 +1,26 @@
 //! The end that applications connect to.
 
-use super::session::{IDLE, Link, REPLY_BLOCKS, Session};
-use crate::ShutdownToken;
-use crate::client_pool::ClientPool;
-use crate::mixnet::{MixnetClient, MixnetClientBuilder, MixnetStream, Recipient};
-use crate::socket::Socket;
-use anyhow::{Context, Result};
-use futures::future::BoxFuture;
-use nym_client_core::streams::Peer;
-use parking_lot::Mutex;
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result};
+use futures::future::BoxFuture;
+use nym_client_core::streams::Peer;
+use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
+
+use super::session::{IDLE, Link, REPLY_BLOCKS, Session};
+use crate::ShutdownToken;
+use crate::client_pool::ClientPool;
+use crate::mixnet::{MixnetClient, MixnetClientBuilder, MixnetStream, Recipient};
+use crate::socket::Socket;
 
 /// Connections at a time, each with a client and its cover traffic. Further ones wait.
 const MOST_CONNECTIONS: usize = 64;

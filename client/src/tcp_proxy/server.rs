@@ -1,25 +1,27 @@
 //! The end before the service.
 
-use super::ProxiedMessage;
-use super::session::{IDLE, Link, Session};
-use crate::mixnet::{
-    AnonymousSenderTag, MixnetClient, MixnetClientSender, NodeIdentity, Recipient, ReconstructedMessage, StoragePaths,
-};
-use crate::socket::Socket;
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
 use anyhow::{Context, Result};
 use dashmap::DashSet;
 use futures::StreamExt;
 use futures::future::BoxFuture;
 use nym_client_core::streams::Peer;
 use parking_lot::Mutex;
-use std::collections::{HashMap, VecDeque};
-use std::sync::Arc;
-use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 use tokio::sync::{RwLock, mpsc, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;
 use uuid::Uuid;
+
+use super::ProxiedMessage;
+use super::session::{IDLE, Link, Session};
+use crate::mixnet::{
+    AnonymousSenderTag, MixnetClient, MixnetClientSender, NodeIdentity, Recipient, ReconstructedMessage, StoragePaths,
+};
+use crate::socket::Socket;
 
 /// Connections at a time, and of these by the published proxy's messages.
 const MOST_CONNECTIONS: usize = 1000;

@@ -1,20 +1,22 @@
 //! One connection, at either end.
 
-use super::{Payload, ProxiedMessage};
-use crate::mixnet::{InputMessage, MixnetClientSender, MixnetMessageSender, MixnetStream, TransmissionLane};
-use crate::socket::Socket;
-use anyhow::{Context, Result, bail};
-use nym_client_core::streams::{Ordered, Peer};
-use parking_lot::Mutex;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use nym_client_core::streams::{Ordered, Peer};
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 use uuid::Uuid;
+
+use super::{Payload, ProxiedMessage};
+use crate::mixnet::{InputMessage, MixnetClientSender, MixnetMessageSender, MixnetStream, TransmissionLane};
+use crate::socket::Socket;
 
 /// Bytes of a message: twenty packets.
 const PIECE: usize = 32_000;

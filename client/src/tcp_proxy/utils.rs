@@ -1,9 +1,10 @@
 //! The messages of the published proxy, and helpers for programs that speak them.
 
-use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::ops::Deref;
 use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt;
 use tokio::net::tcp::OwnedWriteHalf;
 use uuid::Uuid;
@@ -161,7 +162,8 @@ impl<T> Deref for DecayWrapper<T> {
 }
 
 mod as_bytes {
-    use serde::{Deserialize, Deserializer, Serializer, de::Error};
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
     use uuid::Uuid;
 
     pub(super) fn serialize<S: Serializer>(id: &Uuid, serializer: S) -> Result<S::Ok, S::Error> {

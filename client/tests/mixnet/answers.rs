@@ -1,9 +1,10 @@
 //! What an exit needs of its engine: long answers at full speed, and many senders of whom none harms the others.
 
-use crate::world::{ANSWER, World};
 use mixnet_rig::quiet_config;
 use nym_client_core::{AnonymousSenderTag, DebugConfig, Error, InputMessage, TransmissionLane};
 use nym_packets::{FragmentId, Fragments, Message, PacketSize, Reassembler, Repliable, Reply, SenderTag};
+
+use crate::world::{ANSWER, World};
 
 const EXIT: usize = 0;
 const VISITOR: usize = 1;

@@ -1,8 +1,8 @@
 //! What programs for the published SDK do with the crates around it.
 
-use crate::embedding::nodes;
-use crate::in_time;
-use crate::own_store::OwnStore;
+use std::sync::Arc;
+use std::time::Duration;
+
 use futures::FutureExt;
 use futures::channel::mpsc;
 use mixnet_rig::{TestMixnet, quiet};
@@ -19,8 +19,10 @@ use nym_statistics_common::clients::ClientStatsSender;
 use nym_task::{ShutdownManager, ShutdownToken};
 use nym_topology::Role;
 use rand::rngs::OsRng;
-use std::sync::Arc;
-use std::time::Duration;
+
+use crate::embedding::nodes;
+use crate::in_time;
+use crate::own_store::OwnStore;
 
 /// For the first gateway, which is only at the second of its addresses.
 pub fn gateway_client(

@@ -1,7 +1,8 @@
 //! What programs bring along: topologies, stores, transports, hooks.
 
-use crate::companions::gateway_client;
-use crate::{in_time, numbered};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
 use futures::StreamExt;
 use futures::channel::{mpsc, oneshot};
 use mixnet_rig::{TestMixnet, details, quiet, quiet_config};
@@ -18,10 +19,11 @@ use nym_sdk::{
 };
 use nym_sphinx::forwarding::packet::MixPacket;
 use nym_topology::{Confirmation, HardcodedTopologyProvider, NymTopology};
-use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
+
+use crate::companions::gateway_client;
+use crate::{in_time, numbered};
 
 const LANE: TransmissionLane = TransmissionLane::ConnectionId(1);
 

@@ -1,5 +1,9 @@
 //! Engines in virtual time, and a network between them that loses packets and changes their order.
 
+use std::collections::{BTreeMap, HashMap};
+use std::net::{IpAddr, Ipv4Addr};
+use std::time::Duration;
+
 use nym_api_requests::directory::{EntryDetails, KeyRotationInfo, KeyRotationProgress, NodeRole, SupportedRoles};
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::types::KeyRotationState;
@@ -15,9 +19,6 @@ use nym_sdk::mixnet::{ClientKeys, InputMessage, NodeIdentity, ReconstructedMessa
 use nym_topology::{Confirmation, Node, Status, Topology as Nodes};
 use rand::{Rng, RngCore, SeedableRng};
 use rand_chacha::ChaCha20Rng;
-use std::collections::{BTreeMap, HashMap};
-use std::net::{IpAddr, Ipv4Addr};
-use std::time::Duration;
 
 const ALICE: usize = 0;
 const BOB: usize = 1;

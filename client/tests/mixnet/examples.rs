@@ -1,9 +1,11 @@
 //! The examples as programs. `cargo test --workspace` builds them.
 
-use crate::in_time;
-use mixnet_rig::TestMixnet;
 use std::collections::BTreeSet;
+
+use mixnet_rig::TestMixnet;
 use tokio::process::Command;
+
+use crate::in_time;
 
 /// They need signers or exits, and the tests of those run them.
 const ELSEWHERE: [&str; 4] = ["bandwidth", "control_requests", "ipr_tunnel", "socks5"];

@@ -1,14 +1,16 @@
 //! Members of the published types, where the example `keys_and_routes` does not show them or ours do more.
 
-use crate::in_time;
+use std::collections::BTreeSet;
+
 use mixnet_rig::{TestMixnet, quiet};
 use nym_sdk::Error;
 use nym_sdk::mixnet::{NymTopology, OnDiskPersistent, Socks5, StoragePaths, ed25519, x25519};
 use nym_topology::{EpochRewardedSet, NymRouteProvider, NymTopologyError, Role, RoutingNode, SupportedRoles};
 use rand::rngs::OsRng;
 use serde_json::{Value, from_value, json};
-use std::collections::BTreeSet;
 use zeroize::Zeroize;
+
+use crate::in_time;
 
 #[test]
 fn keys_are_read_as_text_too_and_checked() {

@@ -1,22 +1,21 @@
 //! Clients on a mixnet of real nodes in this process.
 
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::Duration;
+
 use futures::StreamExt;
 use mixnet_rig::{TestMixnet, details, quiet};
 use nym_node::{Config, Mode, Node, NodeKeys};
 use nym_sdk::client_pool::ClientPool;
 use nym_sdk::config::Topology;
-use nym_sdk::mixnet::InputMessage;
-use nym_sdk::mixnet::TransmissionLane;
 use nym_sdk::mixnet::{
-    IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetClientSender, MixnetMessageSender, NymNetworkDetails,
-    OnDiskPersistent, StoragePaths,
+    IncludedSurbs, InputMessage, MixnetClient, MixnetClientBuilder, MixnetClientSender, MixnetMessageSender,
+    NymNetworkDetails, OnDiskPersistent, StoragePaths, TransmissionLane,
 };
 use nym_sdk::{DebugConfig, Error};
 use rand::RngCore;
 use rand::rngs::OsRng;
-use std::net::SocketAddr;
-use std::path::Path;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 

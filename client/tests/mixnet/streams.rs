@@ -1,16 +1,18 @@
 //! Streams: their rules in virtual time, and many at once on real nodes.
 
-use crate::world::World;
-use crate::{in_time, numbered};
+use std::task::{Poll, Waker};
+use std::time::Duration;
+
 use mixnet_rig::{TestMixnet, quiet, quiet_config};
 use nym_client_core::streams::{StreamError, StreamKey};
 use nym_client_core::{InputMessage, TransmissionLane};
 use nym_packets::{StreamFrame, StreamFrameKind};
 use proptest::prelude::*;
-use std::task::{Poll, Waker};
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::task::JoinSet;
+
+use crate::world::World;
+use crate::{in_time, numbered};
 
 const OPENER: usize = 0;
 const LISTENER: usize = 1;

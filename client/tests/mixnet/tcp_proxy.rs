@@ -1,15 +1,17 @@
 //! TCP through both ends of the proxy, and each end with the messages of a published other.
 
-use crate::{in_time, numbered};
+use std::io::ErrorKind;
+use std::time::Duration;
+
 use futures::StreamExt;
 use mixnet_rig::{TestMixnet, quiet};
 use nym_packets::{StreamFrame, StreamFrameKind};
 use nym_sdk::mixnet::{MixnetMessageSender, Recipient};
 use nym_sdk::tcp_proxy::{MessageBuffer, NymProxyClient, NymProxyServer, Payload, ProxiedMessage};
-use std::io::ErrorKind;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
+
+use crate::{in_time, numbered};
 
 /// A service, and the address of the server before it.
 async fn service(network: &TestMixnet) -> (TcpListener, Recipient) {

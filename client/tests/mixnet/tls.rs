@@ -1,16 +1,18 @@
 //! A gateway behind a proxy that speaks TLS.
 
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+
 use futures::StreamExt;
 use mixnet_rig::{TestMixnet, quiet};
 use nym_sdk::Error;
 use nym_sdk::mixnet::MixnetMessageSender;
-use std::path::Path;
-use std::process::Command;
-use std::sync::Arc;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
+use tokio_rustls::rustls::pki_types::pem::PemObject;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 /// The folder with the proxy's key and certificate.
 const FOLDER: &str = "NYM_TEST_CERTIFICATES";

@@ -1,5 +1,8 @@
 //! Engines and their streams in virtual time, with packets in plain: megabytes and thousands of clients cost little.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use nym_client_core::engine::{Arrived, Content, Engine, PacketFormat, Result, exponential};
 use nym_client_core::streams::Streams;
 use nym_client_core::topology::{Node, Topology};
@@ -9,8 +12,6 @@ use nym_packets::{
 };
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha20Rng;
-use std::collections::BTreeMap;
-use std::time::Duration;
 
 /// A packet is its recipient's identity, the id for its ack, and what is delivered, which begins with one of these.
 const ACK: u8 = 0;

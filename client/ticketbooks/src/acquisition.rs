@@ -4,20 +4,21 @@
 
 use std::time::Duration;
 
-use futures::{StreamExt, stream::FuturesUnordered};
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use nym_api_requests::KeyGeneration;
 use nym_ecash::{EcashDay, EpochVerificationKey, IssuedTicketBook, SecretKeyUser, TicketType};
-use nyxd_client::{Ledger, dkg::Dkg, ecash::Ecash, machine_time};
+use nyxd_client::dkg::Dkg;
+use nyxd_client::ecash::Ecash;
+use nyxd_client::{Ledger, machine_time};
 use rand::rngs::OsRng;
 use tokio::time::timeout;
 use url::Url;
 
-use crate::{
-    Apis, Result, TicketbookError,
-    collection::Collection,
-    progress::Progress,
-    store::{Purchase, Stage, Store},
-};
+use crate::collection::Collection;
+use crate::progress::Progress;
+use crate::store::{Purchase, Stage, Store};
+use crate::{Apis, Result, TicketbookError};
 
 /// Deadlines of the steps of a purchase.
 #[derive(Clone, Copy, Debug)]

@@ -1,12 +1,11 @@
 //! The signers' APIs, as a purchase needs them.
 
-use std::{future::Future, time::Duration};
+use std::future::Future;
+use std::time::Duration;
 
-use nym_api_requests::{
-    NymApiClient,
-    client::{ClientError, http_client},
-    ecash::BlindSignRequestBody,
-};
+use nym_api_requests::NymApiClient;
+use nym_api_requests::client::{ClientError, http_client};
+use nym_api_requests::ecash::BlindSignRequestBody;
 use nym_ecash::{BlindedSignature, CoinIndexSignature, EcashDay, ExpirationDateSignature};
 use url::Url;
 

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use nym_api_requests::quorum::{KeyGeneration, Signer};
 use nym_ecash::{BlindedSignature, EcashError, IssuedTicketBook, PartialWallet, Share};
 
-use crate::{Result, store::Purchase};
+use crate::Result;
+use crate::store::Purchase;
 
 /// The shares of one purchase from one key generation.
 #[derive(Debug)]

@@ -7,11 +7,9 @@ use futures::StreamExt;
 use nyxd_client::{ClientError, Ledger, Stage as Failed};
 use tokio::time::sleep;
 
-use crate::{
-    Buyer, Result, TicketbookError,
-    progress::Progress,
-    store::{Purchase, SentDeposit},
-};
+use crate::progress::Progress;
+use crate::store::{Purchase, SentDeposit};
+use crate::{Buyer, Result, TicketbookError};
 
 /// For how many blocks the key of a deposit is kept that the chain has gone past: four weeks of the live chain.
 const KEPT_BLOCKS: u64 = 500_000;

@@ -1,6 +1,8 @@
 //! Files and arguments that carry ticketbooks and their public data: bytes, or their base58.
 
-use std::{fs::File, io::Read, path::PathBuf};
+use std::fs::File;
+use std::io::Read;
+use std::path::PathBuf;
 
 use zeroize::Zeroizing;
 

@@ -1,6 +1,7 @@
 //! What can go wrong, and what the user still has afterwards.
 
-use std::{io, path::PathBuf};
+use std::io;
+use std::path::PathBuf;
 
 use nym_api_requests::KeyGenerationError;
 use nym_ecash::{EcashDay, EcashError, TicketType};

@@ -8,12 +8,10 @@ use nym_ecash::{
     ImportableTicketBook, IssuedTicketBook, Stored, TICKETBOOK_SIZE,
 };
 
-use crate::{
-    Result, Store, TicketbookError,
-    public_data::{COIN_INDICES, EXPIRATION_DATES, MASTER_KEY},
-    spending::check_by_trial,
-    store::HeldTicketbook,
-};
+use crate::public_data::{COIN_INDICES, EXPIRATION_DATES, MASTER_KEY};
+use crate::spending::check_by_trial;
+use crate::store::HeldTicketbook;
+use crate::{Result, Store, TicketbookError};
 
 /// Which tickets of an imported ticketbook are this store's. One ticketbook can serve two clients with ranges that do not
 /// overlap.

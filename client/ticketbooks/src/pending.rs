@@ -11,10 +11,8 @@ use rand_chacha::ChaCha20Rng;
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
-use crate::{
-    Apis, Buyer, Progress, Result, Store,
-    store::{Purchase, Stage},
-};
+use crate::store::{Purchase, Stage};
+use crate::{Apis, Buyer, Progress, Result, Store};
 
 /// To be changed with the way in which requests are made: two proofs with the same randomness reveal their secrets.
 const REQUEST_DOMAIN: &str = "request of a pending ticketbook 1";

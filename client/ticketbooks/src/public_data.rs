@@ -10,7 +10,8 @@ use nym_ecash::{
     ExpirationDateSignature, PreparedKey, verify_coin_indices, verify_expiration_dates,
 };
 use nyxd_client::Ledger;
-use rand::{rngs::OsRng, seq::SliceRandom};
+use rand::rngs::OsRng;
+use rand::seq::SliceRandom;
 use tokio::time::timeout;
 use url::Url;
 

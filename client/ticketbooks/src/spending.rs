@@ -7,11 +7,9 @@ use nym_ecash::{
 };
 use rand::rngs::OsRng;
 
-use crate::{
-    Result, Store, TicketbookError,
-    public_data::PublicData,
-    store::{HeldTicketbook, Reservation},
-};
+use crate::public_data::PublicData;
+use crate::store::{HeldTicketbook, Reservation};
+use crate::{Result, Store, TicketbookError};
 
 /// A ticket in the form that a provider takes.
 #[derive(Clone, Debug)]

@@ -11,21 +11,22 @@ mod published;
 mod purchases;
 mod unanswered;
 
-use std::{collections::HashMap, path::Path, sync::Arc, time::Duration};
-
-use nym_ecash::EcashDay;
-use parking_lot::Mutex;
-use sqlx::{
-    Row, SqlitePool,
-    sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous},
-};
+use std::collections::HashMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
 
 pub use books::{HeldTicketbook, Reservation};
 pub use emergency::Emergency;
 pub use globals::Kept;
+use nym_ecash::EcashDay;
+use parking_lot::Mutex;
 pub use purchases::{Purchase, SentDeposit, Stage};
+use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
+use sqlx::{Row, SqlitePool};
 
-use crate::{Result, TicketbookError, public_data::PublicData};
+use crate::public_data::PublicData;
+use crate::{Result, TicketbookError};
 
 /// Version of the tables.
 const VERSION: i64 = 2;

@@ -78,8 +78,9 @@ pub fn ensure_current(
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use cosmwasm_std::testing::MockStorage;
+
+    use super::*;
 
     #[test]
     fn an_action_is_void_after_its_time_and_after_a_change_of_its_matter() {

@@ -1,10 +1,11 @@
 //! Who administers a contract whose members vote on what its admin does. Every change of the admin counts as one of that
 //! matter: what was proposed before is void.
 
-use crate::admin_actions::{ADMINISTRATION, changed};
-use crate::handover::{self, HandoverError, OFFERED_ADMIN};
 use cosmwasm_std::{DepsMut, MessageInfo, Response, StdError};
 use cw_controllers::{Admin, AdminError};
+
+use crate::admin_actions::{ADMINISTRATION, changed};
+use crate::handover::{self, HandoverError, OFFERED_ADMIN};
 
 /// Names another admin at once: a wrong address is final. [`offer_admin`] cannot do that harm.
 ///

@@ -88,9 +88,10 @@ fn unknown() -> String {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use cosmwasm_std::from_json;
     use cosmwasm_std::testing::MockStorage;
+
+    use super::*;
 
     #[test]
     fn stored_information_is_found_under_its_raw_key() {

@@ -61,8 +61,9 @@ pub fn accept_admin(storage: &mut dyn Storage, sender: &Addr) -> Result<Response
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use cosmwasm_std::testing::mock_dependencies;
+
+    use super::*;
 
     #[test]
     fn only_who_was_asked_last_can_accept_and_only_once() {

@@ -1,12 +1,13 @@
 //! Identity keys of nodes and signatures over messages, both base58 on the wire.
 
+use std::fmt;
+use std::str::FromStr;
+
 use curve25519_dalek::edwards::CompressedEdwardsY;
 use schemars::JsonSchema;
 use schemars::r#gen::SchemaGenerator;
 use schemars::schema::Schema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use std::fmt;
-use std::str::FromStr;
 use thiserror::Error;
 
 /// Base58 (Bitcoin alphabet) of a node's 32-byte ed25519 public key.
@@ -154,8 +155,9 @@ impl JsonSchema for MessageSignature {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use cosmwasm_std::{from_json, to_json_string};
+
+    use super::*;
 
     #[test]
     fn an_identity_key_is_base58_of_32_bytes() {

@@ -64,8 +64,9 @@ fn semantic(version: &str) -> Result<Version, MigrationError> {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use cosmwasm_std::testing::MockStorage;
+
+    use super::*;
 
     fn stored(name: &str, version: &str) -> MockStorage {
         let mut storage = MockStorage::new();

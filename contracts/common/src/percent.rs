@@ -1,10 +1,11 @@
 //! A share of a whole.
 
+use std::fmt;
+use std::str::FromStr;
+
 use cosmwasm_std::{Decimal, StdError};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de};
-use std::fmt;
-use std::str::FromStr;
 use thiserror::Error;
 
 /// A share between 0 and 1. In JSON the decimal text of the share: twenty percent is `"0.2"`;
@@ -119,8 +120,9 @@ impl<'de> Deserialize<'de> for Percent {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use cosmwasm_std::{from_json, to_json_string};
+
+    use super::*;
 
     #[test]
     fn json_is_the_share_as_text() {

@@ -156,9 +156,10 @@ pub fn proposal_id_of(reply: Reply) -> Result<ProposalId, ProposalReplyError> {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use cosmwasm_std::testing::{MockQuerier, mock_env};
     use cosmwasm_std::{Binary, ContractResult, Empty, Event, SubMsgResponse, SystemResult, WasmQuery, to_json_vec};
+
+    use super::*;
 
     fn reply(result: SubMsgResult) -> Reply {
         Reply { id: 1, payload: Binary::default(), gas_used: 0, result }

@@ -1,10 +1,11 @@
 //! Bytes that travel as base58 text, and a codec that is fast enough for some thousand of them.
 
+use std::fmt;
+
 use schemars::JsonSchema;
 use schemars::r#gen::SchemaGenerator;
 use schemars::schema::Schema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use std::fmt;
 use thiserror::Error;
 
 const ALPHABET: &[u8; 58] = b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
@@ -171,9 +172,10 @@ impl JsonSchema for ContractSafeBytes {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use cosmwasm_std::{from_json, to_json_string};
     use proptest::prelude::*;
+
+    use super::*;
 
     #[test]
     fn five_digits_are_the_base() {

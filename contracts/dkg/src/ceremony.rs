@@ -3,6 +3,9 @@
 //! A ceremony ends in one of two ways: its keys go into service, or the keys that were in service stay there and the
 //! ceremony is tried again. Only when there are no keys yet, the next attempt begins at once.
 
+use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp};
+use nym_contracts_common::admin_actions::changed;
+
 use crate::completion::{is_complete, obstacle, threshold_of};
 use crate::constants::{MAX_RETRY_DELAY_SECS, events};
 use crate::error::ContractError;
@@ -12,8 +15,6 @@ use crate::state::{
     THRESHOLD, load_epoch, recent_generations, save_epoch,
 };
 use crate::types::{CeremonyFailure, Epoch, EpochId, EpochState, PendingRetry, StateProgress, TimeConfiguration};
-use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp};
-use nym_contracts_common::admin_actions::changed;
 
 /// Begins the first ceremony.
 #[inline(never)]

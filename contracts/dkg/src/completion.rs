@@ -1,15 +1,16 @@
 //! Whether all who can act in a state have acted, so that nobody has to wait for its deadline, and whether those who
 //! have are enough to go on.
 
+use cosmwasm_std::{Addr, BlockInfo, Deps, Order, StdResult, Storage};
+use cw3::Status;
+use nym_contracts_common::quorum::{is_undecided, proposal_status};
+
 use crate::constants::MAX_MEMBERS;
 use crate::error::ContractError;
 use crate::state::{
     COMPLETE_DEALINGS, EPOCH_DEALERS, GENERATIONS, KEYS_IN_SERVICE, RULES, SHARE_PROPOSALS, STATE, THRESHOLD,
 };
 use crate::types::{CeremonyFailure, Epoch, EpochId, EpochState, ProposalId};
-use cosmwasm_std::{Addr, BlockInfo, Deps, Order, StdResult, Storage};
-use cw3::Status;
-use nym_contracts_common::quorum::{is_undecided, proposal_status};
 
 /// Members asked for at a time: as many as the group gives.
 const MEMBERS_PER_PAGE: u32 = 30;

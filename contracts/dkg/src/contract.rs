@@ -1,5 +1,11 @@
 //! Entry points: what a chain calls.
 
+#[cfg(feature = "entry-points")]
+use cosmwasm_std::entry_point;
+use cosmwasm_std::{Addr, Binary, Deps, DepsMut, Env, MessageInfo, Order, Reply, Response, StdResult, Storage};
+use cw4::Cw4Contract;
+use nym_contracts_common::{administration, check_and_bump_contract_version, store_build_information};
+
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, MAX_KEY_SIZE, PACKAGE_NAME};
 use crate::error::ContractError;
 use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
@@ -9,11 +15,6 @@ use crate::state::{
 };
 use crate::types::{CeremonyRules, DealerRegistrationDetails, Epoch, EpochId, EpochState, State};
 use crate::{ceremony, dealers, dealings, queries, settings, shares};
-#[cfg(feature = "entry-points")]
-use cosmwasm_std::entry_point;
-use cosmwasm_std::{Addr, Binary, Deps, DepsMut, Env, MessageInfo, Order, Reply, Response, StdResult, Storage};
-use cw4::Cw4Contract;
-use nym_contracts_common::{administration, check_and_bump_contract_version, store_build_information};
 
 /// Begins a contract (`docs/protocol/quorum-contracts.md` §4.1).
 ///
@@ -185,11 +186,12 @@ fn remember_encryption_keys(storage: &mut dyn Storage, epoch_id: EpochId) -> Res
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+    use cosmwasm_std::testing::{mock_dependencies, mock_env};
+    use cosmwasm_std::{SubMsgResult, Timestamp};
+
     use super::*;
     use crate::state::{GENERATIONS, THRESHOLD};
     use crate::types::ContractVKShare;
-    use cosmwasm_std::testing::{mock_dependencies, mock_env};
-    use cosmwasm_std::{SubMsgResult, Timestamp};
 
     /// What scenarios cannot reach, because it needs the storage of other code. What else is refused is tested beside the
     /// check.

@@ -2,6 +2,9 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
+use cosmwasm_std::{Addr, Deps, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
+use nym_contracts_common::{ContractSafeBytes, decode_signing_key};
+
 use crate::constants::{BTE_KEY_LENGTH, BTE_KEY_WITH_PROOF_LENGTH, MAX_ANNOUNCE_ADDRESS_LENGTH, events};
 use crate::error::ContractError;
 use crate::state::{
@@ -9,8 +12,6 @@ use crate::state::{
     TRANSFER_LOG, load_epoch, recent_generations, save_epoch, vk_shares,
 };
 use crate::types::{DealerRegistrationDetails, Epoch, EpochId, EpochState, NodeIndex, OwnershipTransfer};
-use cosmwasm_std::{Addr, Deps, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
-use nym_contracts_common::{ContractSafeBytes, decode_signing_key};
 
 /// Takes the sender into the ceremony.
 #[inline(never)]

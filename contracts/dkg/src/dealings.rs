@@ -1,5 +1,9 @@
 //! Dealings, chunk by chunk (`docs/protocol/quorum-contracts.md` §4.5).
 
+use cosmwasm_std::{Addr, DepsMut, Env, MessageInfo, Order, Response, StdResult, Storage};
+use cw_storage_plus::Bound;
+use nym_contracts_common::page_limit;
+
 use crate::constants::{MAX_CHUNK_SIZE, MAX_CHUNKS, MAX_DEALING_SIZE, PRUNE_LIMIT, PRUNED_PER_CHUNK};
 use crate::dealers::{ensure_dealer, ensure_state, holds_key_in_service};
 use crate::error::ContractError;
@@ -8,9 +12,6 @@ use crate::types::{
     ChunkIndex, ChunkSubmissionStatus, DealingChunkInfo, DealingIndex, DealingMetadata, EpochId, EpochState,
     PartialContractDealing, SubmittedChunk,
 };
-use cosmwasm_std::{Addr, DepsMut, Env, MessageInfo, Order, Response, StdResult, Storage};
-use cw_storage_plus::Bound;
-use nym_contracts_common::page_limit;
 
 /// Announces a dealing.
 #[inline(never)]

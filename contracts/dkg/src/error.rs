@@ -1,6 +1,5 @@
 //! Why the contract refuses (`docs/protocol/quorum-contracts.md` §4.10).
 
-use crate::types::{ChunkIndex, DealingIndex, EpochId, EpochState, NodeIndex, ProposalId};
 use cosmwasm_std::{Addr, StdError};
 use cw_controllers::AdminError;
 use nym_contracts_common::admin_actions::StaleAction;
@@ -8,6 +7,8 @@ use nym_contracts_common::handover::HandoverError;
 use nym_contracts_common::quorum::ProposalReplyError;
 use nym_contracts_common::{MalformedSigningKey, MigrationError};
 use thiserror::Error;
+
+use crate::types::{ChunkIndex, DealingIndex, EpochId, EpochState, NodeIndex, ProposalId};
 
 /// Why the contract refuses a message or a question.
 #[derive(Debug, Error, PartialEq)]

@@ -5,12 +5,13 @@ mod dealings;
 mod epochs;
 mod shares;
 
+use cosmwasm_std::{Addr, Binary, Deps, Env, StdResult, to_json_binary};
+use nym_contracts_common::page_limit;
+
 use crate::constants::pages::PageSize;
 use crate::error::ContractError;
 use crate::msg::QueryMsg;
 use crate::state::{ADMIN, EPOCH_THRESHOLDS, HISTORICAL_EPOCH, RULES, STATE, THRESHOLD, load_epoch};
-use cosmwasm_std::{Addr, Binary, Deps, Env, StdResult, to_json_binary};
-use nym_contracts_common::page_limit;
 
 /// Answers a question.
 pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary, ContractError> {

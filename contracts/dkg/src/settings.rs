@@ -1,5 +1,10 @@
 //! Settings, and what the admin does because members voted for it (`docs/protocol/quorum-contracts.md` §15.2).
 
+use cosmwasm_std::{Deps, DepsMut, Env, MessageInfo, Response, SubMsg, Timestamp, to_json_string};
+use nym_contracts_common::admin_actions::{ADMIN_ACTION_SECS, changed, changes_of, ensure_current};
+use nym_contracts_common::handover::OFFERED_ADMIN;
+use nym_contracts_common::quorum::{Proposed, propose, to_itself};
+
 use crate::constants::{ADMIN_PROPOSAL_TITLE, MAX_RETRY_DELAY_SECS, MAX_STATE_SECS};
 use crate::contract::execute;
 use crate::dealers::ensure_member;
@@ -7,10 +12,6 @@ use crate::error::ContractError;
 use crate::msg::{AdminAction, ExecuteMsg, matters};
 use crate::state::{ADMIN, RULES, STATE, load_epoch, save_epoch};
 use crate::types::{CeremonyRules, TimeConfiguration};
-use cosmwasm_std::{Deps, DepsMut, Env, MessageInfo, Response, SubMsg, Timestamp, to_json_string};
-use nym_contracts_common::admin_actions::{ADMIN_ACTION_SECS, changed, changes_of, ensure_current};
-use nym_contracts_common::handover::OFFERED_ADMIN;
-use nym_contracts_common::quorum::{Proposed, propose, to_itself};
 
 /// The number of the only reply that is asked for.
 pub(crate) const PROPOSAL_REPLY: u64 = 1;

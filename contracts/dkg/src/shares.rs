@@ -1,5 +1,11 @@
 //! Verification keys, and the proposals that decide on them (`docs/protocol/quorum-contracts.md` §4.6).
 
+use cosmwasm_std::{Addr, DepsMut, Env, MessageInfo, Reply, Response, StdResult, Storage, SubMsg};
+use cw_utils::Expiration;
+use cw3::Status;
+use nym_contracts_common::ContractSafeBytes;
+use nym_contracts_common::quorum::{Proposed, proposal_id_of, proposal_status, propose, to_itself};
+
 use crate::constants::{MAX_VERIFICATION_KEY_LENGTH, VERIFICATION_PROPOSAL_SECS, VERIFICATION_PROPOSAL_TITLE};
 use crate::dealers::{ensure_dealer, ensure_member, ensure_state};
 use crate::error::ContractError;
@@ -9,11 +15,6 @@ use crate::state::{
     DEALER_INDEX, GENERATIONS, MULTISIG, PENDING_SHARE, SHARE_PROPOSALS, STATE, load_epoch, save_epoch, vk_shares,
 };
 use crate::types::{ContractVKShare, Epoch, EpochState};
-use cosmwasm_std::{Addr, DepsMut, Env, MessageInfo, Reply, Response, StdResult, Storage, SubMsg};
-use cw_utils::Expiration;
-use cw3::Status;
-use nym_contracts_common::ContractSafeBytes;
-use nym_contracts_common::quorum::{Proposed, proposal_id_of, proposal_status, propose, to_itself};
 
 /// Takes a verification key and proposes to accept it.
 #[inline(never)]

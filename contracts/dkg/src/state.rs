@@ -1,15 +1,16 @@
 //! The storage layout, which is a public interface: tools read it raw (`docs/protocol/quorum-contracts.md` §4.9, §15.2).
 //! Names and encodings must not change.
 
+use cosmwasm_schema::cw_serde;
+use cosmwasm_std::{Addr, Order, StdResult, Storage, Timestamp};
+use cw_controllers::Admin;
+use cw_storage_plus::{Index, IndexList, IndexedMap, Item, Map, MultiIndex, SnapshotItem, Strategy};
+
 use crate::constants::OUTGOING_KEYS_SECS;
 use crate::types::{
     CeremonyRules, ChunkIndex, ContractVKShare, DealerRegistrationDetails, DealingIndex, DealingMetadata, Epoch,
     EpochId, NodeIndex, OwnershipTransfer, PendingRetry, ProposalId, State, StateProgress,
 };
-use cosmwasm_schema::cw_serde;
-use cosmwasm_std::{Addr, Order, StdResult, Storage, Timestamp};
-use cw_controllers::Admin;
-use cw_storage_plus::{Index, IndexList, IndexedMap, Item, Map, MultiIndex, SnapshotItem, Strategy};
 
 /// Who administers the contract.
 pub const ADMIN: Admin = Admin::new("dkg-admin");

@@ -1,11 +1,11 @@
 //! Records that travel and are stored.
 
-use cosmwasm_schema::cw_serde;
-use cosmwasm_std::{Addr, Timestamp};
-use nym_contracts_common::ContractSafeBytes;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use cosmwasm_schema::cw_serde;
+use cosmwasm_std::{Addr, Timestamp};
+use nym_contracts_common::ContractSafeBytes;
 pub use nym_contracts_common::quorum::ProposalId;
 
 /// Number of a ceremony, from 0. It counts ceremonies that were started, not keys that came of them.

@@ -3,6 +3,10 @@
 //! One member's word puts nobody on it: an entry is pending until the quorum has voted, and every member may make its
 //! own proposal against a key, so that a bad one cannot stand in the way of a good one.
 
+use cosmwasm_std::{Addr, DepsMut, Env, Event, MessageInfo, Order, Response, StdResult, Storage};
+use cw3::Status;
+use nym_contracts_common::quorum::{Proposed, is_alive, to_itself};
+
 use crate::constants::{BLACKLIST_PROPOSAL_TITLE, MAX_SPENDING_RECORD_LENGTH, PUBLIC_KEY_LENGTH, events};
 use crate::error::ContractError;
 use crate::msg::ExecuteMsg;
@@ -10,9 +14,6 @@ use crate::pardons::ensure_not_pardoned;
 use crate::proposals::{ensure_member, made_before, send, status};
 use crate::state::{BLACKLIST, BLACKLIST_PROPOSAL_OF, BLACKLIST_PROPOSALS, MULTISIG, PendingProposal};
 use crate::types::{BlacklistProposal, Blacklisting, DoubleSpendEvidence, ProposalId};
-use cosmwasm_std::{Addr, DepsMut, Env, Event, MessageInfo, Order, Response, StdResult, Storage};
-use cw3::Status;
-use nym_contracts_common::quorum::{Proposed, is_alive, to_itself};
 
 /// Proposes to blacklist a key.
 #[inline(never)]

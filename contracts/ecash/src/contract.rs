@@ -1,5 +1,12 @@
 //! Entry points: what a chain calls.
 
+#[cfg(feature = "entry-points")]
+use cosmwasm_std::entry_point;
+use cosmwasm_std::{Binary, Coin, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128};
+use cw4::Cw4Contract;
+use nym_contracts_common::quorum::proposal_id_of;
+use nym_contracts_common::{administration, check_and_bump_contract_version, store_build_information};
+
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, PACKAGE_NAME, TICKETBOOK_SIZE};
 use crate::error::ContractError;
 use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
@@ -13,12 +20,6 @@ use crate::state::{
 use crate::types::{PoolCounters, ProposalKind};
 use crate::worth::value_older_deposits;
 use crate::{blacklist, deposits, docket, forfeits, pardons, payouts, prices, proposals, queries, sweeps};
-#[cfg(feature = "entry-points")]
-use cosmwasm_std::entry_point;
-use cosmwasm_std::{Binary, Coin, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128};
-use cw4::Cw4Contract;
-use nym_contracts_common::quorum::proposal_id_of;
-use nym_contracts_common::{administration, check_and_bump_contract_version, store_build_information};
 
 /// Begins a contract (`docs/protocol/quorum-contracts.md` §3.1).
 ///
@@ -216,11 +217,12 @@ fn answered(deps: DepsMut, env: &Env, reply: Reply) -> Result<Response, Contract
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+    use cosmwasm_std::testing::{MockApi, MockQuerier, MockStorage, mock_dependencies, mock_env};
+    use cosmwasm_std::{Addr, OwnedDeps, Storage, SubMsgResult, coin, from_json, to_json_vec};
+
     use super::*;
     use crate::msg::{DepositsStatistics, IssuanceStandingResponse, PoolResponse};
     use crate::state::{DEPOSITS, save_deposit_key};
-    use cosmwasm_std::testing::{MockApi, MockQuerier, MockStorage, mock_dependencies, mock_env};
-    use cosmwasm_std::{Addr, OwnedDeps, Storage, SubMsgResult, coin, from_json, to_json_vec};
 
     /// What scenarios cannot reach, because it needs the storage of other code. What else is refused is tested beside the
     /// check.

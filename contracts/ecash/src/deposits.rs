@@ -1,5 +1,8 @@
 //! Deposits (`docs/protocol/quorum-contracts.md` §3.4), and what others or later payments add to them (§15.1).
 
+use cosmwasm_std::{Addr, Coin, DepsMut, Env, Event, MessageInfo, Response, StdError, StdResult, Storage, Uint128};
+use nym_contracts_common::decode_signing_key;
+
 use crate::constants::events;
 use crate::error::ContractError;
 use crate::state::{
@@ -9,8 +12,6 @@ use crate::state::{
 };
 use crate::types::{DepositId, DepositTerms};
 use crate::worth::{has_lapsed, was_price_just_now, worth_of};
-use cosmwasm_std::{Addr, Coin, DepsMut, Env, Event, MessageInfo, Response, StdError, StdResult, Storage, Uint128};
-use nym_contracts_common::decode_signing_key;
 
 /// Takes a deposit for the key that will sign for it.
 #[inline(never)]

@@ -4,16 +4,17 @@
 //! Nobody tells the contract when one was voted down or has expired. Every new proposal therefore looks at some old ones,
 //! which keeps the list at about three halves of what is open.
 
-use crate::constants::{EXAMINED_PER_PAGE, SWEPT_PER_PROPOSAL, pages};
-use crate::msg::PagedOpenProposalsResponse;
-use crate::proposals::status;
-use crate::state::{OPEN_PROPOSALS, PAID_COMMITMENTS, RecordedProposal, SWEPT_TO};
-use crate::types::{OpenProposal, ProposalId, ProposalKind};
 use cosmwasm_std::{Deps, DepsMut, Env, Order, StdResult};
 use cw_storage_plus::Bound;
 use cw3::Status;
 use nym_contracts_common::page_limit;
 use nym_contracts_common::quorum::is_alive;
+
+use crate::constants::{EXAMINED_PER_PAGE, SWEPT_PER_PROPOSAL, pages};
+use crate::msg::PagedOpenProposalsResponse;
+use crate::proposals::status;
+use crate::state::{OPEN_PROPOSALS, PAID_COMMITMENTS, RecordedProposal, SWEPT_TO};
+use crate::types::{OpenProposal, ProposalId, ProposalKind};
 
 /// Enters a proposal that the multisig has made, and strikes out some that are over.
 pub(crate) fn enter(deps: DepsMut, env: &Env, proposal_id: ProposalId, recorded: &RecordedProposal) -> StdResult<()> {

@@ -1,6 +1,5 @@
 //! Why the contract refuses (`docs/protocol/quorum-contracts.md` §3.9).
 
-use crate::types::{DepositId, ProposalId};
 use cosmwasm_std::{Addr, Coin, StdError};
 use cw_controllers::AdminError;
 use cw_utils::PaymentError;
@@ -9,6 +8,8 @@ use nym_contracts_common::handover::HandoverError;
 use nym_contracts_common::quorum::ProposalReplyError;
 use nym_contracts_common::{MalformedSigningKey, MigrationError};
 use thiserror::Error;
+
+use crate::types::{DepositId, ProposalId};
 
 /// Why the contract refuses a message or a question.
 #[derive(Debug, Error, PartialEq)]

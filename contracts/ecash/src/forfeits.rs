@@ -1,5 +1,8 @@
 //! Deposits of double spenders, which are withheld (`docs/protocol/quorum-contracts.md` §15.1).
 
+use cosmwasm_std::{Addr, Deps, DepsMut, Env, Event, MessageInfo, Order, Response, StdResult, Storage};
+use nym_contracts_common::quorum::{Proposed, is_alive, to_itself};
+
 use crate::blacklist::ensure_public_key;
 use crate::constants::{FORFEIT_PROPOSAL_TITLE, MAX_WITHDRAWAL_REQUEST_LENGTH, events};
 use crate::error::ContractError;
@@ -10,8 +13,6 @@ use crate::state::{
     deposit_key,
 };
 use crate::types::{DepositId, ForfeitEvidence, ForfeitProposal, ForfeitedDeposit, ProposalId};
-use cosmwasm_std::{Addr, Deps, DepsMut, Env, Event, MessageInfo, Order, Response, StdResult, Storage};
-use nym_contracts_common::quorum::{Proposed, is_alive, to_itself};
 
 /// Proposes to withhold a deposit.
 #[inline(never)]

@@ -3,6 +3,9 @@
 //! Honest programs have spent tickets twice through mistakes of their own, and credential proxies have signed for
 //! customers who turned out to be double spenders. Programs do not vote on it, people do.
 
+use cosmwasm_std::{Binary, Checksum, DepsMut, Env, Event, MessageInfo, Response, Storage, Timestamp, to_json_string};
+use nym_contracts_common::quorum::{Proposed, to_itself};
+
 use crate::blacklist::{forget_proposals_against, proposals_against};
 use crate::constants::{PARDON_PROPOSAL_TITLE, SPENDING_TRAILER_LENGTH, events};
 use crate::error::ContractError;
@@ -11,8 +14,6 @@ use crate::msg::Pardon;
 use crate::proposals::{ensure_member, send};
 use crate::state::{BLACKLIST, BLACKLIST_PROPOSALS, FORFEITED, MULTISIG, PARDONED, PendingProposal, RELEASED};
 use crate::types::{DepositId, DoubleSpendEvidence, Pardoned, ProposalId, ProposalKind};
-use cosmwasm_std::{Binary, Checksum, DepsMut, Env, Event, MessageInfo, Response, Storage, Timestamp, to_json_string};
-use nym_contracts_common::quorum::{Proposed, to_itself};
 
 /// Julian day of 1 January 1970.
 const EPOCH_JULIAN_DAY: i64 = 2_440_588;

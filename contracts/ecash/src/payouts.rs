@@ -1,6 +1,9 @@
 //! Redemption: tickets that gateways of the old kind have counted (`docs/protocol/quorum-contracts.md` §3.5), and
 //! payments for tickets (§15.1).
 
+use cosmwasm_std::{Addr, BankMsg, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp};
+use nym_contracts_common::quorum::{Proposed, is_alive, is_undecided, to_itself};
+
 use crate::constants::{COMMITMENT_LENGTH, PAYOUT_PROPOSAL_TITLE, REDEMPTION_PROPOSAL_TITLE, events};
 use crate::deposits::sum;
 use crate::error::ContractError;
@@ -12,8 +15,6 @@ use crate::state::{
 };
 use crate::types::{Payment, Payout, ProposalId};
 use crate::worth::ensure_payable;
-use cosmwasm_std::{Addr, BankMsg, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp};
-use nym_contracts_common::quorum::{Proposed, is_alive, is_undecided, to_itself};
 
 /// Proposes to count tickets, without a payment.
 #[inline(never)]

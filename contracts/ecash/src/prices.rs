@@ -1,13 +1,14 @@
 //! Prices (`docs/protocol/quorum-contracts.md` §3.2, §15.1).
 
+use cosmwasm_std::{Coin, DepsMut, Env, MessageInfo, Order, Response, Storage, Uint128};
+use nym_contracts_common::admin_actions::changed;
+
 use crate::constants::{FALL_SECS, LARGEST_FALL, TICKETBOOK_SIZE};
 use crate::error::ContractError;
 use crate::msg::{DEFAULT_PRICE, reduced_price_of};
 use crate::state::{ADMIN, CONFIG, EXPECTED_INVARIANTS, LAST_FALL, PAST_PRICES, REDUCED_DEPOSITS};
 use crate::types::PastPrice;
 use crate::worth::{end_older_rate, paid_per_ticketbook, replace_price};
-use cosmwasm_std::{Coin, DepsMut, Env, MessageInfo, Order, Response, Storage, Uint128};
-use nym_contracts_common::admin_actions::changed;
 
 /// Changes the default price. It stays above every reduced one, or the reduced ones would no longer be reductions.
 #[inline(never)]

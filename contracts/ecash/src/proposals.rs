@@ -1,12 +1,5 @@
 //! What goes to the multisig, and what is remembered of it.
 
-use crate::constants::{ADMIN_PROPOSAL_TITLE, events};
-use crate::contract::execute;
-use crate::error::ContractError;
-use crate::msg::{AdminAction, ExecuteMsg};
-use crate::prices::ensure_possible;
-use crate::state::{ADMIN, CONFIG, MULTISIG, PENDING_PROPOSAL, PendingProposal};
-use crate::types::{ProposalId, ProposalKind};
 use cosmwasm_std::{
     Addr, Deps, DepsMut, Env, MessageInfo, Response, StdError, StdResult, SubMsg, Timestamp, to_json_string,
 };
@@ -14,6 +7,14 @@ use cw3::Status;
 use nym_contracts_common::admin_actions::{ADMIN_ACTION_SECS, changes_of, ensure_current};
 use nym_contracts_common::handover::OFFERED_ADMIN;
 use nym_contracts_common::quorum::{Proposed, proposal_status, propose, to_itself};
+
+use crate::constants::{ADMIN_PROPOSAL_TITLE, events};
+use crate::contract::execute;
+use crate::error::ContractError;
+use crate::msg::{AdminAction, ExecuteMsg};
+use crate::prices::ensure_possible;
+use crate::state::{ADMIN, CONFIG, MULTISIG, PENDING_PROPOSAL, PendingProposal};
+use crate::types::{ProposalId, ProposalKind};
 
 /// The number of the only reply that is asked for.
 pub(crate) const PROPOSAL_REPLY: u64 = 1;

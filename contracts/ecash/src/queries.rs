@@ -1,9 +1,12 @@
 //! Answers to questions (`docs/protocol/quorum-contracts.md` §3.3, §15.1).
 
+use cosmwasm_std::{Addr, Binary, Coin, Deps, Env, Order, StdResult, Storage, to_json_binary};
+use cw_storage_plus::Bound;
+use nym_contracts_common::page_limit;
+
 use crate::blacklist::proposals_against;
 use crate::constants::SUBSIDISED_BATCH;
 use crate::constants::pages::{self, PageSize};
-use crate::docket;
 use crate::error::ContractError;
 use crate::forfeits::is_never_withheld;
 use crate::msg::{
@@ -18,12 +21,9 @@ use crate::state::{
     DEFAULT_PRICE_DEPOSITS, DEPOSITS, FORFEIT_PROPOSALS, FORFEITED, NEXT_DEPOSIT, PAYOUTS, POOL_COUNTERS,
     REDUCED_DEPOSITS, SUBSIDIES, SUPPLEMENTS, TICKETS_PAID, deposit_key,
 };
-use crate::sweeps;
 use crate::types::{Deposit, DepositId, WhitelistedAccount};
 use crate::worth::{deposits_left, missing_from, paid_per_ticketbook, payable_tickets};
-use cosmwasm_std::{Addr, Binary, Coin, Deps, Env, Order, StdResult, Storage, to_json_binary};
-use cw_storage_plus::Bound;
-use nym_contracts_common::page_limit;
+use crate::{docket, sweeps};
 
 /// Answers a question.
 pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary, ContractError> {

@@ -1,17 +1,18 @@
 //! The storage layout, which is a public interface: tools read it raw (`docs/protocol/quorum-contracts.md` §3.8, §15.1).
 //! Names and encodings must not change.
 
-use crate::error::ContractError;
-use crate::types::{
-    BlacklistProposal, Blacklisting, DepositId, DepositTerms, DoubleSpendEvidence, ForfeitEvidence, ForfeitProposal,
-    ForfeitedDeposit, Pardoned, PastPrice, Payout, PoolCounters, ProposalId, ProposalKind, Sweep,
-};
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Addr, Binary, Coin, Storage, Timestamp, Uint128};
 use cw_controllers::Admin;
 use cw_storage_plus::{Item, Map};
 use cw4::Cw4Contract;
 use nym_contracts_common::ED25519_PUBLIC_KEY_LENGTH;
+
+use crate::error::ContractError;
+use crate::types::{
+    BlacklistProposal, Blacklisting, DepositId, DepositTerms, DoubleSpendEvidence, ForfeitEvidence, ForfeitProposal,
+    ForfeitedDeposit, Pardoned, PastPrice, Payout, PoolCounters, ProposalId, ProposalKind, Sweep,
+};
 
 /// Who administers the contract.
 pub const ADMIN: Admin = Admin::new("contract_admin");

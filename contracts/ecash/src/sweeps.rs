@@ -5,6 +5,12 @@
 //! brought in is free. Tickets cannot be told apart, so all payments until then count as theirs: everything that came in
 //! after the notice stays.
 
+use cosmwasm_std::{
+    Addr, BankMsg, Coin, Deps, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp, Uint128,
+};
+use nym_contracts_common::admin_actions::{ADMIN_ACTION_SECS, changed, changes_of, ensure_current};
+use nym_contracts_common::quorum::{Proposed, to_itself};
+
 use crate::constants::{EXCHANGE_SECS, SWEEP_PROPOSAL_TITLE, SWEEP_SECS, events};
 use crate::error::ContractError;
 use crate::msg::{ExecuteMsg, SweepResponse};
@@ -12,11 +18,6 @@ use crate::proposals::{ensure_member, multisig, send};
 use crate::state::{CONFIG, LAST_SWEEP, MULTISIG, NEXT_DEPOSIT, PendingProposal, SWEEP, TOTAL_SWEPT};
 use crate::types::{ProposalKind, Sweep};
 use crate::worth::{deposits_left, received};
-use cosmwasm_std::{
-    Addr, BankMsg, Coin, Deps, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp, Uint128,
-};
-use nym_contracts_common::admin_actions::{ADMIN_ACTION_SECS, changed, changes_of, ensure_current};
-use nym_contracts_common::quorum::{Proposed, to_itself};
 
 /// A proposal is void once a sweep has begun, got another recipient, or ended since it was made.
 const MATTER: &str = "sweep";

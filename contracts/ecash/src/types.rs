@@ -2,7 +2,6 @@
 
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Addr, Binary, Coin, Timestamp, Uint128};
-
 pub use nym_contracts_common::quorum::ProposalId;
 
 /// Number of a deposit, from 0.

@@ -11,6 +11,8 @@
 //! Of deposits that older code took nobody knows who paid what: all have the same worth, which is what the pool has for
 //! them. As long as the price does not rise nothing is missing from them, and tickets are worth no more than that.
 
+use cosmwasm_std::{Coin, StdError, StdResult, Storage, Timestamp, Uint128};
+
 use crate::constants::{EXCHANGE_SECS, PAST_PRICES_KEPT, PRICE_NOTICE_SECS, TICKET_LIFE_SECS, TICKETBOOK_SIZE};
 use crate::error::ContractError;
 use crate::prices::ensure_possible;
@@ -19,7 +21,6 @@ use crate::state::{
     SUPPLEMENTS, SWEEP, TICKETS_PAID, TOTAL_SWEPT, UNRECORDED_WORTH,
 };
 use crate::types::{DepositId, PastPrice};
-use cosmwasm_std::{Coin, StdError, StdResult, Storage, Timestamp, Uint128};
 
 /// Remembers a default price that is no longer in force.
 pub(crate) fn replace_price(past: &mut Vec<PastPrice>, old: Uint128, new: Uint128, now: Timestamp) {

@@ -4,16 +4,15 @@
 use cosmwasm_std::entry_point;
 use cosmwasm_std::{Binary, Deps, DepsMut, Env, MessageInfo, Response, StdError, StdResult};
 use cw4_group::ContractError;
+pub use cw4_group::contract::{
+    create, execute_update_members, query_list_members, query_member, query_total_weight, update_members,
+};
 use cw4_group::msg::ExecuteMsg as StockExecuteMsg;
 use cw4_group::state::ADMIN;
 use nym_contracts_common::handover::{self, OFFERED_ADMIN};
 use nym_contracts_common::{MigrationError, check_and_bump_contract_version, store_build_information};
 
 use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
-
-pub use cw4_group::contract::{
-    create, execute_update_members, query_list_members, query_member, query_total_weight, update_members,
-};
 
 /// The cw2 name and version of the published contract, which clients know
 /// (`docs/protocol/quorum-contracts.md` §1.5).

@@ -2,7 +2,6 @@
 
 use cosmwasm_schema::cw_serde;
 use cw4::Member;
-
 pub use cw4_group::msg::{InstantiateMsg, QueryMsg};
 
 /// Messages that change the group (`docs/protocol/quorum-contracts.md` §5, §15.3). None takes coins.

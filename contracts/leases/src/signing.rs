@@ -5,9 +5,13 @@ use std::fmt;
 use cosmwasm_std::{Addr, Coin};
 use nym_contracts_common::MessageSignature;
 use nym_mixnet_contract::signing::SigningPayload;
-use schemars::{JsonSchema, r#gen::SchemaGenerator, schema::Schema, schema::SchemaObject};
-use serde::de::{self, SeqAccess, Visitor, value::SeqAccessDeserializer};
-use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::SerializeStruct};
+use schemars::JsonSchema;
+use schemars::r#gen::SchemaGenerator;
+use schemars::schema::{Schema, SchemaObject};
+use serde::de::value::SeqAccessDeserializer;
+use serde::de::{self, SeqAccess, Visitor};
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::Subject;
 

@@ -1,10 +1,11 @@
 //! The admin and the rewarding validator (`docs/protocol/mixnet-contract.md` §3.4).
 
+use cosmwasm_std::{Addr, DepsMut, Event, MessageInfo, Response, StdResult, Storage};
+use nym_contracts_common::handover::{self, OFFERED_ADMIN};
+
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::state::{ADMIN, STATE};
-use cosmwasm_std::{Addr, DepsMut, Event, MessageInfo, Response, StdResult, Storage};
-use nym_contracts_common::handover::{self, OFFERED_ADMIN};
 
 /// Hands administration over at once: a wrong address is final. [`offer_admin`] cannot do that harm.
 #[inline(never)]

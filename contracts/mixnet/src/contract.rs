@@ -1,5 +1,10 @@
 //! Entry points: what a chain calls.
 
+#[cfg(feature = "entry-points")]
+use cosmwasm_std::entry_point;
+use cosmwasm_std::{Addr, Binary, Coin, Decimal, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128};
+use nym_contracts_common::{check_and_bump_contract_version, store_build_information};
+
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, INITIAL_MINIMUM_PLEDGE, PACKAGE_NAME};
 use crate::error::ContractError;
 use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, OnBehalf, QueryMsg};
@@ -16,10 +21,6 @@ use crate::{
     admin, delegations, epochs, funds, handover, intervals, key_rotation, migration, nodes, params, payments, pledges,
     queries, removals, rewarders, rewards, roles, settings, stakes, undo, versions, vesting,
 };
-#[cfg(feature = "entry-points")]
-use cosmwasm_std::entry_point;
-use cosmwasm_std::{Addr, Binary, Coin, Decimal, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128};
-use nym_contracts_common::{check_and_bump_contract_version, store_build_information};
 
 /// Begins a contract (`docs/protocol/mixnet-contract.md` §2.1).
 ///
@@ -272,12 +273,13 @@ pub fn migrate(mut deps: DepsMut, env: Env, msg: MigrateMsg) -> Result<Response,
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
-    use crate::state::{EPOCH_EVENTS, REWARDING};
-    use crate::types::{NodeCostParams, NodeRewarding, PendingEpochEventData, PendingEpochEventKind};
     use cosmwasm_std::testing::{mock_dependencies, mock_env};
     use cosmwasm_std::{SubMsgResult, coin};
     use nym_contracts_common::Percent;
+
+    use super::*;
+    use crate::state::{EPOCH_EVENTS, REWARDING};
+    use crate::types::{NodeCostParams, NodeRewarding, PendingEpochEventData, PendingEpochEventKind};
 
     /// What scenarios cannot reach, because it needs the storage of other code. What else is refused is tested beside the
     /// check.

@@ -1,16 +1,15 @@
 //! Requests of delegators. What they ask for happens at the end of the epoch.
 
+use cosmwasm_std::{Coin, DepsMut, Env, Event, Response, StdError, StdResult, Storage};
+
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::funds;
 use crate::nodes::ensure_bonded;
-use crate::payments;
-use crate::queue::ensure_epoch_in_progress;
-use crate::queue::{push_epoch_event, replace_epoch_event};
+use crate::queue::{ensure_epoch_in_progress, push_epoch_event, replace_epoch_event};
 use crate::state::{DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, STATE, UNDELEGATING, delegations};
 use crate::types::{Delegation, EpochEventId, Matter, NodeId, Payment, PendingEpochEventKind};
 use crate::vesting::Party;
-use cosmwasm_std::{Coin, DepsMut, Env, Event, Response, StdError, StdResult, Storage};
+use crate::{funds, payments};
 
 /// Queues a delegation of the coin that was sent, together with what waits already: an account has at most three places in
 /// the queue for each node, as everybody waits until all requests are executed.

@@ -1,6 +1,8 @@
 //! The transition from one epoch to the next (`docs/protocol/mixnet-contract.md` §8.2–§8.4):
 //! rewards, queued requests, roles. One account at a time performs it.
 
+use cosmwasm_std::{Addr, Decimal, DepsMut, Env, Event, MessageInfo, Response, Storage};
+
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::queue::ensure_epoch_in_progress;
@@ -10,7 +12,6 @@ use crate::state::{
 };
 use crate::types::{EpochId, EpochState, EpochStatus, Interval, PendingPoolChange, RewardedSetMetadata, Role};
 use crate::{execution, intervals, key_rotation, queue, rewarders};
-use cosmwasm_std::{Addr, Decimal, DepsMut, Env, Event, MessageInfo, Response, Storage};
 
 /// Begins the transition.
 #[inline(never)]

@@ -1,14 +1,15 @@
 //! Why the contract refuses (`docs/protocol/mixnet-contract.md` §12). What that section lists and
 //! nothing can cause any more is not defined here; the crate's README says why for each.
 
-use crate::rewards::ArithmeticError;
-use crate::types::{EpochEventId, EpochId, EpochState, InvalidInterval, NodeId, Range, Role};
 use cosmwasm_std::{Addr, Coin, Decimal, StdError, Uint128};
 use cw_controllers::AdminError;
 use nym_contracts_common::admin_actions::StaleAction;
 use nym_contracts_common::handover::HandoverError;
 use nym_contracts_common::{MalformedIdentityKey, MigrationError, Percent};
 use thiserror::Error;
+
+use crate::rewards::ArithmeticError;
+use crate::types::{EpochEventId, EpochId, EpochState, InvalidInterval, NodeId, Range, Role};
 
 /// Why the contract refuses a message or a question.
 #[derive(Debug, Error, PartialEq)]

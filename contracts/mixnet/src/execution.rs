@@ -3,11 +3,12 @@
 //! A request that cannot be carried out is dropped and named in its event; it never holds up the ones behind it or the
 //! epoch. Each request therefore computes everything that can fail before it writes anything.
 
+use cosmwasm_std::{Coin, Env, Event, Response, StdResult, Storage, SubMsg, Uint128, to_json_string};
+
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::nodes::{is_bonded, pending_changes};
 use crate::payments::pay_or_keep;
-use crate::stakes;
 use crate::state::{
     BOND_PROXIES, DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, INTERVAL_EVENTS, LAST_EXECUTED_EPOCH_EVENT,
     LAST_EXECUTED_INTERVAL_EVENT, NEXT_INTERVAL_CONFIG, PENDING_CHANGES, REWARDING, UNBONDING, UNDELEGATING, bonds,
@@ -19,8 +20,7 @@ use crate::types::{
     PendingIntervalEventKind, UnbondedNymNode,
 };
 use crate::vesting::Party;
-use crate::{params, queue};
-use cosmwasm_std::{Coin, Env, Event, Response, StdResult, Storage, SubMsg, Uint128, to_json_string};
+use crate::{params, queue, stakes};
 
 /// Executes at most `limit` requests of the epoch queue, adds what they report and pay to
 /// `response`, and returns how many there were.

@@ -1,8 +1,9 @@
 //! Coins that come with a message.
 
+use cosmwasm_std::{Coin, Uint128};
+
 use crate::constants::TOKEN_SUPPLY;
 use crate::error::ContractError;
-use cosmwasm_std::{Coin, Uint128};
 
 /// Nothing was sent: what a message does not need would be gone.
 pub(crate) fn none(funds: &[Coin]) -> Result<(), ContractError> {

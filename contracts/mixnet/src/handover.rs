@@ -1,6 +1,9 @@
 //! Nodes that get another owner or another identity, with everything that is staked on them
 //! (`docs/protocol/mixnet-contract.md` §3.6).
 
+use cosmwasm_std::{DepsMut, Event, MessageInfo, Response};
+use nym_contracts_common::{IdentityKey, MessageSignature, decode_identity_key};
+
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::nodes::{Documents, bond_of, ensure_signed, find_bond_of_owner};
@@ -8,8 +11,6 @@ use crate::signing::SigningPayload;
 use crate::state::{NODE_OFFERS, REWARDING, STATE, bonds};
 use crate::types::{NodeId, NymNode, NymNodeBond};
 use crate::vesting::Party;
-use cosmwasm_std::{DepsMut, Event, MessageInfo, Response};
-use nym_contracts_common::{IdentityKey, MessageSignature, decode_identity_key};
 
 /// Offers the sender's node to an account, instead of any that it was offered to before, or to nobody any more.
 #[inline(never)]

@@ -1,14 +1,15 @@
 //! The length of intervals and epochs, as the admin changes it
 //! (`docs/protocol/mixnet-contract.md` §3.4, §8.1).
 
+use std::time::Duration;
+
+use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, Storage, to_json_string};
+
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::queue::ensure_epoch_in_progress;
-use crate::queue::push_interval_event;
+use crate::queue::{ensure_epoch_in_progress, push_interval_event};
 use crate::state::{ADMIN, INTERVAL, NEXT_INTERVAL_CONFIG, REWARDING_PARAMS};
 use crate::types::{NextIntervalConfig, PendingIntervalEventKind};
-use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, Storage, to_json_string};
-use std::time::Duration;
 
 /// Changes the length of intervals and epochs.
 #[inline(never)]

@@ -1,11 +1,12 @@
 //! When packet keys change (`docs/protocol/mixnet-contract.md` §8.7). The arithmetic belongs to
 //! [`KeyRotationState`].
 
+use cosmwasm_std::{DepsMut, MessageInfo, Response, StdResult, Storage};
+
 use crate::constants::{DEFAULT_KEY_VALIDITY_EPOCHS, MAXIMUM_KEY_VALIDITY_EPOCHS, MINIMUM_KEY_VALIDITY_EPOCHS};
 use crate::error::ContractError;
 use crate::state::{ADMIN, INTERVAL, KEY_ROTATION, KEY_VALIDITY};
 use crate::types::{EpochId, KeyRotationState, KeyValidity};
-use cosmwasm_std::{DepsMut, MessageInfo, Response, StdResult, Storage};
 
 /// Begins rotation with the contract.
 pub(crate) fn initialise(storage: &mut dyn Storage, validity_epochs: Option<u32>) -> Result<(), ContractError> {

@@ -3,6 +3,11 @@
 //! Mixnodes and gateways become nym-nodes all at once. Were some left for later, an epoch in between would not find the nodes
 //! that its queue speaks of. History holds no coins and has no bound, so each migration takes a part of it.
 
+use cosmwasm_std::{Addr, Coin, Env, Order, Response, StdResult, Storage, from_json};
+use cw_storage_plus::{KeyDeserialize, Map};
+use nym_contracts_common::{IdentityKey, decode_identity_key};
+use serde::Deserialize;
+
 use crate::error::ContractError;
 use crate::execution::settle_with_operator;
 use crate::nodes::{default_costs, ensure_allowed_host, find_bond_of_owner, next_node_id};
@@ -15,10 +20,6 @@ use crate::types::{
     PendingNodeChanges, UnbondedMixNode, UnbondedNymNode,
 };
 use crate::{payments, stakes};
-use cosmwasm_std::{Addr, Coin, Env, Order, Response, StdResult, Storage, from_json};
-use cw_storage_plus::{KeyDeserialize, Map};
-use nym_contracts_common::{IdentityKey, decode_identity_key};
-use serde::Deserialize;
 
 /// Unbonded mixnodes, and entries of each old index, that one migration takes.
 const HISTORY_AT_ONCE: usize = 500;

@@ -1,14 +1,13 @@
 //! Nodes: how they are bonded, changed, and how they leave.
 
+use cosmwasm_std::{Addr, Api, Coin, DepsMut, Env, Event, Response, StdResult, Storage, Uint128};
+use nym_contracts_common::{ED25519_SIGNATURE_LENGTH, MessageSignature, Percent, decode_identity_key};
+
 use crate::constants::{DEFAULT_OPERATING_COST, DEFAULT_PROFIT_MARGIN, MAXIMUM_HOST_LENGTH};
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::funds;
-use crate::payments;
-use crate::queue::ensure_epoch_in_progress;
-use crate::queue::push_epoch_event;
+use crate::queue::{ensure_epoch_in_progress, push_epoch_event};
 use crate::signing::SigningPayload;
-use crate::stakes;
 use crate::state::{
     BOND_PROXIES, INTERVAL, LAST_EPOCH_EVENT, LAST_NODE_ID, NONCES, PENDING_CHANGES, STATE, UNBONDING, bonds,
 };
@@ -17,8 +16,7 @@ use crate::types::{
     NymNodeBond, PendingEpochEventKind, PendingNodeChanges,
 };
 use crate::vesting::Party;
-use cosmwasm_std::{Addr, Api, Coin, DepsMut, Env, Event, Response, StdResult, Storage, Uint128};
-use nym_contracts_common::{ED25519_SIGNATURE_LENGTH, MessageSignature, Percent, decode_identity_key};
+use crate::{funds, payments, stakes};
 
 /// Bonds a node with the coin that was sent.
 #[inline(never)]

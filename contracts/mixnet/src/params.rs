@@ -1,18 +1,18 @@
 //! Parameters of rewarding and sizes of the rewarded set, as the admin changes them
 //! (`docs/protocol/mixnet-contract.md` §3.4, §9.8).
 
+use cosmwasm_std::{Decimal, DepsMut, Env, Event, MessageInfo, Response, Storage, to_json_string};
+
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::funds::ensure_existing;
-use crate::queue::ensure_epoch_in_progress;
-use crate::queue::{push_epoch_event, push_interval_event};
+use crate::queue::{ensure_epoch_in_progress, push_epoch_event, push_interval_event};
 use crate::rewards::work_factors;
 use crate::state::{ADMIN, INTERVAL, REWARDING_PARAMS};
 use crate::types::{
     ActiveSetUpdate, BlockHeight, IntervalRewardingParamsUpdate, PendingEpochEventKind, PendingIntervalEventKind,
     RewardedSetParams, RewardingParams,
 };
-use cosmwasm_std::{Decimal, DepsMut, Env, Event, MessageInfo, Response, Storage, to_json_string};
 
 /// Divides the rewarded set anew between active and standby nodes.
 #[inline(never)]

@@ -6,16 +6,17 @@
 //! What the vesting contract has staked goes back to it in a message that says for whom and for what. The coins come with
 //! that message: if it fails, they have not left, and are kept as well.
 
+use cosmwasm_std::{
+    Addr, BankMsg, Coin, Coins, CosmosMsg, Decimal, DepsMut, Event, MessageInfo, Order, Reply, Response, StdError,
+    StdResult, Storage, SubMsg, SubMsgResult, Uint128, WasmMsg, from_json, to_json_binary,
+};
+
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::msg::TrackingMsg;
 use crate::state::{BOND_PROXIES, EPOCH_EVENTS, OWED, TOTALS, UNPAID, UNPAID_VESTED};
 use crate::types::{Matter, NymNodeBond, Payment, PendingEpochEventKind};
 use crate::vesting::Party;
-use cosmwasm_std::{
-    Addr, BankMsg, Coin, Coins, CosmosMsg, Decimal, DepsMut, Event, MessageInfo, Order, Reply, Response, StdError,
-    StdResult, Storage, SubMsg, SubMsgResult, Uint128, WasmMsg, from_json, to_json_binary,
-};
 
 /// The number of the only reply that is asked for.
 const FAILED_PAYMENT: u64 = 1;

@@ -1,9 +1,10 @@
 //! Performance and config score as they are computed off chain
 //! (`docs/protocol/mixnet-contract.md` §9.9, §11.3). Floating point: never part of the wasm.
 
-use crate::types::{Performance, VersionScoreFormulaParams};
 use cosmwasm_std::Decimal;
 use nym_contracts_common::Percent;
+
+use crate::types::{Performance, VersionScoreFormulaParams};
 
 /// The share closest below `value`; nothing for values outside 0..=1, and for what is no number.
 ///

@@ -1,16 +1,15 @@
 //! Changes of a pledge and of what an operator keeps.
 
+use cosmwasm_std::{Coin, DepsMut, Env, Event, Response, StdResult, Storage, to_json_string};
+
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::funds;
 use crate::nodes::{bond_of, ensure_allowed_costs, ensure_no_pledge_change, pending_changes};
-use crate::payments;
-use crate::queue::ensure_epoch_in_progress;
-use crate::queue::{push_epoch_event, replace_interval_event};
+use crate::queue::{ensure_epoch_in_progress, push_epoch_event, replace_interval_event};
 use crate::state::{PENDING_CHANGES, STATE};
 use crate::types::{NodeCostParams, NodeId, NymNodeBond, PendingEpochEventKind, PendingIntervalEventKind};
 use crate::vesting::Party;
-use cosmwasm_std::{Coin, DepsMut, Env, Event, Response, StdResult, Storage, to_json_string};
+use crate::{funds, payments};
 
 /// Queues an addition to the sender's pledge.
 #[inline(never)]

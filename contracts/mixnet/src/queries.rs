@@ -8,13 +8,15 @@ mod payments;
 mod rewards;
 mod settings;
 
-use crate::constants::{CONTRACT_VERSION, PACKAGE_NAME, pages::PageSize};
-use crate::error::ContractError;
-use crate::msg::QueryMsg;
-use crate::state::{ADMIN, EPOCH_EVENTS, EPOCH_STATUS, INTERVAL_EVENTS, KEY_ROTATION, NONCES, REWARDING_PARAMS, STATE};
 use cosmwasm_std::{Addr, Binary, Deps, Env, StdResult, to_json_binary};
 use cw_storage_plus::{Bound, PrimaryKey};
 use nym_contracts_common::{ContractBuildInformation, page_limit};
+
+use crate::constants::pages::PageSize;
+use crate::constants::{CONTRACT_VERSION, PACKAGE_NAME};
+use crate::error::ContractError;
+use crate::msg::QueryMsg;
+use crate::state::{ADMIN, EPOCH_EVENTS, EPOCH_STATUS, INTERVAL_EVENTS, KEY_ROTATION, NONCES, REWARDING_PARAMS, STATE};
 
 /// Answers a question.
 pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary, ContractError> {

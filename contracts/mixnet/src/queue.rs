@@ -1,6 +1,8 @@
 //! The two queues of requests: one is executed at the end of every epoch, the other at the end of
 //! every interval (`docs/protocol/mixnet-contract.md` §8.4, §8.5).
 
+use cosmwasm_std::{Env, StdResult, Storage};
+
 use crate::error::ContractError;
 use crate::msg::NumberOfPendingEventsResponse;
 use crate::state::{
@@ -11,7 +13,6 @@ use crate::types::{
     EpochEventId, EpochState, IntervalEventId, PendingEpochEventData, PendingEpochEventKind, PendingIntervalEventData,
     PendingIntervalEventKind,
 };
-use cosmwasm_std::{Env, StdResult, Storage};
 
 /// Queues a request for the end of the epoch.
 pub(crate) fn push_epoch_event(

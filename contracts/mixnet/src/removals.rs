@@ -1,6 +1,12 @@
 //! Nodes that the admin removes or the quorum votes out, and stake that goes back from nodes that have left
 //! (`docs/protocol/mixnet-contract.md` §3.6).
 
+use cosmwasm_std::{DepsMut, Env, MessageInfo, Order, Response, StdResult, Storage, Timestamp};
+use nym_contracts_common::admin_actions::{ADMIN_ACTION_SECS, StaleAction};
+use nym_contracts_common::page_limit;
+use nym_contracts_common::quorum::{Proposed, propose, to_itself};
+use serde::{Deserialize, Serialize};
+
 use crate::constants::REMOVAL_PROPOSAL_TITLE;
 use crate::delegations::undelegate;
 use crate::error::ContractError;
@@ -10,11 +16,6 @@ use crate::queue::ensure_epoch_in_progress;
 use crate::state::{ADMIN, MULTISIG, UNBONDING, UNDELEGATING, bonds, delegations};
 use crate::types::NodeId;
 use crate::vesting::Party;
-use cosmwasm_std::{DepsMut, Env, MessageInfo, Order, Response, StdResult, Storage, Timestamp};
-use nym_contracts_common::admin_actions::{ADMIN_ACTION_SECS, StaleAction};
-use nym_contracts_common::page_limit;
-use nym_contracts_common::quorum::{Proposed, propose, to_itself};
-use serde::{Deserialize, Serialize};
 
 /// Delegations that one message returns: by default, and at most.
 const RETURNED_AT_ONCE: (u32, u32) = (30, 100);

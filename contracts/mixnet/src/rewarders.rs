@@ -3,14 +3,15 @@
 //! The contract enforces the order: if whoever came first could begin, one hostile rewarder would turn every epoch. And
 //! progress does not lengthen a term: otherwise one reward a minute would hold an epoch for hours.
 
+use cosmwasm_std::{Addr, Deps, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, to_json_string};
+use serde::{Deserialize, Serialize};
+
 use crate::epochs;
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::rewards::note_work_due;
 use crate::state::{ADMIN, EPOCH_STATUS, HOLDER, INTERVAL, LAST_TURNED_AT, REWARDERS, REWARDING_PARAMS, STATE};
 use crate::types::{EpochId, EpochRecord, EpochState, EpochStatus, EpochTransition, Holder, Rewarders, Role, Turn};
-use cosmwasm_std::{Addr, Deps, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, to_json_string};
-use serde::{Deserialize, Serialize};
 
 /// Seconds of the longest stagger and of the longest term.
 const LONGEST_WAIT: u64 = 3600;

@@ -1,6 +1,8 @@
 //! Who has which role: lists for the current epoch in one bucket, for the next one in the other
 //! (`docs/protocol/mixnet-contract.md` §8.6).
 
+use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
+
 use crate::epochs::{advance_epoch, ensure_advancing_epoch};
 use crate::error::ContractError;
 use crate::events::{self, attributes};
@@ -11,7 +13,6 @@ use crate::state::{
 use crate::types::{
     EpochRecord, EpochState, EpochStatus, NodeId, RewardedSetMetadata, Role, RoleAssignment, RoleBucket, RoleMetadata,
 };
-use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
 
 /// Empty lists in both buckets, for a contract that begins.
 pub(crate) fn initialise(storage: &mut dyn Storage) -> StdResult<()> {

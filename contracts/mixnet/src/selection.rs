@@ -1,10 +1,11 @@
 //! Choice of the next rewarded set (`docs/protocol/mixnet-contract.md` §9.9): weighted by
 //! saturation and performance, without replacement, from those who offer a role.
 
-use crate::types::{NodeId, Performance, RewardedSetParams, Role, RoleAssignment};
 use cosmwasm_std::Decimal;
 use rand::Rng;
 use rand::seq::SliceRandom;
+
+use crate::types::{NodeId, Performance, RewardedSetParams, Role, RoleAssignment};
 
 /// A node that may be chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -119,10 +120,12 @@ fn power(mut base: Decimal, mut exponent: u32) -> Decimal {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
+    use std::collections::BTreeSet;
+
     use rand::SeedableRng;
     use rand::rngs::StdRng;
-    use std::collections::BTreeSet;
+
+    use super::*;
 
     fn candidate(node_id: NodeId) -> Candidate {
         Candidate {

@@ -1,5 +1,9 @@
 //! Settings, as the admin changes them (`docs/protocol/mixnet-contract.md` §3.4, §11.1).
 
+use std::fmt;
+
+use cosmwasm_std::{Decimal, DepsMut, Event, MessageInfo, Response};
+
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::funds::{ensure_denom, ensure_existing};
@@ -7,8 +11,6 @@ use crate::state::{ADMIN, STATE};
 use crate::types::{
     ConfigScoreParamsUpdate, ContractState, ContractStateParamsUpdate, DelegationsParams, OperatorsParamsUpdate, Range,
 };
-use cosmwasm_std::{Decimal, DepsMut, Event, MessageInfo, Response};
-use std::fmt;
 
 /// Changes settings.
 #[inline(never)]

@@ -25,9 +25,10 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-use crate::types::{Gateway, MixNode, NodeCostParams, Nonce, NymNode};
 use cosmwasm_std::{Addr, Coin, StdResult, to_json_vec};
 use serde::Serialize;
+
+use crate::types::{Gateway, MixNode, NodeCostParams, Nonce, NymNode};
 
 /// The document that a node signs: its compact JSON, fields in this order.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -161,8 +162,9 @@ impl<Data: Serialize> SigningPayload<Data> {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use cosmwasm_std::coin;
+
+    use super::*;
 
     fn example(host: &str) -> SigningPayload<NymNodeBondingData> {
         SigningPayload::nym_node_bonding(

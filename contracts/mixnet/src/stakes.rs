@@ -1,9 +1,10 @@
 //! The stakes of nodes are written here and nowhere else, so that their sums stay true: no question could add up all nodes
 //! within the gas that it has.
 
+use cosmwasm_std::{Order, StdResult, Storage};
+
 use crate::state::{REWARDING, TOTALS, bonds};
 use crate::types::{NodeId, NodeRewarding, Totals};
-use cosmwasm_std::{Order, StdResult, Storage};
 
 /// Stores stake and rewards of a node.
 pub(crate) fn save(storage: &mut dyn Storage, node_id: NodeId, node: &NodeRewarding) -> StdResult<()> {

@@ -1,16 +1,17 @@
 //! The storage layout, which is a public interface: other contracts and tools read it raw
 //! (`docs/protocol/mixnet-contract.md` §6). Names and encodings must not change.
 
+use cosmwasm_std::{Addr, Coin, Decimal, Empty};
+use cw_controllers::Admin;
+use cw_storage_plus::{Index, IndexList, IndexedMap, Item, Map, MultiIndex, UniqueIndex};
+use nym_contracts_common::IdentityKey;
+
 use crate::types::{
     ContractState, Delegation, DelegationKey, EpochEventId, EpochStatus, HistoricalNymNodeVersion, Holder, Interval,
     IntervalEventId, KeyRotationState, KeyValidity, NextIntervalConfig, NodeId, NodeRewarding, Nonce, NymNodeBond,
     Payment, PendingEpochEventData, PendingIntervalEventData, PendingNodeChanges, PendingPoolChange,
     RewardedSetMetadata, Rewarders, RewardingParams, RoleBucket, Totals, UnbondedNymNode, WorkFactor,
 };
-use cosmwasm_std::{Addr, Coin, Decimal, Empty};
-use cw_controllers::Admin;
-use cw_storage_plus::{Index, IndexList, IndexedMap, Item, Map, MultiIndex, UniqueIndex};
-use nym_contracts_common::IdentityKey;
 
 /// Who administers the contract. To whom that is offered is under `offered_admin`
 /// ([`nym_contracts_common::handover::OFFERED_ADMIN`]).

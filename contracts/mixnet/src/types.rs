@@ -14,6 +14,7 @@ mod settings;
 mod transition;
 mod version;
 
+use cosmwasm_std::Decimal;
 pub use delegation::{Delegation, DelegationKey, delegation_key};
 pub use interval::{
     EpochState, EpochStatus, Interval, InvalidInterval, KeyRotationState, KeyValidity, NextIntervalConfig,
@@ -25,6 +26,7 @@ pub use legacy::{
 pub use node::{
     NodeConfigUpdate, NodeCostParams, NymNode, NymNodeBond, NymNodeDetails, PendingNodeChanges, UnbondedNymNode,
 };
+use nym_contracts_common::Percent;
 pub use payment::{Matter, Payment};
 pub use pending::{
     PendingEpochEvent, PendingEpochEventData, PendingEpochEventKind, PendingIntervalEvent, PendingIntervalEventData,
@@ -44,9 +46,6 @@ pub use settings::{
 };
 pub use transition::{Earned, EpochRecord, EpochTransition, Holder, Rewarders, Turn};
 pub use version::{HistoricalNymNodeVersion, HistoricalNymNodeVersionEntry, TotalVersionDifference};
-
-use cosmwasm_std::Decimal;
-use nym_contracts_common::Percent;
 
 /// Number of a node; the first node is 1, numbers are never given twice.
 pub type NodeId = u32;

@@ -3,6 +3,8 @@
 //! Their places in the queue stay empty: that costs whoever executes it far less than asking for something and taking it
 //! back has cost.
 
+use cosmwasm_std::{Coin, DepsMut, Response, StdResult, Storage};
+
 use crate::error::ContractError;
 use crate::nodes::{bond_of, pending_changes};
 use crate::payments::pay;
@@ -12,7 +14,6 @@ use crate::state::{
 };
 use crate::types::{EpochEventId, Matter, NodeId, NymNodeBond, Payment, PendingEpochEventKind, QueuedRequest};
 use crate::vesting::Party;
-use cosmwasm_std::{Coin, DepsMut, Response, StdResult, Storage};
 
 /// Takes a request of the sender back.
 #[inline(never)]

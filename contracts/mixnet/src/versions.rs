@@ -1,6 +1,9 @@
 //! Releases of the node software: the history that the admin writes, and how far behind a node is
 //! (`docs/protocol/mixnet-contract.md` §11.2, §11.3).
 
+use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
+use semver::Version;
+
 use crate::constants::MAXIMUM_VERSION_LENGTH;
 use crate::error::ContractError;
 use crate::events::{self, attributes};
@@ -8,8 +11,6 @@ use crate::state::{ADMIN, LAST_VERSION, VERSIONS};
 use crate::types::{
     HistoricalNymNodeVersion, HistoricalNymNodeVersionEntry, OutdatedVersionWeights, TotalVersionDifference,
 };
-use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
-use semver::Version;
 
 /// Begins the history with the release that is current.
 pub(crate) fn initialise(storage: &mut dyn Storage, env: &Env, current: String) -> Result<(), ContractError> {

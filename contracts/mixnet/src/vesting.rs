@@ -4,17 +4,17 @@
 //! Who acts on a bond or a delegation comes the way it was made. Coins go back that way, together with a message that says
 //! what they are: an account that could have them sent to itself would have unlocked them.
 
+use cosmwasm_std::{Addr, Coin, Deps, DepsMut, Empty, Env, MessageInfo, Response, StdResult, WasmMsg, to_json_binary};
+
 use crate::error::ContractError;
 use crate::execution::merged;
 use crate::msg::{DelegatorOnBehalf, ExecuteMsg, OnBehalf, TrackingMsg, VestedDelegation};
 use crate::nodes::{ensure_bonded, ensure_no_pledge_change};
 use crate::payments::waits_for_vesting;
 use crate::queue::ensure_epoch_in_progress;
-use crate::stakes;
 use crate::state::{ADMIN, BOND_PROXIES, DELEGATING, FORMER_VESTING, REWARDING, STATE, UNDELEGATING, delegations};
 use crate::types::{DelegationKey, NodeConfigUpdate, NodeId, delegation_key};
-use crate::{delegations as requests, nodes, pledges, rewards};
-use cosmwasm_std::{Addr, Coin, Deps, DepsMut, Empty, Env, MessageInfo, Response, StdResult, WasmMsg, to_json_binary};
+use crate::{delegations as requests, nodes, pledges, rewards, stakes};
 
 /// Who asks for something: an account, by itself or through the vesting contract.
 pub(crate) struct Party {

@@ -4,10 +4,9 @@
 use cosmwasm_std::entry_point;
 use cosmwasm_std::{Binary, Deps, DepsMut, Env, MessageInfo, Response, StdResult, to_json_binary};
 use cw_utils::nonpayable;
-use cw3_flex_multisig::ContractError as StockError;
-use cw3_flex_multisig::contract as stock;
 use cw3_flex_multisig::msg::InstantiateMsg as StockInstantiateMsg;
 use cw3_flex_multisig::state::CONFIG as STOCK_CONFIG;
+use cw3_flex_multisig::{ContractError as StockError, contract as stock};
 use nym_contracts_common::{check_and_bump_contract_version, store_build_information};
 
 use crate::error::MultisigError;

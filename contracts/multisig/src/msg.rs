@@ -3,9 +3,8 @@
 use cosmwasm_schema::cw_serde;
 use cw_utils::{Duration, Threshold};
 use cw3::UncheckedDepositInfo;
-use cw3_flex_multisig::state::Executor;
-
 pub use cw3_flex_multisig::msg::{ExecuteMsg, QueryMsg};
+use cw3_flex_multisig::state::Executor;
 
 /// Sets up the multisig (`docs/protocol/quorum-contracts.md` §6.2).
 #[cw_serde]

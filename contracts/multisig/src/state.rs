@@ -5,10 +5,9 @@ use cosmwasm_std::Addr;
 use cw_storage_plus::Item;
 use cw_utils::{Duration, Threshold};
 use cw3::DepositInfo;
+pub use cw3_fixed_multisig::state::{BALLOTS, PROPOSAL_COUNT, PROPOSALS};
 use cw3_flex_multisig::state::{Config as StockConfig, Executor};
 use cw4::Cw4Contract;
-
-pub use cw3_fixed_multisig::state::{BALLOTS, PROPOSAL_COUNT, PROPOSALS};
 
 /// The published configuration and two addresses. It lies under the key that the published code
 /// reads, which ignores the fields it does not know.

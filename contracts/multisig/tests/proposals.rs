@@ -11,10 +11,9 @@ use cw3_flex_multisig::ContractError as StockError;
 use cw4::Member;
 use nym_contracts_common::{ContractBuildInformation, MigrationError};
 use nym_group_contract::msg::{ExecuteMsg as GroupExecuteMsg, InstantiateMsg as GroupInstantiateMsg};
-use nym_multisig_contract::MultisigError;
-use nym_multisig_contract::contract;
 use nym_multisig_contract::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
 use nym_multisig_contract::state::Config;
+use nym_multisig_contract::{MultisigError, contract};
 
 struct VotingGroup {
     app: App,

@@ -1,8 +1,9 @@
 //! One of every message of a contract, made from its schema, so that tests of "every" forget none.
 
-use crate::mixnet::NodeIdentity;
 use cosmwasm_std::Addr;
 use serde_json::{Value, json};
+
+use crate::mixnet::NodeIdentity;
 
 /// The JSON of each `"execute"` or `"query"` message of the contract in a folder of `schema/`, with the members that are
 /// required. Numbers are 1, keys are the identity 1, and all other texts are `account`.

@@ -3,13 +3,14 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+use std::fs;
+use std::path::Path;
+
 use cosmwasm_schema::schemars::r#gen::SchemaGenerator;
 use cosmwasm_schema::schemars::schema::SchemaObject;
 use cosmwasm_schema::schemars::visit::{Visitor, visit_schema_object};
 use cosmwasm_schema::{Api, generate_api, schema_for};
 use nym_dkg_contract::types::{ChunkSubmissionStatus, DealingStatus, SubmittedChunk};
-use std::fs;
-use std::path::Path;
 
 /// Name of a folder under `schema/`, and the contract's interface as one JSON document.
 fn interfaces() -> Vec<(&'static str, String)> {

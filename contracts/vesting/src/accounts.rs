@@ -1,14 +1,15 @@
 //! Accounts: how they are made, whose they are, and what their owners take out.
 
+use cosmwasm_std::{
+    Addr, BankMsg, Coin, Deps, DepsMut, Env, Event, MessageInfo, Response, Storage, Timestamp, Uint128,
+};
+
 use crate::constants::{LAST_SECOND, MAXIMUM_PERIODS};
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::standing::Standing;
 use crate::state::{ACCOUNTS, ADMIN, BALANCES, DELEGATED, DENOM, LAST_ACCOUNT, WITHDRAWN};
 use crate::types::{Account, PledgeCap, VestingPeriod, VestingSpecification};
-use cosmwasm_std::{
-    Addr, BankMsg, Coin, Deps, DepsMut, Env, Event, MessageInfo, Response, Storage, Timestamp, Uint128,
-};
 
 /// Makes an account of the coin that was sent.
 #[inline(never)]

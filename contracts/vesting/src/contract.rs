@@ -1,16 +1,17 @@
 //! Entry points: what a chain calls.
 
+#[cfg(feature = "entry-points")]
+use cosmwasm_std::entry_point;
+use cosmwasm_std::{Binary, Deps, DepsMut, Env, MessageInfo, Response, StdError};
+use nym_contracts_common::{check_and_bump_contract_version, handover, store_build_information};
+use nym_mixnet_contract::msg::{ExecuteMsg as MixnetMsg, OnBehalf};
+
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, PACKAGE_NAME};
 use crate::error::ContractError;
 use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
 use crate::state::{ADMIN, DENOM, MIXNET};
 use crate::tracking::Returned;
 use crate::{accounts, events, queries, staking, tracking};
-#[cfg(feature = "entry-points")]
-use cosmwasm_std::entry_point;
-use cosmwasm_std::{Binary, Deps, DepsMut, Env, MessageInfo, Response, StdError};
-use nym_contracts_common::{check_and_bump_contract_version, handover, store_build_information};
-use nym_mixnet_contract::msg::{ExecuteMsg as MixnetMsg, OnBehalf};
 
 /// Begins a contract.
 ///

@@ -1,6 +1,5 @@
 //! Why the contract refuses (`docs/protocol/quorum-contracts.md` §7.7).
 
-use crate::types::AccountId;
 use cosmwasm_std::{Addr, Coin, StdError, Uint128};
 use cw_controllers::AdminError;
 use cw_utils::PaymentError;
@@ -8,6 +7,8 @@ use nym_contracts_common::MigrationError;
 use nym_contracts_common::handover::HandoverError;
 use nym_mixnet_contract::types::NodeId;
 use thiserror::Error;
+
+use crate::types::AccountId;
 
 /// Why the contract refuses a message or a question.
 #[derive(Debug, Error, PartialEq)]

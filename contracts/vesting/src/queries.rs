@@ -1,5 +1,12 @@
 //! Answers to questions (`docs/protocol/quorum-contracts.md` §7.3).
 
+use cosmwasm_std::{Binary, Coin, Deps, Env, Order, StdError, StdResult, Timestamp, Uint128, to_json_binary};
+use cw_controllers::AdminResponse;
+use cw_storage_plus::Bound;
+use nym_contracts_common::handover::OFFERED_ADMIN;
+use nym_contracts_common::{ContractBuildInformation, page_limit};
+use nym_mixnet_contract::types::NodeId;
+
 use crate::accounts;
 use crate::constants::{CONTRACT_VERSION, PACKAGE_NAME, pages};
 use crate::error::ContractError;
@@ -10,12 +17,6 @@ use crate::msg::{
 use crate::standing::Standing;
 use crate::state::{ACCOUNTS, ADMIN, DELEGATIONS, GATEWAY_PLEDGES, PLEDGES};
 use crate::types::{Account, AccountId, VestingDelegation};
-use cosmwasm_std::{Binary, Coin, Deps, Env, Order, StdError, StdResult, Timestamp, Uint128, to_json_binary};
-use cw_controllers::AdminResponse;
-use cw_storage_plus::Bound;
-use nym_contracts_common::handover::OFFERED_ADMIN;
-use nym_contracts_common::{ContractBuildInformation, page_limit};
-use nym_mixnet_contract::types::NodeId;
 
 /// Answers a question.
 pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary, ContractError> {

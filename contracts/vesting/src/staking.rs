@@ -1,6 +1,13 @@
 //! What accounts stake, vested or not: each message goes on to the mixnet contract in the owner's name
 //! (`docs/protocol/quorum-contracts.md` §7.4).
 
+use cosmwasm_std::{
+    Coin, DepsMut, Env, Event, MessageInfo, Order, Response, StdResult, Storage, Uint128, WasmMsg, to_json_binary,
+};
+use cw_storage_plus::Map;
+use nym_mixnet_contract::msg::{DelegatorOnBehalf, ExecuteMsg as MixnetMsg, OnBehalf};
+use nym_mixnet_contract::types::NodeId;
+
 use crate::accounts::{self, ensure_some};
 use crate::constants::MAXIMUM_DELEGATIONS_TO_A_NODE;
 use crate::error::ContractError;
@@ -8,12 +15,6 @@ use crate::events;
 use crate::standing::{Standing, delegated, pledge};
 use crate::state::{BALANCES, DELEGATED, DELEGATIONS, GATEWAY_PLEDGES, MIXNET, PLEDGES};
 use crate::types::{Account, AccountId, PledgeData};
-use cosmwasm_std::{
-    Coin, DepsMut, Env, Event, MessageInfo, Order, Response, StdResult, Storage, Uint128, WasmMsg, to_json_binary,
-};
-use cw_storage_plus::Map;
-use nym_mixnet_contract::msg::{DelegatorOnBehalf, ExecuteMsg as MixnetMsg, OnBehalf};
-use nym_mixnet_contract::types::NodeId;
 
 /// Delegates for the sender, or for whom it stakes.
 #[inline(never)]

@@ -3,9 +3,10 @@
 //! Whatever is done, balance and stake together stay at least what is still vesting. What is staked cannot be spent, so it
 //! counts as locked first.
 
+use cosmwasm_std::{Order, StdResult, Storage, Timestamp, Uint128};
+
 use crate::state::{BALANCES, DELEGATED, DELEGATIONS, GATEWAY_PLEDGES, PLEDGES, WITHDRAWN};
 use crate::types::{Account, AccountId, PledgeData};
-use cosmwasm_std::{Order, StdResult, Storage, Timestamp, Uint128};
 
 /// An account at one time, in base units.
 #[derive(Clone, Copy, Debug)]

@@ -1,11 +1,12 @@
 //! The storage layout (`docs/protocol/quorum-contracts.md` §7.3). Names and encodings must not change: a contract that has
 //! published code can be migrated to this one.
 
-use crate::types::{Account, AccountId, PledgeData};
 use cosmwasm_std::{Addr, Uint128};
 use cw_controllers::Admin;
 use cw_storage_plus::{Item, Map};
 use nym_mixnet_contract::types::NodeId;
+
+use crate::types::{Account, AccountId, PledgeData};
 
 /// Who makes accounts. To whom that is offered is under `offered_admin`
 /// ([`nym_contracts_common::handover::OFFERED_ADMIN`]).

@@ -2,14 +2,15 @@
 //!
 //! For an account that there is, nothing here fails but for another denomination: the coins have come.
 
+use cosmwasm_std::{Coin, DepsMut, Env, Event, MessageInfo, Order, Response, StdResult, Storage, Uint128};
+use nym_mixnet_contract::types::NodeId;
+
 use crate::accounts::{self, ensure_some};
 use crate::error::ContractError;
 use crate::events;
 use crate::standing::{Standing, delegated, pledge};
 use crate::state::{BALANCES, DELEGATED, DELEGATIONS, GATEWAY_PLEDGES, MIXNET, PLEDGES, WITHDRAWN};
 use crate::types::{Account, AccountId};
-use cosmwasm_std::{Coin, DepsMut, Env, Event, MessageInfo, Order, Response, StdResult, Storage, Uint128};
-use nym_mixnet_contract::types::NodeId;
 
 /// What came.
 #[derive(Clone, Copy)]

@@ -1,12 +1,14 @@
 //! Accounts, their schedules and their stakes (`docs/protocol/quorum-contracts.md` §7.2). Field order is the order in storage
 //! and on the wire.
 
-use crate::constants::{DEFAULT_PERIOD_SECONDS, DEFAULT_PERIODS, DEFAULT_PLEDGE_CAP, LAST_SECOND};
+use std::str::FromStr;
+
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Addr, Coin, Decimal, Timestamp, Uint128};
 use nym_contracts_common::{Percent, PercentError};
 use nym_mixnet_contract::types::NodeId;
-use std::str::FromStr;
+
+use crate::constants::{DEFAULT_PERIOD_SECONDS, DEFAULT_PERIODS, DEFAULT_PLEDGE_CAP, LAST_SECOND};
 
 /// Number of an account; it stays when the owner changes.
 pub type AccountId = u32;
@@ -188,8 +190,9 @@ pub struct VestingDelegation {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use cosmwasm_std::coin;
+
+    use super::*;
 
     fn account(amount: u128, periods: u64) -> Account {
         Account {

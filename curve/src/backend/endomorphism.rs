@@ -5,10 +5,12 @@
 //! cannot disagree with the arithmetic.
 #![allow(unsafe_code, reason = "blst is C; every call passes references to initialised field elements")]
 
-use super::{G1Affine, G1Projective, G2Affine, G2Projective, Z, g1_mul, g2_mul};
+use std::sync::LazyLock;
+
 use blst::{blst_fp, blst_fp2};
 use group::{Curve, Group};
-use std::sync::LazyLock;
+
+use super::{G1Affine, G1Projective, G2Affine, G2Projective, Z, g1_mul, g2_mul};
 
 /// z².
 const Z_SQUARED: u128 = (Z as u128) * (Z as u128);

@@ -4,10 +4,11 @@
 //! points of G2 come again and again needs both; making the lines is a third of what a term costs.
 #![allow(unsafe_code, reason = "blst is C; every call passes references to initialised field elements")]
 
-use super::{G1Affine, G2Affine, MillerLoop, Z};
 use blst::{blst_fp, blst_fp6, blst_fp12};
 use group::prime::PrimeCurveAffine;
 use zeroize::Zeroize;
+
+use super::{G1Affine, G2Affine, MillerLoop, Z};
 
 /// A tangent for each bit of |z| below the highest, and a chord for each of them that is set.
 const LINES: usize = (Z.ilog2() + Z.count_ones() - 1) as usize;
@@ -99,9 +100,11 @@ impl<'a> Term<'a> {
 
 #[cfg(test)]
 mod tests {
+    use rand_chacha::ChaCha20Rng;
+    use rand_chacha::rand_core::SeedableRng;
+
     use super::*;
     use crate::{G1, G2, Point};
-    use rand_chacha::{ChaCha20Rng, rand_core::SeedableRng};
 
     /// The form of blst's lines is in none of its documents, so a new release may change it.
     #[test]

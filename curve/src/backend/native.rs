@@ -1,9 +1,10 @@
 //! blst: assembly for every native target.
 #![allow(unsafe_code, reason = "blst is C; each call below states why its pointers and lengths are right")]
 
+use std::ptr;
+
 use blst::{blst_fp12, blst_fr, blst_p1, blst_p1_affine, blst_p2, blst_p2_affine, blst_scalar};
 pub(crate) use blstrs::{G1Affine, G1Projective, G2Affine, G2Projective, Scalar};
-use std::ptr;
 
 /// Which arithmetic is compiled in.
 pub(crate) const NAME: &str = "blst";

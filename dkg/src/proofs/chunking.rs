@@ -1,5 +1,10 @@
 //! Proof that every ciphertext holds a small number (`docs/protocol/crypto.md` §8.5).
 
+use nym_curve::{G1, G1Affine, Point, Scalar, hash_parts_to_scalar, random_weights};
+use rand::{CryptoRng, Rng, RngCore};
+use sha2::{Digest, Sha256};
+use zeroize::{Zeroize, Zeroizing};
+
 use crate::chunks::{CHUNK_BASE, CHUNKS, Chunked};
 use crate::ciphertexts::{Ciphertexts, KeyTables, Randomness};
 use crate::encoding::{Reader, put_count, put_g1s, put_scalars};
@@ -7,10 +12,6 @@ use crate::equations::{CiphertextWeights, Equations};
 use crate::proofs::oracle;
 use crate::setup::setup;
 use crate::{Binding, DkgError};
-use nym_curve::{G1, G1Affine, Point, Scalar, hash_parts_to_scalar, random_weights};
-use rand::{CryptoRng, Rng, RngCore};
-use sha2::{Digest, Sha256};
-use zeroize::{Zeroize, Zeroizing};
 
 /// Parallel runs; each has a challenge of eight bits per chunk.
 pub(crate) const RUNS: usize = 32;
@@ -352,8 +353,9 @@ fn fold(challenges: &[Challenges], powers: &[Scalar]) -> Vec<Scalar> {
 #[cfg(test)]
 #[allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 mod tests {
-    use super::*;
     use nym_curve::G2Affine;
+
+    use super::*;
 
     fn point(factor: u64) -> G1Affine {
         G1::generator().mul_u64(factor).to_affine()

@@ -1,8 +1,9 @@
 //! The first challenge of the proof of chunking: a stream of bytes grown from a seed.
 
-use crate::proofs::chunking::RUNS;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
+
+use crate::proofs::chunking::RUNS;
 
 /// `groups` × 32 challenges of eight bits each, grown from `seed` (`docs/protocol/crypto.md` §8.5).
 ///

@@ -1,13 +1,14 @@
 //! Proof that the ciphertexts hold the values of the committed polynomial (`docs/protocol/crypto.md` §8.6).
 
+use nym_curve::{G1, G1Affine, G2Affine, Point, Scalar, hash_parts_to_scalar};
+use rand::{CryptoRng, RngCore};
+use zeroize::Zeroizing;
+
 use crate::chunks::chunk_weights;
 use crate::encoding::{Reader, put_g1s, put_g2s, put_scalars};
 use crate::equations::{CiphertextWeights, Equations};
 use crate::setup::setup;
 use crate::{Binding, DkgError, PublicCoefficients, Receivers};
-use nym_curve::{G1, G1Affine, G2Affine, Point, Scalar, hash_parts_to_scalar};
-use rand::{CryptoRng, RngCore};
-use zeroize::Zeroizing;
 
 const INSTANCE_DOMAIN: &[u8] =
     b"NYM_COCONUT_NIDKG_V01_CS01_WITH_BLS12381_XMD:SHA-256_SSWU_RO_PROOF_SECRET_SHARING_INSTANCE";
@@ -152,8 +153,9 @@ fn challenge(x: &Scalar, f: &G1Affine, a: &G2Affine, y: &G1Affine) -> Scalar {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use nym_curve::G2;
+
+    use super::*;
 
     #[test]
     fn challenges_match_the_published_values() {

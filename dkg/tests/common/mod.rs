@@ -2,10 +2,11 @@
 #![allow(dead_code, reason = "every test file uses its own part")]
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+use std::sync::OnceLock;
+
 use nym_dkg::{Base, Binding, Ceremony, Dealing, KeyPair, NodeIndex, PublicKey, Receivers, Registration, Session};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
-use std::sync::OnceLock;
 
 /// The account that all parties register with: a key is proven for its account, whoever else has it.
 const ACCOUNT: &str = "n1signer";

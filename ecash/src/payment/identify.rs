@@ -1,8 +1,9 @@
 //! Who spent a ticket twice (§5).
 
+use nym_curve::{G1, Point};
+
 use super::types::{PayInfo, Payment};
 use crate::{EcashError, PublicKeyUser, Result};
-use nym_curve::{G1, Point};
 
 /// The verdict on two payments with a common serial number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

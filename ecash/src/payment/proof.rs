@@ -1,12 +1,13 @@
 //! The proof inside a payment (§4.4): responses, the transcript, and the recomputation of its commitments.
 
+use nym_curve::{FixedBase, G1, G1Affine, G2, G2Affine, Point, Scalar, challenge};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
 use super::types::{PayInfo, Payment};
 use crate::encoding::at_most;
 use crate::parameters::{ATTRIBUTES, SET_SIZE_COINS, generators};
 use crate::prepared_key::PreparedKey;
-use nym_curve::{FixedBase, G1, G1Affine, G2, G2Affine, Point, Scalar, challenge};
-use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 
 /// Responses of the spend proof.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,5 +1,9 @@
 //! The payer's side (§4.2).
 
+use nym_curve::{G1, G2, Point, Scalar};
+use rand_core::{CryptoRng, RngCore};
+use zeroize::{Zeroize, ZeroizeOnDrop};
+
 use super::proof::{Commitments, Instance, SpendProof};
 use super::types::{PayInfo, Payment};
 use crate::keys::SecretKeyUser;
@@ -8,9 +12,6 @@ use crate::prepared_key::PreparedKey;
 use crate::sets::{CoinIndexSignature, ExpirationDateSignature};
 use crate::withdrawal::Wallet;
 use crate::{EcashDay, EcashError, Result, Signature};
-use nym_curve::{G1, G2, Point, Scalar};
-use rand_core::{CryptoRng, RngCore};
-use zeroize::{Zeroize, ZeroizeOnDrop};
 
 /// The aggregated public sets that a payer needs. Verify them once when they are downloaded.
 #[derive(Clone, Copy, Debug)]

@@ -1,14 +1,16 @@
 //! What travels: payment info and payment (§4.1, §4.3).
 
-use super::proof::SpendProof;
-use crate::encoding::{at_most, from_bin, to_bin};
-use crate::parameters::{SET_SIZE_COINS, TICKETBOOK_SIZE, hs};
-use crate::{EcashError, Result, Signature, TicketType};
+use std::fmt;
+
 use nym_curve::{G1Affine, G2Affine, Scalar};
 use rand_core::{CryptoRng, RngCore};
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use std::fmt;
+
+use super::proof::SpendProof;
+use crate::encoding::{at_most, from_bin, to_bin};
+use crate::parameters::{SET_SIZE_COINS, TICKETBOOK_SIZE, hs};
+use crate::{EcashError, Result, Signature, TicketType};
 
 /// Identifies a spent ticket: the compressed serial number S = 1/(v + index + 1)·δ.
 pub type SerialNumber = [u8; 48];

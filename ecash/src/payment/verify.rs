@@ -3,13 +3,14 @@
 //! Every commitment of a proof is hashed and must be recomputed exactly, so that part costs the same in a batch; the
 //! pairings of all payments are merged with random weights into one product.
 
+use nym_curve::{G1Affine, G2, G2Affine, PairingBatch, Point, Scalar, random_weights};
+use rand_core::{CryptoRng, RngCore};
+
 use super::proof::{Commitments, Instance};
 use super::types::{PayInfo, Payment};
 use crate::parameters::generators;
 use crate::prepared_key::PreparedKey;
 use crate::{EcashDay, EcashError, Result};
-use nym_curve::{G1Affine, G2, G2Affine, PairingBatch, Point, Scalar, random_weights};
-use rand_core::{CryptoRng, RngCore};
 
 /// Whether payments must prove that their ticket indices are signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]

@@ -1,10 +1,11 @@
 //! The signer's side (§2.5), and the check of an issued signature by third parties (§2.6).
 
+use nym_curve::{G1Affine, G2, G2Prepared, Point, pairing_product_is_one};
+
 use super::request::WithdrawalRequest;
 use crate::keys::{PublicKeyUser, SecretKeyAuth, VerificationKeyAuth};
 use crate::parameters::{ATTRIBUTES, generators};
 use crate::{BlindedSignature, EcashDay, EcashError, Result, TicketType};
-use nym_curve::{G1Affine, G2, G2Prepared, Point, pairing_product_is_one};
 
 /// Signs a request blindly after checking it: date within today and today + 6, lengths, base point, proof.
 ///

@@ -1,13 +1,14 @@
 //! The proof that a withdrawal request is well formed (§2.2).
 
-use crate::encoding::at_most;
-use crate::parameters::generators;
-use crate::{EcashError, PublicKeyUser, Result};
 use nym_curve::{FixedBase, G1, G1Affine, Point, Scalar, challenge};
 use rand_core::{CryptoRng, RngCore};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use zeroize::{Zeroize, ZeroizeOnDrop};
+
+use crate::encoding::at_most;
+use crate::parameters::generators;
+use crate::{EcashError, PublicKeyUser, Result};
 
 /// Knowledge of sk, v, o, o1, o2 behind a request's commitments and the user's public key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,15 +1,17 @@
 //! The client's request for a ticketbook (§2.1, §2.3, §2.4).
 
+use std::sync::OnceLock;
+
+use nym_curve::{FixedBase, G1, G1Affine, Point, Scalar};
+use rand_core::{CryptoRng, RngCore};
+use serde::{Deserialize, Serialize};
+use zeroize::{Zeroize, ZeroizeOnDrop};
+
 use super::proof::{Nonces, WithdrawalProof, Witness};
 use crate::encoding::{at_most, from_bin, to_bin};
 use crate::keys::SecretKeyUser;
 use crate::parameters::{generators, h1};
 use crate::{EcashDay, EcashError, PublicKeyUser, Result, TicketType};
-use nym_curve::{FixedBase, G1, G1Affine, Point, Scalar};
-use rand_core::{CryptoRng, RngCore};
-use serde::{Deserialize, Serialize};
-use std::sync::OnceLock;
-use zeroize::{Zeroize, ZeroizeOnDrop};
 
 /// Blinded commitments to a ticketbook's secrets with the proof that they are well formed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -207,10 +209,12 @@ pub(super) fn commitment_hash(commitment: &G1Affine, expiration: EcashDay, ticke
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
-    use super::*;
-    use crate::withdrawal::{Share, issue};
-    use crate::{PreparedKey, SecretKeyAuth, parameters::hs};
     use serde_json::Value;
+
+    use super::*;
+    use crate::parameters::hs;
+    use crate::withdrawal::{Share, issue};
+    use crate::{PreparedKey, SecretKeyAuth};
 
     /// The withdrawal of `docs/protocol/crypto.md` §9.2, whose secrets and nonces come from seeds.
     #[test]

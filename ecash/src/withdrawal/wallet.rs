@@ -1,14 +1,15 @@
 //! From signers' answers to a ticketbook (§2.6, §2.7).
 
+use nym_curve::{G1, G1Affine, G2, G2Prepared, Point, Scalar, lagrange_at_zero, pairing_product_is_one};
+use serde::{Deserialize, Serialize};
+use zeroize::{Zeroize, ZeroizeOnDrop};
+
 use super::request::RequestInfo;
 use crate::encoding::{Parts, from_bin, to_bin};
 use crate::keys::{SecretKeyUser, VerificationKeyAuth};
 use crate::parameters::{TICKETBOOK_SIZE, generators};
 use crate::prepared_key::PreparedKey;
 use crate::{BlindedSignature, EcashDay, EcashError, Result, Signature, TicketType};
-use nym_curve::{G1, G1Affine, G2, G2Prepared, Point, Scalar, lagrange_at_zero, pairing_product_is_one};
-use serde::{Deserialize, Serialize};
-use zeroize::{Zeroize, ZeroizeOnDrop};
 
 /// One signer's answer beside the key it signs with.
 #[derive(Clone, Debug)]

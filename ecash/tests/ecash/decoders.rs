@@ -4,7 +4,6 @@
 //! `NYM_FUZZ_INPUTS=10000000 cargo test --release -p nym-ecash decoders -- --nocapture`; the same decoders are targets
 //! of `ecash/fuzz` for a coverage-guided run.
 
-use crate::fixture::{THRESHOLD, quorum, user};
 use nym_curve::testing::survive_mutations;
 use nym_ecash::decoders::DECODERS;
 use nym_ecash::{
@@ -12,6 +11,8 @@ use nym_ecash::{
     ImportableTicketBook, IssuanceTicketBook, IssuedTicketBook, KeyPairUser, PayInfo, Stored, TicketType,
     coin_indices_to_bin, expiration_dates_to_bin,
 };
+
+use crate::fixture::{THRESHOLD, quorum, user};
 
 /// A valid input per decoder, to mutate.
 fn seed(name: &str) -> Vec<u8> {

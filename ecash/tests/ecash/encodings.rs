@@ -1,12 +1,13 @@
 //! Encodings of composite types (§0.3, §6).
 
-use crate::fixture::{THRESHOLD, TYPE, quorum, rng, user};
 use nym_ecash::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, BandwidthCredential, CredentialSpendingData,
     CredentialSpendingRequest, EcashDay, EcashError, EpochVerificationKey, ImportableTicketBook, IssuanceTicketBook,
     IssuedTicketBook, KeyPairUser, PayInfo, Stored, TicketType, VersionSerialised, WalletSignatures, WithdrawalRequest,
 };
 use proptest::prelude::*;
+
+use crate::fixture::{THRESHOLD, TYPE, quorum, rng, user};
 
 fn data() -> CredentialSpendingData {
     let quorum = quorum();

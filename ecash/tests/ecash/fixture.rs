@@ -1,5 +1,7 @@
 //! A quorum of three (threshold two) with its sets, and a user with a ticketbook.
 
+use std::sync::OnceLock;
+
 use nym_ecash::{
     CoinIndexSignature, CredentialSpendingData, DealtKeys, EcashDay, ExpirationDateSignature, PayInfo, Payment,
     PreparedKey, RequestInfo, SecretKeyUser, SetShare, Share, SignatureSets, Spend, TicketType, VerificationKeyAuth,
@@ -8,7 +10,6 @@ use nym_ecash::{
 };
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
-use std::sync::OnceLock;
 
 pub const TYPE: TicketType = TicketType::V1MixnetExit;
 pub const THRESHOLD: usize = 2;

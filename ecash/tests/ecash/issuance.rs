@@ -1,12 +1,13 @@
 //! Withdrawal, and what signers and clients refuse (§11.2).
 
-use crate::fixture::{Authorities, THRESHOLD, TYPE, quorum, rng, user};
 use nym_curve::{CurveError, G1, G1Affine, Point, Scalar};
 use nym_ecash::{
     BlindedSignature, EcashError, PartialWallet, RequestInfo, SecretKeyAuth, SecretKeyUser, Share, TicketType,
     VerificationKeyAuth, WithdrawalRequest, issue, recover_master_secret, verify_blinded_signature,
 };
 use proptest::prelude::*;
+
+use crate::fixture::{Authorities, THRESHOLD, TYPE, quorum, rng, user};
 
 fn try_issue(request: &WithdrawalRequest) -> Result<BlindedSignature, EcashError> {
     let quorum = quorum();

@@ -1,8 +1,9 @@
 //! Merkle commitments (§7).
 
-use crate::fixture::{TYPE, quorum, user};
 use nym_ecash::{EcashError, IssuedTicketbook, MerkleProof, MerkleTree};
 use proptest::prelude::*;
+
+use crate::fixture::{TYPE, quorum, user};
 
 fn tree(leaves: usize) -> MerkleTree {
     MerkleTree::from_leaves((0..leaves).map(|i| {

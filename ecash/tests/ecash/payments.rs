@@ -1,12 +1,13 @@
 //! Payments, double spending, and forgeries that the published peer accepts (§11.4, §11.5).
 
-use crate::fixture::{Authorities, quorum, rng, user};
 use nym_curve::{G1, G1Affine, G2Affine, Point, Scalar};
 use nym_ecash::{
     Claim, CoinIndexProof, EcashError, Identification, PayInfo, Payment, SecretKeyUser, Signature, SignatureSets,
     Spend, Wallet, identify, verify, verify_batch,
 };
 use proptest::prelude::*;
+
+use crate::fixture::{Authorities, quorum, rng, user};
 
 fn check(payment: &Payment, pay_info: &PayInfo) -> Result<(), EcashError> {
     let quorum = quorum();

@@ -1,10 +1,11 @@
 //! The provider's verifier (§4.7; data-plane.md §6.2).
 
-use crate::fixture::{Authorities, TYPE, quorum, rng, user};
 use nym_ecash::verifier::{
     Accepted, EpochKeys, PaymentVerifier, Rejection, Rules, SpentTicketsInMemory, conclude, verify_admitted,
 };
 use nym_ecash::{CoinIndexProof, CredentialSpendingData, EcashError, PayInfo, PreparedKey, Wallet};
+
+use crate::fixture::{Authorities, TYPE, quorum, rng, user};
 
 const PROVIDER: [u8; 32] = [5; 32];
 

@@ -1,12 +1,13 @@
 //! Signature sets (§3) and their refusals (§11.3).
 
-use crate::fixture::{THRESHOLD, quorum, rng, shares};
 use nym_curve::{CurveError, G1, G1Affine, Point};
 use nym_ecash::{
     CoinIndexSignature, EcashError, ExpirationDateSignature, SetShare, aggregate_coin_indices,
     aggregate_expiration_dates, coin_indices_from_bin, coin_indices_to_bin, expiration_dates_from_bin,
     expiration_dates_to_bin, sign_coin_indices, sign_expiration_dates, verify_coin_indices, verify_expiration_dates,
 };
+
+use crate::fixture::{THRESHOLD, quorum, rng, shares};
 
 fn date_sets() -> Vec<Vec<ExpirationDateSignature>> {
     let quorum = quorum();

@@ -1,6 +1,5 @@
 //! The vectors of `docs/protocol/crypto.md` §9 that the public interface can reach, and our own.
 
-use crate::fixture::{Authorities, THRESHOLD, rng, user};
 use ed25519_dalek::{Signature as Ed25519Signature, VerifyingKey};
 use nym_curve::{G1Affine, G2Prepared, Scalar, pairing_product_is_one};
 use nym_ecash::{
@@ -10,6 +9,8 @@ use nym_ecash::{
 };
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
+
+use crate::fixture::{Authorities, THRESHOLD, rng, user};
 
 fn vectors() -> Value {
     serde_json::from_str(include_str!("../../vectors/spec.json")).unwrap()

@@ -9,18 +9,14 @@ use nym_sdk::mixnet::{DisconnectedMixnetClient, MixnetClientBuilder, MixnetMessa
 use nyxd_client::AccountId;
 use tokio::time::Instant;
 
-use super::{
-    messages::{client, next},
-    walk::fee,
-};
-use crate::{
-    accounts::Account,
-    chain::DENOM,
-    error::LocalnetError,
-    network::{Localnet, until},
-    steps::Outcome,
-    words::nym,
-};
+use super::messages::{client, next};
+use super::walk::fee;
+use crate::accounts::Account;
+use crate::chain::DENOM;
+use crate::error::LocalnetError;
+use crate::network::{Localnet, until};
+use crate::steps::Outcome;
+use crate::words::nym;
 
 /// How long the signers may take to have a ticket paid.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -1,9 +1,7 @@
 //! Whether the signers know the network's nodes.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use futures::TryStreamExt;
 use nym_api_requests::directory::{NodeRole, SupportedRoles};
@@ -11,11 +9,9 @@ use nym_epochs::Offers;
 use nym_mixnet_contract::types::{NodeId, NymNodeBond};
 use tokio::time::Instant;
 
-use crate::{
-    error::LocalnetError,
-    network::{LOOK, Localnet},
-    steps::Outcome,
-};
+use crate::error::LocalnetError;
+use crate::network::{LOOK, Localnet};
+use crate::steps::Outcome;
 
 /// How long signers may take to notice an epoch and to ask the nodes.
 const PATIENCE: Duration = Duration::from_secs(60);

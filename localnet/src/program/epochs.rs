@@ -1,6 +1,8 @@
 //! Epochs: the signers turn them, and the localnet checks each as anybody could.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use cosmwasm_std::{Addr, Decimal};
@@ -12,7 +14,10 @@ use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Rewarders, Role};
 use tokio::time::Instant;
 
 use super::directory;
-use crate::{error::LocalnetError, network::Localnet, steps::Outcome, words::nym};
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::steps::Outcome;
+use crate::words::nym;
 
 /// Seconds that a signer waits for the one before it, and that it has for a transition: a localnet's epochs are short.
 const STAGGER: u64 = 2;

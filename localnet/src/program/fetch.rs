@@ -1,21 +1,19 @@
 //! What exits are for: a page of a web server that does not learn who asks.
 
-use std::{
-    io,
-    net::{Ipv4Addr, SocketAddr},
-    time::Duration,
-};
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
 
 use nym_sdk::mixnet::{NetworkRequesterSelector, Socks5};
-use tokio::{
-    io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader},
-    net::{TcpListener, TcpStream},
-    task::JoinSet,
-    time::{Instant, timeout},
-};
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout};
 
 use super::messages::{client, disconnected};
-use crate::{error::LocalnetError, network::Localnet, steps::Outcome};
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::steps::Outcome;
 
 /// How long a page may take: lost parts are sent again.
 const PATIENCE: Duration = Duration::from_secs(60);

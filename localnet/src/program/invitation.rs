@@ -1,17 +1,19 @@
 //! What to type next, and the files that make it short and the same after every restart.
 
-use std::{
-    env, fs,
-    io::ErrorKind,
-    path::{self, Path, PathBuf},
-};
+use std::io::ErrorKind;
+use std::path::{self, Path, PathBuf};
+use std::{env, fs};
 
-use nix::{errno::Errno, sys::signal::kill, unistd::Pid};
+use nix::errno::Errno;
+use nix::sys::signal::kill;
+use nix::unistd::Pid;
 use nym_keyfiles::{failed, write_private};
 use nym_program::quoted;
 use nym_vpnc::{Home, Settings};
 
-use crate::{error::LocalnetError, network::Localnet, process::beside};
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::process::beside;
 
 /// Below the user's home: the env file of a localnet that has no other lasting place for it.
 const USUAL: &str = ".nym/localnet.env";

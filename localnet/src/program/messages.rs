@@ -6,23 +6,19 @@ use std::time::Duration;
 use futures::future::join_all;
 use nym_epochs::Transition;
 use nym_network::NymNetworkDetails;
-use nym_sdk::{
-    DebugConfig,
-    config::{Topology, Traffic},
-    mixnet::{
-        AnonymousSenderTag, DisconnectedMixnetClient, MixnetClient, MixnetClientBuilder, MixnetMessageSender,
-        ReconstructedMessage,
-    },
+use nym_sdk::DebugConfig;
+use nym_sdk::config::{Topology, Traffic};
+use nym_sdk::mixnet::{
+    AnonymousSenderTag, DisconnectedMixnetClient, MixnetClient, MixnetClientBuilder, MixnetMessageSender,
+    ReconstructedMessage,
 };
 use tokio::time::{Instant, timeout};
 
 use super::bandwidth::paying;
-use crate::{
-    error::LocalnetError,
-    network::{LOOK, Localnet, until},
-    node::Node,
-    steps::Outcome,
-};
+use crate::error::LocalnetError;
+use crate::network::{LOOK, Localnet, until};
+use crate::node::Node;
+use crate::steps::Outcome;
 
 /// How long a message may take: lost parts are sent again.
 const PATIENCE: Duration = Duration::from_secs(60);

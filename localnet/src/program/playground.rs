@@ -1,22 +1,21 @@
 //! Serves what `scripts/browser` has built, and tells it of this network.
 
-use std::{
-    io,
-    net::Ipv4Addr,
-    path::{Component, Path, PathBuf},
-};
+use std::io;
+use std::net::Ipv4Addr;
+use std::path::{Component, Path, PathBuf};
 
-use axum::{
-    Json, Router,
-    extract::State,
-    http::{StatusCode, Uri, header::CONTENT_TYPE},
-    response::{Html, IntoResponse, Response},
-    routing::get,
-};
+use axum::extract::State;
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{StatusCode, Uri};
+use axum::response::{Html, IntoResponse, Response};
+use axum::routing::get;
+use axum::{Json, Router};
 use serde_json::json;
-use tokio::{net::TcpListener, task::JoinSet};
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
 
-use crate::{error::LocalnetError, network::Localnet};
+use crate::error::LocalnetError;
+use crate::network::Localnet;
 
 const INDEX: &str = "index.html";
 const EXAMPLE: &str = "<h1>Hello, whoever you are</h1>\n";

@@ -1,7 +1,8 @@
 //! What the quorum is for, each step read back from the chain and the signers: keys, ticketbooks, spending, a double
 //! spender caught, keys rotated under way, providers paid.
 
-use std::{fs, time::Duration};
+use std::fs;
+use std::time::Duration;
 
 use futures::future::join_all;
 use nym_api_requests::ecash::TicketRejection;
@@ -11,15 +12,13 @@ use nyxd_client::chain_time;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use crate::{
-    chain::DENOM,
-    error::LocalnetError,
-    network::{LOOK, Localnet, until},
-    provider::{Provider, Refused},
-    steps::Outcome,
-    user::User,
-    words::nym,
-};
+use crate::chain::DENOM;
+use crate::error::LocalnetError;
+use crate::network::{LOOK, Localnet, until};
+use crate::provider::{Provider, Refused};
+use crate::steps::Outcome;
+use crate::user::User;
+use crate::words::nym;
 
 /// How long the quorum may take to decide something.
 const DECISION_PATIENCE: Duration = Duration::from_secs(60);

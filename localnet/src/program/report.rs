@@ -1,17 +1,20 @@
 //! What `--json` writes and `--once` prints.
 
-use std::{
-    collections::BTreeMap,
-    fs,
-    io::ErrorKind,
-    path::{Path, PathBuf},
-};
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
 
 use nym_keyfiles::write_private;
 use nyxd_client::AccountId;
 use serde::Serialize;
 
-use crate::{error::LocalnetError, network::Localnet, node::Node, process::Process, signer::LocalSigner, steps::Step};
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::node::Node;
+use crate::process::Process;
+use crate::signer::LocalSigner;
+use crate::steps::Step;
 
 /// Who and where the signers are, for whoever cannot wait for the walk's end.
 const SIGNERS_FILE: &str = "signers.json";

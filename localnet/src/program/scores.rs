@@ -2,7 +2,10 @@
 
 use nym_mixnet_contract::types::{EpochId, NodeId};
 
-use crate::{error::LocalnetError, network::Localnet, steps::Outcome, words::nym};
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::steps::Outcome;
+use crate::words::nym;
 
 /// Of a hundred packets.
 const LOST: u8 = 30;

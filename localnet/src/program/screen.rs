@@ -1,23 +1,19 @@
 //! Standard output. A pipe gets a line for each step and each epoch. A terminal gets the steps with the running one below them,
 //! and then a board on its alternate screen: there nothing scrolls or is wrapped anew, whatever is done to the window.
 
-use std::{
-    env,
-    io::{self, IsTerminal, Write},
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::env;
+use std::io::{self, IsTerminal, Write};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use nym_program::{Common, Format};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::Notify;
 
-use super::{
-    layout::{self, Size},
-    traffic::Traffic,
-    view::View,
-};
+use super::layout::{self, Size};
+use super::traffic::Traffic;
+use super::view::View;
 use crate::steps::News;
 
 /// Between two looks whether the seconds or the window have changed.

@@ -1,6 +1,9 @@
 //! Packets per second and drops by reason, over all nodes.
 
-use std::{cmp::Reverse, collections::BTreeMap, fmt, time::Instant};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Instant;
 
 use crate::node::PacketCounts;
 

@@ -2,12 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use comfy_table::{CellAlignment, Table, presets::NOTHING};
+use comfy_table::presets::NOTHING;
+use comfy_table::{CellAlignment, Table};
 use cosmwasm_std::Decimal;
 use nym_mixnet_contract::types::{NodeId, NymNodeDetails, Role};
 use serde_json::{Value, json};
 
-use super::{epochs::Roles, layout::shortened, quorum::Standing, traffic::Traffic};
+use super::epochs::Roles;
+use super::layout::shortened;
+use super::quorum::Standing;
+use super::traffic::Traffic;
 use crate::words::{nym, signers};
 
 /// How the network stands at the begin of an epoch.

@@ -1,23 +1,17 @@
 //! The fast way to the internet: curl gets a page through two hops of WireGuard, each of which is paid with a ticket.
 
-use std::{net::Ipv4Addr, time::Duration};
+use std::net::Ipv4Addr;
+use std::time::Duration;
 
-use nym_vpnc::{
-    Account, Home, HopStatus, Kind, ProxySettings, Settings, State, Status, Vpn,
-    gateways::{Choice, Wish},
-    ticket_type,
-};
-use tokio::{
-    process::Command,
-    time::{Instant, timeout},
-};
+use nym_vpnc::gateways::{Choice, Wish};
+use nym_vpnc::{Account, Home, HopStatus, Kind, ProxySettings, Settings, State, Status, Vpn, ticket_type};
+use tokio::process::Command;
+use tokio::time::{Instant, timeout};
 
 use super::fetch::{PAGE, WebServer};
-use crate::{
-    error::LocalnetError,
-    network::{Localnet, until},
-    steps::Outcome,
-};
+use crate::error::LocalnetError;
+use crate::network::{Localnet, until};
+use crate::steps::Outcome;
 
 /// For the tunnel, the page and the payout.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -2,13 +2,17 @@
 
 use futures::TryStreamExt;
 use nym_epochs::{EpochError, Transition};
-use nym_mixnet_contract::{
-    rewards::RewardDistribution,
-    types::{Delegation, Earned, NodeId, NodeRewarding, NymNodeDetails},
-};
-use nyxd_client::{AccountId, Transaction, mixnet::Mixnet};
+use nym_mixnet_contract::rewards::RewardDistribution;
+use nym_mixnet_contract::types::{Delegation, Earned, NodeId, NodeRewarding, NymNodeDetails};
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::{AccountId, Transaction};
 
-use crate::{accounts::Account, chain::DENOM, error::LocalnetError, network::Localnet, steps::Outcome, words::nym};
+use crate::accounts::Account;
+use crate::chain::DENOM;
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::steps::Outcome;
+use crate::words::nym;
 
 /// An operator and its delegator take their rewards: the balance rises by exactly that.
 pub async fn withdraw(network: &Localnet) -> Result<((), Outcome), LocalnetError> {

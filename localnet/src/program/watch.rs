@@ -6,8 +6,13 @@ use futures::future::join_all;
 use nym_epochs::Transition;
 use serde_json::json;
 
-use super::{epochs, quorum, screen::Screen, traffic::Meter, view::View, walk};
-use crate::{error::LocalnetError, network::Localnet, node::Node};
+use super::screen::Screen;
+use super::traffic::Meter;
+use super::view::View;
+use super::{epochs, quorum, walk};
+use crate::error::LocalnetError;
+use crate::network::Localnet;
+use crate::node::Node;
 
 /// Between two readings of the nodes' counters, and before a turn that failed is taken up again.
 const PAUSE: Duration = Duration::from_secs(1);

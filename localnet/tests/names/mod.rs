@@ -1,11 +1,14 @@
 //! Clients write to a name.
 
-use std::{process::Stdio, time::Duration};
+use std::process::Stdio;
+use std::time::Duration;
 
 use localnet::Setup;
 use nym_sdk::mixnet::{MixnetClientBuilder, resolve_recipient};
 use nyxd_client::leases::{NameDetails, Names};
-use tokio::{io::AsyncWriteExt, process::Command, time::timeout};
+use tokio::io::AsyncWriteExt;
+use tokio::process::Command;
+use tokio::time::timeout;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_name_stands_for_an_address_until_it_expires() {

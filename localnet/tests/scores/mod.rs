@@ -4,13 +4,14 @@ mod members;
 mod outsiders;
 mod payments;
 
+use std::time::Duration;
+
 use ed25519_dalek::SigningKey;
 use localnet::{Localnet, Setup};
 use nym_api_requests::scores::{Count, Fault, Hundredths, Maintenance, Measurement, Monitors};
 use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_mixnet_contract::types::NodeConfigUpdate;
 use serde_json::Value;
-use std::time::Duration;
 
 /// Epochs are long, and end when a test says so.
 fn measuring() -> Setup {

@@ -1,14 +1,16 @@
 //! A monitor from outside the quorum: nodes forward to its agent, and its results count while it is listed.
 
+use std::net::SocketAddr;
+use std::time::{Duration, SystemTime};
+
 use ed25519_dalek::SigningKey;
 use localnet::{Localnet, Setup};
 use nym_api_requests::SignedMessage;
 use nym_api_requests::scores::{MonitorId, StressBatch, StressResult};
 use nym_packets::{Frame, FrameVersion, KeyRotation, SecretKey};
-use nym_sdk::mixnet::{NodeIdentity, probe::Probe};
+use nym_sdk::mixnet::NodeIdentity;
+use nym_sdk::mixnet::probe::Probe;
 use nyxd_client::network_monitors::contract::msg::ExecuteMsg;
-use std::net::SocketAddr;
-use std::time::{Duration, SystemTime};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 

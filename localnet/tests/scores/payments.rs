@@ -1,10 +1,11 @@
 //! Signers are paid for what they have issued, once, wherever the payer stops. Blocks need validators: `tests/engines/validators`.
 
+use std::time::Duration;
+
 use cosmwasm_std::coin;
 use localnet::{Localnet, Setup};
 use nym_api::validator_rewarder::{Journal, Payment, PaymentState};
 use nym_ecash::{EcashDay, TicketType};
-use std::time::Duration;
 
 use super::{eventually, get};
 

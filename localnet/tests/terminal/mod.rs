@@ -1,10 +1,8 @@
 //! A shell on a pseudo-terminal, and what a person would see there: tmux wraps, scrolls and resizes as terminals do.
 
-use std::{
-    path::Path,
-    process::Command,
-    time::{Duration, Instant},
-};
+use std::path::Path;
+use std::process::Command;
+use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 

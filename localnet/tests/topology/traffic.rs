@@ -1,19 +1,17 @@
 //! Messages while epochs turn and packet keys change, and while the nym-api or the chain is away.
 
-use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::time::Duration;
 
 use futures::StreamExt;
 use localnet::{Localnet, Setup};
 use nym_network::{ApiUrl, NymNetworkDetails};
-use nym_sdk::{
-    DebugConfig,
-    mixnet::{IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetMessageSender, StoragePaths},
-};
-use nyxlet::{
-    Nyxlet,
-    chain::{Mining, Moment},
-    clock::Nanos,
-};
+use nym_sdk::DebugConfig;
+use nym_sdk::mixnet::{IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetMessageSender, StoragePaths};
+use nyxlet::Nyxlet;
+use nyxlet::chain::{Mining, Moment};
+use nyxlet::clock::Nanos;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 

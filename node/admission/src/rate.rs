@@ -1,9 +1,11 @@
 //! A token bucket for each address.
 
-use crate::Peer;
-use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
+
+use parking_lot::Mutex;
+
+use crate::Peer;
 
 /// Addresses that are remembered. Beyond that the one with the fullest bucket is forgotten, so nobody is locked out by others.
 const MOST_ADDRESSES: usize = 1 << 16;

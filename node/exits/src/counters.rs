@@ -1,8 +1,9 @@
 //! What an exit counts, for its operator.
 
-use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 /// The counts of one exit, by names in `snake_case`. Clones share them.
 #[derive(Clone, Debug, Default)]

@@ -1,11 +1,13 @@
 //! An exit of either kind, at work.
 
-use crate::{Counters, Link, Policy, packet_router, requester};
+use std::io;
+use std::time::Duration;
+
 use futures::future::{BoxFuture, FutureExt};
 use nym_sdk::DebugConfig;
 use nym_sdk::mixnet::MixnetClient;
-use std::io;
-use std::time::Duration;
+
+use crate::{Counters, Link, Policy, packet_router, requester};
 
 /// Reply blocks that are kept for a client: a window's worth, and some.
 const MOST_BLOCKS: usize = 800;

@@ -8,18 +8,19 @@ mod connection;
 mod datagrams;
 mod places;
 
-pub use nym_ip_packet_requests::IpPair;
-
-use crate::{Counters, Policy, Refusal};
-use datagrams::Datagrams;
-use nym_netstack::packet::{Content, Packet, Unreadable};
-use nym_netstack::{Settings, Stack};
-use places::Places;
 use std::collections::HashMap;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
+
+use datagrams::Datagrams;
+pub use nym_ip_packet_requests::IpPair;
+use nym_netstack::packet::{Content, Packet, Unreadable};
+use nym_netstack::{Settings, Stack};
+use places::Places;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
+
+use crate::{Counters, Policy, Refusal};
 
 /// Bytes of the longest packet in either direction. Published clients send so many whatever they are told.
 pub const MTU: u16 = 1500;

@@ -6,13 +6,13 @@
 mod direct;
 mod mixnet;
 
-pub use direct::{Direct, DirectClient};
-
-use async_trait::async_trait;
-use futures::stream::BoxStream;
-use nym_sdk::mixnet::{AnonymousSenderTag, InputMessage, Recipient, ReconstructedMessage, TransmissionLane};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
+
+use async_trait::async_trait;
+pub use direct::{Direct, DirectClient};
+use futures::stream::BoxStream;
+use nym_sdk::mixnet::{AnonymousSenderTag, InputMessage, Recipient, ReconstructedMessage, TransmissionLane};
 
 /// Packets of a lane that wait, mostly for reply blocks. As many blocks are asked for: enough to keep the client busy for a
 /// round trip, and less than a second's worth for what comes behind them.

@@ -6,8 +6,12 @@ mod messages;
 mod tun;
 mod tunnel;
 
-use crate::flows::{Limits, Outside};
-use crate::{Answers, Client, Counters, Link, Policy};
+use std::collections::{HashMap, VecDeque};
+use std::io;
+use std::net::{Ipv4Addr, Ipv6Addr};
+use std::sync::Arc;
+use std::time::Duration;
+
 use futures::StreamExt;
 use messages::{Asked, Unread, Way};
 use nym_ip_packet_requests::IpPair;
@@ -16,16 +20,14 @@ use nym_ip_packet_requests::v8::response::ControlResponse;
 use nym_sdk::mixnet::{AnonymousSenderTag, ReconstructedMessage};
 use parking_lot::Mutex;
 use rand::seq::SliceRandom;
-use std::collections::{HashMap, VecDeque};
-use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr};
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::{self, JoinSet};
 use tokio::time::Instant;
 use tun::Device;
 use tunnel::Tunnel;
+
+use crate::flows::{Limits, Outside};
+use crate::{Answers, Client, Counters, Link, Policy};
 
 /// Messages that wait for a tunnel's task.
 const MOST_WAITING: usize = 256;

@@ -3,13 +3,13 @@
 //! What is not of the public internet stays closed under `accept *:*`. Only a rule of the operator's own that names such a
 //! network, or a part of one, opens it: `ExitPolicy accept 127.0.0.0/8:*`.
 
-pub use nym_service_providers_common::exit_policy::ExitPolicy;
-
-use ipnet::IpNet;
-use parking_lot::RwLock;
 use std::net::{IpAddr, UdpSocket};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, SystemTime};
+
+use ipnet::IpNet;
+pub use nym_service_providers_common::exit_policy::ExitPolicy;
+use parking_lot::RwLock;
 use url::Url;
 
 /// Between two readings of a policy from elsewhere,

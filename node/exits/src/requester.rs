@@ -7,13 +7,12 @@ mod dialling;
 mod flight;
 mod table;
 
-pub use dialling::{Resolver, SystemResolver};
+use std::sync::Arc;
+use std::time::Duration;
 
-use crate::link::FEW_RETRANSMISSIONS;
-use crate::policy::ExitPolicy;
-use crate::{Answers, Client, Counters, Link, Policy};
 use connection::Connection;
 use dialling::Dialler;
+pub use dialling::{Resolver, SystemResolver};
 use futures::StreamExt;
 use nym_node_requests::BuildInformation;
 use nym_sdk::mixnet::socks5::relay::KEEP_ALIVE;
@@ -25,10 +24,12 @@ use nym_service_providers_common::socks5::{
     Connect, Failure, Greeting, QueryRequest, QueryResponse, Socks5Request, Socks5RequestContent,
     Socks5ResponseContent, Versions,
 };
-use std::sync::Arc;
-use std::time::Duration;
 use table::{Key, Table};
 use tokio::task::JoinSet;
+
+use crate::link::FEW_RETRANSMISSIONS;
+use crate::policy::ExitPolicy;
+use crate::{Answers, Client, Counters, Link, Policy};
 
 const NAME: &str = "nym-network-requester";
 

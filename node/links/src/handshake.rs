@@ -1,11 +1,13 @@
 //! The handshake `XKpsk3`: the caller knows the key of whom it calls, and shows its own.
 
-use crate::{LinkError, Opener, Sealer};
+use std::time::Duration;
+
 use nym_packets::{NoiseHeader, NoiseMessageKind, NoisePattern, NoiseVersion, PublicKey, SecretKey, noise_psk};
 use snow::{Builder, HandshakeState};
-use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::timeout;
+
+use crate::{LinkError, Opener, Sealer};
 
 /// Both sides give a handshake up after it.
 pub const HANDSHAKE_PATIENCE: Duration = Duration::from_millis(1500);

@@ -30,9 +30,8 @@ mod handshake;
 mod stream;
 
 pub use handshake::{HANDSHAKE_PATIENCE, LinkKey, answer, dial};
-pub use stream::{Opener, Sealer};
-
 use nym_packets::PacketError;
+pub use stream::{Opener, Sealer};
 
 /// Why a link cannot be used, or not any longer. Close its connection.
 #[derive(Debug, thiserror::Error)]

@@ -3,11 +3,12 @@
 //! `snow` makes the handshake. What follows it is AES-256-GCM with a counter (Noise 5.1, 12.4), which `ring` does in place and
 //! several times as fast. The tests hold it against `snow`'s own transport.
 
-use crate::LinkError;
 use nym_packets::{NoiseHeader, NoiseMessageKind, NoisePattern, NoiseVersion};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use snow::HandshakeState;
 use zeroize::Zeroizing;
+
+use crate::LinkError;
 
 /// Bytes of an authentication tag.
 const TAG: usize = 16;

@@ -1,8 +1,9 @@
 //! All that others need to reach a node, as one thing that it has signed (5.7).
 
-use crate::{HostInformation, Roles, Signed, Vpn, Websockets};
 use ed25519_dalek::VerifyingKey;
 use serde::{Deserialize, Serialize};
+
+use crate::{HostInformation, Roles, Signed, Vpn, Websockets};
 
 /// Where nodes take packets unless they say otherwise.
 pub const USUAL_MIX_PORT: u16 = 1789;

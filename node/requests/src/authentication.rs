@@ -1,11 +1,12 @@
 //! How a client that is registered says who it is (3.6).
 
-use crate::encoding::base64;
-use crate::{GatewayProtocolError, OLDEST_PROTOCOL, PROTOCOL};
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use nym_packets::{Identity, SessionKey};
 use rand::{CryptoRng, RngCore};
 use serde::{Deserialize, Serialize};
+
+use crate::encoding::base64;
+use crate::{GatewayProtocolError, OLDEST_PROTOCOL, PROTOCOL};
 
 /// Seconds that the clocks of client and gateway may be apart.
 const MOST_SKEW: u64 = 120;

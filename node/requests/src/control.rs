@@ -1,9 +1,11 @@
 //! Control messages: the text frames on a client's websocket (3.3, 3.4).
 
-use crate::Authentication;
 use nym_packets::{PacketError, SessionKey};
 use rand::{CryptoRng, RngCore};
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::Authentication;
 
 /// What a client says to its gateway.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,9 +1,11 @@
 //! What a node says of itself over HTTP (5.1, 5.2). Members keep their order: the signature is over the text.
 
-use crate::encoding::base58;
+use std::net::IpAddr;
+
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use serde::{Deserialize, Serialize};
-use std::net::IpAddr;
+
+use crate::encoding::base58;
 
 /// `/health`
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

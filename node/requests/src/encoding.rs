@@ -23,9 +23,10 @@ pub(crate) mod base58 {
 
 /// Byte strings in base64 with padding.
 pub(crate) mod base64 {
-    use super::{Deserialize, Deserializer, Error, Serializer};
     use ::base64::Engine;
     use ::base64::engine::general_purpose::STANDARD;
+
+    use super::{Deserialize, Deserializer, Error, Serializer};
 
     pub(crate) fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&STANDARD.encode(bytes))

@@ -1,9 +1,10 @@
 //! How a new client and a gateway agree on a key and prove their identities to each other (3.5).
 
-use crate::GatewayProtocolError;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use nym_packets::{Identity, PublicKey, SecretKey, SessionKey};
 use rand::{CryptoRng, RngCore};
+
+use crate::GatewayProtocolError;
 
 /// The gateway's last message: the client is registered.
 pub const REGISTERED: [u8; 1] = [1];

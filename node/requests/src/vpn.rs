@@ -1,10 +1,12 @@
 //! What a gateway of the VPN says of itself (5.7; `docs/protocol/clients-and-exit.md` 5.2). Members keep their order: signatures
 //! are over the text.
 
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
 use crate::Signed;
 use crate::encoding::base58;
-use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 
 /// All that clients and entries need of a gateway: a part of its [`Announcement`](crate::Announcement).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

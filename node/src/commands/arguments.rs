@@ -1,13 +1,15 @@
 //! What may be set by arguments and variables.
 
-use super::exits::{ExitArguments, Kind};
-use super::settings::{Modes, Settings};
-use super::vpn::VpnArguments;
+use std::net::{IpAddr, SocketAddr};
+
 use anyhow::bail;
 use clap::{Args, ValueEnum};
 use nym_keyfiles::Secret;
-use std::net::{IpAddr, SocketAddr};
 use url::Url;
+
+use super::exits::{ExitArguments, Kind};
+use super::settings::{Modes, Settings};
+use super::vpn::VpnArguments;
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {

@@ -1,9 +1,9 @@
 //! `nym-node doctor`: why a node is not listed, or has no role.
 
-use super::Instance;
-use super::identity::{data, identity};
-use super::run::{NO_TERMS, is_public};
-use super::settings::{Settings, USUAL_HTTP_PORT};
+use std::net::{IpAddr, SocketAddr};
+use std::process::ExitCode;
+use std::time::Duration;
+
 use anyhow::Context;
 use ed25519_dalek::SigningKey;
 use nym_api_requests::NymApiClient;
@@ -16,11 +16,13 @@ use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{Config, QueryClient};
 use semver::Version;
 use serde_json::{Value, json};
-use std::net::{IpAddr, SocketAddr};
-use std::process::ExitCode;
-use std::time::Duration;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
+
+use super::Instance;
+use super::identity::{data, identity};
+use super::run::{NO_TERMS, is_public};
+use super::settings::{Settings, USUAL_HTTP_PORT};
 
 /// Nodes' requests are refused when clocks differ by more.
 const CLOCK_TOLERANCE: i64 = 30;

@@ -1,7 +1,8 @@
 //! What an operator says about exits, and each of them on its own: `nym-node network-requester`, `nym-node ip-packet-router`.
 
-use super::Instance;
-use super::arguments::set;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use nym_exits::policy::ExitPolicy;
@@ -13,9 +14,10 @@ use nym_program::{Format, end_of_stdin, stop_signal};
 use nym_sdk::mixnet::{MixnetClientBuilder, StoragePaths};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use std::net::IpAddr;
-use std::path::{Path, PathBuf};
 use url::Url;
+
+use super::Instance;
+use super::arguments::set;
 
 /// `[service_providers]` of a node's configuration. Of the three sources of a policy the first that is set counts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -1,7 +1,7 @@
 //! What the node's keys are for, outside of the node: bonding it, and looking at them.
 
-use super::Instance;
-use super::settings::{Settings, USUAL_HTTP_PORT};
+use std::path::{Path, PathBuf};
+
 use anyhow::{Context, bail};
 use clap::Args;
 use ed25519_dalek::{Signer, SigningKey};
@@ -9,7 +9,9 @@ use nym_keyfiles::ED25519;
 use nym_node::NodeKeys;
 use nym_program::{Format, quoted};
 use serde_json::{Value, json};
-use std::path::{Path, PathBuf};
+
+use super::Instance;
+use super::settings::{Settings, USUAL_HTTP_PORT};
 
 /// What a node has to pledge at least, unless the network's admin has changed it.
 const PLEDGE: &str = "100nym";

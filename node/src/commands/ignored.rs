@@ -1,6 +1,7 @@
 //! Arguments of the published node for what this one does not have: scripts that give them go on working, and are told.
 
-use clap::{Arg, ArgMatches, Args, Command, Error, FromArgMatches, parser::ValueSource};
+use clap::parser::ValueSource;
+use clap::{Arg, ArgMatches, Args, Command, Error, FromArgMatches};
 
 /// Whoever builds one of these things takes its arguments out.
 const NAMES: [&str; 11] = [

@@ -1,7 +1,7 @@
 //! `nym-node maintenance`: tells every monitor that the node will be away (`docs/scores.md`).
 
-use super::Instance;
-use super::identity::{data, identity};
+use std::path::Path;
+
 use anyhow::{Context, ensure};
 use futures::future::join_all;
 use nym_api_requests::scores::Maintenance;
@@ -10,7 +10,9 @@ use nym_network::Network;
 use nym_program::Format;
 use nyxd_client::{Config, QueryClient, QuorumContracts, machine_time};
 use serde_json::json;
-use std::path::Path;
+
+use super::Instance;
+use super::identity::{data, identity};
 
 /// Fails unless at least half of the members grant it: then the others cannot lower the median.
 pub(super) async fn announce(

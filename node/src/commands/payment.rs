@@ -1,6 +1,7 @@
 //! How a gateway is paid (6.4): by the quorum of its network, to an account of its own.
 
-use super::settings::Settings;
+use std::path::Path;
+
 use anyhow::{Context, bail};
 use bip39::{Language, Mnemonic};
 use nym_keyfiles::{Secret, read, write_private};
@@ -9,8 +10,9 @@ use nym_node::Tickets;
 use nyxd_client::{AccountKey, Config, QueryClient, QuorumContracts, SigningClient};
 use rand::RngCore;
 use rand::rngs::OsRng;
-use std::path::Path;
 use zeroize::Zeroizing;
+
+use super::settings::Settings;
 
 /// The words of the account; the published node has the same file.
 const MNEMONIC_FILE: &str = "cosmos_mnemonic";
@@ -88,8 +90,9 @@ fn words(data: &Path) -> anyhow::Result<Zeroizing<String>> {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
-    use super::*;
     use nym_network::NymContracts;
+
+    use super::*;
 
     #[test]
     fn a_gateway_has_one_account_and_tickets_need_a_quorum() {

@@ -1,11 +1,10 @@
 //! `nym-node run`.
 
-use super::Instance;
-use super::arguments::Arguments;
-use super::identity::{bonding_command, bonding_json};
-use super::ignored::Ignored;
-use super::payment::tickets;
-use super::settings::Settings;
+use std::fs::{File, TryLockError, create_dir_all};
+use std::net::IpAddr;
+use std::os::unix::net::UnixDatagram;
+use std::path::{Path, PathBuf};
+
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use nym_exits::policy::source_addresses;
@@ -13,10 +12,13 @@ use nym_network::Network;
 use nym_node::{Config, Node, NodeKeys};
 use nym_program::{Format, end_of_stdin, stop_signal};
 use serde_json::json;
-use std::fs::{File, TryLockError, create_dir_all};
-use std::net::IpAddr;
-use std::os::unix::net::UnixDatagram;
-use std::path::{Path, PathBuf};
+
+use super::Instance;
+use super::arguments::Arguments;
+use super::identity::{bonding_command, bonding_json};
+use super::ignored::Ignored;
+use super::payment::tickets;
+use super::settings::Settings;
 
 /// What an operator is told who has not accepted the terms.
 pub(super) const NO_TERMS: &str = "this node's score is 0 and it earns nothing until it runs with \

@@ -1,17 +1,19 @@
 //! `config/config.toml` of a node, with the names of the published one (5.6). An empty text and port 0 mean that nothing is set.
 
-use super::exits::Providers;
-use super::vpn::{Lp, Wireguard};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
+use std::path::Path;
+use std::time::Duration;
+
 use anyhow::{Context, bail};
 use nym_keyfiles::settings::{self, SettingsError, Unknown};
 use nym_keyfiles::{Secret, empty_is_none, write_private};
 use nym_node::{About, Config, Mode, Shown};
 use nym_topology::ChainSource;
 use serde::{Deserialize, Serialize};
-use std::net::{IpAddr, Ipv6Addr, SocketAddr};
-use std::path::Path;
-use std::time::Duration;
 use url::Url;
+
+use super::exits::Providers;
+use super::vpn::{Lp, Wireguard};
 
 /// Where a node describes itself unless told otherwise. Who bonds it names no port then.
 pub(super) const USUAL_HTTP_PORT: u16 = 8080;

@@ -1,13 +1,15 @@
 //! What an operator says about the VPN.
 
-use super::arguments::set;
-use super::settings::{Settings, everywhere, port};
+use std::net::SocketAddr;
+
 use anyhow::ensure;
 use clap::Args;
 use nym_keyfiles::empty_is_none;
 use nym_node::{NodeError, Vpn};
 use serde::{Deserialize, Serialize};
-use std::net::SocketAddr;
+
+use super::arguments::set;
+use super::settings::{Settings, everywhere, port};
 
 /// Bytes of an operator's name, which is in every list.
 const LONGEST_NAME: usize = 64;

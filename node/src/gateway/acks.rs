@@ -2,15 +2,17 @@
 //!
 //! Clients that are there confirm within a round trip, so most messages, and cover traffic with them, never reach the disk.
 
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::mpsc;
+use tokio::time::sleep_until;
+
 use super::clients::{Clients, MessageId};
 use super::store::{Item, Store};
 use crate::DropReason;
 use crate::data_plane::DataPlane;
 use crate::mixing::egress::Outgoing;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
-use tokio::sync::mpsc;
-use tokio::time::sleep_until;
 
 /// How long a client has to confirm a message before it is written.
 const GRACE: Duration = Duration::from_millis(100);

@@ -2,13 +2,14 @@
 
 mod mailbox;
 
-pub use mailbox::{Attachment, MessageId};
+use std::collections::HashMap;
 
-use super::store::Record;
+pub use mailbox::{Attachment, MessageId};
 use mailbox::{Mailbox, Totals};
 use nym_packets::{Identity, SessionKey};
 use parking_lot::Mutex;
-use std::collections::HashMap;
+
+use super::store::Record;
 
 /// Clients at a time.
 const MOST_CLIENTS: usize = 1 << 18;
@@ -217,8 +218,9 @@ impl From<Bandwidth> for (i64, u64) {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use ed25519_dalek::SigningKey;
+
+    use super::*;
 
     pub(super) fn client(seed: u8) -> Identity {
         Identity::from_bytes(SigningKey::from_bytes(&[seed; 32]).verifying_key().to_bytes()).unwrap()

@@ -1,22 +1,26 @@
 //! Clients' websockets (3.1).
 
-use super::session::{Gateway, Incoming, Reaction, Session};
-use crate::accept::{accept, peer};
-use crate::data_plane::DataPlane;
-use crate::mixing::egress::Load;
-use futures::{SinkExt, StreamExt};
-use nym_node_requests::GatewayMessage;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
+
+use futures::{SinkExt, StreamExt};
+use nym_node_requests::GatewayMessage;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
-use tokio_tungstenite::tungstenite::http::{HeaderValue, StatusCode, header::ORIGIN};
-use tokio_tungstenite::tungstenite::{Bytes, Error, Message, protocol::WebSocketConfig};
+use tokio_tungstenite::tungstenite::http::header::ORIGIN;
+use tokio_tungstenite::tungstenite::http::{HeaderValue, StatusCode};
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 use tokio_tungstenite::{WebSocketStream, accept_hdr_async_with_config};
 use url::Url;
+
+use super::session::{Gateway, Incoming, Reaction, Session};
+use crate::accept::{accept, peer};
+use crate::data_plane::DataPlane;
+use crate::mixing::egress::Load;
 
 /// Connections at a time.
 const MOST_CONNECTIONS: usize = 8192;

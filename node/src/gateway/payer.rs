@@ -1,14 +1,16 @@
 //! Who gets the bandwidth of a ticket, in the same write as the ticket.
 
+use std::sync::Arc;
+
+use nym_ecash::{SerialNumber, TicketType};
+use nym_packets::Identity;
+
 use super::clients::Clients;
 use super::payments::Refusal;
 use super::store::{Item, Store};
 use super::tickets::{Presented, Ticket, Tickets};
 use crate::vpn::peers::Peers;
 use crate::vpn::registry::{Applicant, Unserved};
-use nym_ecash::{SerialNumber, TicketType};
-use nym_packets::Identity;
-use std::sync::Arc;
 
 /// Who pays, and where its balance is.
 #[derive(Clone)]

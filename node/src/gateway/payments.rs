@@ -1,13 +1,9 @@
 //! Taking tickets for bandwidth, and being paid for them (6.2, 6.3).
 
-use super::clients::Clients;
-use super::payer::Payer;
-use super::session::Reaction;
-use super::store::{Item, Store};
-use super::tickets::{Stage, Ticket, Tickets};
-use crate::config;
-use crate::vpn::peers::Peers;
-use crate::vpn::registry::Unserved;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
 use futures::future::join_all;
 use nym_api_requests::ecash::UNKNOWN_TICKETS;
 use nym_api_requests::provider::Payout;
@@ -20,11 +16,17 @@ use nym_packets::Identity;
 use nyxd_client::Ledger;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use std::time::{Duration, Instant};
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{sleep, timeout};
+
+use super::clients::Clients;
+use super::payer::Payer;
+use super::session::Reaction;
+use super::store::{Item, Store};
+use super::tickets::{Stage, Ticket, Tickets};
+use crate::config;
+use crate::vpn::peers::Peers;
+use crate::vpn::registry::Unserved;
 
 /// Payments that are verified or wait for it; more are refused.
 const MOST_WAITING: usize = 256;

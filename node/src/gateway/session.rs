@@ -1,9 +1,7 @@
 //! What a client may say, and what it gets for an answer (3.3 to 3.9): messages in, messages out.
 
-use super::clients::{Attachment, Charged, Clients};
-use super::payments::Payments;
-use super::store::{Item, Store};
-use crate::DropReason;
+use std::sync::Arc;
+
 use ed25519_dalek::SigningKey;
 use nym_admission::{Peer, RateLimit};
 use nym_node_requests::{
@@ -12,7 +10,11 @@ use nym_node_requests::{
 };
 use nym_packets::{ForwardRequest, Identity, SessionKey};
 use rand::{CryptoRng, RngCore};
-use std::sync::Arc;
+
+use super::clients::{Attachment, Charged, Clients};
+use super::payments::Payments;
+use super::store::{Item, Store};
+use crate::DropReason;
 
 /// New clients of one address at once: many may share it, and programs without storage are new at each start.
 const REGISTRATION_BURST: u32 = 200;
@@ -319,12 +321,14 @@ impl From<GatewayMessage> for Reaction {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
+    use std::net::SocketAddr;
+    use std::time::Instant;
+
     use nym_node_requests::ClientRegistration;
     use nym_packets::{ForwardForm, KeyRotation, OutgoingPacket};
     use rand::rngs::OsRng;
-    use std::net::SocketAddr;
-    use std::time::Instant;
+
+    use super::*;
 
     const NOW: u64 = 1_767_225_600;
 

@@ -1,18 +1,20 @@
 //! What a gateway knows after a restart: its clients' keys and bandwidth, when they last authenticated, the tickets that they
 //! have paid with, the messages that wait for them, and the peers of its VPN.
 
-use super::clients::{Bandwidth, Clients, MessageId};
-use super::tickets::Tickets;
-use crate::vpn::peers::{self, Peers};
-use crate::{NodeError, unix_time};
-use nym_ecash::SerialNumber;
-use redb::backends::FileBackend;
-use redb::{Database, DatabaseError, ReadableDatabase, ReadableTable, TableDefinition};
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use nym_ecash::SerialNumber;
+use redb::backends::FileBackend;
+use redb::{Database, DatabaseError, ReadableDatabase, ReadableTable, TableDefinition};
 use tokio::sync::{mpsc, oneshot};
+
+use super::clients::{Bandwidth, Clients, MessageId};
+use super::tickets::Tickets;
+use crate::vpn::peers::{self, Peers};
+use crate::{NodeError, unix_time};
 
 /// By identity: the session key, then the time of the last authentication, 8 bytes.
 const CLIENTS: TableDefinition<'_, &[u8; 32], &[u8; Record::LEN]> = TableDefinition::new("clients");

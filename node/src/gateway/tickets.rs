@@ -1,12 +1,13 @@
 //! Tickets that clients have paid with: which signers know them, and which are paid (6.2, 6.3). No sockets, no clock.
 
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
 use nym_ecash::{EcashDay, SerialNumber};
 use parking_lot::Mutex;
 use rand::Rng;
 use rand::seq::SliceRandom;
 use serde::{Deserialize, Serialize};
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
 
 const DAY: i64 = 24 * 3600;
 /// Between two payments; signers want a day between their votes.
@@ -259,9 +260,10 @@ impl Ticket {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use rand::SeedableRng;
     use rand::rngs::StdRng;
+
+    use super::*;
 
     const SIGNERS: [&str; 4] = ["a", "b", "c", "d"];
     const NEEDED: usize = 3;

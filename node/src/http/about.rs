@@ -1,13 +1,14 @@
 //! Who and where the node is.
 
-use super::State;
-use super::answer::{Output, OutputQuery};
-use crate::standing::Standing;
 use axum::response::Response;
 use nym_node_requests::{
     Announcement, AuxiliaryDetails, BuildInformation, Health, NodeDescription, Roles, Signed, SignedHostInformation,
 };
 use serde_json::json;
+
+use super::State;
+use super::answer::{Output, OutputQuery};
+use crate::standing::Standing;
 
 /// Whether the node runs, and for how long.
 #[utoipa::path(get, path = "/health", tag = "node", params(OutputQuery), responses((status = 200, body = Health)))]

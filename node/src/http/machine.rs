@@ -1,12 +1,14 @@
 //! What the node says of its machine. Linux tells all of it in files; elsewhere nothing is known.
 
-use super::State;
-use super::answer::{Output, OutputQuery, Reason, refuse};
+use std::fs::read_to_string;
+use std::thread::available_parallelism;
+
 use axum::http::StatusCode;
 use axum::response::Response;
 use nym_node_requests::{Cpu, CryptoHardware, Hardware, LoadLevel, NodeLoad, SystemInfo};
-use std::fs::read_to_string;
-use std::thread::available_parallelism;
+
+use super::State;
+use super::answer::{Output, OutputQuery, Reason, refuse};
 
 /// How busy the machine is.
 #[utoipa::path(get, path = "/load", tag = "node", params(OutputQuery), responses((status = 200, body = NodeLoad)))]

@@ -1,18 +1,20 @@
 //! What the node has counted since it started.
 
+use std::fmt::Write;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use nym_node_requests::{EgressStats, IngressStats, MixingStats, PacketStats, VerlocStats, WireguardStats};
+use parking_lot::Mutex;
+use time::OffsetDateTime;
+
 use super::answer::{Missing, Output, OutputQuery, Reason, missing, refuse};
 use super::{State, Told};
 use crate::counters::{Counters, DropReason};
 use crate::keys::is_same;
 use crate::standing::Standing;
-use axum::http::{HeaderMap, StatusCode, header};
-use axum::response::{IntoResponse, Response};
-use nym_node_requests::{EgressStats, IngressStats, MixingStats, PacketStats, VerlocStats, WireguardStats};
-use parking_lot::Mutex;
-use std::fmt::Write;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
-use time::OffsetDateTime;
 
 /// Between two looks of [`MixingClock`].
 const TICK: Duration = Duration::from_secs(30);

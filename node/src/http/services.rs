@@ -1,7 +1,7 @@
 //! What the node does for clients.
 
-use super::State;
-use super::answer::{Missing, Output, OutputQuery, missing};
+use std::time::UNIX_EPOCH;
+
 use axum::response::Response;
 use nym_exits::Exit;
 use nym_node_requests::{
@@ -9,7 +9,9 @@ use nym_node_requests::{
 };
 use nym_sdk::mixnet::Recipient;
 use serde_json::json;
-use std::time::UNIX_EPOCH;
+
+use super::State;
+use super::answer::{Missing, Output, OutputQuery, missing};
 
 const NO_EXIT: &str = "this node runs no such exit";
 const NO_VPN: &str = "this node is no VPN";

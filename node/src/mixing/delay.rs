@@ -1,11 +1,11 @@
 //! Packets that wait for their time.
 
-use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::collections::BTreeMap;
-use std::io;
 use std::sync::Arc;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use parking_lot::{Condvar, Mutex, MutexGuard};
 
 /// Between two times at which packets leave, when many are due: they leave together then, which costs less.
 const TICK: Duration = Duration::from_micros(100);
@@ -147,8 +147,9 @@ impl<T> DelayQueue<T> {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use std::sync::mpsc;
+
+    use super::*;
 
     #[test]
     fn items_leave_when_they_are_due() {

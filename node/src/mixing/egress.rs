@@ -1,23 +1,26 @@
 //! Sending packets: one connection for each next hop (2.3), encrypted if it announces a key (2.2).
 
-use crate::DropReason;
-use crate::counters::{Counters, add};
-use crate::mixing::next_hops::NextHops;
-use nym_node_links::{LinkError, LinkKey, Sealer, dial};
-use nym_packets::{Frame, FrameVersion, KeyRotation, OutgoingPacket, SecretKey};
-use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
+
+use nym_node_links::{LinkError, LinkKey, Sealer, dial};
+use nym_packets::{Frame, FrameVersion, KeyRotation, OutgoingPacket, SecretKey};
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
-use tokio::sync::mpsc::{self, error::TrySendError};
+use tokio::sync::mpsc::error::TrySendError;
+use tokio::sync::mpsc::{self};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
+
+use crate::DropReason;
+use crate::counters::{Counters, add};
+use crate::mixing::next_hops::NextHops;
 
 /// Packets that wait for one next hop.
 const QUEUE: usize = 2000;
@@ -277,8 +280,9 @@ impl Link {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use tokio::net::TcpListener;
+
+    use super::*;
 
     fn plain(counters: &Arc<Counters>) -> Egress {
         Egress::new(None, Arc::new(NextHops::new(true)), counters.clone())

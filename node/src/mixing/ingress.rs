@@ -1,22 +1,24 @@
 //! Reading packets from connections (2.1, 2.2). Whoever connects only writes.
 
+use std::io;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use nym_node_links::{LinkError, Opener, answer};
+use nym_packets::{Frame, PacketError, SecretKey};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{Semaphore, watch};
+use tokio::time::timeout;
+
 use super::loss::Loss;
 use super::next_hops::NextHops;
 use super::processor::Received;
 use crate::DropReason;
 use crate::accept::accept;
 use crate::data_plane::DataPlane;
-use nym_node_links::{LinkError, Opener, answer};
-use nym_packets::{Frame, PacketError, SecretKey};
-use std::io;
-use std::net::SocketAddr;
-use std::pin::pin;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, watch};
-use tokio::time::timeout;
 
 /// Connections at a time.
 const MOST_CONNECTIONS: usize = 4096;

@@ -2,12 +2,10 @@
 
 mod ring;
 
-pub(crate) use ring::Ring;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-use crate::counters::{Counters, DropReason, add};
-use crate::data_plane::DataPlane;
-use crate::mixing::egress::Outgoing;
-use crate::router::Router;
 use nym_packets::{
     AckKey, Acknowledged, Destination, FragmentId, HeaderPlan, PacketError, PacketSize, PublicKey, ReplyBlock, SetId,
     Version, seal_cover,
@@ -15,9 +13,12 @@ use nym_packets::{
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use rand::{CryptoRng, Rng, RngCore};
-use std::collections::VecDeque;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+pub(crate) use ring::Ring;
+
+use crate::counters::{Counters, DropReason, add};
+use crate::data_plane::DataPlane;
+use crate::mixing::egress::Outgoing;
+use crate::router::Router;
 
 /// What does not come back within it is lost.
 const PATIENCE: Duration = Duration::from_secs(30);

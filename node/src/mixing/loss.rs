@@ -1,7 +1,8 @@
 //! Losing packets on purpose, so that a test network can show what monitors make of it. No setting of the program leads here.
 
-use rand::Rng;
 use std::sync::atomic::{AtomicU8, Ordering};
+
+use rand::Rng;
 
 /// Percent of the packets that are lost on arrival, of unlisted callers and of listed nodes.
 #[derive(Debug, Default)]

@@ -1,17 +1,19 @@
 //! Which addresses packets may go to (2.7): those of nodes, so that nobody reaches anything else through the mixnet. And who
 //! encrypts there (2.2).
 
-use super::loops::Ring;
+use std::collections::{HashMap, HashSet};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use nym_api_requests::directory::NoiseKey;
 use nym_node_links::LinkKey;
 use nym_packets::PublicKey;
 use nym_topology::{Node, is_private};
 use parking_lot::RwLock;
-use std::collections::{HashMap, HashSet};
-use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::watch;
+
+use super::loops::Ring;
 
 /// The addresses of the network's nodes.
 #[derive(Debug)]
@@ -138,9 +140,10 @@ fn canonical(address: SocketAddr) -> SocketAddr {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use nym_api_requests::directory::{NodeRole, SemiSkimmedNode, SkimmedNode, SupportedRoles};
     use nym_packets::NoiseVersion;
+
+    use super::*;
 
     fn node(ip: &str, noise_key: Option<u8>) -> Node {
         let basic = SkimmedNode {

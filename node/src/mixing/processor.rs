@@ -1,10 +1,12 @@
 //! What a node finds in packets (2.4, 2.8): bytes in, what to do with them out.
 
-use crate::DropReason;
-use crate::packet_keys::PacketKeys;
-use nym_packets::{KeyRotation, NodeAddress, OutgoingPacket, PacketSecrets, PacketSize, Processed, split_ack};
 use std::sync::Arc;
 use std::time::Duration;
+
+use nym_packets::{KeyRotation, NodeAddress, OutgoingPacket, PacketSecrets, PacketSize, Processed, split_ack};
+
+use crate::DropReason;
+use crate::packet_keys::PacketKeys;
 
 /// A packet from another node.
 #[derive(Clone, Debug)]
@@ -129,10 +131,13 @@ impl Instruction {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
-    use nym_packets::{AckKey, Acknowledged, Destination, HeaderPlan, Hop, ReplyBlock, Version};
-    use rand::{SeedableRng, rngs::StdRng};
     use std::net::SocketAddr;
+
+    use nym_packets::{AckKey, Acknowledged, Destination, HeaderPlan, Hop, ReplyBlock, Version};
+    use rand::SeedableRng;
+    use rand::rngs::StdRng;
+
+    use super::*;
 
     #[test]
     fn packets_are_unwrapped_once_and_garbage_never() {

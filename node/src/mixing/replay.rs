@@ -4,12 +4,12 @@ mod journal;
 mod layer;
 mod marks;
 
-pub(crate) use journal::Journal;
+use std::collections::VecDeque;
 
+pub(crate) use journal::Journal;
 use layer::Layer;
 use marks::Marks;
 use nym_packets::{ReplayTag, SecretKey};
-use std::collections::VecDeque;
 
 /// Layers at a time: 1 GiB, 290 million packets. With all of them full one new packet in 100,000 is taken for an old one.
 /// Beyond that the oldest are forgotten.
@@ -65,8 +65,10 @@ impl ReplayFilter {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngCore, SeedableRng};
+
     use super::*;
-    use rand::{RngCore, SeedableRng, rngs::StdRng};
 
     fn filter() -> ReplayFilter {
         ReplayFilter::new(&SecretKey::from_bytes([1; 32]), true)

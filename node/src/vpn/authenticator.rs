@@ -1,9 +1,8 @@
 //! Registration over the mixnet (`docs/protocol/clients-and-exit.md` 5.5). Senders have no address to be limited by, so nothing is kept
 //! for them between their two messages. The protocol has no refusal but silence.
 
-use super::desk::Desk;
-use super::registry::{Applicant, Place, Proof};
-use crate::keys::derive;
+use std::sync::Arc;
+
 use ed25519_dalek::SigningKey;
 use futures::StreamExt;
 use nym_admission::Peer as Source;
@@ -14,8 +13,11 @@ use nym_tunnels::{Kind, PublicKey, StaticSecret};
 use nym_vpn_requests::Registered;
 use nym_vpn_requests::authenticator::{self, Answer, Question, Request, Response};
 use sha2::{Digest, Sha256};
-use std::sync::Arc;
 use zeroize::Zeroizing;
+
+use super::desk::Desk;
+use super::registry::{Applicant, Place, Proof};
+use crate::keys::derive;
 
 /// Requests at a time; others wait in the mailbox.
 const AT_ONCE: usize = 16;

@@ -1,18 +1,20 @@
 //! What is behind all three doors: registration and payment. What is answered is on disk.
 
-use super::listed::Listed;
-use super::peers::Peers;
-use super::registry::{Applicant, Key, Proof, Unserved};
-use crate::gateway::payer::Payer;
-use crate::gateway::payments::{Payments, Refusal};
-use crate::gateway::store::{Item, Store};
+use std::sync::Arc;
+
 use nym_admission::{Peer as Source, Places};
 use nym_ecash::CredentialSpendingData;
 use nym_ecash::verifier::Rejection;
 use nym_exits::Policy;
 use nym_tunnels::Kind;
 use nym_vpn_requests::Registered;
-use std::sync::Arc;
+
+use super::listed::Listed;
+use super::peers::Peers;
+use super::registry::{Applicant, Key, Proof, Unserved};
+use crate::gateway::payer::Payer;
+use crate::gateway::payments::{Payments, Refusal};
+use crate::gateway::store::{Item, Store};
 
 /// Payments at a time, of which each source has its share: half of those that may wait for verification.
 pub(super) const MOST_PAYING: usize = 128;

@@ -1,14 +1,16 @@
 //! The other gateways of the VPN, by what they have signed: an entry leads to two ports of each exit, and nowhere else.
 
-use crate::mixing::next_hops::NextHops;
-use nym_topology::{Topology, is_allowed};
-use nym_tunnels::Tunnels;
 use std::collections::HashSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
+
+use nym_topology::{Topology, is_allowed};
+use nym_tunnels::Tunnels;
 use tokio::sync::watch;
 use tokio::time::timeout;
+
+use crate::mixing::next_hops::NextHops;
 
 /// How long a client waits for a newer list: the gateway may just have started, or its exit be new.
 const PATIENCE: Duration = Duration::from_secs(3);

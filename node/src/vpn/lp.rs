@@ -1,18 +1,20 @@
 //! Registration by the Lewes protocol, and its way through an entry to an exit (`docs/protocol/clients-and-exit.md` 5.3, 5.4).
 
-use super::desk::Desk;
-use super::registry::{Applicant, Proof};
-use crate::accept::{accept, peer};
-use nym_admission::RateLimit;
-use nym_tunnels::Kind;
-use nym_vpn_requests::lp::{Answer, Forward, Keys, Request, Role, Server};
-use nym_vpn_requests::{Error, Refusal};
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use nym_admission::RateLimit;
+use nym_tunnels::Kind;
+use nym_vpn_requests::lp::{Answer, Forward, Keys, Request, Role, Server};
+use nym_vpn_requests::{Error, Refusal};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
+
+use super::desk::Desk;
+use super::registry::{Applicant, Proof};
+use crate::accept::{accept, peer};
 
 /// Connections at a time.
 const MOST_CONNECTIONS: usize = 2048;

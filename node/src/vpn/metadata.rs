@@ -1,11 +1,12 @@
 //! Balance and top-ups, over HTTP inside the tunnel (`docs/protocol/clients-and-exit.md` 5.7). Who asks is known by the tunnel's key,
 //! not by an address.
 
-use super::desk::Desk;
-use super::registry::{Key, Unserved};
+use std::sync::Arc;
+
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, State};
-use axum::http::{StatusCode, header::CONNECTION};
+use axum::http::StatusCode;
+use axum::http::header::CONNECTION;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
@@ -14,9 +15,11 @@ use nym_vpn_requests::Refusal;
 use nym_vpn_requests::metadata::{
     AVAILABLE_PATH, MAX_BODY, Question, Request, TOP_UP_PATH, UPGRADE_MODE_PATH, VERSION, VERSION_PATH,
 };
-use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
+
+use super::desk::Desk;
+use super::registry::{Key, Unserved};
 
 /// Answers until the tunnels end. It is they that bound the connections.
 pub(super) async fn serve(mut connections: mpsc::Receiver<MetadataConnection>, desk: Arc<Desk>) {

@@ -1,15 +1,17 @@
 //! The registry and the tunnels, kept in step. Balances run down in the tunnels' meters; the registry has what is stored of them.
 
-use super::registry::{Applicant, HOUR, Key, Peer, Place, Proof, Registry, Unserved};
-use crate::config;
+use std::collections::HashSet;
+use std::time::{Duration, Instant};
+
 use nym_exits::Counters;
 use nym_tunnels::{Kind, Tunnels, Usage};
 use nym_vpn_requests::Addresses;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
-use std::collections::HashSet;
-use std::time::{Duration, Instant};
 use tokio::time::sleep;
+
+use super::registry::{Applicant, HOUR, Key, Peer, Place, Proof, Registry, Unserved};
+use crate::config;
 
 /// Between two looks at the meters. A crash gives back what was used since the last one was stored.
 const METERING: Duration = Duration::from_secs(5);

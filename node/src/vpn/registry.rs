@@ -1,16 +1,17 @@
 //! Who may use the VPN, as what and at which addresses. No sockets, no clock: age is counted in hours that the gateway has run, so
 //! no date that jumps takes a balance away.
 
-use nym_ecash::TicketType;
-use nym_tunnels::{Kind, Usage};
-use nym_vpn_requests::Addresses;
-use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6};
-use rand::Rng;
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::ops::Range;
 use std::time::Duration;
+
+use nym_ecash::TicketType;
+use nym_tunnels::{Kind, Usage};
+use nym_vpn_requests::Addresses;
+use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6};
+use rand::Rng;
 
 /// The unit of age.
 pub(super) const HOUR: Duration = Duration::from_secs(3600);

@@ -1,5 +1,8 @@
 //! A client of the gateway's protocol, as small as it can be: no cover traffic, no retransmission.
 
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use futures::{SinkExt, StreamExt};
 use nym_api_requests::directory::{NodeRole, SkimmedNode};
@@ -12,8 +15,6 @@ use nym_packets::{
     SessionKey, Version, open, seal,
 };
 use rand::rngs::OsRng;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio_tungstenite::tungstenite::Message as Frame;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;

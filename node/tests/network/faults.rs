@@ -4,7 +4,10 @@ mod clients;
 mod gateways;
 mod mixes;
 
-use crate::process::Process;
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::Duration;
+
 use futures::StreamExt;
 use futures::future::join_all;
 use mixnet_rig::directory::Directory;
@@ -12,10 +15,9 @@ use nym_network::{ApiUrl, NymNetworkDetails};
 use nym_node::{DropReason, Mode};
 use nym_sdk::DebugConfig;
 use nym_sdk::mixnet::{IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetMessageSender};
-use std::collections::BTreeSet;
-use std::ops::Range;
-use std::time::Duration;
 use tempfile::TempDir;
+
+use crate::process::Process;
 
 /// The first gateway of a network with three mixnodes.
 const GATEWAY: usize = 3;

@@ -1,16 +1,18 @@
 //! Links between nodes, and who stands in their way.
 
-use crate::client::{Client, Connection};
-use crate::{TestMixnet, dropped, listed_network, round_trip};
+use std::time::Duration;
+
 use nym_api_requests::directory::SemiSkimmedNode;
 use nym_node::DropReason;
 use nym_node_links::{LinkKey, Sealer, dial};
 use nym_packets::{Frame, FrameVersion, KeyRotation, NoiseVersion, PublicKey, SecretKey};
 use rand::rngs::OsRng;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
+
+use crate::client::{Client, Connection};
+use crate::{TestMixnet, dropped, listed_network, round_trip};
 
 /// Sends a message until it arrives: links that fail lose packets.
 async fn deliver(connection: &mut Connection, text: &[u8]) {

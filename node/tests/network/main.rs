@@ -8,6 +8,9 @@ mod operator;
 mod process;
 mod vpn;
 
+use std::net::SocketAddr;
+use std::path::Path;
+
 use client::{Client, Delivery};
 use mixnet_rig::TestMixnet;
 use mixnet_rig::directory::{self, Directory};
@@ -17,12 +20,11 @@ use nym_node_requests::SignedHostInformation;
 use nym_packets::{Frame, FrameVersion, KeyRotation, OutgoingPacket};
 use process::Process;
 use rand::rngs::OsRng;
-use std::net::SocketAddr;
-use std::path::Path;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_tungstenite::client_async;
-use tokio_tungstenite::tungstenite::{self, client::IntoClientRequest};
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
+use tokio_tungstenite::tungstenite::{self};
 use url::Url;
 
 /// Mixnodes by layer, then the gateway.

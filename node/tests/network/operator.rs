@@ -1,13 +1,15 @@
 //! The program as an operator types it, and the node's HTTP interface as published programs read it.
 
-use crate::process::Process;
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::process::{Command, Output};
+
 use nym_node::{About, Config, Mode, Node, NodeKeys, Shown};
 use nym_node_requests::{NodeDescription, Roles};
 use rand::rngs::OsRng;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
-use std::path::Path;
-use std::process::{Command, Output};
+
+use crate::process::Process;
 
 fn nym_node(folder: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_nym-node"));
@@ -220,8 +222,9 @@ async fn an_exit_gateway_declares_the_exits_that_it_runs() {
 
 #[tokio::test]
 async fn an_exit_on_its_own_answers_and_keeps_its_address() {
-    use nym_sdk::mixnet::MixnetMessageSender;
     use std::process::Stdio;
+
+    use nym_sdk::mixnet::MixnetMessageSender;
     use tokio::io::{AsyncBufReadExt, BufReader};
 
     let (network, folder) = (mixnet_rig::TestMixnet::start(2).await, tempfile::tempdir().unwrap());

@@ -5,7 +5,9 @@ mod hostile;
 mod payments;
 mod registry;
 
-use crate::process::Process;
+use std::sync::LazyLock;
+use std::time::Duration;
+
 use mixnet_rig::directory::ask;
 use mixnet_rig::vpn::{Gateway, Gateways, Mint, gateway, paid_gateway};
 use nix::sys::signal::Signal;
@@ -13,10 +15,10 @@ use nym_ecash::TicketType;
 use nym_node_requests::{LewesDetails, ServiceProvider, Signed, Wireguard, WireguardStats};
 use nym_vpn_requests::{Error, Refusal, metadata};
 use nym_wireguard::{Hop, Path, Settings, Side};
-use std::sync::LazyLock;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
+
+use crate::process::Process;
 
 const ENTRY: TicketType = TicketType::V1WireguardEntry;
 const EXIT: TicketType = TicketType::V1WireguardExit;

@@ -4,17 +4,17 @@
 mod link;
 mod plane;
 
-pub use nym_wireguard::peers::{AddressTaken, Peer, Usage};
-pub use nym_wireguard::{Kind, PublicKey, StaticSecret, TcpStream};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::{fmt, io, thread};
 
 use nym_exits::flows::{Limits, Outside};
 use nym_exits::requester::{Resolver, SystemResolver};
 use nym_exits::{Counters, Policy};
+pub use nym_wireguard::peers::{AddressTaken, Peer, Usage};
+pub use nym_wireguard::{Kind, PublicKey, StaticSecret, TcpStream};
 use parking_lot::Mutex;
 use plane::{Plane, Table};
-use std::net::SocketAddr;
-use std::sync::Arc;
-use std::{fmt, io, thread};
 use tokio::sync::{mpsc, watch};
 
 /// Connections to the metadata port that nobody has taken yet; further ones are refused.

@@ -3,8 +3,13 @@
 mod names;
 mod relay;
 
-use crate::plane::Plane;
-use crate::{Kind, MetadataConnection, Peer, PublicKey};
+use std::collections::HashSet;
+use std::io::ErrorKind;
+use std::net::{IpAddr, SocketAddr};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
 use names::Names;
 use nym_exits::flows::{Dropped, Flows, IpPair, admit};
 use nym_netstack::packet::{Content, Echo, Packet};
@@ -14,14 +19,11 @@ use nym_wireguard::port::Outbox;
 use nym_wireguard::tunnel::Header;
 use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6, INNER_MTU, OUTER_MTU, RESOLVER};
 use relay::Relays;
-use std::collections::HashSet;
-use std::io::ErrorKind;
-use std::net::{IpAddr, SocketAddr};
-use std::pin::pin;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::task::{AbortHandle, yield_now};
 use tokio::time::{Instant, sleep};
+
+use crate::plane::Plane;
+use crate::{Kind, MetadataConnection, Peer, PublicKey};
 
 /// Packets for one peer before the next has its turn: two system calls' worth.
 const TURN: usize = 94;

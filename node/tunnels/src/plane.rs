@@ -1,8 +1,12 @@
 //! What the tasks of the port's thread share. One task reads the port; each peer and each relay has one that sends to the peer.
 //! All do a bounded turn of work and yield, which makes them fair, and lets them use the same buffers.
 
-use crate::link::Link;
-use crate::{MetadataConnection, PublicKey, Settings};
+use std::collections::{HashMap, HashSet};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+use std::{io, mem};
+
 use nym_exits::flows::Outside;
 use nym_exits::requester::Resolver;
 use nym_exits::{Counters, Policy};
@@ -11,14 +15,12 @@ use nym_wireguard::port::{Inbox, Outbox, Port};
 use nym_wireguard::tunnel::Scratch;
 use nym_wireguard::{INNER_MTU, Refused};
 use parking_lot::Mutex;
-use std::collections::{HashMap, HashSet};
-use std::net::SocketAddr;
-use std::sync::Arc;
-use std::time::Duration;
-use std::{io, mem};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::yield_now;
 use tokio::time::sleep;
+
+use crate::link::Link;
+use crate::{MetadataConnection, PublicKey, Settings};
 
 /// Datagrams that the port's reader takes in a turn. It stands for all peers, so it gets some more for each.
 const TURN: usize = 128;

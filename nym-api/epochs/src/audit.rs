@@ -7,10 +7,9 @@ use cosmwasm_std::Decimal;
 use nym_api_requests::scores::Scores;
 use nym_mixnet_contract::rewards::{ArithmeticError, RewardDistribution};
 use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Performance};
+pub use result::{Audit, Finding, Paid, Verdict};
 
 use crate::{EpochError, History, Mixnet, Observer, Reward, Sheet, Term, Transition};
-
-pub use result::{Audit, Finding, Paid, Verdict};
 
 /// Blocks by which a sheet may be older than its term. An older one could name a state that nobody has any more.
 const OLDEST_SHEET: u64 = 1000;

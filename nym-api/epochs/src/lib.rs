@@ -21,18 +21,17 @@ mod published;
 mod sheet;
 mod transition;
 
+use std::sync::Arc;
+
 pub use archive::Archive;
 pub use audit::{Audit, Evidence, Finding, Paid, Verdict, audit};
 pub use driver::{Driver, Observer, Step};
 pub use history::{History, Stakes};
+use nym_mixnet_contract::rewards::ArithmeticError;
+use nym_mixnet_contract::types::{EpochId, NodeId};
 pub use published::{Explained, Published, fetch_sheet, mixnet_of, monitors_of};
 pub use sheet::{Offers, Row, Sheet};
 pub use transition::{Reward, Term, Transition};
-
-use std::sync::Arc;
-
-use nym_mixnet_contract::rewards::ArithmeticError;
-use nym_mixnet_contract::types::{EpochId, NodeId};
 
 /// The mixnet contract on any ledger.
 pub type Mixnet = nyxd_client::mixnet::Mixnet<Arc<dyn nyxd_client::Ledger>>;

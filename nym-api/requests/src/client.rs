@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use nym_ecash::{BlindedSignature, EcashDay, VerificationKeyAuth};
 use reqwest::{Method, RequestBuilder, Response};
-use serde::{Serialize, de::DeserializeOwned};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 use url::Url;

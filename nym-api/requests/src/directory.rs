@@ -13,25 +13,24 @@ mod refresh;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use nym_contracts_common::Percent;
-use nym_mixnet_contract::types::{Interval, KeyRotationState, Role};
-use nym_node_requests::Roles;
-use serde::{Deserialize, Serialize};
-use time::OffsetDateTime;
-
-use crate::encoding::key_base58;
-
 pub use annotation::{
     AnnotationResponse, AssignedRole, ConfigScore, DetailedPerformance, NodeAnnotation, PerformanceResponse,
     RoutingScore,
 };
 pub use announced::AnnouncedNode;
 pub use described::*;
+use nym_contracts_common::Percent;
+use nym_mixnet_contract::types::{Interval, KeyRotationState, Role};
+use nym_node_requests::Roles;
 pub use nym_node_requests::{
     AnnouncedPorts, AuxiliaryDetails, BuildInformation, HostInformation, NoiseKey, Websockets, Wireguard,
 };
 pub use other_forms::*;
 pub use refresh::{CheckedPort, PortCheckRequest, PortPurpose, RefreshRequest};
+use serde::{Deserialize, Serialize};
+use time::OffsetDateTime;
+
+use crate::encoding::key_base58;
 
 /// `/v1/epoch/key-rotation-info`: which packet keys are in use, and until when.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -293,7 +292,8 @@ impl<T> Paged<T> {
 
 /// `2026-01-02 03:04:05.0 +00:00:00`, with one to nine digits behind the point; RFC 3339 is read as well.
 mod refresh_time {
-    use serde::{Deserialize, Deserializer, Serializer, de::Error, ser};
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer, ser};
     use time::OffsetDateTime;
     use time::format_description::well_known::Rfc3339;
     use time::format_description::{BorrowedFormatItem, parse_borrowed};

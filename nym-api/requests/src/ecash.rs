@@ -238,7 +238,8 @@ pub struct BatchRedeemTicketsResponse {
 }
 
 mod base58_bytes {
-    use serde::{Deserialize, Deserializer, Serializer, de::Error};
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
 
     pub(super) fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&bs58::encode(bytes).into_string())

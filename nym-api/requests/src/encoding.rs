@@ -1,7 +1,8 @@
 //! Serde of the spellings that JSON interfaces use (`docs/protocol/nym-api.md` §0.4), and the two bincodes (§0.5).
 
 use bincode::Options;
-use serde::{Serialize, de::DeserializeOwned};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 /// What `output=bincode` answers: little-endian, variable-length integers, no trailing bytes.
 ///
@@ -26,7 +27,8 @@ fn options() -> impl Options {
 /// Dates that are `YYYY-MM-DD` in every format.
 pub mod date {
     use nym_ecash::EcashDay;
-    use serde::{Deserialize, Deserializer, Serializer, de::Error};
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
 
     /// Writes the text.
     ///
@@ -47,7 +49,8 @@ pub mod date {
 
 /// An ed25519 public key as base58 text.
 pub mod key_base58 {
-    use serde::{Deserialize, Deserializer, Serializer, de::Error};
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
 
     /// Writes base58.
     ///
@@ -73,10 +76,11 @@ pub mod key_base58 {
 
 /// An ed25519 signature: an array of 64 numbers is written, an array or base58 text is read. Binary formats carry bytes.
 pub mod signature {
+    use std::fmt;
+
     use ed25519_dalek::Signature;
     use serde::de::{Error, SeqAccess, Visitor};
     use serde::{Deserializer, Serializer};
-    use std::fmt;
 
     /// Writes bytes.
     ///

@@ -13,11 +13,10 @@ mod shard;
 pub use aggregate::{Aggregator, MAX_UNCONFIRMED};
 pub use bits::{BITS_PER_DAY, DayFilter};
 pub use follower::{FollowError, SpentTicketsFollower};
-pub use shard::{MAX_SEGMENT_ENTRIES, MAX_SEGMENT_LENGTH, ShardError, ShardKind, ShardLog, ShardPart, ShardReader};
-
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+pub use shard::{MAX_SEGMENT_ENTRIES, MAX_SEGMENT_LENGTH, ShardError, ShardKind, ShardLog, ShardPart, ShardReader};
 
 use crate::encoding;
 

@@ -276,8 +276,9 @@ impl NymApiClient {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     fn key() -> SigningKey {
         SigningKey::from_bytes(&[5; 32])

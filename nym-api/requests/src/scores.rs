@@ -19,15 +19,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use nym_contracts_common::Percent;
-use serde::{Deserialize, Serialize};
-
 pub use control::{Finding, Misconduct, is_void};
 pub use explanation::{Explanation, Observation, View};
 pub use history::{DayPerformance, DayUptime, HistoricalPerformance, History};
 pub use maintenance::{Maintenance, MaintenanceError};
 pub use measurement::{Configuration, Count, Fault, Hundredths, Measurement};
+use nym_contracts_common::Percent;
 pub use report::{MonitorId, Monitors, Report, ReportBody, ReportEntry, ReportError, ReportHash};
+use serde::{Deserialize, Serialize};
 pub use stress::{KnownMonitor, StressBatch, StressResult};
 pub use traffic::{Confidence, Loop, Traffic};
 

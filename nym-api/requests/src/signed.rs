@@ -1,7 +1,8 @@
 //! Messages signed by an API's identity key (`docs/protocol/nym-api.md` §0.4).
 
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
 use crate::encoding;
 

@@ -7,17 +7,16 @@ mod chain;
 mod signers;
 mod tokens;
 
+pub use chain::{BlocksStatus, ChainDetails, ChainStatus, ChainStatusResponse};
 use nym_node_requests::BuildInformation;
 use reqwest::Method;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+pub use signers::*;
+pub use tokens::*;
 
 use crate::client::decode;
 use crate::{ClientError, NymApiClient, SignedMessage};
-
-pub use chain::{BlocksStatus, ChainDetails, ChainStatus, ChainStatusResponse};
-pub use signers::*;
-pub use tokens::*;
 
 /// Longest status that is read. Signers repeat each other's, so none may be large.
 const LONGEST: usize = 8 << 10;

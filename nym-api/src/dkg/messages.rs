@@ -147,8 +147,9 @@ pub(super) fn votes(
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::*;
     use nyxd_client::AccountId;
+
+    use super::*;
 
     fn message(message: &impl serde::Serialize) -> Result<Execution, ClientError> {
         Execution::new(&AccountId::new("n", &[1; 32]).unwrap(), message, vec![])

@@ -311,9 +311,10 @@ fn split_blocks(mut bytes: &[u8]) -> Option<Vec<Vec<u8>>> {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::*;
     use nym_dkg::Binding;
     use rand::rngs::OsRng;
+
+    use super::*;
 
     fn identity(chain: &str) -> ChainIdentity {
         ChainIdentity { chain_id: chain.into(), dkg_contract: "n1dkg".into(), account: "n1me".into() }

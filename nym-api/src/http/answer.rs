@@ -6,9 +6,9 @@ use std::task::{Context, Poll};
 use axum::body::{Body, Bytes, HttpBody};
 use axum::response::Response;
 use hyper::body::{Frame, SizeHint};
+use nym_admission::{Peer, Places, Taken};
 
 use crate::workers::Busy;
-use nym_admission::{Peer, Places, Taken};
 
 /// Answers up to this length are bounded by the number of connections.
 const SHORT: usize = 64 << 10;

@@ -12,6 +12,7 @@ use axum::http::{HeaderValue, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
+use nym_admission::{Peer, Places, Taken};
 use nym_api_requests::error::{CONSUMED_HEADER, ERROR_CODE_HEADER};
 use nym_api_requests::{Consumed, ErrorCode};
 
@@ -21,7 +22,6 @@ use super::{MAX_BODY, longest_body};
 use crate::error::ApiError;
 use crate::metrics::Metrics;
 use crate::workers::Busy;
-use nym_admission::{Peer, Places, Taken};
 
 /// Requests about tickets handled at the same time.
 const TICKETS: usize = 256;

@@ -54,10 +54,11 @@ pub(super) enum BodyRefusal {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
+    use std::collections::BTreeSet;
+
     use nym_api_requests::ecash as wire;
     use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType, WithdrawalRequest};
     use serde_json::Value;
-    use std::collections::BTreeSet;
 
     /// Names of members that a value has and those that its schema describes, for every object in it.
     fn compare(document: &Value, schema: &Value, value: &Value, path: &str) {

@@ -9,6 +9,7 @@ use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use nym_admission::{Peer, Places};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -17,7 +18,6 @@ use super::progress::{PATIENCE, Progress};
 use crate::config::AddressRange;
 use crate::metrics::Metrics;
 use crate::shutdown::Shutdown;
-use nym_admission::{Peer, Places};
 
 /// Connections at a time, unless the process may not open so many files; more wait in the system's queue.
 const CONNECTIONS: usize = 2048;

@@ -104,9 +104,10 @@ fn verdict(entries: &[DepositMemory], witnesses: Witnesses) -> Verdict {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use DepositMemory::{Request, Unknown, Unused, Used};
     use proptest::prelude::*;
+
+    use super::*;
 
     const A: [u8; 32] = [1; 32];
     const B: [u8; 32] = [2; 32];

@@ -2,7 +2,8 @@
 
 use nym_api_requests::memory::request_digest;
 use nym_ecash::{BlindedSignature, EcashDay, IssuedTicketbook, TicketType, WithdrawalRequest};
-use sqlx::{Connection, Row, SqliteConnection, sqlite::SqliteRow};
+use sqlx::sqlite::SqliteRow;
+use sqlx::{Connection, Row, SqliteConnection};
 
 use super::marks::COUNT_RECORD;
 use super::{Result, Storage, damaged};

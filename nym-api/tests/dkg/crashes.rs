@@ -1,13 +1,14 @@
 //! Signers that are killed: before and after every transaction, after every step, at random, and with a lost disk.
 
+use std::sync::atomic::Ordering;
+
+use nym_dkg_contract::msg::ExecuteMsg;
+use nym_dkg_contract::types::EpochState;
 use proptest::prelude::{ProptestConfig, any};
 use proptest::proptest;
-use std::sync::atomic::Ordering;
 
 use crate::byzantine::{Byzantine, Malice};
 use crate::network::Participants;
-use nym_dkg_contract::msg::ExecuteMsg;
-use nym_dkg_contract::types::EpochState;
 
 /// One signer dies right before or right after its n-th transaction, for every n.
 async fn killed_around_each_transaction(after: bool) {

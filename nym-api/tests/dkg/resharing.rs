@@ -1,15 +1,16 @@
 //! The second ceremony and those after it: the common key stays, members come and go, failures leave the old key.
 
+use std::time::Duration;
+
 use nym_dkg_contract::msg::ExecuteMsg;
 use nym_dkg_contract::types::EpochState;
+use nym_ecash::DealtKeys;
+use rand::rngs::OsRng;
 
 use crate::byzantine::{Byzantine, Malice};
 use crate::network::Participants;
 use crate::signer::Participant;
 use crate::world::{RETRY, World};
-use nym_ecash::DealtKeys;
-use rand::rngs::OsRng;
-use std::time::Duration;
 
 #[tokio::test]
 async fn resharing_keeps_the_common_key_and_changes_every_share() {

@@ -1,7 +1,5 @@
-use std::{
-    io::{IsTerminal, Write},
-    path::PathBuf,
-};
+use std::io::{IsTerminal, Write};
+use std::path::PathBuf;
 
 use clap::Subcommand;
 use cosmwasm_std::Coin;
@@ -9,12 +7,9 @@ use nym_network::ChainDetails;
 use nyxd_client::{AccountId, ClientError};
 
 use super::Ran;
-use crate::{
-    Amount, CliError, Session,
-    account::{self, BalanceDisplay, DEFAULT_MEMO},
-    csv_rows,
-    output::{Output, display_amount, once_sent},
-};
+use crate::account::{self, BalanceDisplay, DEFAULT_MEMO};
+use crate::output::{Output, display_amount, once_sent};
+use crate::{Amount, CliError, Session, csv_rows};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {

@@ -3,10 +3,8 @@
 use clap::Subcommand;
 
 use super::{NodeArgs, Ran};
-use crate::{
-    Session,
-    output::{Done, Output},
-};
+use crate::Session;
+use crate::output::{Done, Output};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {

@@ -1,7 +1,8 @@
 use clap::Subcommand;
 
 use super::Ran;
-use crate::{Session, block, output::Output, tx};
+use crate::output::Output;
+use crate::{Session, block, tx};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum BlockCommand {

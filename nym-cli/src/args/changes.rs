@@ -5,18 +5,15 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, ValueEnum};
 use cosmwasm_std::Addr;
 use futures::TryStreamExt;
-use nym_mixnet_contract::{
-    signing::SigningPayload,
-    types::{NymNode, QueuedRequest},
-};
+use nym_mixnet_contract::signing::SigningPayload;
+use nym_mixnet_contract::types::{NymNode, QueuedRequest};
 
 use super::{NodeArgs, Ran};
-use crate::{
-    CliError, Done, Receipt, Session, identity_key,
-    mixnet::{moments::send, operators},
-    output::Output,
-    vesting::signature_over,
-};
+use crate::mixnet::moments::send;
+use crate::mixnet::operators;
+use crate::output::Output;
+use crate::vesting::signature_over;
+use crate::{CliError, Done, Receipt, Session, identity_key};
 
 /// What operators put right.
 #[derive(Debug, Subcommand)]

@@ -7,11 +7,9 @@ use nym_mixnet_contract::types::RewardedSetParams;
 use nyxd_client::Instantiation;
 
 use super::Ran;
-use crate::{
-    Amount, CliError, Session, cosmwasm,
-    init_messages::{self, MixnetParameters, MultisigParameters},
-    output::Output,
-};
+use crate::init_messages::{self, MixnetParameters, MultisigParameters};
+use crate::output::Output;
+use crate::{Amount, CliError, Session, cosmwasm};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {

@@ -3,11 +3,9 @@ use std::path::PathBuf;
 use clap::Subcommand;
 
 use super::{NodeArgs, Ran, changes, vesting};
-use crate::{
-    Amount, Session, csv_rows,
-    mixnet::delegators,
-    output::{Output, once_sent},
-};
+use crate::mixnet::delegators;
+use crate::output::{Output, once_sent};
+use crate::{Amount, Session, csv_rows};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {

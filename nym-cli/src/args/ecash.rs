@@ -1,4 +1,5 @@
-use std::{path::PathBuf, time::Duration};
+use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
 use cosmwasm_std::Coin;
@@ -10,12 +11,9 @@ use nym_ticketbooks::{Buyer, HttpApis, Include, Progress, Store, TicketbookError
 use zeroize::Zeroizing;
 
 use super::Ran;
-use crate::{
-    CliError, Session,
-    ecash::{self, ClientFiles, Encoded, Export, Form, QuorumBuyer, Which},
-    identity_key,
-    output::{Output, for_people, say},
-};
+use crate::ecash::{self, ClientFiles, Encoded, Export, Form, QuorumBuyer, Which};
+use crate::output::{Output, for_people, say};
+use crate::{CliError, Session, identity_key};
 
 /// Longest wait for one answer of a signer.
 const ANSWER: Duration = Duration::from_secs(10);

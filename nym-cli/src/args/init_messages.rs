@@ -1,11 +1,14 @@
 //! Instantiate messages of the contracts that signers and monitors work with.
 
 use clap::{Args, Subcommand};
-use nym_dkg_contract::{constants::ECASH_KEY_SIZE, types::TimeConfiguration};
+use nym_dkg_contract::constants::ECASH_KEY_SIZE;
+use nym_dkg_contract::types::TimeConfiguration;
 use nym_network::{ChainDetails, NymContracts};
 
-use super::{Ran, cosmwasm::given_or};
-use crate::{Amount, CliError, Session, output::Output};
+use super::Ran;
+use super::cosmwasm::given_or;
+use crate::output::Output;
+use crate::{Amount, CliError, Session};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum QuorumCommand {

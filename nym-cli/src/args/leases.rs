@@ -13,7 +13,8 @@ use serde_json::json;
 
 use super::Ran;
 use crate::output::{Output, for_people, table};
-use crate::{Amount, CliError, Done, Session, identity_key, leases, vesting::date};
+use crate::vesting::date;
+use crate::{Amount, CliError, Done, Session, identity_key, leases};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum NameCommand {

@@ -1,11 +1,14 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use nym_mixnet_contract::{constants::DEFAULT_OPERATING_COST, types::NodeConfigUpdate};
+use nym_mixnet_contract::constants::DEFAULT_OPERATING_COST;
+use nym_mixnet_contract::types::NodeConfigUpdate;
 use nyxd_client::mixnet::Bonding;
 
 use super::{Ran, changes, vested_nodes, vesting};
-use crate::{Amount, CliError, Session, identity_key, mixnet::operators, output::Output};
+use crate::mixnet::operators;
+use crate::output::Output;
+use crate::{Amount, CliError, Session, identity_key};
 
 /// One display unit: less is taken for a mistake.
 const SMALLEST_USUAL_PLEDGE: u128 = 1_000_000;

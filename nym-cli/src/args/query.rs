@@ -4,14 +4,10 @@ use nym_contracts_common::Percent;
 use nym_epochs::Published;
 
 use super::{NodeArgs, Ran};
-use crate::{
-    CliError, Session,
-    mixnet::{
-        NodeName, overview,
-        query::{self, NodeKind, Whose},
-    },
-    output::{Output, display_number},
-};
+use crate::mixnet::query::{self, NodeKind, Whose};
+use crate::mixnet::{NodeName, overview};
+use crate::output::{Output, display_number};
+use crate::{CliError, Session};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {

@@ -3,18 +3,14 @@
 use clap::{Subcommand, ValueEnum};
 use cw3::{Status, Vote};
 use futures::{StreamExt, TryStreamExt};
-use nyxd_client::{
-    Ledger, QuorumContracts, SigningClient,
-    ecash::contract::msg::Pardon,
-    multisig::{Multisig, Proposal},
-};
+use nyxd_client::ecash::contract::msg::Pardon;
+use nyxd_client::multisig::{Multisig, Proposal};
+use nyxd_client::{Ledger, QuorumContracts, SigningClient};
 use serde::Serialize;
 
 use super::{NodeArgs, Ran};
-use crate::{
-    CliError, Done, Receipt, Session,
-    output::{Output, once_sent, table},
-};
+use crate::output::{Output, once_sent, table};
+use crate::{CliError, Done, Receipt, Session};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {

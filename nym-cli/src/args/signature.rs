@@ -1,7 +1,8 @@
 use clap::Subcommand;
 
 use super::Ran;
-use crate::{Session, output::Output, signature};
+use crate::output::Output;
+use crate::{Session, signature};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {

@@ -6,26 +6,23 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use cosmwasm_std::{Addr, Coin, coin};
 use nym_contracts_common::MessageSignature;
-use nym_mixnet_contract::{
-    constants::DEFAULT_OPERATING_COST,
-    msg::{LegacyGatewayConfig, LegacyMixNodeConfig},
-    signing::{GatewayBondingData, MixNodeBondingData, SigningPayload},
-    types::{self, MixNode, NodeCostParams, Nonce},
-};
+use nym_mixnet_contract::constants::DEFAULT_OPERATING_COST;
+use nym_mixnet_contract::msg::{LegacyGatewayConfig, LegacyMixNodeConfig};
+use nym_mixnet_contract::signing::{GatewayBondingData, MixNodeBondingData, SigningPayload};
+use nym_mixnet_contract::types::{self, MixNode, NodeCostParams, Nonce};
 use nym_vesting_contract::msg::ExecuteMsg;
-use nyxd_client::{
-    AccountId, Ledger,
-    mixnet::{Mixnet, check_host, cost_params},
-};
+use nyxd_client::mixnet::{Mixnet, check_host, cost_params};
+use nyxd_client::{AccountId, Ledger};
 use serde::Serialize;
 
-use super::{Ran, operators::percent, vesting::queued};
-use crate::{
-    Amount, CliError, Receipt, Session,
-    mixnet::{moments::send, operators},
-    output::{Output, for_people},
-    vesting::signature_over,
-};
+use super::Ran;
+use super::operators::percent;
+use super::vesting::queued;
+use crate::mixnet::moments::send;
+use crate::mixnet::operators;
+use crate::output::{Output, for_people};
+use crate::vesting::signature_over;
+use crate::{Amount, CliError, Receipt, Session};
 
 /// Port of a node's HTTP interface where its bond names none.
 const HTTP_API_PORT: u16 = 8080;

@@ -3,15 +3,14 @@
 use clap::Subcommand;
 use cosmwasm_std::coin;
 use nym_vesting_contract::types::{PledgeCap, VestingSpecification};
-use nyxd_client::{ChainFailure, ClientError, Ledger, Stage, Transaction, mixnet::Bonding};
+use nyxd_client::mixnet::Bonding;
+use nyxd_client::{ChainFailure, ClientError, Ledger, Stage, Transaction};
 
-use super::{NodeArgs, Ran, vested_nodes::Signed};
-use crate::{
-    Amount, CliError, Done, Receipt, Session, identity_key,
-    mixnet::moments::{epoch_end, send},
-    output::{Output, for_people},
-    vesting,
-};
+use super::vested_nodes::Signed;
+use super::{NodeArgs, Ran};
+use crate::mixnet::moments::{epoch_end, send};
+use crate::output::{Output, for_people};
+use crate::{Amount, CliError, Done, Receipt, Session, identity_key, vesting};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {

@@ -1,6 +1,8 @@
 //! Files that carry ticketbooks: bytes, or their base58.
 
-use std::{fs, io::Read, path::Path};
+use std::fs;
+use std::io::Read;
+use std::path::Path;
 
 use nym_keyfiles::{create_private, failed};
 use zeroize::Zeroizing;
@@ -30,8 +32,9 @@ pub(super) fn write_secret(path: &Path, data: &[u8], base58: bool) -> Result<(),
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::write_secret;
     use nym_ticketbooks::Encoded;
+
+    use super::write_secret;
 
     #[test]
     fn both_forms_are_read_back_and_nothing_is_overwritten() {

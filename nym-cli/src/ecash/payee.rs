@@ -1,12 +1,16 @@
 //! Who is paid for a provider's tickets (`docs/protocol/nym-api.md §13.8`).
 
-use std::{fmt, time::Duration};
+use std::fmt;
+use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
 use futures::future::join_all;
-use nym_api_requests::{KeyGeneration, NymApiClient, PayeeStatement, client::http_client, quorum::Signer};
+use nym_api_requests::client::http_client;
+use nym_api_requests::quorum::Signer;
+use nym_api_requests::{KeyGeneration, NymApiClient, PayeeStatement};
 use nym_ticketbooks::TicketbookError;
-use nyxd_client::{AccountId, Ledger, chain_time, dkg::Dkg};
+use nyxd_client::dkg::Dkg;
+use nyxd_client::{AccountId, Ledger, chain_time};
 use serde::Serialize;
 
 use crate::CliError;

@@ -1,26 +1,23 @@
 //! What delegators do with their stake.
 
-use std::{collections::BTreeMap, fmt, path::Path};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::Path;
 
 use cosmwasm_std::{Coin, Uint128, coin};
 use futures::{TryStreamExt, future};
-use nym_mixnet_contract::{
-    events,
-    msg::ExecuteMsg,
-    types::{Delegation, NodeId, PendingEpochEventKind},
-};
+use nym_mixnet_contract::events;
+use nym_mixnet_contract::msg::ExecuteMsg;
+use nym_mixnet_contract::types::{Delegation, NodeId, PendingEpochEventKind};
 use nym_network::ChainDetails;
-use nyxd_client::{AccountId, Ledger, SigningClient, mixnet::Mixnet};
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::{AccountId, Ledger, SigningClient};
 use serde::Serialize;
 
-use super::{
-    moments::{epoch_end, send},
-    operators::{Claimed, in_display_units, nothing_to_claim},
-};
-use crate::{
-    Amount, CliError, Done, Receipt, csv_rows,
-    output::{display_amount, table},
-};
+use super::moments::{epoch_end, send};
+use super::operators::{Claimed, in_display_units, nothing_to_claim};
+use crate::output::{display_amount, table};
+use crate::{Amount, CliError, Done, Receipt, csv_rows};
 
 /// Messages of one transaction when many delegations change.
 const BATCH: usize = 50;
@@ -347,11 +344,13 @@ pub fn append_changes(done: &MultiDelegation, path: &Path) -> Result<(), CliErro
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::{changes, messages_of, read_wanted};
+    use std::collections::BTreeMap;
+
     use cosmwasm_std::coin;
     use nym_mixnet_contract::msg::ExecuteMsg;
     use nym_network::ChainDetails;
-    use std::collections::BTreeMap;
+
+    use super::{changes, messages_of, read_wanted};
 
     #[test]
     fn only_differences_are_sent_and_less_means_anew() {

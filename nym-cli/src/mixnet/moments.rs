@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use nyxd_client::{ClientError, Ledger, Transaction, mixnet::Mixnet};
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::{ClientError, Ledger, Transaction};
 use tokio::time::{Instant, sleep};
 
 use crate::output::say;

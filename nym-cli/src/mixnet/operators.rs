@@ -1,28 +1,21 @@
 //! What operators do with their nodes.
 
-use std::{fmt, path::Path};
+use std::fmt;
+use std::path::Path;
 
 use cosmwasm_std::{Coin, coin};
 use ed25519_dalek::{Signature, Signer, VerifyingKey};
 use nym_contracts_common::{MessageSignature, Percent, decode_identity_key};
-use nym_mixnet_contract::{
-    events,
-    types::{NodeConfigUpdate, NodeCostParams, NodeId, NymNode, NymNodeDetails},
-};
-use nyxd_client::{
-    ClientError, SigningClient, Transaction,
-    mixnet::{Bonding, Mixnet, UnsignedBonding, check_host},
-};
+use nym_mixnet_contract::events;
+use nym_mixnet_contract::types::{NodeConfigUpdate, NodeCostParams, NodeId, NymNode, NymNodeDetails};
+use nyxd_client::mixnet::{Bonding, Mixnet, UnsignedBonding, check_host};
+use nyxd_client::{ClientError, SigningClient, Transaction};
 use serde::Serialize;
 
-use super::{
-    moments::{epoch_end, interval_end, send},
-    overview::{describe_costs, queued_costs},
-};
-use crate::{
-    CliError, Done, Receipt, identity_key,
-    output::{display_amount, once_sent},
-};
+use super::moments::{epoch_end, interval_end, send};
+use super::overview::{describe_costs, queued_costs};
+use crate::output::{display_amount, once_sent};
+use crate::{CliError, Done, Receipt, identity_key};
 
 /// A node that was bonded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -282,10 +275,11 @@ fn is_signed(document: &[u8], identity: &str, signature: &MessageSignature) -> R
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::{Bonding, is_signed};
-    use crate::identity_key::{from_seed, public_text, sign_contract_message};
     use nyxd_client::parse_address;
     use sha2::{Digest, Sha256};
+
+    use super::{Bonding, is_signed};
+    use crate::identity_key::{from_seed, public_text, sign_contract_message};
 
     fn reference() -> Bonding {
         Bonding {

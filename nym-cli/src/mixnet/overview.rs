@@ -4,14 +4,14 @@ use std::fmt;
 
 use cosmwasm_std::Coin;
 use nym_mixnet_contract::types::{NodeCostParams, NymNodeDetails, PendingEpochEventKind, PendingIntervalEventKind};
-use nyxd_client::{Ledger, mixnet::Mixnet};
+use nyxd_client::Ledger;
+use nyxd_client::mixnet::Mixnet;
 use serde::Serialize;
 
-use super::{
-    moments::{epoch_end, interval_end},
-    query::{self, Node},
-};
-use crate::{CliError, output::display_amount};
+use super::moments::{epoch_end, interval_end};
+use super::query::{self, Node};
+use crate::CliError;
+use crate::output::display_amount;
 
 /// A node, what it has earned, and what will change.
 #[derive(Clone, Debug, PartialEq, Serialize)]

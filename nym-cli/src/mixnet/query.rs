@@ -3,27 +3,19 @@
 use std::fmt;
 
 use futures::TryStreamExt;
-use nym_mixnet_contract::{
-    msg::CurrentIntervalResponse,
-    types::{
-        Delegation, EpochStatus, NodeId, NymNodeDetails, PendingEpochEvent, PendingEpochEventKind,
-        PendingIntervalEvent, PendingIntervalEventKind, RewardingParams, Role,
-    },
+use nym_mixnet_contract::msg::CurrentIntervalResponse;
+use nym_mixnet_contract::types::{
+    Delegation, EpochStatus, NodeId, NymNodeDetails, PendingEpochEvent, PendingEpochEventKind, PendingIntervalEvent,
+    PendingIntervalEventKind, RewardingParams, Role,
 };
-use nyxd_client::{
-    AccountId, Ledger,
-    mixnet::{Mixnet, RewardedSet},
-};
+use nyxd_client::mixnet::{Mixnet, RewardedSet};
+use nyxd_client::{AccountId, Ledger};
 use serde::Serialize;
 
-use super::{
-    moments::{epoch_end, interval_end},
-    overview::describe_costs,
-};
-use crate::{
-    CliError,
-    output::{display_amount, display_number, table},
-};
+use super::moments::{epoch_end, interval_end};
+use super::overview::describe_costs;
+use crate::CliError;
+use crate::output::{display_amount, display_number, table};
 
 /// A bonded node and what it does in this epoch.
 #[derive(Clone, Debug, PartialEq, Serialize)]

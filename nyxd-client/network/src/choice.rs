@@ -1,8 +1,10 @@
 //! Which network a program works on: an env file, a name, the environment, or bare endpoints. Exactly one of them.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 
-use crate::{KnownNetwork, Network, NetworkError, NymNetworkDetails, ValidatorDetails, details::parse_url, variable};
+use crate::details::parse_url;
+use crate::{KnownNetwork, Network, NetworkError, NymNetworkDetails, ValidatorDetails, variable};
 
 /// The user's choice of a network. No choice is an error, not a default.
 #[derive(Clone, Debug, Default)]
@@ -92,9 +94,10 @@ impl Overrides {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+    use std::collections::BTreeMap;
+
     use super::{NetworkChoice, Overrides};
     use crate::{Network, NetworkError};
-    use std::collections::BTreeMap;
 
     fn environment(text: &str) -> BTreeMap<String, String> {
         crate::parse_variables(text, "test").unwrap()

@@ -140,8 +140,9 @@ fn quote(value: &str) -> String {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::{line, parse_variables};
     use proptest::prelude::*;
+
+    use super::{line, parse_variables};
 
     #[test]
     fn comments_quotes_and_exports_are_read() {

@@ -1,7 +1,8 @@
 //! A network in the variables of this process, where programs written for the published SDK keep it
 //! (`docs/protocol/clients-and-exit.md §0.1`).
 
-use std::{env, ffi::OsString};
+use std::env;
+use std::ffi::OsString;
 
 use crate::{Network, NetworkChoice, NetworkError, parse_variables};
 

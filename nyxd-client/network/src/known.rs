@@ -1,7 +1,8 @@
 //! The public networks (`docs/protocol/quorum-contracts.md §10.3`, `docs/protocol/mixnet-contract.md §2.4`). They are
 //! used when they are asked for by name, never to complete another description.
 
-use std::{fmt, str::FromStr};
+use std::fmt;
+use std::str::FromStr;
 
 use crate::{Network, NetworkError};
 

@@ -1,14 +1,16 @@
 //! A network as an env file describes it: the JSON description and the few values that only the file carries.
 
-use std::{collections::BTreeMap, fs, path::Path};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
 
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use url::Url;
 
+use crate::env_file::{line, parse_variables};
 use crate::{
     ApiUrl, ChainDetails, DenomDetails, KnownNetwork, NetworkError, NymContracts, NymNetworkDetails, ValidatorDetails,
-    env_file::{line, parse_variables},
     variable as v,
 };
 

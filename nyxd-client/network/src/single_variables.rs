@@ -2,11 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
-    Network, NetworkChoice, NetworkError,
-    network::{REQUIRED, read_variables},
-    variable as v,
-};
+use crate::network::{REQUIRED, read_variables};
+use crate::{Network, NetworkChoice, NetworkError, variable as v};
 
 /// Names that count where the one beside them is not set.
 const OTHER_NAMES: [(&str, &str); 3] =

@@ -1,16 +1,15 @@
 //! Lists, page by page.
 
 use futures::stream::BoxStream;
-use nym_dkg_contract::{
-    msg::{
-        DealerProgress, PagedCeremonyProgressResponse, PagedDealerAddressesResponse, PagedDealerIndexResponse,
-        PagedDealerResponse, PagedKeyGenerationsResponse, PagedKeySharesResponse, PagedVKSharesResponse, QueryMsg,
-    },
-    types::{ContractVKShare, DealerDetails, EpochId, KeyGeneration, KeyShare, NodeIndex},
+use nym_dkg_contract::msg::{
+    DealerProgress, PagedCeremonyProgressResponse, PagedDealerAddressesResponse, PagedDealerIndexResponse,
+    PagedDealerResponse, PagedKeyGenerationsResponse, PagedKeySharesResponse, PagedVKSharesResponse, QueryMsg,
 };
+use nym_dkg_contract::types::{ContractVKShare, DealerDetails, EpochId, KeyGeneration, KeyShare, NodeIndex};
 
 use super::Dkg;
-use crate::{AccountId, ClientError, Ledger, paging::paged, parse_address};
+use crate::paging::paged;
+use crate::{AccountId, ClientError, Ledger, parse_address};
 
 impl<L: Ledger> Dkg<L> {
     /// Dealers of an epoch, by account.

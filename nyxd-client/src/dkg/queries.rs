@@ -1,16 +1,14 @@
 //! Questions with one answer.
 
 use cosmwasm_std::Timestamp;
-use nym_dkg_contract::{
-    msg::{
-        DealerDealingsStatusResponse, DealerDetailsResponse, DealingChunkResponse, DealingMetadataResponse,
-        DealingResponse, DealingStatusResponse, KeyGenerationsResponse, QueryMsg, RegisteredDealerDetails,
-        StateAdvanceResponse, VkShareResponse,
-    },
-    types::{
-        CeremonyRules, ChunkIndex, ContractVKShare, DealerRegistrationDetails, DealingIndex, DealingMetadata,
-        DealingStatus, Epoch, EpochId, KeyGeneration, State,
-    },
+use nym_dkg_contract::msg::{
+    DealerDealingsStatusResponse, DealerDetailsResponse, DealingChunkResponse, DealingMetadataResponse,
+    DealingResponse, DealingStatusResponse, KeyGenerationsResponse, QueryMsg, RegisteredDealerDetails,
+    StateAdvanceResponse, VkShareResponse,
+};
+use nym_dkg_contract::types::{
+    CeremonyRules, ChunkIndex, ContractVKShare, DealerRegistrationDetails, DealingIndex, DealingMetadata,
+    DealingStatus, Epoch, EpochId, KeyGeneration, State,
 };
 
 use super::Dkg;

@@ -1,19 +1,15 @@
 //! Messages to the contract, each as one transaction.
 
-use nym_dkg_contract::{
-    constants::events,
-    msg::{AdminAction, ExecuteMsg},
-    types::{
-        CeremonyRules, DealerRegistrationDetails, DealingChunkInfo, DealingIndex, EpochId, NodeIndex,
-        PartialContractDealing, ProposalId, TimeConfiguration,
-    },
+use nym_dkg_contract::constants::events;
+use nym_dkg_contract::msg::{AdminAction, ExecuteMsg};
+use nym_dkg_contract::types::{
+    CeremonyRules, DealerRegistrationDetails, DealingChunkInfo, DealingIndex, EpochId, NodeIndex,
+    PartialContractDealing, ProposalId, TimeConfiguration,
 };
 
 use super::Dkg;
-use crate::{
-    AccountId, ClientError, Gas, Ledger, Transaction,
-    contract::{Sent, number},
-};
+use crate::contract::{Sent, number};
+use crate::{AccountId, ClientError, Gas, Ledger, Transaction};
 
 /// What moving the records of a dealer may use: those of the current epoch, and of all keys that are still accepted.
 const TRANSFER_GAS: u64 = 2_000_000;

@@ -1,23 +1,23 @@
 //! Questions to the contract.
 
 use cosmwasm_std::Coin;
-use futures::{StreamExt, TryStreamExt, stream, stream::BoxStream};
-use nym_ecash_contract::{
-    msg::{
-        BlacklistProposalResponse, BlacklistProposalsResponse, BlacklistedAccount, BlacklistedAccountResponse,
-        DepositData, DepositResponse, DepositsStatistics, ForfeitProposalResponse, ForfeitedDepositResponse,
-        IssuanceStandingResponse, LatestDepositResponse, PagedBlacklistedAccountResponse, PagedDepositsResponse,
-        PagedForfeitedDepositsResponse, PagedOpenProposalsResponse, PayoutResponse, PoolResponse, QueryMsg,
-        SubsidyResponse, SweepResponse, WhitelistedAccountsResponse,
-    },
-    types::{
-        BlacklistProposal, Blacklisting, Deposit, DepositId, ForfeitProposal, ForfeitedDeposit, OpenProposal, Payout,
-        ProposalId, ProposalKind, WhitelistedAccount,
-    },
+use futures::stream::BoxStream;
+use futures::{StreamExt, TryStreamExt, stream};
+use nym_ecash_contract::msg::{
+    BlacklistProposalResponse, BlacklistProposalsResponse, BlacklistedAccount, BlacklistedAccountResponse, DepositData,
+    DepositResponse, DepositsStatistics, ForfeitProposalResponse, ForfeitedDepositResponse, IssuanceStandingResponse,
+    LatestDepositResponse, PagedBlacklistedAccountResponse, PagedDepositsResponse, PagedForfeitedDepositsResponse,
+    PagedOpenProposalsResponse, PayoutResponse, PoolResponse, QueryMsg, SubsidyResponse, SweepResponse,
+    WhitelistedAccountsResponse,
+};
+use nym_ecash_contract::types::{
+    BlacklistProposal, Blacklisting, Deposit, DepositId, ForfeitProposal, ForfeitedDeposit, OpenProposal, Payout,
+    ProposalId, ProposalKind, WhitelistedAccount,
 };
 
 use super::Ecash;
-use crate::{AccountId, ClientError, Ledger, paging::paged};
+use crate::paging::paged;
+use crate::{AccountId, ClientError, Ledger};
 
 #[allow(clippy::missing_errors_doc, reason = "they all fail alike; the type's documentation says how")]
 impl<L: Ledger> Ecash<L> {

@@ -2,13 +2,12 @@
 
 use cosmrs::proto::cosmwasm::wasm::v1::MsgExecuteContractResponse;
 use cosmwasm_std::Coin;
-use nym_ecash_contract::{
-    msg::{AdminAction, ExecuteMsg, Pardon, deposit_id_from_data, proposal_id_from_data},
-    types::{DepositId, DoubleSpendEvidence, ForfeitEvidence, ProposalId},
-};
+use nym_ecash_contract::msg::{AdminAction, ExecuteMsg, Pardon, deposit_id_from_data, proposal_id_from_data};
+use nym_ecash_contract::types::{DepositId, DoubleSpendEvidence, ForfeitEvidence, ProposalId};
 
 use super::Ecash;
-use crate::{AccountId, ClientError, Ledger, Terms, Transaction, contract::Sent};
+use crate::contract::Sent;
+use crate::{AccountId, ClientError, Ledger, Terms, Transaction};
 
 const DEPOSIT_MEMO: &str = "ticketbook deposit";
 

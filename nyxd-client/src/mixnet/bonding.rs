@@ -5,12 +5,10 @@ use std::net::IpAddr;
 
 use cosmwasm_std::{Addr, Coin, coin};
 use nym_contracts_common::{MessageSignature, Percent, decode_identity_key};
-use nym_mixnet_contract::{
-    constants::MAXIMUM_HOST_LENGTH,
-    events,
-    signing::{NymNodeBondingData, SigningPayload},
-    types::{NodeCostParams, NodeId, Nonce, NymNode},
-};
+use nym_mixnet_contract::constants::MAXIMUM_HOST_LENGTH;
+use nym_mixnet_contract::events;
+use nym_mixnet_contract::signing::{NymNodeBondingData, SigningPayload};
+use nym_mixnet_contract::types::{NodeCostParams, NodeId, Nonce, NymNode};
 
 use super::Mixnet;
 use crate::{AccountId, ClientError, Ledger, Transaction};

@@ -1,18 +1,16 @@
 //! Lists, page by page (`docs/protocol/mixnet-contract.md §4`).
 
 use futures::stream::BoxStream;
-use nym_mixnet_contract::{
-    constants::pages,
-    msg::{
-        NymNodeVersionHistoryResponse, PagedAllDelegationsResponse, PagedDelegatorDelegationsResponse,
-        PagedNodeDelegationsResponse, PagedNymNodeBondsResponse, PagedNymNodeDetailsResponse,
-        PagedUnbondedNymNodesResponse, PagedUnpaidResponse, PendingEpochEventsResponse, PendingIntervalEventsResponse,
-        QueryMsg, UnpaidResponse,
-    },
-    types::{
-        Delegation, HistoricalNymNodeVersionEntry, NodeId, NymNodeBond, NymNodeDetails, PendingEpochEvent,
-        PendingIntervalEvent, UnbondedNymNode,
-    },
+use nym_mixnet_contract::constants::pages;
+use nym_mixnet_contract::msg::{
+    NymNodeVersionHistoryResponse, PagedAllDelegationsResponse, PagedDelegatorDelegationsResponse,
+    PagedNodeDelegationsResponse, PagedNymNodeBondsResponse, PagedNymNodeDetailsResponse,
+    PagedUnbondedNymNodesResponse, PagedUnpaidResponse, PendingEpochEventsResponse, PendingIntervalEventsResponse,
+    QueryMsg, UnpaidResponse,
+};
+use nym_mixnet_contract::types::{
+    Delegation, HistoricalNymNodeVersionEntry, NodeId, NymNodeBond, NymNodeDetails, PendingEpochEvent,
+    PendingIntervalEvent, UnbondedNymNode,
 };
 
 use super::Mixnet;

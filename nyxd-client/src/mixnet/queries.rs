@@ -2,25 +2,24 @@
 
 use cosmwasm_std::{Coin, Decimal};
 use nym_contracts_common::{ContractBuildInformation, Percent};
-use nym_mixnet_contract::{
-    msg::{
-        CurrentIntervalResponse, CurrentNymNodeVersionResponse, EpochAssignmentResponse,
-        EstimatedCurrentEpochRewardResponse, EstimatedNodeRewardResponse, KeyRotationIdResponse,
-        NodeDelegationResponse, NodeDetailsByIdentityResponse, NodeDetailsResponse, NodeOwnershipResponse,
-        NodeRewardingDetailsResponse, NodeRoleResponse, NumberOfPendingEventsResponse, PendingEpochEventResponse,
-        PendingIntervalEventResponse, PendingRewardResponse, QueryMsg, RolesMetadataResponse, SolvencyResponse,
-        StakeSaturationResponse, UnbondedNodeResponse, UnpaidResponse,
-    },
-    types::{
-        ContractState, ContractStateParams, Delegation, EpochEventId, EpochStatus, HistoricalNymNodeVersionEntry,
-        IntervalEventId, KeyRotationState, KeyValidity, NodeId, NodeRewarding, Nonce, NymNodeDetails,
-        PendingEpochEventData, PendingIntervalEventData, RewardingParams, Role, Totals, UnbondedNymNode,
-    },
+use nym_mixnet_contract::msg::{
+    CurrentIntervalResponse, CurrentNymNodeVersionResponse, EpochAssignmentResponse,
+    EstimatedCurrentEpochRewardResponse, EstimatedNodeRewardResponse, KeyRotationIdResponse, NodeDelegationResponse,
+    NodeDetailsByIdentityResponse, NodeDetailsResponse, NodeOwnershipResponse, NodeRewardingDetailsResponse,
+    NodeRoleResponse, NumberOfPendingEventsResponse, PendingEpochEventResponse, PendingIntervalEventResponse,
+    PendingRewardResponse, QueryMsg, RolesMetadataResponse, SolvencyResponse, StakeSaturationResponse,
+    UnbondedNodeResponse, UnpaidResponse,
+};
+use nym_mixnet_contract::types::{
+    ContractState, ContractStateParams, Delegation, EpochEventId, EpochStatus, HistoricalNymNodeVersionEntry,
+    IntervalEventId, KeyRotationState, KeyValidity, NodeId, NodeRewarding, Nonce, NymNodeDetails,
+    PendingEpochEventData, PendingIntervalEventData, RewardingParams, Role, Totals, UnbondedNymNode,
 };
 use serde::{Deserialize, Serialize};
 
 use super::Mixnet;
-use crate::{AccountId, ClientError, Ledger, contract::AdminAnswer, parse_address};
+use crate::contract::AdminAnswer;
+use crate::{AccountId, ClientError, Ledger, parse_address};
 
 /// Name and version of a contract, as migrations compare them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

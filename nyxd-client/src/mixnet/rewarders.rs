@@ -1,12 +1,11 @@
 //! Who turns the epochs (`docs/protocol/epochs.md` §1).
 
-use nym_mixnet_contract::{
-    msg::{ExecuteMsg, QueryMsg},
-    types::{EpochTransition, NodeId, Rewarders, WorkFactor},
-};
+use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
+use nym_mixnet_contract::types::{EpochTransition, NodeId, Rewarders, WorkFactor};
 
 use super::Mixnet;
-use crate::{ClientError, Ledger, contract::Sent};
+use crate::contract::Sent;
+use crate::{ClientError, Ledger};
 
 #[allow(clippy::missing_errors_doc, reason = "they all fail alike; the type's documentation says how")]
 impl<L: Ledger> Mixnet<L> {

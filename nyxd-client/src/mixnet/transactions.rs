@@ -2,19 +2,15 @@
 
 use cosmwasm_std::Coin;
 use nym_contracts_common::MessageSignature;
-use nym_mixnet_contract::{
-    msg::ExecuteMsg,
-    types::{
-        ActiveSetUpdate, ContractStateParamsUpdate, IntervalRewardingParamsUpdate, NodeConfigUpdate, NodeCostParams,
-        NodeId, NodeRewardingParameters, NymNode, QueuedRequest, RoleAssignment,
-    },
+use nym_mixnet_contract::msg::ExecuteMsg;
+use nym_mixnet_contract::types::{
+    ActiveSetUpdate, ContractStateParamsUpdate, IntervalRewardingParamsUpdate, NodeConfigUpdate, NodeCostParams,
+    NodeId, NodeRewardingParameters, NymNode, QueuedRequest, RoleAssignment,
 };
 
 use super::Mixnet;
-use crate::{
-    AccountId, ClientError, Ledger, Transaction,
-    contract::{Sent, number},
-};
+use crate::contract::{Sent, number};
+use crate::{AccountId, ClientError, Ledger, Transaction};
 
 #[allow(clippy::missing_errors_doc, reason = "they all fail alike; the type's documentation says how")]
 impl<L: Ledger> Mixnet<L> {

@@ -1,13 +1,9 @@
 //! Accounts as the auth module keeps them.
 
-use cosmrs::{
-    AccountId,
-    crypto::PublicKey,
-    proto::{
-        cosmos::auth::v1beta1::{BaseAccount, ModuleAccount, QueryAccountRequest, QueryAccountResponse},
-        traits::{Message, Name},
-    },
-};
+use cosmrs::AccountId;
+use cosmrs::crypto::PublicKey;
+use cosmrs::proto::cosmos::auth::v1beta1::{BaseAccount, ModuleAccount, QueryAccountRequest, QueryAccountResponse};
+use cosmrs::proto::traits::{Message, Name};
 
 use crate::{ClientError, QueryClient};
 

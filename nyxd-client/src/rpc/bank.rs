@@ -1,22 +1,16 @@
 //! Balances and supply.
 
-use cosmrs::{
-    AccountId,
-    proto::cosmos::{
-        bank::v1beta1::{
-            QueryAllBalancesRequest, QueryAllBalancesResponse, QueryBalanceRequest, QueryBalanceResponse,
-            QuerySupplyOfRequest, QuerySupplyOfResponse, QueryTotalSupplyRequest, QueryTotalSupplyResponse,
-        },
-        base::v1beta1::Coin as ProtoCoin,
-    },
+use cosmrs::AccountId;
+use cosmrs::proto::cosmos::bank::v1beta1::{
+    QueryAllBalancesRequest, QueryAllBalancesResponse, QueryBalanceRequest, QueryBalanceResponse, QuerySupplyOfRequest,
+    QuerySupplyOfResponse, QueryTotalSupplyRequest, QueryTotalSupplyResponse,
 };
+use cosmrs::proto::cosmos::base::v1beta1::Coin as ProtoCoin;
 use cosmwasm_std::Coin;
 use futures::stream::BoxStream;
 
-use crate::{
-    ClientError, QueryClient,
-    paging::{next_key, page_after, paged},
-};
+use crate::paging::{next_key, page_after, paged};
+use crate::{ClientError, QueryClient};
 
 const BALANCE: &str = "/cosmos.bank.v1beta1.Query/Balance";
 const ALL_BALANCES: &str = "/cosmos.bank.v1beta1.Query/AllBalances";

@@ -2,13 +2,14 @@
 
 use std::ops::RangeInclusive;
 
-use cosmrs::{
-    Any,
-    proto::{cosmos::tx::v1beta1::Tx, traits::Message as _},
-};
+use cosmrs::Any;
+use cosmrs::proto::cosmos::tx::v1beta1::Tx;
+use cosmrs::proto::traits::Message as _;
 use sha2::{Digest as _, Sha256};
-use tendermint::{Hash, Time, block::Height};
-use tendermint_rpc::{client::Client, endpoint::block};
+use tendermint::block::Height;
+use tendermint::{Hash, Time};
+use tendermint_rpc::client::Client;
+use tendermint_rpc::endpoint::block;
 
 use crate::{Block, ClientError, QueryClient};
 

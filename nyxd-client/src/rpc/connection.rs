@@ -1,13 +1,19 @@
 //! The connection to one node: every request with a deadline, every refusal with its code.
 
-use std::{fmt, future::Future, sync::Arc};
+use std::fmt;
+use std::future::Future;
+use std::sync::Arc;
 
-use cosmrs::{AccountId, proto::traits::Message};
+use cosmrs::AccountId;
+use cosmrs::proto::traits::Message;
 use tendermint::block::Height;
-use tendermint_rpc::{client::Client, error::ErrorDetail};
+use tendermint_rpc::client::Client;
+use tendermint_rpc::error::ErrorDetail;
 use tokio::sync::OnceCell;
 
-use super::{blocks::read_height, http::HttpClient, inclusion::Inclusions};
+use super::blocks::read_height;
+use super::http::HttpClient;
+use super::inclusion::Inclusions;
 use crate::{ChainFailure, ClientError, Config, Stage, parse_address};
 
 /// Reads a chain. Clones share the connection.

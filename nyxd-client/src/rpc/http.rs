@@ -1,12 +1,16 @@
 //! A node's JSON-RPC over HTTP. Requests, answers and the names of all methods are `tendermint-rpc`'s; the way there is that
 //! of the rest of the workspace, so that programs hold one HTTP client and one TLS library.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
-use reqwest::{StatusCode, header::CONTENT_TYPE};
-use rustls::{ClientConfig, RootCertStore, crypto::ring};
-use tendermint_rpc::{Error, Response, SimpleRequest, client::Client};
+use reqwest::StatusCode;
+use reqwest::header::CONTENT_TYPE;
+use rustls::crypto::ring;
+use rustls::{ClientConfig, RootCertStore};
+use tendermint_rpc::client::Client;
+use tendermint_rpc::{Error, Response, SimpleRequest};
 use url::Url;
 
 /// Nodes close a connection that was idle for ten seconds, and a request that is sent on it just then is lost.

@@ -1,18 +1,19 @@
 //! Notifies waiters when their transaction is included in a block, with one websocket subscription per connection. What
 //! came of a transaction is always asked for, so a lost or late notification costs time, never truth.
 
-use std::{
-    collections::HashMap,
-    sync::{Arc, Mutex, MutexGuard},
-    time::Duration,
-};
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
-use base64::{Engine, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use futures::{SinkExt, StreamExt};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
-use tokio::{sync::Notify, time::timeout};
-use tokio_tungstenite::{connect_async, tungstenite::Message};
+use tokio::sync::Notify;
+use tokio::time::timeout;
+use tokio_tungstenite::connect_async;
+use tokio_tungstenite::tungstenite::Message;
 use url::Url;
 
 /// The subscription is dropped when nobody has waited for this long.
@@ -188,7 +189,9 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
     use std::time::Duration;
 
-    use nyxlet::{Nyxlet, chain::Mining, mnemonic::PUBLIC_MNEMONIC};
+    use nyxlet::Nyxlet;
+    use nyxlet::chain::Mining;
+    use nyxlet::mnemonic::PUBLIC_MNEMONIC;
     use sha2::{Digest, Sha256};
 
     use crate::{AccountKey, Config, Gas, QueryClient, SigningClient, bank_send};

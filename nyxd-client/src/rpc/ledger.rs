@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use cosmrs::{
-    AccountId,
-    proto::cosmwasm::wasm::v1::{QuerySmartContractStateRequest, QuerySmartContractStateResponse},
-};
+use cosmrs::AccountId;
+use cosmrs::proto::cosmwasm::wasm::v1::{QuerySmartContractStateRequest, QuerySmartContractStateResponse};
 use cosmwasm_std::Coin;
-use serde::{Serialize, de::DeserializeOwned};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::messages::execution;
 use crate::{Block, ClientError, Execution, Ledger, QueryClient, SigningClient, Terms, Transaction, ledger};

@@ -2,22 +2,17 @@
 
 use std::io::Write;
 
-use cosmrs::{
-    AccountId, Any,
-    proto::{
-        cosmos::{
-            bank::v1beta1::{Input, MsgMultiSend, MsgSend, Output},
-            base::v1beta1::Coin as ProtoCoin,
-        },
-        cosmwasm::wasm::v1::{
-            MsgClearAdmin, MsgExecuteContract, MsgInstantiateContract, MsgInstantiateContract2, MsgMigrateContract,
-            MsgStoreCode, MsgUpdateAdmin,
-        },
-        traits::{Message, Name},
-    },
+use cosmrs::proto::cosmos::bank::v1beta1::{Input, MsgMultiSend, MsgSend, Output};
+use cosmrs::proto::cosmos::base::v1beta1::Coin as ProtoCoin;
+use cosmrs::proto::cosmwasm::wasm::v1::{
+    MsgClearAdmin, MsgExecuteContract, MsgInstantiateContract, MsgInstantiateContract2, MsgMigrateContract,
+    MsgStoreCode, MsgUpdateAdmin,
 };
+use cosmrs::proto::traits::{Message, Name};
+use cosmrs::{AccountId, Any};
 use cosmwasm_std::Coin;
-use flate2::{Compression, write::GzEncoder};
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use serde::Serialize;
 
 use crate::{ClientError, Execution};

@@ -1,13 +1,13 @@
 //! Following a transaction into its block.
 
 use std::fmt;
-
 use std::time::Duration;
 
 use tendermint::Hash;
 use tokio::time::Instant;
 
-use super::{SigningClient, Transaction, inclusion::Waiter};
+use super::inclusion::Waiter;
+use super::{SigningClient, Transaction};
 use crate::ClientError;
 
 /// The first pause between questions; each later one is twice as long, up to the configured interval. A transaction may

@@ -1,29 +1,25 @@
 //! Sending transactions from one account.
 
-use std::{fmt, sync::Arc};
+use std::fmt;
+use std::sync::Arc;
 
-use cosmrs::{
-    AccountId, Any,
-    proto::{
-        cosmos::tx::v1beta1::{AuthInfo, SimulateRequest, SimulateResponse, TxRaw},
-        cosmwasm::wasm::v1::{MsgInstantiateContract2Response, MsgInstantiateContractResponse, MsgStoreCodeResponse},
-        traits::Message,
-    },
-    tx::{Body, Fee, SignDoc, SignerInfo},
+use cosmrs::proto::cosmos::tx::v1beta1::{AuthInfo, SimulateRequest, SimulateResponse, TxRaw};
+use cosmrs::proto::cosmwasm::wasm::v1::{
+    MsgInstantiateContract2Response, MsgInstantiateContractResponse, MsgStoreCodeResponse,
 };
+use cosmrs::proto::traits::Message;
+use cosmrs::tx::{Body, Fee, SignDoc, SignerInfo};
+use cosmrs::{AccountId, Any};
 use cosmwasm_std::Coin;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use tendermint::Hash;
 
-use super::{
-    Instantiation, PendingTransaction, QueryClient, Transaction,
-    blocks::read_height,
-    broadcast::is_known,
-    gas::kind_of,
-    messages,
-    sequence::{Lease, Sequences},
-};
+use super::blocks::read_height;
+use super::broadcast::is_known;
+use super::gas::kind_of;
+use super::sequence::{Lease, Sequences};
+use super::{Instantiation, PendingTransaction, QueryClient, Transaction, messages};
 use crate::{AccountKey, ChainFailure, ClientError, Stage, Terms};
 
 const SIMULATE: &str = "/cosmos.tx.v1beta1.Service/Simulate";

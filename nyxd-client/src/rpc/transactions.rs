@@ -1,21 +1,19 @@
 //! Transactions that are in a block: their results, and how to find them.
 
-use base64::{Engine, engine::general_purpose::STANDARD as BASE64};
-use cosmrs::proto::{
-    cosmos::base::abci::v1beta1::TxMsgData,
-    cosmwasm::wasm::v1::MsgExecuteContractResponse,
-    traits::{Message, Name},
-};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use cosmrs::proto::cosmos::base::abci::v1beta1::TxMsgData;
+use cosmrs::proto::cosmwasm::wasm::v1::MsgExecuteContractResponse;
+use cosmrs::proto::traits::{Message, Name};
 use futures::stream::BoxStream;
 use serde::Serialize;
 use tendermint::{Hash, abci};
-use tendermint_rpc::{
-    Order,
-    client::Client,
-    endpoint::{tx, tx_search},
-};
+use tendermint_rpc::Order;
+use tendermint_rpc::client::Client;
+use tendermint_rpc::endpoint::{tx, tx_search};
 
-use crate::{ChainFailure, ClientError, QueryClient, Stage, paging::paged};
+use crate::paging::paged;
+use crate::{ChainFailure, ClientError, QueryClient, Stage};
 
 /// An event of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -2,11 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cosmrs::AccountId;
+use cosmrs::crypto::PublicKey;
 use cosmrs::proto::cosmos::staking::v1beta1::{QueryValidatorsRequest, QueryValidatorsResponse, Validator};
-use cosmrs::{AccountId, crypto::PublicKey};
 use futures::TryStreamExt as _;
-use tendermint::{Hash, block::CommitSig};
-use tendermint_rpc::{Paging, client::Client};
+use tendermint::Hash;
+use tendermint::block::CommitSig;
+use tendermint_rpc::Paging;
+use tendermint_rpc::client::Client;
 
 use super::blocks::read_height;
 use crate::paging::{next_key, page_after, paged};

@@ -1,21 +1,17 @@
 //! Codes and contracts.
 
-use cosmrs::{
-    AccountId,
-    proto::cosmwasm::wasm::v1::{
-        AbsoluteTxPosition, CodeInfoResponse, ContractCodeHistoryOperationType, QueryAllContractStateRequest,
-        QueryAllContractStateResponse, QueryCodeRequest, QueryCodeResponse, QueryCodesRequest, QueryCodesResponse,
-        QueryContractHistoryRequest, QueryContractHistoryResponse, QueryContractInfoRequest, QueryContractInfoResponse,
-        QueryContractsByCodeRequest, QueryContractsByCodeResponse, QueryRawContractStateRequest,
-        QueryRawContractStateResponse,
-    },
+use cosmrs::AccountId;
+use cosmrs::proto::cosmwasm::wasm::v1::{
+    AbsoluteTxPosition, CodeInfoResponse, ContractCodeHistoryOperationType, QueryAllContractStateRequest,
+    QueryAllContractStateResponse, QueryCodeRequest, QueryCodeResponse, QueryCodesRequest, QueryCodesResponse,
+    QueryContractHistoryRequest, QueryContractHistoryResponse, QueryContractInfoRequest, QueryContractInfoResponse,
+    QueryContractsByCodeRequest, QueryContractsByCodeResponse, QueryRawContractStateRequest,
+    QueryRawContractStateResponse,
 };
 use futures::stream::BoxStream;
 
-use crate::{
-    ClientError, QueryClient,
-    paging::{next_key, page_after, paged},
-};
+use crate::paging::{next_key, page_after, paged};
+use crate::{ClientError, QueryClient};
 
 const CODE: &str = "/cosmwasm.wasm.v1.Query/Code";
 const CODES: &str = "/cosmwasm.wasm.v1.Query/Codes";

@@ -1,17 +1,16 @@
 //! Questions to the contract.
 
 use cosmwasm_std::{Addr, Coin, Timestamp};
-use futures::{TryStreamExt, stream::BoxStream};
+use futures::TryStreamExt;
+use futures::stream::BoxStream;
 use nym_mixnet_contract::types::NodeId;
-use nym_vesting_contract::{
-    constants::pages,
-    msg::{
-        AccountVestingCoins, AccountsResponse, AllDelegationsResponse, BaseVestingAccountInfo, QueryMsg,
-        VestingCoinsResponse,
-    },
-    state::ACCOUNTS,
-    types::{Account, Period, PledgeData, VestingDelegation},
+use nym_vesting_contract::constants::pages;
+use nym_vesting_contract::msg::{
+    AccountVestingCoins, AccountsResponse, AllDelegationsResponse, BaseVestingAccountInfo, QueryMsg,
+    VestingCoinsResponse,
 };
+use nym_vesting_contract::state::ACCOUNTS;
+use nym_vesting_contract::types::{Account, Period, PledgeData, VestingDelegation};
 use serde::Serialize;
 
 use super::Vesting;

@@ -3,13 +3,13 @@
 use cosmwasm_std::Coin;
 use nym_contracts_common::MessageSignature;
 use nym_mixnet_contract::types::{NodeCostParams, NodeId};
-use nym_vesting_contract::{
-    msg::ExecuteMsg,
-    types::{PledgeCap, VestingSpecification},
-};
+use nym_vesting_contract::msg::ExecuteMsg;
+use nym_vesting_contract::types::{PledgeCap, VestingSpecification};
 
 use super::Vesting;
-use crate::{AccountId, Ledger, contract::Sent, mixnet::UnsignedBonding};
+use crate::contract::Sent;
+use crate::mixnet::UnsignedBonding;
+use crate::{AccountId, Ledger};
 
 #[allow(clippy::missing_errors_doc, reason = "they all fail alike; the type's documentation says how")]
 impl<L: Ledger> Vesting<L> {

@@ -1,10 +1,12 @@
 //! gRPC above HTTP/2: methods, frames and trailers (`docs/protocol/faces.md`, 5).
 
 use bytes::{Bytes, BytesMut};
-use http::{HeaderMap, HeaderValue, request::Parts};
+use http::request::Parts;
+use http::{HeaderMap, HeaderValue};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 
-use crate::{Code, Question, Status, table::METHODS, wanted_height};
+use crate::table::METHODS;
+use crate::{Code, Question, Status, wanted_height};
 
 /// The content type of requests and responses.
 pub const CONTENT_TYPE: &str = "application/grpc";

@@ -5,7 +5,8 @@ use bytes::Bytes;
 use prost::{Message, Oneof};
 use prost_reflect::FileDescriptor;
 
-use crate::{Code, Status, table::POOL};
+use crate::table::POOL;
+use crate::{Code, Status};
 
 /// The methods. Each message of a call gets one [`answer`].
 pub const PATHS: [&str; 2] = [

@@ -2,17 +2,16 @@
 
 use std::collections::HashSet;
 
-use http::{HeaderValue, Method as Verb, Response, header::CONTENT_TYPE, request::Parts};
+use http::header::CONTENT_TYPE;
+use http::request::Parts;
+use http::{HeaderValue, Method as Verb, Response};
 use percent_encoding::percent_decode_str;
 use prost::Message as _;
 use prost_reflect::DynamicMessage;
 
-use crate::{
-    Answer, Code, HEIGHT, Question, Status,
-    json::{read, write},
-    table::{METHODS, Method},
-    wanted_height,
-};
+use crate::json::{read, write};
+use crate::table::{METHODS, Method};
+use crate::{Answer, Code, HEIGHT, Question, Status, wanted_height};
 
 /// A request that has found its route.
 pub struct Call {

@@ -9,7 +9,9 @@
     reason = "names for another crate to compile against; none is ever used"
 )]
 
-use std::{fs::File, path::Path, path::PathBuf, sync::Arc};
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use error::Result;
 

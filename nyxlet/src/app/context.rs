@@ -1,15 +1,14 @@
 //! What a handler works with: the block, the gas meter, the events, the state.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tendermint_proto::v0_38::abci::{Event, EventAttribute};
 
 use super::Router;
-use crate::{
-    gas::{GasKv, GasMeter},
-    store::{Layers, StoreKey},
-};
+use crate::gas::{GasKv, GasMeter};
+use crate::store::{Layers, StoreKey};
 
 /// The purpose of an execution.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

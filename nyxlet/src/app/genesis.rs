@@ -1,6 +1,7 @@
 //! What the chain starts from.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::app_state::AppState;
 

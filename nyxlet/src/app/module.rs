@@ -4,12 +4,10 @@ use cosmos_sdk_proto::Any;
 use tendermint_proto::v0_38::abci::Event;
 
 use super::{Context, Genesis};
-use crate::{
-    app_state::AppState,
-    error::{ExecResult, Root, SdkError},
-    modules::circuit,
-    tx::Fields,
-};
+use crate::app_state::AppState;
+use crate::error::{ExecResult, Root, SdkError};
+use crate::modules::circuit;
+use crate::tx::Fields;
 
 /// A part of the application with its own messages and queries; the defaults are those of a module that has none.
 pub trait Module: Send + Sync + 'static {

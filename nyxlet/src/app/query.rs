@@ -1,14 +1,14 @@
 //! ABCI queries and simulations on committed state.
 
-use cosmos_sdk_proto::{Any, cosmos::base::abci::v1beta1::GasInfo};
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::base::abci::v1beta1::GasInfo;
 use tendermint_proto::v0_38::abci::{Event, ResponseQuery};
 
-use super::{App, Context, ExecMode, state::Committed};
-use crate::{
-    error::{ExecError, Root, SdkError},
-    modules::tx_service,
-    store::{Layers, StoreKey},
-};
+use super::state::Committed;
+use super::{App, Context, ExecMode};
+use crate::error::{ExecError, Root, SdkError};
+use crate::modules::tx_service;
+use crate::store::{Layers, StoreKey};
 
 const CONTRACT_QUERY: &str = "/cosmwasm.wasm.v1.Query/SmartContractState";
 

@@ -2,18 +2,17 @@
 
 use std::sync::Arc;
 
-use cosmos_sdk_proto::{Any, cosmos::base::abci::v1beta1::TxMsgData};
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::base::abci::v1beta1::TxMsgData;
 use prost::Message;
 use tendermint_proto::v0_38::abci::{Event, ExecTxResult};
 
 use super::{BlockInfo, Context, ExecMode, MsgResult, Router, attribute, event};
-use crate::{
-    address,
-    error::{ExecError, ExecResult, Root, SdkError},
-    gas::GasMeter,
-    store::{Layers, StoreError},
-    tx::{AnteOptions, Tx, run_ante},
-};
+use crate::address;
+use crate::error::{ExecError, ExecResult, Root, SdkError};
+use crate::gas::GasMeter;
+use crate::store::{Layers, StoreError};
+use crate::tx::{AnteOptions, Tx, run_ante};
 
 /// Where and how transactions run.
 pub(super) struct Runner<'a> {

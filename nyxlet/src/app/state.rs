@@ -1,24 +1,22 @@
 //! The application: committed state, the state that checks run on, and the block in progress.
 
-use std::{collections::VecDeque, sync::Arc};
+use std::collections::VecDeque;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 use sha2::{Digest, Sha256};
 use tendermint_proto::v0_38::abci::{Event, ExecTxResult};
 
-use super::{
-    BlockInfo, Context, ExecMode, Genesis, Module, Router,
-    answers::Answers,
-    attribute,
-    run::{Runner, TxOutcome},
-};
-use crate::{
-    error::{ExecError, ExecResult, SdkError},
-    modules::{auth::Auth, bank::Bank, distribution::Distribution},
-    store::{Db, Layers, Snapshot, StoreError, Table, WriteBatch},
-    tx::{AnteOptions, Impersonated, Tx, VerifiedSignatures},
-};
+use super::answers::Answers;
+use super::run::{Runner, TxOutcome};
+use super::{BlockInfo, Context, ExecMode, Genesis, Module, Router, attribute};
+use crate::error::{ExecError, ExecResult, SdkError};
+use crate::modules::auth::Auth;
+use crate::modules::bank::Bank;
+use crate::modules::distribution::Distribution;
+use crate::store::{Db, Layers, Snapshot, StoreError, Table, WriteBatch};
+use crate::tx::{AnteOptions, Impersonated, Tx, VerifiedSignatures};
 
 /// The application's own record: the last block and the hash after it.
 const RECORD: Table = Table("app");

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
-use cosmos_sdk_proto::{
-    Any,
-    cosmos::{
-        auth::v1beta1::Params,
-        crypto::{multisig::LegacyAminoPubKey, secp256k1},
-    },
-};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::auth::v1beta1::Params;
+use cosmos_sdk_proto::cosmos::crypto::multisig::LegacyAminoPubKey;
+use cosmos_sdk_proto::cosmos::crypto::secp256k1;
 use prost::{Message, Name};
 use serde::Deserialize;
 use serde_json::Value;

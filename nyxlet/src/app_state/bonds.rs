@@ -5,7 +5,8 @@ use cosmos_sdk_proto::Any;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{AppStateError, auth::public_key};
+use super::AppStateError;
+use super::auth::public_key;
 use crate::address;
 
 /// The transaction that creates a validator.

@@ -2,20 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
-use cosmos_sdk_proto::{Any, cosmos::bank::v1beta1::Metadata};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::bank::v1beta1::Metadata;
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::{AppState, AuthState, BankState, LoadedAccount, LoadedCode, LoadedContract, LoadedState, WasmState};
-use crate::{
-    app::{App, AppError, BlockInfo},
-    clock::Nanos,
-    error::SdkError,
-    modules::auth::secp256k1_key,
-    tx::multisig_key,
-    wasm::service::proto::{AbsoluteTxPosition, AccessConfig, ContractCodeHistoryEntry, HistoryOperation},
-};
+use crate::app::{App, AppError, BlockInfo};
+use crate::clock::Nanos;
+use crate::error::SdkError;
+use crate::modules::auth::secp256k1_key;
+use crate::tx::multisig_key;
+use crate::wasm::service::proto::{AbsoluteTxPosition, AccessConfig, ContractCodeHistoryEntry, HistoryOperation};
 
 type Json = serde_json::Result<Box<RawValue>>;
 

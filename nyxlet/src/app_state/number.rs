@@ -1,6 +1,7 @@
 //! Whole numbers, which documents write as numbers or as texts.
 
-use serde::{Deserialize, Deserializer, de::Error};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer};
 
 #[derive(Deserialize)]
 #[serde(untagged)]

@@ -1,10 +1,8 @@
 //! Who hears of a block. Listeners are indexed by the values that they wait for, an address or a hash, so that a block
 //! costs one look-up for each attribute however many listen, and wakes only those whom it may concern.
 
-use std::{
-    collections::{HashMap, HashSet},
-    sync::Arc,
-};
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tendermint_proto::v0_38::abci::Event;

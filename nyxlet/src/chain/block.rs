@@ -2,13 +2,12 @@
 
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
-use tendermint_proto::v0_38::{
-    abci::ExecTxResult,
-    types::{Block, BlockId, Commit, Data, EvidenceList, HashedParams, Header, PartSetHeader},
-    version::Consensus,
-};
+use tendermint_proto::v0_38::abci::ExecTxResult;
+use tendermint_proto::v0_38::types::{Block, BlockId, Commit, Data, EvidenceList, HashedParams, Header, PartSetHeader};
+use tendermint_proto::v0_38::version::Consensus;
 
-use super::{merkle, validator::Validator};
+use super::merkle;
+use super::validator::Validator;
 use crate::clock::{Nanos, timestamp};
 
 /// The version of the block format.

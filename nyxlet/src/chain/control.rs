@@ -4,11 +4,10 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 
-use super::{Chain, snapshots::MOST_SNAPSHOTS};
-use crate::{
-    clock::{ClockError, Nanos},
-    modules::bank::Coin,
-};
+use super::Chain;
+use super::snapshots::MOST_SNAPSHOTS;
+use crate::clock::{ClockError, Nanos};
+use crate::modules::bank::Coin;
 
 impl Chain {
     /// Produces `blocks` blocks now. With a `spacing`, each is that much later than the one before, and the clock goes on

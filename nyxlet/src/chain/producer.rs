@@ -1,30 +1,24 @@
 //! Block production on its own thread.
 
-use std::{
-    path::PathBuf,
-    sync::{Arc, mpsc},
-    time::{Duration, Instant},
-};
+use std::path::PathBuf;
+use std::sync::{Arc, mpsc};
+use std::time::{Duration, Instant};
 
 use tendermint_proto::v0_38::abci::TxResult;
 
-use super::{
-    ChainError, CommittedBlock, Included, Mining, Shared, Tip,
-    block::{self, Parent},
-    control::{Command, ControlError, Moment, Progress},
-    mempool::Waiting,
-    record::{self, BlockRecord, Recorder},
-    snapshots::Snapshots,
-    validator::Validator,
-};
-use crate::{
-    app::{App, AppError, BlockInfo},
-    clock::Nanos,
-    error::ExecError,
-    genesis_doc::GenesisDoc,
-    modules::bank::{self, Coin},
-    store::{Db, Snapshot, StoreError, WriteBatch},
-};
+use super::block::{self, Parent};
+use super::control::{Command, ControlError, Moment, Progress};
+use super::mempool::Waiting;
+use super::record::{self, BlockRecord, Recorder};
+use super::snapshots::Snapshots;
+use super::validator::Validator;
+use super::{ChainError, CommittedBlock, Included, Mining, Shared, Tip};
+use crate::app::{App, AppError, BlockInfo};
+use crate::clock::Nanos;
+use crate::error::ExecError;
+use crate::genesis_doc::GenesisDoc;
+use crate::modules::bank::{self, Coin};
+use crate::store::{Db, Snapshot, StoreError, WriteBatch};
 
 /// Bytes of a block that are left for its transactions: the largest block without header and commit.
 const MAX_TX_BYTES: usize = 22_020_096 - 4_096;

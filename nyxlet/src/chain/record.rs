@@ -5,17 +5,13 @@ use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use prost::Message;
-use tendermint_proto::v0_38::{
-    abci::{Event, TxResult},
-    types::{BlockId, Commit, Header},
-};
+use tendermint_proto::v0_38::abci::{Event, TxResult};
+use tendermint_proto::v0_38::types::{BlockId, Commit, Header};
 
 use super::block::Parent;
-use crate::{
-    clock::{Nanos, from_timestamp},
-    index::BlockIndex,
-    store::{Order, Snapshot, StoreError, Table, WriteBatch},
-};
+use crate::clock::{Nanos, from_timestamp};
+use crate::index::BlockIndex;
+use crate::store::{Order, Snapshot, StoreError, Table, WriteBatch};
 
 /// Height (8 bytes, big endian) to [`BlockRecord`].
 const BLOCKS: Table = Table("chain/blocks");

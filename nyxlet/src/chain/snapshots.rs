@@ -3,13 +3,13 @@
 //! State, blocks and index are tables of one database, so they go back together. What lies beside it needs no undoing:
 //! compiled code and verified signatures are found by the hash of their content.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use super::{ControlError, ProductionError, Shared, Tip, record::BlockRecord};
-use crate::{
-    clock::{ChainClock, Nanos},
-    store::Savepoint,
-};
+use super::record::BlockRecord;
+use super::{ControlError, ProductionError, Shared, Tip};
+use crate::clock::{ChainClock, Nanos};
+use crate::store::Savepoint;
 
 /// The most that are kept at one time.
 pub(super) const MOST_SNAPSHOTS: usize = 1_000;

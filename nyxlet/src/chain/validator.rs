@@ -2,18 +2,18 @@
 
 use std::path::Path;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use ed25519_dalek::{Signer as _, SigningKey};
 use nym_keyfiles::{FileError, read, write_private};
 use prost::Message as _;
 use rand::RngCore as _;
 use sha2::{Digest as _, Sha256};
-use tendermint_proto::v0_38::{
-    crypto::{PublicKey, public_key::Sum},
-    types::{
-        BlockId, BlockIdFlag, CanonicalBlockId, CanonicalPartSetHeader, CanonicalVote, Commit, CommitSig,
-        SignedMsgType, SimpleValidator,
-    },
+use tendermint_proto::v0_38::crypto::PublicKey;
+use tendermint_proto::v0_38::crypto::public_key::Sum;
+use tendermint_proto::v0_38::types::{
+    BlockId, BlockIdFlag, CanonicalBlockId, CanonicalPartSetHeader, CanonicalVote, Commit, CommitSig, SignedMsgType,
+    SimpleValidator,
 };
 use zeroize::Zeroizing;
 
@@ -151,7 +151,8 @@ impl Validator {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-    use std::{fs, os::unix::fs::PermissionsExt as _};
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
 

@@ -2,14 +2,17 @@
 
 use std::time::Duration;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use cosmos_sdk_proto::cosmos::base::query::v1beta1::{PageRequest, PageResponse};
 use prost::Message;
-use reqwest::{StatusCode, header::CONTENT_TYPE};
+use reqwest::StatusCode;
+use reqwest::header::CONTENT_TYPE;
 use serde_json::{Value, json};
 use url::Url;
 
-use crate::{clock::Nanos, wasm::service::proto_query::QueryPagedByAddressRequest};
+use crate::clock::Nanos;
+use crate::wasm::service::proto_query::QueryPagedByAddressRequest;
 
 /// How long one answer may take.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -3,10 +3,8 @@
 use bytes::Bytes;
 
 use super::{GasConfig, GasMeter, KV_GAS};
-use crate::{
-    error::ExecError,
-    store::{LayerIter, Layers, Order, StoreKey},
-};
+use crate::error::ExecError;
+use crate::store::{LayerIter, Layers, Order, StoreKey};
 
 /// A store seen through a gas meter: costs and their order are those of the SDK's gas store.
 #[derive(Clone)]

@@ -1,12 +1,8 @@
 //! The gas meter of a transaction, message or query.
 
-use std::{
-    borrow::Cow,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
-};
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Why gas could not be consumed. The descriptor names what was being paid for.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

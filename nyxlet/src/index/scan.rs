@@ -1,16 +1,14 @@
 //! Reading the entries of the index, block by block. The rarest equality of a query leads; the other conditions are only
 //! asked about the blocks that it finds.
 
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use tendermint_proto::v0_38::abci::Event;
 
-use super::{
-    MAX_KEY_VALUE,
-    number::Number,
-    query::{Argument, Condition, Operator},
-    tag_prefix, value_prefix,
-};
+use super::number::Number;
+use super::query::{Argument, Condition, Operator};
+use super::{MAX_KEY_VALUE, tag_prefix, value_prefix};
 use crate::store::{Order, RangeIter, Snapshot, StoreError, Table};
 
 /// So many events are read themselves, to test a condition that is no equality, before all values of its tag are.

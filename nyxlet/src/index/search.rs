@@ -4,16 +4,12 @@ use std::ops::RangeInclusive;
 
 use tendermint_proto::v0_38::abci::Event;
 
-use super::{
-    BLOCK_EVENTS, TX_EVENTS,
-    number::Number,
-    query::{Argument, Condition, Operator, Query},
-    scan::Scan,
-};
-use crate::{
-    chain::record::{TxPlace, find_tx, load_block, load_tx, tx_counts},
-    store::{Snapshot, StoreError},
-};
+use super::number::Number;
+use super::query::{Argument, Condition, Operator, Query};
+use super::scan::Scan;
+use super::{BLOCK_EVENTS, TX_EVENTS};
+use crate::chain::record::{TxPlace, find_tx, load_block, load_tx, tx_counts};
+use crate::store::{Snapshot, StoreError};
 
 /// What a search has found: heights, each with the indexes of its transactions.
 #[derive(Default)]
@@ -134,14 +130,13 @@ impl Heights {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-    use tendermint_proto::v0_38::{abci::ExecTxResult, abci::TxResult, types::Header};
+    use tendermint_proto::v0_38::abci::{ExecTxResult, TxResult};
+    use tendermint_proto::v0_38::types::Header;
 
     use super::*;
-    use crate::{
-        app::event,
-        chain::record::{BlockRecord, Recorder},
-        store::Db,
-    };
+    use crate::app::event;
+    use crate::chain::record::{BlockRecord, Recorder};
+    use crate::store::Db;
 
     /// Three blocks of two transactions. Each transaction moves `height * 10 + index` coins to its own receiver, in one
     /// event, and names its action in another.

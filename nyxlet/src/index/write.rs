@@ -4,7 +4,8 @@ use std::collections::HashMap;
 
 use tendermint_proto::v0_38::abci::{Event, TxResult};
 
-use super::{BLOCK_EVENTS, TX_EVENTS, query::can_name, value_prefix};
+use super::query::can_name;
+use super::{BLOCK_EVENTS, TX_EVENTS, value_prefix};
 use crate::store::{Table, WriteBatch};
 
 /// The entries of one block. One holds all places of a value in it, so that a thousand transfers name their action once.

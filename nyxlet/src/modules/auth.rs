@@ -3,18 +3,15 @@
 mod account;
 mod query;
 
+pub use account::{Account, secp256k1_key};
 use cosmos_sdk_proto::cosmos::auth::v1beta1::Params;
 use prost::Message;
 
-pub use account::{Account, secp256k1_key};
-
-use crate::{
-    address,
-    app::{Context, Genesis, Module},
-    app_state::{AppState, AuthState},
-    error::{ExecError, ExecResult, Root},
-    store::StoreKey,
-};
+use crate::address;
+use crate::app::{Context, Genesis, Module};
+use crate::app_state::{AppState, AuthState};
+use crate::error::{ExecError, ExecResult, Root};
+use crate::store::StoreKey;
 
 /// Name of the account that fees are paid to.
 pub const FEE_COLLECTOR: &str = "fee_collector";

@@ -7,19 +7,16 @@ mod send;
 mod state;
 
 use cosmos_sdk_proto::Any;
-
-pub use super::coins::Coin;
 pub use genesis::default_metadata;
 pub use msg::require_send_enabled;
 pub use send::{burn_coins, mint_coins, overwrite_balance, send_coins, send_to_module};
 pub use state::{all_balances, balance, supply};
 
-use crate::{
-    app::{Context, Genesis, Module},
-    app_state::AppState,
-    error::{ExecResult, SdkError},
-    tx::Fields,
-};
+pub use super::coins::Coin;
+use crate::app::{Context, Genesis, Module};
+use crate::app_state::AppState;
+use crate::error::{ExecResult, SdkError};
+use crate::tx::Fields;
 
 /// The module.
 #[derive(Debug, Clone, Copy)]

@@ -1,11 +1,9 @@
 //! The circuit breaker: a list of message kinds that are switched off. Nothing on this chain adds to it, but every
 //! message pays for looking.
 
-use crate::{
-    app::Context,
-    error::{ExecResult, SdkError},
-    store::StoreKey,
-};
+use crate::app::Context;
+use crate::error::{ExecResult, SdkError};
+use crate::store::StoreKey;
 
 /// Prefix of the switched-off type URLs.
 const DISABLED: u8 = 2;

@@ -3,11 +3,9 @@
 //! node: what a node then pays into it from the fees stays with the distribution module here.
 
 use super::{auth, bank};
-use crate::{
-    address,
-    app::{Context, Module},
-    error::ExecResult,
-};
+use crate::address;
+use crate::app::{Context, Module};
+use crate::error::ExecResult;
 
 /// Name of the module and its account.
 pub const NAME: &str = "distribution";

@@ -3,11 +3,9 @@
 use bytes::Bytes;
 use cosmos_sdk_proto::cosmos::base::query::v1beta1::{PageRequest, PageResponse};
 
-use crate::{
-    error::{ExecResult, SdkError, Status},
-    gas::GasKv,
-    store::{Order, prefix_end},
-};
+use crate::error::{ExecResult, SdkError, Status};
+use crate::gas::GasKv;
+use crate::store::{Order, prefix_end};
 
 /// The page length when a request names none.
 pub const DEFAULT_LIMIT: u64 = 100;

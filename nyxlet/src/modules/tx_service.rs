@@ -1,15 +1,11 @@
 //! The simulation of transactions as a service. Finding transactions and blocks is the block producer's part.
 
-use cosmos_sdk_proto::cosmos::{
-    base::abci::v1beta1::Result as ExecutionResult,
-    tx::v1beta1::{SimulateRequest, SimulateResponse},
-};
+use cosmos_sdk_proto::cosmos::base::abci::v1beta1::Result as ExecutionResult;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::{SimulateRequest, SimulateResponse};
 use prost::Message;
 
-use crate::{
-    app::App,
-    error::{SdkError, Status},
-};
+use crate::app::App;
+use crate::error::{SdkError, Status};
 
 /// The path of the simulation.
 pub const SIMULATE: &str = "/cosmos.tx.v1beta1.Service/Simulate";

@@ -1,20 +1,19 @@
 //! Modules that this chain does not have, but that wallets and explorers ask about before they show anything
 //! (`docs/protocol/faces.md`, 6). What is answered is true: one validator, nothing staked, minted, proposed or granted.
 
-use cosmos_sdk_proto::{
-    Timestamp,
-    cosmos::{
-        bank::v1beta1 as bank, base::query::v1beta1::PageResponse, distribution::v1beta1 as distribution,
-        mint::v1beta1 as mint, slashing::v1beta1 as slashing, staking::v1beta1 as staking,
-    },
-};
+use cosmos_sdk_proto::Timestamp;
+use cosmos_sdk_proto::cosmos::bank::v1beta1 as bank;
+use cosmos_sdk_proto::cosmos::base::query::v1beta1::PageResponse;
+use cosmos_sdk_proto::cosmos::distribution::v1beta1 as distribution;
+use cosmos_sdk_proto::cosmos::mint::v1beta1 as mint;
+use cosmos_sdk_proto::cosmos::slashing::v1beta1 as slashing;
+use cosmos_sdk_proto::cosmos::staking::v1beta1 as staking;
 use prost::Message;
 
-use super::{
-    Rpc, query,
-    tx_service::{self, ServiceError},
-};
-use crate::{address, config::DENOMS};
+use super::tx_service::{self, ServiceError};
+use super::{Rpc, query};
+use crate::address;
+use crate::config::DENOMS;
 
 const BOND_DENOM: &str = DENOMS[1];
 

@@ -5,22 +5,17 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde_json::json;
 
-use super::{
-    Rpc,
-    answers::{BlockAnswer, BlockMetaJson, BlockResults, CommitJson, HeaderJson},
-    json::Text,
-    jsonrpc::{Answer, RpcError, answer},
-    paging::{Descending, Page, descending, page_bounds},
-    params::Params,
-};
-use crate::{
-    chain::{
-        Tip,
-        record::{self, BlockRecord},
-    },
-    index::{query::Query, search_blocks},
-    store::StoreError,
-};
+use super::Rpc;
+use super::answers::{BlockAnswer, BlockMetaJson, BlockResults, CommitJson, HeaderJson};
+use super::json::Text;
+use super::jsonrpc::{Answer, RpcError, answer};
+use super::paging::{Descending, Page, descending, page_bounds};
+use super::params::Params;
+use crate::chain::Tip;
+use crate::chain::record::{self, BlockRecord};
+use crate::index::query::Query;
+use crate::index::search_blocks;
+use crate::store::StoreError;
 
 /// Turns a failure of the database into an answer.
 pub(super) fn read<T>(result: Result<T, StoreError>) -> Result<T, RpcError> {

@@ -3,16 +3,18 @@
 //! They need no signature, and a revert erases blocks from a home. The port is open to every page in the developer's
 //! browser, so that wallets and explorers work; listening on loopback is therefore not enough.
 
-use std::{convert::Infallible, net::IpAddr, sync::Arc};
+use std::convert::Infallible;
+use std::net::IpAddr;
+use std::sync::Arc;
 
-use axum::{
-    extract::FromRequestParts,
-    http::{Method, header, request::Parts},
-};
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use axum::http::{Method, header};
 use nym_network::is_loopback;
 use url::Url;
 
-use super::{Rpc, jsonrpc::RpcError};
+use super::Rpc;
+use super::jsonrpc::RpcError;
 use crate::config::Controllers;
 
 /// The address that a connection comes from.

@@ -1,23 +1,20 @@
 //! The methods that drive a development chain: blocks, time, snapshots, balances, signatures. The crate's README says
 //! what each does.
 
-use std::{str::FromStr, time::Duration};
+use std::str::FromStr;
+use std::time::Duration;
 
 use serde_json::json;
 
-use super::{
-    Rpc,
-    jsonrpc::{Answer, RpcError, answer},
-    params::Params,
-};
-use crate::{
-    app_state,
-    chain::{Chain, ControlError, Mining, Moment, Progress},
-    clock::Nanos,
-    config::DENOMS,
-    modules::bank::Coin,
-    tx::Impersonated,
-};
+use super::Rpc;
+use super::jsonrpc::{Answer, RpcError, answer};
+use super::params::Params;
+use crate::app_state;
+use crate::chain::{Chain, ControlError, Mining, Moment, Progress};
+use crate::clock::Nanos;
+use crate::config::DENOMS;
+use crate::modules::bank::Coin;
+use crate::tx::Impersonated;
 
 /// The most blocks of one call.
 const MOST_BLOCKS: u64 = 100_000;

@@ -4,25 +4,21 @@ mod broadcast;
 pub(super) mod grpc;
 pub(super) mod keplr;
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
+use std::time::Duration;
 
-use axum::{
-    body::{Body, Bytes},
-    extract::Request,
-    response::Response,
-};
+use axum::body::{Body, Bytes};
+use axum::extract::Request;
+use axum::response::Response;
 use cosmos_sdk_proto::cosmos::tx::v1beta1::GetTxRequest;
-use nyxlet_faces::{
-    Answer, Code, Question, Status,
-    rest::{self, Call},
-};
+use nyxlet_faces::rest::{self, Call};
+use nyxlet_faces::{Answer, Code, Question, Status};
 use prost::Message as _;
-use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore},
-    time::timeout,
-};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout;
 
-use super::{Rpc, http::read_body, query};
+use super::http::read_body;
+use super::{Rpc, query};
 use crate::chain::Mining;
 
 /// Threads that work for both faces at one time; the RPC keeps the others.

@@ -1,38 +1,32 @@
 //! Coins for whoever asks: `POST /credit`, as CosmJS's faucet takes it (`docs/protocol/faces.md §4`).
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
+use std::time::Duration;
 
-use axum::{
-    extract::{Request, State},
-    http::StatusCode,
-};
-use cosmos_sdk_proto::{
-    Any,
-    cosmos::{
-        bank::v1beta1::MsgSend,
-        base::v1beta1::Coin,
-        crypto::secp256k1::PubKey,
-        tx::{
-            signing::v1beta1::SignMode,
-            v1beta1::{AuthInfo, Fee, ModeInfo, SignDoc, SignerInfo, TxBody, TxRaw, mode_info},
-        },
-    },
-};
+use axum::extract::{Request, State};
+use axum::http::StatusCode;
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::bank::v1beta1::MsgSend;
+use cosmos_sdk_proto::cosmos::base::v1beta1::Coin;
+use cosmos_sdk_proto::cosmos::crypto::secp256k1::PubKey;
+use cosmos_sdk_proto::cosmos::tx::signing::v1beta1::SignMode;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::{AuthInfo, Fee, ModeInfo, SignDoc, SignerInfo, TxBody, TxRaw, mode_info};
 use parking_lot::Mutex;
 use prost::{Message, Name};
 use secp256k1::{Message as Prehash, SECP256K1, SecretKey};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
-use tokio::{sync::oneshot, task::spawn_blocking, time::timeout};
+use tokio::sync::oneshot;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
 
-use super::{Rpc, http::read_body};
-use crate::{
-    address,
-    chain::{Chain, Included},
-    config::DENOMS,
-    mnemonic::DerivedAccount,
-    modules::auth,
-};
+use super::Rpc;
+use super::http::read_body;
+use crate::address;
+use crate::chain::{Chain, Included};
+use crate::config::DENOMS;
+use crate::mnemonic::DerivedAccount;
+use crate::modules::auth;
 
 /// The gas of a credit, and the unym that pay for it.
 const GAS: u64 = 200_000;

@@ -1,39 +1,29 @@
 //! HTTP: connections, bodies, and which answer goes where.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
+use std::time::Duration;
 
-use axum::{
-    Extension, Router,
-    body::{Body, Bytes, HttpBody as _},
-    extract::{Request, State, WebSocketUpgrade},
-    http::{HeaderValue, Method, StatusCode, header},
-    response::{IntoResponse, Response},
-    routing::{any, post},
-};
+use axum::body::{Body, Bytes, HttpBody as _};
+use axum::extract::{Request, State, WebSocketUpgrade};
+use axum::http::{HeaderValue, Method, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{any, post};
+use axum::{Extension, Router};
 use futures::StreamExt as _;
 use hyper::server::conn::http1;
-use hyper_util::{
-    rt::{TokioIo, TokioTimer},
-    service::TowerToHyperService,
-};
-use tokio::{
-    net::TcpListener,
-    sync::{OwnedSemaphorePermit, watch},
-    task::JoinSet,
-    time::timeout,
-};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
+use tokio::net::TcpListener;
+use tokio::sync::{OwnedSemaphorePermit, watch};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
 use tower_http::cors::{Any, CorsLayer};
 
-use super::{
-    Rpc,
-    caller::{Caller, Peer},
-    faces::{self, grpc, keplr},
-    faucet,
-    jsonrpc::{self, Begun, RpcError, URI_ID},
-    routes,
-    slow_client::WriteDeadline,
-    websocket,
-};
+use super::caller::{Caller, Peer};
+use super::faces::{self, grpc, keplr};
+use super::jsonrpc::{self, Begun, RpcError, URI_ID};
+use super::slow_client::WriteDeadline;
+use super::{Rpc, faucet, routes, websocket};
 
 /// Accepts connections until `stop` changes.
 pub(super) async fn accept(listener: TcpListener, rpc: Arc<Rpc>, mut stop: watch::Receiver<bool>) {

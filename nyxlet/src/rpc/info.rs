@@ -2,20 +2,21 @@
 
 use std::sync::Arc;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::Serialize;
-use serde_json::{json, value::RawValue};
+use serde_json::json;
+use serde_json::value::RawValue;
 
-use super::{
-    Rpc,
-    answers::{InfoResponse, Status, ValidatorJson},
-    blocks::{read, wanted_height},
-    json::Text,
-    jsonrpc::{Answer, RpcError, answer},
-    paging::{Page, page_bounds},
-    params::Params,
-};
-use crate::{chain::record, genesis_doc};
+use super::Rpc;
+use super::answers::{InfoResponse, Status, ValidatorJson};
+use super::blocks::{read, wanted_height};
+use super::json::Text;
+use super::jsonrpc::{Answer, RpcError, answer};
+use super::paging::{Page, page_bounds};
+use super::params::Params;
+use crate::chain::record;
+use crate::genesis_doc;
 
 /// The size of the pieces of a genesis.
 const GENESIS_CHUNK: usize = 16 << 20;

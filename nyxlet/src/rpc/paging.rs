@@ -1,6 +1,7 @@
 //! Which page of a list a call asks for, and in which order.
 
-use super::{jsonrpc::RpcError, params::Params};
+use super::jsonrpc::RpcError;
+use super::params::Params;
 
 /// A page of a list.
 pub(super) struct Page {

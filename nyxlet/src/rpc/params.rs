@@ -3,7 +3,8 @@
 
 use std::collections::HashMap;
 
-use base64::{DecodeError, Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::engine::general_purpose::STANDARD as BASE64;
+use base64::{DecodeError, Engine as _};
 use serde_json::value::RawValue;
 
 use super::go_json;

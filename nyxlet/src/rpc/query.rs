@@ -6,13 +6,11 @@ use cosmos_sdk_proto::cosmos::base::tendermint::v1beta1::{AbciQueryRequest, Abci
 use prost::Message as _;
 use tendermint_proto::v0_38::abci::ResponseQuery;
 
-use super::{
-    Rpc, absent_modules,
-    answers::QueryResponse,
-    jsonrpc::{Answer, RpcError, answer},
-    params::Params,
-    tx_service::{self, ServiceError},
-};
+use super::answers::QueryResponse;
+use super::jsonrpc::{Answer, RpcError, answer};
+use super::params::Params;
+use super::tx_service::{self, ServiceError};
+use super::{Rpc, absent_modules};
 
 pub(super) fn abci_query(rpc: &Arc<Rpc>, params: &Params<'_>) -> Answer {
     let path = params.text("path").map_err(RpcError::invalid_params)?.unwrap_or_default();

@@ -1,17 +1,14 @@
 //! The methods, their parameters, and who answers them.
 
-use std::{net::SocketAddr, sync::Arc};
+use std::net::SocketAddr;
+use std::sync::Arc;
 
 use serde_json::value::RawValue;
 
-use super::{
-    Rpc, blocks,
-    caller::Caller,
-    control, info,
-    jsonrpc::{Begun, RpcError},
-    params::{ParamError, Params},
-    query, txs,
-};
+use super::caller::Caller;
+use super::jsonrpc::{Begun, RpcError};
+use super::params::{ParamError, Params};
+use super::{Rpc, blocks, control, info, query, txs};
 
 type Handler = fn(&Arc<Rpc>, &Params<'_>) -> Begun;
 

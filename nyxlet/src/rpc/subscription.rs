@@ -1,23 +1,19 @@
 //! What subscriptions see of a committed block: one message for the block, its header and its events each, and one for
 //! every transaction.
 
-use std::{ops::Range, sync::Arc};
+use std::ops::Range;
+use std::sync::Arc;
 
-use serde::{Serialize, Serializer, ser::SerializeStruct as _};
+use serde::ser::SerializeStruct as _;
+use serde::{Serialize, Serializer};
 use tendermint_proto::v0_38::abci::{Event, TxResult};
 
-use super::{
-    answers::{AbciEvent, BlockIdJson, BlockJson, HeaderJson, TerseExecResult, finalize_block},
-    json::{Base64, Text},
-    jsonrpc::{Id, result_to_json},
-};
-use crate::{
-    chain::{
-        CommittedBlock, TxHash,
-        audience::{EVERYTHING, News},
-    },
-    index::query::{Argument, Operator, Query, can_name},
-};
+use super::answers::{AbciEvent, BlockIdJson, BlockJson, HeaderJson, TerseExecResult, finalize_block};
+use super::json::{Base64, Text};
+use super::jsonrpc::{Id, result_to_json};
+use crate::chain::audience::{EVERYTHING, News};
+use crate::chain::{CommittedBlock, TxHash};
+use crate::index::query::{Argument, Operator, Query, can_name};
 
 /// A query of a client.
 pub(super) struct Subscription {

@@ -3,45 +3,36 @@
 
 mod wire;
 
-use cosmos_sdk_proto::{
-    Any, Timestamp,
-    cosmos::{
-        base::{
-            abci::v1beta1::TxResponse,
-            node::v1beta1::{ConfigResponse, StatusResponse},
-            query::v1beta1::{PageRequest, PageResponse},
-            tendermint::v1beta1::{
-                Block as SdkBlock, GetBlockByHeightRequest, GetBlockByHeightResponse, GetLatestBlockResponse,
-                GetLatestValidatorSetRequest, GetLatestValidatorSetResponse, GetNodeInfoResponse, GetSyncingResponse,
-                GetValidatorSetByHeightRequest, GetValidatorSetByHeightResponse, Header as SdkHeader,
-                Validator as SdkValidator, VersionInfo,
-            },
-        },
-        crypto::ed25519::PubKey,
-        tx::v1beta1::{GetBlockWithTxsRequest, GetTxRequest, GetTxsEventRequest, OrderBy, Tx, TxRaw},
-    },
+use cosmos_sdk_proto::cosmos::base::abci::v1beta1::TxResponse;
+use cosmos_sdk_proto::cosmos::base::node::v1beta1::{ConfigResponse, StatusResponse};
+use cosmos_sdk_proto::cosmos::base::query::v1beta1::{PageRequest, PageResponse};
+use cosmos_sdk_proto::cosmos::base::tendermint::v1beta1::{
+    Block as SdkBlock, GetBlockByHeightRequest, GetBlockByHeightResponse, GetLatestBlockResponse,
+    GetLatestValidatorSetRequest, GetLatestValidatorSetResponse, GetNodeInfoResponse, GetSyncingResponse,
+    GetValidatorSetByHeightRequest, GetValidatorSetByHeightResponse, Header as SdkHeader, Validator as SdkValidator,
+    VersionInfo,
 };
+use cosmos_sdk_proto::cosmos::crypto::ed25519::PubKey;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::{
+    GetBlockWithTxsRequest, GetTxRequest, GetTxsEventRequest, OrderBy, Tx, TxRaw,
+};
+use cosmos_sdk_proto::{Any, Timestamp};
 use prost::{Message, Name};
-use tendermint_proto::v0_38::{
-    abci::TxResult,
-    p2p::{DefaultNodeInfo, DefaultNodeInfoOther, ProtocolVersion},
-    types::{Block, Data, EvidenceList},
-};
+use tendermint_proto::v0_38::abci::TxResult;
+use tendermint_proto::v0_38::p2p::{DefaultNodeInfo, DefaultNodeInfoOther, ProtocolVersion};
+use tendermint_proto::v0_38::types::{Block, Data, EvidenceList};
 
 use self::wire::{ConsensusParamsResponse, GetBlockWithTxsResponse, GetTxResponse, GetTxsEventResponse};
 use super::Rpc;
-use crate::{
-    address,
-    chain::{
-        Tip,
-        block::{BLOCK_PROTOCOL, tx_hashes},
-        record::{self, BlockRecord},
-        validator::VOTING_POWER,
-    },
-    clock::timestamp,
-    index::{query::Query, search_txs},
-    store::{Snapshot, StoreError},
-};
+use crate::address;
+use crate::chain::Tip;
+use crate::chain::block::{BLOCK_PROTOCOL, tx_hashes};
+use crate::chain::record::{self, BlockRecord};
+use crate::chain::validator::VOTING_POWER;
+use crate::clock::timestamp;
+use crate::index::query::Query;
+use crate::index::search_txs;
+use crate::store::{Snapshot, StoreError};
 
 /// Pages have at most, and by default, this many transactions.
 const PAGE: u64 = 100;

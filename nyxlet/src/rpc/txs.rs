@@ -1,26 +1,25 @@
 //! Taking transactions in, finding them again.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
+use std::time::Duration;
 
 use futures::FutureExt as _;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use tendermint_proto::v0_38::abci::{ExecTxResult, TxResult};
 
-use super::{
-    Rpc,
-    answers::{BroadcastCommit, BroadcastTx, ProofJson, TxAnswer},
-    blocks::read,
-    json::{Base64, Text},
-    jsonrpc::{Answer, Begun, RpcError, answer},
-    paging::{Descending, Page, descending, page_bounds, per_page},
-    params::Params,
-};
-use crate::{
-    chain::{block::tx_hashes, record},
-    index::{query::Query, search_txs},
-    store::Snapshot,
-};
+use super::Rpc;
+use super::answers::{BroadcastCommit, BroadcastTx, ProofJson, TxAnswer};
+use super::blocks::read;
+use super::json::{Base64, Text};
+use super::jsonrpc::{Answer, Begun, RpcError, answer};
+use super::paging::{Descending, Page, descending, page_bounds, per_page};
+use super::params::Params;
+use crate::chain::block::tx_hashes;
+use crate::chain::record;
+use crate::index::query::Query;
+use crate::index::search_txs;
+use crate::store::Snapshot;
 
 fn tx_bytes(params: &Params<'_>) -> Result<Vec<u8>, RpcError> {
     Ok(params.bytes("tx").map_err(RpcError::invalid_params)?.unwrap_or_default())

@@ -1,27 +1,21 @@
 //! JSON-RPC over a websocket: every method, and subscriptions to blocks and transactions.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::ws::{Message, WebSocket};
 use futures::SinkExt as _;
 use serde_json::json;
-use tokio::{
-    task::coop::consume_budget,
-    time::{Instant, MissedTickBehavior, interval_at, timeout},
-};
+use tokio::task::coop::consume_budget;
+use tokio::time::{Instant, MissedTickBehavior, interval_at, timeout};
 
-use super::{
-    Rpc,
-    caller::Caller,
-    jsonrpc::{Answer, Begun, Id, Request, Response, RpcError, answer, parse_body},
-    params::Params,
-    routes,
-    subscription::Subscription,
-};
-use crate::{
-    chain::audience::{Listener, News},
-    index::query::Query,
-};
+use super::caller::Caller;
+use super::jsonrpc::{Answer, Begun, Id, Request, Response, RpcError, answer, parse_body};
+use super::params::Params;
+use super::subscription::Subscription;
+use super::{Rpc, routes};
+use crate::chain::audience::{Listener, News};
+use crate::index::query::Query;
 
 /// A ping goes out this often; a client that answers nothing within [`SILENCE`] is cut off.
 const PING: Duration = Duration::from_secs(27);

@@ -1,13 +1,13 @@
 //! The committed state behind one face: memory or a redb file.
 
-use std::{ops::Bound, path::Path, sync::Arc};
+use std::ops::Bound;
+use std::path::Path;
+use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::{
-    memory::{MemoryDb, MemorySnapshot},
-    on_disk::{DiskDb, DiskSnapshot},
-};
+use super::memory::{MemoryDb, MemorySnapshot};
+use super::on_disk::{DiskDb, DiskSnapshot};
 
 /// A named, ordered table of byte strings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -5,11 +5,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use super::{
-    StoreKey,
-    db::{Order, RangeIter, Snapshot, StoreError, WriteBatch},
-    memory::{Map, MapRange},
-};
+use super::StoreKey;
+use super::db::{Order, RangeIter, Snapshot, StoreError, WriteBatch};
+use super::memory::{Map, MapRange};
 
 /// A stack of changes above a snapshot. Reads see the topmost change of a key; writes go to the top layer. Clones are
 /// the same stack.

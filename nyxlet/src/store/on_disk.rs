@@ -1,6 +1,7 @@
 //! Committed state in a redb file. Every commit is flushed before it is acknowledged.
 
-use std::{collections::HashMap, path::Path};
+use std::collections::HashMap;
+use std::path::Path;
 
 use bytes::Bytes;
 use parking_lot::Mutex;

@@ -184,10 +184,8 @@ fn writes_until_it_is_killed() {
 
 #[test]
 fn a_killed_process_loses_nothing_that_it_acknowledged() {
-    use std::{
-        io::{BufRead, BufReader},
-        process::{Command, Stdio},
-    };
+    use std::io::{BufRead, BufReader};
+    use std::process::{Command, Stdio};
     let folder = tempfile::tempdir().unwrap();
     let mut child = Command::new(std::env::current_exe().unwrap())
         .args(["--exact", "store::tests::writes_until_it_is_killed", "--nocapture"])

@@ -1,27 +1,19 @@
 //! What every transaction passes before its messages run, in wasmd's order; each step reads and pays as there.
 
-use cosmos_sdk_proto::{
-    Any,
-    cosmos::{auth::v1beta1::Params, tx::v1beta1::SignerInfo},
-};
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::auth::v1beta1::Params;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::SignerInfo;
 
-use super::{
-    Impersonated, Tx, fee,
-    multisig::{self, Signed, multisig_key},
-    signature,
-    signature::{SignerData, VerifiedSignatures},
-};
-use crate::{
-    address,
-    app::{Context, ExecMode, TxContracts, event},
-    error::{ExecError, ExecResult, Root, SdkError},
-    gas::GasMeter,
-    modules::{
-        auth::{self, Account},
-        circuit,
-    },
-    store::StoreKey,
-};
+use super::multisig::{self, Signed, multisig_key};
+use super::signature::{SignerData, VerifiedSignatures};
+use super::{Impersonated, Tx, fee, signature};
+use crate::address;
+use crate::app::{Context, ExecMode, TxContracts, event};
+use crate::error::{ExecError, ExecResult, Root, SdkError};
+use crate::gas::GasMeter;
+use crate::modules::auth::{self, Account};
+use crate::modules::circuit;
+use crate::store::StoreKey;
 
 /// The key of the counter of transactions in a block, in the wasm store.
 const TX_COUNTER_KEY: u8 = 8;
@@ -231,7 +223,8 @@ fn set_public_keys(ctx: &Context, tx: &Tx, signers: &[Vec<u8>], impersonated: &[
             auth::set_account(ctx, signer, &account)?;
         }
     }
-    use base64::{Engine, engine::general_purpose::STANDARD};
+    use base64::Engine;
+    use base64::engine::general_purpose::STANDARD;
     for (index, info) in tx.auth_info.signer_infos.iter().enumerate() {
         let sequence = if info.mode_info.is_some() { info.sequence } else { 0 };
         if !tx.body.unordered {

@@ -1,18 +1,14 @@
 //! From bytes to a transaction, refusing whatever a real node refuses.
 
-use cosmos_sdk_proto::{
-    Any, Timestamp,
-    cosmos::tx::v1beta1::{AuthInfo, Fee, TxRaw},
-};
+use cosmos_sdk_proto::cosmos::tx::v1beta1::{AuthInfo, Fee, TxRaw};
+use cosmos_sdk_proto::{Any, Timestamp};
 use prost::Message;
 use sha2::{Digest, Sha256};
 
 use super::fields;
-use crate::{
-    address,
-    app::Router,
-    error::{Root, SdkError},
-};
+use crate::address;
+use crate::app::Router;
+use crate::error::{Root, SdkError};
 
 /// The body of a transaction, with the fields of SDK 0.53.
 #[derive(Clone, PartialEq, prost::Message)]

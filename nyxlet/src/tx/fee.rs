@@ -2,16 +2,11 @@
 
 use cosmos_sdk_proto::cosmos::tx::v1beta1::Fee;
 
-use crate::{
-    address,
-    app::{Context, ExecMode, event},
-    error::{ExecError, ExecResult, Root, SdkError},
-    modules::{
-        auth,
-        bank::{self, Coin},
-        coins,
-    },
-};
+use crate::address;
+use crate::app::{Context, ExecMode, event};
+use crate::error::{ExecError, ExecResult, Root, SdkError};
+use crate::modules::bank::{self, Coin};
+use crate::modules::{auth, coins};
 
 /// 1e18: gas prices are given in parts of it.
 const UNIT: u128 = 1_000_000_000_000_000_000;

@@ -4,13 +4,15 @@
 
 use std::collections::BTreeMap;
 
-use cosmos_sdk_proto::{Any, cosmos::tx::v1beta1::TxRaw};
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::TxRaw;
 use prost::Message as _;
 use serde::de::IgnoredAny;
 use tendermint_proto::v0_38::abci::ExecTxResult;
 
 use super::TxBody;
-use crate::{error::SdkError, wasm::service::proto::MsgExecuteContract};
+use crate::error::SdkError;
+use crate::wasm::service::proto::MsgExecuteContract;
 
 /// What a filter of the log calls these lines.
 const TARGET: &str = "nyxlet::tx";

@@ -1,23 +1,16 @@
 //! Accounts of several keys, of which so many must sign (`docs/protocol/faces.md §7.3`). A member is a secp256k1 key or
 //! such an account again.
 
-use cosmos_sdk_proto::{
-    Any,
-    cosmos::{
-        crypto::multisig::{
-            LegacyAminoPubKey,
-            v1beta1::{CompactBitArray, MultiSignature},
-        },
-        tx::v1beta1::{ModeInfo, mode_info::Sum},
-    },
-};
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::crypto::multisig::LegacyAminoPubKey;
+use cosmos_sdk_proto::cosmos::crypto::multisig::v1beta1::{CompactBitArray, MultiSignature};
+use cosmos_sdk_proto::cosmos::tx::v1beta1::ModeInfo;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::mode_info::Sum;
 use prost::{Message, Name, encoding};
 
 use super::Tx;
-use crate::{
-    error::{ExecError, ExecResult, SdkError},
-    modules::auth::secp256k1_key,
-};
+use crate::error::{ExecError, ExecResult, SdkError};
+use crate::modules::auth::secp256k1_key;
 
 /// What amino puts before a key of several.
 const AMINO_MULTISIG: [u8; 4] = [0x22, 0xc1, 0xf7, 0xe2];

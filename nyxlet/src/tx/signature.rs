@@ -2,21 +2,20 @@
 
 use std::collections::{HashSet, VecDeque};
 
-use cosmos_sdk_proto::{
-    Any,
-    cosmos::{crypto::multisig::LegacyAminoPubKey, tx::v1beta1::SignDoc},
-};
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::crypto::multisig::LegacyAminoPubKey;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::SignDoc;
 use parking_lot::Mutex;
 use prost::Message;
 use ripemd::Ripemd160;
-use secp256k1::{Message as Prehash, PublicKey, SECP256K1, ecdsa::Signature};
+use secp256k1::ecdsa::Signature;
+use secp256k1::{Message as Prehash, PublicKey, SECP256K1};
 use sha2::{Digest, Sha256};
 
-use super::{
-    Tx, amino,
-    multisig::{self, Members, Signed, multisig_key},
-};
-use crate::{app::Router, modules::auth::secp256k1_key};
+use super::multisig::{self, Members, Signed, multisig_key};
+use super::{Tx, amino};
+use crate::app::Router;
+use crate::modules::auth::secp256k1_key;
 
 /// `SIGN_MODE_DIRECT`.
 const DIRECT: i32 = 1;

@@ -2,7 +2,8 @@
 
 use cosmos_sdk_proto::cosmos::bank::v1beta1::{QuerySupplyOfRequest, QuerySupplyOfResponse};
 use nym_network::LOCAL_CHAIN_ID;
-use nyxlet::{Config, Nyxlet, address, chain::Mining};
+use nyxlet::chain::Mining;
+use nyxlet::{Config, Nyxlet, address};
 use serde_json::json;
 
 use crate::support::{account, balance, broadcast, call, puppet, query, refusal, send, signed, succeed, transfer};

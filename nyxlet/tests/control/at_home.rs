@@ -1,21 +1,17 @@
 //! Contracts of another chain, the files that the program writes while it runs, and its faucet.
 
-use std::{fs, os::unix::fs::PermissionsExt as _};
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 
 use nym_network::LOCAL_CHAIN_ID;
-use nyxlet::{Config, Nyxlet, chain::Mining};
+use nyxlet::chain::Mining;
+use nyxlet::{Config, Nyxlet};
 use serde_json::{Value, json};
 use tempfile::tempdir;
 
-use crate::{
-    number,
-    support::{
-        account, balance, broadcast, call, post,
-        process::{Process, typed},
-        puppet, succeed, transfer,
-    },
-    wait_for,
-};
+use crate::support::process::{Process, typed};
+use crate::support::{account, balance, broadcast, call, post, puppet, succeed, transfer};
+use crate::{number, wait_for};
 
 #[test]
 fn a_contract_of_another_chain_goes_on_here() {

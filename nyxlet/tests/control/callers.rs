@@ -3,9 +3,11 @@
 use std::net::SocketAddr;
 
 use nyxlet::{Config, Nyxlet};
-use tokio_tungstenite::tungstenite::{self, client::IntoClientRequest as _};
+use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
+use tokio_tungstenite::tungstenite::{self};
 
-use crate::support::{exchange, process::Process};
+use crate::support::exchange;
+use crate::support::process::Process;
 
 const MINE: &str = r#"{"id":1,"method":"nyxlet_mine"}"#;
 const OBEYED: &str = r#""result""#;

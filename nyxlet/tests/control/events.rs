@@ -1,23 +1,19 @@
 //! Who hears of which transaction, and what a search finds.
 
-use std::{net::TcpStream, time::Duration};
+use std::net::TcpStream;
+use std::time::Duration;
 
 use nym_network::LOCAL_CHAIN_ID;
-use nyxlet::{
-    Config, Handle, Nyxlet, RpcLimits,
-    app::event,
-    chain::{
-        Mining,
-        record::{BlockRecord, Recorder},
-    },
-    index::{BlockIndex, query::Query, search_txs},
-    store::{Db, WriteBatch},
-};
+use nyxlet::app::event;
+use nyxlet::chain::Mining;
+use nyxlet::chain::record::{BlockRecord, Recorder};
+use nyxlet::index::query::Query;
+use nyxlet::index::{BlockIndex, search_txs};
+use nyxlet::store::{Db, WriteBatch};
+use nyxlet::{Config, Handle, Nyxlet, RpcLimits};
 use serde_json::{Value, json};
-use tendermint_proto::v0_38::{
-    abci::{ExecTxResult, TxResult},
-    types::Header,
-};
+use tendermint_proto::v0_38::abci::{ExecTxResult, TxResult};
+use tendermint_proto::v0_38::types::Header;
 use tokio_tungstenite::tungstenite::{self, WebSocket};
 
 use crate::support::{account, broadcast, call, transfer};

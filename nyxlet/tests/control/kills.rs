@@ -1,26 +1,20 @@
 //! `SIGKILL` at random moments, while several accounts send.
 
-use std::{
-    io::{Read as _, Write as _},
-    net::{SocketAddr, TcpStream},
-    process::Stdio,
-    sync::mpsc,
-    thread,
-    time::{Duration, Instant},
-};
+use std::io::{Read as _, Write as _};
+use std::net::{SocketAddr, TcpStream};
+use std::process::Stdio;
+use std::sync::mpsc;
+use std::thread;
+use std::time::{Duration, Instant};
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use nym_network::LOCAL_CHAIN_ID;
 use serde_json::{Value, json};
 
-use crate::{
-    number,
-    support::{
-        account, balance, call,
-        process::{Process, typed},
-        split, transfer,
-    },
-};
+use crate::number;
+use crate::support::process::{Process, typed};
+use crate::support::{account, balance, call, split, transfer};
 
 /// The accounts before it send to this one.
 const RECEIVER: usize = 4;

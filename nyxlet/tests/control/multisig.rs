@@ -1,16 +1,11 @@
 //! An account of two keys out of three. `scripts/wallets` has CosmJS sign for one, and compares with a node.
 
-use cosmos_sdk_proto::cosmos::{
-    crypto::multisig::{
-        LegacyAminoPubKey,
-        v1beta1::{CompactBitArray, MultiSignature},
-    },
-    tx::v1beta1::{
-        AuthInfo, ModeInfo, SignDoc, TxRaw,
-        mode_info::{Multi, Sum},
-    },
-};
-use cosmrs::{Any, crypto::secp256k1::SigningKey};
+use cosmos_sdk_proto::cosmos::crypto::multisig::LegacyAminoPubKey;
+use cosmos_sdk_proto::cosmos::crypto::multisig::v1beta1::{CompactBitArray, MultiSignature};
+use cosmos_sdk_proto::cosmos::tx::v1beta1::mode_info::{Multi, Sum};
+use cosmos_sdk_proto::cosmos::tx::v1beta1::{AuthInfo, ModeInfo, SignDoc, TxRaw};
+use cosmrs::Any;
+use cosmrs::crypto::secp256k1::SigningKey;
 use nym_network::LOCAL_CHAIN_ID;
 use nyxlet::{Config, Nyxlet};
 use prost::Message;

@@ -1,19 +1,14 @@
 //! What a developer types, and reads.
 
 use nym_network::LOCAL_CHAIN_ID;
-use nyxlet::{
-    Config, Handle, Nyxlet,
-    store::{Order, StoreKey},
-    wasm::keys::TX_COUNTER,
-};
+use nyxlet::store::{Order, StoreKey};
+use nyxlet::wasm::keys::TX_COUNTER;
+use nyxlet::{Config, Handle, Nyxlet};
 use serde_json::{Value, json};
 use tempfile::tempdir;
 
-use crate::support::{
-    account, broadcast, call, commit, get, post,
-    process::{Process, typed},
-    puppet, send, signed, succeed, transfer,
-};
+use crate::support::process::{Process, typed};
+use crate::support::{account, broadcast, call, commit, get, post, puppet, send, signed, succeed, transfer};
 
 #[track_caller]
 fn assert_line(text: &str, parts: &[&str]) {

@@ -1,14 +1,18 @@
 //! Going back.
 
-use std::{net::SocketAddr, time::Duration};
+use std::net::SocketAddr;
+use std::time::Duration;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use nym_network::LOCAL_CHAIN_ID;
-use nyxlet::{Config, Nyxlet, chain::Mining};
+use nyxlet::chain::Mining;
+use nyxlet::{Config, Nyxlet};
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite;
 
-use crate::support::{account, balance, broadcast, call, post, process::Process, puppet, refusal, succeed, transfer};
+use crate::support::process::Process;
+use crate::support::{account, balance, broadcast, call, post, puppet, refusal, succeed, transfer};
 
 fn snapshot(chain: SocketAddr) -> Value {
     call(chain, "nyxlet_snapshot", json!([]))

@@ -4,15 +4,17 @@
 mod properties;
 
 use axum::http::Request;
-use nyxlet::{Config, Nyxlet, index::query::Query};
-use nyxlet_faces::{grpc::frame, methods};
-use proptest::{collection::vec, prelude::*, sample::select};
+use nyxlet::index::query::Query;
+use nyxlet::{Config, Nyxlet};
+use nyxlet_faces::grpc::frame;
+use nyxlet_faces::methods;
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::sample::select;
 use serde_json::{Value, json};
 
-use crate::{
-    grpc::{Connection, field},
-    support::{account, puppet},
-};
+use crate::grpc::{Connection, field};
+use crate::support::{account, puppet};
 
 /// Well-formed protobuf with small field numbers.
 fn protobuf() -> impl Strategy<Value = Vec<u8>> {

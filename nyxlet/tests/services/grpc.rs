@@ -1,30 +1,27 @@
 //! gRPC, with generated clients and with bare HTTP/2.
 
-use std::{convert::Infallible, time::Duration};
+use std::convert::Infallible;
+use std::time::Duration;
 
-use axum::{
-    body::{Body, Bytes},
-    http::{Request, Response},
-};
-use cosmos_sdk_proto::cosmos::{
-    auth::v1beta1::{QueryAccountRequest, query_client::QueryClient},
-    tx::v1beta1::{BroadcastMode, BroadcastTxRequest, GetTxRequest, service_client::ServiceClient},
-};
+use axum::body::{Body, Bytes};
+use axum::http::{Request, Response};
+use cosmos_sdk_proto::cosmos::auth::v1beta1::QueryAccountRequest;
+use cosmos_sdk_proto::cosmos::auth::v1beta1::query_client::QueryClient;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::service_client::ServiceClient;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::{BroadcastMode, BroadcastTxRequest, GetTxRequest};
 use futures::{StreamExt as _, stream};
 use http_body_util::BodyExt as _;
-use hyper::{body::Incoming, client::conn::http2};
+use hyper::body::Incoming;
+use hyper::client::conn::http2;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use nym_network::LOCAL_CHAIN_ID;
-use nyxlet::{Config, Handle, Nyxlet, RpcLimits, address, chain::Mining};
-use nyxlet_faces::{
-    grpc::{Frames, frame},
-    methods,
-};
-use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
-    net::TcpStream,
-    time::timeout,
-};
+use nyxlet::chain::Mining;
+use nyxlet::{Config, Handle, Nyxlet, RpcLimits, address};
+use nyxlet_faces::grpc::{Frames, frame};
+use nyxlet_faces::methods;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 
 use crate::support::{account, transfer};
 

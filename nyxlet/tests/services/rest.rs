@@ -1,17 +1,17 @@
 //! REST. That its answers are a node's is shown by `tests/engines/faces`.
 
 use axum::http::Request;
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use cosmrs::AccountId;
 use nym_network::LOCAL_CHAIN_ID;
 use nyxlet::{Config, Nyxlet, address};
-use nyxlet_faces::{Answer, Status, rest::Call};
+use nyxlet_faces::rest::Call;
+use nyxlet_faces::{Answer, Status};
 use serde_json::{Value, json};
 
-use crate::{
-    grpc::field,
-    support::{account, exchange, get, post, puppet, succeed, transfer},
-};
+use crate::grpc::field;
+use crate::support::{account, exchange, get, post, puppet, succeed, transfer};
 
 #[test]
 fn keplr_finds_what_it_reads() {

@@ -5,21 +5,18 @@
 pub mod process;
 pub mod puppet;
 
-use std::{
-    io::{Read as _, Write as _},
-    net::{SocketAddr, TcpStream},
-    sync::LazyLock,
-    time::Duration,
-};
+use std::io::{Read as _, Write as _};
+use std::net::{SocketAddr, TcpStream};
+use std::sync::LazyLock;
+use std::time::Duration;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use cosmos_sdk_proto::cosmos::bank::v1beta1::{QueryBalanceRequest, QueryBalanceResponse};
-use cosmrs::{
-    Any, Coin,
-    bank::MsgSend,
-    crypto::secp256k1::SigningKey,
-    tx::{Body, Fee, Msg as _, SignDoc, SignerInfo},
-};
+use cosmrs::bank::MsgSend;
+use cosmrs::crypto::secp256k1::SigningKey;
+use cosmrs::tx::{Body, Fee, Msg as _, SignDoc, SignerInfo};
+use cosmrs::{Any, Coin};
 use nyxlet::mnemonic::{DerivedAccount, PUBLIC_MNEMONIC, derive_accounts};
 use prost::Message;
 use serde_json::{Value, json};

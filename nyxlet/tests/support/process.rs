@@ -1,11 +1,9 @@
 //! The program.
 
-use std::{
-    io::{BufRead as _, BufReader},
-    net::SocketAddr,
-    path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
-};
+use std::io::{BufRead as _, BufReader};
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
 
 /// `nyxlet` with these words, as typed in a folder.
 pub fn typed(folder: &Path, words: &str) -> Command {

@@ -1,9 +1,10 @@
 //! The 7 or 10 bytes in front of a fragment's data.
 
+use rand::{CryptoRng, RngCore};
+
 use super::FULL_SET;
 use crate::PacketError;
 use crate::error::take;
-use rand::{CryptoRng, RngCore};
 
 /// Set in every set id on the wire.
 const TOP_BIT: u32 = 1 << 31;

@@ -1,9 +1,10 @@
 //! Putting messages together again, from fragments in any order, with bounded memory.
 
-use super::header::{FragmentHeader, Link, SetId};
-use crate::{PacketError, padding};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::time::Duration;
+
+use super::header::{FragmentHeader, Link, SetId};
+use crate::{PacketError, padding};
 
 /// What a fragment costs besides its data: its place in the map and its allocation.
 const FRAGMENT_OVERHEAD: usize = 64;

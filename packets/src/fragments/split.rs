@@ -1,10 +1,12 @@
 //! Cutting a message.
 
+use std::collections::HashSet;
+
+use rand::{CryptoRng, RngCore};
+
 use super::FULL_SET;
 use super::header::{FragmentHeader, FragmentId, LINKED_LEN, Link, SetId, UNLINKED_LEN};
 use crate::{PacketError, PacketSize, padding};
-use rand::{CryptoRng, RngCore};
-use std::collections::HashSet;
 
 /// A part of a message that fills one packet.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,10 +1,11 @@
 //! Building headers (1.4).
 
+use rand::{CryptoRng, RngCore};
+
 use super::keys::{HopSecrets, MAC_LEN};
 use super::schedule::Schedule;
 use super::{Destination, ELEMENT_LEN, FINAL, FORWARD, HEADER_LEN, HOP_LEN, Hop, MAX_HOPS, ROUTING_LEN, Version};
 use crate::{PacketError, SecretKey};
-use rand::{CryptoRng, RngCore};
 
 /// A header to be made: the way and whom the last hop delivers to.
 #[derive(Clone, Copy, Debug)]

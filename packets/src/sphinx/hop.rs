@@ -1,9 +1,11 @@
 //! What a route is made of.
 
+use std::time::Duration;
+
+use curve25519_dalek::MontgomeryPoint;
+
 use crate::x25519::Point;
 use crate::{Identity, NodeAddress, PublicKey};
-use curve25519_dalek::MontgomeryPoint;
-use std::time::Duration;
 
 /// A node's Sphinx public key, made ready for building packets.
 ///

@@ -4,13 +4,15 @@
 //! variant, keyed by the left part, changes the right one; keyed BLAKE2b of the right part changes the left one. Hashes
 //! take most of the time, and several are faster together.
 
-use super::keys::PayloadKey;
+use std::ops::Range;
+
 use blake2b_simd::Params;
 use blake2b_simd::many::{HashManyJob, hash_many};
 use chacha20::ChaCha20Legacy;
 use chacha20::cipher::{KeyIvInit, StreamCipher};
-use std::ops::Range;
 use zeroize::Zeroizing;
+
+use super::keys::PayloadKey;
 
 /// Bytes of the left part.
 const LEFT: usize = 32;

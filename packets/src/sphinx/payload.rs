@@ -1,8 +1,9 @@
 //! The framing of the plaintext inside the payload (1.6).
 
+use std::ops::Range;
+
 use super::PAYLOAD_OVERHEAD;
 use crate::{PacketError, PacketSize, padding};
-use std::ops::Range;
 
 /// Zeros in front, which show at the last hop that nothing was changed.
 const LEADING_ZEROS: usize = 16;

@@ -1,5 +1,10 @@
 //! Headers with their payload keys: what a packet is made with, at once or by somebody else.
 
+use std::fmt;
+
+use rand::{CryptoRng, RngCore};
+use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
+
 use super::header::{HeaderPlan, build};
 use super::keys::{PAYLOAD_KEY_LEN, PayloadKey, SEED_LEN, payload_key};
 use super::lioness::{self, Keyed};
@@ -7,9 +12,6 @@ use super::{HEADER_LEN, MAX_HOPS, payload};
 use crate::error::take;
 use crate::node_address::ADDRESS_IN_HEADER_LEN;
 use crate::{NodeAddress, PacketError, PacketSize};
-use rand::{CryptoRng, RngCore};
-use std::fmt;
-use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
 
 /// A single-use reply block (SURB, 1.8): whoever holds it can send one packet to its maker without learning the way.
 ///

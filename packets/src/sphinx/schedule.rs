@@ -14,13 +14,14 @@
 //!
 //! Several headers are made hop by hop together, because multiplications are faster together.
 
+use curve25519_dalek::Scalar;
+use curve25519_dalek::scalar::clamp_integer;
+use zeroize::Zeroize;
+
 use super::keys::HopSecrets;
 use super::{ELEMENT_LEN, HeaderPlan, Hop, MAX_HOPS};
 use crate::SecretKey;
 use crate::x25519::{Factor, Point, Product, multiply, multiply_all};
-use curve25519_dalek::Scalar;
-use curve25519_dalek::scalar::clamp_integer;
-use zeroize::Zeroize;
 
 /// What a header is made with.
 pub(super) struct Schedule<'p> {

@@ -1,6 +1,14 @@
 //! Keys and elements that honest programs never make: points of small order, points of the curve's twist, numbers that
 //! are not reduced. Whatever the 32 bytes are, they are multiplied as RFC 7748 says.
 
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use curve25519_dalek::MontgomeryPoint;
+use rand::{Rng, SeedableRng};
+use rand_chacha::ChaCha20Rng;
+use sphinx_packet::{ProcessedPacketData, SphinxPacket};
+
 use super::keys::HopSecrets;
 use super::schedule::Schedule;
 use super::{
@@ -8,12 +16,6 @@ use super::{
     packet_with_instructions,
 };
 use crate::{NodeAddress, PublicKey, SecretKey};
-use curve25519_dalek::MontgomeryPoint;
-use rand::{Rng, SeedableRng};
-use rand_chacha::ChaCha20Rng;
-use sphinx_packet::{ProcessedPacketData, SphinxPacket};
-use std::net::{Ipv4Addr, SocketAddr};
-use std::time::Duration;
 
 /// Numbers that are taken for u-coordinates.
 pub(crate) fn numbers(rng: &mut ChaCha20Rng) -> Vec<[u8; 32]> {

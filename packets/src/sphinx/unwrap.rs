@@ -2,17 +2,19 @@
 //!
 //! Both steps take one packet or many. Many are faster together: their multiplications and hashes are made side by side.
 
+use std::fmt;
+use std::time::Duration;
+
+use curve25519_dalek::Scalar;
+use subtle::ConstantTimeEq;
+use zeroize::Zeroizing;
+
 use super::keys::{HopSecrets, MAC_LEN, payload_key};
 use super::lioness::{self, Keyed, MIN_BLOCK};
 use super::{Destination, ELEMENT_LEN, FINAL, FORWARD, HEADER_LEN, HOP_LEN, ROUTING_LEN, Version, payload};
 use crate::error::take;
 use crate::x25519::{Factor, Point, multiply_all};
 use crate::{NodeAddress, PacketError, SecretKey};
-use curve25519_dalek::Scalar;
-use std::fmt;
-use std::time::Duration;
-use subtle::ConstantTimeEq;
-use zeroize::Zeroizing;
 
 /// What tells a packet from all others that were made for a node's key (2.5).
 pub type ReplayTag = [u8; 32];

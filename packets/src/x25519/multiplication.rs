@@ -12,13 +12,15 @@
 //! The other half of all u-coordinates belongs to the curve's twist, which has no such form: they take the ladder. Only
 //! the point, which is public, decides the way.
 
-#[cfg(target_arch = "x86_64")]
-use super::ifma;
+use std::sync::OnceLock;
+
 use curve25519_dalek::constants::X25519_BASEPOINT;
 use curve25519_dalek::scalar::clamp_integer;
 use curve25519_dalek::{EdwardsPoint, MontgomeryPoint, Scalar};
-use std::sync::OnceLock;
 use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
+
+#[cfg(target_arch = "x86_64")]
+use super::ifma;
 
 /// A point, which remembers its Edwards form once that was needed.
 #[derive(Clone, Debug)]
@@ -154,10 +156,11 @@ fn by_ladder((point, factor): &Product<'_>) -> [u8; 32] {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::sphinx::unusual;
     use rand::{Rng, SeedableRng};
     use rand_chacha::ChaCha20Rng;
+
+    use super::*;
+    use crate::sphinx::unusual;
 
     /// In batches of every length, so that the last products of each take every way there is.
     #[test]

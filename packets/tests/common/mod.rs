@@ -1,11 +1,12 @@
 //! Vectors, and randomness that a vector prescribes.
 #![allow(dead_code, reason = "each test program uses a part")]
 
+use std::time::Duration;
+
 use nym_packets::{Destination, HeaderPlan, Hop, NodeAddress, PublicKey, SecretKey, Version};
 use rand::{CryptoRng, RngCore};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
-use std::time::Duration;
 
 /// A file of `docs/protocol/vectors`.
 pub fn vectors(name: &str) -> Value {

@@ -1,11 +1,13 @@
 //! Addresses and what stands in front of packets on the wire.
 
-use crate::common::{Prescribed, array, bytes, list, text, vectors};
+use std::net::SocketAddr;
+
 use nym_packets::{
     ForwardForm, ForwardRequest, Frame, FrameVersion, KeyRotation, NodeAddress, NoiseHeader, NoiseMessageKind,
     NoisePattern, NoiseVersion, OutgoingPacket, PacketSize, PublicKey, SessionKey, noise_psk,
 };
-use std::net::SocketAddr;
+
+use crate::common::{Prescribed, array, bytes, list, text, vectors};
 
 fn address(text: &str) -> NodeAddress {
     NodeAddress::from(text.parse::<SocketAddr>().unwrap())

@@ -1,12 +1,13 @@
 //! What clients put into packets.
 
-use crate::common::{Prescribed, Route, array, bytes, list, number, sha256, text, vectors};
 use nym_packets::{
     AckKey, Acknowledged, Fragments, KeyRotation, KeyedReplyBlock, Message, PacketSize, PublicKey, Recipient,
     Repliable, Reply, ReplyBlock, ReplyBlocks, ReplyKey, SecretKey, SenderTag, StreamFrame, StreamFrameKind, Version,
     seal, split_ack,
 };
 use serde_json::Value;
+
+use crate::common::{Prescribed, Route, array, bytes, list, number, sha256, text, vectors};
 
 /// Reply blocks of a message over the vectors' route.
 fn reply_blocks(route: &Route, secrets: &[Value], keys: &[Value], rotation: KeyRotation) -> ReplyBlocks {

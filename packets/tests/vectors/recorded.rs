@@ -1,9 +1,11 @@
 //! Two packets of an unmodified published client, from its websocket frame to what the recipient reads.
 
+use std::time::Duration;
+
+use nym_packets::{NodeAddress, Opened, PacketSecrets, Processed, Reassembler, SecretKey, SessionKey, open, split_ack};
+
 use crate::common::{array, bytes, list, sha256, vectors};
 use crate::sphinx::process;
-use nym_packets::{NodeAddress, Opened, PacketSecrets, Processed, Reassembler, SecretKey, SessionKey, open, split_ack};
-use std::time::Duration;
 
 #[test]
 fn recorded_packets_are_followed_to_their_ends() {

@@ -1,11 +1,12 @@
 //! Complete packets and a reply block, hop by hop.
 
-use crate::common::{Prescribed, Route, array, bytes, list, number, sha256, text, vectors};
 use nym_packets::{
     HeaderPlan, KeyedReplyBlock, NodeAddress, PacketSecrets, PacketSize, Processed, ReplyBlock, ReplyKey, SecretKey,
     Version,
 };
 use serde_json::Value;
+
+use crate::common::{Prescribed, Route, array, bytes, list, number, sha256, text, vectors};
 
 /// Lets the nodes process a packet as the vector says and returns what the last one delivers.
 pub fn process(mut packet: Vec<u8>, nodes: &[SecretKey], steps: &[Value]) -> Vec<u8> {

@@ -2,20 +2,20 @@
 
 mod events;
 
-use std::{fs, path::Path, time::Instant};
+use std::fs;
+use std::path::Path;
+use std::time::Instant;
 
 use anyhow::{Context, Result};
 use localnet::{Parameters, Setup, Step};
 use nyxlet::store::{Db, StoreKey, WriteBatch};
 use serde_json::{Value, json};
 
-use crate::{
-    Options,
-    load::{Sender, throughput},
-    node::Node,
-    peer::Peer,
-    row::{Goal, Row, median},
-};
+use crate::Options;
+use crate::load::{Sender, throughput};
+use crate::node::Node;
+use crate::peer::Peer;
+use crate::row::{Goal, Row, median};
 
 /// Mnemonic of the chain under measurement: a known test mnemonic, its money is worth nothing.
 const MNEMONIC: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon \

@@ -7,10 +7,8 @@ use localnet::{Localnet, Setup};
 use nym_epochs::History as _;
 use nym_mixnet_contract::events::epoch_record;
 
-use crate::{
-    Options,
-    row::{Goal, Row},
-};
+use crate::Options;
+use crate::row::{Goal, Row};
 
 /// As many as the live network has places for.
 const NODES: u32 = 240;

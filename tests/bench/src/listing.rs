@@ -6,11 +6,9 @@ use anyhow::{Context, Result, ensure};
 use localnet::{Localnet, Setup};
 use nym_api_requests::NymApiClient;
 
-use crate::{
-    Options,
-    quorum::load,
-    row::{Goal, Row},
-};
+use crate::Options;
+use crate::quorum::load;
+use crate::row::{Goal, Row};
 
 /// As many as the live network has places for.
 const NODES: usize = 240;

@@ -4,16 +4,15 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use base64::{Engine, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use cosmrs::bank::MsgSend;
+use cosmrs::cosmwasm::{MsgExecuteContract, MsgInstantiateContract, MsgStoreCode};
+use cosmrs::crypto::secp256k1::SigningKey;
+use cosmrs::proto::cosmos::auth::v1beta1::{BaseAccount, QueryAccountRequest, QueryAccountResponse};
 use cosmrs::proto::prost::Message;
-use cosmrs::{
-    AccountId, Any, Coin,
-    bank::MsgSend,
-    cosmwasm::{MsgExecuteContract, MsgInstantiateContract, MsgStoreCode},
-    crypto::secp256k1::SigningKey,
-    proto::cosmos::auth::v1beta1::{BaseAccount, QueryAccountRequest, QueryAccountResponse},
-    tx::{Body, Fee, Msg, SignDoc, SignerInfo},
-};
+use cosmrs::tx::{Body, Fee, Msg, SignDoc, SignerInfo};
+use cosmrs::{AccountId, Any, Coin};
 use serde_json::{Value, json};
 
 use crate::node::Node;
@@ -209,6 +208,7 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 fn sha256(bytes: &[u8]) -> [u8; 32] {
-    use cosmrs::tendermint::crypto::{Sha256, default::Sha256 as DefaultSha256};
+    use cosmrs::tendermint::crypto::Sha256;
+    use cosmrs::tendermint::crypto::default::Sha256 as DefaultSha256;
     DefaultSha256::digest(bytes)
 }

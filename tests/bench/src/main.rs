@@ -14,7 +14,9 @@ mod quorum;
 mod row;
 mod vpn;
 
-use std::{fs, path::PathBuf, process::ExitCode};
+use std::fs;
+use std::path::PathBuf;
+use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use clap::{Parser, ValueEnum};

@@ -7,9 +7,9 @@ mod packets;
 use std::path::Path;
 
 use anyhow::Result;
+use forwarding::Forwarding;
 
 use crate::row::{Goal, Row};
-use forwarding::Forwarding;
 
 /// All rows about packets and nodes. `programs` is the folder of the built ones.
 pub async fn measure(programs: &Path) -> Result<Vec<Row>> {

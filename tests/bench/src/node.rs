@@ -1,10 +1,8 @@
 //! A chain under measurement: a program that we start and stop, and its JSON-RPC.
 
-use std::{
-    path::Path,
-    process::{Child, Command, Stdio},
-    time::{Duration, Instant},
-};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use localnet::free_port;

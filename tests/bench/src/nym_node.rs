@@ -1,6 +1,9 @@
 //! A node under measurement: a process of its own.
 
-use std::{fs, net::SocketAddr, path::Path, process::Stdio};
+use std::fs;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::Stdio;
 
 use anyhow::{Context, Result};
 use serde::Deserialize;

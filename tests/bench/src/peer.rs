@@ -1,9 +1,7 @@
 //! A wasmd node under the same load, by `scripts/nyxd`.
 
-use std::{
-    path::{Path, PathBuf},
-    process::Command,
-};
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 use localnet::free_port;

@@ -7,12 +7,10 @@ mod user;
 use anyhow::{Context, Result};
 use localnet::{LocalSigner, Localnet, Process, Setup};
 use nym_api::Config;
-
-use crate::{
-    Options,
-    row::{Goal, Row},
-};
 use user::User;
+
+use crate::Options;
+use crate::row::{Goal, Row};
 
 /// Ticketbooks that are bought, each with its own deposit.
 const TICKETBOOKS: usize = 1500;

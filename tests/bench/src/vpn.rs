@@ -10,17 +10,16 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::{Context, Result};
 use futures::{StreamExt, TryStreamExt, stream};
-use mixnet_rig::{directory::Directory, vpn::Gateway};
-use nym_wireguard::Hop;
-
-use crate::{
-    Options,
-    nym_node::Node,
-    row::{Goal, Row, median},
-};
 use library::Sending;
+use mixnet_rig::directory::Directory;
+use mixnet_rig::vpn::Gateway;
+use nym_wireguard::Hop;
 use traffic::{Entry, Server};
 use wireguard_go::WireguardGo;
+
+use crate::Options;
+use crate::nym_node::Node;
+use crate::row::{Goal, Row, median};
 
 /// Ours and the peers take turns so often, and the medians count.
 const ROUNDS: usize = 3;

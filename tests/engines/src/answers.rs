@@ -3,7 +3,8 @@
 use std::fmt::Debug;
 
 use anyhow::{Context as _, Result};
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use cosmrs::proto::tendermint::v0_38::abci::{ExecTxResult, ResponseQuery};
 use nyxlet::clock::Nanos;
 use serde_json::Value;

@@ -1,40 +1,31 @@
 //! A chain as an engine of scenarios: many of them can share it, each with accounts of its own. One rich account pays all
 //! fees, signing beside the sender: what others hold is touched by messages only.
 
-use std::{
-    collections::BTreeMap,
-    fs,
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow};
-use cosmrs::{
-    Any,
-    proto::{
-        cosmos::{
-            auth::v1beta1::{BaseAccount, QueryAccountRequest, QueryAccountResponse},
-            bank::v1beta1::{QueryAllBalancesRequest, QueryBalanceRequest, QueryBalanceResponse},
-            base::{abci::v1beta1::TxMsgData, query::v1beta1::PageRequest},
-        },
-        cosmwasm::wasm::v1::{
-            MsgInstantiateContractResponse, MsgStoreCodeResponse, QueryAllContractStateRequest,
-            QueryAllContractStateResponse, QueryContractInfoRequest, QueryRawContractStateRequest,
-            QueryRawContractStateResponse, QuerySmartContractStateRequest, QuerySmartContractStateResponse,
-        },
-        traits::{Message, Name},
-    },
+use cosmrs::Any;
+use cosmrs::proto::cosmos::auth::v1beta1::{BaseAccount, QueryAccountRequest, QueryAccountResponse};
+use cosmrs::proto::cosmos::bank::v1beta1::{QueryAllBalancesRequest, QueryBalanceRequest, QueryBalanceResponse};
+use cosmrs::proto::cosmos::base::abci::v1beta1::TxMsgData;
+use cosmrs::proto::cosmos::base::query::v1beta1::PageRequest;
+use cosmrs::proto::cosmwasm::wasm::v1::{
+    MsgInstantiateContractResponse, MsgStoreCodeResponse, QueryAllContractStateRequest, QueryAllContractStateResponse,
+    QueryContractInfoRequest, QueryRawContractStateRequest, QueryRawContractStateResponse,
+    QuerySmartContractStateRequest, QuerySmartContractStateResponse,
 };
+use cosmrs::proto::traits::{Message, Name};
 use cosmwasm_std::{Addr, Attribute, Coin, Event, coin};
 use nym_contract_scenarios::{CodeId, Contract, Engine, Executed, Refusal};
 
-use crate::{
-    answers::{Answer, TxAnswer},
-    chain::{Chain, Delivery},
-    messages::{self, FEE, GAS},
-    recording::{Recorded, Step, hash},
-    signer::{EngineAccount, Numbered, sign},
-};
+use crate::answers::{Answer, TxAnswer};
+use crate::chain::{Chain, Delivery};
+use crate::messages::{self, FEE, GAS};
+use crate::recording::{Recorded, Step, hash};
+use crate::signer::{EngineAccount, Numbered, sign};
 
 const ACCOUNT: &str = "/cosmos.auth.v1beta1.Query/Account";
 const BALANCE: &str = "/cosmos.bank.v1beta1.Query/Balance";

@@ -4,7 +4,8 @@ use cosmwasm_std::{Addr, coin};
 use nym_contract_scenarios::{Engine, Scenario};
 use serde_json::{Value, json};
 
-use crate::{chain::Chain, engine::OnChain};
+use crate::chain::Chain;
+use crate::engine::OnChain;
 
 /// Artefact of cw1-whitelist.
 const WHITELIST: &str = "foreign/cw1_whitelist";

@@ -1,6 +1,8 @@
 //! What a node's genesis.json tells its application.
 
-use std::{fs, path::Path, time::Duration};
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use cosmrs::proto::tendermint::v0_38::types::{

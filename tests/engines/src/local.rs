@@ -1,21 +1,19 @@
 //! nyxlet as an engine: in memory for scenarios alone, or from a node's genesis to repeat what the node did.
 
-use std::{path::Path, time::Duration};
+use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
-use nyxlet::{
-    Config, Handle, Nyxlet,
-    chain::{Included, Mining},
-    clock::Nanos,
-};
-use tokio::{runtime::Runtime, sync::oneshot::Receiver};
+use nyxlet::chain::{Included, Mining};
+use nyxlet::clock::Nanos;
+use nyxlet::{Config, Handle, Nyxlet};
+use tokio::runtime::Runtime;
+use tokio::sync::oneshot::Receiver;
 
-use crate::{
-    answers::{Answer, Block, TxAnswer},
-    chain::{Chain, Delivery, MOMENT, Queries},
-    engine::OnChain,
-    genesis::Genesis,
-};
+use crate::answers::{Answer, Block, TxAnswer};
+use crate::chain::{Chain, Delivery, MOMENT, Queries};
+use crate::engine::OnChain;
+use crate::genesis::Genesis;
 
 /// Where block time begins in memory, in nanoseconds since the start of 1970.
 const GENESIS: Nanos = Nanos(1_700_000_000_000_000_000);

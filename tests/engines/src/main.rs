@@ -1,23 +1,18 @@
 //! `engines`: runs the scenario suite on nyxd and replays it on nyxlet. `scripts/conformance` starts it.
 
-use std::{
-    fs::File,
-    io,
-    path::{Path, PathBuf},
-    process::ExitCode,
-    time::Instant,
-};
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Instant;
 
 use anyhow::{Context as _, Result};
 use clap::{Parser, Subcommand};
-use engines::{
-    engine::OnChain,
-    nyxd::Nyxd,
-    recording::{Recorded, Recording, Step, hash},
-    replay, report,
-    rpc::Rpc,
-    state, suite,
-};
+use engines::engine::OnChain;
+use engines::nyxd::Nyxd;
+use engines::recording::{Recorded, Recording, Step, hash};
+use engines::rpc::Rpc;
+use engines::{replay, report, state, suite};
 use nyxlet::mnemonic::derive_accounts;
 
 /// One scenario suite on both engines.

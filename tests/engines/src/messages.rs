@@ -1,13 +1,12 @@
 //! The messages that scenarios send, the same on every engine, and what a transaction of one costs.
 
 use anyhow::Result;
-use cosmrs::proto::{
-    cosmos::{bank::v1beta1::MsgSend, base::v1beta1::Coin as ProtoCoin},
-    cosmwasm::wasm::v1::{
-        MsgExecuteContract, MsgExecuteContractResponse, MsgInstantiateContract, MsgMigrateContract, MsgStoreCode,
-    },
-    traits::Message as _,
+use cosmrs::proto::cosmos::bank::v1beta1::MsgSend;
+use cosmrs::proto::cosmos::base::v1beta1::Coin as ProtoCoin;
+use cosmrs::proto::cosmwasm::wasm::v1::{
+    MsgExecuteContract, MsgExecuteContractResponse, MsgInstantiateContract, MsgMigrateContract, MsgStoreCode,
 };
+use cosmrs::proto::traits::Message as _;
 use cosmwasm_std::{Addr, Coin};
 use nym_contract_scenarios::CodeId;
 

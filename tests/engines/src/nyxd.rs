@@ -1,35 +1,29 @@
 //! nyxd without its consensus: the application of the production chain, whose blocks are made here, over its ABCI socket.
 //! What it does with a block does not depend on who agreed on it, and weeks pass in a moment.
 
-use std::{
-    cell::RefCell,
-    io::{BufReader, Read, Write as _},
-    os::unix::net::UnixStream,
-    path::Path,
-    time::Duration,
-};
+use std::cell::RefCell;
+use std::io::{BufReader, Read, Write as _};
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
-use cosmrs::proto::{
-    Timestamp,
-    tendermint::v0_38::{
-        abci::{
-            CommitInfo, Request, RequestCheckTx, RequestCommit, RequestFinalizeBlock, RequestFlush, RequestInitChain,
-            RequestQuery, Response, Validator, VoteInfo, request::Value as Ask, response::Value as Told,
-        },
-        crypto::public_key::Sum,
-        types::BlockIdFlag,
-    },
-    traits::Message as _,
+use cosmrs::proto::Timestamp;
+use cosmrs::proto::tendermint::v0_38::abci::request::Value as Ask;
+use cosmrs::proto::tendermint::v0_38::abci::response::Value as Told;
+use cosmrs::proto::tendermint::v0_38::abci::{
+    CommitInfo, Request, RequestCheckTx, RequestCommit, RequestFinalizeBlock, RequestFlush, RequestInitChain,
+    RequestQuery, Response, Validator, VoteInfo,
 };
+use cosmrs::proto::tendermint::v0_38::crypto::public_key::Sum;
+use cosmrs::proto::tendermint::v0_38::types::BlockIdFlag;
+use cosmrs::proto::traits::Message as _;
 use nyxlet::clock::Nanos;
 use sha2::{Digest as _, Sha256};
 
-use crate::{
-    answers::{Answer, Block, Delivered, TxAnswer},
-    chain::{Chain, Delivery, MOMENT, Queries},
-    genesis::Genesis,
-};
+use crate::answers::{Answer, Block, Delivered, TxAnswer};
+use crate::chain::{Chain, Delivery, MOMENT, Queries};
+use crate::genesis::Genesis;
 
 /// Longer than any answer: a node's limit for a block is 100 MB.
 const LONGEST_ANSWER: u64 = 256 << 20;

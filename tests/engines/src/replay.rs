@@ -1,14 +1,13 @@
 //! nyxlet goes through the blocks of nyxd, from the same genesis, and everything is compared.
 
-use std::{collections::BTreeMap, path::Path};
+use std::collections::BTreeMap;
+use std::path::Path;
 
 use anyhow::{Context as _, Result, bail};
 
-use crate::{
-    chain::Queries as _,
-    local::Local,
-    recording::{Recorded, Recording, Step, TxHash, hash},
-};
+use crate::chain::Queries as _;
+use crate::local::Local;
+use crate::recording::{Recorded, Recording, Step, TxHash, hash};
 
 /// How a scenario compares.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -1,6 +1,8 @@
 //! The table of scenarios, for people and for programs.
 
-use std::{fs, io::Write, path::Path};
+use std::fs;
+use std::io::Write;
+use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use serde::Serialize;

@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail};
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use nyxlet::clock::Nanos;
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
-use crate::{
-    answers::{Answer, Block, Delivered, TxAnswer},
-    chain::Queries,
-};
+use crate::answers::{Answer, Block, Delivered, TxAnswer};
+use crate::chain::Queries;
 
 /// How long an answer may take: storing a contract compiles it.
 const DEADLINE: Duration = Duration::from_secs(60);

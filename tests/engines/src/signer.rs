@@ -1,11 +1,10 @@
 //! Accounts of scenarios, and transactions that several of them sign.
 
-use cosmrs::{
-    AccountId, Any, Coin,
-    crypto::secp256k1::SigningKey,
-    proto::{cosmos::tx::v1beta1::TxRaw, traits::Message},
-    tx::{AuthInfo, Body, Fee, SignDoc, SignerInfo},
-};
+use cosmrs::crypto::secp256k1::SigningKey;
+use cosmrs::proto::cosmos::tx::v1beta1::TxRaw;
+use cosmrs::proto::traits::Message;
+use cosmrs::tx::{AuthInfo, Body, Fee, SignDoc, SignerInfo};
+use cosmrs::{AccountId, Any, Coin};
 use sha2::{Digest as _, Sha256};
 
 /// The id of the chain: what `scripts/nyxd` and nyxlet call theirs.

@@ -4,20 +4,17 @@
 use std::io::Write;
 
 use anyhow::{Context as _, Result};
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
-use cosmrs::proto::{
-    cosmos::{
-        auth::v1beta1::{BaseAccount, QueryAccountsRequest, QueryAccountsResponse},
-        bank::v1beta1::{QueryAllBalancesRequest, QueryTotalSupplyRequest},
-        base::query::v1beta1::{PageRequest, PageResponse},
-    },
-    cosmwasm::wasm::v1::{
-        QueryAllContractStateRequest, QueryAllContractStateResponse, QueryCodeRequest, QueryCodesRequest,
-        QueryCodesResponse, QueryContractHistoryRequest, QueryContractInfoRequest, QueryContractsByCodeRequest,
-        QueryContractsByCodeResponse, QuerySmartContractStateRequest,
-    },
-    traits::Message,
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use cosmrs::proto::cosmos::auth::v1beta1::{BaseAccount, QueryAccountsRequest, QueryAccountsResponse};
+use cosmrs::proto::cosmos::bank::v1beta1::{QueryAllBalancesRequest, QueryTotalSupplyRequest};
+use cosmrs::proto::cosmos::base::query::v1beta1::{PageRequest, PageResponse};
+use cosmrs::proto::cosmwasm::wasm::v1::{
+    QueryAllContractStateRequest, QueryAllContractStateResponse, QueryCodeRequest, QueryCodesRequest,
+    QueryCodesResponse, QueryContractHistoryRequest, QueryContractInfoRequest, QueryContractsByCodeRequest,
+    QueryContractsByCodeResponse, QuerySmartContractStateRequest,
 };
+use cosmrs::proto::traits::Message;
 use sha2::{Digest as _, Sha256};
 
 use crate::chain::Queries;

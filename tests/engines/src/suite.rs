@@ -1,14 +1,15 @@
 //! All scenarios, one after the other on one chain.
 
-use std::{
-    any::Any,
-    panic::{AssertUnwindSafe, catch_unwind},
-};
+use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use anyhow::{Result, bail};
 use nym_contract_scenarios::{Scenario, leases, mixnet, quorum, vesting};
 
-use crate::{chain::Chain, engine::OnChain, foreign, recording::Recorded};
+use crate::chain::Chain;
+use crate::engine::OnChain;
+use crate::foreign;
+use crate::recording::Recorded;
 
 /// Runs every scenario, those of `only` if it names any, each with accounts of its own; one that fails does not hide the
 /// others.

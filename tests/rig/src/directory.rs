@@ -1,5 +1,9 @@
 //! What clients read of the network, from what its nodes say of themselves.
 
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
 use axum::extract::State;
 use axum::routing::get;
 use axum::{Json, Router};
@@ -12,9 +16,6 @@ use nym_contracts_common::Percent;
 use nym_mixnet_contract::types::{Interval, KeyRotationState};
 use nym_node_requests::{AuxiliaryDetails, HostInformation, Roles, SignedHostInformation, Websockets};
 use serde::de::DeserializeOwned;
-use std::net::SocketAddr;
-use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;

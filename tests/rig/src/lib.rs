@@ -5,6 +5,8 @@
 pub mod directory;
 pub mod vpn;
 
+use std::path::{Path, PathBuf};
+
 use directory::Directory;
 use nym_network::{ApiUrl, NymNetworkDetails};
 use nym_node::{Config, Mode, Node, NodeKeys};
@@ -12,7 +14,6 @@ use nym_sdk::config::{CoverTraffic, Traffic};
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, MixnetClientStorage};
 use nym_sdk::{DebugConfig, Error};
 use rand::rngs::OsRng;
-use std::path::{Path, PathBuf};
 
 /// Where the description says that the chain is. Nothing listens there.
 const NO_CHAIN: &str = "http://127.0.0.1:1";

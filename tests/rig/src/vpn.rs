@@ -3,17 +3,18 @@
 mod mint;
 mod peer;
 
+use std::net::{IpAddr, SocketAddr};
+use std::time::{Duration, Instant};
+
 pub use mint::Mint;
+use nym_exits::{Counters, Policy};
+use nym_node::{About, Config, Mode, Node, NodeError, NodeKeys, Tickets, Vpn};
 pub use peer::{Gateway, Peer};
+use rand::rngs::OsRng;
+use tempfile::TempDir;
 
 use crate::TestMixnet;
 use crate::directory::Directory;
-use nym_exits::{Counters, Policy};
-use nym_node::{About, Config, Mode, Node, NodeError, NodeKeys, Tickets, Vpn};
-use rand::rngs::OsRng;
-use std::net::{IpAddr, SocketAddr};
-use std::time::{Duration, Instant};
-use tempfile::TempDir;
 
 const LOOPBACK: &str = "ExitPolicy accept 127.0.0.0/8:*\nExitPolicy accept [::1]:*";
 /// For the ports and the file of a gateway that was killed to be free.

@@ -1,9 +1,11 @@
 //! What can go wrong, and a network that has to live with it.
 
-use crate::network::{Fault, Setup, SimulatedNetwork};
+use std::time::Duration;
+
 use nym_sdk::DebugConfig;
 use nym_sdk::config::{CoverTraffic, Traffic};
-use std::time::Duration;
+
+use crate::network::{Fault, Setup, SimulatedNetwork};
 
 const MINUTE: Duration = Duration::from_secs(60);
 /// An epoch: nodes keep a key for so long after its rotation.

@@ -2,13 +2,15 @@
 
 #![allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "shares and counts of a simulation")]
 
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use nym_sdk::DebugConfig;
+
 use crate::faults::TRIALS;
 use crate::network::{Fault, Setup, SimulatedNetwork};
 use crate::observer::{Found, Observer, of_busy_mixnode};
 use crate::report::{Loops, quantile};
-use nym_sdk::DebugConfig;
-use std::fmt::Write as _;
-use std::time::Duration;
 
 /// Of a normal distribution, 95 % lie within so many deviations of the mean, and 99.9 % do not lie so far above it.
 const CONFIDENT: f64 = 1.96;

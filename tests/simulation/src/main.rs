@@ -1,9 +1,10 @@
 //! Prints what the simulation finds.
 
+use std::time::Duration;
+
 use clap::{Parser, Subcommand};
 use simulation::figures;
 use simulation::network::Setup;
-use std::time::Duration;
 
 /// A mixnet in virtual time. The same seed prints the same.
 #[derive(Parser)]

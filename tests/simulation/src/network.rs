@@ -1,9 +1,10 @@
 //! The network: nodes, clients, links, and a clock that jumps from one event to the next.
 
-use crate::observer::Observer;
-use crate::plain::{self, Header, Plain, address};
-use crate::report::Tally;
-use crate::topology::topology;
+use std::collections::{BTreeMap, HashMap};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
 use nym_node::machines::{
     Arrival, Attachment, Clients, DelayQueue, Departure, Loops, NextHops, Outgoing, PacketKeys, Router, Wish,
 };
@@ -16,10 +17,11 @@ use nym_sdk::mixnet::{InputMessage, NodeIdentity, ReconstructedMessage, Transmis
 use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha20Rng;
-use std::collections::{BTreeMap, HashMap};
-use std::ops::RangeInclusive;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+
+use crate::observer::Observer;
+use crate::plain::{self, Header, Plain, address};
+use crate::report::Tally;
+use crate::topology::topology;
 
 /// Packets that a node delays at a time, as in a real one.
 const MOST_DELAYED: usize = 1 << 16;

@@ -4,9 +4,10 @@
 //! exponential, so each is as likely as any other. That gives every packet a probability for each client to be its sender.
 //! Acks have another size, so they hide nothing and are left out.
 
-use crate::plain::{Header, Kind};
 use std::collections::HashMap;
 use std::time::Duration;
+
+use crate::plain::{Header, Kind};
 
 const LAYERS: usize = 3;
 

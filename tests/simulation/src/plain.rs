@@ -3,6 +3,10 @@
 //! A header (kind, hops passed and in all, when it left, sender and number, client, route), then the same of its ack with the
 //! id of what is acknowledged, then the content. Nodes count the hops and leave the rest as it is.
 
+use std::cell::Cell;
+use std::net::{IpAddr, Ipv4Addr};
+use std::time::Duration;
+
 use nym_node::DropReason;
 use nym_node::machines::{PacketKeys, Wish};
 use nym_packets::{
@@ -11,9 +15,6 @@ use nym_packets::{
 };
 use nym_sdk::mixnet::engine::{Arrived, Content, PacketFormat, Result};
 use rand_chacha::ChaCha20Rng;
-use std::cell::Cell;
-use std::net::{IpAddr, Ipv4Addr};
-use std::time::Duration;
 
 const MOST_HOPS: usize = 4;
 const KIND: usize = 0;

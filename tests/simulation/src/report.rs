@@ -2,9 +2,11 @@
 
 #![allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "shares and counts of a simulation")]
 
-use crate::plain::{Header, Kind};
-use nym_packets::PacketSize;
 use std::time::Duration;
+
+use nym_packets::PacketSize;
+
+use crate::plain::{Header, Kind};
 
 /// Counts since the beginning.
 #[derive(Clone, Debug, PartialEq)]

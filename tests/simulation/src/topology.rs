@@ -1,6 +1,7 @@
 //! What clients of the simulation know of its nodes.
 
-use crate::plain::address;
+use std::time::Duration;
+
 use nym_api_requests::directory::{EntryDetails, KeyRotationInfo, KeyRotationProgress, NodeRole, SupportedRoles};
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::types::KeyRotationState;
@@ -8,7 +9,8 @@ use nym_sdk::config;
 use nym_sdk::mixnet::NodeIdentity;
 use nym_sdk::mixnet::topology::{Topology, routes};
 use nym_topology::{Confirmation, Node, Status};
-use std::time::Duration;
+
+use crate::plain::address;
 
 /// The network of an epoch: the mixnodes of the three layers in turn, then the gateways, whose keys are of this rotation.
 pub(crate) fn topology(mixnodes: &[usize], gateways: &[NodeIdentity], rotation_id: u32) -> Topology {

@@ -2,10 +2,11 @@
 
 #![allow(clippy::print_stdout, reason = "whoever asks for it sees the figures")]
 
+use std::time::Duration;
+
 use simulation::faults::TRIALS;
 use simulation::figures::{observe, summary, traffic};
 use simulation::network::{Setup, SimulatedNetwork};
-use std::time::Duration;
 
 fn assert_everything_has_arrived_once(network: &SimulatedNetwork, what: &str) {
     let tally = &network.tally;

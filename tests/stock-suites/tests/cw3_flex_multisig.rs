@@ -30,16 +30,14 @@ mod contract {
         Ballot, Proposal, ProposalListResponse, ProposalResponse, Status, Vote, VoteInfo, VoteListResponse,
         VoteResponse, VoterDetail, VoterListResponse, VoterResponse, Votes,
     };
-    #[allow(unused_imports, reason = "the suite uses what it needs")]
-    pub use cw4::{Cw4Contract, MemberChangedHookMsg, MemberDiff};
-
     pub use cw3_flex_multisig::ContractError;
     pub use cw3_flex_multisig::msg::{ExecuteMsg, InstantiateMsg, QueryMsg};
-    use nym_multisig_contract::MultisigError;
-    use nym_multisig_contract::contract as ours;
+    #[allow(unused_imports, reason = "the suite uses what it needs")]
+    pub use cw4::{Cw4Contract, MemberChangedHookMsg, MemberDiff};
     pub use nym_multisig_contract::contract::query;
     use nym_multisig_contract::msg::{InstantiateMsg as OurInstantiateMsg, MigrateMsg};
     use nym_multisig_contract::state::{BALLOTS, CONFIG, PROPOSAL_COUNT};
+    use nym_multisig_contract::{MultisigError, contract as ours};
 
     pub const CONTRACT_NAME: &str = "crates.io:cw3-flex-multisig";
     pub const CONTRACT_VERSION: &str = "2.0.0";

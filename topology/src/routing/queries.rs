@@ -1,12 +1,14 @@
 //! What programs ask of a topology, and change in it.
 
+use std::collections::HashSet;
+use std::net::SocketAddr;
+
+use nym_client_core::NodeIdentity;
+
 use super::{
     EntryDetails, EpochRewardedSet, NymRouteProvider, NymTopology, NymTopologyError, NymTopologyMetadata, RoutingNode,
 };
 use crate::{NodeId, Role};
-use nym_client_core::NodeIdentity;
-use std::collections::HashSet;
-use std::net::SocketAddr;
 
 /// In the order of the members of [`EpochRewardedSet`].
 const ROLES: [Role; 6] =

@@ -1,10 +1,11 @@
 //! Routes for programs that choose their own. The egress is the gateway at which a route ends.
 
-use super::{NymRouteProvider, NymTopology, NymTopologyError, RoutingNode};
 use nym_client_core::NodeIdentity;
 use nym_client_core::sphinx::Node as Hop;
 use rand::seq::IteratorRandom;
 use rand::{CryptoRng, Rng};
+
+use super::{NymRouteProvider, NymTopology, NymTopologyError, RoutingNode};
 
 type Result<T> = std::result::Result<T, NymTopologyError>;
 

@@ -1,7 +1,8 @@
 //! The wallet on the chain, and the tickets that were bought with it.
 
-use crate::sessions::Sessions;
-use crate::{Error, Home, Kind, Result};
+use std::sync::Arc;
+use std::time::Duration;
+
 use futures::future::{FutureExt, LocalBoxFuture};
 use nym_ecash::{EcashDay, SecretKeyUser, TicketType};
 use nym_keyfiles::{ED25519, read, wipe, write_private};
@@ -12,10 +13,11 @@ use nym_topology::Sources;
 use nyxd_client::{
     AccountId, AccountKey, Config, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time,
 };
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
+
+use crate::sessions::Sessions;
+use crate::{Error, Home, Kind, Result};
 
 /// In the folder; `nym-cli ecash import-ticket-book` fills it, too.
 pub const TICKETS: &str = "tickets.db";

@@ -1,6 +1,19 @@
 //! Does what the [`Machine`] wants: attempts, tunnels and pauses, on a thread that may wait for the disk. Packets and proxies
 //! never wait for it.
 
+use std::cell::{Cell, RefCell};
+use std::convert::Infallible;
+use std::fs::File;
+use std::sync::Arc;
+use std::time::Duration;
+
+use nym_topology::Topology;
+use nyxd_client::machine_time;
+use rand::rngs::OsRng;
+use tokio::sync::{Notify, watch};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep};
+
 use crate::gateways::{Choice, Directory, Gateway, Standing};
 use crate::machine::{Machine, State};
 use crate::meter::most_tickets;
@@ -10,17 +23,6 @@ use crate::sessions::Sessions;
 use crate::tab::Tab;
 use crate::upkeep::Tunnel;
 use crate::{Account, Kind, Result, Settings, Status};
-use nym_topology::Topology;
-use nyxd_client::machine_time;
-use rand::rngs::OsRng;
-use std::cell::{Cell, RefCell};
-use std::convert::Infallible;
-use std::fs::File;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::{Notify, watch};
-use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep};
 
 /// With so few tickets of a type the person is warned, or more are bought.
 pub(crate) const FEW_TICKETS: u64 = 5;

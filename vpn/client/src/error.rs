@@ -1,12 +1,14 @@
 //! What can go wrong, what to do about it, and its exit code.
 
-use crate::Kind;
-use nym_program::Exit;
-use nym_ticketbooks::TicketbookError;
 use std::fmt::Display;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+
+use nym_program::Exit;
+use nym_ticketbooks::TicketbookError;
+
+use crate::Kind;
 
 /// With this crate's error.
 pub type Result<T, E = Error> = std::result::Result<T, E>;

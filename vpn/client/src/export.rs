@@ -1,15 +1,17 @@
 //! A paid tunnel for any other WireGuard.
 
-use crate::driver::Client;
-use crate::gateways::Directory;
-use crate::{Account, HopStatus, Result, Settings};
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+
 use base64::prelude::{BASE64_STANDARD, Engine};
 use nym_keyfiles::{failed, write_private};
 use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6, Hop, INNER_MTU, OUTER_MTU};
-use std::net::IpAddr;
-use std::path::{Path, PathBuf};
 use tokio::sync::watch;
 use zeroize::Zeroizing;
+
+use crate::driver::Client;
+use crate::gateways::Directory;
+use crate::{Account, HopStatus, Result, Settings};
 
 /// Of the packets of both interfaces, which the exit's default route leaves alone.
 const MARK: u32 = 51820;

@@ -1,16 +1,18 @@
 //! Which gateways there are, and which two are taken.
 
-use crate::{Error, Home, Kind, Result};
-use nym_network::NymNetworkDetails;
-use nym_topology::{Follower, Node, Sources, Topology};
-use rand::Rng;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
+
+use nym_network::NymNetworkDetails;
+use nym_topology::{Follower, Node, Sources, Topology};
+use rand::Rng;
+use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
+
+use crate::{Error, Home, Kind, Result};
 
 /// Of what a gateway says when it refuses.
 const LONGEST_REASON: usize = 300;

@@ -1,13 +1,15 @@
 //! A client's folder, and the settings in it.
 
-use crate::gateways::Choice;
-use crate::{Error, Result};
-use nym_keyfiles::{failed, owner_only, write_private};
-use serde::{Deserialize, Serialize};
 use std::fs::{self, File, TryLockError};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+
+use nym_keyfiles::{failed, owner_only, write_private};
+use serde::{Deserialize, Serialize};
+
+use crate::gateways::Choice;
+use crate::{Error, Result};
 
 const SETTINGS: &str = "config.toml";
 

@@ -1,12 +1,14 @@
 //! When to try again, and whom to avoid: events and a time in, states and pauses out. Times count from any beginning on a
 //! clock that never jumps.
 
-use crate::{Error, Kind};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
 use nym_program::{Exit, sentence};
 use rand::Rng;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+
+use crate::{Error, Kind};
 
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 /// How long a gateway that has failed comes last.

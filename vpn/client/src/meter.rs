@@ -1,8 +1,9 @@
 //! The client's own count against a gateway's word, and when the next ticket is due. All amounts are bytes; `ticket` is what
 //! one is worth.
 
-use serde::{Deserialize, Serialize};
 use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
 
 /// A gateway may count one part in so many more than the client: it counts what is lost on the way, too.
 const LOSS: u64 = 4;

@@ -5,20 +5,22 @@ mod datagrams;
 mod http;
 mod server;
 
-use crate::{Error, Result};
-use nym_sdk::mixnet::socks5::handshake::{self, Request};
-use nym_service_providers_common::socks5::Failure;
-use nym_wireguard::Path;
-use server::Server;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
+
+use nym_sdk::mixnet::socks5::handshake::{self, Request};
+use nym_service_providers_common::socks5::Failure;
+use nym_wireguard::Path;
+use server::Server;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
+
+use crate::{Error, Result};
 
 /// Connections at a time; further ones wait.
 const MOST_CONNECTIONS: usize = 256;

@@ -4,13 +4,13 @@
 mod mixnet;
 
 pub(crate) use mixnet::forget as forget_mixnet;
-
-use crate::tab::{Answer, Tab, soon};
-use crate::{Result, ticket_type};
 use nym_vpn_requests::lp::{Carrier, Client, PublicKeys, Role};
 use nym_vpn_requests::{Addresses, Claim, Registered};
 use nym_wireguard::{Hop, StaticSecret};
 use tokio::net::TcpStream;
+
+use crate::tab::{Answer, Tab, soon};
+use crate::{Result, ticket_type};
 
 /// What WireGuard needs for the entry, and for the exit.
 pub(crate) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<[Hop; 2]> {

@@ -1,14 +1,16 @@
 //! What the client has at each gateway: its key there, what it has paid, and what it is owed. All of it is on disk before a
 //! ticket leaves, so that nothing is paid twice whoever is killed.
 
-use crate::gateways::{Gateway, Standing};
-use crate::meter::Meter;
-use crate::{Error, Home, Kind, Result, ticket_type};
+use std::collections::BTreeMap;
+
 use nym_ecash::TicketType;
 use nym_keyfiles::{read, write_private};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use zeroize::{ZeroizeOnDrop, Zeroizing};
+
+use crate::gateways::{Gateway, Standing};
+use crate::meter::Meter;
+use crate::{Error, Home, Kind, Result, ticket_type};
 
 /// Seconds after which a key is not taken for a new tunnel: a gateway can link all that is done with it.
 const KEY_LIFE: u64 = 24 * 3600;

@@ -1,10 +1,12 @@
 //! What a client tells of itself.
 
-use crate::machine::{State, Step};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::machine::{State, Step};
 
 /// A client at one moment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,15 +1,17 @@
 //! The client's dealings with one gateway: the only place where tickets leave.
 
+use std::fmt::Display;
+use std::time::Duration;
+
+use nym_ecash::{CredentialSpendingData, EcashDay};
+use nym_vpn_requests::Error as Unanswered;
+use nyxd_client::machine_time;
+
 use crate::driver::Client;
 use crate::gateways::Gateway;
 use crate::sessions::Session;
 use crate::status::megabytes;
 use crate::{Error, Kind, Result, ticket_type};
-use nym_ecash::{CredentialSpendingData, EcashDay};
-use nym_vpn_requests::Error as Unanswered;
-use nyxd_client::machine_time;
-use std::fmt::Display;
-use std::time::Duration;
 
 /// For each answer of a gateway.
 const PATIENCE: Duration = Duration::from_secs(15);

@@ -1,16 +1,18 @@
 //! A tunnel that stands: each gateway is asked for its balance, and paid ahead of need, inside its own tunnel
 //! (`docs/protocol/clients-and-exit.md` 5.7).
 
+use std::convert::Infallible;
+use std::time::Duration;
+
+use nym_vpn_requests::metadata;
+use nym_wireguard::{Entry, Exit, Health, Hop, Path, TcpStream, Traffic};
+use tokio::time::{Instant, sleep};
+
 use crate::driver::FEW_TICKETS;
 use crate::gateways::Gateway;
 use crate::meter::Pace;
 use crate::tab::{Answer, Tab, soon};
 use crate::{Error, HopStatus, Kind, Result, ticket_type};
-use nym_vpn_requests::metadata;
-use nym_wireguard::{Entry, Exit, Health, Hop, Path, TcpStream, Traffic};
-use std::convert::Infallible;
-use std::time::Duration;
-use tokio::time::{Instant, sleep};
 
 /// Between two looks at the client's own count.
 const TICK: Duration = Duration::from_millis(100);

@@ -13,11 +13,10 @@ pub mod metadata;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
-use nym_ecash::TicketType;
-use serde::{Deserialize, Serialize};
-
 pub use error::{Error, Refusal, Result};
 pub use nym_ecash::CredentialSpendingData as Ticket;
+use nym_ecash::TicketType;
+use serde::{Deserialize, Serialize};
 pub use x25519_dalek::{PublicKey, StaticSecret};
 
 /// How long any call of this crate waits for the other side.

@@ -11,12 +11,12 @@ pub mod peers;
 pub mod port;
 pub mod tunnel;
 
+use std::fmt;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
 pub use boringtun::x25519::{PublicKey, StaticSecret};
 pub use nym_netstack::{TcpStream, UdpSocket};
 pub use path::{Entry, Exit, Health, Hop, Metadata, Path, Settings, Side, Traffic};
-
-use std::fmt;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 /// Every gateway's address inside its tunnels.
 pub const GATEWAY_IPV4: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 1);

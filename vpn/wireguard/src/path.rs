@@ -3,21 +3,23 @@
 mod leg;
 mod switch;
 
-use crate::port::{Inbox, Outbox, Port};
-use crate::{INNER_MTU, Kind, METADATA, PublicKey, RESOLVER, StaticSecret};
-use nym_netstack::dns::Resolver;
-use nym_netstack::{Stack, TcpStream, UdpSocket};
-use parking_lot::Mutex;
 use std::io::{self, ErrorKind};
 use std::marker::PhantomData;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
+
+use nym_netstack::dns::Resolver;
+use nym_netstack::{Stack, TcpStream, UdpSocket};
+use parking_lot::Mutex;
 use switch::Switch;
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, yield_now};
 use tokio::time::{Instant, sleep_until};
+
+use crate::port::{Inbox, Outbox, Port};
+use crate::{INNER_MTU, Kind, METADATA, PublicKey, RESOLVER, StaticSecret};
 
 /// What a registration with one gateway has settled.
 #[derive(Clone)]

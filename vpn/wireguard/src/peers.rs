@@ -3,18 +3,20 @@
 mod door;
 mod meter;
 
+use std::collections::HashMap;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::time::Duration;
+
+use boringtun::noise::handshake::parse_handshake_anon;
+use boringtun::noise::{self};
+use door::Door;
+use meter::Meter;
 pub use meter::{Fare, Usage};
+use nym_netstack::packet::Packet;
 
 use crate::port::Route;
 use crate::tunnel::{Header, Opened, Scratch, Tunnel};
 use crate::{GATEWAY_IPV4, GATEWAY_IPV6, INNER_MTU, Kind, OUTER_MTU, PublicKey, Refused, StaticSecret};
-use boringtun::noise::{self, handshake::parse_handshake_anon};
-use door::Door;
-use meter::Meter;
-use nym_netstack::packet::Packet;
-use std::collections::HashMap;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-use std::time::Duration;
 
 /// What a registration has settled.
 #[derive(Clone, PartialEq, Eq)]

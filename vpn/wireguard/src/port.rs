@@ -1,11 +1,12 @@
 //! UDP with many datagrams to a system call, where the system can cut and join them (Linux's GSO and GRO).
 
-use quinn_udp::{RecvMeta, Transmit, UdpSocketState};
-use socket2::{Domain, Socket, Type};
 use std::io::{self, ErrorKind, IoSliceMut};
 use std::mem;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
+
+use quinn_udp::{RecvMeta, Transmit, UdpSocketState};
+use socket2::{Domain, Socket, Type};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
 

@@ -1,12 +1,14 @@
 //! One end of one tunnel: bytes in, bytes out. The protocol is `boringtun`'s, which reads the clock itself. Here packets get
 //! their padding, and the library gets nothing that it would queue or panic at.
 
-use crate::{OUTER_MTU, PublicKey, Refused, StaticSecret};
+use std::sync::Arc;
+
 use boringtun::noise::errors::WireGuardError;
 use boringtun::noise::rate_limiter::RateLimiter;
 use boringtun::noise::{Tunn, TunnResult};
-use std::sync::Arc;
 use tracing::dispatcher::{Dispatch, with_default};
+
+use crate::{OUTER_MTU, PublicKey, Refused, StaticSecret};
 
 /// Bytes that a message has more than its packet.
 const OVERHEAD: usize = 32;

@@ -1,7 +1,8 @@
 //! What a program says of its build. Builds record no time, commit or compiler, so that they can be repeated: these are "unknown".
 
-use serde::{Deserialize, Serialize};
 use std::fmt;
+
+use serde::{Deserialize, Serialize};
 
 /// As [`bin_info!`](crate::bin_info) makes it.
 pub type BinaryBuildInformation = BuildInformation<&'static str>;

@@ -5,14 +5,14 @@ pub mod build_information;
 /// A log on standard error.
 pub mod logging {
     use std::io::{IsTerminal, stderr};
+
     use tracing::Subscriber;
+    pub use tracing_subscriber;
     use tracing_subscriber::fmt::MakeWriter;
     use tracing_subscriber::layer::SubscriberExt;
     use tracing_subscriber::registry::LookupSpan;
     use tracing_subscriber::util::SubscriberInitExt;
     use tracing_subscriber::{EnvFilter, Layer};
-
-    pub use tracing_subscriber;
 
     /// Starts the log of [`build_tracing_logger`]. A program that has a log already keeps it.
     pub fn setup_tracing_logger() {

@@ -2,9 +2,10 @@
 
 mod any_storage;
 
-use crate::ReadyStorage;
-use crate::error::{Result, StorageError};
-use crate::storage::Storage;
+use std::collections::{HashMap, HashSet};
+use std::fmt;
+use std::sync::Arc;
+
 use any_storage::AnyStorage;
 use nym_credentials::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, IssuanceTicketBook,
@@ -13,10 +14,11 @@ use nym_credentials::{
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TicketType};
 use nym_ticketbooks::{Apis, Buyer, Progress, Store, TicketbookError};
 use nyxd_client::Ledger;
-use std::collections::{HashMap, HashSet};
-use std::fmt;
-use std::sync::Arc;
 use tokio::sync::Mutex;
+
+use crate::ReadyStorage;
+use crate::error::{Result, StorageError};
+use crate::storage::Storage;
 
 /// A client's use of a store. Clones share it.
 ///

@@ -1,11 +1,8 @@
 //! The store of `nym-ticketbooks`, as programs see it.
 
-use crate::error::{Result, StorageError};
-use crate::models::{
-    BasicTicketbookInformation, EmergencyCredential, EmergencyCredentialContent, RetrievedPendingTicketbook,
-    RetrievedTicketbook,
-};
-use crate::storage::{AnnotatedCoinIndexSignature, AnnotatedExpirationDateSignature, Storage};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
 use async_trait::async_trait;
 use nym_credentials::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, IssuanceTicketBook,
@@ -14,10 +11,15 @@ use nym_credentials::{
 use nym_ecash::{EcashDay, TICKETBOOK_SIZE, VerificationKeyAuth};
 use nym_ticketbooks::store::{Emergency, HeldTicketbook, Store};
 use nyxd_client::{Block, machine_time};
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use time::{Date, OffsetDateTime};
 use tokio::sync::OnceCell;
+
+use crate::error::{Result, StorageError};
+use crate::models::{
+    BasicTicketbookInformation, EmergencyCredential, EmergencyCredentialContent, RetrievedPendingTicketbook,
+    RetrievedTicketbook,
+};
+use crate::storage::{AnnotatedCoinIndexSignature, AnnotatedExpirationDateSignature, Storage};
 
 /// A client's ticketbooks, opened when they are first needed. By default they are in memory. Clones share them.
 #[derive(Clone, Debug, Default)]

@@ -1,19 +1,19 @@
 //! What a store of ticketbooks does.
 
-use crate::models::{
-    BasicTicketbookInformation, EmergencyCredential, EmergencyCredentialContent, RetrievedPendingTicketbook,
-    RetrievedTicketbook,
-};
 use async_trait::async_trait;
 use nym_credentials::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, IssuanceTicketBook,
     IssuedTicketBook,
 };
 use nym_ecash::VerificationKeyAuth;
-use time::Date;
-
 pub use nym_ecash::{
     CoinIndexSignature as AnnotatedCoinIndexSignature, ExpirationDateSignature as AnnotatedExpirationDateSignature,
+};
+use time::Date;
+
+use crate::models::{
+    BasicTicketbookInformation, EmergencyCredential, EmergencyCredentialContent, RetrievedPendingTicketbook,
+    RetrievedTicketbook,
 };
 
 /// Keeps ticketbooks, and the public data that spending them needs. Clones share them.

@@ -7,9 +7,8 @@ mod packing;
 pub use nym_ecash::{
     AggregatedCoinIndicesSignatures, CredentialSpendingData, EcashError as Error, EpochVerificationKey,
 };
-pub use packing::{DecodedImportableTicketBook, ImportableTicketBook, VersionSerialised, VersionedSerialise};
-
 use nym_ecash::{EcashDay, ExpirationDateSignature, SECONDS_PER_DAY, TICKETBOOK_SIZE, TicketType};
+pub use packing::{DecodedImportableTicketBook, ImportableTicketBook, VersionSerialised, VersionedSerialise};
 use serde::{Deserialize, Serialize};
 use time::{Date, Duration, OffsetDateTime};
 

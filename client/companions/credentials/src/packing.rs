@@ -1,13 +1,15 @@
 //! The bytes that stores keep and clients exchange (`docs/protocol/crypto.md` §6.3).
 
+use std::convert::identity;
+use std::marker::PhantomData;
+
+use nym_ecash::Stored;
+use serde::{Deserialize, Serialize};
+
 use crate::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, Error,
     IssuanceTicketBook, IssuedTicketBook,
 };
-use nym_ecash::Stored;
-use serde::{Deserialize, Serialize};
-use std::convert::identity;
-use std::marker::PhantomData;
 
 /// What is stored with a revision. Unpacking fails for unknown revisions, and for bytes of something else.
 pub trait VersionedSerialise: Sized {

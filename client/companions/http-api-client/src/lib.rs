@@ -1,11 +1,11 @@
 //! What programs written for the published SDK call of `nym-http-api-client` (`docs/protocol/clients-and-exit.md` 2.8).
 
-use nym_api_requests::NymApiClient;
 use std::ops::Deref;
 use std::time::Duration;
-use url::Url;
 
 pub use nym_api_requests::ClientError as HttpClientError;
+use nym_api_requests::NymApiClient;
+use url::Url;
 
 /// A client of one nym-api, with all methods of [`NymApiClient`].
 #[derive(Clone, Debug)]

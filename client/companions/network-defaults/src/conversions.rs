@@ -1,8 +1,9 @@
 //! Between the description that programs write and the checked one.
 
-use crate::{ApiUrl, ChainDetails, DenomDetails, DenomDetailsOwned, NymContracts, NymNetworkDetails, ValidatorDetails};
 use nym_network::{self as checked, NetworkError};
 use url::Url;
+
+use crate::{ApiUrl, ChainDetails, DenomDetails, DenomDetailsOwned, NymContracts, NymNetworkDetails, ValidatorDetails};
 
 /// The contracts that both forms have.
 macro_rules! contracts {

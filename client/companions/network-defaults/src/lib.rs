@@ -4,7 +4,6 @@
 mod conversions;
 pub mod network;
 
-use nym_network::{KnownNetwork, Network};
 use std::path::Path;
 
 pub use network::{
@@ -14,6 +13,7 @@ pub use nym_network::{
     HD_PATH as COSMOS_DERIVATION_PATH, TICKETBOOK_VALIDITY_DAYS, TICKETS_PER_TICKETBOOK as TICKETBOOK_SIZE,
     TOTAL_SUPPLY, variable as var_names,
 };
+use nym_network::{KnownNetwork, Network};
 
 /// The usual port for packets.
 pub const DEFAULT_MIX_LISTENING_PORT: u16 = 1789;

@@ -3,10 +3,11 @@
 #![allow(missing_docs, reason = "members are those of the types of the same names in nym-network")]
 #![allow(clippy::print_stderr, reason = "the published signatures have no place for an error")]
 
-use crate::conversions::parse;
 use nym_network::{GAS_PRICE_DENOMINATOR, GAS_PRICE_NUMERATOR, KnownNetwork, Network};
 use serde::{Deserialize, Serialize};
 use url::Url;
+
+use crate::conversions::parse;
 
 /// Name, chain, endpoints and contracts of a network.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

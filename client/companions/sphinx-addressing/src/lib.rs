@@ -4,9 +4,8 @@
 pub use nym_client_core::{NodeIdentity, Recipient};
 
 pub mod clients {
-    pub use nym_client_core::{
-        ClientIdentity, Recipient, RecipientFormattingError, x25519::PublicKey as ClientEncryptionKey,
-    };
+    pub use nym_client_core::x25519::PublicKey as ClientEncryptionKey;
+    pub use nym_client_core::{ClientIdentity, Recipient, RecipientFormattingError};
 }
 
 pub mod nodes {

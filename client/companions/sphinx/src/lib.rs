@@ -21,7 +21,8 @@ pub mod forwarding {
 }
 
 pub mod params {
-    pub use nym_client_core::{PacketType, config::PacketSize};
+    pub use nym_client_core::PacketType;
+    pub use nym_client_core::config::PacketSize;
 }
 
 pub mod receiver {

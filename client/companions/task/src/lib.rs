@@ -6,8 +6,9 @@ mod manager;
 pub use cancellation::*;
 
 pub mod cancellation {
-    pub use crate::manager::ShutdownManager;
     pub use nym_sdk::shutdown::{ShutdownDropGuard, ShutdownToken, ShutdownTracker};
+
+    pub use crate::manager::ShutdownManager;
 }
 
 pub mod connections {

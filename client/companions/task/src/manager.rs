@@ -1,9 +1,10 @@
 //! From a signal to the end of all tasks.
 
-use nym_sdk::{ShutdownToken, ShutdownTracker};
 use std::io;
 use std::ops::Deref;
 use std::time::Duration;
+
+use nym_sdk::{ShutdownToken, ShutdownTracker};
 #[cfg(unix)]
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinSet;

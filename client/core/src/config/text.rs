@@ -2,10 +2,12 @@
 
 /// As `1s 500ms`. JSON and the like may also have seconds and nanoseconds, the form of those in `Traffic`.
 pub(super) mod duration {
-    use serde::de::{Error, MapAccess, Visitor, value::MapAccessDeserializer};
-    use serde::{Deserialize, Deserializer, Serializer};
     use std::fmt;
     use std::time::Duration;
+
+    use serde::de::value::MapAccessDeserializer;
+    use serde::de::{Error, MapAccess, Visitor};
+    use serde::{Deserialize, Deserializer, Serializer};
 
     pub(crate) fn serialize<S: Serializer>(duration: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&humantime::format_duration(*duration).to_string())
@@ -40,8 +42,10 @@ pub(super) mod duration {
 
 /// Empty text is no address.
 pub(super) mod address {
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+
     use crate::Recipient;
-    use serde::{Deserialize, Deserializer, Serializer, de::Error};
 
     pub(crate) fn serialize<S: Serializer>(address: &Option<Recipient>, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&address.map(|address| address.to_string()).unwrap_or_default())

@@ -1,8 +1,9 @@
 //! Parts that have come by reply blocks, until their messages are whole.
 
-use nym_packets::{PacketError, Reassembler, SenderTag};
 use std::collections::BTreeMap;
 use std::time::Duration;
+
+use nym_packets::{PacketError, Reassembler, SenderTag};
 
 /// Of all correspondents. Beyond it the one that has most loses its unfinished answers.
 const MOST_BYTES: usize = 64 << 20;

@@ -1,13 +1,15 @@
 //! Which packet leaves when (4.7 to 4.9).
 
+use std::time::Duration;
+
+use nym_packets::{ForwardRequest, FragmentId, Hop, KeyRotation, Recipient};
+use rand::Rng;
+use rand_chacha::ChaCha20Rng;
+
 use super::held::HeldBlock;
 use super::poisson::Stream;
 use super::{Content, Engine, PacketFormat, Result};
 use crate::topology::Topology;
-use nym_packets::{ForwardRequest, FragmentId, Hop, KeyRotation, Recipient};
-use rand::Rng;
-use rand_chacha::ChaCha20Rng;
-use std::time::Duration;
 
 /// What needs nothing but its turn.
 #[derive(Debug)]

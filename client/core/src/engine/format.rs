@@ -1,11 +1,12 @@
 //! Making packets and opening what arrives (4.3, 4.4): what takes a client nearly all its time, in one place.
 
-use crate::{ClientKeys, NodeIdentity, Result};
 use nym_packets::{
     Acknowledged, Destination, FragmentId, HeaderPlan, Hop, Identity, KeyedReplyBlock, Opened, OutgoingPacket,
     PacketSize, Recipient, ReplyBlock, ReplyKey, ReplyKeyDigest, Version, open, seal, seal_cover,
 };
 use rand_chacha::ChaCha20Rng;
+
+use crate::{ClientKeys, NodeIdentity, Result};
 
 /// What packets look like. The network knows [`Sphinx`] only; a simulation of many clients has a format without
 /// cryptography.

@@ -1,10 +1,11 @@
 //! Reply blocks that others have of this client (4.6).
 
-use nym_packets::{Recipient, ReplyKey, ReplyKeyDigest, SenderTag};
-use rand::{CryptoRng, RngCore};
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
+
+use nym_packets::{Recipient, ReplyKey, ReplyKeyDigest, SenderTag};
+use rand::{CryptoRng, RngCore};
 
 /// Reply blocks whose keys are remembered: about 40 MB.
 const MOST_KEYS: usize = 1 << 18;

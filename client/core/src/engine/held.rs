@@ -1,11 +1,13 @@
 //! Reply blocks of anonymous senders, and the answers that wait for more of them (4.6).
 
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use nym_packets::{FragmentId, KeyRotation, KeyedReplyBlock, ReplyBlocks, SenderTag};
+
 use super::lanes::Lanes;
 use crate::TransmissionLane;
 use crate::config::ReplySurbs;
-use nym_packets::{FragmentId, KeyRotation, KeyedReplyBlock, ReplyBlocks, SenderTag};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Duration;
 
 /// Senders and their reply blocks that are kept, about 60 MB.
 const MOST_KEPT: usize = 1 << 17;

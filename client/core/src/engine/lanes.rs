@@ -1,8 +1,9 @@
 //! Queues that take turns.
 
-use crate::TransmissionLane;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound;
+
+use crate::TransmissionLane;
 
 /// The queues, of which none is empty.
 #[derive(Debug)]

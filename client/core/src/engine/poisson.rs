@@ -1,7 +1,8 @@
 //! Moments that tell nothing: each comes after a random time, whatever was before (4.9).
 
-use rand::{CryptoRng, Rng, RngCore};
 use std::time::Duration;
+
+use rand::{CryptoRng, Rng, RngCore};
 
 /// Of moments that were missed, those of so much time are made up for.
 const CATCH_UP: Duration = Duration::from_millis(100);

@@ -1,13 +1,15 @@
 //! What lets conversations go on after a restart: the keys of answers that may still come, and the reply blocks of others.
 
-use super::given::Correspondent;
-use super::{Engine, PacketFormat};
-use nym_packets::{Message, Recipient, Repliable, ReplyBlocks, ReplyKey, SenderTag};
-use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
+
+use nym_packets::{Message, Recipient, Repliable, ReplyBlocks, ReplyKey, SenderTag};
+use serde::{Deserialize, Serialize};
 use zeroize::Zeroize;
+
+use super::given::Correspondent;
+use super::{Engine, PacketFormat};
 
 /// It must be restored once at most: a reply block that is used twice is dropped as a replay, and links both packets.
 #[derive(Serialize, Deserialize)]

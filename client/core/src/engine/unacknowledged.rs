@@ -1,9 +1,11 @@
 //! Parts of messages until their acks have come (4.8).
 
-use crate::TransmissionLane;
-use nym_packets::{Fragment, FragmentId, Recipient, SenderTag};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::time::Duration;
+
+use nym_packets::{Fragment, FragmentId, Recipient, SenderTag};
+
+use crate::TransmissionLane;
 
 /// After so many waits for the same ack the next are not longer any more.
 const MOST_DOUBLINGS: u32 = 5;

@@ -1,13 +1,15 @@
 //! One end of a stream.
 
+use std::collections::VecDeque;
+use std::task::{Poll, Waker};
+use std::time::Duration;
+
+use nym_packets::{StreamFrame, StreamFrameKind};
+
 use super::ordered::{Ordered, weight};
 use super::signal::{Signal, UNDERSTOOD};
 use super::{Order, Peer, StreamError, StreamKey};
 use crate::{InputMessage, TransmissionLane};
-use nym_packets::{StreamFrame, StreamFrameKind};
-use std::collections::VecDeque;
-use std::task::{Poll, Waker};
-use std::time::Duration;
 
 /// Weight of what the other end has not read yet, with which writing waits.
 const WINDOW: u64 = 1 << 20;

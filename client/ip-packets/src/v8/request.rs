@@ -1,12 +1,13 @@
 //! From a client to a router (4.2).
 #![allow(missing_docs, reason = "fields and variants are those of the specification's table")]
 
-use super::VERSION;
-use crate::encoding;
 use bincode::Options;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
+
+use super::VERSION;
+use crate::encoding;
 
 /// No router checks the time of a request, and the error of a clock would help it to recognise a client.
 const NO_TIME: OffsetDateTime = OffsetDateTime::UNIX_EPOCH;

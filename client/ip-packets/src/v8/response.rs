@@ -1,13 +1,14 @@
 //! From a router to a client (4.3).
 #![allow(missing_docs, reason = "fields and variants are those of the specification's table")]
 
-use super::VERSION;
-use crate::{IpPair, encoding, v10};
 use bincode::Options;
 use bytes::Bytes;
 use nym_node_requests::BuildInformation;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
+
+use super::VERSION;
+use crate::{IpPair, encoding, v10};
 
 /// One message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

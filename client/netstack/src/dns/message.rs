@@ -1,12 +1,14 @@
 //! Questions and answers as bytes.
 
-use super::Family;
-use smoltcp::wire::{
-    DnsFlags, DnsOpcode, DnsPacket, DnsQueryType, DnsQuestion, DnsRcode, DnsRecord, DnsRecordData, DnsRepr,
-};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
+
+use smoltcp::wire::{
+    DnsFlags, DnsOpcode, DnsPacket, DnsQueryType, DnsQuestion, DnsRcode, DnsRecord, DnsRecordData, DnsRepr,
+};
+
+use super::Family;
 
 /// Labels in lower case, each after its length, and an empty one.
 type Name = Vec<u8>;

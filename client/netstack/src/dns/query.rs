@@ -1,8 +1,10 @@
 //! A resolver's side.
 
-use super::Family;
-use smoltcp::wire::{DnsFlags, DnsOpcode, DnsPacket, DnsQueryType, DnsQuestion, DnsRcode};
 use std::net::IpAddr;
+
+use smoltcp::wire::{DnsFlags, DnsOpcode, DnsPacket, DnsQueryType, DnsQuestion, DnsRcode};
+
+use super::Family;
 
 /// So many fit into 512 bytes beside the longest name.
 const MOST_ADDRESSES: usize = 8;

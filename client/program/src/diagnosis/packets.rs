@@ -1,9 +1,9 @@
 //! Gateway and layers. A packet that is lost on a whole route does not say where, so each mixnode gets some that go from the
 //! gateway to it and straight back.
 
-use super::Diagnosis;
-use super::report::Stage;
-use crate::setup::{base58, tls};
+use std::collections::HashSet;
+use std::time::Duration;
+
 use nym_api_requests::directory::NodeRole;
 use nym_packets::KeyRotation;
 use nym_program::sentence;
@@ -11,8 +11,10 @@ use nym_sdk::mixnet::NodeIdentity;
 use nym_sdk::mixnet::probe::{Probe, Session, Tickets, Waypoint};
 use nym_topology::{Node, Topology};
 use rand::seq::IteratorRandom;
-use std::collections::HashSet;
-use std::time::Duration;
+
+use super::Diagnosis;
+use super::report::Stage;
+use crate::setup::{base58, tls};
 
 /// Nodes that are tried in each layer.
 const SAMPLE: usize = 8;

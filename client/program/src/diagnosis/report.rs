@@ -1,9 +1,11 @@
 //! What a diagnosis finds: printed line by line, or at the end as JSON.
 
-use crate::error::{Error, Result};
+use std::fmt;
+
 use nym_program::Format;
 use serde_json::{Value, json};
-use std::fmt;
+
+use crate::error::{Error, Result};
 
 /// What was seen of one endpoint or node, good or bad.
 pub type Outcome = Result<String, String>;

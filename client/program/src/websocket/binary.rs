@@ -1,7 +1,8 @@
 //! Binary frames.
 
-use super::messages::{Destination, Kind, Numbered, Refusal, Request, Response};
 use nym_sdk::mixnet::{AnonymousSenderTag, Recipient};
+
+use super::messages::{Destination, Kind, Numbered, Refusal, Request, Response};
 
 /// Stands with a number before a request, and before its response.
 const NUMBERED: u8 = 0x40;

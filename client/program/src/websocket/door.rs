@@ -1,16 +1,18 @@
 //! Who may connect. Whoever does reads all messages and writes in the client's name, and a browser lets every page that it
 //! shows open a websocket to this machine.
 
-use crate::config::Socket;
-use crate::error::{Error, Result};
-use crate::setup::base58;
-use nym_keyfiles::{Secret, create_private, read, warn_if_others_can_read};
 use std::borrow::Cow;
 use std::net::SocketAddr;
 use std::path::Path;
+
+use nym_keyfiles::{Secret, create_private, read, warn_if_others_can_read};
 use subtle::ConstantTimeEq;
 use tokio_tungstenite::tungstenite::handshake::server::Request;
 use tokio_tungstenite::tungstenite::http::{StatusCode, header};
+
+use crate::config::Socket;
+use crate::error::{Error, Result};
+use crate::setup::base58;
 
 /// Guesses are not limited, so a token has to stand them by its length.
 const SHORTEST_TOKEN: usize = 16;

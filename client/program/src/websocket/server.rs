@@ -1,8 +1,9 @@
 //! Several programs on one client: each is answered what it asks, and all get what arrives.
 
-use super::door::{Door, parameter};
-use super::messages::{Destination, Kind, Refusal, Request, Response};
-use super::{binary, text};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
 use futures::future::join_all;
 use futures::stream::{SplitSink, SplitStream};
 use futures::{SinkExt, StreamExt};
@@ -10,9 +11,6 @@ use nym_admission::{Peer, Places};
 use nym_sdk::mixnet::{
     AddressBook, InputMessage, MixnetClient, MixnetClientSender, MixnetMessageSender, Recipient, TransmissionLane,
 };
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Mutex, Notify, watch};
 use tokio::task::JoinSet;
@@ -21,6 +19,10 @@ use tokio_tungstenite::tungstenite::Message as Frame;
 use tokio_tungstenite::tungstenite::handshake::server as handshake;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::{WebSocketStream, accept_hdr_async_with_config};
+
+use super::door::{Door, parameter};
+use super::messages::{Destination, Kind, Refusal, Request, Response};
+use super::{binary, text};
 
 /// One address gets half of them.
 const MOST_CONNECTIONS: usize = 128;

@@ -1,11 +1,13 @@
 //! Text frames: JSON.
 
-use super::messages::{Destination, Kind, Numbered, Refusal, Request, Response};
+use std::borrow::Cow;
+
 use base64::prelude::{BASE64_STANDARD, Engine};
 use nym_sdk::mixnet::AnonymousSenderTag;
 use serde::Deserialize;
 use serde_json::json;
-use std::borrow::Cow;
+
+use super::messages::{Destination, Kind, Numbered, Refusal, Request, Response};
 
 /// More characters than an address, a name or a tag has. Base58 takes quadratic time.
 const LONGEST_DESTINATION: usize = 256;

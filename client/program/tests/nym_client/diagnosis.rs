@@ -1,8 +1,9 @@
 //! One thing after another is broken, and has to be named.
 
-use crate::User;
 use mixnet_rig::quiet;
 use serde_json::Value;
+
+use crate::User;
 
 #[tokio::test]
 async fn what_is_broken_is_named() {

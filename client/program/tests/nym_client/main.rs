@@ -6,13 +6,14 @@ mod management;
 mod proxies;
 mod websocket;
 
+use std::process::{Output, Stdio};
+use std::time::Duration;
+
 use mixnet_rig::{TestMixnet, quiet};
 use nix::sys::signal::{SIGTERM, kill};
 use nix::unistd::Pid;
 use nym_exits::{Exit, Policy};
 use serde_json::Value;
-use std::process::{Output, Stdio};
-use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 

@@ -1,10 +1,12 @@
 //! Clients that last: settings, gateways, tickets.
 
-use crate::User;
-use nym_ecash::*;
-use rand::rngs::OsRng;
 use std::fs;
 use std::time::UNIX_EPOCH;
+
+use nym_ecash::*;
+use rand::rngs::OsRng;
+
+use crate::User;
 
 #[tokio::test]
 async fn a_client_keeps_its_address_until_it_switches_gateways() {

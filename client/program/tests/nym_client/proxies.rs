@@ -1,10 +1,11 @@
 //! curl through both kinds of proxy, and questions to an exit.
 
-use crate::{User, soon};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
+
+use crate::{User, soon};
 
 #[tokio::test]
 async fn curl_fetches_a_page_through_socks() {

@@ -1,6 +1,5 @@
 //! Programs at the websocket.
 
-use crate::{User, soon};
 use futures::{SinkExt, StreamExt};
 use mixnet_rig::quiet;
 use nym_sdk::mixnet::{MixnetMessageSender, Recipient};
@@ -8,6 +7,8 @@ use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::{ClientRequestBuilder, Error, Message as Frame};
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
+
+use crate::{User, soon};
 
 const RUN: &str = "nym-client -c network.env websocket run -p 0 --no-cover";
 

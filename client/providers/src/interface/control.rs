@@ -1,9 +1,10 @@
 //! What every provider can be asked.
 
-use super::Serializable;
-use crate::{Error, take};
 use nym_node_requests::BuildInformation;
 use serde::{Deserialize, Serialize};
+
+use super::Serializable;
+use crate::{Error, take};
 
 /// A question about the provider itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

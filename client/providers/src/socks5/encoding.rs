@@ -1,13 +1,14 @@
 //! The bytes of 3.2 and 3.8.
 
+use bincode::Options;
+use nym_packets::Recipient;
+
 use super::{
     Connect, Failure, Greeting, Segment, Socks5ProtocolVersion, Socks5Request, Socks5RequestContent, Socks5Response,
     Socks5ResponseContent,
 };
 use crate::interface::{Serializable, ServiceProviderRequest, VERSION};
 use crate::{Error, take};
-use bincode::Options;
-use nym_packets::Recipient;
 
 const CONNECT: u8 = 0;
 const DATA: u8 = 1;

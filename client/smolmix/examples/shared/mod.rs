@@ -1,12 +1,14 @@
 //! What the examples have in common: their options, and TLS inside the tunnel.
 #![allow(dead_code, reason = "not every example needs TLS")]
 
-use anyhow::{Context, Result};
-use smolmix::{Recipient, Resolver, TcpStream, Tunnel};
 use std::net::SocketAddr;
 use std::sync::Arc;
+
+use anyhow::{Context, Result};
+use smolmix::{Recipient, Resolver, TcpStream, Tunnel};
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
-use tokio_rustls::{TlsConnector, client::TlsStream};
 use url::Url;
 
 /// Reaches a server through the environment's network.

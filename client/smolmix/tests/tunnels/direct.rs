@@ -1,14 +1,16 @@
 //! A router whose clients hand it their messages, without Sphinx.
 
-use crate::{LONG, soon};
+use std::time::{Duration, Instant};
+
 use nym_exits::packet_router::{self, Settings};
 use nym_exits::{Counters, Direct, DirectClient, Link, Policy};
 use nym_ip_packet_requests::IpPair;
 use nym_ip_packet_requests::codec::Bundler;
 use nym_ip_packet_requests::session::{Event, Patience, Session};
 use nym_netstack::Stack;
-use std::time::{Duration, Instant};
 use tokio::time::sleep;
+
+use crate::{LONG, soon};
 
 pub const LOOPBACK: &str = "ExitPolicy accept 127.0.0.0/8:*\nExitPolicy accept [::1]:*";
 pub const PATIENT: Patience = Patience { connect: LONG, silence: LONG };

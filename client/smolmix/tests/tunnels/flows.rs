@@ -1,8 +1,9 @@
 //! Connections through a router, with servers and clients that misbehave.
 
-use crate::direct::{Client, LOOPBACK, Router};
-use crate::servers::{self, V4, assert_echoes, echo, endless, loopbacks};
-use crate::{counting, soon, until};
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+use std::time::Duration;
+
 use futures::FutureExt;
 use futures::future::join_all;
 use nym_exits::flows::Limits;
@@ -10,11 +11,12 @@ use nym_exits::packet_router::Settings;
 use nym_netstack::Stack;
 use nym_netstack::packet::datagram;
 use socket2::SockRef;
-use std::io::ErrorKind;
-use std::net::SocketAddr;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
+
+use crate::direct::{Client, LOOPBACK, Router};
+use crate::servers::{self, V4, assert_echoes, echo, endless, loopbacks};
+use crate::{counting, soon, until};
 
 fn limited(limits: Limits) -> Router {
     Router::with(LOOPBACK, Settings { limits, ..Settings::default() })

@@ -1,12 +1,14 @@
 //! What a machine has to allow: TUN devices and pings.
 
-use crate::direct::Router;
-use crate::servers::{self, assert_echoes, echo};
+use std::process::Command;
+
 use nym_exits::packet_router::{Settings, serve};
 use nym_exits::{Counters, Link, Policy};
 use nym_ip_packet_requests::icmp_utils::{build_icmp_ping, build_icmpv6_ping, is_echo_reply_v4, is_echo_reply_v6};
 use nym_ip_packet_requests::session::Event;
-use std::process::Command;
+
+use crate::direct::Router;
+use crate::servers::{self, assert_echoes, echo};
 
 const INSIDE: &str = "NYM_TEST_OWN_NETWORK";
 const POLICY: &str = "ExitPolicy accept 10.0.0.0/8:*\nExitPolicy accept [fc00::]/64:*";

@@ -1,25 +1,29 @@
 //! `smolmix`, the examples and a published client, on real nodes with routers inside.
 
-use crate::direct::{LOOPBACK, PATIENT};
-use crate::servers::{self, V4, assert_echoes, echo, endless, loopbacks};
-use crate::{counting, soon, until};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
 use futures::{SinkExt, StreamExt};
-use mixnet_rig::{TestMixnet, directory::Directory, quiet};
+use mixnet_rig::directory::Directory;
+use mixnet_rig::{TestMixnet, quiet};
 use nym_exits::{Counters, Exit, Policy};
 use nym_node::{Config, Mode, Node, NodeKeys};
 use nym_sdk::Error;
 use nym_sdk::ip_packet_client::discovery::{create_nym_api_client, get_best_ipr};
 use nym_sdk::mixnet::{ApiUrl, NodeIdentity};
 use smolmix::{Patience, Recipient, SmolmixError, Tunnel, TunnelBuilder};
-use std::path::Path;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
+use tokio_rustls::rustls::pki_types::pem::PemObject;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+
+use crate::direct::{LOOPBACK, PATIENT};
+use crate::servers::{self, V4, assert_echoes, echo, endless, loopbacks};
+use crate::{counting, soon, until};
 
 /// The place of the clients' gateway among the nodes. Those after it have routers.
 const GATEWAY: usize = 3;

@@ -1,9 +1,11 @@
 //! DNS through a router.
 
+use std::io::ErrorKind::{InvalidData, InvalidInput, NotFound};
+
+use smolmix::Resolver;
+
 use crate::direct::Router;
 use crate::{LONG, servers};
-use smolmix::Resolver;
-use std::io::ErrorKind::{InvalidData, InvalidInput, NotFound};
 
 #[tokio::test]
 async fn names_are_resolved_and_wrong_answers_are_not_believed() {

@@ -1,9 +1,8 @@
 //! What a router makes of single messages and packets.
 
-use crate::direct::{LOOPBACK, Router};
-use crate::servers::{self, V4};
-use crate::wire::{framed, vector};
-use crate::{soon, until};
+use std::io::ErrorKind;
+use std::time::Duration;
+
 use nym_exits::packet_router::Settings;
 use nym_ip_packet_requests::IpPair;
 use nym_ip_packet_requests::codec::MultiIpPacketCodec;
@@ -16,9 +15,12 @@ use nym_ip_packet_requests::v8::response::{
 use nym_netstack::packet::{Content, Packet, datagram};
 use nym_packets::StreamFrame;
 use smoltcp::wire::Ipv4Packet;
-use std::io::ErrorKind;
-use std::time::Duration;
 use tokio::net::UdpSocket;
+
+use crate::direct::{LOOPBACK, Router};
+use crate::servers::{self, V4};
+use crate::wire::{framed, vector};
+use crate::{soon, until};
 
 #[tokio::test]
 async fn every_version_is_answered_in_its_own_way() {

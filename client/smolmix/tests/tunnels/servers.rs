@@ -1,9 +1,11 @@
 //! What tunnels lead to.
 
-use crate::{counting, soon};
 use std::net::{Ipv6Addr, SocketAddr};
+
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
+
+use crate::{counting, soon};
 
 pub const V4: &str = "127.0.0.1:0";
 

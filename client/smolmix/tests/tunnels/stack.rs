@@ -1,14 +1,17 @@
 //! Two stacks in a time of their own.
 
-use crate::counting;
-use futures::FutureExt;
-use nym_netstack::packet::Packet;
-use nym_netstack::{Settings, Stack, TcpStream};
-use rand::{Rng, SeedableRng, rngs::StdRng};
 use std::io::ErrorKind;
 use std::pin::pin;
 use std::time::Duration;
+
+use futures::FutureExt;
+use nym_netstack::packet::Packet;
+use nym_netstack::{Settings, Stack, TcpStream};
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use crate::counting;
 
 struct Pair {
     stacks: [Stack; 2],

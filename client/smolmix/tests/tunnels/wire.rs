@@ -1,13 +1,16 @@
 //! Messages and sessions, without a router.
 
+use std::iter::from_fn;
+use std::time::Duration;
+
 use nym_ip_packet_requests::codec::{BUNDLE_LEN, Bundler, MultiIpPacketCodec, unbundle};
 use nym_ip_packet_requests::order::Order;
 use nym_ip_packet_requests::response_helpers::parse_connect_response;
 use nym_ip_packet_requests::session::{End, Event, Patience, Session};
-use nym_ip_packet_requests::v9::{self, request::IpPacketRequest, response::IpPacketResponse};
+use nym_ip_packet_requests::v9::request::IpPacketRequest;
+use nym_ip_packet_requests::v9::response::IpPacketResponse;
+use nym_ip_packet_requests::v9::{self};
 use nym_packets::{StreamFrame, StreamFrameKind};
-use std::iter::from_fn;
-use std::time::Duration;
 
 const ID: u64 = 0x0102_0304_0506_0708;
 const START: Duration = Duration::ZERO;

@@ -1,8 +1,9 @@
 //! What an application says to a proxy before its own bytes: SOCKS 4, 4a and 5 (RFC 1928).
 
-use nym_service_providers_common::socks5::Failure;
 use std::io::{Error, Result};
 use std::net::{IpAddr, SocketAddr};
+
+use nym_service_providers_common::socks5::Failure;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 

@@ -1,19 +1,21 @@
 //! Takes the connections of applications, and gives each to the exit of the moment.
 
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::time::Duration;
+
+use nym_service_providers_common::socks5::Failure;
+use parking_lot::Mutex;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Notify;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
 use super::handshake;
 use super::selector::Candidates;
 use super::session::{Connection, Manners, Session};
 use crate::mixnet::Recipient;
 use crate::mixnet::inbox::Inbox;
-use nym_service_providers_common::socks5::Failure;
-use parking_lot::Mutex;
-use std::future::poll_fn;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Notify;
-use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
 
 /// Connections at a time; further ones wait. Exits of ours allow twice as many, since they learn of an end later.
 const MOST_CONNECTIONS: usize = 256;

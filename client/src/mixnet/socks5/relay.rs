@@ -4,21 +4,22 @@
 
 mod inbound;
 
-pub use inbound::Inbound;
-
-use crate::socket::Socket;
-use async_trait::async_trait;
-use futures::FutureExt;
-use futures::future::BoxFuture;
-use nym_service_providers_common::socks5::{Failure, Segment};
 use std::io::ErrorKind;
 use std::pin::pin;
 use std::time::Duration;
+
+use async_trait::async_trait;
+use futures::FutureExt;
+use futures::future::BoxFuture;
+pub use inbound::Inbound;
+use nym_service_providers_common::socks5::{Failure, Segment};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::MutexGuard;
 use tokio::time::timeout;
+
+use crate::socket::Socket;
 
 /// Bytes of a message that a packet carries (`docs/protocol/data-plane.md` 4.2).
 pub const PACKET_BYTES: usize = 1604;

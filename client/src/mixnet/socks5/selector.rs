@@ -1,10 +1,11 @@
 //! Which exit a SOCKS client uses.
 
+use std::fmt;
+use std::str::FromStr;
+
 use crate::mixnet::exits::ExitDirectory;
 use crate::mixnet::{ExitKind, MixnetClient, Recipient};
 use crate::{Error, Result};
-use std::fmt;
-use std::str::FromStr;
 
 /// The network requesters that a client may use. As text it is `any`, countries like `CH,IS`, or an address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,23 +1,25 @@
 //! The conversation with one network requester, for as long as it answers (3.8).
 
-use super::Socks5Debug;
-use super::relay::{Inbound, KEEP_ALIVE, PACKET_BYTES, Peer, UPLOAD_WINDOW, WINDOW_STEP, relay};
-use crate::DebugConfig;
-use crate::mixnet::engine::Received;
-use crate::mixnet::{InputMessage, MixnetClientSender, MixnetMessageSender, Recipient, TransmissionLane};
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
 use async_trait::async_trait;
 use nym_service_providers_common::interface::{ControlResponse, Response, ResponseContent};
 use nym_service_providers_common::socks5::{
     Connect, Failure, Greeting, Segment, Socks5Request, Socks5RequestContent, Socks5ResponseContent, Versions,
 };
 use parking_lot::Mutex;
-use std::collections::HashMap;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::sync::{MutexGuard, Notify, watch};
 use tokio::time::timeout;
+
+use super::Socks5Debug;
+use super::relay::{Inbound, KEEP_ALIVE, PACKET_BYTES, Peer, UPLOAD_WINDOW, WINDOW_STEP, relay};
+use crate::DebugConfig;
+use crate::mixnet::engine::Received;
+use crate::mixnet::{InputMessage, MixnetClientSender, MixnetMessageSender, Recipient, TransmissionLane};
 
 /// Times that an answer is waited for until the exit is given up.
 const SILENCES: u32 = 5;

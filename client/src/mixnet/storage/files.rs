@@ -1,14 +1,16 @@
 //! The storage in a folder.
 
-use super::{CommonClientPaths, GatewaysDetails, MixnetClientStorage, OnDiskKeys, ReplyStorage};
-use crate::mixnet::NodeIdentity;
-use crate::{DebugConfig, Error, Result};
-use nym_credential_storage::ReadyStorage;
-use nym_keyfiles::{failed, owner_only};
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+
+use nym_credential_storage::ReadyStorage;
+use nym_keyfiles::{failed, owner_only};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use super::{CommonClientPaths, GatewaysDetails, MixnetClientStorage, OnDiskKeys, ReplyStorage};
+use crate::mixnet::NodeIdentity;
+use crate::{DebugConfig, Error, Result};
 
 /// Files of a [`StoragePaths`]. One client at a time has them; the system gives them free when its process ends, however
 /// it does.

@@ -1,7 +1,9 @@
 //! Where a client's registrations with gateways are kept.
 
-use crate::mixnet::NodeIdentity;
-use crate::{Error, Result};
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::Arc;
+
 use async_trait::async_trait;
 use nym_client_core::gateways::{
     ActiveGateway, BadGateway, GatewayDetails, GatewayListeners, GatewayPublishedData, GatewayRegistration,
@@ -10,11 +12,11 @@ use nym_keyfiles::{read, write_private};
 use nym_packets::SessionKey;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::fmt;
-use std::path::PathBuf;
-use std::sync::Arc;
 use time::OffsetDateTime;
 use zeroize::{Zeroize, Zeroizing};
+
+use crate::mixnet::NodeIdentity;
+use crate::{Error, Result};
 
 /// Registrations that are kept; the oldest goes first.
 const MOST_KEPT: usize = 64;

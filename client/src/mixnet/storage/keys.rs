@@ -1,8 +1,8 @@
 //! Where a client's keys are kept.
 
-use super::ClientKeysPaths;
-use crate::mixnet::{ClientKeys, KeyStore, ed25519, x25519};
-use crate::{Error, Result};
+use std::path::Path;
+use std::sync::Arc;
+
 use async_trait::async_trait;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use nym_keyfiles::{ED25519, KeyFileError, X25519, failed, read, write_private, write_public};
@@ -10,9 +10,11 @@ use nym_packets::AckKey;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use rand::{CryptoRng, RngCore};
-use std::path::Path;
-use std::sync::Arc;
 use zeroize::Zeroizing;
+
+use super::ClientKeysPaths;
+use crate::mixnet::{ClientKeys, KeyStore, ed25519, x25519};
+use crate::{Error, Result};
 
 const ACK_TAG: &str = "AES-128-CTR ACKNOWLEDGEMENTS KEY";
 

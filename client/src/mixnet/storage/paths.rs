@@ -1,8 +1,10 @@
 //! A client's files as the settings of programs name them.
 
-use super::StoragePaths;
-use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::StoragePaths;
 
 /// All files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,17 +1,19 @@
 //! Where reply blocks and the keys of answers are kept between two runs.
 
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+
+use async_trait::async_trait;
+use futures::future::BoxFuture;
+use nym_keyfiles::{failed, read, write_private};
+use time::OffsetDateTime;
+use zeroize::Zeroizing;
+
 use super::files::{Claim, in_its_folder};
 use super::tolerated;
 use crate::mixnet::engine::{Engine, SavedReplies};
 use crate::{Error, Result};
-use async_trait::async_trait;
-use futures::future::BoxFuture;
-use nym_keyfiles::{failed, read, write_private};
-use std::fmt;
-use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
-use time::OffsetDateTime;
-use zeroize::Zeroizing;
 
 /// Reply blocks of others, and the keys of answers that may still come. They are secret. By default there are none.
 #[derive(Clone, Default)]

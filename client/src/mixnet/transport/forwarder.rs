@@ -1,8 +1,9 @@
 //! The channel from a [`LocalGateway`](super::LocalGateway) to what forwards its packets.
 
-use crate::mixnet::MixPacket;
 use futures::channel::mpsc::{self, SendError, TrySendError, UnboundedReceiver, UnboundedSender};
 use tokio::time::Instant;
+
+use crate::mixnet::MixPacket;
 
 /// Both ends.
 pub fn mix_forwarding_channels() -> (MixForwardingSender, MixForwardingReceiver) {

@@ -3,8 +3,20 @@
 pub mod config;
 mod line;
 
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
 pub use config::{BandwidthController, GatewayClientConfig, GatewayConfig};
+use line::{Line, Shared};
 pub use nym_client_core::gateways::{GatewayListeners, SharedSymmetricKey};
+use nym_network::NymNetworkDetails;
+use nym_packets::ForwardForm;
+use rand::rngs::OsRng;
+use tokio::net::lookup_host;
+use tokio::time::{sleep, timeout};
+use tokio_tungstenite::tungstenite::Message as Frame;
+use url::Url;
 
 use super::{PacketRouter, failed};
 use crate::mixnet::bandwidth::top_up;
@@ -15,17 +27,6 @@ use crate::mixnet::{
     ClientRequest, ClientStatsSender, EphemeralCredentialStorage, MixPacket, NodeIdentity, RawFd, ed25519,
 };
 use crate::{Error, Result, ShutdownToken};
-use line::{Line, Shared};
-use nym_network::NymNetworkDetails;
-use nym_packets::ForwardForm;
-use rand::rngs::OsRng;
-use std::marker::PhantomData;
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use tokio::net::lookup_host;
-use tokio::time::{sleep, timeout};
-use tokio_tungstenite::tungstenite::Message as Frame;
-use url::Url;
 
 /// A client at one gateway. Sending makes up for the steps that were left out. Errors are those of
 /// [`connect_to_mixnet`](crate::mixnet::DisconnectedMixnetClient::connect_to_mixnet).

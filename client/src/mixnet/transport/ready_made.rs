@@ -1,13 +1,14 @@
 //! Transports to use as they are, or to wrap.
 
+use async_trait::async_trait;
+use futures::channel::oneshot;
+use rand::rngs::OsRng;
+
 use super::forwarder::MixForwardingSender;
 use super::gateway_client::GatewayClient;
 use super::{ErasedGatewayError, GatewayReceiver, GatewaySender, GatewayTransceiver, PacketRouter};
 use crate::Result;
 use crate::mixnet::{ClientRequest, MixPacket, NodeIdentity, RawFd, ed25519};
-use async_trait::async_trait;
-use futures::channel::oneshot;
-use rand::rngs::OsRng;
 
 /// Packets that wait in a transport, about 160 MB.
 const MOST_PACKETS: usize = 1 << 16;

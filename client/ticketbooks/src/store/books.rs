@@ -4,7 +4,8 @@
 use nym_ecash::{EcashDay, IssuedTicketBook, Stored, TICKETBOOK_SIZE, TicketType};
 use nyxd_client::Block;
 use sha2::{Digest, Sha256};
-use sqlx::{SqliteConnection, sqlite::SqliteRow};
+use sqlx::SqliteConnection;
+use sqlx::sqlite::SqliteRow;
 
 use super::{Store, day, integer, unsigned, value};
 use crate::{Result, TicketbookError};

@@ -1,7 +1,8 @@
 //! A file of the published client, which has the same name as ours and other tables.
 
-use crate::{Result, TicketbookError};
 use sqlx::SqliteConnection;
+
+use crate::{Result, TicketbookError};
 
 /// Its tables that have the names of ours.
 const NAMESAKES: [&str; 3] = ["emergency_credential", "expiration_date_signatures", "master_verification_key"];

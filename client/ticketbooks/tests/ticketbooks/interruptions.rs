@@ -6,10 +6,8 @@ use nym_ecash::TicketType;
 use nym_ticketbooks::{Recovered, Store, TicketbookError};
 use nyxd_client::machine_time;
 
-use super::{
-    payer::DepositEnd,
-    quorum::{Issuers, Signing, Stop, user},
-};
+use super::payer::DepositEnd;
+use super::quorum::{Issuers, Signing, Stop, user};
 
 const TYPE: TicketType = TicketType::V1WireguardEntry;
 const SIGNERS: usize = 4;

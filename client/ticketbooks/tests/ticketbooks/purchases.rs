@@ -2,14 +2,13 @@
 
 use cosmwasm_std::coin;
 use nym_api_requests::KeyGenerationError;
-use nym_contract_scenarios::{MultiTest, quorum::PRICE};
+use nym_contract_scenarios::MultiTest;
+use nym_contract_scenarios::quorum::PRICE;
 use nym_ecash::TicketType;
 use nym_ticketbooks::{Progress, Recovered, Store, TicketbookError};
 
-use super::{
-    payer::DepositEnd,
-    quorum::{Issuers, Signing, user},
-};
+use super::payer::DepositEnd;
+use super::quorum::{Issuers, Signing, user};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use nym_credential_storage::{Purse, error::StorageError, storage::Storage};
+use nym_credential_storage::Purse;
+use nym_credential_storage::error::StorageError;
+use nym_credential_storage::storage::Storage;
 use nym_ecash::{CoinIndexProof, CredentialSpendingData, PreparedKey, TicketType, verify};
 use rand::rngs::OsRng;
 
-use super::{
-    own_store::OwnStore,
-    quorum::{Issuers, Signing, user},
-};
+use super::own_store::OwnStore;
+use super::quorum::{Issuers, Signing, user};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 const PROVIDER: [u8; 32] = [9; 32];

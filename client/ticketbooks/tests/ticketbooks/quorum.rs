@@ -1,36 +1,28 @@
 //! A small quorum: the real contracts, keys of a trusted dealer, signers that check what signers check and keep to one
 //! request per deposit. Anything of it can be made to fail, lie or stop.
 
-use std::{
-    collections::{HashMap, HashSet},
-    fmt,
-    sync::Arc,
-    time::Duration,
-};
+use std::collections::{HashMap, HashSet};
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
 
 use cosmwasm_std::coin;
 use cw3::Vote;
-use nym_api_requests::{ecash::BlindSignRequestBody, quorum::key_of_base58};
-use nym_contract_scenarios::{
-    Engine, LocalChain, LocalLedger, MultiTest,
-    quorum::{PRICE, QuorumDeployment, proposal_in},
-};
+use nym_api_requests::ecash::BlindSignRequestBody;
+use nym_api_requests::quorum::key_of_base58;
+use nym_contract_scenarios::quorum::{PRICE, QuorumDeployment, proposal_in};
+use nym_contract_scenarios::{Engine, LocalChain, LocalLedger, MultiTest};
 use nym_ecash::{
     BlindedSignature, CoinIndexSignature, DealtKeys, EcashDay, ExpirationDateSignature, PreparedKey, PublicKeyUser,
     SecretKeyAuth, SecretKeyUser, SetShare, aggregate_coin_indices, aggregate_expiration_dates, issue,
     sign_coin_indices, sign_expiration_dates,
 };
 use nym_ticketbooks::{Apis, Buyer, Deadlines, Store};
-use nyxd_client::{
-    dkg::{
-        Dkg,
-        contract::msg::{ExecuteMsg as DkgMsg, QueryMsg as DkgQuery},
-    },
-    ecash::{
-        Ecash,
-        contract::{msg::ExecuteMsg as EcashMsg, types::DoubleSpendEvidence},
-    },
-};
+use nyxd_client::dkg::Dkg;
+use nyxd_client::dkg::contract::msg::{ExecuteMsg as DkgMsg, QueryMsg as DkgQuery};
+use nyxd_client::ecash::Ecash;
+use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
+use nyxd_client::ecash::contract::types::DoubleSpendEvidence;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use tokio::sync::Notify;

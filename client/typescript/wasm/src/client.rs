@@ -1,7 +1,8 @@
 //! The engine, and what a gateway wants to see of the client's keys.
 
-use crate::trace::{Traced, Traces};
-use crate::{Answer, Result, milliseconds, parse, value};
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+
 use nym_client_core::engine::{Engine, Received, Sphinx};
 use nym_client_core::topology::{self, Topology, working};
 use nym_client_core::{
@@ -16,8 +17,9 @@ use rand::seq::SliceRandom;
 use rand_chacha::ChaCha20Rng;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use std::net::SocketAddr;
-use std::time::{Duration, Instant};
+
+use crate::trace::{Traced, Traces};
+use crate::{Answer, Result, milliseconds, parse, value};
 
 pub const LANE: TransmissionLane = TransmissionLane::General;
 /// Parts of messages in the engine, about 26 MB, with which it takes no more.

@@ -8,11 +8,12 @@ mod socket;
 mod trace;
 mod tunnel;
 
+use std::cell::RefCell;
+
 use client::Client;
 use nym_client_core::DebugConfig;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::cell::RefCell;
 use tunnel::Tunnel;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;

@@ -1,14 +1,17 @@
 //! A connection through the tunnel, with or without TLS, that never waits: it says `WouldBlock`.
 
-use crate::Result;
-use nym_netstack::TcpStream;
-use rustls::client::Resumption;
-use rustls::pki_types::{CertificateDer, pem::PemObject};
-use rustls::{ClientConfig, ClientConnection, RootCertStore};
 use std::io::{self, ErrorKind, Read, Write};
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
+
+use nym_netstack::TcpStream;
+use rustls::client::Resumption;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use rustls::{ClientConfig, ClientConnection, RootCertStore};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+use crate::Result;
 
 pub struct Socket {
     tcp: Tcp,

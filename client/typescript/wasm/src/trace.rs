@@ -1,12 +1,14 @@
 //! Sphinx packets, with a note of each for pages that want to see them (`Trace` in `../src/page/options.ts`).
 
-use crate::milliseconds;
+use std::cell::RefCell;
+use std::rc::Rc;
+
 use nym_client_core::engine::{Arrived, Content, PacketFormat, Result, Sphinx};
 use nym_packets::{Hop, KeyedReplyBlock, OutgoingPacket, Recipient, ReplyBlock, ReplyKey, ReplyKeyDigest};
 use rand_chacha::ChaCha20Rng;
 use serde_json::{Value, json};
-use std::cell::RefCell;
-use std::rc::Rc;
+
+use crate::milliseconds;
 
 pub struct Traced {
     pub sphinx: Sphinx,

@@ -1,8 +1,12 @@
 //! Names and connections through an IP packet router.
 
-use crate::client::{Client, LANE};
-use crate::socket::{Socket, at_once, tls_config, unless_blocked};
-use crate::{Answer, Result, milliseconds, parse, value};
+use std::collections::BTreeMap;
+use std::io;
+use std::net::IpAddr;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
 use nym_client_core::{InputMessage, Recipient};
 use nym_ip_packet_requests::codec::Bundler;
 use nym_ip_packet_requests::session::{Event, Outgoing, Patience, Session, USUAL_MTU};
@@ -11,12 +15,10 @@ use nym_netstack::{Settings, Stack};
 use rustls::{ClientConfig, ClientConnection};
 use serde::Deserialize;
 use serde_json::json;
-use std::collections::BTreeMap;
-use std::io;
-use std::net::IpAddr;
-use std::pin::Pin;
-use std::sync::Arc;
-use std::time::Duration;
+
+use crate::client::{Client, LANE};
+use crate::socket::{Socket, at_once, tls_config, unless_blocked};
+use crate::{Answer, Result, milliseconds, parse, value};
 
 /// Packets that wait in the engine. Further segments are not made yet, so that TCP does not take the wait for a loss.
 const MOST_QUEUED: usize = 4;

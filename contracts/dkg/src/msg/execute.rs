@@ -1,9 +1,10 @@
 //! Messages that change the contract.
 
-use crate::types::{CeremonyRules, DealingChunkInfo, DealingIndex, EpochId, PartialContractDealing, TimeConfiguration};
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::Timestamp;
 use nym_contracts_common::admin_actions::ADMINISTRATION;
+
+use crate::types::{CeremonyRules, DealingChunkInfo, DealingIndex, EpochId, PartialContractDealing, TimeConfiguration};
 
 /// What a new contract starts with (`docs/protocol/quorum-contracts.md` §4.1).
 #[cw_serde]

@@ -5,11 +5,12 @@
     allow(unused_imports, reason = "the answers' types are named for schemas, which wasm has not")
 )]
 
-use super::responses::*;
-use crate::types::{ChunkIndex, DealingIndex, Epoch, EpochId, State};
 use cosmwasm_schema::{QueryResponses, cw_serde};
 use cw_controllers::AdminResponse;
 use cw2::ContractVersion;
+
+use super::responses::*;
+use crate::types::{ChunkIndex, DealingIndex, Epoch, EpochId, State};
 
 /// Questions to the contract (`docs/protocol/quorum-contracts.md` §4.8, §15.2).
 ///

@@ -1,15 +1,17 @@
 //! Answers of the contract. Those up to [`PagedVKSharesResponse`] have the members that published clients decode;
 //! nothing may be added to them.
 
+use std::collections::BTreeMap;
+
+use cosmwasm_schema::cw_serde;
+use cosmwasm_std::{Addr, Binary, Timestamp};
+use nym_contracts_common::ContractSafeBytes;
+
 use crate::types::{
     ChunkIndex, ChunkSubmissionStatus, ContractVKShare, DealerDetails, DealerRegistrationDetails, DealerType,
     DealingIndex, DealingMetadata, DealingStatus, EpochId, EpochState, KeyGeneration, KeyShare, NodeIndex,
     PendingRetry, ProposalId, StateProgress,
 };
-use cosmwasm_schema::cw_serde;
-use cosmwasm_std::{Addr, Binary, Timestamp};
-use nym_contracts_common::ContractSafeBytes;
-use std::collections::BTreeMap;
 
 /// Whether `advance_epoch_state` would be taken: when either flag is set.
 #[cw_serde]

@@ -1,5 +1,8 @@
 //! Dealers.
 
+use cosmwasm_std::{Addr, Order, StdResult, Storage};
+use cw_storage_plus::Bound;
+
 use super::limit_of;
 use crate::constants::pages;
 use crate::msg::{
@@ -8,8 +11,6 @@ use crate::msg::{
 };
 use crate::state::{DEALER_INDEX, DEALINGS_METADATA, EPOCH_DEALERS, SHARE_PROPOSALS, STATE, load_epoch, vk_shares};
 use crate::types::{DealerDetails, DealerRegistrationDetails, DealerType, DealingMetadata, EpochId};
-use cosmwasm_std::{Addr, Order, StdResult, Storage};
-use cw_storage_plus::Bound;
 
 pub(super) fn registered(
     storage: &dyn Storage,

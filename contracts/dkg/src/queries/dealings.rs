@@ -1,5 +1,9 @@
 //! Dealings.
 
+use std::collections::BTreeMap;
+
+use cosmwasm_std::{Addr, Binary, StdResult, Storage};
+
 use crate::dealings::chunk;
 use crate::msg::{
     DealerDealingsStatusResponse, DealingChunkResponse, DealingChunkStatusResponse, DealingMetadataResponse,
@@ -7,8 +11,6 @@ use crate::msg::{
 };
 use crate::state::{DEALINGS_METADATA, STATE};
 use crate::types::{ChunkIndex, DealingIndex, DealingMetadata, DealingStatus, EpochId};
-use cosmwasm_std::{Addr, Binary, StdResult, Storage};
-use std::collections::BTreeMap;
 
 pub(super) fn metadata(
     storage: &dyn Storage,

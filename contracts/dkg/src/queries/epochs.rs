@@ -1,5 +1,8 @@
 //! Epochs and key generations.
 
+use cosmwasm_std::{Deps, Env, Order, StdResult, Storage};
+use cw_storage_plus::Bound;
+
 use super::limit_of;
 use crate::ceremony::seconds_left;
 use crate::completion::is_complete;
@@ -8,8 +11,6 @@ use crate::error::ContractError;
 use crate::msg::{KeyGenerationsResponse, PagedKeyGenerationsResponse, RunningCeremony, StateAdvanceResponse};
 use crate::state::{GENERATIONS, Generation, KEYS_IN_SERVICE, PENDING_RETRY, load_epoch, recent_generations};
 use crate::types::{EpochId, EpochState, KeyGeneration};
-use cosmwasm_std::{Deps, Env, Order, StdResult, Storage};
-use cw_storage_plus::Bound;
 
 pub(super) fn can_advance(deps: Deps, env: &Env) -> Result<StateAdvanceResponse, ContractError> {
     let epoch = load_epoch(deps.storage)?;

@@ -1,13 +1,14 @@
 //! Verification keys.
 
+use cosmwasm_std::{Addr, Order, StdResult, Storage};
+use cw_storage_plus::Bound;
+
 use super::limit_of;
 use crate::constants::pages;
 use crate::dealers::is_announceable;
 use crate::msg::{PagedKeySharesResponse, PagedVKSharesResponse, VkShareResponse};
 use crate::state::{SHARE_PROPOSALS, load_epoch, vk_shares};
 use crate::types::{ContractVKShare, EpochId, KeyShare};
-use cosmwasm_std::{Addr, Order, StdResult, Storage};
-use cw_storage_plus::Bound;
 
 pub(super) fn of_owner(storage: &dyn Storage, epoch_id: EpochId, owner: Addr) -> StdResult<VkShareResponse> {
     let share = vk_shares().may_load(storage, (&owner, epoch_id))?;

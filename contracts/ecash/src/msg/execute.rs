@@ -1,9 +1,10 @@
 //! Messages that change the contract.
 
-use crate::types::{DepositId, DoubleSpendEvidence, ForfeitEvidence, ProposalId, WhitelistedAccount};
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Coin, Timestamp};
 use nym_contracts_common::admin_actions::ADMINISTRATION;
+
+use crate::types::{DepositId, DoubleSpendEvidence, ForfeitEvidence, ProposalId, WhitelistedAccount};
 
 /// What a new contract starts with (`docs/protocol/quorum-contracts.md` §3.1).
 #[cw_serde]

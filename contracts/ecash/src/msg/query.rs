@@ -5,11 +5,12 @@
     allow(unused_imports, reason = "the answers' types are named for schemas, which wasm has not")
 )]
 
-use super::responses::*;
-use crate::types::{DepositId, ProposalId, ProposalKind};
 use cosmwasm_schema::{QueryResponses, cw_serde};
 use cosmwasm_std::Coin;
 use cw_controllers::AdminResponse;
+
+use super::responses::*;
+use crate::types::{DepositId, ProposalId, ProposalKind};
 
 /// Questions to the contract (`docs/protocol/quorum-contracts.md` §3.3, §15.1).
 ///

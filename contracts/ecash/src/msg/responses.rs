@@ -1,13 +1,15 @@
 //! Answers of the contract. Those up to [`PagedBlacklistedAccountResponse`] have the members that published clients
 //! decode; nothing may be added to them.
 
+use std::collections::BTreeMap;
+
+use cosmwasm_schema::cw_serde;
+use cosmwasm_std::{Addr, Coin};
+
 use crate::types::{
     BlacklistProposal, Blacklisting, Deposit, DepositId, ForfeitProposal, ForfeitedDeposit, OpenProposal, Payout,
     ProposalId, Sweep, WhitelistedAccount,
 };
-use cosmwasm_schema::cw_serde;
-use cosmwasm_std::{Addr, Coin};
-use std::collections::BTreeMap;
 
 /// All accounts with a reduced price.
 #[cw_serde]

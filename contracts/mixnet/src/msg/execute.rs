@@ -1,15 +1,17 @@
 //! Messages that change the contract.
 
+use std::time::Duration;
+
+use cosmwasm_schema::cw_serde;
+use cosmwasm_std::{Coin, Timestamp};
+use nym_contracts_common::{IdentityKey, MessageSignature};
+
 use crate::types::{
     ActiveSetUpdate, ContractStateParamsUpdate, EpochId, Gateway, InitialRewardingParams,
     IntervalRewardingParamsUpdate, MixNode, NodeConfigUpdate, NodeCostParams, NodeId, NodeRewardingParameters, NymNode,
     OperatingCostRange, OutdatedVersionWeights, ProfitMarginRange, QueuedRequest, Rewarders, RoleAssignment,
     VersionScoreFormulaParams,
 };
-use cosmwasm_schema::cw_serde;
-use cosmwasm_std::{Coin, Timestamp};
-use nym_contracts_common::{IdentityKey, MessageSignature};
-use std::time::Duration;
 
 /// What a new contract starts with (`docs/protocol/mixnet-contract.md` §2.1).
 #[cw_serde]

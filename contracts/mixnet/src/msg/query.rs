@@ -5,15 +5,16 @@
     allow(unused_imports, reason = "the answers' types are named for schemas, which wasm has not")
 )]
 
+use cosmwasm_schema::{QueryResponses, cw_serde};
+use cw_controllers::AdminResponse;
+use cw2::ContractVersion;
+use nym_contracts_common::{ContractBuildInformation, IdentityKey};
+
 use super::responses::*;
 use crate::types::{
     ContractState, ContractStateParams, DelegationKey, EpochEventId, EpochStatus, EpochTransition, IntervalEventId,
     KeyRotationState, KeyValidity, NodeId, Nonce, Performance, Rewarders, RewardingParams, Role, Totals, WorkFactor,
 };
-use cosmwasm_schema::{QueryResponses, cw_serde};
-use cw_controllers::AdminResponse;
-use cw2::ContractVersion;
-use nym_contracts_common::{ContractBuildInformation, IdentityKey};
 
 /// Questions to the contract (`docs/protocol/mixnet-contract.md` §4, §5.1).
 ///

@@ -1,14 +1,15 @@
 //! Answers of the contract. Field names and order are the wire's; nothing may be added.
 
+use cosmwasm_schema::cw_serde;
+use cosmwasm_std::{Addr, Coin, Decimal};
+use nym_contracts_common::IdentityKey;
+
 use crate::types::{
     Delegation, DelegationKey, EpochEventId, EpochId, GatewayBond, HistoricalNymNodeVersionEntry, Interval,
     IntervalEventId, KeyRotationId, MixNodeBond, MixNodeDetails, NodeId, NodeRewarding, NymNodeBond, NymNodeDetails,
     PendingEpochEvent, PendingEpochEventData, PendingIntervalEvent, PendingIntervalEventData, PreassignedGatewayId,
     RewardedSetMetadata, Role, UnbondedMixNode, UnbondedNymNode,
 };
-use cosmwasm_schema::cw_serde;
-use cosmwasm_std::{Addr, Coin, Decimal};
-use nym_contracts_common::IdentityKey;
 
 /// The current release of the node software.
 #[cw_serde]

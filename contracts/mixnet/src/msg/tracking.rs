@@ -1,8 +1,9 @@
 //! What the contract tells the vesting contract (`docs/protocol/quorum-contracts.md` §7.1).
 
-use crate::types::NodeId;
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::Coin;
+
+use crate::types::NodeId;
 
 /// Messages to the vesting contract. Coins that a message names come with it, so that both arrive or neither does.
 #[cw_serde]

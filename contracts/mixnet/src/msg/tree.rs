@@ -3,10 +3,12 @@
 //! Read directly, each of more than a hundred messages gets its own copy of the JSON parser's loops, and the wasm outgrows the
 //! 800 KiB that a chain takes. This way the parser is compiled once. It also bounds how deep a tree can be.
 
-use super::{ExecuteMsg, QueryMsg};
+use std::{fmt, slice};
+
 use serde::de::{self, DeserializeSeed, EnumAccess, MapAccess, SeqAccess, VariantAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use std::{fmt, slice};
+
+use super::{ExecuteMsg, QueryMsg};
 
 /// With `#[serde(remote)]` the derived code is a function of the type itself, which these call.
 macro_rules! through_a_tree {
@@ -234,8 +236,9 @@ impl<'de> VariantAccess<'de> for &'de Tree {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use cosmwasm_std::from_json;
+
+    use super::*;
 
     /// A question as the JSON parser alone reads it.
     #[derive(Deserialize)]

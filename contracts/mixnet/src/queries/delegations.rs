@@ -1,5 +1,7 @@
 //! Delegations.
 
+use cosmwasm_std::{Addr, Order, StdResult, Storage};
+
 use super::{after, limit_of};
 use crate::constants::pages;
 use crate::msg::{
@@ -9,7 +11,6 @@ use crate::msg::{
 use crate::nodes::is_bonded;
 use crate::state::delegations;
 use crate::types::{Delegation, DelegationKey, NodeId, delegation_key};
-use cosmwasm_std::{Addr, Order, StdResult, Storage};
 
 pub(super) fn page_of_node(
     storage: &dyn Storage,

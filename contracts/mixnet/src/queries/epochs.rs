@@ -1,5 +1,7 @@
 //! Epochs, roles, queued requests and packet keys.
 
+use cosmwasm_std::{Env, Order, StdResult, Storage};
+
 use super::{after, limit_of};
 use crate::constants::pages;
 use crate::msg::{
@@ -9,7 +11,6 @@ use crate::msg::{
 use crate::roles::{active_metadata, active_nodes};
 use crate::state::{EPOCH_EVENTS, INTERVAL, INTERVAL_EVENTS, KEY_ROTATION};
 use crate::types::{PendingEpochEvent, PendingIntervalEvent, Role};
-use cosmwasm_std::{Env, Order, StdResult, Storage};
 
 pub(super) fn current_interval(storage: &dyn Storage, env: &Env) -> StdResult<CurrentIntervalResponse> {
     let interval = INTERVAL.load(storage)?;

@@ -1,6 +1,8 @@
 //! Questions about mixnodes and gateways, which clients still ask and want an answer to: there are
 //! none (`docs/protocol/mixnet-contract.md` §5.1).
 
+use cosmwasm_std::{Binary, Deps, StdError, to_json_binary};
+
 use super::{limit_of, nodes};
 use crate::constants::pages::{self, PageSize};
 use crate::error::ContractError;
@@ -10,7 +12,6 @@ use crate::msg::{
     PagedMixnodeBondsResponse, PagedMixnodesDetailsResponse, PagedUnbondedMixnodesResponse,
     PreassignedGatewayIdsResponse, QueryMsg, UnbondedMixnodeResponse,
 };
-use cosmwasm_std::{Binary, Deps, StdError, to_json_binary};
 
 /// Answers a question about what no longer exists.
 pub(super) fn answer(deps: Deps, question: QueryMsg) -> Result<Binary, ContractError> {

@@ -1,5 +1,8 @@
 //! Nodes, their stake, and nodes that have left.
 
+use cosmwasm_std::{Addr, Decimal, Order, StdResult, Storage};
+use nym_contracts_common::IdentityKey;
+
 use super::{after, limit_of};
 use crate::constants::pages;
 use crate::error::ContractError;
@@ -11,8 +14,6 @@ use crate::msg::{
 use crate::nodes::{find_bond_of_owner, pending_changes};
 use crate::state::{REWARDING, REWARDING_PARAMS, STATE, bonds, unbonded};
 use crate::types::{NodeId, NymNodeBond, NymNodeDetails, OperatorsParams, UnbondedNymNode};
-use cosmwasm_std::{Addr, Decimal, Order, StdResult, Storage};
-use nym_contracts_common::IdentityKey;
 
 pub(super) fn bonds_page(
     storage: &dyn Storage,

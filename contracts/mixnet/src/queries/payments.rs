@@ -1,13 +1,14 @@
 //! What the contract has, owes, and could not pay.
 
+use cosmwasm_std::{Binary, Coin, Decimal, Deps, Env, Order, StdError, StdResult, to_json_binary};
+use cw_controllers::AdminResponse;
+use nym_contracts_common::handover::OFFERED_ADMIN;
+
 use super::{after, limit_of};
 use crate::constants::pages;
 use crate::msg::{NodeRoleResponse, PagedUnpaidResponse, QueryMsg, SolvencyResponse, UnpaidResponse};
 use crate::state::{MULTISIG, OWED, PENDING_POOL_CHANGE, REWARDING_PARAMS, STATE, TOTALS, UNPAID, UNPAID_VESTED};
 use crate::{key_rotation, rewarders, rewards, roles};
-use cosmwasm_std::{Binary, Coin, Decimal, Deps, Env, Order, StdError, StdResult, to_json_binary};
-use cw_controllers::AdminResponse;
-use nym_contracts_common::handover::OFFERED_ADMIN;
 
 /// Answers a question that the reference does not have (`docs/protocol/mixnet-contract.md` §4.1).
 #[inline(never)]

@@ -1,5 +1,7 @@
 //! What could be withdrawn, and what this epoch would add.
 
+use cosmwasm_std::{Addr, Coin, Decimal, Storage};
+
 use super::delegations::find;
 use crate::error::ContractError;
 use crate::msg::{EstimatedCurrentEpochRewardResponse, EstimatedNodeRewardResponse, PendingRewardResponse};
@@ -8,7 +10,6 @@ use crate::rewards::{RewardDistribution, decimal, work_factors};
 use crate::roles::role_of;
 use crate::state::{INTERVAL, REWARDING, REWARDING_PARAMS, STATE, bonds};
 use crate::types::{NodeId, NodeRewarding, NymNodeBond, Performance, WorkFactor};
-use cosmwasm_std::{Addr, Coin, Decimal, Storage};
 
 pub(super) fn of_operator(storage: &dyn Storage, owner: &Addr) -> Result<PendingRewardResponse, ContractError> {
     of_bond(storage, find_bond_of_owner(storage, owner)?)

@@ -1,12 +1,13 @@
 //! Releases of the node software.
 
+use cosmwasm_std::{Order, StdResult, Storage};
+
 use super::{after, limit_of};
 use crate::constants::pages;
 use crate::msg::{CurrentNymNodeVersionResponse, NymNodeVersionHistoryResponse};
 use crate::state::VERSIONS;
 use crate::types::HistoricalNymNodeVersionEntry;
 use crate::versions;
-use cosmwasm_std::{Order, StdResult, Storage};
 
 pub(super) fn current_version(storage: &dyn Storage) -> StdResult<CurrentNymNodeVersionResponse> {
     Ok(CurrentNymNodeVersionResponse { version: Some(versions::current(storage)?) })

@@ -1,10 +1,11 @@
 //! The stake of a node as an account: what comes in, what is earned, what goes out
 //! (`docs/protocol/mixnet-contract.md` §9.5, §9.6).
 
+use cosmwasm_std::{Coin, Decimal, Uint128};
+
 use super::formula::{ArithmeticError, RewardDistribution, decimal};
 use crate::constants::UNIT_DELEGATION;
 use crate::types::{Delegation, EpochId, NodeCostParams, NodeRewarding};
-use cosmwasm_std::{Coin, Decimal, Uint128};
 
 impl NodeRewarding {
     /// The account of a node that has just been bonded.

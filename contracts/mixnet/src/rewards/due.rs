@@ -1,11 +1,12 @@
 //! Which nodes are to be rewarded, and for how much work (`docs/protocol/epochs.md` §2).
 
+use cosmwasm_std::{StdResult, Storage};
+
 use super::formula::work_factors;
 use crate::error::ContractError;
 use crate::roles::{active_metadata, active_nodes};
 use crate::state::WORK_DUE;
 use crate::types::{NodeId, RewardedSetMetadata, RewardedSetParams, RewardingParams, Role, WorkFactor};
-use cosmwasm_std::{StdResult, Storage};
 
 /// The nodes of the rewarded set above `after`, by ascending number, each with the work of its role.
 ///

@@ -4,13 +4,14 @@
 //! Numbers are unsigned with 18 decimals and every step rounds down. The order of operations
 //! determines every digit and must not change.
 
+use cosmwasm_std::{CheckedFromRatioError, Decimal, Decimal256, DivideByZeroError, OverflowError, Uint128};
+use nym_contracts_common::Percent;
+use thiserror::Error;
+
 use crate::types::{
     Delegation, InitialRewardingParams, IntervalRewardParams, IntervalRewardingParamsUpdate, NodeRewarding,
     Performance, RewardedSetParams, RewardingParams, WorkFactor,
 };
-use cosmwasm_std::{CheckedFromRatioError, Decimal, Decimal256, DivideByZeroError, OverflowError, Uint128};
-use nym_contracts_common::Percent;
-use thiserror::Error;
 
 /// A result that no number with 18 decimals in 128 bits can express.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]

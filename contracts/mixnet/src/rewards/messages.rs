@@ -1,15 +1,15 @@
 //! The messages that reward a node and pay rewards out.
 
+use cosmwasm_std::{Coin, Decimal, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
+
 use super::due;
 use super::formula::{ArithmeticError, RewardDistribution};
-use crate::delegations;
 use crate::epochs::ensure_advancing_epoch;
 use crate::error::ContractError;
 use crate::events::{self, attributes, no_reward};
 use crate::nodes::{bond_of, ensure_bonded};
 use crate::payments::{owe, pay};
 use crate::rewarders::record;
-use crate::stakes;
 use crate::state::{
     CUMULATIVE_EPOCH_WORK, EPOCH_STATUS, INTERVAL, PENDING_POOL_CHANGE, REWARDING, REWARDING_PARAMS, STATE, delegations,
 };
@@ -18,7 +18,7 @@ use crate::types::{
     WorkFactor,
 };
 use crate::vesting::Party;
-use cosmwasm_std::{Coin, Decimal, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
+use crate::{delegations, stakes};
 
 /// Rewards one node of the rewarded set (`docs/protocol/mixnet-contract.md` §9.5).
 #[inline(never)]

@@ -1,8 +1,9 @@
 //! Stake that others put on a node.
 
-use super::{BlockHeight, NodeId};
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Addr, Coin, Decimal};
+
+use super::{BlockHeight, NodeId};
 
 /// Key of a delegation in storage and in paged queries: node, then owner. An account can have two delegations to a node,
 /// its own and one through the vesting contract, whose keys differ in their second part: see [`delegation_key`].

@@ -1,12 +1,14 @@
 //! Epochs, intervals and key rotations (`docs/protocol/mixnet-contract.md` §8).
 
-use super::{BlockHeight, EpochId, IntervalId, KeyRotationId, NodeId, Role};
-use cosmwasm_schema::cw_serde;
-use cosmwasm_std::Addr;
 use std::fmt;
 use std::time::Duration;
+
+use cosmwasm_schema::cw_serde;
+use cosmwasm_std::Addr;
 use thiserror::Error;
 use time::OffsetDateTime;
+
+use super::{BlockHeight, EpochId, IntervalId, KeyRotationId, NodeId, Role};
 
 /// The current interval and epoch: an interval is a number of epochs of equal length.
 ///

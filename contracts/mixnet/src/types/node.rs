@@ -1,9 +1,10 @@
 //! Nodes and what is known about them.
 
-use super::{BlockHeight, EpochEventId, IntervalEventId, NodeId, NodeRewarding};
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Addr, Coin};
 use nym_contracts_common::{IdentityKey, Percent};
+
+use super::{BlockHeight, EpochEventId, IntervalEventId, NodeId, NodeRewarding};
 
 /// A node's address and identity.
 #[cw_serde]

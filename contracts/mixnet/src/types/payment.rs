@@ -1,8 +1,9 @@
 //! What the contract pays.
 
-use super::NodeId;
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Addr, Coin};
+
+use super::NodeId;
 
 /// Something that an account gets.
 #[cw_serde]

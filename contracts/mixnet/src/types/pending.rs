@@ -3,11 +3,12 @@
 //!
 //! The aliases read what the reference has queued for mixnodes before a migration.
 
+use cosmwasm_schema::cw_serde;
+use cosmwasm_std::{Addr, Coin};
+
 use super::{
     ActiveSetUpdate, BlockHeight, EpochEventId, IntervalEventId, IntervalRewardingParamsUpdate, NodeCostParams, NodeId,
 };
-use cosmwasm_schema::cw_serde;
-use cosmwasm_std::{Addr, Coin};
 
 /// A request that waits for the end of the epoch.
 #[cw_serde]

@@ -1,9 +1,10 @@
 //! Stake, rewards and the parameters that determine them.
 
-use super::{EpochId, NodeCostParams, Performance, RewardedSetParams, WorkFactor};
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::Decimal;
 use nym_contracts_common::Percent;
+
+use super::{EpochId, NodeCostParams, Performance, RewardedSetParams, WorkFactor};
 
 /// Stake and rewards of one node (`docs/protocol/mixnet-contract.md` §9.5, §9.6).
 #[cw_serde]

@@ -1,8 +1,10 @@
 //! Roles in the network and who has them.
 
-use super::{EpochId, NodeId};
-use cosmwasm_schema::cw_serde;
 use std::fmt;
+
+use cosmwasm_schema::cw_serde;
+
+use super::{EpochId, NodeId};
 
 /// The role of a node in an epoch.
 #[cw_serde]

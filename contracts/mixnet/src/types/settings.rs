@@ -1,10 +1,12 @@
 //! What the admin sets.
 
-use super::{NodeCostParams, NodeRewarding};
+use std::fmt;
+
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Addr, Coin, Decimal, Uint128};
 use nym_contracts_common::Percent;
-use std::fmt;
+
+use super::{NodeCostParams, NodeRewarding};
 
 /// Both ends belong to the range.
 #[cw_serde]

@@ -1,11 +1,12 @@
 //! Who turns an epoch, and what is recorded of it (`docs/protocol/epochs.md` §1, §2).
 
+use cosmwasm_schema::cw_serde;
+use cosmwasm_std::{Addr, Decimal};
+
 use super::{
     BlockHeight, EpochId, EpochState, NodeId, NodeRewarding, NodeRewardingParameters, RewardedSetParams,
     RewardingParams, RoleAssignment,
 };
-use cosmwasm_schema::cw_serde;
-use cosmwasm_std::{Addr, Decimal};
 
 /// Who may turn epochs, and how long they wait for each other.
 #[cw_serde]

@@ -1,7 +1,8 @@
 //! Releases of the node software.
 
-use super::BlockHeight;
 use cosmwasm_schema::cw_serde;
+
+use super::BlockHeight;
 
 /// How far a release is from the first one, component by component
 /// (`docs/protocol/mixnet-contract.md` §11.2).

@@ -1,7 +1,5 @@
 //! What the admin changes.
 
-use super::deployment::{Mixnet, attributes_of, costs, dec, nym, percent, usual_costs};
-use crate::Engine;
 use cosmwasm_std::{Addr, Uint128};
 use cw_controllers::AdminResponse;
 use nym_contracts_common::ContractBuildInformation;
@@ -14,6 +12,9 @@ use nym_mixnet_contract::types::{
     DelegationsParams, IntervalRewardingParamsUpdate, KeyRotationState, OperatorsParamsUpdate, OutdatedVersionWeights,
     PendingIntervalEventKind, Range, RewardedSetParams, VersionScoreFormulaParams,
 };
+
+use super::deployment::{Mixnet, attributes_of, costs, dec, nym, percent, usual_costs};
+use crate::Engine;
 
 fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())

@@ -1,10 +1,11 @@
 //! What operators and delegators can put right: requests taken back, nodes with other owners and identities.
 
+use nym_mixnet_contract::msg::{ExecuteMsg, NumberOfPendingEventsResponse, QueryMsg};
+use nym_mixnet_contract::types::{NymNode, PendingNodeChanges, QueuedRequest};
+
 use super::deployment::{Mixnet, attributes_of, nym, usual_costs};
 use super::identity::NodeIdentity;
 use crate::Engine;
-use nym_mixnet_contract::msg::{ExecuteMsg, NumberOfPendingEventsResponse, QueryMsg};
-use nym_mixnet_contract::types::{NymNode, PendingNodeChanges, QueuedRequest};
 
 /// Everything is as if it had not been asked for, and coins are back at once.
 pub(super) fn requests_taken_back<E: Engine>(engine: &mut E) {

@@ -1,7 +1,5 @@
 //! Stake of others.
 
-use super::deployment::{Mixnet, attributes_of, costs, nym, usual_costs};
-use crate::Engine;
 use cosmwasm_std::Addr;
 use nym_mixnet_contract::msg::{
     ExecuteMsg, NodeDelegationResponse, NodeRewardingDetailsResponse, PagedAllDelegationsResponse,
@@ -9,6 +7,9 @@ use nym_mixnet_contract::msg::{
     QueryMsg,
 };
 use nym_mixnet_contract::types::{NodeId, PendingEpochEventKind};
+
+use super::deployment::{Mixnet, attributes_of, costs, nym, usual_costs};
+use crate::Engine;
 
 fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())

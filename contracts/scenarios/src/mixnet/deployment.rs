@@ -1,7 +1,7 @@
 //! A mixnet contract on an engine, and the short words that scenarios are written in.
 
-use super::identity::NodeIdentity;
-use crate::{CodeId, Contract, Engine, Executed, HOUR, Refusal};
+use std::time::Duration;
+
 use cosmwasm_std::{Addr, Coin, Decimal, coin, from_json, to_json_string, to_json_vec};
 use nym_contracts_common::{MessageSignature, Percent};
 use nym_mixnet_contract::msg::{
@@ -13,7 +13,9 @@ use nym_mixnet_contract::types::{
     NymNodeDetails, PendingPoolChange, RewardedSetParams, RewardingParams, Role, RoleAssignment,
 };
 use serde::de::DeserializeOwned;
-use std::time::Duration;
+
+use super::identity::NodeIdentity;
+use crate::{CodeId, Contract, Engine, Executed, HOUR, Refusal};
 
 /// Base units of the denomination that pays.
 #[must_use]

@@ -1,7 +1,5 @@
 //! From one epoch to the next.
 
-use super::deployment::{Mixnet, attributes_of, costs, dec, nym, percent, usual_costs};
-use crate::{Engine, HOUR};
 use nym_mixnet_contract::msg::{
     EpochAssignmentResponse, EstimatedCurrentEpochRewardResponse, ExecuteMsg, KeyRotationIdResponse,
     NumberOfPendingEventsResponse, PendingEpochEventsResponse, QueryMsg, RolesMetadataResponse,
@@ -10,6 +8,9 @@ use nym_mixnet_contract::types::{
     EpochState, EpochStatus, KeyRotationState, NodeRewardingParameters, RewardedSetMetadata, Role, RoleAssignment,
     RoleMetadata,
 };
+
+use super::deployment::{Mixnet, attributes_of, costs, dec, nym, percent, usual_costs};
+use crate::{Engine, HOUR};
 
 fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())

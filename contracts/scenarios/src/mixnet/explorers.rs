@@ -1,10 +1,11 @@
 //! What explorers would otherwise page for (`docs/protocol/mixnet-contract.md` §4.1).
 
-use super::deployment::{Mixnet, costs, dec, percent};
-use crate::Engine;
 use cosmwasm_std::from_json;
 use nym_mixnet_contract::msg::{EstimatedNodeRewardResponse, ExecuteMsg, NodeRewardingDetailsResponse, QueryMsg};
 use nym_mixnet_contract::types::Totals;
+
+use super::deployment::{Mixnet, costs, dec, percent};
+use crate::Engine;
 
 impl<E: Engine> Mixnet<'_, E> {
     /// The totals, which have to be the sums over all nodes that there ever were.

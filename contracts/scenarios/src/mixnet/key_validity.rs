@@ -1,9 +1,10 @@
 //! Packet keys whose validity changes (`docs/protocol/mixnet-contract.md` §8.7).
 
-use super::deployment::Mixnet;
-use crate::Engine;
 use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
 use nym_mixnet_contract::types::{KeyRotationState, KeyValidity};
+
+use super::deployment::Mixnet;
+use crate::Engine;
 
 /// By the published arithmetic no number is left out or comes twice, and each rotation has one first and one last epoch.
 pub(super) fn rotations_go_on_counting<E: Engine>(engine: &mut E) {

@@ -1,11 +1,12 @@
 //! What clients still ask about mixnodes and gateways, and what old tools still send.
 
-use super::deployment::{Mixnet, attributes_of, costs, nym, usual_costs};
-use super::identity::NodeIdentity;
-use crate::Engine;
 use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::signing::SigningPayload;
 use nym_mixnet_contract::types::{Gateway, MixNode};
+
+use super::deployment::{Mixnet, attributes_of, costs, nym, usual_costs};
+use super::identity::NodeIdentity;
+use crate::Engine;
 
 pub(super) fn questions<E: Engine>(engine: &mut E) {
     let mut mixnet = Mixnet::deploy(engine);

@@ -1,9 +1,10 @@
 //! How long epochs and intervals last.
 
-use super::deployment::{Mixnet, attributes_of, costs, dec, usual_costs};
-use crate::{Engine, HOUR};
 use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
 use nym_mixnet_contract::types::{EpochState, EpochStatus, Role};
+
+use super::deployment::{Mixnet, attributes_of, costs, dec, usual_costs};
+use crate::{Engine, HOUR};
 
 fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())

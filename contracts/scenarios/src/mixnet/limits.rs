@@ -1,8 +1,6 @@
 //! What the contract never stores, whoever sends it: a description that keeps others from reading it, a setting that
 //! stops epochs or changes what operators chose, coins that nobody could get back.
 
-use super::deployment::{Mixnet, costs, dec, instantiation, nym, percent, usual_costs};
-use crate::{Contract, Engine};
 use cosmwasm_std::{Uint128, coin, to_json_vec};
 use nym_mixnet_contract::msg::{ExecuteMsg, InstantiateMsg, QueryMsg};
 use nym_mixnet_contract::types::{
@@ -10,6 +8,9 @@ use nym_mixnet_contract::types::{
     IntervalRewardingParamsUpdate, NodeConfigUpdate, NodeCostParams, OperatorsParamsUpdate, Range, RewardedSetParams,
     VersionScoreFormulaParams,
 };
+
+use super::deployment::{Mixnet, costs, dec, instantiation, nym, percent, usual_costs};
+use crate::{Contract, Engine};
 
 /// The list of nodes is read by everybody, and a chain limits what a question may cost.
 pub(super) fn of_what_a_node_says_about_itself<E: Engine>(engine: &mut E) {

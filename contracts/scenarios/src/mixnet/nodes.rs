@@ -1,8 +1,5 @@
 //! Bonding, changing and leaving.
 
-use super::deployment::{Mixnet, attributes_of, costs, nym, percent, usual_costs};
-use super::identity::NodeIdentity;
-use crate::Engine;
 use nym_mixnet_contract::msg::{
     ExecuteMsg, NodeDetailsByIdentityResponse, NodeOwnershipResponse, NumberOfPendingEventsResponse,
     PagedNymNodeBondsResponse, PagedNymNodeDetailsResponse, PagedUnbondedNymNodesResponse, PendingEpochEventResponse,
@@ -11,6 +8,10 @@ use nym_mixnet_contract::msg::{
 use nym_mixnet_contract::types::{
     NodeConfigUpdate, NymNodeBond, PendingEpochEventKind, PendingIntervalEventKind, PendingNodeChanges,
 };
+
+use super::deployment::{Mixnet, attributes_of, costs, nym, percent, usual_costs};
+use super::identity::NodeIdentity;
+use crate::Engine;
 
 fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())

@@ -1,9 +1,10 @@
 //! What the contract owes, and payments that fail.
 
-use super::deployment::{Mixnet, attributes_of, costs, dec, nym, usual_costs};
-use crate::Engine;
 use cosmwasm_std::Addr;
 use nym_mixnet_contract::msg::{ExecuteMsg, PagedUnpaidResponse, QueryMsg, SolvencyResponse, UnpaidResponse};
+
+use super::deployment::{Mixnet, attributes_of, costs, dec, nym, usual_costs};
+use crate::Engine;
 
 fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())

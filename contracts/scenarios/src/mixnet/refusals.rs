@@ -2,9 +2,8 @@
 //! reached through that message. Those of old messages are in `legacy`, of a takeover in `epochs`,
 //! of a migration to foreign code in the contract's own tests.
 
-use super::deployment::{Mixnet, costs, dec, instantiation, no_signature, nym, percent, usual_costs};
-use super::identity::NodeIdentity;
-use crate::{Contract, Engine};
+use std::time::Duration;
+
 use cosmwasm_std::{Uint128, coin, to_json_vec};
 use nym_contracts_common::MessageSignature;
 use nym_mixnet_contract::msg::{ExecuteMsg, InstantiateMsg, QueryMsg};
@@ -12,7 +11,10 @@ use nym_mixnet_contract::types::{
     ActiveSetUpdate, ContractStateParamsUpdate, DelegationsParams, IntervalRewardingParamsUpdate, NodeConfigUpdate,
     NodeRewardingParameters, NymNode, OperatorsParamsUpdate, Range, RewardedSetParams, Role, RoleAssignment,
 };
-use std::time::Duration;
+
+use super::deployment::{Mixnet, costs, dec, instantiation, no_signature, nym, percent, usual_costs};
+use super::identity::NodeIdentity;
+use crate::{Contract, Engine};
 
 pub(super) fn of_bonding<E: Engine>(engine: &mut E) {
     let mut mixnet = Mixnet::deploy(engine);

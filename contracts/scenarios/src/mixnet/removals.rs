@@ -1,12 +1,13 @@
 //! Nodes that the admin removes, or the quorum votes out.
 
-use super::deployment::{Mixnet, attributes_of, nym, usual_costs};
-use crate::quorum::{QuorumDeployment, proposal_in};
-use crate::{Contract, Engine};
 use cosmwasm_std::Timestamp;
 use cw3::Vote;
 use nym_mixnet_contract::msg::{ExecuteMsg, NodeRewardingDetailsResponse, QueryMsg};
 use nym_mixnet_contract::types::QueuedRequest;
+
+use super::deployment::{Mixnet, attributes_of, nym, usual_costs};
+use crate::quorum::{QuorumDeployment, proposal_in};
+use crate::{Contract, Engine};
 
 fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())

@@ -1,12 +1,13 @@
 //! Several rewarders (`docs/protocol/epochs.md` §1, §2).
 
-use super::deployment::{Mixnet, attributes_of, dec, percent, usual_costs};
-use crate::{Contract, Engine, HOUR};
 use cosmwasm_std::{Addr, from_json};
 use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
 use nym_mixnet_contract::types::{
     EpochRecord, EpochState, EpochTransition, NodeId, NodeRewardingParameters, Rewarders, Role, RoleAssignment,
 };
+
+use super::deployment::{Mixnet, attributes_of, dec, percent, usual_costs};
+use crate::{Contract, Engine, HOUR};
 
 const ACTIVE: &str = "0.0087719298245614";
 const STANDBY: &str = "0.00087719298245614";

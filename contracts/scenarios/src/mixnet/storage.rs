@@ -1,11 +1,12 @@
 //! The storage layout, byte for byte (`docs/protocol/mixnet-contract.md` §6).
 
-use super::deployment::{Mixnet, usual_costs};
-use super::identity::NodeIdentity;
-use crate::{Engine, HOUR};
 use cosmwasm_std::{Addr, Binary, from_json};
 use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::{Interval, NymNodeBond, Role};
+
+use super::deployment::{Mixnet, usual_costs};
+use super::identity::NodeIdentity;
+use crate::{Engine, HOUR};
 
 /// `len(part) as u16, big endian ‖ part` for every part but the last.
 fn key(prefixed: &[&[u8]], last: &[u8]) -> Vec<u8> {

@@ -1,12 +1,13 @@
 //! The reward vectors, every digit, through messages and questions
 //! (`docs/protocol/mixnet-contract.md` §10).
 
-use super::deployment::{Mixnet, attributes_of, costs, dec, percent};
-use crate::{Engine, Executed};
 use cosmwasm_std::{Addr, Decimal};
 use nym_mixnet_contract::msg::{ExecuteMsg, InstantiateMsg};
 use nym_mixnet_contract::rewards::work_factors;
 use nym_mixnet_contract::types::{NodeId, RewardedSetParams, Role};
+
+use super::deployment::{Mixnet, attributes_of, costs, dec, percent};
+use crate::{Engine, Executed};
 
 /// ω_a of V1 to V4.
 const ACTIVE_WORK: &str = "0.0087719298245614";

@@ -1,15 +1,16 @@
 //! What the quorum decides as admin. In the multisig what has passed stays so for ever, and anybody can carry it out: it must
 //! do no harm at a time that somebody else chooses.
 
-use super::deployment::{PRICE, QuorumDeployment, proposal_in};
-use super::deposits::deposit_for;
-use crate::Engine;
-use crate::mixnet::nym;
 use cw_controllers::AdminResponse;
 use cw3::Vote;
 use nym_dkg_contract::msg::{AdminAction as DkgAction, ExecuteMsg as DkgMsg};
 use nym_dkg_contract::types::EpochState;
 use nym_ecash_contract::msg::{AdminAction, ExecuteMsg as EcashMsg, QueryMsg as EcashQuery};
+
+use super::deployment::{PRICE, QuorumDeployment, proposal_in};
+use super::deposits::deposit_for;
+use crate::Engine;
+use crate::mixnet::nym;
 
 const DAY: u64 = 86_400;
 const SUPERSEDED: &str = "was changed after this was proposed";

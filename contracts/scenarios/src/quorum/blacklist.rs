@@ -1,9 +1,5 @@
 //! The blacklist, and deposits that are withheld.
 
-use super::deployment::{PRICE, QuorumDeployment, proposal_in, public_key};
-use super::deposits::deposit_for;
-use crate::Engine;
-use crate::mixnet::{NodeIdentity, attributes_of, nym};
 use cosmwasm_std::Binary;
 use cw3::{Status, Vote};
 use nym_ecash_contract::constants::MAX_SPENDING_RECORD_LENGTH;
@@ -13,6 +9,11 @@ use nym_ecash_contract::msg::{
     PagedForfeitedDepositsResponse, Pardon, QueryMsg as EcashQuery,
 };
 use nym_ecash_contract::types::{Blacklisting, DoubleSpendEvidence, ForfeitEvidence};
+
+use super::deployment::{PRICE, QuorumDeployment, proposal_in, public_key};
+use super::deposits::deposit_for;
+use crate::Engine;
+use crate::mixnet::{NodeIdentity, attributes_of, nym};
 
 fn evidence() -> DoubleSpendEvidence {
     DoubleSpendEvidence { first: Binary::from(vec![1; 1245]), second: Binary::from(vec![2; 1278]) }

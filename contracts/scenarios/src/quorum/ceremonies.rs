@@ -1,14 +1,15 @@
 //! Ceremonies that succeed.
 
-use super::deployment::{KEY_SIZE, QuorumDeployment, TIMES};
-use crate::mixnet::attributes_of;
-use crate::{Engine, HOUR};
 use cw3::Status;
 use nym_dkg_contract::msg::{
     ExecuteMsg as DkgMsg, PagedCeremonyProgressResponse, PagedDealerResponse, PagedKeySharesResponse,
     PagedVKSharesResponse, QueryMsg as DkgQuery, StateAdvanceResponse,
 };
 use nym_dkg_contract::types::{EpochState, StateProgress, TimeConfiguration};
+
+use super::deployment::{KEY_SIZE, QuorumDeployment, TIMES};
+use crate::mixnet::attributes_of;
+use crate::{Engine, HOUR};
 
 fn threshold<E: Engine>(quorum: &mut QuorumDeployment<E>) -> Option<u64> {
     quorum.dkg_asks(&DkgQuery::GetCurrentEpochThreshold {})

@@ -1,14 +1,15 @@
 //! Dealers.
 
-use super::deployment::QuorumDeployment;
-use crate::Engine;
-use crate::mixnet::{NodeIdentity, attributes_of};
 use cosmwasm_std::Addr;
 use nym_dkg_contract::msg::{
     DealerDetailsResponse, ExecuteMsg as DkgMsg, PagedDealerAddressesResponse, PagedDealerIndexResponse,
     PagedDealerResponse, QueryMsg as DkgQuery, RegisteredDealerDetails, VkShareResponse,
 };
 use nym_dkg_contract::types::DealerType;
+
+use super::deployment::QuorumDeployment;
+use crate::Engine;
+use crate::mixnet::{NodeIdentity, attributes_of};
 
 fn details<E: Engine>(quorum: &mut QuorumDeployment<E>, dealer: &Addr) -> DealerDetailsResponse {
     quorum.dkg_asks(&DkgQuery::GetDealerDetails { dealer_address: dealer.to_string() })

@@ -1,13 +1,14 @@
 //! Dealings.
 
-use super::deployment::{KEY_SIZE, QuorumDeployment};
-use crate::Engine;
 use nym_contracts_common::ContractSafeBytes;
 use nym_dkg_contract::msg::{
     DealerDealingsStatusResponse, DealingChunkResponse, DealingChunkStatusResponse, DealingMetadataResponse,
     DealingResponse, DealingStatusResponse, ExecuteMsg as DkgMsg, QueryMsg as DkgQuery,
 };
 use nym_dkg_contract::types::{DealingChunkInfo, EpochState, PartialContractDealing};
+
+use super::deployment::{KEY_SIZE, QuorumDeployment};
+use crate::Engine;
 
 fn announced(dealing_index: u32, sizes: &[u64]) -> DkgMsg {
     let chunks = sizes.iter().map(|&size| DealingChunkInfo { size }).collect();

@@ -1,6 +1,7 @@
 //! A quorum on an engine, and the short words that scenarios are written in.
 
-use crate::{CodeId, Contract, Engine, Executed, HOUR, Refusal};
+use std::fmt::Debug;
+
 use cosmwasm_std::{Addr, Coin, Empty, coin, from_json, to_json_string, to_json_vec};
 use cw_utils::{Duration, Threshold};
 use cw3::{ProposalResponse, Status, Vote};
@@ -15,7 +16,8 @@ use nym_multisig_contract::msg::{
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use std::fmt::Debug;
+
+use crate::{CodeId, Contract, Engine, Executed, HOUR, Refusal};
 
 /// Base units that a ticketbook costs in scenarios.
 pub const PRICE: u128 = 75_000_000;

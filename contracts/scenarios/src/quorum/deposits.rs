@@ -1,13 +1,14 @@
 //! Deposits and their prices.
 
-use super::deployment::{PRICE, QuorumDeployment};
-use crate::mixnet::{NodeIdentity, attributes_of, nym};
-use crate::{Engine, Executed};
 use cosmwasm_std::{Addr, Coin, coin};
 use nym_ecash_contract::msg::{
     DepositResponse, DepositsStatistics, ExecuteMsg as EcashMsg, IssuanceStandingResponse, LatestDepositResponse,
     PagedDepositsResponse, QueryMsg as EcashQuery, SubsidyResponse, WhitelistedAccountsResponse,
 };
+
+use super::deployment::{PRICE, QuorumDeployment};
+use crate::mixnet::{NodeIdentity, attributes_of, nym};
+use crate::{Engine, Executed};
 
 pub(super) fn deposit_for(number: u8) -> EcashMsg {
     EcashMsg::DepositTicketBookFunds { identity_key: NodeIdentity::number(number).to_base58() }

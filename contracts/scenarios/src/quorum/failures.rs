@@ -1,11 +1,12 @@
 //! Ceremonies that fail, and signers that are late.
 
-use super::deployment::QuorumDeployment;
-use crate::mixnet::attributes_of;
-use crate::{Engine, HOUR};
 use cw3::Vote;
 use nym_dkg_contract::msg::{ExecuteMsg as DkgMsg, PagedVKSharesResponse, QueryMsg as DkgQuery};
 use nym_dkg_contract::types::{CeremonyFailure, CeremonyRules, EpochState};
+
+use super::deployment::QuorumDeployment;
+use crate::mixnet::attributes_of;
+use crate::{Engine, HOUR};
 
 fn verified_owners<E: Engine>(quorum: &mut QuorumDeployment<E>, epoch_id: u64) -> usize {
     let question = DkgQuery::GetVerificationKeys { epoch_id, limit: None, start_after: None };

@@ -1,9 +1,10 @@
 //! A group as large as the contracts are meant for.
 
-use super::deployment::QuorumDeployment;
-use crate::Engine;
 use cw3::Vote;
 use nym_dkg_contract::types::EpochState;
+
+use super::deployment::QuorumDeployment;
+use crate::Engine;
 
 /// A whole ceremony of so many members. In every state signers ask whether it may go on, which a chain answers within the
 /// gas of one question, however many there are. The first member decides all votes, to save the others' transactions.

@@ -1,12 +1,13 @@
 //! Ceremonies that are led by hand, step by step. The contract takes dealings and keys as bytes.
 
-use super::deployment::{KEY_SIZE, QuorumDeployment, proposal_in};
-use crate::Engine;
-use crate::mixnet::NodeIdentity;
 use cw3::Vote;
 use nym_contracts_common::ContractSafeBytes;
 use nym_dkg_contract::msg::{ExecuteMsg as DkgMsg, KeyGenerationsResponse, QueryMsg as DkgQuery, StateAdvanceResponse};
 use nym_dkg_contract::types::{DealingChunkInfo, Epoch, EpochState, PartialContractDealing};
+
+use super::deployment::{KEY_SIZE, QuorumDeployment, proposal_in};
+use crate::Engine;
+use crate::mixnet::NodeIdentity;
 
 /// What looks like a verification key.
 fn some_key() -> String {

@@ -1,15 +1,16 @@
 //! Redemption of tickets, with and without a payment.
 
-use super::deployment::{PRICE, QuorumDeployment, proposal_in, public_key};
-use super::deposits::{deposit_for, set_price};
-use crate::Engine;
-use crate::mixnet::{attributes_of, nym};
 use cosmwasm_std::Addr;
 use cw3::Vote;
 use nym_ecash_contract::msg::{
     ExecuteMsg as EcashMsg, PagedOpenProposalsResponse, PayoutResponse, PoolResponse, QueryMsg as EcashQuery,
 };
 use nym_ecash_contract::types::{DoubleSpendEvidence, ProposalKind};
+
+use super::deployment::{PRICE, QuorumDeployment, proposal_in, public_key};
+use super::deposits::{deposit_for, set_price};
+use crate::Engine;
+use crate::mixnet::{attributes_of, nym};
 
 fn commitment(number: u8) -> String {
     bs58::encode([number; 32]).into_string()

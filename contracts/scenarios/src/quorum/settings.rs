@@ -1,8 +1,5 @@
 //! Instantiation, administration and migration.
 
-use super::deployment::{QuorumDeployment, TIMES, json, proposal_in};
-use crate::mixnet::nym;
-use crate::{Contract, Engine};
 use cw_controllers::AdminResponse;
 use nym_dkg_contract::msg::{
     AdminAction as DkgAction, ExecuteMsg as DkgMsg, InstantiateMsg as DkgInstantiation, MigrateMsg as DkgMigration,
@@ -12,6 +9,10 @@ use nym_dkg_contract::types::{CeremonyRules, EpochState, State, TimeConfiguratio
 use nym_ecash_contract::msg::{AdminAction as EcashAction, ExecuteMsg as EcashMsg, QueryMsg as EcashQuery};
 use nym_group_contract::msg::ExecuteMsg as GroupMsg;
 use nym_multisig_contract::msg::ExecuteMsg as MultisigMsg;
+
+use super::deployment::{QuorumDeployment, TIMES, json, proposal_in};
+use crate::mixnet::nym;
+use crate::{Contract, Engine};
 
 pub(super) fn instantiation<E: Engine>(engine: &mut E) {
     let admin = engine.account("admin", &[]);

@@ -1,12 +1,13 @@
 //! Deposits whose tickets have expired.
 
+use cosmwasm_std::{Addr, Timestamp};
+use cw3::Vote;
+use nym_ecash_contract::msg::{ExecuteMsg, IssuanceStandingResponse, QueryMsg, SweepResponse};
+
 use super::deployment::{PRICE, QuorumDeployment, proposal_in};
 use super::payouts::{buy, pool, request};
 use crate::Engine;
 use crate::mixnet::nym;
-use cosmwasm_std::{Addr, Timestamp};
-use cw3::Vote;
-use nym_ecash_contract::msg::{ExecuteMsg, IssuanceStandingResponse, QueryMsg, SweepResponse};
 
 const DAY: u64 = 86_400;
 const FINISH: ExecuteMsg = ExecuteMsg::FinishSweep {};

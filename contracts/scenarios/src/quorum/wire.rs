@@ -1,12 +1,13 @@
 //! What published clients read: the text of answers, proposals, and storage
 //! (`docs/protocol/quorum-contracts.md` §1, §3.3, §4.8, §6.4).
 
+use cosmwasm_std::{CosmosMsg, WasmMsg};
+use nym_ecash_contract::msg::ExecuteMsg as EcashMsg;
+
 use super::deployment::{PRICE, QuorumDeployment, public_key};
 use super::deposits::deposit_for;
 use crate::Engine;
 use crate::mixnet::{NodeIdentity, nym};
-use cosmwasm_std::{CosmosMsg, WasmMsg};
-use nym_ecash_contract::msg::ExecuteMsg as EcashMsg;
 
 pub(super) fn answers_of_the_dkg_contract<E: Engine>(engine: &mut E) {
     let mut quorum = QuorumDeployment::deploy(engine, 3);

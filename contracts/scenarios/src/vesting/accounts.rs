@@ -1,11 +1,12 @@
 //! Accounts: made, asked about, withdrawn from, given away.
 
-use super::deployment::Vesting;
-use crate::mixnet::{attributes_of, nym};
-use crate::{Engine, HOUR};
 use cosmwasm_std::{Addr, coin};
 use nym_vesting_contract::msg::{ExecuteMsg, QueryMsg};
 use nym_vesting_contract::types::{Account, PledgeCap, VestingSpecification};
+
+use super::deployment::Vesting;
+use crate::mixnet::{attributes_of, nym};
+use crate::{Engine, HOUR};
 
 fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())

@@ -1,9 +1,5 @@
 //! Delegations with tokens that may be locked.
 
-use super::deployment::Vesting;
-use super::nodes::costs;
-use crate::mixnet::{attributes_of, nym};
-use crate::{Engine, HOUR};
 use cosmwasm_std::Addr;
 use nym_mixnet_contract::msg::{
     ExecuteMsg as MixnetMsg, NodeDelegationResponse, PagedDelegatorDelegationsResponse, PagedNodeDelegationsResponse,
@@ -11,6 +7,11 @@ use nym_mixnet_contract::msg::{
 };
 use nym_mixnet_contract::types::{Delegation, NodeId, PendingEpochEventKind};
 use nym_vesting_contract::msg::{AllDelegationsResponse, ExecuteMsg, QueryMsg};
+
+use super::deployment::Vesting;
+use super::nodes::costs;
+use crate::mixnet::{attributes_of, nym};
+use crate::{Engine, HOUR};
 
 fn delegate(mix_id: NodeId, amount: u128) -> ExecuteMsg {
     ExecuteMsg::DelegateToMixnode { mix_id, amount: nym(amount), on_behalf_of: None }

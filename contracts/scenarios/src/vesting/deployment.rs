@@ -1,12 +1,13 @@
 //! A vesting contract beside a mixnet contract, and the short words that scenarios are written in.
 
-use crate::mixnet::{Mixnet, NodeIdentity, nym, usual_costs};
-use crate::{Contract, Engine, Executed, HOUR, Refusal};
 use cosmwasm_std::{Addr, Coin, from_json, to_json_string, to_json_vec};
 use nym_mixnet_contract::msg::MigrateMsg;
 use nym_vesting_contract::msg::{ExecuteMsg, InstantiateMsg, QueryMsg};
 use nym_vesting_contract::types::{PledgeCap, VestingSpecification};
 use serde::de::DeserializeOwned;
+
+use crate::mixnet::{Mixnet, NodeIdentity, nym, usual_costs};
+use crate::{Contract, Engine, Executed, HOUR, Refusal};
 
 /// Both contracts, which know each other.
 pub struct Vesting<'e, E> {

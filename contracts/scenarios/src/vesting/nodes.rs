@@ -1,8 +1,5 @@
 //! Nodes that are bonded with tokens that may be locked.
 
-use super::deployment::Vesting;
-use crate::Engine;
-use crate::mixnet::{NodeIdentity, nym, percent};
 use nym_contracts_common::MessageSignature;
 use nym_mixnet_contract::msg::{
     DelegatorOnBehalf, ExecuteMsg as MixnetMsg, LegacyGatewayConfig, LegacyMixNodeConfig, OnBehalf,
@@ -11,6 +8,10 @@ use nym_mixnet_contract::signing::SigningPayload;
 use nym_mixnet_contract::types::{Gateway, MixNode, NodeCostParams};
 use nym_vesting_contract::msg::{ExecuteMsg, QueryMsg};
 use nym_vesting_contract::types::PledgeData;
+
+use super::deployment::Vesting;
+use crate::Engine;
+use crate::mixnet::{NodeIdentity, nym, percent};
 
 /// What an operator keeps.
 pub(super) fn costs() -> NodeCostParams {

@@ -1,11 +1,12 @@
 //! Payments that the vesting contract does not take.
 
+use nym_mixnet_contract::msg::{ExecuteMsg as MixnetMsg, QueryMsg as MixnetQuery, UnpaidResponse};
+use nym_vesting_contract::msg::ExecuteMsg;
+
 use super::deployment::Vesting;
 use super::nodes::costs;
 use crate::Engine;
 use crate::mixnet::{attributes_of, nym};
-use nym_mixnet_contract::msg::{ExecuteMsg as MixnetMsg, QueryMsg as MixnetQuery, UnpaidResponse};
-use nym_vesting_contract::msg::ExecuteMsg;
 
 /// The epoch goes on, the coins stay where they are, and the account gets them once both contracts understand each other.
 pub(super) fn a_refused_message_stops_no_epoch<E: Engine>(engine: &mut E) {

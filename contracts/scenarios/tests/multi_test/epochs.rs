@@ -2,10 +2,11 @@
 //! they lead, the epoch ends within a bounded number of transactions, each of bounded size. Gas is the matter of
 //! `tests/e2e/tests/contract_scenarios`, which runs the longest texts and queues on a chain that counts it.
 
+use std::collections::BTreeMap;
+
 use cosmwasm_std::{Addr, Coin, Decimal, Uint128, coin, to_json_vec};
-use nym_contract_scenarios::MultiTest;
 use nym_contract_scenarios::mixnet::{Mixnet, NodeIdentity, nym};
-use nym_contract_scenarios::{Engine, Executed};
+use nym_contract_scenarios::{Engine, Executed, MultiTest};
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::msg::{
     EpochAssignmentResponse, ExecuteMsg, NumberOfPendingEventsResponse, PagedNymNodeDetailsResponse,
@@ -19,7 +20,6 @@ use nym_mixnet_contract::types::{
     Role, RoleAssignment,
 };
 use proptest::prelude::*;
-use std::collections::BTreeMap;
 
 const ACTORS: u8 = 4;
 const WEALTH: u128 = 1_000_000_000_000;

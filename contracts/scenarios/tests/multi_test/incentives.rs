@@ -7,10 +7,9 @@
 
 use cosmwasm_std::{Addr, Coin};
 use cw3::Vote;
-use nym_contract_scenarios::MultiTest;
 use nym_contract_scenarios::mixnet::{NodeIdentity, nym};
 use nym_contract_scenarios::quorum::{PRICE, QuorumDeployment, proposal_in};
-use nym_contract_scenarios::{Engine, Executed};
+use nym_contract_scenarios::{Engine, Executed, MultiTest};
 use nym_ecash_contract::msg::{ExecuteMsg, IssuanceStandingResponse, PoolResponse, QueryMsg};
 use proptest::prelude::*;
 

@@ -1,10 +1,11 @@
 //! Random sequences of messages against a small ledger of what everybody must have: no base unit
 //! is created or lost, limits hold, and no epoch ever stops.
 
+use std::collections::BTreeMap;
+
 use cosmwasm_std::{Addr, Decimal, Decimal256};
-use nym_contract_scenarios::Engine;
-use nym_contract_scenarios::MultiTest;
 use nym_contract_scenarios::mixnet::{Mixnet, nym};
+use nym_contract_scenarios::{Engine, MultiTest};
 use nym_mixnet_contract::msg::{
     ExecuteMsg, PagedAllDelegationsResponse, PagedNymNodeDetailsResponse, QueryMsg, SolvencyResponse,
 };
@@ -12,7 +13,6 @@ use nym_mixnet_contract::types::{
     Delegation, IntervalRewardingParamsUpdate, NodeCostParams, NodeId, NodeRewarding, NymNodeDetails,
 };
 use proptest::prelude::*;
-use std::collections::BTreeMap;
 
 const ACTORS: u8 = 5;
 const WEALTH: u128 = 1_000_000_000_000;

@@ -3,9 +3,8 @@
 
 use cosmwasm_std::Addr;
 use cw3::Vote;
-use nym_contract_scenarios::Engine;
-use nym_contract_scenarios::MultiTest;
 use nym_contract_scenarios::quorum::{QuorumDeployment, proposal_in};
+use nym_contract_scenarios::{Engine, MultiTest};
 use nym_contracts_common::ContractSafeBytes;
 use nym_dkg_contract::msg::{ExecuteMsg, PagedVKSharesResponse, QueryMsg};
 use nym_dkg_contract::types::{DealingChunkInfo, EpochState, PartialContractDealing};

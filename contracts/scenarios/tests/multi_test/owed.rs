@@ -1,6 +1,8 @@
 //! Random sequences of messages to a mixnet contract that often cannot pay: what it says that it owes is what it owes by all
 //! that it stores.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use cosmwasm_std::{Addr, Decimal};
 use nym_contract_scenarios::MultiTest;
 use nym_contract_scenarios::mixnet::{Mixnet, nym, percent};
@@ -11,7 +13,6 @@ use nym_mixnet_contract::types::{
     EpochState, EpochStatus, NodeCostParams, NodeId, PendingEpochEventKind, QueuedRequest, Role,
 };
 use proptest::prelude::*;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// Cases of one run.
 const CASES: u32 = 96;

@@ -3,10 +3,9 @@
 
 use cosmwasm_std::Addr;
 use cw3::Vote;
-use nym_contract_scenarios::Engine;
-use nym_contract_scenarios::MultiTest;
 use nym_contract_scenarios::mixnet::{NodeIdentity, nym};
 use nym_contract_scenarios::quorum::{PRICE, QuorumDeployment, proposal_in};
+use nym_contract_scenarios::{Engine, MultiTest};
 use nym_ecash_contract::msg::{ExecuteMsg, PoolResponse, QueryMsg};
 use proptest::prelude::*;
 

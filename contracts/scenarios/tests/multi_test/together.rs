@@ -7,12 +7,13 @@ mod questions;
 mod reference;
 
 use cosmwasm_std::Addr;
+use nym_contract_scenarios::mixnet::Mixnet;
 use nym_contract_scenarios::vesting::Vesting;
-use nym_contract_scenarios::{Contract, Engine, HOUR, MultiTest, mixnet::Mixnet};
+use nym_contract_scenarios::{Contract, Engine, HOUR, MultiTest};
 use proptest::prelude::*;
+use reference::Reference;
 
 use crate::{epochs, vesting_tokens};
-use reference::Reference;
 
 #[derive(Clone, Debug)]
 enum Step {

@@ -1,11 +1,12 @@
 //! Messages that change the contract.
 
-use crate::types::{PledgeCap, VestingSpecification};
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::Coin;
 use nym_contracts_common::MessageSignature;
 use nym_mixnet_contract::msg::{LegacyGatewayConfig, LegacyMixNodeConfig};
 use nym_mixnet_contract::types::{Gateway, MixNode, NodeCostParams, NodeId, NymNode};
+
+use crate::types::{PledgeCap, VestingSpecification};
 
 /// What a new contract starts with. Its sender is the admin.
 #[cw_serde]

@@ -5,14 +5,15 @@
     allow(unused_imports, reason = "the answers' types are named for schemas, which wasm has not")
 )]
 
-use super::responses::*;
-use crate::types::{Account, AccountId, Period, PledgeData, VestingDelegation};
 use cosmwasm_schema::{QueryResponses, cw_serde};
 use cosmwasm_std::{Coin, Timestamp};
 use cw_controllers::AdminResponse;
 use cw2::ContractVersion;
 use nym_contracts_common::ContractBuildInformation;
 use nym_mixnet_contract::types::NodeId;
+
+use super::responses::*;
+use crate::types::{Account, AccountId, Period, PledgeData, VestingDelegation};
 
 /// Questions to the contract. Those about an account name its owner, and are refused when there is none.
 #[cw_serde]

@@ -1,9 +1,10 @@
 //! Answers of the contract.
 
-use crate::types::{AccountId, VestingDelegation};
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{Addr, Coin};
 use nym_mixnet_contract::types::NodeId;
+
+use crate::types::{AccountId, VestingDelegation};
 
 /// An account in a list.
 #[cw_serde]

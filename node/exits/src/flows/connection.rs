@@ -1,20 +1,22 @@
 //! A client's TCP connection, continued by a socket. Each side sees an orderly end only if the other one has made one.
 
-use super::Outside;
-use super::places::Place;
+use std::io;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::time::Duration;
+
 use futures::FutureExt;
 use futures::future::FusedFuture;
 use nym_netstack::Stack;
 use nym_netstack::packet::Packet;
 use socket2::SockRef;
-use std::io;
-use std::net::SocketAddr;
-use std::pin::pin;
-use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
+
+use super::Outside;
+use super::places::Place;
 
 /// Bytes that the kernel keeps for each direction. Left alone it would keep megabytes for a client that does not read.
 const KERNEL_BUFFER: u32 = 1 << 16;

@@ -1,17 +1,19 @@
 //! A client's datagrams or pings to one destination. The socket is connected, so nobody else can answer.
 
-use super::places::Place;
-use super::{Dropped, Outside};
-use nym_netstack::Stack;
-use nym_netstack::packet::{Echo, datagram};
-use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
+
+use nym_netstack::Stack;
+use nym_netstack::packet::{Echo, datagram};
+use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tokio::net::UdpSocket;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
+
+use super::places::Place;
+use super::{Dropped, Outside};
 
 /// A flow ends when its client has sent nothing for so long (RFC 4787, REQ-5).
 const IDLE: Duration = Duration::from_secs(120);

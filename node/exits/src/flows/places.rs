@@ -1,12 +1,14 @@
 //! Places for flows. When all are taken, the client with most loses its newest: a few identities that merely held on to theirs
 //! would lock everybody out.
 
-use crate::Counters;
-use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+
+use parking_lot::Mutex;
 use tokio::sync::watch;
+
+use crate::Counters;
 
 #[derive(Clone)]
 pub(super) struct Places(Arc<Mutex<Table>>);

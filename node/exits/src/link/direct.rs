@@ -1,14 +1,16 @@
 //! Clients in the exit's own process, without Sphinx: for tests and measurements.
 
-use super::{Answers, Backlog, Carrier, Link};
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use async_trait::async_trait;
 use futures::StreamExt;
 use nym_sdk::mixnet::{AnonymousSenderTag, InputMessage, ReconstructedMessage, TransmissionLane};
 use parking_lot::Mutex;
-use std::collections::{HashMap, VecDeque};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::{mpsc, watch};
+
+use super::{Answers, Backlog, Carrier, Link};
 
 /// Bytes of a message in a packet (`docs/protocol/data-plane.md` 4.2).
 const PACKET: usize = 1604;

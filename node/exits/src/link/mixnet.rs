@@ -1,13 +1,15 @@
 //! Clients at the other side of the mixnet.
 
-use super::{Answers, Backlog, Carrier, Link};
+use std::sync::{Arc, OnceLock};
+
 use async_trait::async_trait;
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt};
 use nym_sdk::mixnet::{
     InputMessage, LaneQueueLengths, MixnetClient, MixnetClientSender, MixnetMessageSender, TransmissionLane,
 };
-use std::sync::{Arc, OnceLock};
+
+use super::{Answers, Backlog, Carrier, Link};
 
 /// There is nobody to answer before the client is connected.
 #[derive(Default)]

@@ -1,6 +1,5 @@
 //! Requests out of their frames, and what is answered (4.1 to 4.3).
 
-use crate::flows::{Dropped, MTU};
 use nym_ip_packet_requests::v8::request::{ControlRequest, IpPacketRequest, IpPacketRequestData, ServiceProviderType};
 use nym_ip_packet_requests::v8::response::{
     ConnectFailureReason, ConnectResponse, ConnectResponseReply, ConnectSuccess, ControlResponse,
@@ -11,6 +10,8 @@ use nym_ip_packet_requests::v8::response::{
 use nym_ip_packet_requests::{IpPair, v8, v9, v10};
 use nym_node_requests::BuildInformation;
 use nym_packets::{StreamFrame, StreamFrameKind};
+
+use crate::flows::{Dropped, MTU};
 
 /// Bytes of a request: more than any bundle of packets that can be sent on.
 const LONGEST: usize = 2048;

@@ -1,16 +1,18 @@
 //! Packets through the kernel. The operator makes the device and gives it to the node's user, so the node needs no privilege.
 
-use super::addresses;
-use crate::flows::{Dropped, MTU};
-use crate::{Counters, Refusal};
+use std::collections::HashMap;
+use std::io;
+use std::net::{IpAddr, UdpSocket};
+
 use nym_ip_packet_requests::IpPair;
 use nym_netstack::Stack;
 use nym_netstack::packet::{Packet, destination};
 use parking_lot::Mutex;
-use std::collections::HashMap;
-use std::io;
-use std::net::{IpAddr, UdpSocket};
 use system::Interface;
+
+use super::addresses;
+use crate::flows::{Dropped, MTU};
+use crate::{Counters, Refusal};
 
 pub(super) struct Device {
     interface: Interface,
@@ -74,7 +76,9 @@ impl Device {
 #[cfg(target_os = "linux")]
 mod system {
     use std::io;
-    use tokio::io::{Interest, unix::AsyncFd};
+
+    use tokio::io::Interest;
+    use tokio::io::unix::AsyncFd;
     use tun_tap::{Iface, Mode};
 
     pub(super) struct Interface(AsyncFd<Iface>);

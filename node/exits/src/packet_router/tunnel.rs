@@ -1,9 +1,8 @@
 //! One client's tunnel.
 
-use super::Shared;
-use super::messages::{Asked, Way, dismissal, notice};
-use crate::Lane;
-use crate::flows::{Dropped, Flows, admit};
+use std::sync::Arc;
+use std::time::Duration;
+
 use nym_ip_packet_requests::IpPair;
 use nym_ip_packet_requests::codec::{Bundler, unbundle};
 use nym_ip_packet_requests::order::Order;
@@ -11,10 +10,13 @@ use nym_ip_packet_requests::v8::request::IpPacketRequestData;
 use nym_ip_packet_requests::v8::response::{DataResponse, IpPacketResponseData, UnrequestedDisconnectReason};
 use nym_netstack::packet::{Packet, Unreadable};
 use parking_lot::Mutex;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
+
+use super::Shared;
+use super::messages::{Asked, Way, dismissal, notice};
+use crate::Lane;
+use crate::flows::{Dropped, Flows, admit};
 
 /// Messages in one direction before the other has its turn.
 const TURN: usize = 32;

@@ -1,15 +1,17 @@
 //! A connection from its request to its end.
 
+use std::time::Duration;
+
+use async_trait::async_trait;
+use nym_sdk::mixnet::socks5::relay::{DOWNLOAD_WINDOW, PACKET_BYTES, Peer, relay};
+use nym_service_providers_common::socks5::{Failure, Segment, Socks5ResponseContent, Versions};
+use tokio::sync::MutexGuard;
+use tokio::time::sleep;
+
 use super::dialling::Dialler;
 use super::table::{Place, Turns};
 use crate::link::FEW_RETRANSMISSIONS;
 use crate::{Counters, Lane};
-use async_trait::async_trait;
-use nym_sdk::mixnet::socks5::relay::{DOWNLOAD_WINDOW, PACKET_BYTES, Peer, relay};
-use nym_service_providers_common::socks5::{Failure, Segment, Socks5ResponseContent, Versions};
-use std::time::Duration;
-use tokio::sync::MutexGuard;
-use tokio::time::sleep;
 
 /// Packets of a message with data. Nothing of it can be read before the slowest has come.
 const PACKETS: usize = 8;

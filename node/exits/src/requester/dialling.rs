@@ -1,18 +1,20 @@
 //! From `host:port` to a socket. A name is resolved once, and only the addresses that were checked are connected to.
 
-use super::Settings;
-use crate::{Counters, Policy};
-use async_trait::async_trait;
-use futures::StreamExt;
-use futures::stream::FuturesUnordered;
-use nym_service_providers_common::socks5::Failure;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 use std::time::Duration;
+
+use async_trait::async_trait;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use nym_service_providers_common::socks5::Failure;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::timeout;
+
+use super::Settings;
+use crate::{Counters, Policy};
 
 /// Threads that wait for the system's resolver.
 const MOST_LOOKUPS: usize = 128;

@@ -2,6 +2,7 @@
 //! its copies would crowd out the rest.
 
 use std::time::Duration;
+
 use tokio::time::Instant;
 
 /// Packets without an ack that are always allowed: those that wait for reply blocks, and as many on their way.

@@ -1,18 +1,20 @@
 //! Which connections there are, whose they are, and the limits on both.
 
-use super::flight::Flight;
-use super::{Settings, Taken};
-use crate::{Client, Counters};
-use nym_sdk::mixnet::AnonymousSenderTag;
-use nym_sdk::mixnet::socks5::relay::Inbound;
-use nym_service_providers_common::socks5::{Failure, Segment};
 use std::cmp::Reverse;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
+
+use nym_sdk::mixnet::AnonymousSenderTag;
+use nym_sdk::mixnet::socks5::relay::Inbound;
+use nym_service_providers_common::socks5::{Failure, Segment};
 use tokio::sync::{Mutex, Semaphore};
 use tokio::time::Instant;
+
+use super::flight::Flight;
+use super::{Settings, Taken};
+use crate::{Client, Counters};
 
 /// Connections whose data has overtaken their request,
 const MOST_EARLY: usize = 4096;

@@ -1,17 +1,19 @@
 //! Servers, resolvers, clients and a mixnet that misbehave.
 
-use crate::rig::{Rig, bound, data, echo, mute, server, until};
+use std::io::ErrorKind;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
 use async_trait::async_trait;
 use nym_exits::requester::{Resolver, Settings};
 use nym_service_providers_common::socks5::{Failure, Segment, Socks5ResponseContent as Answer};
 use parking_lot::Mutex;
 use rand::seq::SliceRandom;
-use std::io::ErrorKind;
-use std::net::IpAddr;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+
+use crate::rig::{Rig, bound, data, echo, mute, server, until};
 
 fn hasty() -> Settings {
     Settings { keep_alive: Duration::from_millis(400), ..Settings::default() }

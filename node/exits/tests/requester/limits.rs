@@ -1,12 +1,13 @@
 //! What one client can cost.
 
-use crate::rig::{Rig, data, echo, endless, mute, until};
 use nym_exits::requester::Settings;
 use nym_sdk::mixnet::socks5::relay::DOWNLOAD_WINDOW;
 use nym_sdk::mixnet::{Recipient, ed25519, x25519};
 use nym_service_providers_common::socks5::{
     Connect, Failure, Segment, Socks5RequestContent, Socks5ResponseContent as Answer, Versions,
 };
+
+use crate::rig::{Rig, data, echo, endless, mute, until};
 
 #[tokio::test]
 async fn servers_that_send_forever_fill_one_lane_and_no_more() {

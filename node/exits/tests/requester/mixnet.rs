@@ -1,6 +1,8 @@
 //! Applications, the SOCKS client, real nodes, and the requesters in them.
 
-use crate::rig::{Rig, bound, echo, endless, loopback, server, soon, until};
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+
 use futures::StreamExt;
 use mixnet_rig::directory::{Directory, ask};
 use mixnet_rig::{TestMixnet, quiet};
@@ -12,10 +14,10 @@ use nym_sdk::mixnet::{MixnetMessageSender, NetworkRequesterSelector, Socks5, Soc
 use nym_service_providers_common::interface::ProviderInterfaceVersion::Legacy;
 use rand::RngCore;
 use rand::rngs::OsRng;
-use std::io::ErrorKind;
-use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+
+use crate::rig::{Rig, bound, echo, endless, loopback, server, soon, until};
 
 /// Three mixnodes, a gateway for the client, and an exit in each country, which all count together.
 async fn network(countries: &[&str]) -> (TestMixnet, Counters) {

@@ -1,9 +1,10 @@
 //! What is open and what is closed.
 
-use crate::rig::{server, until};
 use nym_exits::policy::ExitPolicy;
 use nym_exits::{Policy, Refusal};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use crate::rig::{server, until};
 
 fn policy(rules: &[&str]) -> Policy {
     Policy::new(rules.iter().flat_map(|rule| ["ExitPolicy ", rule, "\n"]).collect::<String>().parse().unwrap())

@@ -1,13 +1,14 @@
 //! A requester whose messages are handed to it, and servers on loopback.
 
+use std::net::SocketAddr;
+use std::time::Duration;
+
 use nym_exits::requester::Settings;
 use nym_exits::{Counters, Direct, DirectClient, Exit, Link, Policy, Service};
 use nym_service_providers_common::interface::{Response, ResponseContent};
 use nym_service_providers_common::socks5::{
     Connect, Failure, Greeting, Segment, Socks5Request, Socks5RequestContent, Socks5ResponseContent as Answer, Versions,
 };
-use std::net::SocketAddr;
-use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpSocket, TcpStream};
 

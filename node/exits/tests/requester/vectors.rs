@@ -1,13 +1,15 @@
 //! The bytes of published programs.
 
-use crate::rig::data;
 use nym_exits::policy::ExitPolicy;
 use nym_exits::{Exit, Link, Policy};
-use nym_service_providers_common::interface::{ProviderInterfaceVersion::Legacy, Request, Response};
+use nym_service_providers_common::interface::ProviderInterfaceVersion::Legacy;
+use nym_service_providers_common::interface::{Request, Response};
 use nym_service_providers_common::socks5::{
     Connect, QueryResponse, Socks5Request, Socks5RequestContent as Question, Socks5ResponseContent as Answer, Versions,
 };
 use serde_json::Value;
+
+use crate::rig::data;
 
 const LEGACY: Versions = Versions { interface: Legacy, protocol: Legacy };
 

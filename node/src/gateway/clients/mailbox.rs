@@ -3,13 +3,15 @@
 //! A message goes into its client's mailbox whether the client is there or not, and stays until the client has confirmed it.
 //! So nothing is lost with a connection: the next session begins with the first message that is not confirmed.
 
-use super::{Client, Clients, State};
-use crate::DropReason;
-use nym_packets::Identity;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use nym_packets::Identity;
 use tokio::sync::Notify;
+
+use super::{Client, Clients, State};
+use crate::DropReason;
 
 /// Bytes that are kept for a client that is away: 2500 messages of the usual size.
 const MOST_BYTES: usize = 4 << 20;

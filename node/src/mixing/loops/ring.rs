@@ -1,12 +1,14 @@
 //! The ways that packets take through the network, and a node's place on them.
 
-use super::exponential;
+use std::time::Duration;
+
 use nym_api_requests::directory::NodeRole;
 use nym_packets::{Hop, KeyRotation, NodeAddress, NoiseVersion, PublicKey};
 use nym_topology::Node;
 use rand::seq::IteratorRandom;
 use rand::{CryptoRng, RngCore};
-use std::time::Duration;
+
+use super::exponential;
 
 /// The average delay at each node, as clients have it.
 const AVERAGE_DELAY: Duration = Duration::from_millis(15);
@@ -98,8 +100,9 @@ impl Ring {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-    use super::*;
     use rand::rngs::OsRng;
+
+    use super::*;
 
     #[test]
     fn loops_pass_the_links_that_packets_pass() {

@@ -1,18 +1,20 @@
 //! Clients that are slow, silent, too loud, too many, or wrong about the time.
 
-use super::{GATEWAY, Mixnet, Traffic, in_time, until};
-use crate::client::{Client, Socket};
-use crate::round_trip;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
 use futures::StreamExt;
 use nix::sys::signal::Signal;
 use nym_node::{DropReason, unix_time};
 use nym_node_requests::GatewayMessage;
 use nym_packets::{AckKey, Acknowledged, Frame, FrameVersion, HeaderPlan, KeyRotation, PacketSize, ReplyBlock};
 use rand::rngs::OsRng;
-use std::net::Ipv4Addr;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+
+use super::{GATEWAY, Mixnet, Traffic, in_time, until};
+use crate::client::{Client, Socket};
+use crate::round_trip;
 
 #[tokio::test]
 async fn a_slow_client_fills_its_own_mailbox_only() {

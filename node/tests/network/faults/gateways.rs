@@ -1,12 +1,14 @@
 //! Gateways that are killed, or cannot write.
 
-use super::{GATEWAY, Mixnet, Traffic, in_time, until};
-use crate::client::{Client, Connection, Delivery};
-use nix::sys::signal::Signal;
-use nym_node::DropReason;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use nym_node::DropReason;
+
+use super::{GATEWAY, Mixnet, Traffic, in_time, until};
+use crate::client::{Client, Connection, Delivery};
 
 /// Sends a message and waits for its ack, which has to be the next thing that comes.
 async fn acknowledged(sender: &mut Connection, recipient: &Client, text: &[u8]) {

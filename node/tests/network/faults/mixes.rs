@@ -1,14 +1,16 @@
 //! Mixnodes that are killed, restarted, or bad.
 
-use super::{Mixnet, Traffic, in_time, until};
-use crate::client::Client;
-use nix::sys::signal::Signal;
-use nym_node::DropReason;
 use std::net::SocketAddr;
 use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use nym_node::DropReason;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
+
+use super::{Mixnet, Traffic, in_time, until};
+use crate::client::Client;
 
 /// Each further wait is twice as long, and a message may need many attempts here.
 const ACK_WAIT: Duration = Duration::from_millis(10);

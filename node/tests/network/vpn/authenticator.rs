@@ -1,10 +1,11 @@
 //! Registration over the mixnet.
 
-use super::{ENTRY, MINT, WORTH, available, in_time, paid, path, pause};
 use futures::StreamExt;
 use nym_sdk::mixnet::{IncludedSurbs, MixnetMessageSender, Recipient};
 use nym_vpn_requests::authenticator::{Answer, Proof, Question, Request, Response, VERSION};
 use nym_wireguard::{Entry, Hop, PublicKey};
+
+use super::{ENTRY, MINT, WORTH, available, in_time, paid, path, pause};
 
 #[tokio::test]
 async fn a_proof_and_a_ticket_register_a_peer_and_all_doors_know_the_same_payments() {

@@ -1,10 +1,12 @@
 //! Floods, and an entry that is asked to lead elsewhere.
 
-use super::{download, in_time, path, refusal};
+use std::net::SocketAddr;
+
 use mixnet_rig::vpn::{Gateways, gateway};
 use nym_vpn_requests::Refusal;
-use std::net::SocketAddr;
 use tokio::io::AsyncWriteExt;
+
+use super::{download, in_time, path, refusal};
 
 #[tokio::test]
 async fn an_entry_forwards_to_the_control_ports_of_listed_exits_only() {

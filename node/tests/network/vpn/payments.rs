@@ -1,12 +1,14 @@
 //! A ticket gives its bytes once, and is not taken for nothing.
 
-use super::{ENTRY, EXIT, MINT, WORTH, available, download, in_time, paid, path, pause, refusal};
+use std::time::Duration;
+
 use futures::future::join_all;
 use mixnet_rig::vpn::Mint;
 use nym_ecash::{CredentialSpendingData, TicketType};
 use nym_vpn_requests::{Error, Refusal, metadata};
 use nym_wireguard::{Entry, Exit, Path, Side};
-use std::time::Duration;
+
+use super::{ENTRY, EXIT, MINT, WORTH, available, download, in_time, paid, path, pause, refusal};
 
 #[tokio::test]
 async fn only_a_ticket_for_this_gateway_and_hop_counts_and_only_once() {

@@ -1,9 +1,10 @@
 //! The rules of the registry that take hours, or a client that proves nothing.
 
+use std::time::Duration;
+
 use nym_node::machines::{Applicant, Place, Proof, Registry, Unserved};
 use nym_tunnels::{Kind, Usage};
 use rand::rngs::OsRng;
-use std::time::Duration;
 
 const NOW: Duration = Duration::ZERO;
 const HOUR: Duration = Duration::from_secs(3600);

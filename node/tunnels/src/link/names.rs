@@ -1,18 +1,20 @@
 //! The addresses of names, from the exit's own resolver: no third party has to see a peer's questions.
 
-use super::Forwarded;
-use crate::PublicKey;
-use crate::plane::Plane;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
 use nym_netstack::Stack;
 use nym_netstack::dns::Query;
 use nym_netstack::packet::datagram;
 use nym_wireguard::RESOLVER;
-use std::net::SocketAddr;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
+
+use super::Forwarded;
+use crate::PublicKey;
+use crate::plane::Plane;
 
 /// Questions of one peer that are open, and of these the ones that occupy the resolver.
 const MOST_OPEN: usize = 128;

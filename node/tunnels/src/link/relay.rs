@@ -3,20 +3,22 @@
 //! The peer pays for what comes back, and anybody can write an exit's address on a datagram. So only that comes back which
 //! names a session of the peer's.
 
-use super::{Forwarded, Task};
-use crate::PublicKey;
-use crate::plane::Plane;
-use nym_netstack::packet::write_datagram;
-use nym_wireguard::peers::Fare;
-use nym_wireguard::port::{Outbox, Port};
-use nym_wireguard::tunnel::Header;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
+
+use nym_netstack::packet::write_datagram;
+use nym_wireguard::peers::Fare;
+use nym_wireguard::port::{Outbox, Port};
+use nym_wireguard::tunnel::Header;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::yield_now;
 use tokio::time::interval;
+
+use super::{Forwarded, Task};
+use crate::PublicKey;
+use crate::plane::Plane;
 
 /// Of one peer. A further one takes the place of the one that it has not used for longest,
 const MOST_RELAYS: usize = 4;

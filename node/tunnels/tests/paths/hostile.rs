@@ -1,7 +1,9 @@
 //! Peers and strangers who send what no client would. A port takes datagrams in their order, so what is first to come
 //! out of it shows that all before it was dropped.
 
-use crate::{Gateway, PLENTY, POLICY, Pair, V4, V6, echo, in_time, next_datagram, peer, secret, socket, until};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+
 use nym_exits::flows::Limits;
 use nym_exits::requester::Resolver;
 use nym_exits::{Counters, Policy};
@@ -9,9 +11,9 @@ use nym_netstack::packet::{Content, Packet, datagram};
 use nym_tunnels::{AddressTaken, Kind, Peer, Settings};
 use nym_wireguard::tunnel::{Header, Opened, Scratch, Tunnel};
 use nym_wireguard::{GATEWAY_IPV4, Hop, INNER_MTU, OUTER_MTU, RESOLVER};
-use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
 use tokio::net::UdpSocket;
+
+use crate::{Gateway, PLENTY, POLICY, Pair, V4, V6, echo, in_time, next_datagram, peer, secret, socket, until};
 
 /// A peer that writes its packets by hand.
 struct Sender {

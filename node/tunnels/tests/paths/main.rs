@@ -5,13 +5,14 @@ mod carrying;
 mod hostile;
 mod wire;
 
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
 use nym_exits::requester::Resolver;
 use nym_exits::{Counters, Policy};
 use nym_tunnels::{Kind, MetadataConnection, Peer, PublicKey, Settings, StaticSecret, Tunnels, Usage};
 use nym_wireguard::{Hop, Path};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, UdpSocket};
 use tokio::sync::mpsc;

@@ -1,9 +1,11 @@
 //! What lies between a client and its entry: it sees the length of every datagram, and loses some.
 
-use crate::{next_datagram, socket};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
+
+use crate::{next_datagram, socket};
 
 /// It ends with the test's runtime.
 pub struct Wire {

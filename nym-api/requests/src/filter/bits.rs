@@ -83,9 +83,10 @@ fn probes(fingerprint: u64) -> impl Iterator<Item = usize> {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
-    use super::*;
     use rand_chacha::ChaCha20Rng;
     use rand_chacha::rand_core::{RngCore, SeedableRng};
+
+    use super::*;
 
     #[test]
     fn what_was_inserted_is_found_and_little_else() {

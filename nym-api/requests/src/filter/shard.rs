@@ -270,8 +270,9 @@ fn link(head: &[u8; 32], entry: &Entry) -> [u8; 32] {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     fn key() -> SigningKey {
         SigningKey::from_bytes(&[5; 32])

@@ -1,9 +1,10 @@
 //! A monitor's report of an epoch: one file, signed, and chained to the one before.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::ops::Deref;
+use std::str::FromStr;
 use std::sync::Arc;
-use std::{fmt, str::FromStr};
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use serde::{Deserialize, Serialize};

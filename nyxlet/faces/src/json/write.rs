@@ -1,16 +1,15 @@
 //! From protobuf to JSON. Transactions are written by strangers: whatever they hold, the page is JSON of bounded size.
 
-use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
 use prost_reflect::{DynamicMessage, FieldDescriptor, MessageDescriptor, ReflectMessage as _, Value};
 use serde_json::value::RawValue;
 use time::OffsetDateTime;
 
 use super::{ANY, DEEPEST, DURATION, TIMESTAMP};
-use crate::{
-    Code, Status,
-    table::{self, Form},
-};
+use crate::table::{self, Form};
+use crate::{Code, Status};
 
 /// The bytes of a page: the largest block, twice in base64, fits.
 const LARGEST: usize = 64 << 20;

@@ -1,15 +1,11 @@
 //! Every check of a transaction, reached from outside.
 
-use cosmos_sdk_proto::{
-    Any,
-    cosmos::tx::v1beta1::{SimulateRequest, SimulateResponse},
-};
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::{SimulateRequest, SimulateResponse};
 use prost::Message;
 
-use super::{
-    TestAccount, TestChain, Tweak,
-    signer::{FUNDS, coin},
-};
+use super::signer::{FUNDS, coin};
+use super::{TestAccount, TestChain, Tweak};
 use crate::tx::TxBody;
 
 /// A chain, and the check of one send by Alice with a tweak.

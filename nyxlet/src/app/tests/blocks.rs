@@ -1,20 +1,15 @@
 //! Blocks: what transactions leave behind, and what survives a restart.
 
-use cosmos_sdk_proto::{
-    Any,
-    cosmos::{
-        auth::v1beta1::{BaseAccount, QueryAccountRequest, QueryAccountResponse},
-        bank::v1beta1::{Input, MsgMultiSend, Output},
-        base::abci::v1beta1::TxMsgData,
-    },
-};
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::auth::v1beta1::{BaseAccount, QueryAccountRequest, QueryAccountResponse};
+use cosmos_sdk_proto::cosmos::bank::v1beta1::{Input, MsgMultiSend, Output};
+use cosmos_sdk_proto::cosmos::base::abci::v1beta1::TxMsgData;
 use prost::{Message, Name};
 
-use super::{
-    TestChain, Tweak,
-    signer::{FUNDS, coin, line},
-};
-use crate::{address, store::Db};
+use super::signer::{FUNDS, coin, line};
+use super::{TestChain, Tweak};
+use crate::address;
+use crate::store::Db;
 
 fn account(chain: &TestChain, address: &str) -> BaseAccount {
     let request = QueryAccountRequest { address: address.into() };

@@ -2,7 +2,8 @@
 
 use proptest::prelude::*;
 
-use super::{TestChain, Tweak, signer::coin};
+use super::signer::coin;
+use super::{TestChain, Tweak};
 
 fn valid(chain: &TestChain) -> Vec<u8> {
     chain.alice.sign(vec![chain.alice.send(&chain.bob.address(), vec![coin(1, "unym")])], &Tweak::sequence(0))

@@ -5,10 +5,8 @@ use std::collections::BTreeMap;
 use cosmos_sdk_proto::cosmos::bank::v1beta1::{QuerySupplyOfRequest, QuerySupplyOfResponse};
 use proptest::prelude::*;
 
-use super::{
-    TestChain, Tweak,
-    signer::{FUNDS, coin},
-};
+use super::signer::{FUNDS, coin};
+use super::{TestChain, Tweak};
 use crate::address;
 
 #[derive(Debug, Clone)]

@@ -4,14 +4,10 @@
 
 use std::time::Instant;
 
-use super::{
-    TestChain, Tweak,
-    signer::{FUNDS, coin},
-};
-use crate::{
-    address,
-    store::{Db, StoreKey, WriteBatch},
-};
+use super::signer::{FUNDS, coin};
+use super::{TestChain, Tweak};
+use crate::address;
+use crate::store::{Db, StoreKey, WriteBatch};
 
 const SENDS: u64 = 10_000;
 

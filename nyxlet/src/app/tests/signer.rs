@@ -1,26 +1,21 @@
 //! A chain in memory and accounts that sign for it.
 
-use cosmos_sdk_proto::{
-    Any,
-    cosmos::{
-        bank::v1beta1::MsgSend,
-        base::v1beta1::Coin,
-        crypto::secp256k1,
-        tx::v1beta1::{AuthInfo, Fee, ModeInfo, SignDoc, SignerInfo, TxRaw, mode_info},
-    },
-};
-use k256::ecdsa::{Signature, SigningKey, signature::Signer as _};
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::bank::v1beta1::MsgSend;
+use cosmos_sdk_proto::cosmos::base::v1beta1::Coin;
+use cosmos_sdk_proto::cosmos::crypto::secp256k1;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::{AuthInfo, Fee, ModeInfo, SignDoc, SignerInfo, TxRaw, mode_info};
+use k256::ecdsa::signature::Signer as _;
+use k256::ecdsa::{Signature, SigningKey};
 use prost::{Message, Name};
 use ripemd::Ripemd160;
 use sha2::{Digest, Sha256};
 use tendermint_proto::v0_38::abci::{Event, ExecTxResult};
 
-use crate::{
-    address,
-    app::{App, AppOptions, BlockInfo, Genesis, GenesisAccount},
-    store::Db,
-    tx::TxBody,
-};
+use crate::address;
+use crate::app::{App, AppOptions, BlockInfo, Genesis, GenesisAccount};
+use crate::store::Db;
+use crate::tx::TxBody;
 
 pub(crate) const CHAIN_ID: &str = "nyx";
 

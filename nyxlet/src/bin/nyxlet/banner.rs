@@ -2,13 +2,11 @@
 
 use std::fmt;
 
-use nyxlet::{
-    Config, Handle, address,
-    app::{AppError, AppOptions, Context},
-    error::{ExecResult, SdkError},
-    mnemonic::PUBLIC_MNEMONIC,
-    modules::bank,
-};
+use nyxlet::app::{AppError, AppOptions, Context};
+use nyxlet::error::{ExecResult, SdkError};
+use nyxlet::mnemonic::PUBLIC_MNEMONIC;
+use nyxlet::modules::bank;
+use nyxlet::{Config, Handle, address};
 use serde::Serialize;
 use serde_json::json;
 

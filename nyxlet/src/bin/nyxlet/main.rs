@@ -3,17 +3,18 @@
 mod banner;
 mod options;
 
-use std::{
-    path::{Path, PathBuf},
-    process::ExitCode,
-};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 
 use nym_keyfiles::{FileError, failed, write_private, write_public};
 use nym_program::Exit;
-use nyxlet::{Config, Nyxlet, NyxletError, app::AppError, app_state, chain::Chain};
+use nyxlet::app::AppError;
+use nyxlet::chain::Chain;
+use nyxlet::{Config, Nyxlet, NyxletError, app_state};
 use serde_json::json;
 
-use self::{banner::Banner, options::Options};
+use self::banner::Banner;
+use self::options::Options;
 
 /// Blocks are many small allocations on several threads; the C library's allocator takes a fifth of their time.
 #[global_allocator]

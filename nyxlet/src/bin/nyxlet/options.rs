@@ -1,17 +1,16 @@
 //! What the command line takes.
 
-use std::{
-    net::{IpAddr, Ipv4Addr, SocketAddr},
-    num::NonZeroU128,
-    path::PathBuf,
-    time::Duration,
-};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::num::NonZeroU128;
+use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Parser;
 use nym_program::Common;
-use nyxlet::{
-    Config, Controllers, Fork, RpcLimits, chain::Mining, clock::Nanos, control_methods, mnemonic::PUBLIC_MNEMONIC,
-};
+use nyxlet::chain::Mining;
+use nyxlet::clock::Nanos;
+use nyxlet::mnemonic::PUBLIC_MNEMONIC;
+use nyxlet::{Config, Controllers, Fork, RpcLimits, control_methods};
 use url::{Origin, Url};
 
 /// A Nym chain in one process: real contracts, the RPC of a CometBFT node, block time under your control.

@@ -1,19 +1,13 @@
 //! An account as it is stored.
 
-use cosmos_sdk_proto::{
-    Any,
-    cosmos::{
-        auth::v1beta1::{BaseAccount, ModuleAccount},
-        crypto::secp256k1,
-    },
-};
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::auth::v1beta1::{BaseAccount, ModuleAccount};
+use cosmos_sdk_proto::cosmos::crypto::secp256k1;
 use prost::{Message, Name};
 
-use crate::{
-    address,
-    app_state::{LoadedAccount, ModuleName},
-    error::{ExecError, ExecResult},
-};
+use crate::address;
+use crate::app_state::{LoadedAccount, ModuleName};
+use crate::error::{ExecError, ExecResult};
 
 /// An account: a base account, or the account of a module.
 #[derive(Debug, Clone, PartialEq)]

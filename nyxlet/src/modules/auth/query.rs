@@ -10,13 +10,11 @@ use cosmos_sdk_proto::cosmos::auth::v1beta1::{
 use prost::Message;
 
 use super::{ACCOUNT_PREFIX, Account, MODULE_ACCOUNTS, account, module_account, number_key, params};
-use crate::{
-    address,
-    app::Context,
-    error::{ExecError, ExecResult, SdkError, Status},
-    modules::paging::paginate,
-    store::StoreKey,
-};
+use crate::address;
+use crate::app::Context;
+use crate::error::{ExecError, ExecResult, SdkError, Status};
+use crate::modules::paging::paginate;
+use crate::store::StoreKey;
 
 pub(super) fn answer(ctx: &Context, method: &str, request: &[u8]) -> Option<ExecResult<Vec<u8>>> {
     Some(match method {

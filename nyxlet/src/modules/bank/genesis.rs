@@ -4,18 +4,14 @@ use std::collections::BTreeMap;
 
 use cosmos_sdk_proto::cosmos::bank::v1beta1::{DenomUnit, Metadata, Params};
 
-use super::{
-    Coin,
-    send::send_coins,
-    state::{self, balance, set_balance, set_metadata, set_params, set_send_enabled, set_supply},
-};
-use crate::{
-    address,
-    app::{Context, Genesis},
-    app_state::{BankState, LoadedBalance},
-    error::{ExecResult, Root},
-    store::StoreKey,
-};
+use super::Coin;
+use super::send::send_coins;
+use super::state::{self, balance, set_balance, set_metadata, set_params, set_send_enabled, set_supply};
+use crate::address;
+use crate::app::{Context, Genesis};
+use crate::app_state::{BankState, LoadedBalance};
+use crate::error::{ExecResult, Root};
+use crate::store::StoreKey;
 
 /// The account of what validators have bonded.
 const BONDED_POOL: &str = "bonded_tokens_pool";

@@ -2,29 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use cosmos_sdk_proto::{
-    Any,
-    cosmos::{
-        bank::v1beta1::{Input, MsgMultiSend, MsgMultiSendResponse, MsgSend, MsgSendResponse, Output},
-        base::v1beta1::Coin as ProtoCoin,
-    },
+use cosmos_sdk_proto::Any;
+use cosmos_sdk_proto::cosmos::bank::v1beta1::{
+    Input, MsgMultiSend, MsgMultiSendResponse, MsgSend, MsgSendResponse, Output,
 };
+use cosmos_sdk_proto::cosmos::base::v1beta1::Coin as ProtoCoin;
 use prost::{Message, Name};
 use serde_json::{Value, json};
 
-use super::{
-    Coin,
-    send::{receive, spend},
-    send_coins,
-    state::{is_send_enabled, params},
-};
-use crate::{
-    address,
-    app::{Context, event},
-    error::{ExecResult, Root, SdkError},
-    modules::{auth, coins},
-    tx::{COIN, Field, Fields, Kind, amino},
-};
+use super::send::{receive, spend};
+use super::state::{is_send_enabled, params};
+use super::{Coin, send_coins};
+use crate::address;
+use crate::app::{Context, event};
+use crate::error::{ExecResult, Root, SdkError};
+use crate::modules::{auth, coins};
+use crate::tx::{COIN, Field, Fields, Kind, amino};
 
 pub(super) const SEND: &str = "/cosmos.bank.v1beta1.MsgSend";
 pub(super) const MULTI_SEND: &str = "/cosmos.bank.v1beta1.MsgMultiSend";

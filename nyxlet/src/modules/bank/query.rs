@@ -1,32 +1,27 @@
 //! The queries of `cosmos.bank.v1beta1.Query`.
 
-use cosmos_sdk_proto::cosmos::{
-    bank::v1beta1::{
-        DenomOwner, QueryAllBalancesRequest, QueryAllBalancesResponse, QueryBalanceRequest, QueryBalanceResponse,
-        QueryDenomMetadataRequest, QueryDenomMetadataResponse, QueryDenomOwnersRequest, QueryDenomOwnersResponse,
-        QueryDenomsMetadataRequest, QueryDenomsMetadataResponse, QueryParamsResponse, QuerySendEnabledRequest,
-        QuerySendEnabledResponse, QuerySpendableBalanceByDenomRequest, QuerySpendableBalanceByDenomResponse,
-        QuerySpendableBalancesRequest, QuerySpendableBalancesResponse, QuerySupplyOfRequest, QuerySupplyOfResponse,
-        QueryTotalSupplyRequest, QueryTotalSupplyResponse, SendEnabled,
-    },
-    base::{
-        query::v1beta1::{PageRequest, PageResponse},
-        v1beta1::Coin as ProtoCoin,
-    },
+use cosmos_sdk_proto::cosmos::bank::v1beta1::{
+    DenomOwner, QueryAllBalancesRequest, QueryAllBalancesResponse, QueryBalanceRequest, QueryBalanceResponse,
+    QueryDenomMetadataRequest, QueryDenomMetadataResponse, QueryDenomOwnersRequest, QueryDenomOwnersResponse,
+    QueryDenomsMetadataRequest, QueryDenomsMetadataResponse, QueryParamsResponse, QuerySendEnabledRequest,
+    QuerySendEnabledResponse, QuerySpendableBalanceByDenomRequest, QuerySpendableBalanceByDenomResponse,
+    QuerySpendableBalancesRequest, QuerySpendableBalancesResponse, QuerySupplyOfRequest, QuerySupplyOfResponse,
+    QueryTotalSupplyRequest, QueryTotalSupplyResponse, SendEnabled,
 };
+use cosmos_sdk_proto::cosmos::base::query::v1beta1::{PageRequest, PageResponse};
+use cosmos_sdk_proto::cosmos::base::v1beta1::Coin as ProtoCoin;
 use prost::Message;
 
 use super::state::{
     METADATA_PREFIX, SEND_ENABLED_PREFIX, SUPPLY_PREFIX, amount, balance, balances_prefix, decode_metadata, metadata,
     owners_prefix, params, send_enabled, supply, text,
 };
-use crate::{
-    address,
-    app::Context,
-    error::{ExecResult, SdkError, Status},
-    modules::{auth, coins, paging::paginate},
-    store::StoreKey,
-};
+use crate::address;
+use crate::app::Context;
+use crate::error::{ExecResult, SdkError, Status};
+use crate::modules::paging::paginate;
+use crate::modules::{auth, coins};
+use crate::store::StoreKey;
 
 pub(super) fn answer(ctx: &Context, method: &str, request: &[u8]) -> Option<ExecResult<Vec<u8>>> {
     Some(match method {

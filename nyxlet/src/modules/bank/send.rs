@@ -1,15 +1,11 @@
 //! Moving, minting and burning coins.
 
-use super::{
-    Coin,
-    state::{balance, set_balance, set_supply, supply},
-};
-use crate::{
-    address,
-    app::{Context, event},
-    error::{ExecError, ExecResult, Root, SdkError},
-    modules::{auth, coins},
-};
+use super::Coin;
+use super::state::{balance, set_balance, set_supply, supply};
+use crate::address;
+use crate::app::{Context, event};
+use crate::error::{ExecError, ExecResult, Root, SdkError};
+use crate::modules::{auth, coins};
 
 /// Moves coins between accounts, with the SDK's events, and creates the recipient's account when it has none.
 ///

@@ -5,11 +5,9 @@ use cosmos_sdk_proto::cosmos::bank::v1beta1::{Metadata, Params};
 use prost::Message;
 
 use super::Coin;
-use crate::{
-    app::Context,
-    error::{ExecError, ExecResult},
-    store::StoreKey,
-};
+use crate::app::Context;
+use crate::error::{ExecError, ExecResult};
+use crate::store::StoreKey;
 
 pub(super) const SUPPLY_PREFIX: u8 = 0;
 pub(super) const METADATA_PREFIX: u8 = 1;

@@ -1,18 +1,14 @@
 //! Answers about blocks.
 
 use serde::Serialize;
-use tendermint_proto::v0_38::{
-    abci::TxResult,
-    types::{BlockId, Commit, CommitSig, Header},
-};
+use tendermint_proto::v0_38::abci::TxResult;
+use tendermint_proto::v0_38::types::{BlockId, Commit, CommitSig, Header};
 
 use super::{AbciEvent, ExecResult};
-use crate::{
-    chain::record::BlockRecord,
-    clock::from_timestamp,
-    genesis_doc::consensus_params,
-    rpc::json::{Base64, Base64OrNull, Text, UpperHex},
-};
+use crate::chain::record::BlockRecord;
+use crate::clock::from_timestamp;
+use crate::genesis_doc::consensus_params;
+use crate::rpc::json::{Base64, Base64OrNull, Text, UpperHex};
 
 /// The id of a block; empty before the first block.
 #[derive(Serialize)]

@@ -4,14 +4,10 @@ use std::net::SocketAddr;
 
 use serde::Serialize;
 
-use crate::{
-    chain::{
-        block::BLOCK_PROTOCOL,
-        record::BlockRecord,
-        validator::{VOTING_POWER, Validator},
-    },
-    rpc::json::{Base64, Text, UpperHex},
-};
+use crate::chain::block::BLOCK_PROTOCOL;
+use crate::chain::record::BlockRecord;
+use crate::chain::validator::{VOTING_POWER, Validator};
+use crate::rpc::json::{Base64, Text, UpperHex};
 
 /// The version of CometBFT whose answers these are.
 const COMET_VERSION: &str = "0.38.21";

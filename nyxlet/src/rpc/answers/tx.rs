@@ -4,10 +4,9 @@ use serde::Serialize;
 use tendermint_proto::v0_38::abci::{ExecTxResult, TxResult};
 
 use super::ExecResult;
-use crate::{
-    chain::{block::tx_hashes, merkle},
-    rpc::json::{Base64, Text, UpperHex},
-};
+use crate::chain::block::tx_hashes;
+use crate::chain::merkle;
+use crate::rpc::json::{Base64, Text, UpperHex};
 
 /// What `broadcast_tx_sync` and `broadcast_tx_async` answer.
 #[derive(Serialize)]

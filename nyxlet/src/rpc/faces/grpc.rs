@@ -1,29 +1,31 @@
 //! Connections of HTTP/2. They carry gRPC and nothing else.
 
-use std::{convert::Infallible, io, pin::pin, sync::Arc, time::Duration};
+use std::convert::Infallible;
+use std::io;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
 
-use axum::{
-    body::{Body, BodyDataStream, Bytes},
-    http::{HeaderValue, Method, Request, StatusCode, header::CONTENT_TYPE, request::Parts},
-    response::{IntoResponse as _, Response},
-};
+use axum::body::{Body, BodyDataStream, Bytes};
+use axum::http::header::CONTENT_TYPE;
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, Method, Request, StatusCode};
+use axum::response::{IntoResponse as _, Response};
 use futures::{StreamExt as _, stream};
 use http_body_util::StreamBody;
-use hyper::{
-    body::{Frame, Incoming},
-    server::conn::http2,
-    service::service_fn,
-};
+use hyper::body::{Frame, Incoming};
+use hyper::server::conn::http2;
+use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use nyxlet_faces::{
-    Code, HEIGHT, Status,
-    grpc::{self, Frames},
-    reflection,
-};
-use tokio::{net::TcpStream, sync::OwnedSemaphorePermit, time::timeout};
+use nyxlet_faces::grpc::{self, Frames};
+use nyxlet_faces::{Code, HEIGHT, Status, reflection};
+use tokio::net::TcpStream;
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::timeout;
 
 use super::{ask, await_wanted_tx, busy, unsent, work};
-use crate::rpc::{Rpc, slow_client::WriteDeadline};
+use crate::rpc::Rpc;
+use crate::rpc::slow_client::WriteDeadline;
 
 /// Calls of one connection at one time.
 const CALLS: u32 = 32;

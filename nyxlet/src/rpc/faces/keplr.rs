@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
-use axum::{
-    Json,
-    extract::State,
-    http::{HeaderMap, StatusCode, uri::Authority},
-    response::{IntoResponse as _, Response},
-};
+use axum::Json;
+use axum::extract::State;
+use axum::http::uri::Authority;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse as _, Response};
 use serde_json::json;
 
-use crate::{address::PREFIX, config::DENOMS, rpc::Rpc};
+use crate::address::PREFIX;
+use crate::config::DENOMS;
+use crate::rpc::Rpc;
 
 /// The chain under the name by which the request has reached it. Without a `stakeCurrency` no wallet offers staking.
 pub(in crate::rpc) async fn suggestion(State(rpc): State<Arc<Rpc>>, headers: HeaderMap) -> Response {

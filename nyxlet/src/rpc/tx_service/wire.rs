@@ -1,10 +1,9 @@
 //! Responses that `cosmos-sdk-proto` lacks, or would rob of members: its `Tx` has no `unordered` and no
 //! `timeout_timestamp`. A `TxRaw` is the same on the wire and keeps every byte that was signed.
 
-use cosmos_sdk_proto::cosmos::{
-    base::{abci::v1beta1::TxResponse, query::v1beta1::PageResponse},
-    tx::v1beta1::TxRaw,
-};
+use cosmos_sdk_proto::cosmos::base::abci::v1beta1::TxResponse;
+use cosmos_sdk_proto::cosmos::base::query::v1beta1::PageResponse;
+use cosmos_sdk_proto::cosmos::tx::v1beta1::TxRaw;
 use prost::Message;
 use tendermint_proto::v0_38::types::{Block, BlockId, ConsensusParams};
 

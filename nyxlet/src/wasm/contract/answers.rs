@@ -14,13 +14,10 @@ use crate::address;
 use crate::app::Context;
 use crate::error::{Root, SdkError};
 use crate::store::{Order, StoreKey};
-use crate::wasm::{
-    account, coins,
-    error::{QueryError, WasmError},
-    go_json,
-    keeper::Keeper,
-    vm::storage::ContractStorage,
-};
+use crate::wasm::error::{QueryError, WasmError};
+use crate::wasm::keeper::Keeper;
+use crate::wasm::vm::storage::ContractStorage;
+use crate::wasm::{account, coins, go_json};
 
 type Answer = Result<Vec<u8>, QueryError>;
 

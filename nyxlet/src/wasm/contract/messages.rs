@@ -8,13 +8,11 @@ use super::wire_msg::{AnyMsg, BankMsg, CosmosMsg, InstantiateMsg, WasmMsg};
 use crate::address;
 use crate::app::Context;
 use crate::error::{ExecResult, SdkError};
-use crate::wasm::{
-    coins,
-    error::WasmError,
-    service::proto::{
-        MsgClearAdmin, MsgExecuteContract, MsgInstantiateContract, MsgInstantiateContract2, MsgMigrateContract,
-        MsgUpdateAdmin,
-    },
+use crate::wasm::coins;
+use crate::wasm::error::WasmError;
+use crate::wasm::service::proto::{
+    MsgClearAdmin, MsgExecuteContract, MsgInstantiateContract, MsgInstantiateContract2, MsgMigrateContract,
+    MsgUpdateAdmin,
 };
 
 /// Longest value of a protobuf message from a contract, in bytes.

@@ -4,11 +4,10 @@
 //! decoder: absent members and `null` mean the zero value, unknown members are skipped. Whether something is unset or
 //! empty is kept apart where the chain tells them apart (`data`).
 
-use serde::de::Deserializer;
-use serde::{Deserialize, Serialize, Serializer};
-
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use serde::de::Deserializer;
+use serde::{Deserialize, Serialize, Serializer};
 
 use super::wire_msg::CosmosMsg;
 

@@ -2,7 +2,8 @@
 
 use super::proto::{AccessConfig, AccessType};
 use crate::error::{Root, SdkError};
-use crate::wasm::{account, error::WasmError};
+use crate::wasm::account;
+use crate::wasm::error::WasmError;
 
 /// Addresses that one message may list.
 const MAX_ADDRESSES: usize = 50;

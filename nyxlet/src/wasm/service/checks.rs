@@ -6,7 +6,10 @@ use super::access::validate_addresses;
 use super::msg::Msg;
 use super::proto::AccessConfig;
 use crate::error::{Root, SdkError};
-use crate::wasm::{account as addresses, address::MAX_SALT, coins, error::WasmError, go_json, keeper::MAX_WASM};
+use crate::wasm::address::MAX_SALT;
+use crate::wasm::error::WasmError;
+use crate::wasm::keeper::MAX_WASM;
+use crate::wasm::{account as addresses, coins, go_json};
 
 /// Longest label, in bytes.
 const MAX_LABEL: usize = 128;

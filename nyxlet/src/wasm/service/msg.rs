@@ -18,14 +18,11 @@ use crate::app::{Context, event};
 use crate::error::{ExecResult, Root, SdkError};
 use crate::store::StoreKey;
 use crate::tx::Fields;
-use crate::wasm::{
-    account as addresses, coins,
-    contract::events::CONTRACT_ADDRESS,
-    error::{WasmError, no_such_code},
-    keeper::Keeper,
-    keys,
-    vm::calls::{AddressOf, Data, NewContract},
-};
+use crate::wasm::contract::events::CONTRACT_ADDRESS;
+use crate::wasm::error::{WasmError, no_such_code};
+use crate::wasm::keeper::Keeper;
+use crate::wasm::vm::calls::{AddressOf, Data, NewContract};
+use crate::wasm::{account as addresses, coins, keys};
 
 /// Package of the message types.
 const PACKAGE: &str = "/cosmwasm.wasm.v1.";

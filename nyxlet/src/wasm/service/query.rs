@@ -20,14 +20,10 @@ use crate::error::{ExecError, ExecResult, Root, SdkError, Status};
 use crate::gas::{GasError, GasMeter};
 use crate::modules::paging::{DEFAULT_LIMIT, paginate};
 use crate::store::StoreKey;
-use crate::wasm::{
-    account, address as contract_address,
-    error::{WasmError, no_such_code, no_such_contract},
-    go_json,
-    keeper::{Keeper, plain},
-    keys,
-    vm::storage::ContractStorage,
-};
+use crate::wasm::error::{WasmError, no_such_code, no_such_contract};
+use crate::wasm::keeper::{Keeper, plain};
+use crate::wasm::vm::storage::ContractStorage;
+use crate::wasm::{account, address as contract_address, go_json, keys};
 
 /// Entries that one page may have.
 const MAX_PAGE: u64 = 100;

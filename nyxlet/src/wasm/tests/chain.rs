@@ -12,7 +12,8 @@ use crate::address;
 use crate::app::{BlockInfo, Context, ExecMode, Genesis, GenesisAccount, Module, Router, TxContracts};
 use crate::error::{ExecError, ExecResult, SdkError};
 use crate::gas::GasMeter;
-use crate::modules::{auth::Auth, bank::Bank};
+use crate::modules::auth::Auth;
+use crate::modules::bank::Bank;
 use crate::store::{Db, Layers, StoreKey};
 use crate::wasm::Wasm;
 use crate::wasm::service::proto::{

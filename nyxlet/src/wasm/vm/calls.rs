@@ -17,23 +17,16 @@ use crate::app::{Context, event};
 use crate::error::{ExecError, ExecResult, Root};
 use crate::modules::coins::Coin;
 use crate::store::StoreKey;
-use crate::wasm::{
-    address as contract_address, coins,
-    contract::{
-        events::CONTRACT_ADDRESS,
-        native,
-        wire::{
-            self, BlockInfo, ContractAddress, ContractResult, Env, MessageInfo, MigrateInfo, Reply, Response,
-            TransactionInfo,
-        },
-    },
-    error::{WasmError, no_such_code},
-    go_json,
-    history::{append_history, last_history, position_bytes},
-    keeper::{Keeper, checksum_of, consume_runtime_gas, next_id, runtime_gas},
-    keys,
-    service::proto::{AbsoluteTxPosition, ContractCodeHistoryEntry, ContractInfo, HistoryOperation},
+use crate::wasm::contract::events::CONTRACT_ADDRESS;
+use crate::wasm::contract::native;
+use crate::wasm::contract::wire::{
+    self, BlockInfo, ContractAddress, ContractResult, Env, MessageInfo, MigrateInfo, Reply, Response, TransactionInfo,
 };
+use crate::wasm::error::{WasmError, no_such_code};
+use crate::wasm::history::{append_history, last_history, position_bytes};
+use crate::wasm::keeper::{Keeper, checksum_of, consume_runtime_gas, next_id, runtime_gas};
+use crate::wasm::service::proto::{AbsoluteTxPosition, ContractCodeHistoryEntry, ContractInfo, HistoryOperation};
+use crate::wasm::{address as contract_address, coins, go_json, keys};
 
 /// Smart queries that may be nested.
 const MAX_QUERY_DEPTH: u32 = 10;

@@ -11,18 +11,15 @@ use crate::address;
 use crate::app::Context;
 use crate::error::{ExecError, ExecResult, Root, SdkError};
 use crate::gas::{GasError, GasMeter};
-use crate::wasm::{
-    coins,
-    contract::{
-        events,
-        messages::{self, Encoded},
-        native,
-        wire::{self, Binary, MsgResponse, Reply, ReplyOn, Response, SubMsg, SubMsgResponse, SubMsgResult},
-        wire_msg::CosmosMsg,
-    },
-    error::{WasmError, redact},
-    keeper::Keeper,
+use crate::wasm::coins;
+use crate::wasm::contract::messages::{self, Encoded};
+use crate::wasm::contract::wire::{
+    self, Binary, MsgResponse, Reply, ReplyOn, Response, SubMsg, SubMsgResponse, SubMsgResult,
 };
+use crate::wasm::contract::wire_msg::CosmosMsg;
+use crate::wasm::contract::{events, native};
+use crate::wasm::error::{WasmError, redact};
+use crate::wasm::keeper::Keeper;
 
 /// Contract calls that may be nested.
 const MAX_CALL_DEPTH: u32 = 100;

@@ -10,11 +10,9 @@ use super::storage::backend_error;
 use crate::app::Context;
 use crate::error::ExecError;
 use crate::gas::GasMeter;
-use crate::wasm::{
-    contract::wire_query::QueryRequest,
-    error::{QueryError, redact},
-    keeper::Keeper,
-};
+use crate::wasm::contract::wire_query::QueryRequest;
+use crate::wasm::error::{QueryError, redact};
+use crate::wasm::keeper::Keeper;
 
 /// Answers the questions of one running contract.
 pub struct ChainQuerier {

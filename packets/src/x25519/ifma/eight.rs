@@ -1,8 +1,5 @@
 //! Eight ladders side by side, one in each lane.
 
-use super::arithmetic::TWICE_THE_PRIME;
-use super::encoding::{MASK, canonical, limb_of, word_of};
-use super::{CURVE, Factors, LANES};
 use std::arch::x86_64::{
     __m512i as Vector, __mmask8, _mm_cvtsi128_si64, _mm512_add_epi64 as plus, _mm512_and_si512 as and,
     _mm512_castsi512_si128, _mm512_madd52hi_epu64 as multiply_add_high, _mm512_madd52lo_epu64 as multiply_add_low,
@@ -10,6 +7,10 @@ use std::arch::x86_64::{
     _mm512_setr_epi64, _mm512_setzero_si512 as zero, _mm512_slli_epi64 as shift_left, _mm512_srli_epi64 as shift_right,
     _mm512_sub_epi64 as minus, _mm512_test_epi64_mask,
 };
+
+use super::arithmetic::TWICE_THE_PRIME;
+use super::encoding::{MASK, canonical, limb_of, word_of};
+use super::{CURVE, Factors, LANES};
 
 /// The u-coordinate of every product.
 #[target_feature(enable = "avx512f,avx512dq,avx512vl,avx512ifma")]

@@ -1,8 +1,5 @@
 //! One ladder, whose four coordinates lie side by side: x2, z2, x3, z3.
 
-use super::arithmetic::TWICE_THE_PRIME;
-use super::encoding::{MASK, canonical, limb_of};
-use super::{CURVE, Factors};
 use std::arch::x86_64::{
     __m256i as Vector, _mm_cvtsi128_si64, _mm256_add_epi64 as plus, _mm256_and_si256 as and, _mm256_castsi256_si128,
     _mm256_madd52hi_epu64 as multiply_add_high, _mm256_madd52lo_epu64 as multiply_add_low, _mm256_mask_add_epi64,
@@ -10,6 +7,10 @@ use std::arch::x86_64::{
     _mm256_permutexvar_epi64, _mm256_set1_epi64x as all, _mm256_setr_epi64x, _mm256_setzero_si256 as zero,
     _mm256_slli_epi64 as shift_left, _mm256_srli_epi64 as shift_right, _mm256_xor_si256,
 };
+
+use super::arithmetic::TWICE_THE_PRIME;
+use super::encoding::{MASK, canonical, limb_of};
+use super::{CURVE, Factors};
 
 /// The u-coordinate of the product.
 #[target_feature(enable = "avx512f,avx512dq,avx512vl,avx512ifma")]

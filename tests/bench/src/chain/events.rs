@@ -1,22 +1,20 @@
 //! The rows of subscriptions and of searches.
 
-use std::{
-    path::Path,
-    time::{Duration, Instant},
-};
+use std::path::Path;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use cosmrs::AccountId;
-use futures::{SinkExt, StreamExt, future::try_join_all};
+use futures::future::try_join_all;
+use futures::{SinkExt, StreamExt};
 use serde_json::json;
-use tokio_tungstenite::{connect_async_with_config, tungstenite::protocol::WebSocketConfig};
+use tokio_tungstenite::connect_async_with_config;
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 
 use super::{MNEMONIC, ROUNDS, Target};
-use crate::{
-    load::{Sender, Signed, throughput},
-    node::Node,
-    row::{Goal, Row, median},
-};
+use crate::load::{Sender, Signed, throughput};
+use crate::node::Node;
+use crate::row::{Goal, Row, median};
 
 /// The accounts that are paid in turn.
 const RECEIVERS: usize = 1_000;

@@ -6,20 +6,21 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use mixnet_rig::directory::Directory;
 use nym_api_requests::directory::{NoiseKey, SemiSkimmedNode};
 use nym_node_links::{LinkKey, Sealer, answer, dial};
 use nym_packets::{
     Destination, Frame, FrameVersion, HeaderPlan, Hop, KeyRotation, PacketSecrets, PacketSize, Processed, PublicKey,
     ReplyBlock, SecretKey, Version,
 };
-use rand::{Rng, rngs::OsRng};
+use rand::Rng;
+use rand::rngs::OsRng;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::nym_node::Node;
-use mixnet_rig::directory::Directory;
 
 const AVERAGE_DELAY: Duration = Duration::from_millis(15);
 /// Packets at full speed, and at half of it.

@@ -5,7 +5,8 @@ use std::fs;
 use anyhow::{Context, Result};
 use nym_node::machines::ReplayFilter;
 use nym_packets::SecretKey;
-use rand::{RngCore, SeedableRng, rngs::StdRng};
+use rand::rngs::StdRng;
+use rand::{RngCore, SeedableRng};
 
 use crate::row::{Goal, Row};
 

@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
-use crate::process;
-
 use anyhow::{Result, ensure};
 use futures::{StreamExt, TryStreamExt};
+
+use crate::process;
 
 /// A signer's process.
 pub struct LoadTarget {

@@ -3,15 +3,14 @@
 use anyhow::{Context, Result, ensure};
 use ed25519_dalek::SigningKey;
 use localnet::Localnet;
-use nym_api_requests::{
-    KeyGeneration, NymApiClient,
-    ecash::{BlindSignRequestBody, BlindedSignatureResponse, VerifyEcashTicketBody},
-};
+use nym_api_requests::ecash::{BlindSignRequestBody, BlindedSignatureResponse, VerifyEcashTicketBody};
+use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_ecash::{
     CredentialSpendingData, EcashDay, PayInfo, PreparedKey, RequestInfo, SecretKeyUser, Share, SignatureSets, Spend,
     TICKETBOOK_SIZE, TicketType, VerificationKeyAuth, WithdrawalRequest,
 };
-use nyxd_client::{SigningClient, ecash::Ecash};
+use nyxd_client::SigningClient;
+use nyxd_client::ecash::Ecash;
 use rand::rngs::OsRng;
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;

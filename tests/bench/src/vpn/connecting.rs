@@ -6,10 +6,8 @@ use anyhow::{Context, Result, ensure};
 use localnet::{Localnet, Setup};
 use nym_vpnc::{Account, Home, Kind, ProxySettings, Settings, State, Status, Vpn, ticket_type};
 
-use crate::{
-    Options,
-    row::{Goal, Row, median},
-};
+use crate::Options;
+use crate::row::{Goal, Row, median};
 
 const PEOPLE: usize = 5;
 

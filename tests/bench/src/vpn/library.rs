@@ -5,10 +5,8 @@ use std::net::{Ipv4Addr, UdpSocket};
 use anyhow::{Result, bail};
 use boringtun::noise::{Tunn, TunnResult};
 use cpu_time::ThreadTime;
-use nym_wireguard::{
-    INNER_MTU, StaticSecret,
-    port::{Inbox, Outbox, Port},
-};
+use nym_wireguard::port::{Inbox, Outbox, Port};
+use nym_wireguard::{INNER_MTU, StaticSecret};
 
 /// Bytes of a packet that are not the headers of IP and TCP.
 const PAYLOAD: u64 = INNER_MTU as u64 - 40;

@@ -1,18 +1,14 @@
 //! What surrounds an exit: an entry, clients, and a server.
 
-use std::{
-    net::{Ipv4Addr, Ipv6Addr, SocketAddr},
-    time::Duration,
-};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use nym_tunnels::{Kind, Peer, Settings, Tunnels};
 use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6, Hop, Path, StaticSecret, TcpStream};
-use tokio::{
-    io::{self, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader},
-    net::TcpListener,
-    time::timeout,
-};
+use tokio::io::{self, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::net::TcpListener;
+use tokio::time::timeout;
 
 const PATIENCE: Duration = Duration::from_secs(300);
 

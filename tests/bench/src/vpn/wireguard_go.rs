@@ -1,20 +1,16 @@
 //! `wireguard-go` as the exit of our client and entry. Its server is the kernel's TCP at the address of its TUN device.
 
-use std::{
-    net::{Ipv4Addr, UdpSocket},
-    path::Path,
-    process::Stdio,
-    time::Duration,
-};
+use std::net::{Ipv4Addr, UdpSocket};
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use nym_wireguard::{GATEWAY_IPV4, Hop, INNER_MTU, PublicKey, StaticSecret};
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::UnixStream,
-    process::{Child, Command},
-    time::{sleep, timeout},
-};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::UnixStream;
+use tokio::process::{Child, Command};
+use tokio::time::{sleep, timeout};
 
 use super::traffic::{Server, hop};
 

@@ -3,18 +3,15 @@
 //! executes the queue.
 
 use cosmwasm_std::Addr;
-use nym_contract_scenarios::{
-    Engine,
-    mixnet::{Mixnet, nym, percent},
-    vesting::Vesting,
-};
-use nyxd_client::mixnet::contract::{
-    msg::{ExecuteMsg, PagedNymNodeDetailsResponse, QueryMsg},
-    types::{EpochState, EpochStatus, NodeConfigUpdate, NodeCostParams, NodeId},
-};
-use nyxd_client::vesting::contract::{msg::ExecuteMsg as VestingMsg, types::VestingSpecification};
-
-use engines::{engine::OnChain, local::Local};
+use engines::engine::OnChain;
+use engines::local::Local;
+use nym_contract_scenarios::Engine;
+use nym_contract_scenarios::mixnet::{Mixnet, nym, percent};
+use nym_contract_scenarios::vesting::Vesting;
+use nyxd_client::mixnet::contract::msg::{ExecuteMsg, PagedNymNodeDetailsResponse, QueryMsg};
+use nyxd_client::mixnet::contract::types::{EpochState, EpochStatus, NodeConfigUpdate, NodeCostParams, NodeId};
+use nyxd_client::vesting::contract::msg::ExecuteMsg as VestingMsg;
+use nyxd_client::vesting::contract::types::VestingSpecification;
 
 use crate::on_nyxlet;
 

@@ -4,26 +4,20 @@ mod layout;
 
 use cosmrs::AccountId;
 use cosmwasm_std::Addr;
-use engines::{engine::OnChain, local::Local};
-use nym_contract_scenarios::{
-    Contract, Engine,
-    mixnet::{Mixnet, nym, percent},
-    samples,
-    vesting::Vesting,
-};
-use nyxd_client::mixnet::contract::{
-    msg::{ExecuteMsg, MigrateMsg, QueryMsg, SolvencyResponse, UnbondedNodeResponse},
-    types::Totals,
-};
+use engines::engine::OnChain;
+use engines::local::Local;
+use nym_contract_scenarios::mixnet::{Mixnet, nym, percent};
+use nym_contract_scenarios::vesting::Vesting;
+use nym_contract_scenarios::{Contract, Engine, samples};
+use nyxd_client::mixnet::contract::msg::{ExecuteMsg, MigrateMsg, QueryMsg, SolvencyResponse, UnbondedNodeResponse};
+use nyxd_client::mixnet::contract::types::Totals;
 use nyxd_client::vesting::contract::msg::ExecuteMsg as VestingMsg;
 use serde_json::json;
 
 use self::layout::{DELEGATED, EARNED, Layout, Node, PLEDGE, POOL, costs, key, node};
-use crate::{
-    gas::gas_of,
-    on_nyxlet,
-    planting::{blank, plant, stored},
-};
+use crate::gas::gas_of;
+use crate::on_nyxlet;
+use crate::planting::{blank, plant, stored};
 
 const OPERATOR: u128 = PLEDGE + EARNED;
 const DELEGATOR: u128 = DELEGATED + DELEGATED / 10;

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use cosmrs::proto::{
-    cosmos::base::query::v1beta1::PageRequest,
-    cosmwasm::wasm::v1::{QueryAllContractStateRequest, QueryAllContractStateResponse},
-    traits::Message,
-};
+use cosmrs::proto::cosmos::base::query::v1beta1::PageRequest;
+use cosmrs::proto::cosmwasm::wasm::v1::{QueryAllContractStateRequest, QueryAllContractStateResponse};
+use cosmrs::proto::traits::Message;
 use cosmwasm_std::Addr;
-use engines::{chain::Queries, engine::OnChain, local::Local};
+use engines::chain::Queries;
+use engines::engine::OnChain;
+use engines::local::Local;
 use nym_contract_scenarios::{CodeId, Engine};
 
 /// Keys and values of a contract.

@@ -1,28 +1,24 @@
 //! What the usual messages cost stands in `contracts/gas.json`, so that a commit shows what it changes. After a change run these
 //! tests with `NYM_WRITE_GAS=1`.
 
-use std::{
-    collections::BTreeMap,
-    fs,
-    path::{Path, PathBuf},
-};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
 
 use cosmrs::AccountId;
 use cosmwasm_std::{Addr, Empty, SubMsg, wasm_execute};
-use engines::{engine::OnChain, local::Local};
-use nym_contract_scenarios::{
-    Engine,
-    mixnet::{Mixnet, NodeIdentity, nym, usual_costs},
-    quorum::{PRICE, QuorumDeployment},
-};
+use engines::engine::OnChain;
+use engines::local::Local;
+use nym_contract_scenarios::Engine;
+use nym_contract_scenarios::mixnet::{Mixnet, NodeIdentity, nym, usual_costs};
+use nym_contract_scenarios::quorum::{PRICE, QuorumDeployment};
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
-use nyxd_client::mixnet::contract::{
-    msg::{DelegatorOnBehalf, ExecuteMsg},
-    types::{NodeId, Role},
-};
+use nyxd_client::mixnet::contract::msg::{DelegatorOnBehalf, ExecuteMsg};
+use nyxd_client::mixnet::contract::types::{NodeId, Role};
 use serde_json::json;
 
-use crate::{gas::gas_of, on_nyxlet};
+use crate::gas::gas_of;
+use crate::on_nyxlet;
 
 const PLEDGE: u128 = 100_000_000;
 

@@ -1,27 +1,23 @@
 //! Contracts of the previous release migrate to this one. `contracts/previous-release.json` has what their wasm stored and
 //! answered in a network at work. `NYM_RECORD_RELEASE=FOLDER` writes it anew, with the wasm in that folder.
 
-use std::{fs, path::Path};
+use std::fs;
+use std::path::Path;
 
 use cosmwasm_std::{Addr, HexBinary};
-use engines::{engine::OnChain, local::Local};
-use nym_contract_scenarios::{
-    Contract, Engine,
-    mixnet::{Mixnet, NodeIdentity, nym, usual_costs},
-    quorum::{PRICE, QuorumDeployment, proposal_in},
-    samples,
-    vesting::Vesting,
-};
-use nyxd_client::{
-    ecash::contract::msg::ExecuteMsg as EcashMsg, mixnet::contract::msg::ExecuteMsg,
-    vesting::contract::msg::ExecuteMsg as VestingMsg,
-};
+use engines::engine::OnChain;
+use engines::local::Local;
+use nym_contract_scenarios::mixnet::{Mixnet, NodeIdentity, nym, usual_costs};
+use nym_contract_scenarios::quorum::{PRICE, QuorumDeployment, proposal_in};
+use nym_contract_scenarios::vesting::Vesting;
+use nym_contract_scenarios::{Contract, Engine, samples};
+use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
+use nyxd_client::mixnet::contract::msg::ExecuteMsg;
+use nyxd_client::vesting::contract::msg::ExecuteMsg as VestingMsg;
 use serde_json::{Map, Value, json};
 
-use crate::{
-    on_nyxlet,
-    planting::{blank, plant, stored},
-};
+use crate::on_nyxlet;
+use crate::planting::{blank, plant, stored};
 
 /// Folders of schemas and artefacts, in the order of deployment, which decides the addresses.
 const CONTRACTS: [(&str, &str); 7] = [

@@ -1,10 +1,8 @@
 //! Nothing is lost in silence: answers say what happens and when, refusals what to do.
 
-use std::{
-    fs,
-    io::{BufRead, BufReader},
-    process::Stdio,
-};
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::process::Stdio;
 
 use nym_network::NymContracts;
 

@@ -5,7 +5,8 @@ use std::fs;
 use nym_network::{NetworkChoice, NymContracts};
 use serde_json::json;
 
-use crate::{World, typing::answers};
+use crate::World;
+use crate::typing::answers;
 
 #[test]
 fn output_is_a_file_unless_it_is_a_format() {

@@ -7,14 +7,14 @@ mod documented;
 mod leases;
 mod typing;
 
-use std::{
-    path::{Path, PathBuf},
-    process::{Command, Output},
-    time::Duration,
-};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+use std::time::Duration;
 
 use nym_network::{Network, NymContracts};
-use nyxlet::{Config, Handle, Nyxlet, chain::Moment, mnemonic::PUBLIC_MNEMONIC};
+use nyxlet::chain::Moment;
+use nyxlet::mnemonic::PUBLIC_MNEMONIC;
+use nyxlet::{Config, Handle, Nyxlet};
 use serde_json::{Value, json};
 
 const TOKEN: u64 = 1_000_000;

@@ -7,20 +7,17 @@ use nym_contracts_common::ContractSafeBytes;
 use nym_dkg::{Dealing, KeyPair, NodeIndex, PublicKeyWithProof, Receivers, Session};
 use nym_ecash::DealtKeys;
 use nyxd_client::SigningClient;
-use nyxd_client::dkg::{
-    Dkg,
-    contract::{
-        msg::DealerProgress,
-        types::{DealerRegistrationDetails, DealingChunkInfo, EpochState, PartialContractDealing},
-    },
+use nyxd_client::dkg::Dkg;
+use nyxd_client::dkg::contract::msg::DealerProgress;
+use nyxd_client::dkg::contract::types::{
+    DealerRegistrationDetails, DealingChunkInfo, EpochState, PartialContractDealing,
 };
-use rand::{RngCore, rngs::OsRng};
+use rand::RngCore;
+use rand::rngs::OsRng;
 
-use crate::{
-    network::{Processes, eventually},
-    operators::{Watch, doctor},
-    user::{TYPE, ticket_of},
-};
+use crate::network::{Processes, eventually};
+use crate::operators::{Watch, doctor};
+use crate::user::{TYPE, ticket_of};
 
 /// Places of a ceremony, in order.
 fn phase(state: EpochState) -> usize {

@@ -1,9 +1,7 @@
 //! A chain that can stand still, die and come back: `nyxlet` as a process.
 
-use std::{
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use localnet::{Process, beside, free_port};
 use nyxd_client::{Config, QueryClient};

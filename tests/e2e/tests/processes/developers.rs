@@ -1,10 +1,12 @@
 //! The examples of `nym-sdk` as programs on a whole network. `cargo test --workspace` builds them.
 
-use std::{path::Path, time::Duration};
+use std::path::Path;
+use std::time::Duration;
 
 use localnet::{Setup, beside};
 use nym_network::variable::CONFIGURED;
-use tokio::{process::Command, time::timeout};
+use tokio::process::Command;
+use tokio::time::timeout;
 
 const README: &str = include_str!("../../../../README.md");
 const SIMPLE: &str = include_str!("../../../../client/examples/simple.rs");

@@ -1,23 +1,20 @@
 //! Signers that lie or say nothing, a chain that goes away, an account that somebody else uses, an old database, a full
 //! disk: no deposit is lost, no ticket accepted twice, and the others go on.
 
-use std::{
-    path::{Path, PathBuf},
-    process::Command,
-    sync::Arc,
-    time::Duration,
-};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
 
-use axum::{
-    Router,
-    body::{Body, Bytes},
-    extract::State,
-    http::{HeaderMap, Method, Uri},
-    response::Response,
-};
+use axum::Router;
+use axum::body::{Body, Bytes};
+use axum::extract::State;
+use axum::http::{HeaderMap, Method, Uri};
+use axum::response::Response;
 use cosmwasm_std::Coin;
 use localnet::Account;
-use nym_api_requests::{Consumed, ErrorCode, ecash::TicketRejection};
+use nym_api_requests::ecash::TicketRejection;
+use nym_api_requests::{Consumed, ErrorCode};
 use nym_ecash::SecretKeyUser;
 use nym_ticketbooks::{Recovered, TicketbookError};
 use parking_lot::Mutex;
@@ -25,10 +22,8 @@ use rand::rngs::OsRng;
 use tokio::net::TcpListener;
 use url::Url;
 
-use crate::{
-    network::{Processes, eventually},
-    user::{Request, TYPE, ticket_of},
-};
+use crate::network::{Processes, eventually};
+use crate::user::{Request, TYPE, ticket_of};
 
 /// What stands where a signer is announced.
 #[derive(Clone)]

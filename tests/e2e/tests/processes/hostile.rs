@@ -4,17 +4,14 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use rand::{Rng, RngCore, SeedableRng, rngs::StdRng};
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::TcpStream,
-    time::timeout,
-};
+use rand::rngs::StdRng;
+use rand::{Rng, RngCore, SeedableRng};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 
-use crate::{
-    network::Processes,
-    user::{TYPE, ticket_of},
-};
+use crate::network::Processes;
+use crate::user::{TYPE, ticket_of};
 
 /// The most memory of a signer, in KiB.
 const MEMORY: u64 = 200 << 10;

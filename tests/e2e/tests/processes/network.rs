@@ -1,12 +1,11 @@
 //! A network whose chain and signers are processes that can be killed, with what these tests look at.
 
-use std::{
-    ops::{Deref, DerefMut},
-    path::Path,
-    time::{Duration, Instant},
-};
+use std::ops::{Deref, DerefMut};
+use std::path::Path;
+use std::time::{Duration, Instant};
 
-use futures::{TryStreamExt, future::join_all};
+use futures::TryStreamExt;
+use futures::future::join_all;
 use localnet::{LocalSigner, Setup};
 use nym_api_requests::ecash::{TicketRejection, VerifyEcashTicketBody};
 use nym_ecash::CredentialSpendingData;

@@ -1,13 +1,11 @@
 //! What an operator types: `nym-api init`, `config`, `doctor`, `dkg status --watch`.
 
-use std::{
-    collections::BTreeSet,
-    fs,
-    io::{BufRead, BufReader},
-    os::unix::fs::PermissionsExt,
-    path::Path,
-    process::{Child, Output, Stdio},
-};
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::{Child, Output, Stdio};
 
 use bip39::Mnemonic;
 use cw4::Member;
@@ -15,10 +13,8 @@ use localnet::command;
 use nym_api::{Config, Secret};
 use serde_json::Value;
 
-use crate::{
-    network::{Processes, eventually},
-    user::{TYPE, ticket_of},
-};
+use crate::network::{Processes, eventually};
+use crate::user::{TYPE, ticket_of};
 
 fn nym_api(arguments: &[&str]) -> Output {
     command("nym-api").unwrap().args(arguments).output().unwrap()

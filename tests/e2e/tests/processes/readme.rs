@@ -3,13 +3,11 @@
 //! A section is walked if it has the [`MARK`]. Every command has to succeed, and to say the lines that are printed below it, in
 //! which `…` stands for anything. Only ports and the home folder are others: more than this runs on the machine.
 
-use std::{
-    fs,
-    net::SocketAddr,
-    os::unix::fs::PermissionsExt,
-    path::{Path, PathBuf},
-    time::{Duration, Instant},
-};
+use std::fs;
+use std::net::SocketAddr;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use localnet::{Process, beside, free_port};
 use serde_json::Value;

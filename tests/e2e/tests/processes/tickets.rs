@@ -1,27 +1,21 @@
 //! Ticketbooks bought, kept, split and spent with `nym-cli`, which is also killed between deposit and shares; then
 //! payments that are repeated, forged, late, malformed or made twice.
 
-use std::{
-    fs,
-    io::{BufRead, BufReader},
-    os::unix::fs::PermissionsExt,
-    path::PathBuf,
-    process::{Output, Stdio},
-    time::Duration,
-};
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::os::unix::fs::PermissionsExt;
+use std::path::PathBuf;
+use std::process::{Output, Stdio};
+use std::time::Duration;
 
 use localnet::{LocalSigner, Process, command};
-use nym_api_requests::{
-    Payable,
-    ecash::{TicketRejection, VerifyEcashTicketBody},
-};
+use nym_api_requests::Payable;
+use nym_api_requests::ecash::{TicketRejection, VerifyEcashTicketBody};
 use nym_ecash::{CredentialSpendingData, SecretKeyUser};
 use serde_json::Value;
 
-use crate::{
-    network::{Processes, eventually},
-    user::provider,
-};
+use crate::network::{Processes, eventually};
+use crate::user::provider;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ticketbooks_of_the_command_line_survive_kills_and_rotations_and_no_ticket_is_spent_twice() {

@@ -6,7 +6,8 @@ use nym_ecash as ours;
 use peer_ecash as peer;
 use peer_ecash::scheme::coin_indices_signatures::AnnotatedCoinIndexSignature;
 use peer_ecash::scheme::expiration_date_signatures::AnnotatedExpirationDateSignature;
-use serde::{Serialize, de::DeserializeOwned};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 /// The binary encoding of the network.
 pub fn to_bin<T: Serialize>(value: &T) -> Result<Vec<u8>> {

@@ -1,13 +1,15 @@
 //! Rows of the key generation: dealings for 20 receivers with threshold 14, ours against the published crate.
 
-use crate::rows::Row;
+use std::collections::BTreeMap;
+use std::hint::black_box;
+
 use anyhow::{Context, Result, ensure};
 use our_dkg::{Binding, Dealing, DecryptionKey, KeyPair, NodeIndex, Receivers, keep_searching, verify_dealings};
 use peer_dkg::bte::{PublicKey, PublicKeyWithProof, decrypt_share, setup};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
-use std::collections::BTreeMap;
-use std::hint::black_box;
+
+use crate::rows::Row;
 
 const RECEIVERS: u64 = 20;
 const THRESHOLD: usize = 14;

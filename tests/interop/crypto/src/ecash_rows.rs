@@ -1,8 +1,8 @@
 //! Rows of the e-cash scheme, ours against the published crate. Both start from the same decoded values, except where a
 //! row says `from bytes`.
 
-use crate::bridge::{Sets, SharedQuorum, from_bin, shares, to_bin};
-use crate::rows::Row;
+use std::hint::black_box;
+
 use anyhow::Result;
 use nym_ecash as ours;
 use nym_ecash::{CoinIndexProof, EcashDay, PayInfo, TicketType, WithdrawalRequest};
@@ -14,7 +14,9 @@ use peer_ecash::scheme::expiration_date_signatures::{
     ExpirationDateSignatureShare, aggregate_annotated_expiration_signatures, sign_expiration_date,
 };
 use rand::rngs::OsRng;
-use std::hint::black_box;
+
+use crate::bridge::{Sets, SharedQuorum, from_bin, shares, to_bin};
+use crate::rows::Row;
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 const THRESHOLD: usize = 7;

@@ -1,9 +1,11 @@
 //! What a bench prints and writes.
 
-use crate::rows::{HEADER, Row};
+use std::path::Path;
+
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
-use std::path::Path;
+
+use crate::rows::{HEADER, Row};
 
 /// Rows as they come.
 pub struct Report {

@@ -1,6 +1,10 @@
 //! The published `nym-dkg` and ours read each other's keys and dealings, agree on every share and key, and differ only
 //! where the peer accepts what must be refused. The peer speaks format 1 only, so ours is asked for it here.
 
+use std::collections::BTreeMap;
+use std::panic::catch_unwind;
+use std::sync::OnceLock;
+
 use nym_curve::{G2Affine, Scalar, interpolate_at_zero};
 use our_dkg::{
     Base, Binding, Ceremony, Dealing, DealingPart, DecryptionKey, DkgError, KEY_SIZE, KeyPair, NodeIndex,
@@ -10,9 +14,6 @@ use peer_dkg::bte::{self, Params, decrypt_share, keygen, setup};
 use peer_dkg::{combine_shares, try_recover_verification_keys};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
-use std::collections::BTreeMap;
-use std::panic::catch_unwind;
-use std::sync::OnceLock;
 
 /// What the peer proves is bound to nothing.
 const UNBOUND: Binding = Binding::FORMAT_1;

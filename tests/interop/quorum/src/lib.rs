@@ -7,12 +7,11 @@ use anyhow::{Context, Result, anyhow};
 use interop_chain::{ChainProgram, Exit};
 use nym_credential_storage::persistent_storage::PersistentStorage;
 use nym_network_defaults::NymNetworkDetails;
-use nym_validator_client::{
-    DirectSigningHttpRpcNyxdClient, EcashApiClient,
-    client::NymApiClientExt,
-    coconut::all_ecash_api_clients,
-    nyxd::{AccountId, Config, contract_traits::DkgQueryClient},
-};
+use nym_validator_client::client::NymApiClientExt;
+use nym_validator_client::coconut::all_ecash_api_clients;
+use nym_validator_client::nyxd::contract_traits::DkgQueryClient;
+use nym_validator_client::nyxd::{AccountId, Config};
+use nym_validator_client::{DirectSigningHttpRpcNyxdClient, EcashApiClient};
 
 /// A client of the chain that signs.
 pub type Nyxd = DirectSigningHttpRpcNyxdClient;

@@ -1,6 +1,5 @@
 //! Real tickets, signed with a key that the test holds. To a gateway that is a quorum which is away: nothing is confirmed or paid.
 
-use crate::NO_CHAIN;
 use nym_api_requests::{KeyGeneration, quorum};
 use nym_ecash::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, CoinIndexSignature, CredentialSpendingData,
@@ -12,6 +11,8 @@ use nym_network::{Network, NymContracts};
 use nym_node::Tickets;
 use nyxd_client::{AccountKey, Config, QueryClient, QuorumContracts, SigningClient, machine_time};
 use rand::rngs::OsRng;
+
+use crate::NO_CHAIN;
 
 const EPOCH: u64 = 1;
 

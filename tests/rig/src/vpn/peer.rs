@@ -1,14 +1,16 @@
 //! A peer of one gateway, with a connection for each question and no memory.
 
-use crate::directory::ask;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+
 use nym_ecash::CredentialSpendingData;
 use nym_node_requests::{Announcement, Signed, Vpn};
 use nym_vpn_requests::lp::{Client, PublicKeys, Role};
 use nym_vpn_requests::{Claim, Error, Registered, metadata};
 use nym_wireguard::{Entry, Hop, Path, Settings, StaticSecret};
-use std::io;
-use std::net::{IpAddr, SocketAddr};
 use tokio::net::{TcpSocket, TcpStream};
+
+use crate::directory::ask;
 
 /// What a gateway says of itself.
 #[derive(Clone, Debug)]

@@ -1,14 +1,17 @@
 //! UDP ASSOCIATE (RFC 1928, 7).
 
-use super::{Tunnel, failure, resolve};
-use nym_sdk::mixnet::socks5::handshake::{Socks, address_bytes, associated, read_address};
-use nym_wireguard::Path;
 use std::collections::HashMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
+
+use nym_sdk::mixnet::socks5::handshake::{Socks, address_bytes, associated, read_address};
+use nym_wireguard::Path;
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpStream, UdpSocket};
+
+use super::{Tunnel, failure, resolve};
 
 /// Two reserved bytes, and that the datagram is no fragment.
 const WHOLE: &[u8] = &[0; 3];

@@ -1,6 +1,8 @@
 //! The HTTP proxy: `CONNECT`, and requests for whole `http://` URLs (RFC 9110, 7.6 and 9.3.6).
 
-use super::{PATIENCE, Server, Tunnel, carry};
+use std::convert::Infallible;
+use std::io::{self, ErrorKind};
+
 use http_body_util::Either;
 use hyper::body::Incoming;
 use hyper::header::{CONNECTION, HOST, HeaderMap};
@@ -8,11 +10,11 @@ use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode, client, server};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use parking_lot::Mutex;
-use std::convert::Infallible;
-use std::io::{self, ErrorKind};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
+
+use super::{PATIENCE, Server, Tunnel, carry};
 
 /// Headers that are meant for the next hop alone, beside those that `Connection` names.
 const OF_THIS_HOP: [&str; 6] = ["connection", "keep-alive", "proxy-authorization", "proxy-connection", "te", "upgrade"];

@@ -1,12 +1,14 @@
 //! An application's connection through the tunnel.
 
-use super::Used;
 use std::io::{self, ErrorKind};
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
+
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
+
+use super::Used;
 
 /// How long a server may take nothing, or be silent once the application has ended its direction. It would keep its place for
 /// ever: that an application has left does not show behind what it has written.
@@ -74,8 +76,9 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Server<S> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
+
+    use super::*;
 
     #[tokio::test]
     async fn a_server_that_neither_reads_nor_answers_loses_its_place() {

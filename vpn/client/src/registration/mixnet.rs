@@ -1,16 +1,18 @@
 //! Registration with the gateways' authenticators (`docs/protocol/clients-and-exit.md` 5.5).
 
-use super::{hop, secret};
-use crate::tab::{self, Tab, soon};
-use crate::{Account, Home, Result, TICKETS, ticket_type};
+use std::io::{self, ErrorKind};
+use std::time::Duration;
+
 use nym_ecash::TicketType;
 use nym_keyfiles::failed;
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, MixnetMessageSender, Recipient, StoragePaths};
 use nym_vpn_requests::Error::Malformed;
 use nym_vpn_requests::authenticator::{Answer, Proof, Question, Request, Response, VERSION};
 use nym_wireguard::{Hop, PublicKey};
-use std::io::{self, ErrorKind};
-use std::time::Duration;
+
+use super::{hop, secret};
+use crate::tab::{self, Tab, soon};
+use crate::{Account, Home, Result, TICKETS, ticket_type};
 
 /// Holds a client of the mixnet for each of today's entries.
 const FOLDER: &str = "mixnet";

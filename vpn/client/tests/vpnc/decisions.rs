@@ -1,12 +1,13 @@
 //! What is decided without sockets or a clock.
 
+use std::time::Duration;
+
 use nym_vpnc::gateways::{Choice, Gateway, Standing, Wish};
 use nym_vpnc::machine::Machine;
 use nym_vpnc::meter::{Meter, Pace};
 use nym_vpnc::{Error, Kind, State};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use std::time::Duration;
 
 const MB: u64 = 1_000_000;
 const TICKET: u64 = 500 * MB;

@@ -8,13 +8,14 @@ mod person;
 mod proxies;
 mod tap;
 
+use std::sync::LazyLock;
+
 use mixnet_rig::vpn::{Gateways, Mint, paid_gateway};
 use nym_ecash::EcashDay;
 use nym_node::Config;
 use nym_ticketbooks::Store;
 use nym_vpnc::{Kind, TICKETS, ticket_type};
 use person::Person;
-use std::sync::LazyLock;
 
 const ENTRY: usize = 0;
 const EXIT: usize = 1;

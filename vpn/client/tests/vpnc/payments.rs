@@ -1,13 +1,15 @@
 //! Tickets that run out, gateways that cheat, clocks that jump, ports that are blocked.
 
+use std::time::Duration;
+
+use mixnet_rig::vpn::gateway;
+use nym_vpnc::{State, Status};
+use tokio::net::UdpSocket;
+
 use crate::person::{Person, download, server, soon, tickets};
 use crate::proxies::socks;
 use crate::tap::{Cut, Tap};
 use crate::{ENTRY, EXIT, give, identity, paid, world};
-use mixnet_rig::vpn::gateway;
-use nym_vpnc::{State, Status};
-use std::time::Duration;
-use tokio::net::UdpSocket;
 
 const TICKET: u64 = 1_000_000;
 

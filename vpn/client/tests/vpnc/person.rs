@@ -1,5 +1,9 @@
 //! Somebody at a terminal, and a server that they fetch from. `tests/e2e` has this file, too.
 
+use std::path::{Path, PathBuf};
+use std::process::{Output, Stdio};
+use std::time::Duration;
+
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{Path as Segment, Request};
@@ -7,9 +11,6 @@ use axum::routing::get;
 use nym_vpnc::gateways::{Choice, Wish};
 use nym_vpnc::{Home, Kind, ProxySettings, Settings, State, Status, ticket_type};
 use serde_json::Value;
-use std::path::{Path, PathBuf};
-use std::process::{Output, Stdio};
-use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 use tokio::process::Command;

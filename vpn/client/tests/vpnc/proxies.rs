@@ -1,12 +1,14 @@
 //! What applications and people see, on gateways that serve for nothing.
 
-use crate::person::{curl, server, soon};
-use crate::{ENTRY, identity, world};
-use mixnet_rig::vpn::gateway;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Stdio;
+
+use mixnet_rig::vpn::gateway;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
+
+use crate::person::{curl, server, soon};
+use crate::{ENTRY, identity, world};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn applications_speak_socks_or_http() {

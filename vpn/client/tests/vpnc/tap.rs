@@ -1,14 +1,16 @@
 //! The wire in front of a gateway, which a test cuts at an exact place.
 
-use crate::person::soon;
-use nym_node::Config;
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+
+use nym_node::Config;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::sync::watch;
+
+use crate::person::soon;
 
 /// A datagram with a payment in it is longer; questions and handshakes are not.
 const LONG: usize = 1000;

@@ -1,13 +1,15 @@
 //! The tunnel to one gateway, and whether that answers. WireGuard alone takes 15 seconds to doubt a session, and only while
 //! there is something to send; so the gateway is pinged.
 
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
+use nym_netstack::packet::{Echo, Packet};
+
 use super::{Hop, Traffic};
 use crate::GATEWAY_IPV4;
 use crate::peers::Fare;
 use crate::tunnel::{Header, Opened, Scratch, Tunnel};
-use nym_netstack::packet::{Echo, Packet};
-use std::net::Ipv4Addr;
-use std::time::Duration;
 
 /// Silence is counted in these, so that time in which this process did not run is not held against a gateway.
 pub(super) const TICK: Duration = Duration::from_millis(250);

@@ -1,16 +1,18 @@
 //! Which packet belongs where. What comes out of the outer tunnel is a message of the exit or for the entry's metadata client:
 //! it never reaches an application, although both gateways hand out the same addresses.
 
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use nym_netstack::Stack;
+use nym_netstack::packet::{Content, write_datagram};
+use rand::Rng;
+
 use super::leg::{Leg, TICK};
 use super::{Health, Hop, Settings, Stacks, Traffic};
 use crate::peers::Fare;
 use crate::tunnel::Scratch;
 use crate::{INNER_MTU, Kind, METADATA, OUTER_MTU};
-use nym_netstack::Stack;
-use nym_netstack::packet::{Content, write_datagram};
-use rand::Rng;
-use std::net::SocketAddr;
-use std::time::Duration;
 
 /// Packets of one stack before the socket is read again.
 const TURN: usize = 176;

@@ -1,12 +1,14 @@
 //! Which handshakes get the arithmetic that they cost. Under load a sender first has to show by a cookie that it is at its
 //! address (WireGuard's paper, 5.3), and then has a share.
 
-use crate::{PublicKey, Refused};
+use std::collections::HashMap;
+use std::net::SocketAddr;
+
 use boringtun::noise::rate_limiter::RateLimiter;
 use boringtun::noise::{Packet, TunnResult};
 use nym_admission::{Peer, Places, Taken};
-use std::collections::HashMap;
-use std::net::SocketAddr;
+
+use crate::{PublicKey, Refused};
 
 /// Handshakes in a second from anybody,
 const WITHOUT_COOKIE: u64 = 100;

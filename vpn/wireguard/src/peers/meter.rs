@@ -1,9 +1,11 @@
 //! What a peer pays: the bytes of authentic messages with a packet in them, in both directions.
 
-use crate::{GATEWAY_IPV4, GATEWAY_IPV6, METADATA, Refused};
-use nym_netstack::packet::Content;
 use std::net::SocketAddr;
 use std::time::Duration;
+
+use nym_netstack::packet::Content;
+
+use crate::{GATEWAY_IPV4, GATEWAY_IPV6, METADATA, Refused};
 
 /// What a byte of the free fare takes: 64 KB in a second,
 const FREE_BYTE: Duration = Duration::from_nanos(15_625);

@@ -1,17 +1,19 @@
 //! What a purse needs of a store, as an object, so that the client is compiled once.
 
-use super::Item;
-use crate::error::{Result, StorageError};
-use crate::models::RetrievedTicketbook;
-use crate::ready::small;
-use crate::storage::Storage;
+use std::time::Duration;
+
 use async_trait::async_trait;
 use nym_credentials::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, IssuanceTicketBook,
     IssuedTicketBook,
 };
 use nym_ecash::TicketType;
-use std::time::Duration;
+
+use super::Item;
+use crate::error::{Result, StorageError};
+use crate::models::RetrievedTicketbook;
+use crate::ready::small;
+use crate::storage::Storage;
 
 /// For one answer of a store.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -1,10 +1,11 @@
 //! What has come for a connection, put in order.
 
-use nym_client_core::streams::Ordered;
-use nym_service_providers_common::socks5::{Failure, Segment};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
+
+use nym_client_core::streams::Ordered;
+use nym_service_providers_common::socks5::{Failure, Segment};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 

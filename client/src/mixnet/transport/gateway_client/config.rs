@@ -1,11 +1,13 @@
 //! What a [`GatewayClient`](super::GatewayClient) is told.
 
-use crate::mixnet::transport::PATIENCE;
-use crate::mixnet::{CredentialStorage, NodeIdentity};
-use nym_client_core::gateways::GatewayListeners;
-use nym_credential_storage::Purse;
 use std::marker::PhantomData;
 use std::time::Duration;
+
+use nym_client_core::gateways::GatewayListeners;
+use nym_credential_storage::Purse;
+
+use crate::mixnet::transport::PATIENCE;
+use crate::mixnet::{CredentialStorage, NodeIdentity};
 
 /// Which gateway.
 #[derive(Clone, Debug)]

@@ -1,19 +1,21 @@
 //! A connection on which packets flow.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+
+use futures::{SinkExt, StreamExt};
+use nym_node_requests::GatewayMessage;
+use parking_lot::Mutex;
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+use tokio_tungstenite::tungstenite::Message as Frame;
+
 use crate::mixnet::bandwidth::Bandwidth;
 use crate::mixnet::gateway::Connection;
 use crate::mixnet::transport::{PATIENCE, PacketRouter, failed};
 use crate::mixnet::wallet::Wallet;
 use crate::{Result, ShutdownToken};
-use futures::{SinkExt, StreamExt};
-use nym_node_requests::GatewayMessage;
-use parking_lot::Mutex;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
-use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
-use tokio::time::timeout;
-use tokio_tungstenite::tungstenite::Message as Frame;
 
 /// Frames that wait for the socket.
 const WAITING: usize = 16;

@@ -1,9 +1,13 @@
 //! Every question in a contract's committed schema, so that none is forgotten.
 
-use std::{collections::BTreeMap, fs, sync::LazyLock};
+use std::collections::BTreeMap;
+use std::fs;
+use std::sync::LazyLock;
 
 use cosmwasm_std::Addr;
-use nym_contract_scenarios::{Engine, MultiTest, leases::address_of, mixnet::NodeIdentity};
+use nym_contract_scenarios::leases::address_of;
+use nym_contract_scenarios::mixnet::NodeIdentity;
+use nym_contract_scenarios::{Engine, MultiTest};
 use serde_json::{Value, json};
 
 static SCHEMAS: LazyLock<BTreeMap<&str, Value>> = LazyLock::new(|| {

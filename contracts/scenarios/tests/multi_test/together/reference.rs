@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use cosmwasm_std::Addr;
 use nym_contract_scenarios::leases::{DAY, Leases, TERM_DAYS};
-use nym_contract_scenarios::{Contract, Engine, MultiTest, mixnet::nym};
+use nym_contract_scenarios::mixnet::nym;
+use nym_contract_scenarios::{Contract, Engine, MultiTest};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 

@@ -5,23 +5,20 @@ use anyhow::{Context, Result, ensure};
 use cosmwasm_std::{Addr, Decimal};
 use ed25519_dalek::{Signer as _, SigningKey};
 use interop_chain::ChainProgram;
-use nym_contracts_common::{Percent, signing::MessageSignature};
+use nym_contracts_common::Percent;
+use nym_contracts_common::signing::MessageSignature;
+use nym_mixnet_contract_common::nym_node::{NodeConfigUpdate, Role};
 use nym_mixnet_contract_common::{
     self as mixnet, ContractBuildInformation, NodeCostParams, NymNode, QueryMsg,
     construct_nym_node_bonding_sign_payload,
-    nym_node::{NodeConfigUpdate, Role},
 };
 use nym_network_defaults::NymNetworkDetails;
-use nym_validator_client::{
-    DirectSigningHttpRpcNyxdClient, QueryHttpRpcNyxdClient,
-    nyxd::{
-        AccountId, Coin, Config, CosmWasmClient, CosmWasmCoin,
-        contract_traits::{
-            MixnetQueryClient, MixnetSigningClient, PagedMixnetQueryClient, mixnet_query_client::MixnetQueryClientExt,
-        },
-    },
-};
-use serde::{Serialize, de::DeserializeOwned};
+use nym_validator_client::nyxd::contract_traits::mixnet_query_client::MixnetQueryClientExt;
+use nym_validator_client::nyxd::contract_traits::{MixnetQueryClient, MixnetSigningClient, PagedMixnetQueryClient};
+use nym_validator_client::nyxd::{AccountId, Coin, Config, CosmWasmClient, CosmWasmCoin};
+use nym_validator_client::{DirectSigningHttpRpcNyxdClient, QueryHttpRpcNyxdClient};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 /// Fails with all queries whose answer the published type does not decode and encode to the same JSON.

@@ -4,23 +4,19 @@
 use anyhow::{Context, Result, ensure};
 use ed25519_dalek::SigningKey;
 use interop_chain::ChainProgram;
-use nym_validator_client::nyxd::{
-    CosmWasmClient,
-    contract_traits::{
-        DkgSigningClient, EcashQueryClient, EcashSigningClient, GroupQueryClient, GroupSigningClient,
-        MultisigQueryClient, MultisigSigningClient, NetworkMonitorsQueryClient, NetworkMonitorsSigningClient,
-        PagedDkgQueryClient, PagedGroupQueryClient, PagedMultisigQueryClient, PagedNetworkMonitorsQueryClient,
-    },
-    cw3::{Status, Vote},
-    cw4::Member,
+use nym_validator_client::nyxd::CosmWasmClient;
+use nym_validator_client::nyxd::contract_traits::{
+    DkgSigningClient, EcashQueryClient, EcashSigningClient, GroupQueryClient, GroupSigningClient, MultisigQueryClient,
+    MultisigSigningClient, NetworkMonitorsQueryClient, NetworkMonitorsSigningClient, PagedDkgQueryClient,
+    PagedGroupQueryClient, PagedMultisigQueryClient, PagedNetworkMonitorsQueryClient,
 };
+use nym_validator_client::nyxd::cw3::{Status, Vote};
+use nym_validator_client::nyxd::cw4::Member;
 use serde_json::json;
 
-use crate::{
-    client, parse,
-    registry::identity,
-    support::{ADMIN, Client, deploy, nym, refused, replace, typed},
-};
+use crate::registry::identity;
+use crate::support::{ADMIN, Client, deploy, nym, refused, replace, typed};
+use crate::{client, parse};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_published_client_runs_a_quorum() -> Result<()> {

@@ -5,9 +5,10 @@ use cosmwasm_std::Addr;
 use ed25519_dalek::{Signer as _, SigningKey};
 use interop_chain::ChainProgram;
 use nym_contracts_common::signing::MessageSignature;
+use nym_mixnet_contract_common::nym_node::Role;
 use nym_mixnet_contract_common::{
     Gateway, MixNode, NodeCostParams, NodeId, construct_gateway_bonding_sign_payload,
-    construct_legacy_mixnode_bonding_sign_payload, nym_node::Role,
+    construct_legacy_mixnode_bonding_sign_payload,
 };
 use nym_validator_client::nyxd::contract_traits::{
     MixnetQueryClient, MixnetSigningClient, PagedMixnetQueryClient, VestingSigningClient,
@@ -15,10 +16,8 @@ use nym_validator_client::nyxd::contract_traits::{
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use crate::{
-    client, parse,
-    support::{ADMIN, Client, make_block, nym, refused, replace, typed},
-};
+use crate::support::{ADMIN, Client, make_block, nym, refused, replace, typed};
+use crate::{client, parse};
 
 /// NYM that a node is bonded with.
 pub const PLEDGE: u128 = 200;

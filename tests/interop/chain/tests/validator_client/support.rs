@@ -2,13 +2,13 @@
 
 use anyhow::{Context, Result, anyhow, ensure};
 use interop_chain::ChainProgram;
-use nym_validator_client::nyxd::{Coin, CosmWasmClient, error::NyxdError};
+pub use nym_validator_client::DirectSigningHttpRpcNyxdClient as Client;
+use nym_validator_client::nyxd::error::NyxdError;
+use nym_validator_client::nyxd::{Coin, CosmWasmClient};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use crate::{client, parse};
-
-pub use nym_validator_client::DirectSigningHttpRpcNyxdClient as Client;
 
 /// Who makes the contracts, and so is their admin.
 pub const ADMIN: &str = "user-1";

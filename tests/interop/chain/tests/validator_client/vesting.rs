@@ -4,17 +4,16 @@ use anyhow::{Result, ensure};
 use cosmwasm_std::{Coin, Timestamp};
 use interop_chain::ChainProgram;
 use nym_contracts_common::ContractBuildInformation;
-use nym_validator_client::nyxd::{
-    contract_traits::{MixnetSigningClient, PagedVestingQueryClient, VestingQueryClient, VestingSigningClient},
-    nym_vesting_contract_common::{self as vesting, PledgeCap, QueryMsg, VestingSpecification},
+use nym_validator_client::nyxd::contract_traits::{
+    MixnetSigningClient, PagedVestingQueryClient, VestingQueryClient, VestingSigningClient,
+};
+use nym_validator_client::nyxd::nym_vesting_contract_common::{
+    self as vesting, PledgeCap, QueryMsg, VestingSpecification,
 };
 
-use crate::{
-    parse,
-    registry::{PLEDGE, costs, gateway, mixnode, new_registry, settings, turn_epoch},
-    round_trip,
-    support::{Client, nym, refused},
-};
+use crate::registry::{PLEDGE, costs, gateway, mixnode, new_registry, settings, turn_epoch};
+use crate::support::{Client, nym, refused};
+use crate::{parse, round_trip};
 
 const DAY: u64 = 86_400;
 

@@ -4,12 +4,13 @@
 //! JSON array to the file. `ratio` is how many times faster ours is; `goal` is the least that must be reached (for
 //! rates: the rate), `holds` whether it is. Fails if a row does not hold.
 
+use std::path::PathBuf;
+
 use anyhow::{Result, bail};
 use interop_crypto::dkg_rows::dkg_rows;
 use interop_crypto::ecash_rows::ecash_rows;
 use interop_crypto::report::{Report, this_machine};
 use interop_crypto::rows::Row;
-use std::path::PathBuf;
 
 struct Options {
     only: Option<String>,

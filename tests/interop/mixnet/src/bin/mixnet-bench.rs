@@ -3,13 +3,12 @@
 //!
 //! `mixnet-bench client|applications [--json FILE]`. It fails if a row misses its goal.
 
-use std::{path::Path, time::Instant};
+use std::path::Path;
+use std::time::Instant;
 
 use anyhow::{Result, bail};
-use interop_crypto::{
-    report::{Report, this_machine},
-    rows::{Row, Unit},
-};
+use interop_crypto::report::{Report, this_machine};
+use interop_crypto::rows::{Row, Unit};
 use interop_mixnet::{Client, Sdk, WebServer};
 use interop_quorum::LocalnetProgram;
 

@@ -7,10 +7,12 @@ use etherparse::{IpNumber, Ipv4Header, SlicedPacket, TransportSlice, UdpHeader};
 use futures::StreamExt;
 use interop_mixnet::{Client, Sdk, WebServer};
 use interop_quorum::LocalnetProgram;
-use nym_ip_packet_client::{IprClientConnect, IprListener, MixnetMessageOutcome, current::request::IpPacketRequest};
+use nym_ip_packet_client::current::request::IpPacketRequest;
+use nym_ip_packet_client::{IprClientConnect, IprListener, MixnetMessageOutcome};
 use nym_ip_packet_requests::codec::MultiIpPacketCodec;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender};
-use tokio::{net::UdpSocket, time::timeout};
+use tokio::net::UdpSocket;
+use tokio::time::timeout;
 
 const PATIENCE: Duration = Duration::from_secs(120);
 

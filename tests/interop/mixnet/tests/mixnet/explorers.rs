@@ -2,11 +2,9 @@
 
 use anyhow::{Context, Result, ensure};
 use interop_quorum::LocalnetProgram;
-use nym_api_requests::{
-    models::{self, ChainBlocksStatusResponse, DetailedSignersStatusResponse, SignersStatusResponse},
-    nym_nodes::{CachedNodesResponse, PaginatedCachedNodesResponseV1, SkimmedNodeV1},
-    pagination::PaginatedResponse,
-};
+use nym_api_requests::models::{self, ChainBlocksStatusResponse, DetailedSignersStatusResponse, SignersStatusResponse};
+use nym_api_requests::nym_nodes::{CachedNodesResponse, PaginatedCachedNodesResponseV1, SkimmedNodeV1};
+use nym_api_requests::pagination::PaginatedResponse;
 use nym_http_api_client::{ApiClient, Client};
 use nym_validator_client::client::NymApiClientExt;
 use serde::de::DeserializeOwned;

@@ -5,19 +5,14 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use interop_quorum::LocalnetProgram;
 use nym_http_api_client::ApiClient;
-use nym_node_requests::{
-    api::{
-        Client,
-        client::NymNodeApiClientExt,
-        v1::{
-            gateway::models::{ClientInterfaces, Gateway},
-            metrics::models::{LegacyMixingStats, VerlocStats, WireguardStats, packets::PacketsStats},
-            mixnode::models::Mixnode,
-            node::models::HostSystem,
-        },
-    },
-    routes::api::v1,
-};
+use nym_node_requests::api::Client;
+use nym_node_requests::api::client::NymNodeApiClientExt;
+use nym_node_requests::api::v1::gateway::models::{ClientInterfaces, Gateway};
+use nym_node_requests::api::v1::metrics::models::packets::PacketsStats;
+use nym_node_requests::api::v1::metrics::models::{LegacyMixingStats, VerlocStats, WireguardStats};
+use nym_node_requests::api::v1::mixnode::models::Mixnode;
+use nym_node_requests::api::v1::node::models::HostSystem;
+use nym_node_requests::routes::api::v1;
 use nym_validator_client::client::NymApiClientExt;
 
 /// Every route that both sides know, from each node; the host information is signed by the bonded identity.

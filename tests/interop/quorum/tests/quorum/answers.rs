@@ -6,16 +6,17 @@ use std::collections::BTreeSet;
 use anyhow::{Context, Result, ensure};
 use cosmwasm_std::Coin;
 use interop_quorum::{LocalnetProgram, Nyxd};
-use nym_coconut_dkg_common::{self as dkg, msg::QueryMsg as Dkg};
-use nym_ecash_contract_common::{self as ecash, msg::QueryMsg as Ecash};
-use nym_validator_client::nyxd::{
-    AccountId, CosmWasmClient,
-    contract_traits::{
-        DkgQueryClient, EcashQueryClient, GroupQueryClient, MultisigQueryClient, PagedDkgQueryClient,
-        PagedEcashQueryClient, PagedGroupQueryClient, PagedMultisigQueryClient,
-    },
+use nym_coconut_dkg_common::msg::QueryMsg as Dkg;
+use nym_coconut_dkg_common::{self as dkg};
+use nym_ecash_contract_common::msg::QueryMsg as Ecash;
+use nym_ecash_contract_common::{self as ecash};
+use nym_validator_client::nyxd::contract_traits::{
+    DkgQueryClient, EcashQueryClient, GroupQueryClient, MultisigQueryClient, PagedDkgQueryClient,
+    PagedEcashQueryClient, PagedGroupQueryClient, PagedMultisigQueryClient,
 };
-use serde::{Serialize, de::DeserializeOwned};
+use nym_validator_client::nyxd::{AccountId, CosmWasmClient};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 /// A key that nobody has.

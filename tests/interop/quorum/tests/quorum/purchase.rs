@@ -5,18 +5,15 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use cosmwasm_std::Coin;
 use interop_quorum::{LocalnetProgram, Nyxd, post, signers, storage};
-use nym_bandwidth_controller::{
-    BandwidthController,
-    acquire::{get_ticket_book, make_deposit, query_and_persist_required_global_data},
-};
-use nym_credential_storage::{persistent_storage::PersistentStorage, storage::Storage};
+use nym_bandwidth_controller::BandwidthController;
+use nym_bandwidth_controller::acquire::{get_ticket_book, make_deposit, query_and_persist_required_global_data};
+use nym_credential_storage::persistent_storage::PersistentStorage;
+use nym_credential_storage::storage::Storage;
 use nym_credentials::ecash::utils::obtain_aggregate_wallet;
 use nym_credentials_interface::{BlindedSignature, TicketType};
 use nym_crypto::asymmetric::ed25519;
-use nym_validator_client::{
-    client::NymApiClientExt,
-    nyxd::contract_traits::{DkgQueryClient, EcashQueryClient, EcashSigningClient},
-};
+use nym_validator_client::client::NymApiClientExt;
+use nym_validator_client::nyxd::contract_traits::{DkgQueryClient, EcashQueryClient, EcashSigningClient};
 use rand::rngs::OsRng;
 use serde_json::json;
 

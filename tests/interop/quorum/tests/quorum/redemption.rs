@@ -12,24 +12,19 @@ use nym_crypto::asymmetric::ed25519;
 use nym_ecash as ours;
 use nym_ecash::Stored as _;
 use nym_ecash_contract_common::redeem_credential::BATCH_REDEMPTION_PROPOSAL_TITLE;
-use nym_validator_client::{
-    EcashApiClient,
-    client::NymApiClientExt,
-    nyxd::{
-        CosmWasmClient,
-        contract_traits::{EcashSigningClient, MultisigQueryClient},
-        cosmwasm_client::ContractResponseData,
-        cw3::Status,
-    },
-};
+use nym_validator_client::EcashApiClient;
+use nym_validator_client::client::NymApiClientExt;
+use nym_validator_client::nyxd::CosmWasmClient;
+use nym_validator_client::nyxd::contract_traits::{EcashSigningClient, MultisigQueryClient};
+use nym_validator_client::nyxd::cosmwasm_client::ContractResponseData;
+use nym_validator_client::nyxd::cw3::Status;
 use rand::rngs::OsRng;
-use serde::{Serialize, de::DeserializeOwned};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use crate::{
-    purchase::{Book, TYPE},
-    spending::{all_take, close, through_bytes, until},
-};
+use crate::purchase::{Book, TYPE};
+use crate::spending::{all_take, close, through_bytes, until};
 
 /// See the module.
 pub async fn of_the_published_gateway(network: &LocalnetProgram, nyxd: &Nyxd, book: &Book) -> Result<()> {

@@ -1,6 +1,7 @@
 //! New keys, asked for by the published admin's client: what the published user sees meanwhile and afterwards.
 
-use std::{path::Path, time::Duration};
+use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use interop_quorum::{LocalnetProgram, Nyxd, signers, storage};
@@ -8,21 +9,14 @@ use nym_bandwidth_controller::acquire::{get_ticket_book, make_deposit};
 use nym_coconut_dkg_common::types::EpochState;
 use nym_credential_storage::storage::Storage;
 use nym_credentials_interface::TicketType;
-use nym_validator_client::{
-    client::NymApiClientExt,
-    nyxd::{
-        contract_traits::{DkgQueryClient, DkgSigningClient, GroupSigningClient},
-        cw4::Member,
-    },
-};
-
+use nym_validator_client::client::NymApiClientExt;
+use nym_validator_client::nyxd::contract_traits::{DkgQueryClient, DkgSigningClient, GroupSigningClient};
+use nym_validator_client::nyxd::cw4::Member;
 use tokio::time::Instant;
 
-use crate::{
-    answers,
-    purchase::{Book, TYPE, USER},
-    spending::{all_take, close, provider, until},
-};
+use crate::answers;
+use crate::purchase::{Book, TYPE, USER};
+use crate::spending::{all_take, close, provider, until};
 
 /// How long a ceremony may take.
 const CEREMONY: Duration = Duration::from_secs(120);

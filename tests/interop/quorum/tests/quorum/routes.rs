@@ -2,26 +2,21 @@
 
 use anyhow::{Context, Result, ensure};
 use interop_quorum::{Nyxd, signers};
-use nym_api_requests::{
-    ecash::models::{
-        IssuedTicketbooksChallengeCommitmentRequestBody, IssuedTicketbooksDataRequestBody,
-        IssuedTicketbooksDataResponseBody,
-    },
-    signable::SignableMessageBody,
+use nym_api_requests::ecash::models::{
+    IssuedTicketbooksChallengeCommitmentRequestBody, IssuedTicketbooksDataRequestBody,
+    IssuedTicketbooksDataResponseBody,
 };
-use nym_compact_ecash::scheme::{
-    coin_indices_signatures::verify_coin_indices_signatures, expiration_date_signatures::verify_valid_dates_signatures,
-};
+use nym_api_requests::signable::SignableMessageBody;
+use nym_compact_ecash::scheme::coin_indices_signatures::verify_coin_indices_signatures;
+use nym_compact_ecash::scheme::expiration_date_signatures::verify_valid_dates_signatures;
 use nym_credentials::ecash::utils::{
     EcashTime, aggregate_verification_keys, ecash_default_expiration_date, obtain_coin_indices_signatures,
     obtain_expiration_date_signatures,
 };
 use nym_crypto::asymmetric::ed25519;
 use nym_http_api_client::Client;
-use nym_validator_client::{
-    client::NymApiClientExt,
-    nyxd::contract_traits::{DkgQueryClient, PagedDkgQueryClient},
-};
+use nym_validator_client::client::NymApiClientExt;
+use nym_validator_client::nyxd::contract_traits::{DkgQueryClient, PagedDkgQueryClient};
 use rand::rngs::OsRng;
 
 /// Master key and both aggregated sets from every signer, verified by the published code and the same everywhere; the

@@ -1,31 +1,29 @@
 //! Tickets prepared by the published code, taken by our verifier and our signers.
 
-use std::{fs, path::Path, time::Duration};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use interop_quorum::{LocalnetProgram, Nyxd, post, signers, storage};
 use nym_api_requests::ecash::models::{EcashTicketVerificationRejection as Rejected, VerifyEcashTicketBody};
-use nym_bandwidth_controller::{
-    BandwidthController, BandwidthTicketProvider,
-    acquire::{get_ticket_book, make_deposit},
-};
+use nym_bandwidth_controller::acquire::{get_ticket_book, make_deposit};
+use nym_bandwidth_controller::{BandwidthController, BandwidthTicketProvider};
 use nym_compact_ecash::scheme::identify::{IdentifyResult, identify};
-use nym_credential_storage::{persistent_storage::PersistentStorage, storage::Storage};
+use nym_credential_storage::persistent_storage::PersistentStorage;
+use nym_credential_storage::storage::Storage;
 use nym_credentials_interface::{Base58, CredentialSpendingData, TicketType};
 use nym_crypto::asymmetric::ed25519;
 use nym_ecash as ours;
-use nym_ecash::{
-    CoinIndexProof, PreparedKey,
-    verifier::{PaymentVerifier, Rejection, Rules, SpentTicketsInMemory},
-};
-use nym_validator_client::{
-    EcashApiClient,
-    client::NymApiClientExt,
-    nyxd::{AccountId, CosmWasmClient, contract_traits::EcashQueryClient},
-};
+use nym_ecash::verifier::{PaymentVerifier, Rejection, Rules, SpentTicketsInMemory};
+use nym_ecash::{CoinIndexProof, PreparedKey};
+use nym_validator_client::EcashApiClient;
+use nym_validator_client::client::NymApiClientExt;
+use nym_validator_client::nyxd::contract_traits::EcashQueryClient;
+use nym_validator_client::nyxd::{AccountId, CosmWasmClient};
 use rand::rngs::OsRng;
 use serde_json::{Value, json};
-use std::{collections::BTreeMap, time::SystemTime};
 
 use crate::purchase::{Book, TYPE};
 

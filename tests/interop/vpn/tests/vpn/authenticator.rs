@@ -16,12 +16,12 @@ pub async fn registers_and_tops_up(network: &LocalnetProgram, gateway: &Gateway,
     // The versions have types of the same names, and nothing else in common.
     macro_rules! converse {
         ($version:ident, $payment:expr) => {{
-            use nym_authenticator_requests::$version::{
-                registration::{FinalMessage, GatewayClient, InitMessage},
-                request::AuthenticatorRequest as Request,
-                response::{AuthenticatorResponse as Response, AuthenticatorResponseData as Data},
-                topup::TopUpMessage,
+            use nym_authenticator_requests::$version::registration::{FinalMessage, GatewayClient, InitMessage};
+            use nym_authenticator_requests::$version::request::AuthenticatorRequest as Request;
+            use nym_authenticator_requests::$version::response::{
+                AuthenticatorResponse as Response, AuthenticatorResponseData as Data,
             };
+            use nym_authenticator_requests::$version::topup::TopUpMessage;
             let mut ask = async |(request, id): (Request, u64)| {
                 client.send_message(address, request.to_bytes()?, IncludedSurbs::new(20)).await?;
                 let response = Response::from_reconstructed_message(&client.next().await.context("no answer")?)?;

@@ -1,14 +1,16 @@
 //! `account`: the wallet and its tickets.
 
-use crate::{Context, Switch};
+use std::io::{self, IsTerminal, Read};
+
 use clap::Subcommand;
 use nym_ecash::TicketType;
 use nym_network::DenomDetails;
 use nym_vpnc::sessions::Sessions;
 use nym_vpnc::{Account, Result};
 use serde_json::{Value, json};
-use std::io::{self, IsTerminal, Read};
 use zeroize::Zeroizing;
+
+use crate::{Context, Switch};
 
 const LONGEST_MNEMONIC: u64 = 1024;
 

@@ -1,15 +1,17 @@
 //! `connect`, `status` and `disconnect`.
 
-use crate::control::{PATIENCE, Request, Running, SOCKET};
-use crate::{Context, service};
+use std::process::Stdio;
+use std::time::Duration;
+
 use clap::Args;
 use nym_keyfiles::{failed, owner_only};
 use nym_program::{Common, Exit};
 use nym_vpnc::{Error, Home, Result, State, Status};
 use serde_json::{Value, json};
-use std::process::Stdio;
-use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::control::{PATIENCE, Request, Running, SOCKET};
+use crate::{Context, service};
 
 const LOG: &str = "nym-vpnc.log";
 /// Between two looks whether the process in the background answers.

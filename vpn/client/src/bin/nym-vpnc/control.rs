@@ -1,12 +1,13 @@
 //! What commands and the running client say to each other on a socket in its folder: a line of JSON with a request, then one
 //! for every status.
 
+use std::io::{self, ErrorKind};
+use std::time::Duration;
+
 use nym_keyfiles::failed;
 use nym_vpnc::{Error, Home, Result, Settings, State, Status};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use std::io::{self, ErrorKind};
-use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
 use tokio::time::timeout;

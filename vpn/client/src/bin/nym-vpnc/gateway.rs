@@ -1,11 +1,12 @@
 //! `gateway`: which there are, and which are taken.
 
-use crate::{Context, Switch};
 use clap::{Args, Subcommand};
 use nym_vpnc::Result;
 use nym_vpnc::gateways::{self, Choice, Directory, Gateway, Standing, Wish};
 use nym_vpnc::sessions::Sessions;
 use serde_json::json;
+
+use crate::{Context, Switch};
 
 #[derive(Subcommand)]
 pub enum Command {

@@ -7,15 +7,16 @@ mod gateway;
 mod service;
 mod tunnel;
 
+use std::fmt::Display;
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use control::{Request, Running};
 use nym_network::{Network, NetworkChoice, NetworkError};
 use nym_program::{Common, Format};
 use nym_vpnc::{Account, Error, Home, Result, Settings};
-use std::fmt::Display;
-use std::io::{self, Write};
-use std::path::PathBuf;
-use std::process::ExitCode;
 
 const AFTER_HELP: &str = "\
 To begin: nym-vpnc -c NETWORK.env account set

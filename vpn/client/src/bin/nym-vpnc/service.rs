@@ -1,20 +1,22 @@
 //! The process that keeps the tunnel.
 
-use crate::Context;
-use crate::control::{Answer, Line, PATIENCE, Request, SOCKET};
-use nym_keyfiles::failed;
-use nym_program::{hangup, sentence, stop_signal};
-use nym_vpnc::{Error, Result, Status, Vpn};
-use serde_json::json;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::net::SocketAddr;
 use std::time::Duration;
+
+use nym_keyfiles::failed;
+use nym_program::{hangup, sentence, stop_signal};
+use nym_vpnc::{Error, Result, Status, Vpn};
+use serde_json::json;
 use tokio::io::{AsyncReadExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{interval, sleep, timeout};
+
+use crate::Context;
+use crate::control::{Answer, Line, PATIENCE, Request, SOCKET};
 
 /// Commands that are served at a time.
 const MOST_CALLERS: usize = 64;

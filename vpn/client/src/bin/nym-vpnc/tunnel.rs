@@ -1,13 +1,15 @@
 //! `socks5` and `tunnel`: the two ways in which a tunnel is used.
 
-use crate::control::{Request, Running};
-use crate::{Context, Switch};
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
 use clap::Subcommand;
 use nym_program::quoted;
 use nym_vpnc::{Error, ProxySettings, Result};
 use serde_json::json;
-use std::net::SocketAddr;
-use std::path::PathBuf;
+
+use crate::control::{Request, Running};
+use crate::{Context, Switch};
 
 #[derive(Subcommand)]
 pub enum Socks5 {
