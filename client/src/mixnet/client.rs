@@ -50,6 +50,8 @@ pub struct MixnetClient {
     pub(super) connection: Arc<Mutex<GatewayConnection>>,
     /// Cancelled when the client ends, and ends it.
     pub(super) ended: ShutdownToken,
+    /// That of `custom_shutdown`, which the client's task cancels at its end.
+    pub(super) programs_token: Option<ShutdownToken>,
     pub(super) tasks: JoinSet<()>,
 }
 
@@ -195,6 +197,8 @@ impl MixnetClient {
         // Late or lost, the client ends all the same.
         let _ = timeout(patience + PATIENCE, async { while self.tasks.join_next().await.is_some() {} }).await;
         self.tasks.shutdown().await;
+        // The task may not have got that far.
+        self.programs_token.iter().for_each(ShutdownToken::cancel);
     }
 }
 

@@ -343,6 +343,7 @@ impl Plan {
         let (ended, mut tasks) = (shutdown.child_shutdown_token(), JoinSet::new());
         let (token, ending) = (ended.clone(), ended.clone().drop_guard());
         let programs_token = ends_tracker.then(|| shutdown.clone_shutdown_token());
+        let to_cancel = programs_token.clone();
         tasks.spawn(shutdown.track(Box::pin(async move {
             let carrying = match carrier {
                 Carrier::Websocket(account, connection, wallet) => {
@@ -362,7 +363,7 @@ impl Plan {
             }
             work.finish().await;
             drop(ending);
-            if let Some(token) = programs_token {
+            if let Some(token) = to_cancel {
                 token.cancel();
             }
         })));
@@ -382,6 +383,7 @@ impl Plan {
             shown: Box::default(),
             connection,
             ended,
+            programs_token,
             tasks,
         })
     }

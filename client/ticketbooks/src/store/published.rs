@@ -23,6 +23,7 @@ pub(super) async fn set_aside(file: &mut SqliteConnection) -> Result<()> {
     if ticketbooks > 0 {
         return Err(TicketbookError::PublishedStore { ticketbooks });
     }
+    tracing::warn!("the store was the published client's, without tickets; that client cannot use it any more");
     for name in tables.iter().filter(|name| NAMESAKES.contains(&name.as_str())) {
         let renaming = format!("ALTER TABLE {name} RENAME TO published_{name}");
         sqlx::query(&renaming).execute(&mut *file).await.map_err(failed())?;
