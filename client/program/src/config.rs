@@ -137,8 +137,9 @@ fn replace(setting: &mut Value, written: Value, name: &str) -> Result<()> {
                 }
             }
         }
-        Value::String(text) if is_duration(setting) => {
-            *setting = json!(humantime::parse_duration(&text).map_err(|error| Error::value(name, error))?);
+        written if is_duration(setting) => {
+            let duration = written.as_str().and_then(|text| humantime::parse_duration(text).ok());
+            *setting = json!(duration.ok_or_else(|| Error::value(name, "write a duration like '1s 500ms'"))?);
         }
         written => *setting = written,
     }

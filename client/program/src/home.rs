@@ -41,10 +41,13 @@ impl Home {
         let folder = folder(group, id)?.join("config");
         let file = folder.join("config.toml");
         let File { core, top, storage_paths: mut written_paths } = read(&file)?;
-        let mut config = match kind {
-            Kind::Socks5 => core,
-            Kind::Websocket => top,
+        let (mut config, other, table) = match kind {
+            Kind::Socks5 => (core, top, "core.debug"),
+            Kind::Websocket => (top, core, "debug"),
         };
+        if !other.debug.is_empty() {
+            tracing::warn!("{}: a table debug has no effect there: this client reads [{table}]", file.display());
+        }
         id.clone_into(&mut config.client.id);
         Ok(Self { kind, file, config, paths: complete(&mut written_paths, &folder)?, written_paths })
     }

@@ -44,8 +44,9 @@ async fn settings_in_the_published_form_are_read() {
          [core.debug.traffic]\naverage_packet_delay = '5ms'\n",
         user.network.directory.url
     );
-    fs::write(folder.join("config.toml"), settings.replace("5ms", "soon")).unwrap();
-    user.fails("nym-socks5-client init --id old", 9, "debug").await;
+    fs::write(folder.join("config.toml"), settings.replace("'5ms'", "5") + "[debug.traffic]\n").unwrap();
+    user.fails("nym-socks5-client init --id old", 9, "average_packet_delay cannot be used: write a duration").await;
+    user.fails("nym-socks5-client init --id old", 9, "this client reads [core.debug]").await;
     user.fails("nym-socks5-client init --id old", 9, "send_anonymously").await;
     fs::write(folder.join("config.toml"), settings).unwrap();
     assert_eq!(user.succeeds("nym-socks5-client init --id old").await["socks5_listening_address"], "127.0.0.1:7");
