@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, Read};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use smoltcp::iface::{Config, Interface, SocketHandle, SocketSet, SocketStorage};
@@ -211,6 +211,14 @@ impl Connection {
         if self.is_flushed() { Poll::Ready(Ok(())) } else { self.wait_to_write(context) }
     }
 
+    /// As [`Self::poll_flushed`], but an end before that is an error.
+    pub(crate) fn poll_confirmed(&mut self, context: &Context<'_>) -> Poll<io::Result<()>> {
+        if !self.socket().is_open() && self.socket().send_queue() > 0 {
+            return self.failure(ErrorKind::BrokenPipe, "the connection ended before all was sent");
+        }
+        self.poll_flushed(context)
+    }
+
     pub(crate) fn poll_closed(&mut self, context: &Context<'_>) -> Poll<io::Result<()>> {
         if self.socket().is_open() { self.wait_to_write(context) } else { Poll::Ready(Ok(())) }
     }
@@ -250,8 +258,8 @@ impl Connection {
         if self.socket().state() == State::SynReceived {
             return self.wait_to_write(context);
         }
-        if !self.socket().is_open() && self.socket().send_queue() > 0 {
-            return self.failure(ErrorKind::BrokenPipe, "the connection ended before all was sent");
+        if !self.socket().is_open() {
+            ready!(self.poll_confirmed(context))?;
         }
         self.end();
         Poll::Ready(Ok(()))

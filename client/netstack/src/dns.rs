@@ -114,7 +114,11 @@ async fn ask(stack: &Stack, server: SocketAddr, question: &Question) -> io::Resu
     loop {
         socket.send_to(&question.to_bytes(), server).await?;
         while let Some(received) = stack.within(ASK_AGAIN, socket.recv_from(&mut buffer)).await {
-            let (len, sender) = received?;
+            let (len, sender) = match received {
+                // Too long for an answer to this question, and anybody can send that.
+                Err(error) if error.kind() == io::ErrorKind::InvalidData => continue,
+                received => received?,
+            };
             if let Some(answer) = question.read_answer(&buffer[..len]).filter(|_| sender == server) {
                 return Ok(answer);
             }

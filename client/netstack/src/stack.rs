@@ -35,12 +35,15 @@ pub struct Settings {
     pub timeout: Duration,
     /// Connections at a time, with those that are being closed.
     pub connections: usize,
+    /// Whether `flush` and `shutdown` wait until the peer has all. A program that may end after them needs that: no system sends
+    /// the rest for it. One that stays saves a round trip each time.
+    pub confirms: bool,
 }
 
 impl Default for Settings {
     fn default() -> Self {
         let (keep_alive, timeout) = (Duration::from_secs(10), Duration::from_secs(60));
-        Self { mtu: 1420, tcp_buffer: u16::MAX, keep_alive, timeout, connections: 1024 }
+        Self { mtu: 1420, tcp_buffer: u16::MAX, keep_alive, timeout, connections: 1024, confirms: false }
     }
 }
 

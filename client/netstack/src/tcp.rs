@@ -36,7 +36,7 @@ impl Stack {
             let ends = ((own, port).into(), peer);
             self.open(state, ends, |connection| connection.connect(ends))?
         };
-        poll_fn(|context| stream.with(|connection| connection.poll_established(context))).await?;
+        poll_fn(|context| stream.poll_connected(context)).await?;
         Ok(stream)
     }
 
@@ -83,6 +83,11 @@ impl TcpStream {
     /// The other end. It never fails.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
         Ok(self.ends.1)
+    }
+
+    /// Ready when the peer has taken the connection, as it has for one that [`Stack::tcp_connect`] gives.
+    pub fn poll_connected(&self, context: &Context<'_>) -> Poll<io::Result<()>> {
+        self.with(|connection| connection.poll_established(context))
     }
 
     /// Returns when the peer has all that was written, or the connection has failed.
@@ -142,14 +147,23 @@ impl AsyncWrite for TcpStream {
         self.with(|connection| connection.poll_write(context, data))
     }
 
-    /// What is written is on its way.
-    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
+    /// What is written is on its way; see [`Settings::confirms`](crate::Settings::confirms).
+    fn poll_flush(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if !self.stack.0.lock().settings.confirms {
+            return Poll::Ready(Ok(()));
+        }
+        self.with(|connection| connection.poll_confirmed(context))
     }
 
     /// Ends this direction.
     fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.with(|connection| connection.poll_shutdown(context))
+        ready!(self.with(|connection| connection.poll_shutdown(context)))?;
+        // A system says this of a socket that was reset, and TLS libraries overlook it: their last words often come too late.
+        let as_the_system = |error: io::Error| match error.kind() {
+            ErrorKind::BrokenPipe => io::Error::new(ErrorKind::NotConnected, error),
+            _ => error,
+        };
+        self.poll_flush(context).map_err(as_the_system)
     }
 }
 

@@ -48,9 +48,21 @@ impl UdpSocket {
         poll_fn(|context| self.poll_send_to(context, data, peer)).await
     }
 
-    /// The length and the sender of the next datagram, which is cut to the buffer. It fails once the tunnel is gone.
+    /// The length and the sender of the next datagram. One that is too long for the buffer is dropped, with an error. It fails
+    /// once the tunnel is gone.
     pub async fn recv_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
-        poll_fn(|context| self.poll_recv_from(context, buffer)).await
+        let received = poll_fn(|context| self.poll_recv_from(context, buffer)).await;
+        // A loop that overlooks errors would else never give its thread back.
+        let mut may_return = received.is_ok();
+        poll_fn(|context| {
+            if std::mem::replace(&mut may_return, true) {
+                return Poll::Ready(());
+            }
+            context.waker().wake_by_ref();
+            Poll::Pending
+        })
+        .await;
+        received
     }
 
     /// [`Self::send_to`] for those who write futures.
@@ -74,9 +86,14 @@ impl UdpSocket {
             open?;
             return port.readers.wait(context);
         };
-        let len = data.len().min(buffer.len());
-        buffer[..len].copy_from_slice(&data[..len]);
-        Poll::Ready(Ok((len, sender)))
+        let too_long = || {
+            io::Error::new(
+                ErrorKind::InvalidData,
+                format!("a datagram of {} bytes is dropped: give a longer buffer", data.len()),
+            )
+        };
+        buffer.get_mut(..data.len()).ok_or_else(too_long)?.copy_from_slice(&data);
+        Poll::Ready(Ok((data.len(), sender)))
     }
 
     /// The port, at the stack's IPv4 address. It never fails.

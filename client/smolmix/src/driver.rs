@@ -22,7 +22,15 @@ pub(crate) struct Attached {
 impl Attached {
     pub(crate) fn to(stream: &IpMixStream, mtu: Option<u16>) -> Self {
         let (ips, mtu) = (*stream.allocated_ips(), mtu.or(stream.negotiated_mtu()).unwrap_or(USUAL_MTU));
-        Self { stack: Stack::new(ips.ipv4, ips.ipv6, Settings { mtu, ..Settings::default() }, rand::random()), ips }
+        Self {
+            stack: Stack::new(
+                ips.ipv4,
+                ips.ipv6,
+                Settings { mtu, confirms: true, ..Settings::default() },
+                rand::random(),
+            ),
+            ips,
+        }
     }
 }
 

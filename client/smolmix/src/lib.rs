@@ -29,10 +29,10 @@ pub enum SmolmixError {
     #[error("the stream to the packet router has ended: connect a new one")]
     NotConnected,
     /// The mixnet or the router cannot be reached.
-    #[error(transparent)]
+    #[error("{0}")]
     NymSdk(#[from] nym_sdk::Error),
     /// A connection is refused or not answered, a name is unknown, or the tunnel is shut.
-    #[error(transparent)]
+    #[error("{0}")]
     Io(#[from] std::io::Error),
 }
 

@@ -33,6 +33,7 @@ const OWN_STACK: Settings = Settings {
     keep_alive: Duration::from_secs(5),
     timeout: Duration::from_secs(30),
     connections: 8,
+    confirms: false,
 };
 
 /// The error is the reason under which a dropped packet is counted.

@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures::FutureExt;
-use nym_netstack::packet::Packet;
+use nym_netstack::packet::{Packet, datagram};
 use nym_netstack::{Settings, Stack, TcpStream};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -24,8 +24,12 @@ struct Pair {
 
 impl Pair {
     fn connected(server: &str, seed: u8) -> (Self, TcpStream, TcpStream) {
+        Self::with(Settings::default(), server, seed)
+    }
+
+    fn with(settings: Settings, server: &str, seed: u8) -> (Self, TcpStream, TcpStream) {
         let stacks = [seed, !seed]
-            .map(|seed| Stack::new([10, 0, 0, 2].into(), "fc00::2".parse().unwrap(), Settings::default(), [seed; 32]));
+            .map(|seed| Stack::new([10, 0, 0, 2].into(), "fc00::2".parse().unwrap(), settings, [seed; 32]));
         let (now, rng) = (Duration::ZERO, StdRng::seed_from_u64(seed.into()));
         let mut pair = Self { stacks: stacks.clone(), now, travelling: Vec::new(), loss: 0.0, rng };
         let mut connecting = pin!(stacks[0].tcp_connect(server.parse().unwrap()));
@@ -81,7 +85,8 @@ impl Pair {
 fn bytes_are_exact_when_packets_are_lost_doubled_and_out_of_order() {
     let sent = counting(150_000);
     for (seed, server) in (0..60).zip(["192.0.2.1:80", "[2001:db8::1]:80"].into_iter().cycle()) {
-        let (mut pair, client, server) = Pair::connected(server, seed);
+        let (mut pair, client, server) =
+            Pair::with(Settings { confirms: seed % 3 == 0, ..Settings::default() }, server, seed);
         pair.loss = 0.05;
         let exchange = async |stream| {
             let ((mut from, mut to), mut received) = (tokio::io::split(stream), Vec::new());
@@ -118,6 +123,36 @@ fn silence_is_an_error() {
     assert_eq!(pair.run(stack.tcp_connect(client.peer_addr().unwrap())).unwrap_err().kind(), ErrorKind::TimedOut);
     let unresolved = pair.run(smolmix::Resolver::default().resolve(&stack, "example.org")).unwrap_err();
     assert_eq!(unresolved.to_string(), "the DNS server 1.1.1.1:53 does not answer");
+}
+
+#[test]
+fn a_program_may_end_after_flush_or_shutdown() {
+    let settings = Settings { confirms: true, ..Settings::default() };
+    let (mut pair, mut client, mut server) = Pair::with(settings, "192.0.2.1:80", 0);
+    let mut received = vec![0; 5000];
+    pair.run(async { client.write_all(&counting(5000)).await.and(client.flush().await) }).unwrap();
+    server.read_exact(&mut received).now_or_never().unwrap().unwrap();
+    pair.run(async { client.write_all(b"end").await.and(client.shutdown().await) }).unwrap();
+    assert_eq!(server.read_to_end(&mut received).now_or_never().unwrap().unwrap(), 3);
+
+    pair.loss = 1.0;
+    let unheard = pair.run(async { server.write_all(b"lost").await.and(server.flush().await) });
+    assert_eq!(unheard.unwrap_err().kind(), ErrorKind::TimedOut);
+}
+
+#[test]
+fn no_datagram_is_cut_and_a_failing_socket_gives_its_thread_back() {
+    let stack = Stack::new([10, 0, 0, 2].into(), "fc00::2".parse().unwrap(), Settings::default(), [0; 32]);
+    let (socket, mut buffer) = (stack.udp_socket(0).unwrap(), [0; 4]);
+    for data in [&b"too long"[..], b"fits"] {
+        let packet = datagram("192.0.2.1:53".parse().unwrap(), socket.local_addr().unwrap(), data).unwrap();
+        stack.receive(&packet, Duration::ZERO);
+    }
+    let mut next = || futures::executor::block_on(socket.recv_from(&mut buffer));
+    assert_eq!((next().unwrap_err().kind(), next().unwrap().0), (ErrorKind::InvalidData, 4));
+    stack.close("the end");
+    next().unwrap_err();
+    assert!(socket.recv_from(&mut buffer).now_or_never().is_none());
 }
 
 /// A client that has got so many bytes and an end, whatever its window says, and then a number from the far side.
