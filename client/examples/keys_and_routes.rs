@@ -35,9 +35,11 @@ async fn main() -> Result<()> {
     let identity = ed25519::KeyPair::from(IDENTITY.parse::<ed25519::PrivateKey>()?);
     let encryption = x25519::KeyPair::from(ENCRYPTION.parse::<x25519::PrivateKey>()?);
     keys(&identity, &encryption)?;
+    elsewhere(&identity, &encryption)?;
     seeded();
     stores().await?;
     let address = Recipient::new(*identity.public_key(), *encryption.public_key(), *identity.public_key());
+    mistakes(&address.to_string());
     route(address)?;
     settings(address)?;
     ending().await?;
@@ -47,11 +49,18 @@ async fn main() -> Result<()> {
     lanes.set(&TransmissionLane::ConnectionId(1), Some(4));
     lanes.set(&TransmissionLane::General, None);
     println!("lanes: {:?} of {}", lanes.get(&TransmissionLane::General), lanes.total());
+    println!("all lanes at once: {:?}", lanes.lock().ok().context("poisoned")?.map);
 
     let mut config = nym_sdk::DebugConfig::default();
     let usual = config.validate();
     config.traffic.secondary_packet_size = Some(config.traffic.primary_packet_size);
     println!("valid settings: {usual}, {}", config.validate());
+    let mut size = config.traffic.primary_packet_size;
+    for next in ["extended32", "regular"] {
+        let (parts, before) = ([size.header_size(), size.payload_overhead(), size.plaintext_size()], size);
+        size = next.parse()?;
+        println!("{before} {} packets: {} = {parts:?}, {}", config.traffic.packet_type, before.size(), before < size);
+    }
     Ok(())
 }
 
@@ -67,6 +76,39 @@ fn keys(identity: &ed25519::KeyPair, encryption: &x25519::KeyPair) -> Result<()>
     println!("converted: {} {} {}", converted.private_key(), converted.public_key(), public.to_x25519()?);
     println!("base64: {}", x25519::PublicKey::from_base64(&theirs.to_base64()).context("no key")?.to_base64());
     Ok(())
+}
+
+/// Keys in the hands of other crates.
+fn elsewhere(identity: &ed25519::KeyPair, encryption: &x25519::KeyPair) -> Result<()> {
+    let theirs = x25519::KeyPair::from(x25519::PrivateKey::from(x25519_dalek::StaticSecret::from([5; 32])));
+    let shared = encryption.private_key().inner().diffie_hellman(theirs.public_key());
+    println!(
+        "shared: {} {}",
+        hex(shared.as_bytes()),
+        hex(&theirs.private_key().diffie_hellman(encryption.public_key()))
+    );
+
+    let folder = tempfile::tempdir()?;
+    let files =
+        nym_pemstore::KeyPairPath::new(folder.path().join("keys/private.pem"), folder.path().join("public.pem"));
+    nym_pemstore::store_keypair(identity, &files)?;
+    println!("file: {:?}", Vec::from_iter(std::fs::read_to_string(&files.private_key_path)?.lines()));
+    let (same, other) = (
+        nym_pemstore::load_keypair::<ed25519::KeyPair>(&files)?,
+        nym_pemstore::load_keypair::<x25519::KeyPair>(&files),
+    );
+    println!("read: {} {}", same.public_key(), other.is_ok());
+    Ok(())
+}
+
+/// Which part of an address is wrong, and how.
+fn mistakes(address: &str) {
+    let with = |old: &str, new: &str| address.replacen(old, new, 1);
+    for wrong in [with("@", ""), with("", "0"), with(".", ".0"), with(".", ".1"), with("@", "@1")] {
+        let error = format!("{:?}", wrong.parse::<Recipient>().err());
+        let variants = error.split(['(', ' ']).filter(|word| word.starts_with(char::is_uppercase));
+        println!("mistake: {:?}", Vec::from_iter(variants.skip(1).take(2).filter(|word| !word.ends_with(','))));
+    }
 }
 
 /// Writes a value, reads it, and shows what is written of that.

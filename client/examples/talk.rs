@@ -6,6 +6,7 @@
 //! talk [--at-once] NETWORK BYTES ADDRESS    writes to somebody who answers with the same, without saying who it is
 //! talk [--at-once] NETWORK stream [BYTES ADDRESS]        the first and the third with a stream
 //! talk [--at-once] NETWORK [anonymous-]socks5 ADDRESS    a proxy to that network requester; prints its URL
+//! talk --paying-from FOLDER NETWORK BYTES                the second as the client of a folder, with its tickets
 //! ```
 //!
 //! NETWORK is the JSON description that a nym-api gives at `v1/network/details`. The first line of output is the client's
@@ -17,7 +18,7 @@ use anyhow::{Context, Result, bail, ensure};
 use futures::StreamExt;
 use nym_sdk::DebugConfig;
 use nym_sdk::mixnet::{
-    IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetMessageSender, ReconstructedMessage, Socks5,
+    IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetMessageSender, ReconstructedMessage, Socks5, StoragePaths,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -27,6 +28,14 @@ const SURBS: u32 = 50;
 #[tokio::main]
 async fn main() -> Result<()> {
     let mut arguments: Vec<String> = std::env::args().skip(1).collect();
+    if arguments.first().is_some_and(|first| first == "--paying-from") {
+        let [_, folder, network, bytes] = &arguments[..] else { bail!("talk --paying-from FOLDER NETWORK BYTES") };
+        let builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(folder)?).await?;
+        let builder = builder.network_details(serde_json::from_str(network)?).enable_credentials_mode();
+        let client = builder.build()?.connect_to_mixnet().await?;
+        println!("{}", client.nym_address());
+        return ask(client, &numbered(bytes)?, None).await;
+    }
     let mut config = DebugConfig::default();
     if arguments.first().is_some_and(|first| first == "--at-once") {
         arguments.remove(0);

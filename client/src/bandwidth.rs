@@ -39,22 +39,22 @@ use crate::{Error, Result};
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Works on a thread of its own, until the result is there or is dropped. The store's futures cannot move between threads, and
-/// packets must go on while a ticket is computed.
+/// packets must go on while a ticket is computed. `None` if the runtime ends.
 pub(crate) fn elsewhere<T: Send + 'static>(
-    work: impl AsyncFnOnce() -> Result<T> + Send + 'static,
-) -> BoxFuture<'static, Result<T>> {
+    work: impl AsyncFnOnce() -> T + Send + 'static,
+) -> BoxFuture<'static, Option<T>> {
     let (wanted, unwanted) = tokio::sync::oneshot::channel::<()>();
     let done = tokio::task::spawn_blocking(move || {
         tokio::runtime::Handle::current().block_on(async {
             tokio::select! {
-                done = work() => done,
-                _ = unwanted => Err(Error::MessageSendingFailure),
+                done = work() => Some(done),
+                _ = unwanted => None,
             }
         })
     });
     Box::pin(async move {
         let _wanted = wanted;
-        done.await.unwrap_or(Err(Error::MessageSendingFailure))
+        done.await.ok()?
     })
 }
 
@@ -90,7 +90,7 @@ impl Acquirer {
         purse: Purse,
     ) -> Result<Self> {
         let network = Network::from(network);
-        let unusable = |error: nyxd_client::ClientError| Error::BadValidatorDetails(error.to_string());
+        let unusable = |error| Error::BadValidatorDetails(Box::new(error));
         let queries = Config::from_network(&network).and_then(QueryClient::connect).map_err(unusable)?;
         let invalid = |_| bip39::Mnemonic::parse_normalized(mnemonic).err().unwrap_or(bip39::Error::InvalidChecksum);
         let signer = AccountKey::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?;
@@ -105,13 +105,14 @@ impl Acquirer {
     fn buy(&self) -> BoxFuture<'_, Result<()>> {
         let (purse, buyer, user, ticket_type) =
             (self.purse.clone(), self.buyer.clone(), self.user.clone(), self.ticket_type);
-        elsewhere(async move || {
+        let buying = elsewhere(async move || {
             let mut progress = |step| tracing::info!(%step, "buying a ticketbook");
             purse.issue(&buyer, &user, ticket_type, &mut progress).await.map_err(|error| match error {
                 StorageError::Ticketbooks(source) => Error::CredentialIssuanceError { source },
                 error => stored(error),
             })
-        })
+        });
+        Box::pin(async { buying.await.ok_or(Error::MessageSendingFailure)? })
     }
 }
 
@@ -165,6 +166,6 @@ impl<St> BandwidthImporter<'_, St> {
     }
 }
 
-pub(crate) fn stored(source: StorageError) -> Error {
+fn stored(source: StorageError) -> Error {
     Error::CredentialStorageError { source: Box::new(source) }
 }

@@ -64,8 +64,8 @@ impl IpMixStream {
     /// Without any, they are those of [`MixnetClient::exits`].
     ///
     /// # Errors
-    /// [`Error::NoPacketRouter`] if there is no router, else the last one's: [`Error::IPRConnectResponseTimeout`],
-    /// [`Error::ConnectDenied`], [`Error::UnknownGateway`].
+    /// [`Error::NoGatewayAvailable`] if there is no router, else the last one's: [`Error::IPRConnectResponseTimeout`],
+    /// [`Error::ConnectDenied`], [`crate::ClientCoreError::NoGatewayWithId`].
     pub fn connect(
         mut client: MixnetClient,
         mut routers: Vec<Recipient>,
@@ -75,7 +75,7 @@ impl IpMixStream {
             if routers.is_empty() {
                 routers = client.exits(ExitKind::IpPacketRouter).await;
             }
-            let mut failure = Error::NoPacketRouter;
+            let mut failure = Error::NoGatewayAvailable;
             for left in (0..routers.len().min(MOST_ROUTERS)).rev() {
                 let connect = if left == 0 { patience.connect } else { patience.connect.min(TRIAL) };
                 let mut carrier = Carrier::new(client, routers[0], Patience { connect, ..patience });
@@ -154,7 +154,7 @@ impl IpMixStream {
     /// The packets that have come; none after ten seconds without. Nothing is lost if this is dropped before it returns.
     ///
     /// # Errors
-    /// Once, why the tunnel has ended: [`Error::IprTunnelDisconnected`], [`Error::IprSilent`],
+    /// Once, why the tunnel has ended: [`Error::IprTunnelDisconnected`], [`crate::ClientCoreError::IprSilent`],
     /// [`Error::IPRClientStreamClosed`]. After that as [`Self::check_connected`].
     pub async fn handle_incoming(&mut self) -> Result<Vec<Bytes>> {
         let mut packets = Vec::new();

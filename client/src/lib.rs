@@ -39,7 +39,7 @@ mod socket;
 pub mod tcp_proxy;
 
 pub use config::{ForgetMe, RememberMe};
-pub use error::{Error, Result};
+pub use error::{BandwidthControllerError, ClientCoreError, Error, GatewayClientError, Result};
 pub use mixnet::transport::{
     ErasedGatewayError, GatewayPacketRouter, GatewayReceiver, GatewaySender, GatewayTransceiver, LocalGateway,
     LocalGatewayError, MockGateway, MockGatewayError, PacketRouter, RemoteGateway,

@@ -21,9 +21,11 @@ mod names;
 pub mod probe;
 mod provider;
 mod registrations;
+pub mod reply_storage;
 mod sender;
 mod sink;
 pub mod socks5;
+pub mod statistics;
 mod storage;
 pub mod stream;
 pub mod topology;
@@ -37,20 +39,19 @@ pub use client::MixnetClient;
 pub use config::{BaseClient, BaseClientConfig, Config};
 pub use connecting::DisconnectedMixnetClient;
 pub use embedding::{
-    ClientRequest, ClientRequestSender, ClientStatsEvents, ClientStatsSender, ConnectionStatsEvent, EventReceiver,
-    EventSender, GatewayConnection, MixTrafficEvent, MixnetClientEvent, RawFd, UserAgent,
+    ClientRequest, ClientRequestSender, EventReceiver, EventSender, GatewayConnection, MixTrafficEvent,
+    MixnetClientEvent, RawFd, UserAgent,
 };
 pub use exits::ExitKind;
-pub use lanes::{ConnectionCommand, ConnectionCommandSender, LaneQueueLengths};
+pub use lanes::{ConnectionCommand, ConnectionCommandSender, LaneQueueLengths, LaneQueueLengthsInner};
 pub use names::resolve_recipient;
 pub use nym_client_core::gateways::{
     ActiveGateway, BadGateway, GatewayDetails, GatewayPublishedData, GatewayRegistration,
 };
 pub use nym_client_core::key_sources::{DerivationMaterial, KeyStore};
 pub use nym_client_core::{
-    AnonymousSenderTag, ClientIdentity, ClientKeys, IncludedSurbs, InputMessage, KeyFormatError, MixPacket,
-    NodeIdentity, PacketType, Recipient, RecipientFormattingError, ReconstructedMessage, TransmissionLane, ed25519,
-    engine, x25519,
+    AnonymousSenderTag, ClientIdentity, ClientKeys, IncludedSurbs, InputMessage, MixPacket, NodeIdentity, PacketType,
+    Recipient, RecipientFormattingError, ReconstructedMessage, TransmissionLane, ed25519, engine, x25519,
 };
 pub use nym_credential_storage::models::StoredIssuedTicketbook;
 pub use nym_credential_storage::storage::Storage as CredentialStorage;
@@ -60,12 +61,14 @@ pub use nym_credential_storage::{
 pub use nym_network_defaults::{ApiUrl, NymNetworkDetails};
 pub use nym_topology::{NymTopology, TopologyProvider};
 pub use provider::{NymApiTopologyProvider, NymApiTopologyProviderConfig};
+pub use reply_storage::CombinedReplyStorage;
 pub use sender::{MixnetClientSender, MixnetMessageSender};
 pub use sink::{DefaultMixnetMessageSinkTranslator, MixnetMessageSink, MixnetMessageSinkTranslator};
 pub use socks5::{NetworkRequesterSelector, Socks5, Socks5MixnetClient};
+pub use statistics::{ClientStatsEvents, ClientStatsSender, ConnectionStatsEvent};
 pub use storage::{
-    ClientKeysPaths, CombinedReplyStorage, CommonClientPaths, EmptyReplyStorage, Ephemeral, GatewaysDetails,
-    GatewaysDetailsStore, InMemEphemeralKeys, MixnetClientStorage, OnDiskKeys, OnDiskPersistent, ReplyStorage,
-    ReplyStorageBackend, StoragePaths,
+    ClientKeysPaths, CommonClientPaths, EmptyReplyStorage, Ephemeral, GatewaysDetails, GatewaysDetailsStore,
+    InMemEphemeralKeys, MixnetClientStorage, OnDiskKeys, OnDiskPersistent, ReplyStorage, ReplyStorageBackend,
+    StoragePaths,
 };
 pub use stream::{MixnetListener, MixnetStream, StreamId};

@@ -33,6 +33,12 @@ impl ShutdownToken {
         Self::default()
     }
 
+    /// Writes into the log; nobody else hears of it.
+    #[deprecated = "log it yourself"]
+    pub fn send_status_msg(&self, status: Box<dyn std::fmt::Display + Send + Sync>) {
+        tracing::warn!(%status, "a task tells its state");
+    }
+
     /// The same token as tokio's.
     pub fn new_from_tokio_token(token: CancellationToken) -> Self {
         Self(token)

@@ -16,7 +16,6 @@ use nym_node_requests::{
     Authentication, ClientMessage, ClientRegistration, GatewayMessage, HandshakePayload, PROTOCOL, TypedError,
 };
 use nym_packets::SessionKey;
-use nym_sdk::Error;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
 use nym_ticketbooks::Store;
 use rand::rngs::OsRng;
@@ -64,7 +63,10 @@ async fn clients_pay_with_tickets_of_their_folder_and_are_told_what_is_missing()
         builder.network_details(details.into()).credentials_mode(pays).build()?.connect_to_mixnet().await
     };
     let refused = connect(&empty, false).await.unwrap_err();
-    assert!(matches!(&refused, Error::GatewayRefused(reason) if reason.contains("tickets only")), "{refused}");
+    assert!(
+        ["the gateway refuses this client", "tickets only"].iter().all(|words| refused.to_string().contains(words)),
+        "{refused}"
+    );
     let without = connect(&empty, true).await.unwrap_err();
     assert!(without.to_string().contains("buy a ticketbook"), "{without}");
 

@@ -125,8 +125,8 @@ impl GatewayTransceiver for Inside {
         None
     }
 
-    async fn send_client_request(&mut self, _: ClientRequest) -> Result<(), Error> {
-        Err(Error::new_unsupported("an exit asks nothing of its own node"))
+    async fn send_client_request(&mut self, _: ClientRequest) -> Result<(), nym_sdk::GatewayClientError> {
+        Err(nym_sdk::GatewayClientError::GatewayError("an exit asks nothing of its own node".to_owned()))
     }
 }
 

@@ -245,13 +245,14 @@ fn ticketbook_exit_code_of(error: &TicketbookError) -> Exit {
         TicketbookError::DepositUncertain { .. }
         | TicketbookError::AfterDeposit { .. }
         | TicketbookError::DepositShort { .. }
+        | TicketbookError::SecondRequest(_)
         | TicketbookError::NotEnoughShares { .. } => Exit::Unknown,
         TicketbookError::NoTickets { .. } => Exit::NotFound,
         TicketbookError::Ecash(_)
         | TicketbookError::File { .. }
         | TicketbookError::Database { .. }
         | TicketbookError::StoreVersion { .. }
-        | TicketbookError::PublishedStore { .. }
+        | TicketbookError::PublishedStore
         | TicketbookError::Corrupt { .. }
         | TicketbookError::OtherNetwork { .. }
         | TicketbookError::Missing { .. }

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use nym_packets::SenderTag;
+use nym_packets::{PacketError, SenderTag};
 use rand::{CryptoRng, RngCore};
 use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -15,8 +15,20 @@ use super::{ed25519, x25519};
 pub type ClientIdentity = ed25519::PublicKey;
 /// Who a gateway is.
 pub type NodeIdentity = ed25519::PublicKey;
-/// Why something is no [`Recipient`] or [`AnonymousSenderTag`].
-pub type RecipientFormattingError = nym_packets::PacketError;
+
+/// Why something is no [`Recipient`].
+#[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages say it")]
+pub enum RecipientFormattingError {
+    #[error("{reason}")]
+    MalformedRecipientError { reason: String },
+    #[error("the part of the address before its `.` is wrong: {0}")]
+    MalformedIdentityError(ed25519::Ed25519RecoveryError),
+    #[error("the part of the address between its `.` and its `@` is wrong: {0}")]
+    MalformedEncryptionKeyError(#[from] x25519::KeyRecoveryError),
+    #[error("the part of the address behind its `@` is wrong: {0}")]
+    MalformedGatewayError(ed25519::Ed25519RecoveryError),
+}
 
 /// The address of a client: `IDENTITY.ENCRYPTION@GATEWAY`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -65,7 +77,12 @@ impl Recipient {
     /// # Errors
     /// Identities that are no keys.
     pub fn try_from_bytes(bytes: [u8; Self::LEN]) -> Result<Self, RecipientFormattingError> {
-        nym_packets::Recipient::from_bytes(&bytes).map(Self::from)
+        Ok(Self {
+            identity: ClientIdentity::from_bytes(&bytes[..32])
+                .map_err(RecipientFormattingError::MalformedIdentityError)?,
+            encryption: x25519::PublicKey::from_bytes(&bytes[32..64])?,
+            gateway: NodeIdentity::from_bytes(&bytes[64..]).map_err(RecipientFormattingError::MalformedGatewayError)?,
+        })
     }
 
     /// Reads an address.
@@ -81,7 +98,7 @@ impl From<nym_packets::Recipient> for Recipient {
     fn from(recipient: nym_packets::Recipient) -> Self {
         Self {
             identity: ed25519::PublicKey(recipient.identity),
-            encryption: x25519::PublicKey(recipient.encryption),
+            encryption: recipient.encryption.into(),
             gateway: ed25519::PublicKey(recipient.gateway),
         }
     }
@@ -89,7 +106,7 @@ impl From<nym_packets::Recipient> for Recipient {
 
 impl From<Recipient> for nym_packets::Recipient {
     fn from(recipient: Recipient) -> Self {
-        Self { identity: recipient.identity.0, encryption: recipient.encryption.0, gateway: recipient.gateway.0 }
+        Self { identity: recipient.identity.0, encryption: recipient.encryption.into(), gateway: recipient.gateway.0 }
     }
 }
 
@@ -97,7 +114,14 @@ impl FromStr for Recipient {
     type Err = RecipientFormattingError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        text.parse::<nym_packets::Recipient>().map(Self::from)
+        let parts = text.split_once('@').and_then(|(client, gateway)| Some((client.split_once('.')?, gateway)));
+        let ((identity, encryption), gateway) = parts
+            .ok_or_else(|| Self::Err::MalformedRecipientError { reason: PacketError::RecipientText.to_string() })?;
+        Ok(Self {
+            identity: identity.parse().map_err(Self::Err::MalformedIdentityError)?,
+            encryption: encryption.parse()?,
+            gateway: gateway.parse().map_err(Self::Err::MalformedGatewayError)?,
+        })
     }
 }
 
@@ -158,7 +182,7 @@ pub struct AnonymousSenderTag(pub(super) SenderTag);
 
 impl AnonymousSenderTag {
     /// The tag's bytes.
-    pub fn to_bytes(self) -> [u8; SenderTag::LEN] {
+    pub fn to_bytes(&self) -> [u8; SenderTag::LEN] {
         self.0.0
     }
 
@@ -176,8 +200,8 @@ impl AnonymousSenderTag {
     ///
     /// # Errors
     /// Anything but 16 bytes in base58.
-    pub fn try_from_base58_string(text: impl AsRef<[u8]>) -> Result<Self, RecipientFormattingError> {
-        let text = std::str::from_utf8(text.as_ref()).map_err(|_| RecipientFormattingError::SenderTagText)?;
+    pub fn try_from_base58_string(text: impl AsRef<[u8]>) -> Result<Self, PacketError> {
+        let text = std::str::from_utf8(text.as_ref()).map_err(|_| PacketError::SenderTagText)?;
         text.parse().map(Self)
     }
 

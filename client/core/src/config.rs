@@ -3,12 +3,14 @@
 //! A few are there only because programs name them, and say so.
 
 mod farewell;
+mod size;
 mod text;
 
 use std::time::Duration;
 
 pub use farewell::{ForgetMe, RememberMe, SessionType};
 use serde::{Deserialize, Serialize};
+pub use size::PacketSize;
 
 use crate::{PacketType, Recipient};
 
@@ -159,24 +161,6 @@ pub struct ReplySurbs {
     pub surb_mix_hops: Option<u8>,
 }
 
-/// The sizes of packets with messages. Nodes see the size: a client hides only among those who use the same.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum PacketSize {
-    /// 2 KiB.
-    #[default]
-    #[serde(rename = "regular")]
-    RegularPacket,
-    /// 8 KiB.
-    #[serde(rename = "extended8")]
-    ExtendedPacket8,
-    /// 16 KiB.
-    #[serde(rename = "extended16")]
-    ExtendedPacket16,
-    /// 32 KiB.
-    #[serde(rename = "extended32")]
-    ExtendedPacket32,
-}
-
 /// Reports of a client's use to a collector. Without effect: this client reports to nobody, and logs a warning if it should.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -202,17 +186,6 @@ impl Traffic {
     /// Whether the second size of packets, if there is one, is another than the first. A client runs either way.
     pub fn validate(&self) -> bool {
         self.secondary_packet_size != Some(self.primary_packet_size)
-    }
-}
-
-impl From<PacketSize> for nym_packets::PacketSize {
-    fn from(size: PacketSize) -> Self {
-        match size {
-            PacketSize::RegularPacket => Self::Regular,
-            PacketSize::ExtendedPacket8 => Self::Extended8,
-            PacketSize::ExtendedPacket16 => Self::Extended16,
-            PacketSize::ExtendedPacket32 => Self::Extended32,
-        }
     }
 }
 

@@ -1,5 +1,8 @@
 //! Identity keys: they name clients and gateways, and sign.
 
+#[cfg(feature = "jwt-simple")]
+mod jwt;
+
 use std::fmt;
 
 pub use ed25519_dalek::{PUBLIC_KEY_LENGTH, SECRET_KEY_LENGTH, SIGNATURE_LENGTH, SignatureError, Verifier};
@@ -11,8 +14,7 @@ pub use serde_helpers::*;
 use zeroize::Zeroizing;
 
 use super::key_forms::{key_forms, public_forms};
-pub use super::keys::KeyFormatError as Ed25519RecoveryError;
-use super::keys::{KeyFormatError, seed};
+use super::keys::{bytes_of_text, seed};
 use super::sphinx::DestinationAddressBytes;
 use super::x25519;
 
@@ -48,29 +50,44 @@ struct UncheckedPair {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Signature(ed25519_dalek::Signature);
 
-key_forms!(Bytes);
-public_forms!(Signature, Bytes);
+/// Text or bytes that are no key, or no signature.
+#[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages say it")]
+pub enum Ed25519RecoveryError {
+    #[error("this is no key or signature: not every 32 bytes are an identity, and a signature has 64")]
+    MalformedBytes(#[from] SignatureError),
+    #[error("this is no key: keys have 32 bytes")]
+    BytesLengthError(#[from] std::array::TryFromSliceError),
+    #[error("this is no identity: give its 32 bytes in base58")]
+    MalformedPublicKeyString { source: bs58::decode::Error },
+    #[error("this is no private key: give its 32 bytes in base58")]
+    MalformedPrivateKeyString { source: bs58::decode::Error },
+    #[error("this is no signature: give its 64 bytes in base58")]
+    MalformedSignatureString { source: bs58::decode::Error },
+}
+
+key_forms!(Bytes, Ed25519RecoveryError);
+public_forms!(Signature, Bytes, Ed25519RecoveryError);
 
 impl PublicKey {
     /// Reads a key.
     ///
     /// # Errors
     /// Other lengths than 32, and bytes that are no point of the curve.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyFormatError> {
-        let bytes = bytes.try_into().map_err(|_| KeyFormatError)?;
-        Identity::from_bytes(bytes).map(Self).map_err(|_| KeyFormatError)
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, Ed25519RecoveryError> {
+        Ok(Identity::from_bytes(bytes.try_into()?).map(Self).map_err(|_| SignatureError::new())?)
     }
 
     /// The same of an array.
     ///
     /// # Errors
     /// Bytes that are no point of the curve.
-    pub fn from_byte_array(bytes: &[u8; PUBLIC_KEY_LENGTH]) -> Result<Self, KeyFormatError> {
+    pub fn from_byte_array(bytes: &[u8; PUBLIC_KEY_LENGTH]) -> Result<Self, Ed25519RecoveryError> {
         Self::from_bytes(bytes)
     }
 
     /// The same point on the other curve (RFC 7748 4.1); it does not fail.
-    pub fn to_x25519(&self) -> Result<x25519::PublicKey, KeyFormatError> {
+    pub fn to_x25519(&self) -> Result<x25519::PublicKey, Ed25519RecoveryError> {
         Ok(self.verifying_key().to_montgomery().to_bytes().into())
     }
 
@@ -103,6 +120,11 @@ impl PrivateKey {
         self.0.to_bytes()
     }
 
+    /// The same, borrowed.
+    pub fn as_bytes(&self) -> &[u8; SECRET_KEY_LENGTH] {
+        self.0.as_bytes()
+    }
+
     /// Signs a message.
     pub fn sign(&self, message: impl AsRef<[u8]>) -> Signature {
         Signature(self.0.sign(message.as_ref()))
@@ -117,8 +139,8 @@ impl PrivateKey {
     ///
     /// # Errors
     /// Other lengths than 32.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyFormatError> {
-        SigningKey::try_from(bytes).map(Self).map_err(|_| KeyFormatError)
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, Ed25519RecoveryError> {
+        Ok(Self(SigningKey::from_bytes(bytes.try_into()?)))
     }
 
     /// The public half.
@@ -170,11 +192,10 @@ impl From<PrivateKey> for KeyPair {
 }
 
 impl TryFrom<UncheckedPair> for KeyPair {
-    type Error = KeyFormatError;
+    type Error = &'static str;
 
-    fn try_from(UncheckedPair { private_key, public_key, index }: UncheckedPair) -> Result<Self, KeyFormatError> {
-        let pair = Self { index, ..private_key.into() };
-        (pair.public == public_key).then_some(pair).ok_or(KeyFormatError)
+    fn try_from(UncheckedPair { private_key, public_key, index }: UncheckedPair) -> Result<Self, Self::Error> {
+        Self { index, ..private_key.into() }.having(public_key)
     }
 }
 
@@ -186,12 +207,12 @@ impl From<PublicKey> for DestinationAddressBytes {
 
 impl Signature {
     /// The signature's bytes.
-    pub fn to_bytes(self) -> [u8; 64] {
+    pub fn to_bytes(&self) -> [u8; 64] {
         self.0.to_bytes()
     }
 
     /// The signature as text.
-    pub fn to_base58_string(self) -> String {
+    pub fn to_base58_string(&self) -> String {
         bs58::encode(self.to_bytes()).into_string()
     }
 
@@ -199,16 +220,17 @@ impl Signature {
     ///
     /// # Errors
     /// Other lengths than 64.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyFormatError> {
-        ed25519_dalek::Signature::from_slice(bytes).map(Self).map_err(|_| KeyFormatError)
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, Ed25519RecoveryError> {
+        Ok(Self(ed25519_dalek::Signature::from_slice(bytes)?))
     }
 
     /// Reads its text.
     ///
     /// # Errors
     /// Anything but 64 bytes in base58.
-    pub fn from_base58_string(text: impl AsRef<[u8]>) -> Result<Self, KeyFormatError> {
-        Self::from_bytes(&bs58::decode(text).into_vec().map_err(|_| KeyFormatError)?)
+    pub fn from_base58_string(text: impl AsRef<[u8]>) -> Result<Self, Ed25519RecoveryError> {
+        let bytes = bytes_of_text(text.as_ref());
+        Self::from_bytes(&bytes.map_err(|source| Ed25519RecoveryError::MalformedSignatureString { source })?)
     }
 }
 

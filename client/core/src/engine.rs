@@ -34,7 +34,7 @@ use nym_packets::{
 use poisson::Stream;
 pub use poisson::exponential;
 use rand_chacha::ChaCha20Rng;
-pub use saved::SavedReplies;
+pub use saved::{SavedKey, SavedReplies};
 pub use unacknowledged::LaneNews;
 use unacknowledged::{Target, Terms, Unacknowledged};
 
@@ -50,7 +50,7 @@ const MOST_UNDER_WAY: usize = 1 << 16;
 /// Recipients put messages of 64 MiB together, all parts with what they cost included.
 const MOST_MESSAGE_BYTES: usize = 48 << 20;
 /// How often a part is sent again where nobody says otherwise.
-const RETRANSMISSIONS: u32 = 10;
+pub(crate) const RETRANSMISSIONS: u32 = 10;
 /// Reply blocks that one message carries to somebody who has asked for them.
 const REPLY_BLOCKS_PER_MESSAGE: u32 = 100;
 /// Packets with such messages that may wait; whoever asks for more then gets nothing.
@@ -229,6 +229,11 @@ impl<F: PacketFormat> Engine<F> {
         }
     }
 
+    /// Its settings.
+    pub fn config(&self) -> &DebugConfig {
+        &self.config
+    }
+
     /// Takes what the gateway delivers, and returns the message that it completes.
     ///
     /// # Errors
@@ -261,15 +266,15 @@ impl<F: PacketFormat> Engine<F> {
             None => self.reassembler.insert(&part, now)?,
         };
         let Some(message) = message else { return Ok(None) };
-        let answered_by = from.as_ref().map(|from| from.recipient.into());
+        let answered_by = from.as_ref().and_then(|from| from.recipient).map(Into::into);
         let message = match Message::from_bytes(&message)? {
             Message::Plain(message) | Message::Reply(Reply::Data(message)) => {
                 Some(ReconstructedMessage { message, sender_tag: None })
             }
             Message::Reply(Reply::ReplyBlockRequest { recipient, amount }) => {
                 // Only by a reply block of its own: an answer to a request at this address would tie the tag to it.
-                if let Some(from) = from.filter(|from| from.recipient == *recipient) {
-                    self.give_more(&from, amount, now);
+                if let Some(from) = from.filter(|from| from.recipient == Some(*recipient)) {
+                    self.give_more(&from, *recipient, amount, now);
                 }
                 None
             }
@@ -360,8 +365,7 @@ impl<F: PacketFormat> Engine<F> {
     }
 
     /// Answers somebody who has no reply blocks left.
-    fn give_more(&mut self, to: &Arc<Correspondent>, amount: u32, now: Duration) {
-        let recipient = to.recipient;
+    fn give_more(&mut self, to: &Arc<Correspondent>, recipient: nym_packets::Recipient, amount: u32, now: Duration) {
         let lane = TransmissionLane::AdditionalReplySurbs;
         let mut left = amount.min(self.config.reply_surbs.maximum_allowed_reply_surb_request_size);
         while left > 0 && self.lanes.len(lane) < MOST_WAITING_REPLY_BLOCKS {

@@ -1,14 +1,18 @@
 //! What a store keeps of a client's gateways (`docs/protocol/clients-and-exit.md` 2.3). It reads the clock, so browsers do not
 //! have it.
 
+mod rows;
+
 use std::sync::Arc;
 
 pub use nym_packets::SessionKey as SharedSymmetricKey;
+pub use rows::*;
 use serde::{Deserialize, Serialize};
 use time::{Duration, OffsetDateTime};
 use url::Url;
 
-use crate::{KeyFormatError, NodeIdentity};
+use crate::NodeIdentity;
+use crate::ed25519::Ed25519RecoveryError;
 
 /// The gateway in the address that a client had last.
 #[derive(Clone, Debug, Default)]
@@ -56,6 +60,15 @@ pub struct CustomGatewayDetails {
     pub data: Option<Vec<u8>>,
 }
 
+/// Which variant of [`GatewayDetails`]; as text `remote` or `custom`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[allow(missing_docs, reason = "as there")]
+pub enum GatewayType {
+    #[default]
+    Remote,
+    Custom,
+}
+
 /// Where a gateway was. It is for programs to read: a client goes by the network's list.
 #[derive(Clone, Debug)]
 pub struct GatewayPublishedData {
@@ -76,21 +89,20 @@ pub struct GatewayListeners {
 
 /// Why a store has no registration to give.
 #[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages say it")]
 pub enum BadGateway {
-    /// The name is no identity.
     #[error("{gateway_id:?} is no gateway: give its identity in base58")]
-    MalformedGatewayIdentity {
-        /// The name.
-        gateway_id: String,
-        /// What is wrong with it.
-        source: KeyFormatError,
-    },
-    /// No key was agreed on with it.
+    MalformedGatewayIdentity { gateway_id: String, source: Ed25519RecoveryError },
     #[error("the client is not registered with {gateway_id}: request that gateway, and connect")]
-    MissingSharedKey {
-        /// Its identity.
-        gateway_id: String,
-    },
+    MissingSharedKey { gateway_id: String },
+    #[error("the key that is stored for {gateway_id} is none: remove that registration")]
+    MalformedSharedKeys { gateway_id: String, source: nym_packets::PacketError },
+    #[error("a stored gateway is {typ:?}, and neither remote nor custom: remove that registration")]
+    InvalidGatewayType { typ: String },
+    #[error("{raw_listener:?}, which is stored for {gateway_id}, is no URL: remove that registration")]
+    MalformedListener { gateway_id: String, raw_listener: String, source: url::ParseError },
+    #[error("{raw_listener:?}, which is stored for a gateway, is no URL: remove that registration")]
+    MalformedListenerNoId { raw_listener: String, source: url::ParseError },
 }
 
 impl GatewayRegistration {
@@ -137,10 +149,58 @@ impl GatewayDetails {
         }
     }
 
+    /// When what is known of its websockets is too old. The name is spelt as published.
+    pub fn details_exipration(&self) -> Option<OffsetDateTime> {
+        match self {
+            Self::Remote(remote) => Some(remote.published_data.expiration_timestamp),
+            Self::Custom(_) => None,
+        }
+    }
+
+    /// Which variant.
+    pub fn typ(&self) -> GatewayType {
+        if self.is_custom() { GatewayType::Custom } else { GatewayType::Remote }
+    }
+
     /// Whether it is behind a transport of the program.
     pub fn is_custom(&self) -> bool {
         matches!(self, Self::Custom(_))
     }
+}
+
+impl CustomGatewayDetails {
+    /// Without data.
+    pub fn new(gateway_id: NodeIdentity) -> Self {
+        Self { gateway_id, data: None }
+    }
+}
+
+impl std::fmt::Display for GatewayType {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.pad(match self {
+            Self::Remote => "remote",
+            Self::Custom => "custom",
+        })
+    }
+}
+
+impl std::str::FromStr for GatewayType {
+    type Err = BadGateway;
+
+    fn from_str(text: &str) -> Result<Self, BadGateway> {
+        let named = [Self::Remote, Self::Custom].into_iter().find(|kind| kind.to_string() == text);
+        named.ok_or_else(|| BadGateway::InvalidGatewayType { typ: text.to_owned() })
+    }
+}
+
+/// The gateway that a store knows by this text.
+///
+/// # Errors
+/// [`BadGateway::MalformedGatewayIdentity`].
+pub fn gateway_named(gateway_id: &str) -> Result<NodeIdentity, BadGateway> {
+    gateway_id
+        .parse()
+        .map_err(|source| BadGateway::MalformedGatewayIdentity { gateway_id: gateway_id.to_owned(), source })
 }
 
 impl GatewayPublishedData {

@@ -3,15 +3,15 @@
 use std::fmt;
 
 use ed25519_dalek::SIGNATURE_LENGTH;
-use serde::de::{Error, SeqAccess, Visitor};
+use serde::de::{Error, SeqAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::keys::KeyFormatError;
+use super::keys::bytes_of_text;
 
-/// For the `PublicKey`, `PrivateKey` and `KeyPair` of the module that calls it, with the [`Form`] of the first.
+/// For the `PublicKey`, `PrivateKey` and `KeyPair` of the module that calls it, with the [`Form`] of the first and their error.
 macro_rules! key_forms {
-    ($form:ident) => {
-        crate::key_forms::public_forms!(PublicKey, $form);
+    ($form:ident, $error:ident) => {
+        crate::key_forms::public_forms!(PublicKey, $form, $error);
 
         impl PublicKey {
             /// The key's bytes.
@@ -33,8 +33,9 @@ macro_rules! key_forms {
             ///
             /// # Errors
             /// As [`Self::from_bytes`].
-            pub fn from_base58_string(text: impl AsRef<[u8]>) -> Result<Self, KeyFormatError> {
-                Self::from_bytes(&crate::keys::key_of_text(text.as_ref())?)
+            pub fn from_base58_string(text: impl AsRef<[u8]>) -> Result<Self, $error> {
+                let bytes = crate::keys::bytes_of_text(text.as_ref());
+                Self::from_bytes(&bytes.map_err(|source| $error::MalformedPublicKeyString { source })?)
             }
         }
 
@@ -53,8 +54,9 @@ macro_rules! key_forms {
             ///
             /// # Errors
             /// As [`Self::from_bytes`].
-            pub fn from_base58_string(text: impl AsRef<[u8]>) -> Result<Self, KeyFormatError> {
-                Self::from_bytes(&*zeroize::Zeroizing::new(crate::keys::key_of_text(text.as_ref())?))
+            pub fn from_base58_string(text: impl AsRef<[u8]>) -> Result<Self, $error> {
+                let bytes = crate::keys::bytes_of_text(text.as_ref());
+                Self::from_bytes(&bytes.map_err(|source| $error::MalformedPrivateKeyString { source })?)
             }
         }
 
@@ -69,13 +71,17 @@ macro_rules! key_forms {
                 &self.private
             }
 
-            /// Reads both.
+            /// Reads both. The public half is that of the private one, whichever is given.
             ///
             /// # Errors
-            /// Halves that do not belong together.
-            pub fn from_bytes(private: &[u8], public: &[u8]) -> Result<Self, KeyFormatError> {
-                let pair = Self::from(PrivateKey::from_bytes(private)?);
-                (pair.public.as_bytes() == public).then_some(pair).ok_or(KeyFormatError)
+            /// Bytes that are no keys.
+            pub fn from_bytes(private: &[u8], public: &[u8]) -> Result<Self, $error> {
+                Ok((PrivateKey::from_bytes(private)?, PublicKey::from_bytes(public)?).into())
+            }
+
+            /// Itself, if a stored public half is its own.
+            fn having(self, public: PublicKey) -> Result<Self, &'static str> {
+                (self.public == public).then_some(self).ok_or("the halves of this key do not belong together")
             }
         }
 
@@ -94,9 +100,9 @@ macro_rules! key_forms {
         }
 
         impl std::str::FromStr for PrivateKey {
-            type Err = KeyFormatError;
+            type Err = $error;
 
-            fn from_str(text: &str) -> Result<Self, KeyFormatError> {
+            fn from_str(text: &str) -> Result<Self, $error> {
                 Self::from_base58_string(text)
             }
         }
@@ -142,7 +148,7 @@ macro_rules! key_forms {
 
 /// Prints and parses something public as its base58, and serialises it in a [`Form`].
 macro_rules! public_forms {
-    ($name:ident, $form:ident) => {
+    ($name:ident, $form:ident, $error:ident) => {
         impl serde::Serialize for $name {
             fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
                 crate::key_forms::Form::$form.write(&self.to_bytes(), serializer)
@@ -156,9 +162,9 @@ macro_rules! public_forms {
         }
 
         impl std::str::FromStr for $name {
-            type Err = KeyFormatError;
+            type Err = $error;
 
-            fn from_str(text: &str) -> Result<Self, KeyFormatError> {
+            fn from_str(text: &str) -> Result<Self, $error> {
                 Self::from_base58_string(text)
             }
         }
@@ -245,9 +251,8 @@ impl<'de> Visitor<'de> for AnyForm {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Vec<u8>, E> {
-        let mut bytes = [0; SIGNATURE_LENGTH];
-        let len = bs58::decode(text).onto(&mut bytes).map_err(|_| E::custom(KeyFormatError))?;
-        self.visit_bytes(&bytes[..len])
+        let bytes = bytes_of_text(text.as_bytes());
+        self.visit_bytes(&bytes.map_err(|_| E::invalid_value(Unexpected::Other("other text"), &Self))?)
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut numbers: A) -> Result<Vec<u8>, A::Error> {

@@ -8,13 +8,6 @@ use zeroize::Zeroizing;
 
 use super::{ed25519, x25519};
 
-/// Text or bytes that are no key, or no signature.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "this is no key or signature: they are 32 and 64 bytes, or their base58, and not every 32 bytes are an identity"
-)]
-pub struct KeyFormatError;
-
 /// Who a client is, what its messages are encrypted for, and what it knows its acks by.
 #[derive(Clone, Debug)]
 pub struct ClientKeys {
@@ -61,10 +54,10 @@ pub(super) fn seed(rng: &mut (impl RngCore + CryptoRng)) -> Zeroizing<[u8; 32]> 
     seed
 }
 
-pub(super) fn key_of_text(text: &[u8]) -> Result<[u8; 32], KeyFormatError> {
-    let mut key = [0; 32];
-    match bs58::decode(text).onto(&mut key) {
-        Ok(32) => Ok(key),
-        _ => Err(KeyFormatError),
-    }
+/// Base58 takes quadratic time, so text for more than a signature is refused.
+pub(super) fn bytes_of_text(text: &[u8]) -> Result<Zeroizing<Vec<u8>>, bs58::decode::Error> {
+    let mut bytes = Zeroizing::new(vec![0; ed25519::SIGNATURE_LENGTH]);
+    let len = bs58::decode(text).onto(bytes.as_mut_slice())?;
+    bytes.truncate(len);
+    Ok(bytes)
 }

@@ -23,5 +23,5 @@ pub mod x25519;
 pub use address::{AnonymousSenderTag, ClientIdentity, NodeIdentity, Recipient, RecipientFormattingError};
 pub use config::DebugConfig;
 pub use error::{Error, Result};
-pub use keys::{ClientKeys, KeyFormatError};
+pub use keys::ClientKeys;
 pub use messages::{IncludedSurbs, InputMessage, MixPacket, PacketType, ReconstructedMessage, TransmissionLane};

@@ -122,7 +122,8 @@ impl InputMessage {
 
     /// See [`Self::Reply`]. Its packets are sent again ten times at most, whatever the settings allow: each takes a reply block.
     pub fn new_reply(tag: AnonymousSenderTag, data: Vec<u8>, lane: TransmissionLane, kind: Option<PacketType>) -> Self {
-        Self::Reply { recipient_tag: tag, data, lane, max_retransmissions: Some(10) }.wrapped(kind)
+        Self::Reply { recipient_tag: tag, data, lane, max_retransmissions: Some(crate::engine::RETRANSMISSIONS) }
+            .wrapped(kind)
     }
 
     /// See [`Self::Premade`].
@@ -196,6 +197,24 @@ impl Default for IncludedSurbs {
     }
 }
 
+impl PacketType {
+    /// Always.
+    pub fn is_mix(self) -> bool {
+        true
+    }
+
+    /// Never: no node takes those.
+    pub fn is_outfox(self) -> bool {
+        false
+    }
+}
+
+impl std::fmt::Display for PacketType {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        std::fmt::Debug::fmt(self, formatter)
+    }
+}
+
 impl ReconstructedMessage {
     /// What it says, and whom to answer.
     pub fn into_inner(self) -> (Vec<u8>, Option<AnonymousSenderTag>) {
@@ -205,6 +224,12 @@ impl ReconstructedMessage {
     /// One of an anonymous sender.
     pub fn new(message: Vec<u8>, sender_tag: AnonymousSenderTag) -> Self {
         Self { message, sender_tag: Some(sender_tag) }
+    }
+}
+
+impl From<Vec<u8>> for ReconstructedMessage {
+    fn from(message: Vec<u8>) -> Self {
+        Self { message, sender_tag: None }
     }
 }
 

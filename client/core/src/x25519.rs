@@ -4,10 +4,9 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use nym_packets::SecretKey;
 use rand::{CryptoRng, RngCore};
 use serde::{Deserialize, Serialize};
+use x25519_dalek::StaticSecret;
 
 use super::key_forms::key_forms;
-use super::keys::KeyFormatError;
-pub use super::keys::KeyFormatError as KeyRecoveryError;
 
 /// Bytes of a private key.
 pub const PRIVATE_KEY_SIZE: usize = 32;
@@ -16,13 +15,13 @@ pub const PUBLIC_KEY_SIZE: usize = 32;
 /// Bytes of what two keys share.
 pub const SHARED_SECRET_SIZE: usize = 32;
 
-/// A public key.
+/// A public key. Both halves are held as `x25519-dalek` has them, since programs borrow them so; `nym-packets` computes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub struct PublicKey(pub nym_packets::PublicKey);
+pub struct PublicKey(x25519_dalek::PublicKey);
 
 /// A private key. Wiped when dropped; `Debug` hides it.
-#[derive(Clone, Debug)]
-pub struct PrivateKey(pub SecretKey);
+#[derive(Clone)]
+pub struct PrivateKey(StaticSecret);
 
 /// Both halves of a key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -41,21 +40,43 @@ struct UncheckedPair {
     public_key: PublicKey,
 }
 
-key_forms!(Array);
+/// Text or bytes that are no key.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages say it")]
+pub enum KeyRecoveryError {
+    #[error("this is no public key: it has {received} bytes, not {expected}")]
+    InvalidSizePublicKey { received: usize, expected: usize },
+    #[error("this is no private key: it has {received} bytes, not {expected}")]
+    InvalidSizePrivateKey { received: usize, expected: usize },
+    #[error("this is no public key: give its 32 bytes in base58")]
+    MalformedPublicKeyString { source: bs58::decode::Error },
+    #[error("this is no private key: give its 32 bytes in base58")]
+    MalformedPrivateKeyString { source: bs58::decode::Error },
+    /// Never returned; programs may name it.
+    #[error("a handshake does not take this key")]
+    IncompatiblePSQPrivateKey,
+}
+
+key_forms!(Array, KeyRecoveryError);
 
 impl PublicKey {
     /// Reads a key.
     ///
     /// # Errors
     /// Other lengths than 32.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyFormatError> {
-        let bytes = bytes.try_into().map_err(|_| KeyFormatError)?;
-        Ok(Self(nym_packets::PublicKey::from_bytes(bytes)))
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyRecoveryError> {
+        let wrong = |_| KeyRecoveryError::InvalidSizePublicKey { received: bytes.len(), expected: PUBLIC_KEY_SIZE };
+        bytes.try_into().map(Self::from_byte_array).map_err(wrong)
     }
 
     /// Takes a key's bytes.
     pub fn from_byte_array(bytes: &[u8; PUBLIC_KEY_SIZE]) -> Self {
-        Self(nym_packets::PublicKey::from_bytes(*bytes))
+        Self((*bytes).into())
+    }
+
+    /// The key of `x25519-dalek`.
+    pub fn inner(&self) -> x25519_dalek::PublicKey {
+        self.0
     }
 
     /// The key as WireGuard writes it.
@@ -82,25 +103,35 @@ impl PrivateKey {
 
     /// Takes them.
     pub fn from_secret(bytes: [u8; PRIVATE_KEY_SIZE]) -> Self {
-        Self(SecretKey::from_bytes(bytes))
+        Self(bytes.into())
+    }
+
+    /// The key of `x25519-dalek`.
+    pub fn inner(&self) -> &StaticSecret {
+        &self.0
     }
 
     /// Reads them.
     ///
     /// # Errors
     /// Other lengths than 32.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyFormatError> {
-        bytes.try_into().map(SecretKey::from_bytes).map(Self).map_err(|_| KeyFormatError)
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, KeyRecoveryError> {
+        let wrong = |_| KeyRecoveryError::InvalidSizePrivateKey { received: bytes.len(), expected: PRIVATE_KEY_SIZE };
+        bytes.try_into().map(Self::from_secret).map_err(wrong)
     }
 
     /// The public half.
     pub fn public_key(&self) -> PublicKey {
-        PublicKey(self.0.public_key())
+        self.for_packets().public_key().into()
     }
 
     /// What it shares with the owner of another key.
     pub fn diffie_hellman(&self, theirs: &PublicKey) -> [u8; 32] {
-        self.0.shared_with(&theirs.0)
+        self.for_packets().shared_with(&(*theirs).into())
+    }
+
+    pub(crate) fn for_packets(&self) -> SecretKey {
+        SecretKey::from_bytes(self.to_bytes())
     }
 }
 
@@ -112,7 +143,7 @@ impl KeyPair {
 
     /// The pair of a key that was kept.
     pub fn from_private(key: SecretKey) -> Self {
-        PrivateKey(key).into()
+        PrivateKey::from_secret(*key.as_bytes()).into()
     }
 }
 
@@ -123,16 +154,66 @@ impl From<PrivateKey> for KeyPair {
 }
 
 impl TryFrom<UncheckedPair> for KeyPair {
-    type Error = KeyFormatError;
+    type Error = &'static str;
 
-    fn try_from(pair: UncheckedPair) -> Result<Self, KeyFormatError> {
-        Self::from_bytes(pair.private_key.as_bytes(), pair.public_key.as_bytes())
+    fn try_from(pair: UncheckedPair) -> Result<Self, Self::Error> {
+        Self::from(pair.private_key).having(pair.public_key)
     }
 }
 
 impl From<[u8; PUBLIC_KEY_SIZE]> for PublicKey {
     fn from(bytes: [u8; PUBLIC_KEY_SIZE]) -> Self {
         Self::from_byte_array(&bytes)
+    }
+}
+
+impl From<nym_packets::PublicKey> for PublicKey {
+    fn from(key: nym_packets::PublicKey) -> Self {
+        key.to_bytes().into()
+    }
+}
+
+impl From<PublicKey> for nym_packets::PublicKey {
+    fn from(key: PublicKey) -> Self {
+        Self::from_bytes(key.to_bytes())
+    }
+}
+
+impl From<x25519_dalek::PublicKey> for PublicKey {
+    fn from(key: x25519_dalek::PublicKey) -> Self {
+        Self(key)
+    }
+}
+
+impl From<PublicKey> for x25519_dalek::PublicKey {
+    fn from(key: PublicKey) -> Self {
+        key.0
+    }
+}
+
+impl From<StaticSecret> for PrivateKey {
+    fn from(key: StaticSecret) -> Self {
+        Self(key)
+    }
+}
+
+impl std::ops::Deref for PublicKey {
+    type Target = x25519_dalek::PublicKey;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl AsRef<StaticSecret> for PrivateKey {
+    fn as_ref(&self) -> &StaticSecret {
+        &self.0
+    }
+}
+
+impl std::fmt::Debug for PrivateKey {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str("PrivateKey(..)")
     }
 }
 
@@ -150,6 +231,7 @@ impl AsRef<[u8]> for PrivateKey {
 
 /// Keys as text, in types that derive serde's traits.
 pub mod serde_helpers {
+
     crate::key_forms::text_helper!(bs58_x25519_pubkey, PublicKey);
 
     /// For `#[serde(with = "…")]`: as base58, if there is one.

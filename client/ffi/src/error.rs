@@ -34,10 +34,13 @@ impl Error {
 
 impl From<nym_sdk::Error> for Error {
     fn from(error: nym_sdk::Error) -> Self {
-        use nym_sdk::Error::{MessageSendingFailure, MessageTooLong, Packet, UnknownRecipient};
+        use nym_sdk::ClientCoreError::{MessageTooLong, Packet, UnknownRecipient};
+        use nym_sdk::Error::{ClientCoreError, MessageSendingFailure};
         match error {
             MessageSendingFailure => Self::Ended,
-            MessageTooLong { .. } | Packet(_) | UnknownRecipient { .. } => Self::BadArgument(error.to_string()),
+            ClientCoreError(MessageTooLong { .. } | Packet(_) | UnknownRecipient { .. }) => {
+                Self::BadArgument(error.to_string())
+            }
             _ => Self::Failed(error.to_string()),
         }
     }

@@ -51,7 +51,8 @@ pub struct Session {
     state: State,
     version: u8,
     sequence: u32,
-    incoming: Order<IpPacketResponse>,
+    /// With the MTU that each tells.
+    incoming: Order<(IpPacketResponse, Option<u16>)>,
     /// When the router was last heard or asked, and how often it was asked since it was heard.
     contact: Duration,
     unanswered: u32,
@@ -142,7 +143,7 @@ impl Session {
             && let Ok(frame) = StreamFrame::from_bytes(message)
             && frame.stream == self.id
             && self.state != State::Ended
-            && let Ok(response) = IpPacketResponse::from_bytes(frame.data)
+            && let Ok(response) = IpPacketResponse::from_bytes_with_mtu(frame.data)
         {
             self.incoming.push(frame.sequence, response, now);
         }
@@ -204,7 +205,7 @@ impl Session {
         }
     }
 
-    fn read(&mut self, response: IpPacketResponse, now: Duration) -> Option<Event> {
+    fn read(&mut self, (response, mtu): (IpPacketResponse, Option<u16>), now: Duration) -> Option<Event> {
         let connected = self.state == State::Connected;
         if connected {
             (self.contact, self.unanswered) = (now, 0);
@@ -220,7 +221,7 @@ impl Session {
             ControlResponse::Connect(connect) if !connected => Some(match connect.reply {
                 ConnectResponseReply::Success(success) => {
                     (self.state, self.contact, self.unanswered) = (State::Connected, now, 0);
-                    Event::Connected { ips: success.ips, mtu: success.mtu }
+                    Event::Connected { ips: success.ips, mtu }
                 }
                 ConnectResponseReply::Failure(reason) => self.end(End::Denied(reason)),
             }),

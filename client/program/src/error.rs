@@ -62,15 +62,19 @@ impl Error {
     }
 
     pub fn exit(&self) -> Exit {
-        use nym_sdk::Error as Sdk;
+        use nym_sdk::{ClientCoreError as Core, Error as Sdk};
         match self {
             Self::Usage(_) => Exit::Usage,
-            Self::NoNetwork | Self::Network(_) | Self::Client(Sdk::NoNymAPIUrl) => Exit::Network,
+            Self::NoNetwork
+            | Self::Network(_)
+            | Self::Client(Sdk::NoNymAPIUrl | Sdk::ClientCoreError(Core::ListOfNymApisIsEmpty)) => Exit::Network,
             Self::Key(_) | Self::Client(Sdk::KeyStorageError { .. }) => Exit::Secret,
             Self::Connection(_) | Self::Topology(_) | Self::Silent(_) => Exit::Node,
             Self::Value { .. } | Self::Settings(_) | Self::File(_) | Self::Tickets(_) => Exit::Input,
-            Self::Client(Sdk::UnknownRecipient { .. }) => Exit::Input,
-            Self::NoClient(_) | Self::NotRegistered(_) | Self::Client(Sdk::UnknownGateway(_)) => Exit::NotFound,
+            Self::Client(Sdk::ClientCoreError(Core::UnknownRecipient { .. })) => Exit::Input,
+            Self::NoClient(_)
+            | Self::NotRegistered(_)
+            | Self::Client(Sdk::ClientCoreError(Core::NoGatewayWithId(_))) => Exit::NotFound,
             Self::Listen { .. } | Self::Failed(_) | Self::Client(_) | Self::System(_) => Exit::Other,
         }
     }
@@ -78,13 +82,17 @@ impl Error {
 
 impl From<nym_sdk::Error> for Error {
     fn from(error: nym_sdk::Error) -> Self {
-        use nym_sdk::Error::{Deadline, Directory, Gateway, GatewayRefused, Topology};
-        match error {
-            Deadline { .. } | Directory(_) | Gateway { .. } | GatewayRefused(_) | Topology(_) => {
-                Self::Connection(error)
+        use nym_sdk::ClientCoreError::{Deadline, GatewayClientError, InsufficientNetworkTopology, NymApiQueryFailure};
+        let is_the_networks = match &error {
+            nym_sdk::Error::ClientCoreError(GatewayClientError { source, .. }) => {
+                !matches!(**source, nym_sdk::GatewayClientError::BandwidthControllerError(_))
             }
-            _ => Self::Client(error),
-        }
+            nym_sdk::Error::ClientCoreError(
+                Deadline { .. } | NymApiQueryFailure { .. } | InsufficientNetworkTopology(_),
+            ) => true,
+            _ => false,
+        };
+        if is_the_networks { Self::Connection(error) } else { Self::Client(error) }
     }
 }
 

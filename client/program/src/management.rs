@@ -183,7 +183,7 @@ async fn register(setup: &Setup, storage: OnDiskPersistent) -> Result<NodeIdenti
     // A client that does not pay would ask for free bandwidth, and be refused where gateways want tickets.
     let mut client = setup.builder()?.enable_credentials_mode().set_storage(storage).build()?;
     client.setup_gateway().await?;
-    Ok(client.gateway().ok_or(nym_sdk::Error::NoGatewayAvailable)?)
+    Ok(client.gateway().ok_or(nym_sdk::Error::from(nym_sdk::ClientCoreError::NoGatewaysOnNetwork))?)
 }
 
 async fn switch(home: &mut Home, gateway: NodeIdentity) -> Result<()> {

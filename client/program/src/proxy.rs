@@ -57,7 +57,9 @@ impl Client {
         // Its clients connect later, when nobody may be watching any more.
         let is_gateway = |node: &nym_topology::Node| node.identity == server.gateway().to_bytes();
         if setup.file_of_nodes.is_none() && !setup.topology().await?.nodes.iter().any(is_gateway) {
-            return Err(nym_sdk::Error::UnknownGateway(server.gateway()).into());
+            return Err(
+                nym_sdk::Error::from(nym_sdk::ClientCoreError::NoGatewayWithId(server.gateway().to_string())).into()
+            );
         }
         let listener = listen(&self.host, self.port).await?;
         let (stop, local) = (stop_signal()?, listener.local_addr()?);

@@ -65,8 +65,10 @@ impl Command {
         | Self::ImportMasterVerificationKey(Import { client, .. })
         | Self::ShowTicketBooks(client)) = &self;
         let Home { config, paths, .. } = Home::open(kind, &client.id)?;
-        let store =
-            Store::open(config.client.credentials_store.as_ref().unwrap_or(&paths.credential_database_path)).await?;
+        let store = Store::open_or_take_over(
+            config.client.credentials_store.as_ref().unwrap_or(&paths.credential_database_path),
+        )
+        .await?;
         let epoch = match self {
             Self::ShowTicketBooks(_) => return show(&store).await,
             Self::ImportTicketBook { import, standalone, .. } => {

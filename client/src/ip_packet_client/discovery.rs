@@ -52,11 +52,11 @@ pub async fn retrieve_exit_nodes_with_performance(client: Client) -> Result<Vec<
 /// One of them, drawn by performance; any one where nothing has been measured yet.
 ///
 /// # Errors
-/// [`Error::NoPacketRouter`], [`Error::GatewayDirectoryError`].
+/// [`Error::NoGatewayAvailable`], [`Error::GatewayDirectoryError`].
 pub async fn get_best_ipr(client: Client) -> Result<Recipient> {
     let routers = retrieve_exit_nodes_with_performance(client).await?;
     let rng = &mut rand::thread_rng();
     let drawn =
         routers.choose_weighted(rng, |router| u64::from(router.performance)).ok().or_else(|| routers.choose(rng));
-    drawn.map(|router| router.address).ok_or(Error::NoPacketRouter)
+    drawn.map(|router| router.address).ok_or(Error::NoGatewayAvailable)
 }

@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 
 use crate::mixnet::{InputMessage, MixnetClient, MixnetMessageSender, Recipient, TransmissionLane};
-use crate::{Error, Result};
+use crate::{ClientCoreError, Error, Result};
 
 const LANE: TransmissionLane = TransmissionLane::General;
 /// Messages in the client's queue. Packets wait before it, where they can still share a bundle.
@@ -110,7 +110,7 @@ impl Carrier {
             Event::Connected { .. } | Event::Packets(_) => {}
             Event::Ended(End::NoAnswer) => return Err(Error::IPRConnectResponseTimeout),
             Event::Ended(End::Denied(reason)) => return Err(Error::ConnectDenied(reason)),
-            Event::Ended(End::Silent) => return Err(Error::IprSilent),
+            Event::Ended(End::Silent) => return Err(ClientCoreError::IprSilent.into()),
             Event::Ended(end @ (End::Dismissed(_) | End::Closed)) => {
                 tracing::warn!("{end}");
                 return Err(Error::IprTunnelDisconnected);
@@ -132,6 +132,6 @@ impl Carrier {
         let message = InputMessage::new_anonymous(self.router, message, reply_blocks, LANE, None);
         let (stage, limit) = ("waiting for the gateway to take a tunnel's packets", self.patience.silence);
         let sending = self.client.send(message.with_max_retransmissions(retransmissions));
-        timeout(limit, sending).await.unwrap_or(Err(Error::Deadline { stage, limit }))
+        timeout(limit, sending).await.unwrap_or(Err(ClientCoreError::Deadline { stage, limit }.into()))
     }
 }

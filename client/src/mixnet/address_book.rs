@@ -30,7 +30,7 @@ impl AddressBook {
     /// The address that a text is or names.
     ///
     /// # Errors
-    /// [`Error::UnknownRecipient`](crate::Error::UnknownRecipient).
+    /// [`crate::ClientCoreError::UnknownRecipient`].
     pub fn resolve<'a>(&'a self, address_or_name: &'a str) -> BoxFuture<'a, Result<Recipient>> {
         Box::pin(async move {
             if let Some(address) = address_or_name.parse().ok().or_else(|| self.remembered(address_or_name)) {

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::gateway::{Account, Connection};
 use super::wallet::Wallet;
-use crate::{Error, Result};
+use crate::error::{GatewayClientError, GatewayResult};
 
 /// Below so many bytes it asks for more.
 const LOW: i64 = 40_000_000;
@@ -32,7 +32,7 @@ enum Stage {
     /// There is enough, or no way to get more.
     Idle,
     /// A ticket takes some time.
-    Paying(JoinHandle<Result<Vec<u8>>>),
+    Paying(JoinHandle<GatewayResult<Vec<u8>>>),
     Ready(ClientMessage),
     /// The gateway is to answer.
     Asked,
@@ -45,7 +45,7 @@ pub(super) async fn top_up(
     mut connection: Connection,
     wallet: Option<&Arc<Wallet>>,
     is_first: bool,
-) -> Result<Connection> {
+) -> GatewayResult<Connection> {
     match ask(account, &mut connection, wallet, is_first).await {
         // The gateway has forgotten what it delivered meanwhile: that has to reach the application, which then tries again.
         Err(error) if !connection.early.is_empty() => tracing::warn!(%error, "messages have come, and no bandwidth"),
@@ -59,7 +59,7 @@ async fn ask(
     connection: &mut Connection,
     wallet: Option<&Arc<Wallet>>,
     is_first: bool,
-) -> Result<()> {
+) -> GatewayResult<()> {
     while connection.bandwidth < LOW {
         let request = match wallet {
             None => ClientMessage::ClaimFreeTestnetBandwidth,
@@ -76,8 +76,10 @@ async fn ask(
         match (&answer, wallet) {
             (Ok(GatewayMessage::Bandwidth { available_total, .. }), _) => connection.bandwidth = *available_total,
             (Ok(GatewayMessage::TypedError { error: TypedError::TicketReplay }), Some(_)) => {}
-            (Ok(_), _) => return Err(Error::GatewayRefused("it does not say what bandwidth there is".to_owned())),
-            (Err(Error::GatewayRefused(_)), Some(wallet)) => wallet.refused(),
+            (Ok(_), _) => {
+                return Err(GatewayClientError::GatewayError("it does not say what bandwidth there is".to_owned()));
+            }
+            (Err(GatewayClientError::GatewayError(_)), Some(wallet)) => wallet.refused(),
             (Err(_), _) => {}
         }
         answer?;

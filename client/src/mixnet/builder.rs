@@ -72,7 +72,7 @@ impl MixnetClientBuilder<OnDiskPersistent> {
     /// A client that has the same address each time. Its files are made if they are not there.
     ///
     /// # Errors
-    /// [`Error::StorageInUse`], files that cannot be made.
+    /// [`crate::ClientCoreError::StorageInUse`], files that cannot be made.
     pub async fn new_with_default_storage(paths: StoragePaths) -> Result<Self> {
         Ok(Self::new_with_storage(paths.initialise_default_persistent_storage().await?))
     }
@@ -302,7 +302,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// Checks what was given.
     ///
     /// # Errors
-    /// [`Error::NoNetwork`](crate::Error::NoNetwork), incomplete environments, text that is no URL, a gateway that is no key.
+    /// [`crate::ClientCoreError::NoNetwork`], incomplete environments, text that is no URL, a gateway that is no key.
     pub fn build(self) -> Result<DisconnectedMixnetClient<S>> {
         let purse =
             self.settings.tickets.clone().unwrap_or_else(|| Purse::new(self.storage.credential_store().clone()));

@@ -142,7 +142,7 @@ impl MixnetClient {
     /// From then on the client has streams only: [`Self::wait_for_messages`] returns `None`, and messages are refused.
     ///
     /// # Errors
-    /// [`Error::UnknownGateway`], [`Error::MessageSendingFailure`].
+    /// [`crate::ClientCoreError::NoGatewayWithId`], [`Error::MessageSendingFailure`].
     pub async fn open_stream(&mut self, recipient: Recipient, surbs: Option<u32>) -> Result<MixnetStream> {
         self.leave_to_streams();
         self.open_beside_messages(recipient, surbs.unwrap_or(10))

@@ -34,7 +34,7 @@ use super::{
     MixnetClientStorage, NodeIdentity,
 };
 use crate::bandwidth::{Acquirer, BandwidthAcquireClient, BandwidthImporter, TicketType};
-use crate::{Error, Result};
+use crate::{ClientCoreError, Error, Result};
 
 /// Between looks for a network that is not there yet.
 const RETRY: Duration = Duration::from_secs(2);
@@ -126,14 +126,12 @@ impl<S> fmt::Debug for DisconnectedMixnetClient<S> {
 
 impl Plan {
     fn new(mut settings: Settings, store: Arc<dyn Store>, purse: Purse) -> Result<Self> {
-        let gateway = settings.gateway.as_ref().map(|gateway| {
-            let unreadable =
-                |_| Error::new_unsupported(format!("{gateway:?} is no gateway: give its identity in base58"));
-            gateway.parse::<NodeIdentity>().map_err(unreadable)
-        });
+        let gateway = settings.gateway.as_deref().map(str::parse::<NodeIdentity>);
         let network =
             match settings.network.clone().map_or_else(network_of_environment, |written| Ok(written.try_into()?)) {
-                Err(Error::NoNetwork) if settings.provider.is_some() => NymNetworkDetails::new(""),
+                Err(Error::ClientCoreError(ClientCoreError::NoNetwork)) if settings.provider.is_some() => {
+                    NymNetworkDetails::new("")
+                }
                 network => network?,
             };
         if settings.no_hostname && settings.choice.force_tls {
@@ -154,7 +152,7 @@ impl Plan {
         Ok(Self {
             settings,
             network,
-            gateway: gateway.transpose()?,
+            gateway: gateway.transpose().map_err(ClientCoreError::UnableToCreatePublicKeyFromGatewayId)?,
             store,
             access,
             purse,
@@ -236,7 +234,8 @@ impl Plan {
             .pays
             .then(|| Arc::new(Wallet::new(self.purse.clone(), gateway.to_bytes(), self.network.clone())));
         if wallet.is_some() {
-            connection = top_up(&account, connection, wallet.as_ref(), true).await?;
+            connection =
+                top_up(&account, connection, wallet.as_ref(), true).await.map_err(|error| error.at(gateway))?;
         }
         self.start(gateway, Carrier::Websocket(Box::new(account), connection, wallet), keeper, directory, listing).await
     }
@@ -302,11 +301,11 @@ impl Plan {
                 Ok(connection) => return Ok((account, connection)),
                 Err(error) => {
                     tracing::info!(gateway = %account.gateway.identity, %error, "a gateway does not take the client");
-                    failure.get_or_insert(error);
+                    failure.get_or_insert(error.at(account.gateway.identity));
                 }
             }
         }
-        Err(failure.unwrap_or(Error::NoGatewayAvailable))
+        Err(failure.unwrap_or(ClientCoreError::NoGatewaysOnNetwork.into()))
     }
 
     async fn account(&self, gateway: Gateway, known: &Registrations) -> Result<Account> {
@@ -402,7 +401,7 @@ async fn pause(directory: &mut Directory, error: Error, started: Instant, patien
 pub(crate) fn network_of_environment() -> Result<NymNetworkDetails> {
     match Network::from_process_env() {
         Ok(network) => Ok(network.details),
-        Err(NetworkError::NotChosen) => Err(Error::NoNetwork),
+        Err(NetworkError::NotChosen) => Err(ClientCoreError::NoNetwork.into()),
         Err(error) => Err(error.into()),
     }
 }

@@ -8,9 +8,7 @@ use std::time::Duration;
 use nym_client_core::gateways::GatewayListeners;
 use nym_client_core::topology::working;
 use nym_network::NymNetworkDetails;
-use nym_topology::{
-    Confirmation, Follower, NymTopology, RoutingNode, Settings, Sources, Status, TopologyError, TopologyProvider,
-};
+use nym_topology::{Confirmation, Follower, NymTopology, RoutingNode, Settings, Sources, Status, TopologyProvider};
 use parking_lot::Mutex;
 use rand::seq::SliceRandom;
 use tokio::sync::watch;
@@ -18,7 +16,7 @@ use tokio::time::{sleep, timeout};
 
 use super::NodeIdentity;
 use super::topology::{Topology, chosen_routes, percent, routes};
-use crate::{Error, Result, config};
+use crate::{ClientCoreError, Result, config};
 
 /// Between two looks whether an epoch has begun, at least.
 const SHORTEST_LOOK: Duration = Duration::from_secs(1);
@@ -85,10 +83,7 @@ impl Directory {
         file: Option<PathBuf>,
         user_agent: Option<String>,
     ) -> Result<Self> {
-        let sources = Sources::of(network).map_err(|error| match error {
-            TopologyError::NoSource => Error::NoNymAPIUrl,
-            error => error.into(),
-        })?;
+        let sources = Sources::of(network)?;
         let refresh = settings.topology_refresh_rate.max(SHORTEST_LOOK);
         let request_timeout = settings.topology_resolution_timeout;
         let settings_of_follower =
@@ -108,12 +103,12 @@ impl Directory {
         match &mut self.source {
             Source::Network(follower) => Listing::new(follower.read().await?, &self.settings),
             Source::Program(Provider::Followed(network)) => {
-                let network = network.borrow_and_update().clone().ok_or(Error::NoTopologyProvided)?;
+                let network = network.borrow_and_update().clone().ok_or(ClientCoreError::NoTopologyProvided)?;
                 Listing::new(network, &self.settings)
             }
             Source::Program(Provider::Asked(provider)) => {
                 let nodes = timeout(PROVIDER_PATIENCE, async { provider.lock().await.get_new_topology().await }).await;
-                Listing::chosen(nodes.ok().flatten().ok_or(Error::NoTopologyProvided)?, &self.settings)
+                Listing::chosen(nodes.ok().flatten().ok_or(ClientCoreError::NoTopologyProvided)?, &self.settings)
             }
         }
     }

@@ -20,7 +20,7 @@ use super::directory::Listing;
 use super::gateway::{Account, Connection, Socket};
 use super::wallet::Wallet;
 use super::work::Work;
-use crate::Result;
+use crate::error::GatewayResult;
 
 /// Frames that wait for the network; then packets wait in the engine.
 const FRAMES: usize = 16;
@@ -50,7 +50,7 @@ impl Driver<'_> {
     ///
     /// # Errors
     /// The gateway stays away.
-    pub(super) async fn run(mut self, mut connection: Connection) -> Result<()> {
+    pub(super) async fn run(mut self, mut connection: Connection) -> GatewayResult<()> {
         while let Some(reason) = self.converse(connection).await {
             tracing::warn!(reason, "the connection to the gateway is lost");
             let Some(found) = self.reconnect().await else { break };
@@ -60,7 +60,7 @@ impl Driver<'_> {
     }
 
     /// Looks for the gateway, and takes messages meanwhile. `None` if the client disconnects.
-    async fn reconnect(&mut self) -> Option<Result<Connection>> {
+    async fn reconnect(&mut self) -> Option<GatewayResult<Connection>> {
         let listings = self.work.listings.clone();
         let mut search = pin!(search(&mut self.account, self.wallet.as_ref(), &listings));
         loop {
@@ -182,7 +182,7 @@ async fn search(
     account: &mut Account,
     wallet: Option<&Arc<Wallet>>,
     listings: &watch::Receiver<Arc<Listing>>,
-) -> Result<Connection> {
+) -> GatewayResult<Connection> {
     let lost = Instant::now();
     let mut pause = Duration::from_millis(100);
     loop {

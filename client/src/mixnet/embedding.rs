@@ -9,8 +9,8 @@ use nym_node_requests::{ClientMessage, EncryptedRequest, Sealed};
 use nym_packets::SessionKey;
 use rand::rngs::OsRng;
 use tokio_tungstenite::tungstenite::Message as Frame;
+use tokio_tungstenite::tungstenite::http::header::{HeaderValue, InvalidHeaderValue};
 
-use crate::bandwidth::TicketType;
 use crate::config::{ForgetMe, RememberMe, SessionType};
 use crate::{Error, Result};
 
@@ -56,33 +56,6 @@ pub enum ClientRequest {
 /// Takes requests for the gateway.
 pub type ClientRequestSender = tokio::sync::mpsc::Sender<ClientRequest>;
 
-/// Writes events into the log, at level `debug`. This client sends statistics to nobody.
-#[derive(Clone, Debug, Default)]
-pub struct ClientStatsSender(Option<tokio::sync::mpsc::UnboundedSender<ClientStatsEvents>>);
-
-/// What a program wants counted.
-#[derive(Debug)]
-pub enum ClientStatsEvents {
-    /// Of its connections.
-    Connection(ConnectionStatsEvent),
-}
-
-/// What a program wants counted of its connections.
-#[derive(Debug)]
-pub enum ConnectionStatsEvent {
-    /// It has paid.
-    TicketSpent {
-        /// With what.
-        typ: TicketType,
-        /// With how many.
-        amount: u32,
-    },
-    /// The country of a WireGuard exit.
-    WgCountry(String),
-    /// The country of an exit of the mixnet.
-    MixCountry(String),
-}
-
 /// What nym-apis are told of a program: `application/version/platform/commit`. It sets the program's users apart from others.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[allow(missing_docs, reason = "the four parts")]
@@ -105,7 +78,7 @@ impl ClientRequest {
         let request = match self {
             Self::ForgetMe { client, stats } => EncryptedRequest::ForgetMe { client, stats },
             Self::RememberMe { session_type } => {
-                EncryptedRequest::RememberMe { session_type: format!("{session_type:?}") }
+                EncryptedRequest::RememberMe { session_type: session_type.to_string() }
             }
         };
         Frame::Text(ClientMessage::EncryptedRequest(Sealed::new(&request, key, &mut OsRng)).to_json().into())
@@ -121,28 +94,6 @@ impl From<ForgetMe> for ClientRequest {
 impl From<RememberMe> for ClientRequest {
     fn from(what: RememberMe) -> Self {
         Self::RememberMe { session_type: what.session_type() }
-    }
-}
-
-impl ClientStatsSender {
-    /// One that also hands events to the program.
-    pub fn new(events: Option<tokio::sync::mpsc::UnboundedSender<ClientStatsEvents>>, _: crate::ShutdownToken) -> Self {
-        Self(events)
-    }
-
-    /// Logs an event.
-    pub fn report(&self, event: ClientStatsEvents) {
-        tracing::debug!(?event, "the program counts");
-        if let Some(events) = &self.0 {
-            // The program need not listen.
-            let _ = events.send(event);
-        }
-    }
-}
-
-impl From<ConnectionStatsEvent> for ClientStatsEvents {
-    fn from(event: ConnectionStatsEvent) -> Self {
-        Self::Connection(event)
     }
 }
 
@@ -181,6 +132,14 @@ impl From<BinaryBuildInformation> for UserAgent {
         let [application, version, platform, git_commit] =
             [build.binary_name, build.build_version, build.cargo_triple, build.commit_sha].map(str::to_owned);
         Self { application, version, platform, git_commit }
+    }
+}
+
+impl TryFrom<UserAgent> for HeaderValue {
+    type Error = InvalidHeaderValue;
+
+    fn try_from(agent: UserAgent) -> Result<Self, InvalidHeaderValue> {
+        agent.to_string().parse()
     }
 }
 

@@ -22,7 +22,7 @@ use super::directory::Gateway;
 use super::ed25519::KeyPair;
 use super::storage::Store;
 use super::{GatewayConnection, RawFd};
-use crate::{Error, Result};
+use crate::error::{GatewayClientError, GatewayResult};
 
 /// Longest message of a gateway: the content of the largest packet takes 33 KiB.
 const LONGEST_MESSAGE: usize = 128 << 10;
@@ -91,11 +91,13 @@ impl Account {
     /// Goes to the gateway. A client that it does not know, or not any more, registers first.
     ///
     /// # Errors
-    /// [`Error::Deadline`] and [`Error::Gateway`], which name the step, [`Error::GatewayRefused`].
-    pub(super) async fn connect(&mut self) -> Result<Connection> {
+    /// [`GatewayClientError::Deadline`] and [`GatewayClientError::Connection`], which name the step, [`GatewayClientError::GatewayError`].
+    pub(super) async fn connect(&mut self) -> GatewayResult<Connection> {
         if let Some(key) = self.key.clone() {
             match self.authenticate(key).await {
-                Err(Error::GatewayRefused(reason)) => tracing::info!(reason, "the gateway wants a new registration"),
+                Err(GatewayClientError::GatewayError(reason)) => {
+                    tracing::info!(reason, "the gateway wants a new registration")
+                }
                 result => return result,
             }
         }
@@ -119,7 +121,7 @@ impl Account {
     }
 
     /// Agrees on a key.
-    async fn register(&mut self) -> Result<Connection> {
+    async fn register(&mut self) -> GatewayResult<Connection> {
         self.last_authentication = self.next_authentication();
         let mut conversation = self.open(REGISTERING).await?;
         let (identity, gateway) = (self.identity.private_key().signing_key(), self.gateway.identity.verifying_key());
@@ -139,7 +141,11 @@ impl Account {
     ///
     /// # Errors
     /// As [`Self::connect`].
-    pub(super) async fn ask(&self, connection: &mut Connection, request: &ClientMessage) -> Result<GatewayMessage> {
+    pub(super) async fn ask(
+        &self,
+        connection: &mut Connection,
+        request: &ClientMessage,
+    ) -> GatewayResult<GatewayMessage> {
         let Connection { socket, early, .. } = connection;
         let mut conversation = Conversation { socket, stage: ASKING, early: std::mem::take(early) };
         let asking = async {
@@ -151,7 +157,7 @@ impl Account {
         answer
     }
 
-    async fn authenticate(&mut self, key: SessionKey) -> Result<Connection> {
+    async fn authenticate(&mut self, key: SessionKey) -> GatewayResult<Connection> {
         self.last_authentication = self.next_authentication();
         within(AUTHENTICATING, self.access.patience, self.authenticate_now(key)).await
     }
@@ -161,7 +167,7 @@ impl Account {
         now.max(self.last_authentication + 1)
     }
 
-    async fn authenticate_now(&self, key: SessionKey) -> Result<Connection> {
+    async fn authenticate_now(&self, key: SessionKey) -> GatewayResult<Connection> {
         let identity = self.identity.private_key().signing_key();
         let request = Authentication::new(identity, &key, self.last_authentication, &mut OsRng);
         let mut conversation = self.open(AUTHENTICATING).await?;
@@ -174,10 +180,10 @@ impl Account {
         }
     }
 
-    async fn open(&self, stage: &'static str) -> Result<Conversation> {
-        let mut result = Err(Error::NoGatewayAvailable);
+    async fn open(&self, stage: &'static str) -> GatewayResult<Conversation> {
+        let mut result = Err(GatewayClientError::Connection { stage, reason: "it announces no address".to_owned() });
         let addresses = if self.access.force_tls {
-            let (host, port) = self.gateway.tls.as_ref().ok_or(Error::NoTlsGateway)?;
+            let (host, port) = self.gateway.tls.as_ref().ok_or(GatewayClientError::NoTls)?;
             vec![format!("{host}:{port}")]
         } else {
             self.gateway.addresses.iter().map(ToString::to_string).collect()
@@ -227,8 +233,11 @@ impl std::fmt::Debug for Access {
 }
 
 /// A websocket at a host and port.
-async fn open(address: String, access: &Access) -> Result<Socket> {
-    let failed = |error: &dyn Display| Error::Gateway { stage: CONNECTING, reason: format!("{address}: {error}") };
+async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
+    let failed = |error: &dyn Display| GatewayClientError::Connection {
+        stage: CONNECTING,
+        reason: format!("{address}: {error}"),
+    };
     let (scheme, connector) = if access.force_tls {
         ("wss", Connector::Rustls(Arc::new(nyxd_client::system_trust().map_err(|error| failed(&error))?)))
     } else {
@@ -245,12 +254,12 @@ async fn open(address: String, access: &Access) -> Result<Socket> {
 }
 
 impl<S: BorrowMut<Socket>> Conversation<S> {
-    async fn say(&mut self, message: &ClientMessage) -> Result<()> {
+    async fn say(&mut self, message: &ClientMessage) -> GatewayResult<()> {
         let sent = self.socket.borrow_mut().send(Frame::Text(message.to_json().into())).await;
         sent.map_err(|error| self.failed(&error))
     }
 
-    async fn handshake(&mut self, data: Vec<u8>) -> Result<Vec<u8>> {
+    async fn handshake(&mut self, data: Vec<u8>) -> GatewayResult<Vec<u8>> {
         self.say(&ClientMessage::HandshakePayload(HandshakePayload { protocol_version: PROTOCOL, data })).await?;
         match self.answer().await? {
             GatewayMessage::HandshakePayload(payload) => Ok(payload.data),
@@ -259,14 +268,14 @@ impl<S: BorrowMut<Socket>> Conversation<S> {
     }
 
     /// The next control message. What is delivered before it is kept.
-    async fn answer(&mut self) -> Result<GatewayMessage> {
+    async fn answer(&mut self) -> GatewayResult<GatewayMessage> {
         let size = |frame: &Bytes| frame.len() + size_of::<Bytes>();
         let mut early: usize = self.early.iter().map(size).sum();
         loop {
             match self.socket.borrow_mut().next().await {
                 Some(Ok(Frame::Text(text))) => match GatewayMessage::from_json(&text) {
                     Ok(GatewayMessage::Error { message } | GatewayMessage::HandshakeError { message }) => {
-                        return Err(Error::GatewayRefused(message));
+                        return Err(GatewayClientError::GatewayError(message));
                     }
                     Ok(message) => return Ok(message),
                     Err(_) => return Err(self.unexpected()),
@@ -283,12 +292,15 @@ impl<S: BorrowMut<Socket>> Conversation<S> {
         }
     }
 
-    fn failed(&self, error: &tungstenite::Error) -> Error {
-        Error::Gateway { stage: self.stage, reason: error.to_string() }
+    fn failed(&self, error: &tungstenite::Error) -> GatewayClientError {
+        GatewayClientError::Connection { stage: self.stage, reason: error.to_string() }
     }
 
-    fn unexpected(&self) -> Error {
-        Error::Gateway { stage: self.stage, reason: "the gateway does not follow the protocol".to_owned() }
+    fn unexpected(&self) -> GatewayClientError {
+        GatewayClientError::Connection {
+            stage: self.stage,
+            reason: "the gateway does not follow the protocol".to_owned(),
+        }
     }
 }
 
@@ -300,6 +312,10 @@ impl Conversation {
 }
 
 /// Gives up on something that takes too long, and says what it was.
-async fn within<T>(stage: &'static str, limit: Duration, work: impl Future<Output = Result<T>>) -> Result<T> {
-    timeout(limit, work).await.unwrap_or(Err(Error::Deadline { stage, limit }))
+async fn within<T>(
+    stage: &'static str,
+    limit: Duration,
+    work: impl Future<Output = GatewayResult<T>>,
+) -> GatewayResult<T> {
+    timeout(limit, work).await.unwrap_or(Err(GatewayClientError::Deadline { stage, limit }))
 }

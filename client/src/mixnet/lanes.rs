@@ -1,8 +1,9 @@
 //! How much waits in a client's lanes, so that whoever fills one can slow down.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::Arc;
+use std::ops::Deref;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, MutexGuard, PoisonError};
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -16,6 +17,15 @@ use super::engine::LaneNews;
 pub struct LaneQueueLengths {
     unsent: Counts,
     unacknowledged: Counts,
+    /// A copy of `unsent`, so that what a program does to it misleads nobody else.
+    shown: Arc<std::sync::Mutex<LaneQueueLengthsInner>>,
+}
+
+/// The lanes in which something waits, all at one moment. The client stands still while a program holds their lock.
+#[derive(Debug, Default)]
+pub struct LaneQueueLengthsInner {
+    /// Their packets.
+    pub map: HashMap<TransmissionLane, usize>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -42,7 +52,7 @@ impl LaneQueueLengths {
 
     /// Says what [`Self::get`] gives, until a client says otherwise. `Some(0)` is `None`.
     pub fn set(&mut self, lane: &TransmissionLane, length: Option<usize>) {
-        self.unsent.update(&BTreeMap::from([(*lane, length.unwrap_or(0))]));
+        self.set_unsent(&BTreeMap::from([(*lane, length.unwrap_or(0))]));
     }
 
     /// Of one lane; `None` if nothing waits there.
@@ -76,13 +86,60 @@ impl LaneQueueLengths {
     }
 
     pub(super) fn update(&self, news: &LaneNews) {
-        self.unsent.update(&news.lengths);
+        self.set_unsent(&news.lengths);
         self.unacknowledged.update(&news.unacknowledged);
     }
 
     pub(super) fn clear(&self) {
         self.unsent.clear();
         self.unacknowledged.clear();
+        self.shown().map.clear();
+    }
+
+    fn set_unsent(&self, changes: &BTreeMap<TransmissionLane, usize>) {
+        self.unsent.update(changes);
+        let mut shown = self.shown();
+        for (lane, length) in changes {
+            match length {
+                0 => shown.map.remove(lane),
+                _ => shown.map.insert(*lane, *length),
+            };
+        }
+    }
+
+    fn shown(&self) -> MutexGuard<'_, LaneQueueLengthsInner> {
+        // A program that panics while it looks does not end the client.
+        self.shown.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Deref for LaneQueueLengths {
+    type Target = Arc<std::sync::Mutex<LaneQueueLengthsInner>>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.shown
+    }
+}
+
+impl LaneQueueLengthsInner {
+    /// Of one lane.
+    pub fn get(&self, lane: &TransmissionLane) -> Option<usize> {
+        self.map.get(lane).copied()
+    }
+
+    /// Of each.
+    pub fn values(&self) -> impl Iterator<Item = &usize> {
+        self.map.values()
+    }
+
+    /// Of all.
+    pub fn total(&self) -> usize {
+        self.values().sum()
+    }
+
+    /// Changes a lane that is there, in this copy only.
+    pub fn modify(&mut self, lane: &TransmissionLane, change: impl FnOnce(&mut usize)) {
+        self.map.get_mut(lane).map(change);
     }
 }
 

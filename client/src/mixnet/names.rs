@@ -6,7 +6,7 @@ use nym_network::NymNetworkDetails;
 use nyxd_client::leases::names::types::outline;
 
 use super::Recipient;
-use crate::{Error, Result};
+use crate::{ClientCoreError, Error, Result};
 
 /// For one answer of the chain.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -16,9 +16,10 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// For a name the whole list is read from the chain, so that nobody learns which one is wanted: keep the result.
 ///
 /// # Errors
-/// [`Error::UnknownRecipient`].
+/// [`crate::ClientCoreError::UnknownRecipient`].
 pub async fn resolve_recipient(address_or_name: &str, network: &NymNetworkDetails) -> Result<Recipient> {
-    let unknown = |reason: String| Error::UnknownRecipient { text: address_or_name.to_owned(), reason };
+    let unknown =
+        |reason: String| Error::from(ClientCoreError::UnknownRecipient { text: address_or_name.to_owned(), reason });
     let read = |address: &str| address.parse::<Recipient>().map_err(|error| unknown(error.to_string()));
     if address_or_name.contains('@') {
         return read(address_or_name);

@@ -26,7 +26,7 @@ use super::engine::{Arrived, Content, PacketFormat, Sphinx, exponential};
 use super::gateway::{Access, Account, Connection};
 use super::wallet::Wallet;
 use super::{ClientKeys, NodeIdentity};
-use crate::{DebugConfig, Error, Result};
+use crate::{DebugConfig, GatewayClientError, Result};
 
 /// For each step with the gateway.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -89,7 +89,7 @@ impl Probe {
     ///
     /// # Errors
     /// Those of registration and authentication.
-    pub async fn listen(&mut self, websocket: SocketAddr) -> Result<Session<'_>> {
+    pub async fn listen(&mut self, websocket: SocketAddr) -> Result<Session<'_>, GatewayClientError> {
         self.account.gateway.addresses = vec![websocket];
         Ok(Session::new(&self.format, self.account.connect().await?))
     }
@@ -98,18 +98,18 @@ impl Probe {
     ///
     /// # Errors
     /// As [`Self::listen`], and when there is no bandwidth to be had.
-    pub async fn enter(&mut self, websocket: SocketAddr) -> Result<Session<'_>> {
+    pub async fn enter(&mut self, websocket: SocketAddr) -> Result<Session<'_>, GatewayClientError> {
         self.account.gateway.addresses = vec![websocket];
         let connection = self.account.connect().await?;
         let connection = match top_up(&self.account, connection, None, true).await {
-            Err(Error::GatewayRefused(_)) if self.wallet.is_some() => {
+            Err(GatewayClientError::GatewayError(_)) if self.wallet.is_some() => {
                 let connection = self.account.connect().await?;
                 top_up(&self.account, connection, self.wallet.as_ref(), true).await?
             }
             entered => entered?,
         };
         if connection.bandwidth < BANDWIDTH {
-            return Err(Error::GatewayRefused("it gives too little bandwidth".to_owned()));
+            return Err(GatewayClientError::GatewayError("it gives too little bandwidth".to_owned()));
         }
         Ok(Session::new(&self.format, connection))
     }

@@ -5,7 +5,7 @@ use nym_packets::SessionKey;
 
 use super::NodeIdentity;
 use super::directory::{Gateway, Listing};
-use crate::{Error, Result};
+use crate::{ClientCoreError, Result};
 
 /// How many of the gateways that know the client are tried at a start, and how many others.
 const MOST_TRIED: usize = 4;
@@ -63,8 +63,8 @@ impl Registrations {
             }
         }
         if candidates.is_empty() {
-            let none = if force_tls { Error::NoTlsGateway } else { Error::NoGatewayAvailable };
-            return Err(wanted.map_or(none, Error::UnknownGateway));
+            let none = if force_tls { ClientCoreError::NoWssGateways } else { ClientCoreError::NoGatewaysOnNetwork };
+            return Err(wanted.map_or(none, |wanted| ClientCoreError::NoGatewayWithId(wanted.to_string())).into());
         }
         Ok(candidates.into_iter().cloned().collect())
     }

@@ -11,9 +11,9 @@ use tokio::time::timeout;
 
 use super::{
     AnonymousSenderTag, ConnectionCommand, ConnectionCommandSender, IncludedSurbs, InputMessage, LaneQueueLengths,
-    PacketType, Recipient, TransmissionLane, engine,
+    PacketType, Recipient, TransmissionLane,
 };
-use crate::{Error, Result};
+use crate::{ClientCoreError, Error, Result};
 
 /// How long a message waits for room behind others, or for the gateway to come back.
 const PATIENCE: Duration = Duration::from_secs(5 * 60);
@@ -32,14 +32,14 @@ pub trait MixnetMessageSender {
     /// an error would let any stranger end a service that passes errors on. [`Self::try_send`] tells of it.
     ///
     /// # Errors
-    /// [`Error::UnknownGateway`], [`Error::MessageTooLong`]; [`Error::Deadline`] if the gateway is away or others' messages take
+    /// [`crate::ClientCoreError::NoGatewayWithId`], [`crate::ClientCoreError::MessageTooLong`]; [`crate::ClientCoreError::Deadline`] if the gateway is away or others' messages take
     /// too long; [`Error::MessageSendingFailure`].
     async fn send(&self, message: InputMessage) -> Result<()>;
 
     /// The same, and an answer that is dropped is an error.
     ///
     /// # Errors
-    /// As [`Self::send`]; [`Error::UnknownSender`], and [`Error::ClientCoreError`] if too many answers wait for their sender.
+    /// As [`Self::send`]; [`crate::ClientCoreError::UnknownSender`], and [`ClientCoreError::Backlog`] if too many answers wait for their sender.
     fn try_send(&self, message: InputMessage) -> BoxFuture<'_, Result<()>> {
         self.send(message)
     }
@@ -125,7 +125,7 @@ impl MixnetClientSender {
             answer.await.map_err(|_| Error::MessageSendingFailure)?
         };
         let stage = "waiting for room in the queue of messages";
-        timeout(PATIENCE, sending).await.unwrap_or(Err(Error::Deadline { stage, limit: PATIENCE }))
+        timeout(PATIENCE, sending).await.unwrap_or(Err(ClientCoreError::Deadline { stage, limit: PATIENCE }.into()))
     }
 }
 
@@ -133,7 +133,7 @@ impl MixnetClientSender {
 impl MixnetMessageSender for MixnetClientSender {
     async fn send(&self, message: InputMessage) -> Result<()> {
         match self.try_send(message).await {
-            Err(error @ (Error::UnknownSender(_) | Error::ClientCoreError(engine::Error::Backlog(_)))) => {
+            Err(Error::ClientCoreError(error @ (ClientCoreError::UnknownSender(_) | ClientCoreError::Backlog(_)))) => {
                 tracing::warn!(%error, "an answer is dropped");
                 Ok(())
             }

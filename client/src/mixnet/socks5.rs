@@ -30,7 +30,7 @@ use tokio::task::JoinSet;
 use super::connecting::Plan;
 use super::inbox::Inbox;
 use super::{DisconnectedMixnetClient, LaneQueueLengths, MixnetClient, MixnetClientBuilder, Recipient};
-use crate::{Error, Result};
+use crate::{ClientCoreError, Error, Result};
 
 /// Where a proxy listens, and how it speaks to which exit.
 ///
@@ -126,7 +126,7 @@ impl<S> DisconnectedMixnetClient<S> {
     /// Connects as a proxy. Whether the exit answers shows with the first connection.
     ///
     /// # Errors
-    /// [`Error::Socks5Config`], [`Error::Socks5Listener`], [`Error::NoNetworkRequester`], and as [`Self::connect_to_mixnet`].
+    /// [`Error::Socks5Config`], [`crate::ClientCoreError::Socks5Listener`], [`crate::ClientCoreError::NoNetworkRequester`], and as [`Self::connect_to_mixnet`].
     pub async fn connect_to_mixnet_via_socks5(self) -> Result<Socks5MixnetClient> {
         Socks5MixnetClient::start(self.0).await
     }
@@ -156,14 +156,15 @@ impl Socks5MixnetClient {
             let socks5 = plan.settings.socks5.take().ok_or(Error::Socks5Config { set: false })?;
             let (selector, address) = (socks5.provider_mix_address.parse()?, socks5.bind_address);
             // Before a ticket is spent.
-            let listener =
-                TcpListener::bind(address).await.map_err(|source| Error::Socks5Listener { address, source })?;
+            let listener = TcpListener::bind(address)
+                .await
+                .map_err(|source| ClientCoreError::Socks5Listener { address, source })?;
             let (address, mut client) = (listener.local_addr()?, plan.connect().await?);
             if !address.ip().is_loopback() {
                 tracing::warn!(%address, "whoever reaches the proxy can use it, and the way there is not encrypted");
             }
             let candidates = Candidates::new(selector, &client).await;
-            let first = candidates.best().ok_or(Error::NoNetworkRequester(socks5.provider_mix_address))?;
+            let first = candidates.best().ok_or(ClientCoreError::NoNetworkRequester(socks5.provider_mix_address))?;
             let manners = Manners {
                 sender: client.split_sender(),
                 versions: Versions {

@@ -18,7 +18,7 @@ use nym_credential_storage::ReadyStorage;
 use nym_packets::SessionKey;
 pub use paths::{ClientKeysPaths, CommonClientPaths};
 pub(super) use replies::Keeper;
-pub use replies::{CombinedReplyStorage, EmptyReplyStorage, ReplyStorage, ReplyStorageBackend};
+pub use replies::{EmptyReplyStorage, ReplyStorage, ReplyStorageBackend};
 use time::OffsetDateTime;
 
 use super::directory::Gateway;

@@ -16,15 +16,14 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::work::Work;
 use super::{ClientRequest, MixPacket, NodeIdentity, RawFd};
-use crate::{Error, Result, ShutdownToken};
+use crate::ShutdownToken;
+pub use crate::error::GatewayClientError;
+use crate::error::GatewayResult;
 
 /// Deliveries that wait for the client, about 26 MB.
 const DELIVERIES: usize = 1 << 14;
 /// For a transport to take something.
 const PATIENCE: Duration = Duration::from_secs(30);
-
-/// What the methods for requests and deliveries fail with.
-pub type GatewayClientError = Error;
 
 /// Any error of a transport.
 #[derive(Debug, thiserror::Error)]
@@ -115,20 +114,20 @@ impl PacketRouter {
     }
 
     /// Takes parts of messages.
-    pub fn route_mixnet_messages(&self, batch: Vec<Vec<u8>>) -> Result<()> {
+    pub fn route_mixnet_messages(&self, batch: Vec<Vec<u8>>) -> GatewayResult<()> {
         match &self.0 {
             Destination::Program { parts, .. } => hand_over(parts, batch),
             Destination::Client(client) => {
                 batch.into_iter().try_for_each(|part| client.try_send(part)).map_err(|error| match error {
                     TrySendError::Full(_) => failed("more is delivered than the client can open"),
-                    TrySendError::Closed(_) => Error::MessageSendingFailure,
+                    TrySendError::Closed(_) => GatewayClientError::MixnetMsgSenderFailedToSend,
                 })
             }
         }
     }
 
     /// Takes acks.
-    pub fn route_acks(&self, batch: Vec<Vec<u8>>) -> Result<()> {
+    pub fn route_acks(&self, batch: Vec<Vec<u8>>) -> GatewayResult<()> {
         match &self.0 {
             Destination::Program { acks, .. } => hand_over(acks, batch),
             Destination::Client(_) => self.route_mixnet_messages(batch),
@@ -139,10 +138,10 @@ impl PacketRouter {
     ///
     /// # Errors
     /// The client has ended.
-    pub async fn route_patiently(&self, unwrapped: Vec<Vec<u8>>) -> Result<()> {
+    pub async fn route_patiently(&self, unwrapped: Vec<Vec<u8>>) -> GatewayResult<()> {
         let Destination::Client(client) = &self.0 else { return self.route_received(unwrapped) };
         for delivered in unwrapped {
-            client.send(delivered).await.map_err(|_| Error::MessageSendingFailure)?;
+            client.send(delivered).await.map_err(|_| GatewayClientError::MixnetMsgSenderFailedToSend)?;
         }
         Ok(())
     }
@@ -151,11 +150,11 @@ impl PacketRouter {
 impl GatewayPacketRouter for PacketRouter {
     type Error = GatewayClientError;
 
-    fn route_mixnet_messages(&self, parts: Vec<Vec<u8>>) -> Result<()> {
+    fn route_mixnet_messages(&self, parts: Vec<Vec<u8>>) -> GatewayResult<()> {
         Self::route_mixnet_messages(self, parts)
     }
 
-    fn route_acks(&self, acks: Vec<Vec<u8>>) -> Result<()> {
+    fn route_acks(&self, acks: Vec<Vec<u8>>) -> GatewayResult<()> {
         Self::route_acks(self, acks)
     }
 }
@@ -170,7 +169,7 @@ impl<G: GatewayTransceiver + ?Sized + Send> GatewayTransceiver for Box<G> {
         G::ws_fd(self)
     }
 
-    async fn send_client_request(&mut self, message: ClientRequest) -> Result<()> {
+    async fn send_client_request(&mut self, message: ClientRequest) -> GatewayResult<()> {
         G::send_client_request(self, message).await
     }
 }
@@ -201,9 +200,9 @@ pub(super) struct Transport {
 }
 
 impl Transport {
-    pub(super) fn new(mut transceiver: Transceiver) -> Result<Self> {
+    pub(super) fn new(mut transceiver: Transceiver) -> Result<Self, crate::ClientCoreError> {
         let (router, deliveries) = mpsc::channel(DELIVERIES);
-        transceiver.set_packet_router(PacketRouter(Destination::Client(router))).map_err(failed)?;
+        transceiver.set_packet_router(PacketRouter(Destination::Client(router)))?;
         Ok(Self { transceiver, deliveries })
     }
 
@@ -213,7 +212,7 @@ impl Transport {
         work: &mut Work,
         mut to_say: mpsc::Receiver<ClientRequest>,
         last_word: Option<ClientRequest>,
-    ) -> Result<()> {
+    ) -> GatewayResult<()> {
         loop {
             let next = work.due();
             let is_due = next <= Instant::now();
@@ -221,7 +220,7 @@ impl Transport {
                 Some(delivered) = self.deliveries.recv() => work.deliver(&delivered),
                 Some(request) = to_say.recv() => self.say(request).await?,
                 () = consume_budget(), if is_due => if let Some(packet) = work.next_packet() {
-                    timeout(PATIENCE, self.transceiver.send_mix_packet(packet)).await.map_err(failed)?.map_err(failed)?;
+                    timeout(PATIENCE, self.transceiver.send_mix_packet(packet)).await.map_err(|_| GatewayClientError::Timeout)?.map_err(failed)?;
                 },
                 () = sleep_until(next), if !is_due => {}
                 next = work.attend() => if next.is_break() { break },
@@ -233,21 +232,23 @@ impl Transport {
         Ok(())
     }
 
-    async fn say(&mut self, request: ClientRequest) -> Result<()> {
-        timeout(PATIENCE, self.transceiver.send_client_request(request)).await.map_err(failed)?
+    async fn say(&mut self, request: ClientRequest) -> GatewayResult<()> {
+        timeout(PATIENCE, self.transceiver.send_client_request(request))
+            .await
+            .map_err(|_| GatewayClientError::Timeout)?
     }
 }
 
-fn hand_over(program: &Batches, batch: Vec<Vec<u8>>) -> Result<()> {
+fn hand_over(program: &Batches, batch: Vec<Vec<u8>>) -> GatewayResult<()> {
     if batch.is_empty() {
         return Ok(());
     }
     if program.len() >= DELIVERIES {
         return Err(failed("more is delivered than the program reads"));
     }
-    program.unbounded_send(batch).map_err(|_| Error::MessageSendingFailure)
+    program.unbounded_send(batch).map_err(|_| GatewayClientError::MixnetMsgSenderFailedToSend)
 }
 
-fn failed(reason: impl ToString) -> Error {
-    Error::Gateway { stage: "using the program's transport", reason: reason.to_string() }
+fn failed(reason: impl ToString) -> GatewayClientError {
+    GatewayClientError::Connection { stage: "using the program's transport", reason: reason.to_string() }
 }

@@ -5,13 +5,13 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use nym_credential_storage::Purse;
-use nym_credential_storage::error::StorageError;
 use nym_network::{Network, NymNetworkDetails};
-use nyxd_client::{Config, QueryClient, chain_time, machine_time};
+use nym_ticketbooks::{Buyer, HttpApis};
+use nyxd_client::{Config, QueryClient, QuorumContracts, chain_time, machine_time};
 use tokio::time::timeout;
 
-use crate::bandwidth::{TicketType, stored};
-use crate::{Error, Result};
+use crate::bandwidth::TicketType;
+use crate::error::{GatewayClientError, GatewayResult};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 /// Tickets in a row for which a gateway gives nothing, after which it gets no more.
@@ -27,30 +27,34 @@ pub(super) struct Wallet {
     gateway: [u8; 32],
     /// Tells the date, which test networks may have moved.
     chain: Option<QueryClient>,
+    /// The way to the signers, for a ticketbook that came without its public data.
+    quorum: Option<QuorumContracts<QueryClient>>,
     refusals: AtomicU32,
     in_vain: AtomicU32,
 }
 
 impl Wallet {
     pub(super) fn new(purse: Purse, gateway: [u8; 32], network: NymNetworkDetails) -> Self {
-        let chain = Config::from_network(&Network::from(network)).and_then(QueryClient::connect).ok();
-        Self { purse, gateway, chain, refusals: AtomicU32::new(0), in_vain: AtomicU32::new(0) }
+        let network = Network::from(network);
+        let chain = Config::from_network(&network).and_then(QueryClient::connect).ok();
+        let quorum = chain.clone().and_then(|chain| QuorumContracts::of(&network, chain).ok());
+        Self { purse, gateway, chain, quorum, refusals: AtomicU32::new(0), in_vain: AtomicU32::new(0) }
     }
 
     /// A payment with one ticket, the last one again until the gateway has answered it.
     ///
     /// # Errors
-    /// [`Error::BandwidthControllerError`] without tickets, [`Error::GatewayRefused`] if the gateway gives nothing for them.
-    pub(super) async fn payment(self: &Arc<Self>) -> Result<Vec<u8>> {
+    /// [`GatewayClientError::BandwidthControllerError`] without tickets, [`GatewayClientError::GatewayError`] if the gateway gives nothing for them.
+    pub(super) async fn payment(self: &Arc<Self>) -> GatewayResult<Vec<u8>> {
         self.elsewhere(async |wallet| wallet.next_payment().await).await
     }
 
     /// The gateway has answered the last payment, and the client has enough now or not.
-    pub(super) async fn answered(self: &Arc<Self>, has_enough: bool) -> Result<()> {
+    pub(super) async fn answered(self: &Arc<Self>, has_enough: bool) -> GatewayResult<()> {
         let in_vain = if has_enough { 0 } else { self.in_vain.load(Ordering::Relaxed) + 1 };
         self.in_vain.store(in_vain, Ordering::Relaxed);
         self.refusals.store(0, Ordering::Relaxed);
-        self.elsewhere(async |wallet| wallet.purse.answered(TYPE, &wallet.gateway).await.map_err(failed)).await
+        self.elsewhere(async |wallet| Ok(wallet.purse.answered(TYPE, &wallet.gateway).await?)).await
     }
 
     /// The gateway has not taken the last payment, and may do so later.
@@ -61,37 +65,38 @@ impl Wallet {
     /// Packets go on while a ticket is computed and the disk is waited for.
     async fn elsewhere<T: Send + 'static>(
         self: &Arc<Self>,
-        work: impl AsyncFnOnce(&Self) -> Result<T> + Send + 'static,
-    ) -> Result<T> {
+        work: impl AsyncFnOnce(&Self) -> GatewayResult<T> + Send + 'static,
+    ) -> GatewayResult<T> {
         let wallet = self.clone();
-        crate::bandwidth::elsewhere(async move || work(&wallet).await).await
+        crate::bandwidth::elsewhere(async move || work(&wallet).await)
+            .await
+            .ok_or(GatewayClientError::MixnetMsgSenderFailedToSend)?
     }
 
-    async fn next_payment(&self) -> Result<Vec<u8>> {
+    async fn next_payment(&self) -> GatewayResult<Vec<u8>> {
         if self.in_vain.load(Ordering::Relaxed) >= MOST_IN_VAIN {
             let reason = format!("it gave nothing for {MOST_IN_VAIN} tickets: choose another one");
-            return Err(Error::GatewayRefused(reason));
+            return Err(GatewayClientError::GatewayError(reason));
         }
         if self.refusals.load(Ordering::Relaxed) >= MOST_REFUSALS {
             self.refusals.store(0, Ordering::Relaxed);
             let reason = "it does not take the ticket: choose another one, or try again later".to_owned();
-            return Err(Error::GatewayRefused(reason));
+            return Err(GatewayClientError::GatewayError(reason));
         }
-        // A file that cannot be opened is no lack of tickets.
-        self.purse.store().await.map_err(stored)?;
-        self.purse.payment(TYPE, &self.gateway, self.now().await).await.map_err(failed)
+        let store = self.purse.store().await?;
+        let fetch = async |epoch_id, expiration| match (self.quorum.clone(), HttpApis::new(PATIENCE)) {
+            (Some(QuorumContracts { ecash, dkg, .. }), Ok(apis)) => {
+                Buyer::new(store.clone(), ecash, dkg, apis).fetch_public_data_of(epoch_id, expiration).await
+            }
+            // The payment then says what is missing.
+            _ => Ok(()),
+        };
+        Ok(self.purse.payment(TYPE, &self.gateway, self.now().await, fetch).await?)
     }
 
     async fn now(&self) -> i64 {
         let Some(chain) = &self.chain else { return machine_time() };
         let now = timeout(PATIENCE, chain_time(chain)).await;
         now.ok().and_then(Result::ok).unwrap_or_else(machine_time)
-    }
-}
-
-fn failed(error: StorageError) -> Error {
-    match error {
-        StorageError::Ticketbooks(error) => Error::BandwidthControllerError(error),
-        error => stored(error),
     }
 }

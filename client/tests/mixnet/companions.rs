@@ -7,14 +7,16 @@ use futures::FutureExt;
 use futures::channel::mpsc;
 use mixnet_rig::{TestMixnet, quiet};
 use nym_bandwidth_controller::BandwidthController;
+use nym_bandwidth_controller::error::BandwidthControllerError::NoCredentialsAvailable;
 use nym_credential_storage::models::EmergencyCredentialContent;
 use nym_crypto::asymmetric::{ed25519, x25519};
 use nym_ecash_time::{Date, ecash_today};
 use nym_gateway_client::client::GatewayListeners;
+use nym_gateway_client::error::GatewayClientError;
 use nym_gateway_client::{GatewayClient, GatewayClientConfig, GatewayConfig, PacketRouter};
 use nym_network_defaults::{ApiUrl, NymNetworkDetails};
-use nym_sdk::Error;
 use nym_sdk::mixnet::{CredentialStorage, EphemeralCredentialStorage, NymTopology};
+use nym_sphinx::acknowledgements::AckKey;
 use nym_statistics_common::clients::ClientStatsSender;
 use nym_task::{ShutdownManager, ShutdownToken};
 use nym_topology::Role;
@@ -69,7 +71,7 @@ async fn a_programs_own_store_is_asked_for_the_ticket() {
             (Arc::new(ed25519::KeyPair::new(&mut OsRng)), OwnStore { failing, ..OwnStore::default() });
         in_time(gateway_client(&nodes, identity, router, Some(store)).claim_bandwidth()).await.unwrap_err()
     };
-    assert!(matches!(refusal("").await, Error::BandwidthControllerError(_)));
+    assert!(matches!(refusal("").await, GatewayClientError::BandwidthControllerError(NoCredentialsAvailable)));
     assert!(refusal("get_next_unspent_usable_ticketbook").await.to_string().contains("told to fail"));
 }
 
@@ -120,9 +122,42 @@ fn keys_come_back_from_what_a_store_keeps() {
     let private = ed25519::PrivateKey::from_base58_string(pair.private_key().to_base58_string()).unwrap();
     pair.public_key().verify("text", &private.sign_text("text").parse().unwrap()).unwrap();
     ed25519::KeyPair::from_bytes(&private.to_bytes(), pair.public_key().as_bytes()).unwrap();
-    ed25519::KeyPair::from_bytes(&private.to_bytes(), other.public_key().as_bytes()).unwrap_err();
+    let mixed = ed25519::KeyPair::from_bytes(&private.to_bytes(), other.public_key().as_bytes()).unwrap();
+    assert_eq!(
+        mixed.public_key(),
+        pair.public_key(),
+        "signatures under two public halves would reveal the private one"
+    );
 
     let [ours, theirs] = [(); 2].map(|()| x25519::PrivateKey::new(&mut OsRng));
     let kept = x25519::PrivateKey::from_bytes(&ours.to_bytes()).unwrap();
     assert_eq!(kept.diffie_hellman(&theirs.public_key()), theirs.diffie_hellman(&ours.public_key()));
+}
+
+#[test]
+fn a_file_with_another_key_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("ack_key.pem");
+    nym_pemstore::store_key(&AckKey::from_bytes([0; 16]), &file).unwrap();
+    let text = std::fs::read_to_string(&file).unwrap();
+    let begin = "-----BEGIN AES-128-CTR ACKNOWLEDGEMENTS KEY-----\n";
+    assert_eq!(text, format!("{begin}AAAAAAAAAAAAAAAAAAAAAA==\n{}", begin.replace("BEGIN", "END")));
+    let read = |text: &str| std::fs::write(&file, text).and_then(|()| nym_pemstore::load_key::<AckKey, _>(&file));
+    assert_eq!(read(&text.replace('\n', "\r\n")).unwrap().as_bytes(), &[0; 16]);
+    for broken in
+        ["", "hello", &text[1..], &text.replace("AA==", "=="), &text.replace("AA==", ""), &text.replace("ACKN", "KN")]
+    {
+        assert_eq!(read(broken).unwrap_err().kind(), std::io::ErrorKind::InvalidData, "{broken}");
+    }
+}
+
+#[test]
+fn a_store_in_memory_outlasts_its_runtime_and_its_closing() {
+    let store = EphemeralCredentialStorage::default();
+    // The task that gives a connection back to its pool does not run any more.
+    let runtime = || tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let credential = EmergencyCredentialContent { typ: "a".to_owned(), content: vec![1], expiration: None };
+    runtime().block_on(store.insert_emergency_credential(&credential)).unwrap();
+    runtime().block_on(store.close());
+    assert!(runtime().block_on(store.get_emergency_credential("a")).unwrap().is_some());
 }

@@ -116,7 +116,10 @@ async fn an_overwritten_topology_holds_until_it_is_taken_back() {
     };
     client.manually_overwrite_topology(without(5)).await;
     assert_eq!(client.network_status().confirmation, Confirmation::Program);
-    assert!(matches!(client.send_plain_message(*other.nym_address(), "").await, Err(Error::UnknownGateway(_))));
+    assert!(matches!(
+        client.send_plain_message(*other.nym_address(), "").await,
+        Err(Error::ClientCoreError(nym_sdk::ClientCoreError::NoGatewayWithId(_)))
+    ));
     client.restore_automatic_topology_refreshing();
     client.send_plain_message(*other.nym_address(), "").await.unwrap();
     client.manually_overwrite_topology(without(2)).await;

@@ -7,6 +7,7 @@ mod embedding;
 mod engine;
 mod examples;
 mod members;
+mod moving;
 mod network;
 #[path = "../../ticketbooks/tests/ticketbooks/own_store.rs"]
 mod own_store;

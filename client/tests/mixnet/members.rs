@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use mixnet_rig::{TestMixnet, quiet};
-use nym_sdk::Error;
 use nym_sdk::mixnet::{NymTopology, OnDiskPersistent, Socks5, StoragePaths, ed25519, x25519};
+use nym_sdk::{ClientCoreError, Error};
 use nym_topology::{EpochRewardedSet, NymRouteProvider, NymTopologyError, Role, RoutingNode, SupportedRoles};
 use rand::rngs::OsRng;
 use serde_json::{Value, from_value, json};
@@ -47,7 +47,7 @@ async fn a_storage_of_parts_is_locked_by_its_client_and_names_gateways_as_text()
         quiet().network_details(network.details().into()).set_storage(storage).build()?.connect_to_mixnet().await
     };
     let client = in_time(connect()).await.unwrap();
-    assert!(matches!(in_time(connect()).await, Err(Error::StorageInUse(_))));
+    assert!(matches!(in_time(connect()).await, Err(Error::ClientCoreError(ClientCoreError::StorageInUse(_)))));
 
     let file: Value = serde_json::from_slice(&std::fs::read(&paths.gateway_registrations).unwrap()).unwrap();
     let gateway = json!(client.nym_address().gateway().to_string());

@@ -13,7 +13,7 @@ use nym_sdk::mixnet::{
     IncludedSurbs, InputMessage, MixnetClient, MixnetClientBuilder, MixnetClientSender, MixnetMessageSender,
     NymNetworkDetails, OnDiskPersistent, StoragePaths, TransmissionLane,
 };
-use nym_sdk::{DebugConfig, Error};
+use nym_sdk::{ClientCoreError, DebugConfig, Error};
 use rand::RngCore;
 use rand::rngs::OsRng;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -73,10 +73,10 @@ async fn a_stored_client_has_one_address_and_one_user() {
     let builder = stored().await.unwrap();
     let client = network.connect(builder.clone()).await.unwrap();
     let twin = network.connect(builder).await.unwrap_err();
-    assert!(matches!(twin, Error::StorageInUse(_)), "{twin}");
+    assert!(matches!(twin, Error::ClientCoreError(ClientCoreError::StorageInUse(_))), "{twin}");
     let address = *client.nym_address();
     let second = stored().await.unwrap_err();
-    assert!(matches!(second, Error::StorageInUse(_)), "{second}");
+    assert!(matches!(second, Error::ClientCoreError(ClientCoreError::StorageInUse(_))), "{second}");
     client.disconnect().await;
 
     let other = network.connect(quiet()).await.unwrap();
@@ -180,7 +180,7 @@ async fn who_cannot_connect_is_told_why() {
 
     let without_apis = MixnetClientBuilder::new().network_details(NymNetworkDetails::new_empty());
     let error = without_apis.build().unwrap().connect_to_mixnet().await.unwrap_err();
-    assert!(matches!(error, Error::NoNymAPIUrl), "{error}");
+    assert!(matches!(error, Error::ClientCoreError(ClientCoreError::ListOfNymApisIsEmpty)), "{error}");
     let error = MixnetClientBuilder::new().network_details(details(&url).into()).request_gateway("here".into()).build();
     assert!(error.unwrap_err().to_string().contains("is no gateway"));
 }
@@ -213,7 +213,10 @@ async fn a_client_has_several_gateways_and_moves_only_if_it_may() {
     // The directory goes on listing what is stopped.
     network.nodes.pop();
     let error = network.connect(stored()).await.unwrap_err();
-    assert!(matches!(error, Error::Gateway { .. }), "{error}");
+    let Error::ClientCoreError(ClientCoreError::GatewayClientError { gateway_id, .. }) = &error else {
+        panic!("{error}")
+    };
+    assert_eq!(*gateway_id, registered[0].to_string());
     let mut moved = network.connect(stored().with_gateway_fallback(true)).await.unwrap();
     assert_eq!(*moved.nym_address(), at_second);
     assert_eq!(moved.next().await.unwrap().message, b"to the old address");
@@ -279,5 +282,8 @@ async fn a_conversation_outlives_restarts_on_both_sides() {
     bob.disconnect().await;
     std::fs::write(&file, [0xff; 100]).unwrap();
     let lost = InputMessage::new_reply(tag, b"lost".to_vec(), TransmissionLane::General, None);
-    assert!(matches!(start("bob").await.try_send(lost).await, Err(Error::UnknownSender(_))));
+    assert!(matches!(
+        start("bob").await.try_send(lost).await,
+        Err(Error::ClientCoreError(ClientCoreError::UnknownSender(_)))
+    ));
 }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use futures::StreamExt;
 use mixnet_rig::{TestMixnet, quiet};
-use nym_sdk::Error;
 use nym_sdk::mixnet::MixnetMessageSender;
+use nym_sdk::{ClientCoreError, Error};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
@@ -37,7 +37,7 @@ async fn a_client_that_wants_tls_takes_nothing_less() {
 async fn with_certificate(folder: &Path) {
     let mut network = TestMixnet::start(1).await;
     let error = network.connect(quiet().force_tls(true)).await.unwrap_err();
-    assert!(matches!(error, Error::NoTlsGateway), "{error}");
+    assert!(matches!(error, Error::ClientCoreError(ClientCoreError::NoWssGateways)), "{error}");
 
     let port = proxy(folder, network.directory.nodes[3].entry.as_ref().unwrap().ws_port).await;
     let mut connect_to = async |hostname: &str| {

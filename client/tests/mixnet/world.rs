@@ -75,7 +75,7 @@ impl World {
         let (keys, rng) = (ClientKeys::generate_new(&mut self.rng), ChaCha20Rng::from_seed(self.rng.r#gen()));
         let address = Recipient {
             identity: keys.identity_keypair().public_key().0,
-            encryption: keys.encryption_keypair().public_key().0,
+            encryption: (*keys.encryption_keypair().public_key()).into(),
             gateway: self.gateway,
         };
         let identity = address.identity.to_bytes();

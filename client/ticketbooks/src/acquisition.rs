@@ -83,6 +83,9 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     /// Gets a ticketbook: an interrupted purchase of this user and type is finished, and only if there is none a new
     /// one is paid for. What spending needs is fetched and verified before anything is paid.
     ///
+    /// A purchase whose second request is not signed is passed over, since it may never be. A first one has to expire before
+    /// that, so signers that refuse everything cost a caller who tries again and again one deposit a week.
+    ///
     /// # Errors
     /// Each says what was paid and what to do. A purchase that was paid for stays in the store until it is issued.
     pub async fn issue(
@@ -92,8 +95,11 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<IssuedTicketBook> {
         for purchase in self.unfinished(user, ticket_type).await? {
-            if let Some(book) = self.resume(purchase, progress).await? {
-                return Ok(book);
+            match self.resume(purchase, progress).await {
+                Ok(Some(book)) => return Ok(book),
+                Ok(None) => {}
+                Err(error @ TicketbookError::SecondRequest(_)) => tracing::warn!(%error, "a purchase stays unfinished"),
+                Err(error) => return Err(error),
             }
         }
         let (purchase, deposit_id) = self.begin(user, ticket_type, progress).await?;
@@ -194,7 +200,11 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     ) -> Result<IssuedTicketBook> {
         let purchase = self.with_usable_date(purchase).await?;
         self.prepare_public_data(&purchase, progress).await?;
-        self.collect(purchase, deposit_id, progress).await
+        let is_second = purchase.is_second_request;
+        self.collect(purchase, deposit_id, progress).await.map_err(|error| match error {
+            TicketbookError::NotEnoughShares { .. } if is_second => TicketbookError::SecondRequest(Box::new(error)),
+            error => error,
+        })
     }
 
     /// A request that no signer has seen gets the date of today. One that was seen is bound to its deposit, so it is
@@ -208,7 +218,8 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             return Ok(purchase);
         }
         let renewed = Purchase::new(&purchase.user, purchase.ticket_type, fresh, &mut OsRng);
-        let renewed = Purchase { request: renewed.request, info: renewed.info, expiration: fresh, ..purchase };
+        let (request, info, is_second_request) = (renewed.request, renewed.info, purchase.is_second_request || seen);
+        let renewed = Purchase { request, info, expiration: fresh, is_second_request, ..purchase };
         self.store.replace_request(&renewed, today).await?;
         Ok(renewed)
     }
@@ -334,9 +345,13 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     /// [`TicketbookError::OtherNetwork`].
     pub async fn generation(&self) -> Result<KeyGeneration> {
         let generation = KeyGeneration::in_service(&self.dkg).await?.ok_or(TicketbookError::NoKeys)?;
-        let key = generation.master().key().clone();
-        self.store.keep_master_key(&EpochVerificationKey { epoch_id: generation.epoch_id, key }).await?;
+        self.keep_key_of(&generation).await?;
         Ok(generation)
+    }
+
+    pub(crate) async fn keep_key_of(&self, generation: &KeyGeneration) -> Result<()> {
+        let key = generation.master().key().clone();
+        self.store.keep_master_key(&EpochVerificationKey { epoch_id: generation.epoch_id, key }).await
     }
 
     pub(crate) fn no_answer(&self) -> String {

@@ -40,15 +40,11 @@ pub enum TicketbookError {
         /// Latest known version.
         known: i64,
     },
-    /// A database of the published client, with money in it.
+    /// A database of the published client, which may still be using it.
     #[error(
-        "the store is the published client's and holds {ticketbooks} ticketbooks, which this program cannot read: spend them \
-         with that client, or move the file away"
+        "the store is the published client's: name another file, or pay from it with a client of this release, which takes it over for good"
     )]
-    PublishedStore {
-        /// Those that can still be spent, and purchases that are not finished.
-        ticketbooks: i64,
-    },
+    PublishedStore,
     /// A row that this program cannot have written.
     #[error("the store holds an unusable {what}: {reason}; restore the file from a copy")]
     Corrupt {
@@ -126,6 +122,11 @@ pub enum TicketbookError {
         /// Signers that did not give a usable share, with the reason.
         refused: Vec<(String, String)>,
     },
+    /// The same of a deposit's second request.
+    #[error(
+        "{0}; signers may have signed an earlier request for that deposit, so it does not keep another one from being made"
+    )]
+    SecondRequest(Box<TicketbookError>),
     /// No API gave usable public signatures.
     #[error("no API gives the {what} of epoch {epoch_id}: {}", listed(tried))]
     Unavailable {
@@ -199,7 +200,7 @@ impl TicketbookError {
     /// The same once a deposit was made, so that nobody takes it for one before.
     pub(crate) fn after(self, deposit_id: u32) -> Self {
         match self {
-            Self::NotEnoughShares { .. } | Self::DepositShort { .. } | Self::TakenOver => self,
+            Self::NotEnoughShares { .. } | Self::SecondRequest(_) | Self::DepositShort { .. } | Self::TakenOver => self,
             other => Self::AfterDeposit { deposit_id, reason: Box::new(other) },
         }
     }

@@ -29,7 +29,9 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<IssuanceTicketBook> {
         for purchase in self.unfinished(user, ticket_type).await? {
-            if let Some(deposit_id) = self.deposit_of(&purchase, progress).await? {
+            if !purchase.is_second_request
+                && let Some(deposit_id) = self.deposit_of(&purchase, progress).await?
+            {
                 return Ok(purchase.pending(deposit_id));
             }
         }
@@ -84,7 +86,7 @@ impl Store {
 }
 
 impl Purchase {
-    fn of(pending: &IssuanceTicketBook) -> Self {
+    pub(crate) fn of(pending: &IssuanceTicketBook) -> Self {
         let seed = Sha256::new_with_prefix(REQUEST_DOMAIN).chain_update(Zeroizing::new(pending.pack().data));
         let rng = &mut ChaCha20Rng::from_seed(seed.finalize().into());
         Self {

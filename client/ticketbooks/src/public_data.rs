@@ -69,6 +69,25 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         Ok(())
     }
 
+    /// The same for a ticketbook that came without, with its master key.
+    ///
+    /// # Errors
+    /// [`TicketbookError::Missing`] if the chain does not accept tickets of that epoch, and as [`Self::fetch_public_data`].
+    pub async fn fetch_public_data_of(&self, epoch_id: u64, expiration: EcashDay) -> Result<()> {
+        if self.store.public_data(epoch_id, expiration).await.is_ok() {
+            return Ok(());
+        }
+        // Chains that list no outgoing keys can still tell those in service.
+        let mut generations = vec![self.generation().await?];
+        if generations[0].epoch_id != epoch_id {
+            generations = KeyGeneration::accepted(&self.dkg).await?;
+        }
+        let generation = generations.iter().find(|generation| generation.epoch_id == epoch_id);
+        let generation = generation.ok_or(TicketbookError::Missing { what: MASTER_KEY, epoch_id })?;
+        self.keep_key_of(generation).await?;
+        self.fetch_public_data(generation, expiration).await
+    }
+
     async fn first_answer<T>(
         &self,
         what: &'static str,

@@ -23,13 +23,13 @@ use nym_ecash::EcashDay;
 use parking_lot::Mutex;
 pub use purchases::{Purchase, SentDeposit, Stage};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
-use sqlx::{Row, SqlitePool};
+use sqlx::{ConnectOptions, Row, SqliteConnection, SqlitePool};
 
 use crate::public_data::PublicData;
 use crate::{Result, TicketbookError};
 
 /// Version of the tables.
-const VERSION: i64 = 2;
+const VERSION: i64 = 3;
 /// How long a write waits for another program's.
 const BUSY: Duration = Duration::from_secs(10);
 
@@ -48,7 +48,8 @@ CREATE TABLE IF NOT EXISTS purchase (
     latest_deposit_before INTEGER,
     deposit_id INTEGER,
     asked INTEGER NOT NULL DEFAULT 0,
-    missed_at INTEGER
+    missed_at INTEGER,
+    second INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 CREATE TABLE IF NOT EXISTS share (
     purchase INTEGER NOT NULL REFERENCES purchase(id) ON DELETE CASCADE,
@@ -118,10 +119,14 @@ ALTER TABLE purchase ADD COLUMN missed_at INTEGER;
 UPDATE purchase SET last_block = 0 WHERE last_block IS NOT NULL;
 ";
 
+const FROM_2: &str = "ALTER TABLE purchase ADD COLUMN second INTEGER NOT NULL DEFAULT 0";
+
 /// A store of ticketbooks. Clones share its connections.
 #[derive(Clone, Debug)]
 pub struct Store {
     pool: SqlitePool,
+    /// Memory lasts as long as a connection to it, and the pool drops one whose user is cancelled or whose runtime ends.
+    _anchor: Option<Arc<Mutex<SqliteConnection>>>,
     /// What was used last of each epoch. Decoding it costs more than a payment, and what is verified never changes.
     pub(crate) decoded: Arc<Mutex<HashMap<u64, Arc<PublicData>>>>,
 }
@@ -130,8 +135,21 @@ impl Store {
     /// Opens a file, making it (mode 0600) where there is none.
     ///
     /// # Errors
-    /// A file that cannot be made or protected, is no database, or is one of a later version.
+    /// A file that cannot be made or protected, is no database, is one of a later version, or is the published client's.
     pub async fn open(path: &Path) -> Result<Self> {
+        Self::in_file(path, false).await
+    }
+
+    /// The same for a client whose file it is: one of the published client is taken over with all that it holds, and that
+    /// client cannot use it any more.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    pub async fn open_or_take_over(path: &Path) -> Result<Self> {
+        Self::in_file(path, true).await
+    }
+
+    async fn in_file(path: &Path, may_take_over: bool) -> Result<Self> {
         protect(path).map_err(|reason| TicketbookError::File { path: path.into(), reason })?;
         let options = SqliteConnectOptions::new()
             .filename(path)
@@ -145,26 +163,29 @@ impl Store {
             .connect_with(options)
             .await
             .map_err(TicketbookError::database("open"))?;
-        let store = Self { pool, decoded: Arc::default() };
-        store.prepare_tables().await?;
+        let store = Self { pool, _anchor: None, decoded: Arc::default() };
+        store.prepare_tables(may_take_over).await?;
         Ok(store)
     }
 
-    /// A store that is gone with the program. It has one connection, since every connection to memory is a database of
-    /// its own.
+    /// A store that is gone with the program. It works with one connection, since those to memory do not wait for each other.
     ///
     /// # Errors
     /// When SQLite cannot be used at all.
     pub async fn in_memory() -> Result<Self> {
+        let failed = || TicketbookError::database("open");
+        // This name gives a new database each time, which all connections with these options share.
+        let options = "sqlite::memory:".parse::<SqliteConnectOptions>().map_err(failed())?.foreign_keys(true);
+        let anchor = options.connect().await.map_err(failed())?;
         let pool = SqlitePoolOptions::new()
             .max_connections(1)
             .idle_timeout(None)
             .max_lifetime(None)
-            .connect_with(SqliteConnectOptions::new().in_memory(true).foreign_keys(true))
+            .connect_with(options)
             .await
-            .map_err(TicketbookError::database("open"))?;
-        let store = Self { pool, decoded: Arc::default() };
-        store.prepare_tables().await?;
+            .map_err(failed())?;
+        let store = Self { pool, _anchor: Some(Arc::new(Mutex::new(anchor))), decoded: Arc::default() };
+        store.prepare_tables(false).await?;
         Ok(store)
     }
 
@@ -187,7 +208,7 @@ impl Store {
         Ok(self.purchases().await?.is_empty() && self.ticketbooks().await?.iter().all(|held| held.left() == 0))
     }
 
-    async fn prepare_tables(&self) -> Result<()> {
+    async fn prepare_tables(&self, may_take_over: bool) -> Result<()> {
         let failed = || TicketbookError::database("make its tables");
         // The lock is taken before the version is read, so that two programs do not both bring the tables up to date.
         let mut change = self.pool.begin_with("BEGIN IMMEDIATE").await.map_err(failed())?;
@@ -196,29 +217,46 @@ impl Store {
         if found > VERSION {
             return Err(TicketbookError::StoreVersion { found, known: VERSION });
         }
-        if found == 0 {
+        let is_published = published::is_there(&mut change).await?;
+        if is_published && !may_take_over {
+            return Err(TicketbookError::PublishedStore);
+        }
+        if is_published {
             published::set_aside(&mut change).await?;
         }
         if found == 1 {
             sqlx::raw_sql(FROM_1).execute(&mut *change).await.map_err(failed())?;
         }
+        if found == 1 || found == 2 {
+            sqlx::raw_sql(FROM_2).execute(&mut *change).await.map_err(failed())?;
+        }
         sqlx::raw_sql(TABLES).execute(&mut *change).await.map_err(failed())?;
+        if is_published {
+            published::take_over(&mut change).await?;
+        }
         sqlx::raw_sql(&format!("PRAGMA user_version = {VERSION}")).execute(&mut *change).await.map_err(failed())?;
         change.commit().await.map_err(failed())
     }
 }
 
 /// The file exists afterwards and only its owner can read it; SQLite gives its companions the same mode.
+///
+/// A file that is there is not opened: closing it would give up the locks of all connections that this process has to it. Another
+/// program would then remove their journal as unused, with the counts of spent tickets in it.
 fn protect(path: &Path) -> std::io::Result<()> {
-    let file = nym_keyfiles::owner_only().read(true).write(true).create(true).truncate(false).open(path)?;
+    // Nor may another thread connect to a new file before it is closed here.
+    static MAKING: Mutex<()> = Mutex::new(());
+    let _alone = MAKING.lock();
+    if !path.try_exists()? {
+        nym_keyfiles::owner_only().write(true).create(true).truncate(false).open(path)?;
+    }
     #[cfg(unix)]
     {
         use std::os::unix::fs::PermissionsExt;
-        let mut permissions = file.metadata()?.permissions();
-        if permissions.mode() & 0o077 != 0 {
+        let found = std::fs::metadata(path)?;
+        if found.is_file() && found.permissions().mode() & 0o077 != 0 {
             tracing::warn!("others could read {}: its mode is 0600 now", path.display());
-            permissions.set_mode(0o600);
-            file.set_permissions(permissions)?;
+            std::fs::set_permissions(path, PermissionsExt::from_mode(0o600))?;
         }
     }
     Ok(())

@@ -39,7 +39,11 @@ pub mod client {
 
     pub mod replies {
         pub mod reply_storage {
-            pub use nym_sdk::mixnet::{CombinedReplyStorage, EmptyReplyStorage as Empty, ReplyStorageBackend};
+            pub use nym_sdk::mixnet::reply_storage::{
+                CombinedReplyStorage, ReceivedReplySurb, ReceivedReplySurbsMap, RetrievedReplySurb, SentReplyKeys,
+                UsedSenderTags,
+            };
+            pub use nym_sdk::mixnet::{EmptyReplyStorage as Empty, ReplyStorageBackend};
 
             pub mod fs_backend {
                 pub use nym_sdk::mixnet::ReplyStorage as Backend;
@@ -50,6 +54,10 @@ pub mod client {
     pub mod topology_control {
         pub use nym_sdk::{NymApiTopologyProvider, NymApiTopologyProviderConfig, TopologyProvider};
     }
+}
+
+pub mod error {
+    pub use nym_sdk::ClientCoreError;
 }
 
 pub mod config {

@@ -46,10 +46,20 @@ pub enum Item<'a> {
     ExpirationDates(&'a AggregatedExpirationDateSignatures),
 }
 
+/// Where a purchase is kept. A store is asked no more than that needs: programs leave out what the published client never calls.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Place {
+    Memory,
+    Store,
+    /// It may have its ticketbook, too.
+    StoreOfEarlierCall,
+}
+
 #[derive(Default)]
 struct Memory {
-    /// Two purchases at once would finish the same deposit.
-    buying: Mutex<()>,
+    /// Two purchases at once would finish the same deposit. Holds the deposits that the store has had, for a call in which it
+    /// does not list them.
+    buying: Mutex<HashSet<u32>>,
     unanswered: Mutex<HashMap<(TicketType, [u8; 32]), CredentialSpendingData>>,
     /// A store that counts wrongly would have its owner blacklisted. It grows by a ticket that was paid for.
     spent: Mutex<HashSet<SerialNumber>>,
@@ -86,31 +96,56 @@ impl Purse {
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<()> {
         let Some(memory) = &self.memory else { return Ok(buyer.issue(user, ticket_type, progress).await.map(drop)?) };
-        let _alone = memory.buying.lock().await;
-        let mut interrupted = self.storage.pending().await?;
-        interrupted.retain(|book| book.ticketbook_type() == ticket_type && book.0.ecash_keypair.secret_key() == user);
-        let pending = match interrupted.pop() {
-            Some(pending) => pending,
-            None => {
-                let pending = IssuanceTicketBook(buyer.deposit(user, ticket_type, progress).await?);
-                if let Err(error) = self.insert(Item::Pending(&pending)).await {
-                    tracing::warn!(%error, "the program's store does not keep a deposit: it is lost if the program ends now");
-                }
-                pending
+        let mut stored = memory.buying.lock().await;
+        let listed = self.storage.pending().await;
+        let listed = listed.inspect_err(|error| tracing::warn!(%error, "the program's store lists no deposits")).ok();
+        let is_wanted = |book: &&IssuanceTicketBook| {
+            book.ticketbook_type() == ticket_type && book.0.ecash_keypair.secret_key() == user
+        };
+        stored.extend(listed.iter().flatten().map(IssuanceTicketBook::deposit_id));
+        for pending in listed.iter().flatten().filter(is_wanted) {
+            match buyer.issue_pending(&pending.0, progress).await {
+                Err(error @ TicketbookError::SecondRequest(_)) => tracing::warn!(%error, "a purchase stays unfinished"),
+                book => return self.keep(IssuedTicketBook(book?), pending.clone(), Place::StoreOfEarlierCall).await,
             }
+        }
+        let pending = IssuanceTicketBook(buyer.deposit(user, ticket_type, progress).await?);
+        let place = if stored.contains(&pending.deposit_id()) {
+            Place::StoreOfEarlierCall
+        } else if listed.is_some() && self.insert(Item::Pending(&pending)).await.is_ok() {
+            stored.insert(pending.deposit_id());
+            Place::Store
+        } else {
+            tracing::warn!("the program's store does not keep a deposit: it is lost if the program ends now");
+            Place::Memory
         };
         let book = IssuedTicketBook(buyer.issue_pending(&pending.0, progress).await?);
-        // In a task, which a caller that gives up does not stop half way.
-        let keeping = tokio::spawn(self.clone().replace(pending, book));
-        keeping.await.map_err(|error| StorageError::Store(error.into()))?
+        self.keep(book, pending, place).await
     }
 
     /// A payment with one ticket: the last one for this provider and day again until [`Self::answered`].
-    pub async fn payment(&self, ticket_type: TicketType, provider: &[u8; 32], now: i64) -> Result<Vec<u8>> {
+    ///
+    /// If the ticketbook lacks public data, or a ready store has wrong ones, `fetch` is to put that of its epoch and date into [`Self::store`].
+    pub async fn payment(
+        &self,
+        ticket_type: TicketType,
+        provider: &[u8; 32],
+        now: i64,
+        fetch: impl AsyncFnOnce(u64, EcashDay) -> nym_ticketbooks::Result<()>,
+    ) -> Result<Vec<u8>> {
+        let today = EcashDay::containing(now)?;
         let Some(memory) = &self.memory else {
-            return Ok(self.store().await?.payment(ticket_type, provider, now).await?);
+            let store = self.store().await?;
+            let payment = store.payment(ticket_type, provider, now).await;
+            if let Err(TicketbookError::Missing { .. } | TicketbookError::Ecash(_)) = payment
+                && let Some(next) = store.usable(ticket_type, today).await?.first()
+            {
+                fetch(next.epoch_id, next.expiration).await?;
+                return Ok(store.payment(ticket_type, provider, now).await?);
+            }
+            return Ok(payment?);
         };
-        let (mut unanswered, today) = (memory.unanswered.lock().await, EcashDay::containing(now)?);
+        let mut unanswered = memory.unanswered.lock().await;
         unanswered.retain(|_, payment| payment.spend_date == today);
         if let Some(payment) = unanswered.get(&(ticket_type, *provider)) {
             return Ok(payment.to_bytes());
@@ -118,9 +153,15 @@ impl Purse {
         let withdrawn = self.storage.withdraw(ticket_type).await?;
         let withdrawn = withdrawn.ok_or(TicketbookError::NoTickets { ticket_type, wanted: 1, left: 0 })?;
         let built = async {
-            let once = ReadyStorage::default();
-            copy_public_data(&withdrawn.ticketbook, &*self.storage, &once).await?;
-            once.insert_issued_ticketbook(&withdrawn.ticketbook).await?;
+            let (book, once) = (&withdrawn.ticketbook, ReadyStorage::default());
+            if !copy_public_data(book, &*self.storage, &once).await? {
+                fetch(book.0.epoch_id, book.0.expiration_date).await?;
+                copy_public_data(book, &self.working, &once).await?;
+                if let Err(error) = copy_public_data(book, &self.working, &*self.storage).await {
+                    tracing::warn!(%error, "the program's store does not keep public data: the next run fetches it again");
+                }
+            }
+            once.insert_issued_ticketbook(book).await?;
             Ok(once.store().await?.pay(ticket_type, 1, provider, now).await?.remove(0).data)
         };
         let payment = match built.await {
@@ -142,11 +183,22 @@ impl Purse {
         Ok(())
     }
 
+    /// In a task, which a caller that gives up does not stop half way.
+    async fn keep(&self, book: IssuedTicketBook, pending: IssuanceTicketBook, place: Place) -> Result<()> {
+        let keeping = tokio::spawn(self.clone().replace(pending, place, book));
+        keeping.await.map_err(|error| StorageError::Store(error.into()))?
+    }
+
     /// Gives the store a ticketbook in the place of its purchase, which stays if that fails.
-    async fn replace(self, pending: IssuanceTicketBook, book: IssuedTicketBook) -> Result<()> {
+    async fn replace(self, pending: IssuanceTicketBook, place: Place, book: IssuedTicketBook) -> Result<()> {
         let replacing = async {
             copy_public_data(&book, &self.working, &*self.storage).await?;
-            self.storage.replace(&pending, &book).await
+            let is_there = place == Place::StoreOfEarlierCall && self.storage.contains(&book).await?;
+            // The purchase goes first. If a crash left both, the next run would get the same tickets once more.
+            if place != Place::Memory {
+                self.storage.remove(&pending).await?;
+            }
+            if is_there { Ok(()) } else { self.insert(Item::Ticketbook(&book)).await }
         };
         let Err(error) = replacing.await else { return Ok(()) };
         let is_there =
@@ -164,13 +216,13 @@ impl fmt::Debug for Purse {
     }
 }
 
-/// Only what is missing: a store may refuse what it has.
-async fn copy_public_data(book: &IssuedTicketBook, from: &dyn AnyStorage, to: &dyn AnyStorage) -> Result<()> {
+/// Only what is missing: a store may refuse what it has. Says whether there was all that spending needs.
+async fn copy_public_data(book: &IssuedTicketBook, from: &dyn AnyStorage, to: &dyn AnyStorage) -> Result<bool> {
     let (given, there) = (from.public_data(book).await?, to.public_data(book).await?);
     for pair in given.items().into_iter().zip(there.items()) {
         if let (Some(item), None) = pair {
             to.insert(item).await?;
         }
     }
-    Ok(())
+    Ok(given.items().iter().all(Option::is_some))
 }

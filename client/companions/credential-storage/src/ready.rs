@@ -9,6 +9,7 @@ use nym_credentials::{
     IssuedTicketBook, VersionedSerialise, date_of, day_of,
 };
 use nym_ecash::{EcashDay, TICKETBOOK_SIZE, VerificationKeyAuth};
+use nym_ticketbooks::TicketbookError;
 use nym_ticketbooks::store::{Emergency, HeldTicketbook, Store};
 use nyxd_client::{Block, machine_time};
 use time::{Date, OffsetDateTime};
@@ -37,7 +38,7 @@ impl ReadyStorage {
     /// The same, opened at once.
     ///
     /// # Errors
-    /// As [`Store::open`].
+    /// As [`Store::open_or_take_over`].
     pub async fn init<P: AsRef<Path>>(file: P) -> Result<Self> {
         let storage = Self::in_file(file.as_ref().to_owned());
         storage.store().await?;
@@ -54,7 +55,8 @@ impl Storage for ReadyStorage {
     type StorageError = StorageError;
 
     async fn close(&self) {
-        if let Some(store) = self.store.get() {
+        // In memory it would take the tickets of all clones along.
+        if let Some(store) = self.store.get().filter(|_| self.file.is_some()) {
             store.clone().close().await;
         }
     }
@@ -87,6 +89,14 @@ impl Storage for ReadyStorage {
     async fn insert_partial_issued_ticketbook(&self, book: &IssuedTicketBook, first: u32, last: u32) -> Result<()> {
         let mut part = book.0.clone();
         part.spent_tickets = part.spent_tickets.max(first.into());
+        if part.spent_tickets > last.into() || u64::from(last) > TICKETBOOK_SIZE {
+            let reason = format!(
+                "tickets {first} to {last} are wanted, it has {} to {}",
+                book.spent_tickets(),
+                TICKETBOOK_SIZE - 1
+            );
+            return Err(TicketbookError::Import { what: "part of the ticketbook", reason }.into());
+        }
         Ok(self.store().await?.insert(&part, u64::from(last) + 1).await?)
     }
 
@@ -189,7 +199,7 @@ impl Storage for ReadyStorage {
 async fn open(file: Option<PathBuf>) -> Result<Store> {
     let runtime = tokio::runtime::Handle::current();
     let opening = tokio::task::spawn_blocking(move || match file {
-        Some(file) => Ok(runtime.block_on(Store::open(&file))?),
+        Some(file) => Ok(runtime.block_on(Store::open_or_take_over(&file))?),
         None => Ok(runtime.block_on(Store::in_memory())?),
     });
     opening.await.map_err(|error| StorageError::Store(error.into()))?

@@ -11,6 +11,8 @@ use crate::conversions::parse;
 
 /// Name, chain, endpoints and contracts of a network.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "utoipa", derive(utoipa::ToSchema))]
 pub struct NymNetworkDetails {
     pub network_name: String,
     pub chain_details: ChainDetails,
@@ -23,6 +25,8 @@ pub struct NymNetworkDetails {
 
 /// Address prefix and denoms.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "utoipa", derive(utoipa::ToSchema))]
 pub struct ChainDetails {
     pub bech32_account_prefix: String,
     pub mix_denom: DenomDetailsOwned,
@@ -31,6 +35,8 @@ pub struct ChainDetails {
 
 /// A denom.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "utoipa", derive(utoipa::ToSchema))]
 pub struct DenomDetailsOwned {
     pub base: String,
     pub display: String,
@@ -47,6 +53,8 @@ pub struct DenomDetails {
 
 /// One chain endpoint and the nym-api that belongs to it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "utoipa", derive(utoipa::ToSchema))]
 pub struct ValidatorDetails {
     pub nyxd_url: String,
     pub websocket_url: Option<String>,
@@ -55,6 +63,8 @@ pub struct ValidatorDetails {
 
 /// An API's address.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "utoipa", derive(utoipa::ToSchema))]
 pub struct ApiUrl {
     pub url: String,
     pub front_hosts: Option<Vec<String>>,
@@ -62,6 +72,8 @@ pub struct ApiUrl {
 
 /// Addresses of contracts. Nothing reads that of families.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "utoipa", derive(utoipa::ToSchema))]
 pub struct NymContracts {
     pub mixnet_contract_address: Option<String>,
     pub vesting_contract_address: Option<String>,

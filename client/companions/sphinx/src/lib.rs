@@ -9,6 +9,12 @@ pub mod acknowledgements {
 }
 
 pub mod anonymous_replies {
+    pub use nym_sdk::mixnet::reply_storage::{ReplySurb, ReplySurbWithKeyRotation, SurbEncryptionKey};
+
+    pub mod encryption_key {
+        pub use nym_sdk::mixnet::reply_storage::{EncryptionKeyDigest, SurbEncryptionKey};
+    }
+
     pub mod requests {
         pub use nym_client_core::AnonymousSenderTag;
     }
@@ -23,6 +29,7 @@ pub mod forwarding {
 pub mod params {
     pub use nym_client_core::PacketType;
     pub use nym_client_core::config::PacketSize;
+    pub use nym_packets::KeyRotation as SphinxKeyRotation;
 }
 
 pub mod receiver {

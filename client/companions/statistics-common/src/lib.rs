@@ -4,6 +4,18 @@
 pub mod clients {
     pub use nym_sdk::mixnet::{ClientStatsEvents, ClientStatsSender};
 
+    pub mod packet_statistics {
+        pub use nym_sdk::mixnet::statistics::PacketStatisticsEvent;
+    }
+
+    pub mod gateway_conn_statistics {
+        pub use nym_sdk::mixnet::statistics::GatewayStatsEvent;
+    }
+
+    pub mod nym_api_statistics {
+        pub use nym_sdk::mixnet::statistics::NymApiStatsEvent;
+    }
+
     pub mod connection {
         pub use nym_sdk::mixnet::ConnectionStatsEvent;
     }

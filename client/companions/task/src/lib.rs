@@ -12,7 +12,9 @@ pub mod cancellation {
 }
 
 pub mod connections {
-    pub use nym_sdk::mixnet::{ConnectionCommand, ConnectionCommandSender, LaneQueueLengths, TransmissionLane};
+    pub use nym_sdk::mixnet::{
+        ConnectionCommand, ConnectionCommandSender, LaneQueueLengths, LaneQueueLengthsInner, TransmissionLane,
+    };
 
     /// The number of a lane.
     pub type ConnectionId = u64;

@@ -107,3 +107,16 @@ impl RememberMe {
         self.stats
     }
 }
+
+/// Both, or nothing.
+impl From<bool> for ForgetMe {
+    fn from(all: bool) -> Self {
+        Self::new(all, all)
+    }
+}
+
+impl std::fmt::Display for SessionType {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        std::fmt::Debug::fmt(self, formatter)
+    }
+}

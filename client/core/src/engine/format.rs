@@ -96,7 +96,7 @@ impl Sphinx {
     pub fn new(keys: ClientKeys, gateway: NodeIdentity) -> Self {
         let address = Recipient {
             identity: keys.identity_keypair().public_key().0,
-            encryption: keys.encryption_keypair().public_key().0,
+            encryption: (*keys.encryption_keypair().public_key()).into(),
             gateway: gateway.0,
         };
         Self { keys, address }
@@ -164,7 +164,7 @@ impl PacketFormat for Sphinx {
                 Acknowledged::Cover => None,
             });
         }
-        Ok(match open(delivered, &self.keys.encryption_keypair().private_key().0, take_key)? {
+        Ok(match open(delivered, &self.keys.encryption_keypair().private_key().for_packets(), take_key)? {
             Opened::Fragment(part) => Some(Arrived::Part(part)),
             Opened::Cover => None,
         })

@@ -24,7 +24,8 @@ pub(super) struct Given {
 /// Who has got reply blocks, and under which name.
 #[derive(Debug)]
 pub(super) struct Correspondent {
-    pub(super) recipient: Recipient,
+    /// Unknown for a key that a program's store has kept alone.
+    pub(super) recipient: Option<Recipient>,
     pub(super) tag: SenderTag,
 }
 
@@ -39,7 +40,7 @@ impl Given {
         recipient: Recipient,
         rng: &mut (impl RngCore + CryptoRng),
     ) -> Arc<Correspondent> {
-        let new = || Arc::new(Correspondent { recipient, tag: SenderTag::random(rng) });
+        let new = || Arc::new(Correspondent { recipient: Some(recipient), tag: SenderTag::random(rng) });
         self.correspondents.entry(recipient).or_insert_with(new).clone()
     }
 

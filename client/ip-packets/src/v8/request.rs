@@ -1,8 +1,11 @@
 //! From a client to a router (4.2).
 #![allow(missing_docs, reason = "fields and variants are those of the specification's table")]
 
+use std::fmt;
+
 use bincode::Options;
 use bytes::Bytes;
+use nym_client_core::ReconstructedMessage;
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
@@ -133,6 +136,11 @@ impl IpPacketRequest {
         encoding().deserialize(bytes)
     }
 
+    /// The same of a message that has arrived.
+    pub fn from_reconstructed_message(arrived: &ReconstructedMessage) -> Result<Self, bincode::Error> {
+        Self::from_bytes(&arrived.message)
+    }
+
     pub(crate) fn connect(request_id: u64, buffer_timeout: Option<u64>) -> Self {
         let request = ConnectRequest { request_id, buffer_timeout, timestamp: NO_TIME };
         Self::new(IpPacketRequestData::Control(Box::new(ControlRequest::Connect(request))))
@@ -152,5 +160,46 @@ impl IpPacketRequest {
             protocol: Protocol { version: VERSION, service_provider_type: ServiceProviderType::IpPacketRouter },
             data,
         }
+    }
+}
+
+impl ConnectRequest {
+    /// Its part of a message's bytes.
+    pub fn to_bytes(&self) -> Result<Vec<u8>, bincode::Error> {
+        encoding().serialize(self)
+    }
+}
+
+impl PlainRequest {
+    /// Its part of a message's bytes.
+    pub fn to_bytes(&self) -> Result<Vec<u8>, bincode::Error> {
+        encoding().serialize(self)
+    }
+}
+
+/// Its version and kind, and nothing that it carries.
+impl fmt::Display for IpPacketRequest {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} in version {}", self.data, self.protocol.version)
+    }
+}
+
+impl fmt::Display for IpPacketRequestData {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Data(_) => formatter.pad("Data"),
+            Self::Control(control) => control.fmt(formatter),
+        }
+    }
+}
+
+impl fmt::Display for ControlRequest {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(match self {
+            Self::Connect(_) => "Connect",
+            Self::Disconnect(_) => "Disconnect",
+            Self::Ping(_) => "Ping",
+            Self::Health(_) => "Health",
+        })
     }
 }

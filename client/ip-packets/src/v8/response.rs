@@ -3,6 +3,7 @@
 
 use bincode::Options;
 use bytes::Bytes;
+use nym_client_core::ReconstructedMessage;
 use nym_node_requests::BuildInformation;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -59,9 +60,6 @@ pub enum ConnectResponseReply {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConnectSuccess {
     pub ips: IpPair,
-    /// Bytes of the longest packet. It travels from version 10 on, at the end of the message.
-    #[serde(skip)]
-    pub mtu: Option<u16>,
 }
 
 /// Why a client gets no addresses.
@@ -181,33 +179,51 @@ impl IpPacketResponse {
         }
     }
 
-    /// Its bytes. Addresses in version 10 without an MTU are an error.
+    /// Its bytes. Addresses in version 10 are an error: see [`Self::to_bytes_with_mtu`].
     pub fn to_bytes(&self) -> Result<Vec<u8>, bincode::Error> {
-        match self.clone().mtu() {
-            None => encoding().serialize(self),
-            Some(Some(mtu)) => encoding().serialize(&(self, mtu)),
-            Some(None) => Err(serde::ser::Error::custom("version 10 needs an MTU beside the addresses")),
+        if self.tells_mtu() {
+            return Err(serde::ser::Error::custom("version 10 needs an MTU beside the addresses"));
         }
+        encoding().serialize(self)
+    }
+
+    /// Its bytes, of a router whose longest packet has so many: from version 10 on that follows addresses. This never fails.
+    pub fn to_bytes_with_mtu(&self, mtu: u16) -> Result<Vec<u8>, bincode::Error> {
+        if self.tells_mtu() { encoding().serialize(&(self, mtu)) } else { self.to_bytes() }
     }
 
     /// Reads a response of any version. Bytes that are missing or left over are an error.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, bincode::Error> {
-        if let Ok((mut response, told)) = encoding().deserialize::<(Self, u16)>(bytes)
-            && let Some(mtu) = response.mtu()
-        {
-            *mtu = Some(told);
-            return Ok(response);
-        }
-        let mut response: Self = encoding().deserialize(bytes)?;
-        if response.mtu().is_some() { Err(serde::de::Error::missing_field("mtu")) } else { Ok(response) }
+        Self::from_bytes_with_mtu(bytes).map(|(response, _)| response)
     }
 
-    /// The place of the MTU, if this message carries one.
-    fn mtu(&mut self) -> Option<&mut Option<u16>> {
-        let IpPacketResponseData::Control(control) = &mut self.data else { return None };
-        let ControlResponse::Connect(response) = &mut **control else { return None };
-        let ConnectResponseReply::Success(success) = &mut response.reply else { return None };
-        (self.version >= v10::VERSION).then_some(&mut success.mtu)
+    /// The same, with the MTU if it tells one.
+    pub fn from_bytes_with_mtu(bytes: &[u8]) -> Result<(Self, Option<u16>), bincode::Error> {
+        if let Ok((response, mtu)) = encoding().deserialize::<(Self, u16)>(bytes)
+            && response.tells_mtu()
+        {
+            return Ok((response, Some(mtu)));
+        }
+        let response: Self = encoding().deserialize(bytes)?;
+        if response.tells_mtu() { Err(serde::de::Error::missing_field("mtu")) } else { Ok((response, None)) }
+    }
+
+    /// As [`Self::from_bytes`], of a message that has arrived.
+    pub fn from_reconstructed_message(arrived: &ReconstructedMessage) -> Result<Self, bincode::Error> {
+        Self::from_bytes(&arrived.message)
+    }
+
+    fn tells_mtu(&self) -> bool {
+        let IpPacketResponseData::Control(control) = &self.data else { return false };
+        self.version >= v10::VERSION
+            && matches!(&**control, ControlResponse::Connect(answer) if answer.reply.is_success())
+    }
+}
+
+impl IpPacketResponseData {
+    /// Its part of a message's bytes.
+    pub fn to_bytes(&self) -> Result<Vec<u8>, bincode::Error> {
+        encoding().serialize(self)
     }
 }
 

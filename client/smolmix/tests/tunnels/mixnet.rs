@@ -9,9 +9,9 @@ use mixnet_rig::directory::Directory;
 use mixnet_rig::{TestMixnet, quiet};
 use nym_exits::{Counters, Exit, Policy};
 use nym_node::{Config, Mode, Node, NodeKeys};
-use nym_sdk::Error;
 use nym_sdk::ip_packet_client::discovery::{create_nym_api_client, get_best_ipr};
 use nym_sdk::mixnet::{ApiUrl, NodeIdentity};
+use nym_sdk::{ClientCoreError, Error};
 use smolmix::{Patience, Recipient, SmolmixError, Tunnel, TunnelBuilder};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
@@ -85,7 +85,7 @@ async fn a_router_that_dies_fails_the_download_and_the_next_request_takes_anothe
     drop(network.nodes.remove(GATEWAY + 1 + used));
 
     let error = soon(download.read_to_end(&mut Vec::new())).await.unwrap_err();
-    assert_eq!(error.to_string(), Error::IprSilent.to_string());
+    assert_eq!(error.to_string(), ClientCoreError::IprSilent.to_string());
     assert_echoes(tunnel.tcp_connect(servers::tcp(V4, echo).await).await.unwrap(), 1000).await;
     assert_eq!(counters[1 - used].get("clients"), 1);
     drop(tunnel);
@@ -95,7 +95,7 @@ async fn a_router_that_dies_fails_the_download_and_the_next_request_takes_anothe
 #[tokio::test]
 async fn who_gets_no_tunnel_is_told_why() {
     let (network, _) = network(0).await;
-    assert!(matches!(builder(&network).await.build().await, Err(SmolmixError::NymSdk(Error::NoPacketRouter))));
+    assert!(matches!(builder(&network).await.build().await, Err(SmolmixError::NymSdk(Error::NoGatewayAvailable))));
     let nobody = *network.connect(quiet()).await.unwrap().nym_address();
     let hasty = builder(&network).await.patience(Patience { connect: Duration::from_millis(50), ..PATIENT });
     assert!(matches!(

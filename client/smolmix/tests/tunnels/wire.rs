@@ -37,7 +37,7 @@ fn messages_are_those_of_the_vectors() {
         assert!((0..bytes.len()).all(|len| IpPacketResponse::from_bytes(&bytes[..len]).is_err()));
         assert!(IpPacketResponse::from_bytes(&[&bytes[..], &[0]].concat()).is_err());
         let response = IpPacketResponse::from_bytes(&bytes).unwrap();
-        assert_eq!((response.id(), response.to_bytes().unwrap()), (Some(ID), bytes));
+        assert_eq!((response.id(), response.to_bytes_with_mtu(1420).unwrap()), (Some(ID), bytes));
     }
     let addresses = |name| parse_connect_response(IpPacketResponse::from_bytes(&vector(name)).unwrap());
     assert_eq!(addresses("connect_success_v9").unwrap().to_string(), "IPv4: 10.0.7.9, IPv6: fc00::709");

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use crate::mixnet::exits::ExitDirectory;
 use crate::mixnet::{ExitKind, MixnetClient, Recipient};
-use crate::{Error, Result};
+use crate::{ClientCoreError, Error, Result};
 
 /// The network requesters that a client may use. As text it is `any`, countries like `CH,IS`, or an address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -51,11 +51,12 @@ impl NetworkRequesterSelector {
     /// See [`Self::Exact`].
     ///
     /// # Errors
-    /// [`Error::UnknownRecipient`].
+    /// [`crate::ClientCoreError::UnknownRecipient`].
     pub fn exact(address: impl ToString) -> Result<Self> {
         let text = address.to_string();
-        let address =
-            text.parse::<Recipient>().map_err(|error| Error::UnknownRecipient { text, reason: error.to_string() })?;
+        let address = text
+            .parse::<Recipient>()
+            .map_err(|error| ClientCoreError::UnknownRecipient { text, reason: error.to_string() })?;
         Ok(Self::Exact(Box::new(address)))
     }
 }

@@ -10,7 +10,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{CommonClientPaths, GatewaysDetails, MixnetClientStorage, OnDiskKeys, ReplyStorage};
 use crate::mixnet::NodeIdentity;
-use crate::{DebugConfig, Error, Result};
+use crate::{ClientCoreError, DebugConfig, Error, Result};
 
 /// Files of a [`StoragePaths`]. One client at a time has them; the system gives them free when its process ends, however
 /// it does.
@@ -71,7 +71,7 @@ impl StoragePaths {
     /// Opens the files for a client.
     ///
     /// # Errors
-    /// [`Error::StorageInUse`], folders that cannot be made.
+    /// [`crate::ClientCoreError::StorageInUse`], folders that cannot be made.
     pub async fn initialise_default_persistent_storage(&self) -> Result<OnDiskPersistent> {
         let lock = Some(locked(&self.gateway_registrations)?);
         let storage = OnDiskPersistent::new(
@@ -92,8 +92,8 @@ impl StoragePaths {
     }
 }
 
-/// The parts one by one, for a storage of one's own. No lock keeps two clients from using them, and they fail only if their
-/// folder cannot be made.
+/// The parts one by one, for a storage of one's own. No lock keeps two clients from using them. They fail if their folder cannot
+/// be made, and as [`GatewaysDetails::init`].
 impl StoragePaths {
     /// The keys.
     pub fn on_disk_key_storage_spec(&self) -> OnDiskKeys {
@@ -117,7 +117,7 @@ impl StoragePaths {
 
     /// The registrations.
     pub async fn on_disk_gateway_details_storage(&self) -> Result<GatewaysDetails> {
-        in_its_folder(&self.gateway_registrations).map(GatewaysDetails::in_file)
+        GatewaysDetails::init(&self.gateway_registrations).await
     }
 
     /// The database of ticketbooks with the files that may stand beside it.
@@ -130,16 +130,16 @@ impl StoragePaths {
         vec![self.reply_surb_database_path.clone()]
     }
 
-    /// The file of registrations with its lock.
+    /// The file of registrations with those that may stand beside it.
     pub fn gateway_registrations_paths(&self) -> Vec<PathBuf> {
-        ["", ".lock"].map(|ending| extended(&self.gateway_registrations, ending)).into()
+        ["", ".lock", ".json"].map(|ending| extended(&self.gateway_registrations, ending)).into()
     }
 }
 
 impl OnDiskPersistent {
-    /// Of its parts. The files are locked only while a client uses them, so [`Error::StorageInUse`] comes when it connects.
+    /// Of its parts. The files are locked only while a client uses them, so [`crate::ClientCoreError::StorageInUse`] comes when it connects.
     pub fn new(keys: OnDiskKeys, replies: ReplyStorage, credentials: ReadyStorage, gateways: GatewaysDetails) -> Self {
-        let registrations = gateways.file.as_ref().unwrap_or(&replies.0).clone();
+        let registrations = gateways.named.as_ref().unwrap_or(&replies.0).clone();
         Self {
             keys,
             replies,
@@ -170,7 +170,7 @@ impl OnDiskPersistent {
 
     /// Keeps other clients away from the clones of this storage for as long as the result lives.
     pub(in crate::mixnet) fn claim(&self) -> Result<Claim> {
-        let in_use = |_| Error::StorageInUse(self.registrations.clone());
+        let in_use = |_| ClientCoreError::StorageInUse(self.registrations.clone());
         let _permit = self.one_client.clone().try_acquire_owned().map_err(in_use)?;
         Ok(Claim { _lock: self.lock.clone().map_or_else(|| locked(&self.registrations), Ok)?, _permit })
     }
@@ -217,7 +217,7 @@ fn locked(registrations: &Path) -> Result<Arc<File>> {
     let lock = owner_only().create(true).truncate(false).write(true).open(&path).map_err(failed("open", &path))?;
     match lock.try_lock() {
         Ok(()) => Ok(Arc::new(lock)),
-        Err(TryLockError::WouldBlock) => Err(Error::StorageInUse(path.with_extension(""))),
+        Err(TryLockError::WouldBlock) => Err(ClientCoreError::StorageInUse(path.with_extension("")).into()),
         Err(TryLockError::Error(error)) => Err(failed("lock", &path)(error).into()),
     }
 }
@@ -229,7 +229,7 @@ pub(super) fn in_its_folder(file: &Path) -> Result<PathBuf> {
     Ok(file.to_owned())
 }
 
-fn extended(file: &Path, ending: &str) -> PathBuf {
+pub(super) fn extended(file: &Path, ending: &str) -> PathBuf {
     let mut name = file.as_os_str().to_owned();
     name.push(ending);
     name.into()

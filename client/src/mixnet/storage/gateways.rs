@@ -1,12 +1,15 @@
 //! Where a client's registrations with gateways are kept.
 
+mod published;
+
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use nym_client_core::gateways::{
     ActiveGateway, BadGateway, GatewayDetails, GatewayListeners, GatewayPublishedData, GatewayRegistration,
+    gateway_named,
 };
 use nym_keyfiles::{read, write_private};
 use nym_packets::SessionKey;
@@ -15,8 +18,9 @@ use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 use zeroize::{Zeroize, Zeroizing};
 
+use super::files::{extended, in_its_folder};
 use crate::mixnet::NodeIdentity;
-use crate::{Error, Result};
+use crate::{ClientCoreError, Error, Result};
 
 /// Registrations that are kept; the oldest goes first.
 const MOST_KEPT: usize = 64;
@@ -64,7 +68,9 @@ pub trait GatewaysDetailsStore {
 /// Registrations in a file or, by default, in memory. Clones share them.
 #[derive(Clone, Default)]
 pub struct GatewaysDetails {
-    pub(super) file: Option<PathBuf>,
+    /// The file as the program has named it. The client's lock goes by this.
+    pub(super) named: Option<PathBuf>,
+    file: Option<PathBuf>,
     content: Arc<Mutex<Content>>,
 }
 
@@ -101,7 +107,7 @@ impl GatewaysDetailsStore for GatewaysDetails {
 
     async fn set_active_gateway(&self, gateway_id: &str) -> Result<()> {
         self.change(|content| {
-            content.active = Some(content.entry(identity(gateway_id)?)?.gateway);
+            content.active = Some(content.entry(gateway_named(gateway_id)?)?.gateway);
             Ok(())
         })
     }
@@ -111,11 +117,11 @@ impl GatewaysDetailsStore for GatewaysDetails {
     }
 
     async fn has_gateway_details(&self, gateway_id: &str) -> Result<bool> {
-        Ok(self.identities()?.contains(&identity(gateway_id)?))
+        Ok(self.identities()?.contains(&gateway_named(gateway_id)?))
     }
 
     async fn load_gateway_details(&self, gateway_id: &str) -> Result<GatewayRegistration> {
-        self.look(|content| Ok(content.entry(identity(gateway_id)?)?.registration()))
+        self.look(|content| Ok(content.entry(gateway_named(gateway_id)?)?.registration()))
     }
 
     async fn store_gateway_details(&self, details: &GatewayRegistration) -> Result<()> {
@@ -136,7 +142,7 @@ impl GatewaysDetailsStore for GatewaysDetails {
     }
 
     async fn remove_gateway_details(&self, gateway_id: &str) -> Result<()> {
-        let gateway = identity(gateway_id)?;
+        let gateway = gateway_named(gateway_id)?;
         self.change(|content| {
             content.gateways.retain(|entry| entry.gateway != gateway);
             content.active.take_if(|active| *active == gateway);
@@ -146,8 +152,29 @@ impl GatewaysDetailsStore for GatewaysDetails {
 }
 
 impl GatewaysDetails {
-    pub(super) fn in_file(file: PathBuf) -> Self {
-        Self { file: Some(file), content: Arc::default() }
+    /// In this file. If there is none yet, it begins with the registrations of the published client, so that a program that comes
+    /// from there keeps its address. That client's database is only read. It may be the file that is named; ours is beside it then.
+    ///
+    /// # Errors
+    /// The folder cannot be made, or such a database cannot be read.
+    pub async fn init(file: impl AsRef<Path>) -> Result<Self> {
+        let named = in_its_folder(file.as_ref())?;
+        let beside = extended(&named, ".json");
+        let (file, database) = if beside.exists() || published::is_database(&named)? {
+            (beside, named.clone())
+        } else {
+            (named.clone(), named.with_file_name(published::USUAL_NAME))
+        };
+        let store = Self { named: Some(named), file: Some(file.clone()), content: Arc::default() };
+        if !file.exists() && published::is_database(&database)? {
+            let (active, gateways) =
+                published::registrations(&database).await.map_err(|error| unusable(&database, &*error))?;
+            store.change(|content| {
+                *content = Content { active, gateways: gateways.iter().take(MOST_KEPT).map(Entry::of).collect() };
+                Ok(())
+            })?;
+        }
+        Ok(store)
     }
 
     pub(super) fn identities(&self) -> Result<Vec<NodeIdentity>> {
@@ -158,9 +185,7 @@ impl GatewaysDetails {
         let mut content = self.content.lock();
         if let Some(path) = &self.file {
             let stored = read(path)?.map(|json| Content::read(&json)).transpose();
-            *content = stored
-                .map_err(|error| Error::Registration { path: path.clone(), reason: error.to_string() })?
-                .unwrap_or_default();
+            *content = stored.map_err(|error| unusable(path, &error))?.unwrap_or_default();
         }
         look(&mut content)
     }
@@ -235,8 +260,10 @@ fn listeners(published: &GatewayPublishedData) -> (GatewayListeners, i64) {
     (published.listeners.clone(), published.expiration_timestamp.unix_timestamp())
 }
 
-fn identity(gateway_id: &str) -> Result<NodeIdentity, BadGateway> {
-    gateway_id
-        .parse()
-        .map_err(|source| BadGateway::MalformedGatewayIdentity { gateway_id: gateway_id.to_owned(), source })
+fn unusable(file: &Path, reason: &dyn std::error::Error) -> ClientCoreError {
+    let file = file.display();
+    let text = format!(
+        "{file} cannot be read ({reason}): remove it, and the client registers anew, maybe with another address"
+    );
+    ClientCoreError::GatewaysDetailsStoreError { source: text.into() }
 }

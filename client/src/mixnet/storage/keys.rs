@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use nym_keyfiles::{ED25519, KeyFileError, X25519, failed, read, write_private, write_public};
 use nym_packets::AckKey;
 use parking_lot::Mutex;
@@ -15,8 +14,6 @@ use zeroize::Zeroizing;
 use super::ClientKeysPaths;
 use crate::mixnet::{ClientKeys, KeyStore, ed25519, x25519};
 use crate::{Error, Result};
-
-const ACK_TAG: &str = "AES-128-CTR ACKNOWLEDGEMENTS KEY";
 
 /// Keys in memory, which clones share. By default there are none yet.
 #[derive(Clone, Debug, Default)]
@@ -138,44 +135,13 @@ fn keep_public(path: &Path, content: &[u8]) -> Result<()> {
 }
 
 fn load_or_create_ack_key(path: &Path, fresh: &AckKey) -> Result<AckKey> {
-    let Some(text) = read(path)? else {
-        write_private(path, ack_key_text(fresh).as_bytes())?;
-        return Ok(fresh.clone());
-    };
-    let kind = "ack".to_owned();
-    let content = |reason| KeyFileError::Content { path: path.to_owned(), kind, reason };
-    Ok(ack_key_of_text(&text).ok_or_else(|| content("it is no PEM file of 16 bytes with the usual tag".to_owned()))?)
-}
-
-/// The published tag has hyphens, which the PEM library does not write or read.
-fn ack_key_text(key: &AckKey) -> Zeroizing<String> {
-    let body = Zeroizing::new(BASE64_STANDARD.encode(key.as_bytes()));
-    Zeroizing::new(format!("-----BEGIN {ACK_TAG}-----\n{}\n-----END {ACK_TAG}-----\n", *body))
-}
-
-fn ack_key_of_text(text: &[u8]) -> Option<AckKey> {
-    let mut lines = std::str::from_utf8(text).ok()?.lines().map(str::trim_end);
-    let is_begun = lines.next()?.strip_prefix("-----BEGIN ")?.strip_suffix("-----")? == ACK_TAG;
-    let key = Zeroizing::new(BASE64_STANDARD.decode(lines.next()?).ok()?);
-    let is_ended = lines.next()?.strip_prefix("-----END ")?.strip_suffix("-----")? == ACK_TAG;
-    let key = <[u8; 16]>::try_from(key.as_slice()).ok()?;
-    (is_begun && is_ended).then(|| AckKey::from_bytes(key))
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
-
-    use super::*;
-
-    #[test]
-    fn ack_keys_have_the_published_form() {
-        let text = ack_key_text(&AckKey::from_bytes([0; 16]));
-        let begin = "-----BEGIN AES-128-CTR ACKNOWLEDGEMENTS KEY-----\n";
-        assert_eq!(*text, format!("{begin}AAAAAAAAAAAAAAAAAAAAAA==\n{}", begin.replace("BEGIN", "END")));
-        assert_eq!(ack_key_of_text(text.replace('\n', "\r\n").as_bytes()).unwrap().as_bytes(), &[0; 16]);
-        for broken in ["", "hello", &text[1..], &text.replace("AA==", "=="), &text.replace("ACKN", "KN")] {
-            assert!(ack_key_of_text(broken.as_bytes()).is_none(), "{broken}");
-        }
+    if !path.exists() {
+        nym_pemstore::store_key(fresh, path).map_err(failed("write", path))?;
     }
+    let unusable = |error: std::io::Error| KeyFileError::Content {
+        path: path.to_owned(),
+        kind: "ack".to_owned(),
+        reason: error.to_string(),
+    };
+    Ok(nym_pemstore::load_key(path).map_err(unusable)?)
 }

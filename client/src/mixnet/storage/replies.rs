@@ -1,25 +1,21 @@
 //! Where reply blocks and the keys of answers are kept between two runs.
 
-use std::fmt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::BoxFuture;
 use nym_keyfiles::{failed, read, write_private};
 use time::OffsetDateTime;
-use zeroize::Zeroizing;
 
 use super::files::{Claim, in_its_folder};
 use super::tolerated;
+use crate::config::ReplySurbs;
 use crate::mixnet::engine::{Engine, SavedReplies};
+use crate::mixnet::reply_storage::{CombinedReplyStorage, ROTATION};
 use crate::{Error, Result};
 
-/// Reply blocks of others, and the keys of answers that may still come. They are secret. By default there are none.
-#[derive(Clone, Default)]
-pub struct CombinedReplyStorage(Zeroizing<Vec<u8>>);
-
-/// Keeps them. A client starts a session, loads, and has the store emptied, so that no block is used twice after a crash; when it
+/// Keeps reply blocks and the keys of answers. A client starts a session, loads, and flushes an empty storage, so that no block is used twice after a crash; when it
 /// ends it flushes and stops the session.
 #[async_trait]
 pub trait ReplyStorageBackend: Sized {
@@ -38,10 +34,10 @@ pub trait ReplyStorageBackend: Sized {
     /// What was flushed. The client leaves out by itself what is too old.
     async fn load_surb_storage(&self, oldest: OffsetDateTime) -> Result<CombinedReplyStorage, Self::StorageError>;
 
-    /// Replaces what is kept with `fresh`, which is empty.
+    /// Prepares a new store. A client does not call this.
     async fn init_fresh(&mut self, fresh: &CombinedReplyStorage) -> Result<(), Self::StorageError>;
 
-    /// Keeps this for the next run.
+    /// Keeps this in the place of what it has.
     async fn flush_surb_storage(&mut self, storage: &CombinedReplyStorage) -> Result<(), Self::StorageError>;
 
     /// Comes last.
@@ -51,29 +47,20 @@ pub trait ReplyStorageBackend: Sized {
 }
 
 /// Keeps nothing.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct EmptyReplyStorage {}
+#[derive(Clone, Debug)]
+#[allow(missing_docs, reason = "see `CombinedReplyStorage::new`")]
+pub struct EmptyReplyStorage {
+    pub min_surb_threshold: usize,
+    pub max_surb_threshold: usize,
+}
 
 /// A file that is there only between two runs.
 #[derive(Clone, Debug)]
 pub struct ReplyStorage(pub(super) PathBuf);
 
-impl CombinedReplyStorage {
-    /// For a store to keep.
-    pub fn as_bytes(&self) -> &[u8] {
-        &self.0
-    }
-
-    /// What a store has kept.
-    pub fn from_bytes(bytes: Vec<u8>) -> Self {
-        Self(Zeroizing::new(bytes))
-    }
-}
-
-impl fmt::Debug for CombinedReplyStorage {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "CombinedReplyStorage({} bytes)", self.0.len())
+impl Default for EmptyReplyStorage {
+    fn default() -> Self {
+        Self { min_surb_threshold: 20, max_surb_threshold: 200 }
     }
 }
 
@@ -105,7 +92,7 @@ impl ReplyStorageBackend for EmptyReplyStorage {
     const KEEPS: bool = false;
 
     async fn load_surb_storage(&self, _: OffsetDateTime) -> Result<CombinedReplyStorage> {
-        Ok(CombinedReplyStorage::default())
+        Ok(CombinedReplyStorage::new(self.min_surb_threshold, self.max_surb_threshold))
     }
 
     async fn init_fresh(&mut self, _: &CombinedReplyStorage) -> Result<()> {
@@ -122,18 +109,22 @@ impl ReplyStorageBackend for ReplyStorage {
     type StorageError = Error;
 
     async fn load_surb_storage(&self, _: OffsetDateTime) -> Result<CombinedReplyStorage> {
-        Ok(CombinedReplyStorage(read(&self.0)?.unwrap_or_default()))
+        let saved = read(&self.0)?.map(|bytes| CombinedReplyStorage::from_bytes(&bytes)).transpose();
+        let saved = saved.inspect_err(|error| tracing::warn!(%error, "the reply blocks of the last run are lost"));
+        Ok(saved.ok().flatten().unwrap_or_default())
     }
 
-    async fn init_fresh(&mut self, _: &CombinedReplyStorage) -> Result<()> {
-        if self.0.exists() {
-            std::fs::remove_file(&self.0).map_err(failed("remove", &self.0))?;
-        }
-        Ok(())
+    async fn init_fresh(&mut self, fresh: &CombinedReplyStorage) -> Result<()> {
+        self.flush_surb_storage(fresh).await
     }
 
     async fn flush_surb_storage(&mut self, storage: &CombinedReplyStorage) -> Result<()> {
-        Ok(write_private(&self.0, storage.as_bytes())?)
+        if !storage.is_empty() {
+            write_private(&self.0, &storage.to_bytes())?;
+        } else if self.0.exists() {
+            std::fs::remove_file(&self.0).map_err(failed("remove", &self.0))?;
+        }
+        Ok(())
     }
 }
 
@@ -151,20 +142,16 @@ impl Keeper {
     /// Gives a new engine what the last run has saved.
     pub(in crate::mixnet) async fn restore(&mut self, engine: &mut Engine) -> Result<()> {
         let Some(backend) = &mut self.backend else { return Ok(()) };
-        let saved = backend.take_out().await?;
-        match bincode::deserialize::<(SystemTime, SavedReplies)>(saved.as_bytes()) {
-            Ok((saved_at, replies)) => {
-                engine.restore_replies(&replies, saved_at.elapsed().unwrap_or_default(), Duration::ZERO)
-            }
-            Err(_) if saved.as_bytes().is_empty() => {}
-            Err(error) => tracing::warn!(%error, "the reply blocks of the last run are lost"),
-        }
+        let settings = engine.config().reply_surbs;
+        engine.restore_replies(backend.take_out(&settings).await?, Duration::ZERO);
         Ok(())
     }
 
     pub(in crate::mixnet) fn save(self, engine: &mut Engine, now: Duration) -> BoxFuture<'static, ()> {
         let Self { backend, claim } = self;
-        let saving = backend.map(|backend| backend.put_away(engine.save_replies(now)));
+        let saving = backend.map(|backend| {
+            backend.put_away(CombinedReplyStorage::of(engine.save_replies(now), &engine.config().reply_surbs))
+        });
         Box::pin(async move {
             if let Some(saving) = saving
                 && let Err(error) = saving.await
@@ -179,21 +166,24 @@ impl Keeper {
 /// A [`ReplyStorageBackend`] as an object.
 #[async_trait]
 trait Backend: Send + Sync {
-    async fn take_out(&mut self) -> Result<CombinedReplyStorage>;
+    async fn take_out(&mut self, settings: &ReplySurbs) -> Result<SavedReplies>;
 
-    async fn put_away(self: Box<Self>, replies: SavedReplies) -> Result<()>;
+    async fn put_away(self: Box<Self>, saved: CombinedReplyStorage) -> Result<()>;
 }
 
 #[async_trait]
 impl<B: ReplyStorageBackend + Send + Sync> Backend for B {
-    async fn take_out(&mut self) -> Result<CombinedReplyStorage> {
+    async fn take_out(&mut self, settings: &ReplySurbs) -> Result<SavedReplies> {
         tolerated(self.start_storage_session().await)?;
-        let saved = tolerated(self.load_surb_storage(OffsetDateTime::UNIX_EPOCH).await)?;
-        tolerated(self.init_fresh(&CombinedReplyStorage::default()).await.map(|()| saved))
+        let saved = tolerated(self.load_surb_storage(OffsetDateTime::now_utc() - ROTATION).await)?.take();
+        let empty = CombinedReplyStorage::new(
+            settings.minimum_reply_surb_storage_threshold,
+            settings.maximum_reply_surb_storage_threshold,
+        );
+        tolerated(self.flush_surb_storage(&empty).await.map(|()| saved))
     }
 
-    async fn put_away(mut self: Box<Self>, replies: SavedReplies) -> Result<()> {
-        let saved = CombinedReplyStorage::from_bytes(bincode::serialize(&(SystemTime::now(), replies))?);
+    async fn put_away(mut self: Box<Self>, saved: CombinedReplyStorage) -> Result<()> {
         let failed = |error: B::StorageError| Error::ReplyStorageError { source: error.into() };
         self.flush_surb_storage(&saved).await.map_err(failed)?;
         (*self).stop_storage_session().await.map_err(failed)

@@ -19,6 +19,8 @@ use tokio_tungstenite::tungstenite::Message as Frame;
 use url::Url;
 
 use super::{PacketRouter, failed};
+use crate::ShutdownToken;
+use crate::error::{GatewayClientError, GatewayResult};
 use crate::mixnet::bandwidth::top_up;
 use crate::mixnet::directory::Gateway;
 use crate::mixnet::gateway::{Access, Account, Connection};
@@ -26,10 +28,8 @@ use crate::mixnet::wallet::Wallet;
 use crate::mixnet::{
     ClientRequest, ClientStatsSender, EphemeralCredentialStorage, MixPacket, NodeIdentity, RawFd, ed25519,
 };
-use crate::{Error, Result, ShutdownToken};
 
-/// A client at one gateway. Sending makes up for the steps that were left out. Errors are those of
-/// [`connect_to_mixnet`](crate::mixnet::DisconnectedMixnetClient::connect_to_mixnet).
+/// A client at one gateway. Sending makes up for the steps that were left out.
 pub struct GatewayClient<C, St = EphemeralCredentialStorage> {
     /// Its settings.
     pub cfg: GatewayClientConfig,
@@ -146,7 +146,7 @@ impl<C, St> GatewayClient<C, St> {
     }
 
     /// Connects, and registers or authenticates, unless it is connected.
-    pub async fn establish_connection(&mut self) -> Result<()> {
+    pub async fn establish_connection(&mut self) -> GatewayResult<()> {
         let visit = &mut self.visit;
         visit.line.take_if(|line| line.frames.is_closed());
         if visit.connection.is_some() || visit.line.is_some() {
@@ -161,13 +161,15 @@ impl<C, St> GatewayClient<C, St> {
     }
 
     /// The same, with the key.
-    pub async fn perform_initial_authentication(&mut self) -> Result<AuthenticationResponse> {
+    pub async fn perform_initial_authentication(&mut self) -> GatewayResult<AuthenticationResponse> {
         self.establish_connection().await?;
-        Ok(AuthenticationResponse { initial_shared_key: self.shared_key().ok_or_else(not_connected)? })
+        Ok(AuthenticationResponse {
+            initial_shared_key: self.shared_key().ok_or(GatewayClientError::ConnectionNotEstablished)?,
+        })
     }
 
     /// Gets bandwidth if there is little. Once packets flow, that happens by itself.
-    pub async fn claim_bandwidth(&mut self) -> Result<()> {
+    pub async fn claim_bandwidth(&mut self) -> GatewayResult<()> {
         let wallet = self.wallet()?;
         self.establish_connection().await?;
         if let Some(connection) = self.visit.connection.take() {
@@ -178,32 +180,32 @@ impl<C, St> GatewayClient<C, St> {
     }
 
     /// The same.
-    pub async fn claim_initial_bandwidth(&mut self) -> Result<()> {
+    pub async fn claim_initial_bandwidth(&mut self) -> GatewayResult<()> {
         self.claim_bandwidth().await
     }
 
     /// Lets packets flow: what the gateway delivers goes to the router.
-    pub fn start_listening_for_mixnet_messages(&mut self) -> Result<()> {
+    pub fn start_listening_for_mixnet_messages(&mut self) -> GatewayResult<()> {
         let (wallet, visit) = (self.wallet()?, &mut self.visit);
         if let Some(connection) = visit.connection.take() {
             visit.line = Some(Line::start(connection, wallet, visit.shared.clone(), visit.token.clone()));
         }
-        visit.line.as_ref().map(drop).ok_or_else(not_connected)
+        visit.line.as_ref().map(drop).ok_or(GatewayClientError::ConnectionNotEstablished)
     }
 
     /// All of these steps.
-    pub async fn try_reconnect(&mut self) -> Result<()> {
+    pub async fn try_reconnect(&mut self) -> GatewayResult<()> {
         self.claim_bandwidth().await?;
         self.start_listening_for_mixnet_messages()
     }
 
     /// Has a packet forwarded.
-    pub async fn send_mix_packet(&mut self, packet: MixPacket) -> Result<()> {
+    pub async fn send_mix_packet(&mut self, packet: MixPacket) -> GatewayResult<()> {
         self.send(|key| Frame::Binary(key.seal_request(&packet, ForwardForm::V2, &mut OsRng).into())).await
     }
 
     /// The same for several.
-    pub async fn batch_send_mix_packets(&mut self, packets: Vec<MixPacket>) -> Result<()> {
+    pub async fn batch_send_mix_packets(&mut self, packets: Vec<MixPacket>) -> GatewayResult<()> {
         for packet in packets {
             self.send_mix_packet(packet).await?;
         }
@@ -211,17 +213,17 @@ impl<C, St> GatewayClient<C, St> {
     }
 
     /// Hands the gateway a request.
-    pub async fn send_client_request(&mut self, request: ClientRequest) -> Result<()> {
+    pub async fn send_client_request(&mut self, request: ClientRequest) -> GatewayResult<()> {
         self.send(|key| request.frame(key)).await
     }
 
     /// Sends a ping of the websocket.
-    pub async fn send_ping_message(&mut self) -> Result<()> {
+    pub async fn send_ping_message(&mut self) -> GatewayResult<()> {
         self.send(|_| Frame::Ping(Default::default())).await
     }
 
     /// Writes what waits, and hangs up.
-    pub async fn close_connection(&mut self) -> Result<()> {
+    pub async fn close_connection(&mut self) -> GatewayResult<()> {
         self.visit.connection = None;
         match self.visit.line.take() {
             Some(line) => line.close().await,
@@ -230,7 +232,7 @@ impl<C, St> GatewayClient<C, St> {
     }
 
     /// The same.
-    pub async fn disconnect(&mut self) -> Result<()> {
+    pub async fn disconnect(&mut self) -> GatewayResult<()> {
         self.close_connection().await
     }
 
@@ -242,7 +244,7 @@ impl<C, St> GatewayClient<C, St> {
         }
     }
 
-    async fn send(&mut self, frame: impl Fn(&SharedSymmetricKey) -> Frame) -> Result<()> {
+    async fn send(&mut self, frame: impl Fn(&SharedSymmetricKey) -> Frame) -> GatewayResult<()> {
         let mut attempts = if self.cfg.comes_back { self.cfg.attempts } else { 0 };
         if self.visit.line.is_none() {
             self.try_reconnect().await?;
@@ -254,7 +256,7 @@ impl<C, St> GatewayClient<C, St> {
                 return Ok(());
             }
             if attempts == 0 || self.visit.token.is_cancelled() {
-                return Err(not_connected());
+                return Err(GatewayClientError::ConnectionNotEstablished);
             }
             attempts -= 1;
             if let Err(error) = self.try_reconnect().await {
@@ -264,18 +266,20 @@ impl<C, St> GatewayClient<C, St> {
         }
     }
 
-    fn wallet(&self) -> Result<Option<Arc<Wallet>>> {
-        let missing = || Error::new_unsupported("tickets are wanted: give the client a `BandwidthController`");
-        self.cfg.pays.then(|| self.visit.wallet.clone().ok_or_else(missing)).transpose()
+    fn wallet(&self) -> GatewayResult<Option<Arc<Wallet>>> {
+        self.cfg
+            .pays
+            .then(|| self.visit.wallet.clone().ok_or(GatewayClientError::NoBandwidthControllerAvailable))
+            .transpose()
     }
 }
 
 impl Visit {
-    async fn connect(&mut self, url: &Url) -> Result<()> {
+    async fn connect(&mut self, url: &Url) -> GatewayResult<()> {
         let (scheme @ ("ws" | "wss"), Some(host), Some(port)) =
             (url.scheme(), url.host_str(), url.port_or_known_default())
         else {
-            return Err(Error::new_unsupported(format!("{url} is no websocket: begin it with ws:// or wss://")));
+            return Err(GatewayClientError::InvalidUrl(url.to_string()));
         };
         let Account { gateway, access, .. } = &mut self.account;
         access.force_tls = scheme == "wss";
@@ -292,8 +296,4 @@ impl Visit {
         self.shared.bandwidth.store(connection.bandwidth, Ordering::Relaxed);
         self.connection = Some(connection);
     }
-}
-
-fn not_connected() -> Error {
-    failed("there is no connection to the gateway: call `try_reconnect`")
 }

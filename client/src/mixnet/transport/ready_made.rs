@@ -7,7 +7,7 @@ use rand::rngs::OsRng;
 use super::forwarder::MixForwardingSender;
 use super::gateway_client::GatewayClient;
 use super::{ErasedGatewayError, GatewayReceiver, GatewaySender, GatewayTransceiver, PacketRouter};
-use crate::Result;
+use crate::error::GatewayResult;
 use crate::mixnet::{ClientRequest, MixPacket, NodeIdentity, RawFd, ed25519};
 
 /// Packets that wait in a transport, about 160 MB.
@@ -64,7 +64,7 @@ impl<C, St> GatewayTransceiver for RemoteGateway<C, St> {
         self.0.ws_fd()
     }
 
-    async fn send_client_request(&mut self, message: ClientRequest) -> Result<()> {
+    async fn send_client_request(&mut self, message: ClientRequest) -> GatewayResult<()> {
         self.0.send_client_request(message).await
     }
 }
@@ -101,7 +101,7 @@ impl GatewayTransceiver for LocalGateway {
     }
 
     /// There is no registration to forget, and no session to count.
-    async fn send_client_request(&mut self, _: ClientRequest) -> Result<()> {
+    async fn send_client_request(&mut self, _: ClientRequest) -> GatewayResult<()> {
         Ok(())
     }
 }
@@ -147,7 +147,7 @@ impl GatewayTransceiver for MockGateway {
         None
     }
 
-    async fn send_client_request(&mut self, _: ClientRequest) -> Result<()> {
+    async fn send_client_request(&mut self, _: ClientRequest) -> GatewayResult<()> {
         Ok(())
     }
 }

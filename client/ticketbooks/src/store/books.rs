@@ -48,10 +48,11 @@ pub struct Reservation {
 }
 
 impl Store {
-    /// Keeps the tickets of a ticketbook from its own count up to `end`, which is not included.
+    /// Keeps the tickets of a ticketbook from its own count up to `end`, which is not included. Later tickets of one that is
+    /// there are taken if they follow its own, or if those are used up.
     ///
     /// # Errors
-    /// [`TicketbookError::AlreadyHeld`] for one that is there: its counter must not start anew.
+    /// [`TicketbookError::AlreadyHeld`] for any other that is there: its counter must not start anew.
     pub async fn insert(&self, book: &IssuedTicketBook, end: u64) -> Result<()> {
         let failed = || TicketbookError::database("keep a ticketbook");
         let mut connection = self.pool.acquire().await.map_err(failed())?;
@@ -206,12 +207,14 @@ impl Store {
     }
 }
 
-/// Whether it was inserted; a ticketbook with the same serial numbers stays as it is.
+/// Whether it was inserted. The count of a ticketbook with the same serial numbers never goes back.
 pub(super) async fn insert(connection: &mut SqliteConnection, book: &IssuedTicketBook, end: u64) -> Result<bool> {
     let packed = book.pack();
     let inserted = sqlx::query(
         "INSERT INTO ticketbook (fingerprint, data, revision, epoch, ticket_type, expiration, total, used)
-         VALUES (?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (fingerprint) DO NOTHING",
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (fingerprint) DO UPDATE
+         SET used = iif(used >= total, excluded.used, used), total = excluded.total
+         WHERE excluded.total > excluded.used AND iif(used >= total, excluded.used >= used, excluded.used = total)",
     )
     .bind(fingerprint(book).as_slice())
     .bind(packed.data)

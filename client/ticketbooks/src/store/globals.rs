@@ -142,7 +142,7 @@ fn kept<T: Stored>(row: &SqliteRow, what: &'static str) -> Result<Kept<T>> {
     Ok(Kept { item: unpack(row, what)?, verified: unsigned(row, "verified")? != 0 })
 }
 
-fn unpack<T: Stored>(row: &SqliteRow, what: &'static str) -> Result<T> {
+pub(super) fn unpack<T: Stored>(row: &SqliteRow, what: &'static str) -> Result<T> {
     let revision = u8::try_from(unsigned(row, "revision")?).unwrap_or(u8::MAX);
     T::unpack(value(row, "data")?, revision).map_err(TicketbookError::corrupt(what))
 }

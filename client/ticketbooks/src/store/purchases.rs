@@ -7,6 +7,7 @@ use nym_ecash::{
     BlindedSignature, EcashDay, IssuedTicketBook, RequestInfo, SecretKeyUser, TICKETBOOK_SIZE, TicketType,
     WithdrawalRequest,
 };
+use sqlx::SqliteExecutor;
 use sqlx::sqlite::SqliteRow;
 use zeroize::Zeroizing;
 
@@ -67,6 +68,8 @@ pub struct Purchase {
     pub info: RequestInfo,
     /// How far it has come.
     pub stage: Stage,
+    /// Whether signers may have seen another request for its deposit. Those that have signed that will never sign this one.
+    pub is_second_request: bool,
 }
 
 impl Purchase {
@@ -89,6 +92,7 @@ impl Purchase {
             request,
             info,
             stage: Stage::Prepared,
+            is_second_request: false,
         }
     }
 
@@ -116,20 +120,7 @@ impl Store {
     /// # Errors
     /// When the database fails.
     pub async fn prepare(&self, purchase: &Purchase) -> Result<Purchase> {
-        let inserted = sqlx::query(
-            "INSERT INTO purchase (ticket_type, expiration, user_secret, deposit_key, request, request_info)
-             VALUES (?, ?, ?, ?, ?, ?)",
-        )
-        .bind(i64::from(purchase.ticket_type.number()))
-        .bind(i64::from(purchase.expiration.timestamp()))
-        .bind(Zeroizing::new(purchase.user.to_bytes()).as_slice())
-        .bind(Zeroizing::new(purchase.deposit_key.to_bytes()).as_slice())
-        .bind(purchase.request.to_bytes())
-        .bind(Zeroizing::new(purchase.info.to_bytes()).as_slice())
-        .execute(&self.pool)
-        .await
-        .map_err(TicketbookError::database("keep a purchase"))?;
-        Ok(Purchase { id: inserted.last_insert_rowid(), stage: Stage::Prepared, ..purchase.clone() })
+        Ok(Purchase { id: insert(&self.pool, purchase).await?, stage: Stage::Prepared, ..purchase.clone() })
     }
 
     /// All purchases that are not finished, oldest first.
@@ -192,7 +183,7 @@ impl Store {
         let failed = || TicketbookError::database("replace a request");
         let mut change = self.pool.begin_with("BEGIN IMMEDIATE").await.map_err(failed())?;
         let done = sqlx::query(
-            "UPDATE purchase SET request = ?, request_info = ?, expiration = ?, asked = 0
+            "UPDATE purchase SET request = ?, request_info = ?, expiration = ?, asked = 0, second = max(second, asked)
              WHERE id = ? AND (asked = 0 OR expiration < ?)",
         )
         .bind(purchase.request.to_bytes())
@@ -310,6 +301,24 @@ impl Store {
     }
 }
 
+/// Keeps a purchase as one that is only prepared, and returns its number.
+pub(super) async fn insert(file: impl SqliteExecutor<'_>, purchase: &Purchase) -> Result<i64> {
+    let inserted = sqlx::query(
+        "INSERT INTO purchase (ticket_type, expiration, user_secret, deposit_key, request, request_info)
+             VALUES (?, ?, ?, ?, ?, ?)",
+    )
+    .bind(i64::from(purchase.ticket_type.number()))
+    .bind(i64::from(purchase.expiration.timestamp()))
+    .bind(Zeroizing::new(purchase.user.to_bytes()).as_slice())
+    .bind(Zeroizing::new(purchase.deposit_key.to_bytes()).as_slice())
+    .bind(purchase.request.to_bytes())
+    .bind(Zeroizing::new(purchase.info.to_bytes()).as_slice())
+    .execute(file)
+    .await
+    .map_err(TicketbookError::database("keep a purchase"))?;
+    Ok(inserted.last_insert_rowid())
+}
+
 fn read(row: &SqliteRow) -> Result<Purchase> {
     let corrupt = || TicketbookError::corrupt("purchase");
     let number = u8::try_from(unsigned(row, "ticket_type")?).unwrap_or(u8::MAX);
@@ -336,5 +345,6 @@ fn read(row: &SqliteRow) -> Result<Purchase> {
         request: WithdrawalRequest::from_bytes(value(row, "request")?).map_err(corrupt())?,
         info: RequestInfo::from_bytes(value(row, "request_info")?).map_err(corrupt())?,
         stage,
+        is_second_request: unsigned(row, "second")? != 0,
     })
 }

@@ -116,6 +116,22 @@ async fn only_the_owner_can_read_the_files() {
     assert!(seen >= 2, "database and journal");
 }
 
+/// Other programs know by this lock that the journal is in use.
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn opening_a_file_again_keeps_the_lock_of_the_first_store() {
+    use std::os::unix::fs::MetadataExt;
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("credentials.db");
+    let _first = Store::open(&file).await.unwrap();
+    let _second = Store::open(&file).await.unwrap();
+    let inode = format!(":{} ", std::fs::metadata(&file).unwrap().ino());
+    let is_its_lock = |line: &str| line.starts_with("lock:") && line.contains(&inode);
+    let mut open =
+        std::fs::read_dir("/proc/self/fdinfo").unwrap().flat_map(|entry| std::fs::read_to_string(entry?.path()));
+    assert!(open.any(|about| about.lines().any(is_its_lock)));
+}
+
 #[tokio::test]
 async fn other_files_and_later_versions_are_refused() {
     let folder = tempfile::tempdir().unwrap();
@@ -132,32 +148,6 @@ async fn other_files_and_later_versions_are_refused() {
     pool.close().await;
     let error = Store::open(&later).await.unwrap_err();
     assert!(error.to_string().contains("99"), "{error}");
-}
-
-#[tokio::test]
-async fn a_file_of_the_published_client_is_taken_over_only_without_money_in_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("published.db");
-    let pool = sqlx::SqlitePool::connect(&format!("sqlite://{}?mode=rwc", file.display())).await.unwrap();
-    let run = async |sql| sqlx::raw_sql(sql).execute(&pool).await.map(drop);
-    run("CREATE TABLE master_verification_key (epoch_id, serialised_key);
-         CREATE TABLE pending_issuance (expiration_date DATE);
-         CREATE TABLE ecash_ticketbook (expiration_date DATE, total_tickets, used_tickets);
-         INSERT INTO pending_issuance VALUES ('2999-01-01'), ('2020-01-01');
-         INSERT INTO ecash_ticketbook VALUES ('2999-01-01', 50, 49), ('2999-01-01', 50, 50), ('2020-01-01', 50, 0);")
-    .await
-    .unwrap();
-    let refusal = Store::open(&file).await.unwrap_err();
-    assert!(matches!(refusal, TicketbookError::PublishedStore { ticketbooks: 2 }), "{refusal}");
-    let published_keys = "SELECT serialised_key FROM master_verification_key";
-    run(published_keys).await.unwrap();
-
-    run("DELETE FROM pending_issuance; UPDATE ecash_ticketbook SET used_tickets = 50 WHERE used_tickets = 49")
-        .await
-        .unwrap();
-    Store::open(&file).await.unwrap().close().await;
-    run("SELECT serialised_key FROM published_master_verification_key").await.unwrap();
-    assert!(run(published_keys).await.is_err(), "that is ours now");
 }
 
 /// The chain stands still with the deposit in its mempool while the machine's clock goes on.
@@ -257,6 +247,7 @@ async fn purchases_of_an_earlier_version_go_on() {
     let pool = sqlx::SqlitePool::connect(&format!("sqlite://{}", file.display())).await.unwrap();
     let back = "ALTER TABLE purchase RENAME COLUMN last_block TO broadcast_at;
                 ALTER TABLE purchase DROP COLUMN missed_at;
+                ALTER TABLE purchase DROP COLUMN second;
                 UPDATE purchase SET broadcast_at = 1764000000;
                 PRAGMA user_version = 1;";
     sqlx::raw_sql(back).execute(&pool).await.unwrap();

@@ -7,6 +7,7 @@ mod exchange;
 mod interruptions;
 mod own_store;
 mod payer;
+mod published;
 mod purchases;
 mod purse;
 mod quorum;

@@ -302,6 +302,25 @@ async fn a_deposit_outlives_its_requests_date() {
 }
 
 #[tokio::test]
+async fn a_deposit_that_signers_have_bound_to_an_expired_request_stops_no_other() {
+    let (quorum, store) = (Issuers::new(3).await, Store::in_memory().await.unwrap());
+    let buyer = quorum.buyer(store.clone());
+    let buy = async || buyer.issue(&user(1), TYPE, &mut |_| {}).await;
+    // Their answers are useless, and the deposit is theirs all the same.
+    for deposits in [1, 2] {
+        (1..=3).for_each(|index| quorum.set(index, Signing::WrongKey));
+        for _ in 0..2 {
+            assert!(matches!(buy().await, Err(TicketbookError::NotEnoughShares { .. })));
+            assert_eq!(quorum.deposits().await, deposits, "one deposit a week at most");
+        }
+        quorum.pass_days(8).await;
+    }
+    quorum.state.lock().signing.clear();
+    buy().await.unwrap();
+    assert_eq!((quorum.deposits().await, store.purchases().await.unwrap().len()), (3, 2));
+}
+
+#[tokio::test]
 async fn a_store_of_another_network_is_refused_before_anything_is_paid() {
     let (first, second) = (Issuers::new(3).await, Issuers::new(3).await);
     let store = Store::in_memory().await.unwrap();

@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
-use nym_credential_storage::Purse;
 use nym_credential_storage::error::StorageError;
 use nym_credential_storage::storage::Storage;
-use nym_ecash::{CoinIndexProof, CredentialSpendingData, PreparedKey, TicketType, verify};
+use nym_credential_storage::{Item, Purse, ReadyStorage};
+use nym_credentials::IssuedTicketBook;
+use nym_ecash::{CoinIndexProof, CredentialSpendingData, EcashDay, PreparedKey, TicketType, verify};
+use nym_ticketbooks::Store;
 use rand::rngs::OsRng;
 
 use super::own_store::OwnStore;
@@ -14,12 +16,21 @@ use super::quorum::{Issuers, Signing, user};
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 const PROVIDER: [u8; 32] = [9; 32];
 
+async fn nothing(_: u64, _: EcashDay) -> nym_ticketbooks::Result<()> {
+    Ok(())
+}
+
+/// Stores go by the machine's date.
+async fn issuers_of_today() -> Issuers {
+    let quorum = Issuers::new(3).await;
+    quorum.pass_days((nyxd_client::machine_time() - quorum.now().await).max(0).cast_unsigned() / 86_400).await;
+    quorum
+}
+
 #[tokio::test]
 async fn a_programs_own_store_loses_no_deposit_and_spends_no_ticket_twice() {
     let all = async {
-        let (quorum, store) = (Issuers::new(3).await, OwnStore::default());
-        // Stores go by the machine's date.
-        quorum.pass_days((nyxd_client::machine_time() - quorum.now().await).max(0).cast_unsigned() / 86_400).await;
+        let (quorum, store) = (issuers_of_today().await, OwnStore::default());
         purchases_go_on_in_the_next_run(&quorum, &store).await;
         payments_take_each_ticket_once(&quorum, &store).await;
     };
@@ -55,14 +66,14 @@ async fn purchases_go_on_in_the_next_run(quorum: &Issuers, store: &OwnStore) {
 async fn payments_take_each_ticket_once(quorum: &Issuers, store: &OwnStore) {
     let (now, book) = (quorum.now().await, async || store.get_ticketbooks_info().await.unwrap().remove(0));
     let broken = Purse::new(OwnStore { failing: "get_coin_index_signatures", ..store.clone() });
-    broken.payment(TYPE, &PROVIDER, now).await.unwrap_err();
+    broken.payment(TYPE, &PROVIDER, now, nothing).await.unwrap_err();
     assert_eq!(book().await.used_tickets, 0, "a ticket without a payment is given back");
 
     let purse = Purse::new(store.clone());
     let master = PreparedKey::new(quorum.state.lock().generations[0].keys.master.verification_key()).unwrap();
     for used in [1, 2] {
-        let bytes = purse.payment(TYPE, &PROVIDER, now).await.unwrap();
-        assert_eq!(purse.payment(TYPE, &PROVIDER, now).await.unwrap(), bytes);
+        let bytes = purse.payment(TYPE, &PROVIDER, now, nothing).await.unwrap();
+        assert_eq!(purse.payment(TYPE, &PROVIDER, now, nothing).await.unwrap(), bytes);
         let payment = CredentialSpendingData::from_bytes(&bytes).unwrap();
         verify(&payment.claim(&master), CoinIndexProof::Required, &mut OsRng).unwrap();
         assert_eq!(book().await.used_tickets, used);
@@ -71,6 +82,59 @@ async fn payments_take_each_ticket_once(quorum: &Issuers, store: &OwnStore) {
 
     assert!(!store.attempt_revert_ticketbook_withdrawal(book().await.id, 1, 1).await.unwrap());
     assert!(store.attempt_revert_ticketbook_withdrawal(book().await.id, 1, 2).await.unwrap());
-    let refused = purse.payment(TYPE, &PROVIDER, now).await.unwrap_err();
+    let refused = purse.payment(TYPE, &PROVIDER, now, nothing).await.unwrap_err();
     assert!(refused.to_string().contains("for the second time"), "{refused}");
+}
+
+#[tokio::test]
+async fn a_store_may_lack_what_the_published_client_does_not_need() {
+    let quorum = issuers_of_today().await;
+    for failing in ["contains_issued_ticketbook", "get_pending_ticketbooks", "insert_pending_ticketbook"] {
+        let store = OwnStore { failing, ..OwnStore::default() };
+        let purse = Purse::new(store.clone());
+        purse.issue(&quorum.buyer(purse.store().await.unwrap().clone()), &user(1), TYPE, &mut |_| {}).await.unwrap();
+        assert_eq!(store.get_ticketbooks_info().await.unwrap().len(), 1, "{failing}");
+    }
+}
+
+#[tokio::test]
+async fn a_bare_ticketbook_gets_its_public_data_when_it_is_spent_also_after_new_keys() {
+    let quorum = issuers_of_today().await;
+    let book = quorum.buyer(Store::in_memory().await.unwrap()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    quorum.make_keys(book.epoch_id + 1, 3).await;
+    let (book, now) = (IssuedTicketBook(book), quorum.now().await);
+    let forgetful = OwnStore { failing: "insert_coin_index_signatures", ..OwnStore::default() };
+    for purse in [Purse::new(ReadyStorage::default()), Purse::new(OwnStore::default()), Purse::new(forgetful)] {
+        purse.insert(Item::Ticketbook(&book)).await.unwrap();
+        assert!(purse.payment(TYPE, &PROVIDER, now, nothing).await.unwrap_err().to_string().contains("lacks"));
+        let buyer = quorum.buyer(purse.store().await.unwrap().clone());
+        purse
+            .payment(TYPE, &PROVIDER, now, async |epoch, date| buyer.fetch_public_data_of(epoch, date).await)
+            .await
+            .unwrap();
+    }
+}
+
+#[tokio::test]
+async fn further_tickets_of_a_ticketbook_are_taken_and_none_twice() {
+    let quorum = issuers_of_today().await;
+    let book = quorum.buyer(Store::in_memory().await.unwrap()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    let (book, store) = (IssuedTicketBook(book), ReadyStorage::default());
+    let take = async |first, last| store.insert_partial_issued_ticketbook(&book, first, last).await.is_ok();
+    let range = async || {
+        store
+            .get_ticketbooks_info()
+            .await
+            .unwrap()
+            .iter()
+            .map(|held| (held.used_tickets, held.total_tickets))
+            .collect::<Vec<_>>()
+    };
+    assert!(!take(20, 10).await && !take(0, 51).await);
+    assert!(take(0, 9).await && take(10, 19).await);
+    assert!(!take(19, 29).await && !take(30, 39).await, "an overlap, and a gap");
+    assert_eq!(range().await, [(0, 20)]);
+    store.get_next_unspent_usable_ticketbook(TYPE.to_string(), 20).await.unwrap().unwrap();
+    assert!(!take(0, 49).await && !take(19, 29).await && take(30, 39).await);
+    assert_eq!(range().await, [(30, 40)]);
 }

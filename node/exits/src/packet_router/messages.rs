@@ -78,7 +78,7 @@ impl Asked {
             None => no_tunnel(),
             Some(ControlRequest::Connect(request)) => {
                 let reply = match ips {
-                    Some(ips) => ConnectResponseReply::Success(ConnectSuccess { ips, mtu: Some(MTU) }),
+                    Some(ips) => ConnectResponseReply::Success(ConnectSuccess { ips }),
                     None => ConnectResponseReply::Failure(ConnectFailureReason::NoAvailableIp),
                 };
                 ControlResponse::Connect(ConnectResponse { request_id: request.request_id, reply })
@@ -110,7 +110,7 @@ impl Asked {
 
 impl Way {
     pub(super) fn write(self, sequence: u32, data: IpPacketResponseData) -> Vec<u8> {
-        let bytes = IpPacketResponse { version: self.version, data }.to_bytes().expect("addresses go with an MTU");
+        let bytes = IpPacketResponse { version: self.version, data }.to_bytes_with_mtu(MTU).expect("it never fails");
         let Some(stream) = self.stream else { return bytes };
         StreamFrame { stream, kind: StreamFrameKind::Data, sequence, data: &bytes }.to_bytes()
     }

@@ -9,8 +9,8 @@ use mixnet_rig::{TestMixnet, quiet};
 use nym_exits::{Counters, Exit};
 use nym_node::{About, Config, Mode, Node, NodeKeys};
 use nym_node_requests::{Announcement, Signed};
-use nym_sdk::Error;
 use nym_sdk::mixnet::{MixnetMessageSender, NetworkRequesterSelector, Socks5, Socks5MixnetClient, StoragePaths};
+use nym_sdk::{ClientCoreError, Error};
 use nym_service_providers_common::interface::ProviderInterfaceVersion::Legacy;
 use rand::RngCore;
 use rand::rngs::OsRng;
@@ -132,7 +132,10 @@ async fn exits_are_chosen_by_country() {
             node.identity()
         );
     }
-    assert!(matches!(proxy(&network, of("DE")).await, Err(Error::NoNetworkRequester(_))));
+    assert!(matches!(
+        proxy(&network, of("DE")).await,
+        Err(Error::ClientCoreError(ClientCoreError::NoNetworkRequester(_)))
+    ));
     assert!(NetworkRequesterSelector::in_countries(["Poland"]).is_err());
 }
 

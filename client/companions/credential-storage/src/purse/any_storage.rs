@@ -24,7 +24,9 @@ pub(super) trait AnyStorage: Send + Sync {
 
     async fn pending(&self) -> Result<Vec<IssuanceTicketBook>>;
 
-    async fn replace(&self, pending: &IssuanceTicketBook, book: &IssuedTicketBook) -> Result<()>;
+    async fn contains(&self, book: &IssuedTicketBook) -> Result<bool>;
+
+    async fn remove(&self, pending: &IssuanceTicketBook) -> Result<()>;
 
     async fn withdraw(&self, ticket_type: TicketType) -> Result<Option<RetrievedTicketbook>>;
 
@@ -58,15 +60,17 @@ impl<S: Storage> AnyStorage for S {
         Ok(answer(self.get_pending_ticketbooks()).await?.into_iter().map(|kept| kept.pending_ticketbook).collect())
     }
 
-    async fn replace(&self, pending: &IssuanceTicketBook, book: &IssuedTicketBook) -> Result<()> {
-        let is_there = answer(self.contains_issued_ticketbook(book)).await?;
-        // The purchase goes first. If a crash left both, the next run would get the same tickets once more.
+    async fn contains(&self, book: &IssuedTicketBook) -> Result<bool> {
+        answer(self.contains_issued_ticketbook(book)).await
+    }
+
+    async fn remove(&self, pending: &IssuanceTicketBook) -> Result<()> {
         for kept in answer(self.get_pending_ticketbooks()).await? {
             if kept.pending_ticketbook.deposit_id() == pending.deposit_id() {
                 answer(self.remove_pending_ticketbook(kept.pending_id)).await?;
             }
         }
-        if is_there { Ok(()) } else { answer(self.insert_issued_ticketbook(book)).await }
+        Ok(())
     }
 
     async fn withdraw(&self, ticket_type: TicketType) -> Result<Option<RetrievedTicketbook>> {

@@ -11,11 +11,12 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
+use crate::ShutdownToken;
+use crate::error::{GatewayClientError, GatewayResult};
 use crate::mixnet::bandwidth::Bandwidth;
 use crate::mixnet::gateway::Connection;
 use crate::mixnet::transport::{PATIENCE, PacketRouter, failed};
 use crate::mixnet::wallet::Wallet;
-use crate::{Result, ShutdownToken};
 
 /// Frames that wait for the socket.
 const WAITING: usize = 16;
@@ -52,7 +53,7 @@ impl Line {
         Self { frames, task }
     }
 
-    pub(super) async fn close(self) -> Result<()> {
+    pub(super) async fn close(self) -> GatewayResult<()> {
         drop(self.frames);
         self.task.await.map_err(failed)
     }
@@ -64,7 +65,7 @@ async fn carry(
     shared: &Shared,
     mut waiting: mpsc::Receiver<Frame>,
     requests: mpsc::WeakSender<Frame>,
-) -> Result<()> {
+) -> GatewayResult<()> {
     let Connection { socket, key, bandwidth, early } = connection;
     let ((mut sink, incoming), mut bandwidth) = (socket.split(), Bandwidth::new(key.clone(), wallet, bandwidth));
     let mut incoming = futures::stream::iter(early).map(Frame::Binary).map(Ok).chain(incoming);
@@ -80,7 +81,7 @@ async fn carry(
                 frames.send(Frame::Text(request.to_json().into())).await.map_err(failed)?;
             }
             let frame = tokio::select! {
-                frame = incoming.next() => frame.ok_or_else(|| failed("the gateway has hung up"))?,
+                frame = incoming.next() => frame.ok_or(GatewayClientError::ConnectionAbruptlyClosed)?,
                 () = bandwidth.paying() => continue,
             };
             match frame.map_err(failed)? {

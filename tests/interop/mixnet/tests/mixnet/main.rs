@@ -25,6 +25,7 @@ async fn published_clients_live_on_our_mixnet() -> Result<()> {
     nodes::answers_are_read(&network).await.context("routes of nodes")?;
     conversations::between_published_clients_and_ours(&network).await.context("conversations")?;
     tickets::are_bought_and_spent(&network).await.context("tickets")?;
+    tickets::move_to_our_sdk_with_their_client(&network).await.context("a change of the SDK")?;
     applications::streams_are_echoed(&network).await.context("streams")?;
     applications::a_page_comes_by_socks(&network).await.context("SOCKS5")?;
     applications::a_datagram_is_answered(&network).await.context("IP packets")

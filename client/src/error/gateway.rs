@@ -1,0 +1,99 @@
+//! What can go wrong between a client and one gateway.
+
+use std::time::Duration;
+
+use nym_credential_storage::error::StorageError;
+use nym_node_requests::GatewayProtocolError;
+use nym_packets::PacketError;
+use nym_ticketbooks::TicketbookError;
+
+use super::{ClientCoreError, Error};
+use crate::mixnet::NodeIdentity;
+
+/// Why a gateway does not carry the client's packets. A program's own transport may return any of these.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum GatewayClientError {
+    /// The gateway does not want this client.
+    #[error("the gateway refuses this client: {0}")]
+    GatewayError(String),
+    /// The gateway cannot be paid.
+    #[error("the gateway cannot be paid: {0}")]
+    BandwidthControllerError(#[from] BandwidthControllerError),
+    /// Tickets are wanted, and there is no store of them.
+    #[error("tickets are wanted: give the client a `BandwidthController`")]
+    NoBandwidthControllerAvailable,
+    /// Packets cannot flow yet, or not any more.
+    #[error("there is no connection to the gateway: call `try_reconnect`")]
+    ConnectionNotEstablished,
+    /// The gateway has hung up.
+    #[error("the gateway has hung up")]
+    ConnectionAbruptlyClosed,
+    /// An address of a gateway that leads to none.
+    #[error("{0} is no websocket: begin it with ws:// or wss://")]
+    InvalidUrl(String),
+    /// Whoever should take a delivery has ended.
+    #[error("the client has ended: nothing is delivered to it any more")]
+    MixnetMsgSenderFailedToSend,
+    /// A transport has not taken something in time.
+    #[error("the way to the gateway takes nothing any more")]
+    Timeout,
+    /// A step took too long.
+    #[error("{stage} took more than {limit:?}")]
+    Deadline {
+        /// What was being done.
+        stage: &'static str,
+        /// How long it was waited for.
+        limit: Duration,
+    },
+    /// The connection cannot be made, or broke off.
+    #[error("{stage} failed: {reason}")]
+    Connection {
+        /// What was being done.
+        stage: &'static str,
+        /// What the connection says.
+        reason: String,
+    },
+    /// TLS is forced, and the gateway announces no host name and port for it.
+    #[error("the gateway offers no TLS")]
+    NoTls,
+    /// The gateway is not the one that was meant, or speaks another protocol.
+    #[error(transparent)]
+    Protocol(#[from] GatewayProtocolError),
+    /// What it delivers cannot be read.
+    #[error(transparent)]
+    Packet(#[from] PacketError),
+}
+
+/// Why there is no payment.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum BandwidthControllerError {
+    /// The tickets are used up or expired.
+    #[error("the store has no V1MixnetEntry tickets that are not spent or expired: buy a ticketbook")]
+    NoCredentialsAvailable,
+    /// The store fails, or lacks what belongs to a ticketbook.
+    #[error(transparent)]
+    StorageError(StorageError),
+}
+
+impl GatewayClientError {
+    /// As the client's error, which names the gateway.
+    pub(crate) fn at(self, gateway: NodeIdentity) -> Error {
+        Error::ClientCoreError(match self {
+            Self::NoTls => ClientCoreError::UnsupportedWssProtocol { gateway: gateway.to_string() },
+            error => ClientCoreError::GatewayClientError { gateway_id: gateway.to_string(), source: Box::new(error) },
+        })
+    }
+}
+
+impl From<StorageError> for GatewayClientError {
+    fn from(error: StorageError) -> Self {
+        Self::BandwidthControllerError(match error {
+            StorageError::Ticketbooks(error) if matches!(*error, TicketbookError::NoTickets { .. }) => {
+                BandwidthControllerError::NoCredentialsAvailable
+            }
+            error => BandwidthControllerError::StorageError(error),
+        })
+    }
+}
