@@ -125,7 +125,8 @@ impl Purse {
 
     /// A payment with one ticket: the last one for this provider and day again until [`Self::answered`].
     ///
-    /// If the ticketbook lacks public data, or a ready store has wrong ones, `fetch` is to put that of its epoch and date into [`Self::store`].
+    /// If the ticketbook lacks public data, or a ready store has wrong ones, `fetch` is to put that of its epoch and date
+    /// into [`Self::store`].
     pub async fn payment(
         &self,
         ticket_type: TicketType,

@@ -15,8 +15,8 @@ use crate::mixnet::engine::{Engine, SavedReplies};
 use crate::mixnet::reply_storage::{CombinedReplyStorage, ROTATION};
 use crate::{Error, Result};
 
-/// Keeps reply blocks and the keys of answers. A client starts a session, loads, and flushes an empty storage, so that no block is used twice after a crash; when it
-/// ends it flushes and stops the session.
+/// Keeps reply blocks and the keys of answers. A client starts a session, loads, and flushes an empty storage, so that no block
+/// is used twice after a crash; when it ends it flushes and stops the session.
 #[async_trait]
 pub trait ReplyStorageBackend: Sized {
     /// Why it does not.
