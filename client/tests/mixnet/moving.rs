@@ -74,9 +74,11 @@ async fn registrations_are_read_from_the_published_database_which_stays_as_it_is
     assert!(std::fs::read(&database).unwrap() == before);
 
     // A new address in silence would be worse than an error.
-    std::fs::write(&database, &before[..200]).unwrap();
-    let refusal = usual.initialise_default_persistent_storage().await.unwrap_err().to_string();
-    assert!(refusal.contains("gateways_registrations.sqlite cannot be read"), "{refusal}");
+    for broken in [&before[..200], &before[1..], &[]] {
+        std::fs::write(&database, broken).unwrap();
+        let refusal = usual.initialise_default_persistent_storage().await.unwrap_err().to_string();
+        assert!(refusal.contains("gateways_registrations.sqlite cannot be read"), "{refusal}");
+    }
     std::fs::remove_file(&database).unwrap();
     assert_eq!(stored(&named).await.1, 2, "it may go once it is read");
 }

@@ -166,7 +166,7 @@ impl GatewaysDetails {
             (named.clone(), named.with_file_name(published::USUAL_NAME))
         };
         let store = Self { named: Some(named), file: Some(file.clone()), content: Arc::default() };
-        if !file.exists() && published::is_database(&database)? {
+        if !file.exists() && database.try_exists().map_err(|error| unusable(&database, &error))? {
             let (active, gateways) =
                 published::registrations(&database).await.map_err(|error| unusable(&database, &*error))?;
             store.change(|content| {
