@@ -87,11 +87,11 @@ build_programs() {
     leave_programs "${programs[@]}"
 }
 
-# And a client of ours that talks to published ones.
+# And examples of ours, to meet their namesakes with the published SDK.
 build_programs_and_client() {
-    build_programs -p nym-sdk --example talk || return 1
+    build_programs -p nym-sdk --example talk --example find_exits || return 1
     mkdir -p "$repo/target/release"
-    cp -u "$target/release/examples/talk" "$repo/target/release/talk"
+    cp -u "$target"/release/examples/{talk,find_exits} "$repo/target/release"
 }
 
 # The tests of the workspace, with the programs that they and the scripts start. The bench is compiled as a test only.

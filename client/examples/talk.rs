@@ -9,7 +9,7 @@
 //! talk --paying-from FOLDER NETWORK BYTES                the second as the client of a folder, with its tickets
 //! ```
 //!
-//! NETWORK is the JSON description that a nym-api gives at `v1/network/details`. The first line of output is the client's
+//! NETWORK is the JSON that a nym-api gives as `network` at `v1/network/details`. The first line of output is the client's
 //! address, the second one comes when everything has arrived. With `--at-once` packets leave as soon as they are made:
 //! faster, and visible.
 #![allow(clippy::print_stdout, reason = "an example")]

@@ -25,7 +25,7 @@ pub(crate) type GatewayResult<T> = Result<T, GatewayClientError>;
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// No nym-api is named that could tell of packet routers.
-    #[error("the network's description names no nym-api: set its `nym_api_urls`")]
+    #[error("the network's description names no nym-api, or one by no URL: set its `nym_api_urls`")]
     NoNymAPIUrl,
     /// No gateway has a packet router.
     #[error("the network lists no IP packet router: name one by its address")]

@@ -36,7 +36,7 @@ mod work;
 pub use address_book::AddressBook;
 pub use builder::MixnetClientBuilder;
 pub use client::MixnetClient;
-pub use config::{BaseClient, BaseClientConfig, Config};
+pub use config::{BaseClient, BaseClientConfig, Config, InvalidTrafficModeFailure};
 pub use connecting::DisconnectedMixnetClient;
 pub use embedding::{
     ClientRequest, ClientRequestSender, EventReceiver, EventSender, GatewayConnection, MixTrafficEvent,

@@ -29,7 +29,7 @@ impl TicketType {
     pub const ALL: [Self; 4] = [Self::V1MixnetEntry, Self::V1MixnetExit, Self::V1WireguardEntry, Self::V1WireguardExit];
 
     /// Bytes of bandwidth that one ticket pays for.
-    pub fn bandwidth(self) -> u64 {
+    pub const fn bandwidth(self) -> u64 {
         match self {
             Self::V1MixnetEntry => 200_000_000,
             Self::V1MixnetExit => 100_000_000,
@@ -62,6 +62,46 @@ impl TryFrom<u8> for TicketType {
 
     fn try_from(number: u8) -> Result<Self> {
         Self::ALL.get(usize::from(number)).copied().ok_or(EcashError::UnknownTicketType(number))
+    }
+}
+
+/// The names that programs for the published SDK call (`docs/protocol/clients-and-exit.md` 2.8).
+impl TicketType {
+    /// As [`Self::number`].
+    pub fn encode(&self) -> u8 {
+        self.number()
+    }
+
+    /// The type of a number.
+    ///
+    /// # Errors
+    /// [`EcashError::UnknownTicketType`].
+    pub fn try_from_encoded(number: u8) -> Result<Self> {
+        number.try_into()
+    }
+
+    /// Each of [`Self::ALL`].
+    pub fn exposed_iter() -> impl Iterator<Item = Self> {
+        Self::ALL.into_iter()
+    }
+
+    /// Itself: there a second type has the amounts.
+    #[must_use]
+    pub fn to_repr(&self) -> Self {
+        *self
+    }
+
+    /// As [`Self::bandwidth`].
+    pub const fn bandwidth_value(&self) -> u64 {
+        self.bandwidth()
+    }
+}
+
+impl TryFrom<&str> for TicketType {
+    type Error = EcashError;
+
+    fn try_from(name: &str) -> Result<Self> {
+        name.parse()
     }
 }
 

@@ -1,11 +1,18 @@
-//! Keys as text (RFC 7468): a tag, and the bytes in base64.
+//! Keys as text (RFC 7468): a tag, and the bytes in base64. The frame is made here, since the tags of published files have
+//! hyphens, which `pem-rfc7468` does not write or read.
 
 use std::path::{Path, PathBuf};
 
-use pem_rfc7468::LineEnding;
+use base64ct::{Base64, Encoding};
 use zeroize::Zeroizing;
 
 use crate::{FileError, failed};
+
+const BEGIN: &str = "-----BEGIN ";
+const END: &str = "-----END ";
+const DASHES: &str = "-----";
+/// Bytes in a line of 64 letters.
+const LINE: usize = 48;
 
 /// Identity keys of nodes, clients and signers.
 pub const ED25519: KeyKind = KeyKind("ED25519");
@@ -81,18 +88,33 @@ impl KeyKind {
 
 /// Bytes under a tag.
 pub fn encode(tag: &str, bytes: &[u8]) -> Zeroizing<String> {
-    let text = pem_rfc7468::encode_string(tag, LineEnding::LF, bytes);
-    Zeroizing::new(text.expect("tags are plain words, and keys are short"))
+    // Room for all, so that no copy is left behind by growing.
+    let mut text = Zeroizing::new(String::with_capacity(2 * (tag.len() + bytes.len()) + 40));
+    text.extend([BEGIN, tag, DASHES, "\n"]);
+    for line in bytes.chunks(LINE) {
+        text.extend([&Zeroizing::new(Base64::encode_string(line)), "\n"]);
+    }
+    text.extend([END, tag, DASHES, "\n"]);
+    text
 }
 
-/// The bytes under a tag.
+/// The bytes under a tag. A text with two keys is refused: it does not say which one is meant.
 ///
 /// # Errors
 /// What is wrong with the text, which is not repeated.
 pub fn decode(tag: &str, text: &[u8]) -> Result<Zeroizing<Vec<u8>>, String> {
-    let (found, bytes) = pem_rfc7468::decode_vec(text).map_err(|_| format!("it is no PEM file with the tag {tag}"))?;
-    let bytes = Zeroizing::new(bytes);
-    if found == tag { Ok(bytes) } else { Err(format!("its tag is {found}, not {tag}")) }
+    let (found, bytes) = only_block(text).ok_or_else(|| format!("it is no PEM file with the tag {tag}"))?;
+    if found == tag { Ok(bytes) } else { Err(format!("its tag is {found:.80}, not {tag}")) }
+}
+
+fn only_block(text: &[u8]) -> Option<(&str, Zeroizing<Vec<u8>>)> {
+    let (_, rest) = std::str::from_utf8(text).ok()?.split_once(BEGIN).filter(|(_, rest)| !rest.contains(BEGIN))?;
+    // A broken first line must not make the key a part of the tag, which errors show.
+    let tag = rest.split(['\r', '\n']).next()?.trim_end().strip_suffix(DASHES).filter(|tag| !tag.contains(DASHES))?;
+    let (body, _) = rest[tag.len() + DASHES.len()..].split_once(&[END, tag, DASHES].concat())?;
+    let mut letters = Zeroizing::new(String::with_capacity(body.len()));
+    letters.extend(body.split_ascii_whitespace());
+    Some((tag, Zeroizing::new(Base64::decode_vec(&letters).ok()?)))
 }
 
 #[cfg(test)]
@@ -127,6 +149,9 @@ mod tests {
         let path = folder.path().join("key.pem");
         for (contents, reason) in [
             ("hello", "it is no PEM file"),
+            (&ED25519.private_pem(&[0; 32]).repeat(2), "it is no PEM file"),
+            ("-----BEGIN KEY\nAAEC-----\n-----END KEY\nAAEC-----\n", "it is no PEM file"),
+            ("-----BEGIN ED25519 PRIVATE KEY-----\nAAEC\n", "it is no PEM file"),
             ("-----BEGIN X25519 PRIVATE KEY-----\nAAEC\n-----END X25519 PRIVATE KEY-----\n", "its tag is X25519"),
             ("-----BEGIN ED25519 PRIVATE KEY-----\nAAEC\n-----END ED25519 PRIVATE KEY-----\n", "it holds 3 bytes"),
         ] {

@@ -94,6 +94,18 @@ impl From<SocketAddr> for NodeAddress {
     }
 }
 
+impl From<NodeAddress> for SocketAddr {
+    fn from(address: NodeAddress) -> Self {
+        address.0
+    }
+}
+
+impl AsRef<SocketAddr> for NodeAddress {
+    fn as_ref(&self) -> &SocketAddr {
+        &self.0
+    }
+}
+
 impl fmt::Display for NodeAddress {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(formatter)

@@ -86,8 +86,12 @@ impl SessionKey {
     pub fn encrypt(&self, content: &[u8], rng: &mut (impl RngCore + CryptoRng)) -> ([u8; Self::NONCE_LEN], Vec<u8>) {
         let mut nonce = [0; Self::NONCE_LEN];
         rng.fill_bytes(&mut nonce);
-        let sealed = self.cipher().encrypt(Nonce::from_slice(&nonce), content);
-        (nonce, sealed.expect("only contents of 64 GiB and more are too long"))
+        (nonce, self.encrypt_with(&nonce, content))
+    }
+
+    /// The same under a given nonce. One that is used twice shows whether the contents were the same.
+    pub fn encrypt_with(&self, nonce: &[u8; Self::NONCE_LEN], content: &[u8]) -> Vec<u8> {
+        self.cipher().encrypt(nonce.into(), content).expect("only contents of 64 GiB and more are too long")
     }
 
     /// Decrypts what a control message carries.

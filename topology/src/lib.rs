@@ -40,7 +40,7 @@ pub use nyxd_client::mixnet::contract::types::{NodeId, Role};
 pub use provider_trait::{HardcodedTopologyProvider, TopologyProvider};
 pub use routing::{
     EntryDetails, EpochRewardedSet, EpochRewardedSet as CachedEpochRewardedSet, NymRouteProvider, NymTopology,
-    NymTopologyError, NymTopologyMetadata, RoutingNode, SupportedRoles,
+    NymTopologyError, NymTopologyMetadata, RoutingNode, SkimmedNodeV1, SupportedRoles,
 };
 pub use sources::{ChainSource, Sources};
 pub use topology::{Confirmation, Node, Status, Topology, packet_key};

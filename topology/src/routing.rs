@@ -2,15 +2,17 @@
 
 mod queries;
 mod routes;
+mod skimmed;
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, HashSet};
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
-use nym_api_requests::directory::{NodeRole, RewardedSet, SemiSkimmedNode, SkimmedNode};
+use nym_api_requests::directory::{self, NodeRole, RewardedSet};
 use nym_client_core::{ed25519, x25519};
 use serde::{Deserialize, Serialize};
+pub use skimmed::SkimmedNodeV1;
 use time::OffsetDateTime;
 
 use crate::{Node, Topology};
@@ -153,14 +155,14 @@ impl NymTopology {
         self.node_details.extend(nodes.into_iter().map(|node| (node.borrow().node_id, node.borrow().clone())));
     }
 
-    /// The same for nodes as a nym-api lists them. Those without an address or an identity are left out.
-    pub fn add_skimmed_nodes(&mut self, nodes: &[SkimmedNode]) {
+    /// The same for nodes as a nym-api lists them. Those without an address are left out.
+    pub fn add_skimmed_nodes(&mut self, nodes: &[SkimmedNodeV1]) {
         self.add_additional_nodes(nodes.iter());
     }
 
     /// The same by value.
     #[must_use]
-    pub fn with_skimmed_nodes(mut self, nodes: &[SkimmedNode]) -> Self {
+    pub fn with_skimmed_nodes(mut self, nodes: &[SkimmedNodeV1]) -> Self {
         self.add_skimmed_nodes(nodes);
         self
     }
@@ -273,12 +275,9 @@ impl From<RewardedSet> for EpochRewardedSet {
     }
 }
 
-impl TryFrom<&SkimmedNode> for RoutingNode {
-    type Error = NymTopologyError;
-
-    fn try_from(node: &SkimmedNode) -> Result<Self, NymTopologyError> {
-        let listed = SemiSkimmedNode { basic: node.clone(), x25519_noise_versioned_key: None };
-        Self::of(&listed.into()).ok_or(NymTopologyError::UnusableNode(node.node_id))
+impl From<directory::SupportedRoles> for SupportedRoles {
+    fn from(roles: directory::SupportedRoles) -> Self {
+        Self { mixnode: roles.mixnode, mixnet_entry: roles.entry, mixnet_exit: roles.can_operate_exit_gateway() }
     }
 }
 
@@ -289,7 +288,6 @@ impl RoutingNode {
     }
 
     fn of(node: &Node) -> Option<Self> {
-        let roles = node.supported_roles;
         Some(Self {
             node_id: node.node_id,
             mix_host: SocketAddr::new(*node.ip_addresses.first()?, node.mix_port),
@@ -301,11 +299,7 @@ impl RoutingNode {
             }),
             identity_key: ed25519::PublicKey::from_bytes(&node.identity).ok()?,
             sphinx_key: x25519::PublicKey::from_bytes(&node.packet_key?).ok()?,
-            supported_roles: SupportedRoles {
-                mixnode: roles.mixnode,
-                mixnet_entry: roles.entry,
-                mixnet_exit: roles.exit_nr && roles.exit_ipr,
-            },
+            supported_roles: node.supported_roles.into(),
         })
     }
 }

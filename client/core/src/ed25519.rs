@@ -54,7 +54,7 @@ pub struct Signature(ed25519_dalek::Signature);
 #[derive(Debug, thiserror::Error)]
 #[allow(missing_docs, reason = "the messages say it")]
 pub enum Ed25519RecoveryError {
-    #[error("this is no key or signature: not every 32 bytes are an identity, and a signature has 64")]
+    #[error("this is no identity or signature: look for a typo in it")]
     MalformedBytes(#[from] SignatureError),
     #[error("this is no key: keys have 32 bytes")]
     BytesLengthError(#[from] std::array::TryFromSliceError),

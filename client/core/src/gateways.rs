@@ -1,11 +1,12 @@
 //! What a store keeps of a client's gateways (`docs/protocol/clients-and-exit.md` 2.3). It reads the clock, so browsers do not
 //! have it.
 
+mod key;
 mod rows;
 
 use std::sync::Arc;
 
-pub use nym_packets::SessionKey as SharedSymmetricKey;
+pub use key::{Nonce, SharedSymmetricKey};
 pub use rows::*;
 use serde::{Deserialize, Serialize};
 use time::{Duration, OffsetDateTime};

@@ -209,6 +209,12 @@ impl PacketType {
     }
 }
 
+impl From<crate::config::PacketSize> for PacketType {
+    fn from(_: crate::config::PacketSize) -> Self {
+        Self::Mix
+    }
+}
+
 impl std::fmt::Display for PacketType {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         std::fmt::Debug::fmt(self, formatter)

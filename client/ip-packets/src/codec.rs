@@ -1,6 +1,11 @@
 //! Bundles: several IP packets in one message, each after its length (4.4).
 
+#[cfg(not(target_arch = "wasm32"))]
+mod framed;
+
 use bytes::{Buf, Bytes};
+#[cfg(not(target_arch = "wasm32"))]
+pub use framed::{Error, IprPacket, MAX_PACKET_SIZE, MultiIpPacketCodec};
 
 /// Bytes of a bundle that still fits into one Sphinx packet: a fragment's 1604, less 23 of an anonymous message, 16 of a
 /// frame and 6 of a request.
@@ -42,19 +47,6 @@ pub fn unbundle(mut bundle: Bytes) -> impl Iterator<Item = Bytes> {
         (len <= bundle.len()).then(|| bundle.split_to(len))
     })
     .fuse()
-}
-
-/// The name under which programs for the published crate bundle a packet.
-#[derive(Debug)]
-pub struct MultiIpPacketCodec;
-
-impl MultiIpPacketCodec {
-    /// A bundle of this packet alone; an empty one for more than the 65535 bytes that a packet can have.
-    pub fn bundle_one_packet(packet: Bytes) -> Bytes {
-        let mut bundle = Vec::new();
-        append(&mut bundle, &packet);
-        bundle.into()
-    }
 }
 
 fn append(bundle: &mut Vec<u8>, packet: &[u8]) {

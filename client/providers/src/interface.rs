@@ -153,6 +153,16 @@ impl ProviderInterfaceVersion {
         Self::Versioned(VERSION)
     }
 
+    /// That, or the legacy one.
+    pub const fn new(is_legacy: bool) -> Self {
+        if is_legacy { Self::Legacy } else { Self::new_current() }
+    }
+
+    /// See [`Self::Versioned`].
+    pub const fn new_versioned(number: u8) -> Self {
+        Self::Versioned(number)
+    }
+
     /// See [`Self::Legacy`].
     pub const fn new_legacy() -> Self {
         Self::Legacy
@@ -169,6 +179,12 @@ impl ProviderInterfaceVersion {
             Self::Legacy => None,
             Self::Versioned(number) => Some(*number),
         }
+    }
+}
+
+impl Default for ProviderInterfaceVersion {
+    fn default() -> Self {
+        Self::new_current()
     }
 }
 

@@ -42,7 +42,7 @@ pub enum ClientCoreError {
         gateway: String,
     },
     /// A gateway that the network does not have, or not any more.
-    #[error("the network lists no gateway {0}: its clients cannot be reached until it is back")]
+    #[error("the network lists no gateway {0}: look for a typo in it, or wait until it is back")]
     NoGatewayWithId(String),
     /// What is requested is no gateway's name.
     #[error("what is requested is no gateway: give its identity in base58")]
@@ -120,7 +120,7 @@ pub enum ClientCoreError {
     #[error("{}", engine::Error::UnknownSender(*.0))]
     UnknownSender(AnonymousSenderTag),
     /// More than recipients put together.
-    #[error("a message has {most} bytes at most, not {got}: send it in parts")]
+    #[error("{}", engine::Error::MessageTooLong { got: *got, most: *most })]
     MessageTooLong {
         /// Bytes of the message with its reply blocks.
         got: usize,

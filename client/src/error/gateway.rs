@@ -70,7 +70,10 @@ pub enum GatewayClientError {
 #[non_exhaustive]
 pub enum BandwidthControllerError {
     /// The tickets are used up or expired.
-    #[error("the store has no V1MixnetEntry tickets that are not spent or expired: buy a ticketbook")]
+    #[error(
+        "the store has no V1MixnetEntry tickets that are not spent or expired: buy a ticketbook for it, \
+         with `nym-cli ecash issue-ticket-book` or `create_bandwidth_client`"
+    )]
     NoCredentialsAvailable,
     /// The store fails, or lacks what belongs to a ticketbook.
     #[error(transparent)]
@@ -78,6 +81,16 @@ pub enum BandwidthControllerError {
 }
 
 impl GatewayClientError {
+    /// Whether the connection is gone, so that making one anew may help.
+    pub fn is_closed_connection(&self) -> bool {
+        matches!(self, Self::ConnectionNotEstablished | Self::ConnectionAbruptlyClosed)
+    }
+
+    /// Never: when a gateway knows a ticket already, the client spends the next one.
+    pub fn is_ticket_replay(&self) -> bool {
+        false
+    }
+
     /// As the client's error, which names the gateway.
     pub(crate) fn at(self, gateway: NodeIdentity) -> Error {
         Error::ClientCoreError(match self {

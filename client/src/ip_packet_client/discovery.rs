@@ -1,14 +1,14 @@
-//! The packet routers that one nym-api tells of. It has to be believed: a connected client knows better, by
+//! The packet routers that a nym-api tells of. It has to be believed: a connected client knows better, by
 //! [`MixnetClient::exits`](crate::mixnet::MixnetClient::exits).
 
 use std::collections::HashMap;
 
+use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::DescribedNode;
-use nym_http_api_client::Client;
+use nym_http_api_client::{Client, ClientBuilder};
 use rand::seq::SliceRandom;
 
 use super::current::MIN_RELEASE_VERSION;
-use crate::mixnet::topology::percent;
 use crate::mixnet::{ApiUrl, Recipient, ed25519};
 use crate::{Error, Result};
 
@@ -23,12 +23,15 @@ pub struct IprWithPerformance {
     pub performance: u8,
 }
 
-/// A client of the first of these.
+/// A client that asks these in turn until one answers.
 ///
 /// # Errors
-/// [`Error::NoNymAPIUrl`], [`Error::GatewayDirectoryError`].
+/// [`Error::NoNymAPIUrl`], also if one of them is no URL; [`Error::GatewayDirectoryError`].
 pub fn create_nym_api_client(nym_api_urls: Vec<ApiUrl>) -> Result<Client> {
-    Ok(Client::builder(&nym_api_urls.first().ok_or(Error::NoNymAPIUrl)?.url)?.build()?)
+    let urls = nym_api_urls.iter().map(|api| api.url.parse().map_err(|_| Error::NoNymAPIUrl));
+    let urls = urls.collect::<Result<Vec<_>>>()?;
+    let others = urls.len().checked_sub(1).ok_or(Error::NoNymAPIUrl)?;
+    Ok(ClientBuilder::new_with_urls(urls)?.with_retries(others).build()?)
 }
 
 /// All routers that speak version 9.
@@ -36,17 +39,17 @@ pub fn create_nym_api_client(nym_api_urls: Vec<ApiUrl>) -> Result<Client> {
 /// # Errors
 /// [`Error::GatewayDirectoryError`].
 pub async fn retrieve_exit_nodes_with_performance(client: Client) -> Result<Vec<IprWithPerformance>> {
-    let nodes = client.nodes().await?.nodes.data;
+    let lists = |api: NymApiClient| async move { Ok((api.nodes().await?.nodes.data, api.described_nodes().await?)) };
+    let (nodes, described) = client.ask(lists).await?;
     let performances: HashMap<_, _> = nodes.iter().map(|node| (node.basic.node_id, node.basic.performance)).collect();
     let router = |DescribedNode { node_id, description: said, .. }| {
-        let performance = *performances.get(&node_id)?;
         (MIN_RELEASE_VERSION <= said.build_information.build_version.parse().ok()?).then_some(IprWithPerformance {
             address: said.ip_packet_router?.address.parse().ok()?,
             identity: ed25519::PublicKey::from_bytes(&said.host_information.keys.ed25519).ok()?,
-            performance: (0..=100).rfind(|whole| percent(*whole) <= performance)?,
+            performance: performances.get(&node_id)?.round_to_integer(),
         })
     };
-    Ok(client.described_nodes().await?.into_iter().filter_map(router).collect())
+    Ok(described.into_iter().filter_map(router).collect())
 }
 
 /// One of them, drawn by performance; any one where nothing has been measured yet.

@@ -1,6 +1,8 @@
 //! Settings as values.
 
-use serde::{Deserialize, Serialize};
+mod base;
+
+pub use base::{BaseClient, BaseClientConfig, InvalidTrafficModeFailure};
 use url::Url;
 
 #[cfg(doc)]
@@ -20,37 +22,11 @@ pub struct Config {
     pub debug_config: DebugConfig,
 }
 
-/// Settings as the files of programs have them.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct BaseClientConfig {
-    /// Who the client is, and where its network.
-    pub client: BaseClient,
-    /// Settings that shape the traffic.
-    #[serde(default)]
-    pub debug: DebugConfig,
-}
-
-/// See [`BaseClientConfig`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it")]
-pub struct BaseClient {
-    pub version: String,
-    pub id: String,
-    pub disabled_credentials_mode: bool,
-    pub nyxd_urls: Vec<Url>,
-    pub nym_api_urls: Vec<Url>,
-}
-
 impl Config {
     /// For a file, with these endpoints.
     pub fn as_base_client_config(&self, nyxd_urls: Vec<Url>, nym_api_urls: Vec<Url>) -> BaseClientConfig {
-        let client = BaseClient {
-            version: env!("CARGO_PKG_VERSION").to_owned(),
-            id: env!("CARGO_PKG_NAME").to_owned(),
-            disabled_credentials_mode: !self.enabled_credentials_mode,
-            nyxd_urls,
-            nym_api_urls,
-        };
+        let (id, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
+        let client = BaseClient::new(id, version, !self.enabled_credentials_mode, nyxd_urls, nym_api_urls);
         BaseClientConfig { client, debug: self.debug_config }
     }
 }

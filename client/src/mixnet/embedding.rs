@@ -46,7 +46,7 @@ pub struct GatewayConnection {
 }
 
 /// What a gateway can be asked.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[allow(missing_docs, reason = "the types of the same names say it")]
 pub enum ClientRequest {
     ForgetMe { client: bool, stats: bool },

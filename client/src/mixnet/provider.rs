@@ -29,13 +29,13 @@ pub struct NymApiTopologyProviderConfig {
 }
 
 impl NymApiTopologyProvider {
-    /// Asks these nym-apis, or without any that of the client.
+    /// Asks these nym-apis, or without any those of the client, of which nothing else is used.
     pub fn new(
         config: impl Into<NymApiTopologyProviderConfig>,
         nym_api_urls: Vec<Url>,
         client: nym_http_api_client::Client,
     ) -> Self {
-        let nym_apis = if nym_api_urls.is_empty() { vec![client.base().clone()] } else { nym_api_urls };
+        let nym_apis = if nym_api_urls.is_empty() { client.base_urls().to_vec() } else { nym_api_urls };
         Self { config: config.into(), nym_apis }
     }
 

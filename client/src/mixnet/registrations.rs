@@ -35,7 +35,7 @@ impl Registrations {
     }
 
     pub(super) fn key(&self, gateway: NodeIdentity) -> Option<SessionKey> {
-        self.find(gateway)?.details.shared_key().cloned()
+        self.find(gateway)?.details.shared_key().map(SessionKey::from)
     }
 
     /// The gateways to try, in order: the requested or else the active one, those that know the client, random others.

@@ -156,7 +156,7 @@ impl<S: MixnetClientStorage> Store for S {
 
     async fn register(&self, gateway: &Gateway, key: &SessionKey) -> Result<()> {
         let published = GatewayPublishedData::new(gateway.listeners().ok_or(Error::GatewayWithUnknownEndpoint)?);
-        let details = GatewayDetails::new_remote(gateway.identity, Arc::new(key.clone()), published);
+        let details = GatewayDetails::new_remote(gateway.identity, Arc::new(key.clone().into()), published);
         tolerated(self.gateway_details_store().store_gateway_details(&details.into()).await)
     }
 

@@ -1,5 +1,6 @@
 //! What programs for the published SDK do with the crates around it.
 
+use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,12 +15,14 @@ use nym_ecash_time::{Date, ecash_today};
 use nym_gateway_client::client::GatewayListeners;
 use nym_gateway_client::error::GatewayClientError;
 use nym_gateway_client::{GatewayClient, GatewayClientConfig, GatewayConfig, PacketRouter};
+use nym_http_api_client::{ClientBuilder, Url};
 use nym_network_defaults::{ApiUrl, NymNetworkDetails};
 use nym_sdk::mixnet::{CredentialStorage, EphemeralCredentialStorage, NymTopology};
 use nym_sphinx::acknowledgements::AckKey;
 use nym_statistics_common::clients::ClientStatsSender;
 use nym_task::{ShutdownManager, ShutdownToken};
 use nym_topology::Role;
+use nym_validator_client::client::{NymApiClient, NymApiClientExt};
 use rand::rngs::OsRng;
 
 use crate::embedding::nodes;
@@ -59,6 +62,32 @@ async fn urls_are_written_as_text_and_checked_by_the_builder() {
         NymNetworkDetails::new_mainnet(),
         serde_json::from_value::<NymNetworkDetails>(serde_json::json!(live)).unwrap()
     );
+}
+
+#[tokio::test]
+async fn a_client_of_nym_apis_goes_on_by_one_when_they_do_not_answer() {
+    let (network, silent) = (in_time(TestMixnet::start(1)).await, TcpListener::bind("127.0.0.1:0").unwrap());
+    let (good, silent) = (&network.directory.url, format!("http://{}", silent.local_addr().unwrap()));
+    let urls = ["http://127.0.0.1:1", "http://127.0.0.1:2", good].map(|url| url.parse::<Url>().unwrap());
+    let builder = ClientBuilder::new_with_urls(urls.to_vec()).unwrap().with_timeout(Duration::from_secs(240));
+
+    let client = builder.clone().build().unwrap();
+    let (mut one, mut other) = (client.get_rewarded_set(), client.get_rewarded_set());
+    assert!(futures::poll!(&mut one).is_pending() && futures::poll!(&mut other).is_pending());
+    assert!(!one.await.unwrap_err().is_timeout() && other.await.is_err());
+    assert_eq!(client.current_url(), &urls[1]);
+    client.clone().get_rewarded_set().await.unwrap_err();
+    client.get_rewarded_set().await.unwrap();
+
+    let with = |retries| builder.clone().with_retries(retries).build().unwrap();
+    assert!(with(1).get_rewarded_set().await.is_err() && with(2).get_rewarded_set().await.is_ok());
+    let refusing = ClientBuilder::new(format!("{}/elsewhere", good.trim_start_matches("http://"))).unwrap();
+    let refusing = refusing.add_url(urls[2].clone()).with_retries(1).build().unwrap();
+    assert_eq!(refusing.get_rewarded_set().await.unwrap_err().status_code().unwrap(), 404);
+    let impatient = NymApiClient::new_with_timeout(silent.parse().unwrap(), Duration::from_millis(1));
+    assert!(impatient.get_all_described_nodes().await.unwrap_err().is_timeout());
+    ClientBuilder::new_with_urls(Vec::new()).unwrap_err();
+    builder.with_user_agent("two\nlines").build().unwrap_err();
 }
 
 #[tokio::test]

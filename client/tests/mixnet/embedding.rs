@@ -132,7 +132,7 @@ async fn a_gateway_is_set_up_once_and_forgets_when_it_is_asked_to() {
     let builder = || quiet().set_storage(storage.clone()).network_details(network.details().into());
     let key = async || {
         let active = storage.gateway_details_store().active_gateway().await.unwrap().registration.unwrap();
-        *active.details.shared_key().unwrap().as_bytes()
+        active.details.shared_key().unwrap().to_bytes()
     };
     let mut client = builder().with_forget_me(ForgetMe::new_client()).build().unwrap();
     client.setup_gateway().await.unwrap();

@@ -15,7 +15,9 @@ use nym_sdk::DebugConfig;
 use nym_sdk::config::{CoverTraffic, Traffic};
 use nym_sdk::mixnet::engine::Engine;
 use nym_sdk::mixnet::topology::{Topology, routes};
-use nym_sdk::mixnet::{ClientKeys, InputMessage, NodeIdentity, ReconstructedMessage, TransmissionLane, ed25519};
+use nym_sdk::mixnet::{
+    ClientKeys, InputMessage, NodeIdentity, PacketType, ReconstructedMessage, TransmissionLane, ed25519,
+};
 use nym_topology::{Confirmation, Node, Status, Topology as Nodes};
 use rand::{Rng, RngCore, SeedableRng};
 use rand_chacha::ChaCha20Rng;
@@ -333,4 +335,20 @@ fn asking_a_suspect_for_reply_blocks_does_not_unmask_it() {
     let sealed = seal(&part.bytes, &nym_packets::Recipient::from(alice).encryption, &mut world.rng);
     world.clients[ALICE].engine.receive(&sealed, world.now).unwrap();
     assert_eq!(world.clients[ALICE].engine.unacknowledged(), 0);
+}
+
+#[test]
+fn the_lower_limit_of_retransmissions_holds_also_in_a_wrapper() {
+    for (of_settings, of_message, sent) in
+        [(None, None, 11), (Some(2), Some(5), 3), (Some(5), Some(0), 1), (None, Some(12), 13)]
+    {
+        let mut config = quiet();
+        config.traffic.maximum_number_of_retransmissions = of_settings;
+        let mut world = World::new(1.0, config);
+        let to_bob = world.clients[BOB].engine.address();
+        let message = InputMessage::new_regular(to_bob, vec![1], LANE, Some(PacketType::Mix));
+        world.send(ALICE, of_message.into_iter().fold(message, InputMessage::with_max_retransmissions));
+        world.run(Duration::MAX);
+        assert_eq!(world.sent, sent, "{of_settings:?}, {of_message:?}");
+    }
 }

@@ -23,11 +23,13 @@ async fn every_example_does_what_it_says() {
         ("builder_with_storage", &[&env, &files], "a message has reached"),
         ("client_pool", &[&env], "the stream says: welcome"),
         ("custom_topology_provider", &[&env], "received: by the best"),
+        ("find_exits", &["http://127.0.0.1:1", &network.directory.url], "mixes true"),
         ("keys_and_routes", &[], include_str!("keys_and_routes.txt")),
         ("manually_handle_storage", &[], "both runs were"),
         ("manually_overwrite_topology", &[], "received: by one route"),
         ("parallel_sending_and_receiving", &[], "received: message 5"),
         ("sandbox", &[], "received: from a file"),
+        ("settings_and_stores", &[], include_str!("settings_and_stores.txt")),
         ("simple", &[&env], "Alice reads: hello, whoever you are"),
         ("stream_idle_timeout", &[], "ended after 0 bytes; ended by the other side: false"),
         ("stream_mode_guard", &[], "refused: this client has streams"),
@@ -54,7 +56,9 @@ async fn every_example_does_what_it_says() {
         let output =
             output.unwrap_or_else(|error| panic!("{name}: {error}: `scripts/quick build --examples` makes it"));
         assert!(
-            output.status.success() && String::from_utf8_lossy(&output.stdout).contains(expected),
+            output.status.success()
+                && !expected.is_empty()
+                && String::from_utf8_lossy(&output.stdout).contains(expected),
             "{name}: {output:?}"
         );
     }

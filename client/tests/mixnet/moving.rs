@@ -25,7 +25,8 @@ async fn write_published(file: &Path, active: &GatewayRegistration, other: &str)
     let options = sqlx::sqlite::SqliteConnectOptions::new().filename(file).create_if_missing(true);
     let mut database = options.journal_mode(sqlx::sqlite::SqliteJournalMode::Wal).connect().await.unwrap();
     let id = active.gateway_id();
-    let key = String::from_iter(active.details.shared_key().unwrap().as_bytes().map(|byte| format!("{byte:02x}")));
+    let key =
+        String::from_iter(active.details.shared_key().unwrap().as_bytes().iter().map(|byte| format!("{byte:02x}")));
     let rows = format!(
         "CREATE TABLE active_gateway AS SELECT 0 AS id, '{id}' AS active_gateway_id_bs58;
          CREATE TABLE registered_gateway (gateway_id_bs58, registration_timestamp, gateway_type);

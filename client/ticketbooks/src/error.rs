@@ -42,7 +42,7 @@ pub enum TicketbookError {
     },
     /// A database of the published client, which may still be using it.
     #[error(
-        "the store is the published client's: name another file, or pay from it with a client of this release, which takes it over for good"
+        "the store is the published client's: name another file, or let a client of this release take it over for good, as `nym-client socks5 ecash import-ticket-book` does"
     )]
     PublishedStore,
     /// A row that this program cannot have written.

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use cosmwasm_std::{Decimal, StdError};
+use cosmwasm_std::{Decimal, StdError, Uint128};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use thiserror::Error;
@@ -64,6 +64,12 @@ impl Percent {
     #[must_use]
     pub const fn value(self) -> Decimal {
         self.0
+    }
+
+    /// Whole hundredths, rounded down as in the published crate.
+    #[must_use]
+    pub fn round_to_integer(self) -> u8 {
+        u8::try_from(Uint128::new(100).mul_floor(self.0).u128()).unwrap_or(100)
     }
 
     /// Whether it is nothing.
@@ -138,6 +144,7 @@ mod tests {
     fn people_read_hundredths() {
         assert_eq!("0.125".parse::<Percent>().unwrap().to_string(), "12.5%");
         assert_eq!(Percent::hundred().to_string(), "100%");
+        assert_eq!(["0", "0.129", "1"].map(|share| share.parse::<Percent>().unwrap().round_to_integer()), [0, 12, 100]);
         assert!(Percent::from_percentage_value(101).is_err());
     }
 }

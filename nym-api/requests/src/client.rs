@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use nym_ecash::{BlindedSignature, EcashDay, VerificationKeyAuth};
-use reqwest::{Method, RequestBuilder, Response};
+use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use time::OffsetDateTime;
@@ -25,6 +25,8 @@ use crate::issued::{
 use crate::payee::PayeeStatement;
 use crate::signed::SignedMessage;
 
+/// What APIs are told of a program that says nothing else.
+pub const USER_AGENT: &str = concat!("nym-api-requests/", env!("CARGO_PKG_VERSION"));
 /// Longest answer that is read. The largest, a hundred issued ticketbooks, is about 70 KiB.
 const MAX_ANSWER: usize = 4 << 20;
 /// Longest text of a refusal that is kept. The longest names a hundred tickets.
@@ -43,6 +45,8 @@ pub enum ClientError {
         url: String,
         /// The transport's words.
         reason: String,
+        /// Whether the deadline has passed.
+        is_timeout: bool,
     },
     /// The server refused.
     #[error(transparent)]
@@ -72,6 +76,16 @@ impl ClientError {
             Self::Server(error) => Some(error),
             _ => None,
         }
+    }
+
+    /// The status of that refusal.
+    pub fn status_code(&self) -> Option<StatusCode> {
+        StatusCode::from_u16(self.server()?.status).ok()
+    }
+
+    /// Whether the answer has not come in time.
+    pub fn is_timeout(&self) -> bool {
+        matches!(self, Self::Transport { is_timeout: true, .. })
     }
 }
 
@@ -389,11 +403,19 @@ pub(crate) fn decode<T: DeserializeOwned>(url: String, bytes: &[u8]) -> Result<T
 /// # Errors
 /// [`ClientError::Build`].
 pub fn http_client(timeout: Duration) -> Result<reqwest::Client> {
+    http_client_as(timeout, USER_AGENT)
+}
+
+/// The same for a program that tells APIs who it is.
+///
+/// # Errors
+/// [`ClientError::Build`].
+pub fn http_client_as(timeout: Duration, user_agent: &str) -> Result<reqwest::Client> {
     reqwest::Client::builder()
         .timeout(timeout)
         .connect_timeout(timeout.min(Duration::from_secs(5)))
         .redirect(reqwest::redirect::Policy::none())
-        .user_agent(concat!("nym-api-requests/", env!("CARGO_PKG_VERSION")))
+        .user_agent(user_agent)
         .build()
         .map_err(|error| ClientError::Build(error.to_string()))
 }
@@ -408,16 +430,14 @@ async fn read(mut response: Response, limit: usize, url: &str) -> Result<Vec<u8>
             }
             Ok(Some(chunk)) => bytes.extend_from_slice(&chunk),
             Ok(None) => return Ok(bytes),
-            Err(error) => {
-                return Err(ClientError::Transport { url: url.into(), reason: words(&error) });
-            }
+            Err(error) => return Err(transport(response.url(), error)),
         }
     }
 }
 
 fn transport(base: &Url, error: reqwest::Error) -> ClientError {
     let url = error.url().unwrap_or(base).to_string();
-    ClientError::Transport { url, reason: words(&error.without_url()) }
+    ClientError::Transport { url, is_timeout: error.is_timeout(), reason: words(&error.without_url()) }
 }
 
 /// An error with its causes: the outermost says little.

@@ -180,7 +180,7 @@ pub struct SemiSkimmedNode {
 }
 
 /// A node's role in an epoch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum NodeRole {
     /// It mixes.
@@ -195,6 +195,7 @@ pub enum NodeRole {
     /// It steps in when others fail.
     Standby,
     /// None.
+    #[default]
     Inactive,
 }
 
@@ -243,6 +244,19 @@ impl KeyRotationInfo {
     }
 }
 
+impl NodeRole {
+    /// Whether it is none.
+    pub fn is_inactive(&self) -> bool {
+        *self == Self::Inactive
+    }
+}
+
+impl From<Option<Role>> for NodeRole {
+    fn from(role: Option<Role>) -> Self {
+        role.map_or(Self::Inactive, Self::from)
+    }
+}
+
 impl From<Role> for NodeRole {
     fn from(role: Role) -> Self {
         match role {
@@ -265,6 +279,11 @@ impl SupportedRoles {
             exit_nr: roles.gateway_enabled && roles.network_requester_enabled,
             exit_ipr: roles.gateway_enabled && roles.ip_packet_router_enabled,
         }
+    }
+
+    /// Whether it has both kinds of exits.
+    pub fn can_operate_exit_gateway(&self) -> bool {
+        self.exit_nr && self.exit_ipr
     }
 }
 

@@ -1,5 +1,5 @@
-// Published clients build tunnels through the packet routers of a localnet.
-//   node tunnels.mjs PUBLISHED-SMOLMIX
+// Published clients build tunnels through the packet routers of a localnet, and others' programs for the SDK run on it.
+//   node tunnels.mjs PROGRAM...
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -10,5 +10,5 @@ const { report, envFile, stop } = await startLocalnet(["--signers", "1", "--sign
 const mixTunnel = [fileURLToPath(new URL("../../mixnet-client/exit.mjs", import.meta.url)), new URL(report.signers[0].url).href];
 
 run(process.execPath, ...mixTunnel, report.exits[0].ip_packet_router);
-run("env", ...readFileSync(envFile, "utf8").match(/^[A-Z].*/gm), process.argv[2]);
+for (const program of process.argv.slice(2)) run("env", ...readFileSync(envFile, "utf8").match(/^[A-Z].*/gm), program);
 stop();

@@ -149,6 +149,21 @@ impl EpochRewardedSet {
         self.roles(node_id).next()
     }
 
+    /// As [`Self::layer`].
+    pub fn legacy_mix_layer(&self, node_id: &NodeId) -> Option<u8> {
+        self.layer(*node_id)
+    }
+
+    /// Whether a node is in a layer.
+    pub fn is_active_mixnode(&self, node_id: &NodeId) -> bool {
+        self.layer(*node_id).is_some()
+    }
+
+    /// Whether it stands by.
+    pub fn is_standby(&self, node_id: &NodeId) -> bool {
+        self.standby.contains(node_id)
+    }
+
     /// A topology that is written by hand may name a gateway as entry and as exit.
     fn roles(&self, node_id: NodeId) -> impl Iterator<Item = Role> {
         ROLES.into_iter().zip(self.sets()).filter_map(move |(role, ids)| ids.contains(&node_id).then_some(role))

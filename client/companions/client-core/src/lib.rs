@@ -17,6 +17,7 @@ pub mod client {
                     GatewaysDetails as InMemGatewaysDetails, GatewaysDetails as OnDiskGatewaysDetails,
                     GatewaysDetailsStore,
                 };
+                pub use nym_sdk::{Error as InMemStorageError, Error as StorageError};
             }
         }
     }
@@ -30,6 +31,7 @@ pub mod client {
 
         pub mod persistence {
             pub use nym_sdk::mixnet::{InMemEphemeralKeys, KeyStore, OnDiskKeys};
+            pub use nym_sdk::{Error as EphemeralKeysError, Error as OnDiskKeysError};
         }
     }
 
@@ -46,6 +48,7 @@ pub mod client {
             pub use nym_sdk::mixnet::{EmptyReplyStorage as Empty, ReplyStorageBackend};
 
             pub mod fs_backend {
+                pub use nym_sdk::Error as StorageError;
                 pub use nym_sdk::mixnet::ReplyStorage as Backend;
             }
         }
@@ -63,6 +66,10 @@ pub mod error {
 pub mod config {
     pub use nym_sdk::config::*;
     pub use nym_sdk::mixnet::{BaseClient as Client, BaseClientConfig as Config};
+
+    pub mod error {
+        pub use nym_sdk::mixnet::InvalidTrafficModeFailure;
+    }
 
     pub mod disk_persistence {
         pub use nym_sdk::mixnet::{ClientKeysPaths, CommonClientPaths};

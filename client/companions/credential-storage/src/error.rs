@@ -13,6 +13,14 @@ pub enum StorageError {
     /// A program's own store fails, or does not answer.
     #[error(transparent)]
     Store(Box<dyn std::error::Error + Send + Sync>),
+    /// For `?` in a program's store on SQLite.
+    #[cfg(feature = "sqlx")]
+    #[error("the store of ticketbooks fails: {0}")]
+    InternalDatabaseError(#[from] sqlx::Error),
+    /// The same where it makes its tables.
+    #[cfg(feature = "sqlx")]
+    #[error("the store of ticketbooks cannot make its tables: {0}")]
+    MigrationError(#[from] sqlx::migrate::MigrateError),
     /// A store contradicts itself.
     #[error("the store of ticketbooks needs repair: {reason}")]
     DatabaseInconsistency {

@@ -2,5 +2,6 @@
 
 pub use nym_ecash::{
     CoinIndexSignature as AnnotatedCoinIndexSignature, CredentialSpendingData,
-    ExpirationDateSignature as AnnotatedExpirationDateSignature, TicketType, VerificationKeyAuth,
+    ExpirationDateSignature as AnnotatedExpirationDateSignature, TicketType, TicketType as TicketTypeRepr,
+    VerificationKeyAuth,
 };

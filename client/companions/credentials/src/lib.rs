@@ -80,6 +80,11 @@ impl IssuedTicketBook {
         TICKETBOOK_SIZE
     }
 
+    /// As [`VersionedSerialise::current_serialization_revision`].
+    pub fn current_serialization_revision(&self) -> u8 {
+        Self::CURRENT_SERIALISATION_REVISION
+    }
+
     /// For another client.
     pub fn begin_export(self) -> ImportableTicketBook {
         self.into()
@@ -92,6 +97,11 @@ impl IssuanceTicketBook {
     /// The deposit that pays for it.
     pub fn deposit_id(&self) -> u32 {
         self.0.deposit_id
+    }
+
+    /// The public key of its owner, in base58.
+    pub fn ecash_pubkey_bs58(&self) -> String {
+        self.0.ecash_keypair.public_key().to_base58()
     }
 }
 

@@ -5,6 +5,7 @@ use std::marker::PhantomData;
 
 use nym_ecash::Stored;
 use serde::{Deserialize, Serialize};
+use zeroize::{Zeroize, ZeroizeOnDrop};
 
 use crate::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, Error,
@@ -33,8 +34,8 @@ pub trait VersionedSerialise: Sized {
     }
 }
 
-/// A packed `T`.
-#[derive(Serialize, Deserialize)]
+/// A packed `T`. That of a ticketbook has its secret key.
+#[derive(Clone, Serialize, Deserialize)]
 pub struct VersionSerialised<T> {
     /// Its bytes.
     pub data: Vec<u8>,
@@ -45,8 +46,14 @@ pub struct VersionSerialised<T> {
 }
 
 /// A ticketbook for another client, with whatever else that may lack.
-#[derive(Clone, Serialize, Deserialize)]
-pub struct ImportableTicketBook(nym_ecash::ImportableTicketBook);
+#[derive(Clone, Serialize, Deserialize, Zeroize, ZeroizeOnDrop)]
+#[allow(missing_docs, reason = "their types say it")]
+pub struct ImportableTicketBook {
+    pub serialised_ticketbook: VersionSerialised<IssuedTicketBook>,
+    pub serialised_expiration_date_signatures: Option<VersionSerialised<AggregatedExpirationDateSignatures>>,
+    pub serialised_coin_index_signatures: Option<VersionSerialised<AggregatedCoinIndicesSignatures>>,
+    pub serialised_master_verification_key: Option<VersionSerialised<EpochVerificationKey>>,
+}
 
 /// Its parts.
 #[allow(missing_docs, reason = "their types say it")]
@@ -65,8 +72,7 @@ macro_rules! packed {
 
             fn pack(&self) -> VersionSerialised<Self> {
                 let there: fn(Self) -> nym_ecash::$name = $there;
-                let packed = Stored::pack(&there(self.clone()));
-                VersionSerialised { data: packed.data, revision: packed.revision, of: PhantomData }
+                Stored::pack(&there(self.clone())).into()
             }
 
             fn try_unpack(bytes: &[u8], revision: impl Into<Option<u8>>) -> Result<Self, Error> {
@@ -80,7 +86,7 @@ macro_rules! packed {
 packed! {
     IssuedTicketBook: |book| book.0, Self;
     IssuanceTicketBook: |book| book.0, Self;
-    ImportableTicketBook: |book| book.0, Self;
+    ImportableTicketBook: |book| book.untyped(), Self::typed;
     AggregatedExpirationDateSignatures: Self::into, Self::from;
     AggregatedCoinIndicesSignatures: identity, identity;
     EpochVerificationKey: identity, identity;
@@ -93,38 +99,75 @@ impl<T: VersionedSerialise> VersionSerialised<T> {
     }
 }
 
-impl From<IssuedTicketBook> for ImportableTicketBook {
-    fn from(book: IssuedTicketBook) -> Self {
-        Self(nym_ecash::ImportableTicketBook {
-            serialised_ticketbook: part(&book),
-            serialised_expiration_date_signatures: None,
-            serialised_coin_index_signatures: None,
-            serialised_master_verification_key: None,
-        })
+impl<T> VersionSerialised<T> {
+    fn untyped(&self) -> nym_ecash::VersionSerialised {
+        nym_ecash::VersionSerialised { data: self.data.clone(), revision: self.revision }
     }
 }
 
+impl<T> From<nym_ecash::VersionSerialised> for VersionSerialised<T> {
+    fn from(nym_ecash::VersionSerialised { data, revision }: nym_ecash::VersionSerialised) -> Self {
+        Self { data, revision, of: PhantomData }
+    }
+}
+
+impl<T> Zeroize for VersionSerialised<T> {
+    fn zeroize(&mut self) {
+        self.data.zeroize();
+    }
+}
+
+impl From<IssuedTicketBook> for ImportableTicketBook {
+    fn from(book: IssuedTicketBook) -> Self {
+        Self {
+            serialised_ticketbook: book.pack(),
+            serialised_expiration_date_signatures: None,
+            serialised_coin_index_signatures: None,
+            serialised_master_verification_key: None,
+        }
+    }
+}
+
+/// Two methods that add a part.
+macro_rules! part {
+    ($what:literal, $with:ident, $with_maybe:ident, $field:ident, $type:ty) => {
+        #[doc = concat!("Adds ", $what, ".")]
+        #[must_use]
+        pub fn $with(mut self, part: &$type) -> Self {
+            self.$field = Some(VersionedSerialise::pack(part));
+            self
+        }
+
+        /// The same, if there is something.
+        #[must_use]
+        pub fn $with_maybe(self, part: &Option<$type>) -> Self {
+            part.iter().fold(self, Self::$with)
+        }
+    };
+}
+
 impl ImportableTicketBook {
-    /// Adds the signatures of its date.
-    #[must_use]
-    pub fn with_expiration_date_signatures(mut self, signatures: &AggregatedExpirationDateSignatures) -> Self {
-        self.0.serialised_expiration_date_signatures = Some(part(signatures));
-        self
-    }
-
-    /// Adds the signatures of its epoch.
-    #[must_use]
-    pub fn with_coin_index_signatures(mut self, signatures: &AggregatedCoinIndicesSignatures) -> Self {
-        self.0.serialised_coin_index_signatures = Some(part(signatures));
-        self
-    }
-
-    /// Adds the key of its epoch.
-    #[must_use]
-    pub fn with_master_verification_key(mut self, key: &EpochVerificationKey) -> Self {
-        self.0.serialised_master_verification_key = Some(part(key));
-        self
-    }
+    part!(
+        "the signatures of its date",
+        with_expiration_date_signatures,
+        with_maybe_expiration_date_signatures,
+        serialised_expiration_date_signatures,
+        AggregatedExpirationDateSignatures
+    );
+    part!(
+        "the signatures of its epoch",
+        with_coin_index_signatures,
+        with_maybe_coin_index_signatures,
+        serialised_coin_index_signatures,
+        AggregatedCoinIndicesSignatures
+    );
+    part!(
+        "the key of its epoch",
+        with_master_verification_key,
+        with_maybe_master_verification_key,
+        serialised_master_verification_key,
+        EpochVerificationKey
+    );
 
     /// Packs it.
     pub fn finalize_export(self) -> VersionSerialised<Self> {
@@ -136,7 +179,7 @@ impl ImportableTicketBook {
     /// # Errors
     /// Parts that do not decode, or are for another epoch or date.
     pub fn try_unpack_full(&self) -> Result<DecodedImportableTicketBook, Error> {
-        let parts = self.0.import()?;
+        let parts = self.untyped().import()?;
         Ok(DecodedImportableTicketBook {
             ticketbook: IssuedTicketBook(parts.ticketbook),
             expiration_date_signatures: parts.expiration_date_signatures.map(Into::into),
@@ -144,9 +187,31 @@ impl ImportableTicketBook {
             master_verification_key: parts.master_verification_key,
         })
     }
-}
 
-fn part(item: &impl VersionedSerialise) -> nym_ecash::VersionSerialised {
-    let VersionSerialised { data, revision, .. } = item.pack();
-    nym_ecash::VersionSerialised { data, revision }
+    fn untyped(&self) -> nym_ecash::ImportableTicketBook {
+        nym_ecash::ImportableTicketBook {
+            serialised_ticketbook: self.serialised_ticketbook.untyped(),
+            serialised_expiration_date_signatures: self
+                .serialised_expiration_date_signatures
+                .as_ref()
+                .map(VersionSerialised::untyped),
+            serialised_coin_index_signatures: self
+                .serialised_coin_index_signatures
+                .as_ref()
+                .map(VersionSerialised::untyped),
+            serialised_master_verification_key: self
+                .serialised_master_verification_key
+                .as_ref()
+                .map(VersionSerialised::untyped),
+        }
+    }
+
+    fn typed(book: nym_ecash::ImportableTicketBook) -> Self {
+        Self {
+            serialised_ticketbook: book.serialised_ticketbook.into(),
+            serialised_expiration_date_signatures: book.serialised_expiration_date_signatures.map(Into::into),
+            serialised_coin_index_signatures: book.serialised_coin_index_signatures.map(Into::into),
+            serialised_master_verification_key: book.serialised_master_verification_key.map(Into::into),
+        }
+    }
 }

@@ -5,12 +5,9 @@ pub mod traits;
 use std::io::{Error, ErrorKind, Result};
 use std::path::{Path, PathBuf};
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
+use nym_keyfiles::pem;
 use traits::{PemStorableKey, PemStorableKeyPair};
 use zeroize::Zeroizing;
-
-/// Bytes in a line of 64 letters (RFC 7468 2).
-const LINE: usize = 48;
 
 /// The two files of a pair.
 #[derive(Clone, Debug, Default)]
@@ -51,7 +48,7 @@ pub fn store_keypair<T: PemStorableKeyPair>(pair: &T, files: &KeyPairPath) -> Re
 pub fn load_key<T: PemStorableKey, P: AsRef<Path>>(file: P) -> Result<T> {
     let (text, tag) = (Zeroizing::new(std::fs::read(file)?), T::pem_type());
     let invalid = |reason: String| Error::new(ErrorKind::InvalidData, reason);
-    let bytes = decode(tag, &text).ok_or_else(|| invalid(format!("it is no PEM file with the tag {tag}")))?;
+    let bytes = pem::decode(tag, &text).map_err(invalid)?;
     T::from_bytes(&bytes).map_err(|error| invalid(error.to_string()))
 }
 
@@ -61,27 +58,6 @@ pub fn load_key<T: PemStorableKey, P: AsRef<Path>>(file: P) -> Result<T> {
 /// The file or its folder cannot be made.
 pub fn store_key<T: PemStorableKey, P: AsRef<Path>>(key: &T, file: P) -> Result<()> {
     file.as_ref().parent().map_or(Ok(()), std::fs::create_dir_all)?;
-    let text = encode(T::pem_type(), &Zeroizing::new(key.to_bytes()));
+    let text = pem::encode(T::pem_type(), &Zeroizing::new(key.to_bytes()));
     nym_keyfiles::write_private(file.as_ref(), text.as_bytes()).map_err(Error::other)
-}
-
-/// Published tags have hyphens, which the PEM library of `nym-keyfiles` does not write or read.
-fn encode(tag: &str, bytes: &[u8]) -> Zeroizing<String> {
-    // Room for all, so that no copy is left behind by growing.
-    let mut text = Zeroizing::new(String::with_capacity(2 * (tag.len() + bytes.len()) + 40));
-    text.extend(["-----BEGIN ", tag, "-----\n"]);
-    for line in bytes.chunks(LINE) {
-        BASE64_STANDARD.encode_string(line, &mut text);
-        text.push('\n');
-    }
-    text.extend(["-----END ", tag, "-----\n"]);
-    text
-}
-
-fn decode(tag: &str, text: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
-    let (_, rest) = std::str::from_utf8(text).ok()?.split_once(&format!("-----BEGIN {tag}-----"))?;
-    let (body, _) = rest.split_once(&format!("-----END {tag}-----"))?;
-    let mut letters = Zeroizing::new(String::with_capacity(body.len()));
-    letters.extend(body.split_ascii_whitespace());
-    BASE64_STANDARD.decode(&*letters).ok().map(Zeroizing::new)
 }

@@ -1,8 +1,9 @@
 //! What has a file of its own.
 
 use nym_client_core::ed25519::{self, Ed25519RecoveryError};
+use nym_client_core::gateways::SharedSymmetricKey;
 use nym_client_core::x25519::{self, KeyRecoveryError};
-use nym_packets::{AckKey, PacketError, SessionKey};
+use nym_packets::{AckKey, PacketError};
 
 /// A key.
 pub trait PemStorableKey: Sized {
@@ -82,6 +83,6 @@ key!(ed25519::PublicKey, "ED25519 PUBLIC KEY", from_bytes, Ed25519RecoveryError)
 key!(x25519::PrivateKey, "X25519 PRIVATE KEY", from_bytes, KeyRecoveryError);
 key!(x25519::PublicKey, "X25519 PUBLIC KEY", from_bytes, KeyRecoveryError);
 key!(AckKey, "AES-128-CTR ACKNOWLEDGEMENTS KEY", try_from_bytes, PacketError);
-key!(SessionKey, "AES-256-GCM-SIV GATEWAY SHARED KEY", try_from_bytes, PacketError);
+key!(SharedSymmetricKey, "AES-256-GCM-SIV GATEWAY SHARED KEY", try_from_bytes, PacketError);
 pair!(ed25519);
 pair!(x25519);

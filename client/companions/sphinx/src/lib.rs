@@ -3,21 +3,10 @@
 
 pub use nym_client_core::sphinx::{Destination, DestinationAddressBytes, Node, NodeAddressBytes};
 pub use nym_sphinx_addressing as addressing;
+pub use nym_sphinx_anonymous_replies as anonymous_replies;
 
 pub mod acknowledgements {
     pub use nym_packets::AckKey;
-}
-
-pub mod anonymous_replies {
-    pub use nym_sdk::mixnet::reply_storage::{ReplySurb, ReplySurbWithKeyRotation, SurbEncryptionKey};
-
-    pub mod encryption_key {
-        pub use nym_sdk::mixnet::reply_storage::{EncryptionKeyDigest, SurbEncryptionKey};
-    }
-
-    pub mod requests {
-        pub use nym_client_core::AnonymousSenderTag;
-    }
 }
 
 pub mod forwarding {

@@ -1,5 +1,6 @@
 //! What a client asks of its gateway when it leaves. Nothing proves that the gateway does it.
 
+use serde::de::IntoDeserializer;
 use serde::{Deserialize, Serialize};
 
 /// What the gateway is to forget.
@@ -112,6 +113,21 @@ impl RememberMe {
 impl From<bool> for ForgetMe {
     fn from(all: bool) -> Self {
         Self::new(all, all)
+    }
+}
+
+impl SessionType {
+    /// The one of this name, or else [`Self::Unknown`].
+    pub fn from_string(name: impl AsRef<str>) -> Self {
+        name.as_ref().parse().unwrap_or_default()
+    }
+}
+
+impl std::str::FromStr for SessionType {
+    type Err = serde::de::value::Error;
+
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
+        Self::deserialize(name.into_deserializer())
     }
 }
 

@@ -1,30 +1,36 @@
 //! The sizes that a program can choose (1.1).
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
+use nym_packets::PacketError;
 use serde::de::IntoDeserializer;
 use serde::{Deserialize, Serialize};
 
-/// The sizes of packets with messages, the smallest first. Nodes see the size: a client hides only among those who use the same.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// The sizes of packets with messages, with the numbers that they have between nodes. Nodes see the size: a client hides only
+/// among those who use the same.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[repr(u8)]
 pub enum PacketSize {
     /// 2 KiB.
     #[default]
     #[serde(rename = "regular")]
-    RegularPacket,
+    RegularPacket = 1,
     /// 8 KiB.
     #[serde(rename = "extended8")]
-    ExtendedPacket8,
+    ExtendedPacket8 = 4,
     /// 16 KiB.
     #[serde(rename = "extended16")]
-    ExtendedPacket16,
+    ExtendedPacket16 = 5,
     /// 32 KiB.
     #[serde(rename = "extended32")]
-    ExtendedPacket32,
+    ExtendedPacket32 = 3,
 }
 
 impl PacketSize {
+    const ALL: [Self; 4] = [Self::RegularPacket, Self::ExtendedPacket8, Self::ExtendedPacket16, Self::ExtendedPacket32];
+
     /// Bytes of a whole packet.
     pub const fn size(self) -> usize {
         self.of_packets().packet_len()
@@ -55,6 +61,11 @@ impl PacketSize {
         *self != Self::RegularPacket
     }
 
+    /// Itself, if it is.
+    pub fn as_extended_size(self) -> Option<Self> {
+        Some(self).filter(Self::is_extended_size)
+    }
+
     const fn of_packets(self) -> nym_packets::PacketSize {
         match self {
             Self::RegularPacket => nym_packets::PacketSize::Regular,
@@ -68,6 +79,28 @@ impl PacketSize {
 impl From<PacketSize> for nym_packets::PacketSize {
     fn from(size: PacketSize) -> Self {
         size.of_packets()
+    }
+}
+
+impl TryFrom<u8> for PacketSize {
+    type Error = PacketError;
+
+    fn try_from(value: u8) -> Result<Self, PacketError> {
+        let numbered = Self::ALL.into_iter().find(|size| *size as u8 == value);
+        numbered.ok_or(PacketError::UnknownTag { what: "size of packets with messages", value })
+    }
+}
+
+/// The smallest first.
+impl Ord for PacketSize {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.size().cmp(&other.size())
+    }
+}
+
+impl PartialOrd for PacketSize {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 

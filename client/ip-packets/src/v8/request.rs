@@ -203,3 +203,9 @@ impl fmt::Display for ControlRequest {
         })
     }
 }
+
+impl std::fmt::Display for ServiceProviderType {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        std::fmt::Debug::fmt(self, formatter)
+    }
+}

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use dashmap::DashMap;
 use dashmap::iter::{Iter, IterMut};
+use dashmap::mapref::one::RefMut;
 pub use nym_packets::KeyRotation as SphinxKeyRotation;
 use nym_packets::{KeyedReplyBlock, PacketError, ReplyBlock, ReplyKey};
 use time::OffsetDateTime;
@@ -42,6 +43,8 @@ pub type RetrievedReplySurb = ReceivedReplySurb;
 pub struct ReceivedReplySurbs {
     blocks: VecDeque<ReceivedReplySurb>,
     last_received_at: OffsetDateTime,
+    /// Asked for, as a program has counted. No store keeps it.
+    pending: u32,
 }
 
 /// Those of all senders.
@@ -127,7 +130,7 @@ impl ReceivedReplySurbs {
     /// Those that a store has kept, with when the last one came.
     pub fn new_retrieved(blocks: Vec<ReplySurbWithKeyRotation>, received_at: OffsetDateTime) -> Self {
         let blocks = blocks.into_iter().map(|surb| ReceivedReplySurb { surb, received_at }).collect();
-        Self { blocks, last_received_at: received_at }
+        Self { blocks, last_received_at: received_at, pending: 0 }
     }
 
     /// All of them.
@@ -220,6 +223,37 @@ impl ReceivedReplySurbsMap {
         self.0.senders.get(sender).map_or(0, |held| held.fresh_left())
     }
 
+    /// The same: none are kept apart as stale.
+    pub fn available_fresh_surbs(&self, sender: &AnonymousSenderTag) -> usize {
+        self.available_surbs(sender)
+    }
+
+    /// How many more have been asked for.
+    pub fn pending_reception(&self, sender: &AnonymousSenderTag) -> u32 {
+        self.0.senders.get(sender).map_or(0, |held| held.pending)
+    }
+
+    /// Adds to that for a known sender, and gives the sum.
+    pub fn increment_pending_reception(&self, sender: &AnonymousSenderTag, amount: u32) -> Option<u32> {
+        self.count_pending(sender, |pending| pending.saturating_add(amount))
+    }
+
+    /// Takes from it, and gives the rest.
+    pub fn decrement_pending_reception(&self, sender: &AnonymousSenderTag, amount: u32) -> Option<u32> {
+        self.count_pending(sender, |pending| pending.saturating_sub(amount))
+    }
+
+    /// Makes it none.
+    pub fn reset_pending_reception(&self, sender: &AnonymousSenderTag) {
+        self.count_pending(sender, |_| 0);
+    }
+
+    fn count_pending(&self, sender: &AnonymousSenderTag, change: impl FnOnce(u32) -> u32) -> Option<u32> {
+        let mut held = self.0.senders.get_mut(sender)?;
+        held.pending = change(held.pending);
+        Some(held.pending)
+    }
+
     /// When its last one came.
     pub fn surbs_last_received_at(&self, sender: &AnonymousSenderTag) -> Option<OffsetDateTime> {
         self.0.senders.get(sender).map(|held| held.last_received_at)
@@ -230,7 +264,44 @@ impl ReceivedReplySurbsMap {
         &self,
         sender: &AnonymousSenderTag,
     ) -> (Option<RetrievedReplySurb>, usize) {
-        self.0.senders.get_mut(sender).map_or((None, 0), |mut held| held.get_reply_surb())
+        self.take_from(sender, 0, ReceivedReplySurbs::get_reply_surb)
+    }
+
+    /// The same, unless there are fewer than are kept back.
+    pub fn get_reply_surb(&self, sender: &AnonymousSenderTag) -> (Option<RetrievedReplySurb>, usize) {
+        self.take_from(sender, self.min_surb_threshold(), ReceivedReplySurbs::get_reply_surb)
+    }
+
+    /// So many of the oldest, unless fewer would be left than are kept back.
+    pub fn get_reply_surbs(
+        &self,
+        sender: &AnonymousSenderTag,
+        amount: usize,
+    ) -> (Option<Vec<RetrievedReplySurb>>, usize) {
+        self.take_from(sender, self.min_surb_threshold().saturating_add(amount), |held| held.get_reply_surbs(amount))
+    }
+
+    fn take_from<T>(
+        &self,
+        sender: &AnonymousSenderTag,
+        needed: usize,
+        take: impl FnOnce(&mut ReceivedReplySurbs) -> (Option<T>, usize),
+    ) -> (Option<T>, usize) {
+        match self.0.senders.get_mut(sender) {
+            Some(mut held) if held.fresh_left() >= needed => take(&mut held),
+            held => (None, held.map_or(0, |held| held.fresh_left())),
+        }
+    }
+
+    /// Puts unused ones back, in front.
+    pub fn re_insert_reply_surbs(&self, sender: &AnonymousSenderTag, blocks: Vec<RetrievedReplySurb>) {
+        let mut held = self.of(sender);
+        blocks.into_iter().rev().for_each(|block| held.blocks.push_front(block));
+    }
+
+    fn of(&self, sender: &AnonymousSenderTag) -> RefMut<'_, AnonymousSenderTag, ReceivedReplySurbs> {
+        let none = || ReceivedReplySurbs::new_retrieved(Vec::new(), OffsetDateTime::now_utc());
+        self.0.senders.entry(*sender).or_insert_with(none)
     }
 
     /// Adds some as having come now.
@@ -239,9 +310,7 @@ impl ReceivedReplySurbsMap {
         sender: &AnonymousSenderTag,
         blocks: impl IntoIterator<Item = ReplySurbWithKeyRotation>,
     ) {
-        let received_at = OffsetDateTime::now_utc();
-        let mut held =
-            self.0.senders.entry(*sender).or_insert_with(|| ReceivedReplySurbs::new_retrieved(Vec::new(), received_at));
+        let (mut held, received_at) = (self.of(sender), OffsetDateTime::now_utc());
         held.last_received_at = received_at;
         held.blocks.extend(blocks.into_iter().map(|surb| ReceivedReplySurb { surb, received_at }));
     }

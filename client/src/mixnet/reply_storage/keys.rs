@@ -6,6 +6,8 @@ use std::sync::Arc;
 
 use dashmap::DashMap;
 use dashmap::iter::Iter;
+use generic_array::GenericArray;
+use generic_array::typenum::U32;
 use nym_packets::{PacketError, ReplyKey, SenderTag};
 use rand::{CryptoRng, RngCore};
 use time::OffsetDateTime;
@@ -14,7 +16,7 @@ use zeroize::{Zeroize, Zeroizing};
 use crate::mixnet::{AnonymousSenderTag, Recipient};
 
 /// What stands in front of an answer, and names its key.
-pub type EncryptionKeyDigest = nym_packets::ReplyKeyDigest;
+pub type EncryptionKeyDigest = GenericArray<u8, U32>;
 
 pub(super) type GivenTo = Arc<(nym_packets::Recipient, SenderTag)>;
 
@@ -67,7 +69,7 @@ impl SurbEncryptionKey {
 
     /// Its name.
     pub fn compute_digest(&self) -> EncryptionKeyDigest {
-        self.for_packets().digest()
+        self.for_packets().digest().into()
     }
 
     pub(super) fn for_packets(self) -> ReplyKey {

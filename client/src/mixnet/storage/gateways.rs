@@ -228,8 +228,10 @@ impl Entry {
             GatewayDetails::Remote(remote) => (Some(listeners(&remote.published_data)), None),
             GatewayDetails::Custom(custom) => (None, custom.data.clone()),
         };
-        let (session_key, registered) =
-            (details.shared_key().map(|key| *key.as_bytes()), Some(registration_timestamp.unix_timestamp()));
+        let (session_key, registered) = (
+            details.shared_key().map(|key| *SessionKey::from(key).as_bytes()),
+            Some(registration_timestamp.unix_timestamp()),
+        );
         Self { gateway: details.gateway_id(), session_key, registered, listeners, custom }
     }
 
@@ -243,7 +245,7 @@ impl Entry {
             Some(key) => {
                 let (listeners, expiry) = self.listeners.clone().unwrap_or_else(nowhere);
                 let published = GatewayPublishedData { listeners, expiration_timestamp: time(expiry) };
-                GatewayDetails::new_remote(self.gateway, Arc::new(SessionKey::from_bytes(key)), published)
+                GatewayDetails::new_remote(self.gateway, Arc::new(SessionKey::from_bytes(key).into()), published)
             }
         };
         GatewayRegistration { details, registration_timestamp: time(self.registered.unwrap_or(0)) }

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use nym_pemstore::KeyPairPath;
 use serde::{Deserialize, Serialize};
 
 use super::StoragePaths;
@@ -51,6 +52,51 @@ impl ClientKeysPaths {
             public_encryption_key_file: folder.join("public_encryption.pem"),
             ack_key_file: folder.join("ack_key.pem"),
         }
+    }
+
+    /// The two of the identity.
+    pub fn identity_key_pair_path(&self) -> KeyPairPath {
+        KeyPairPath::new(self.private_identity_key(), self.public_identity_key())
+    }
+
+    /// The two of the key for messages.
+    pub fn encryption_key_pair_path(&self) -> KeyPairPath {
+        KeyPairPath::new(self.private_encryption_key(), self.public_encryption_key())
+    }
+
+    /// One of the files that are there.
+    pub fn any_file_exists_and_return(&self) -> Option<PathBuf> {
+        let pairs = [self.identity_key_pair_path(), self.encryption_key_pair_path()];
+        let halves = pairs.into_iter().flat_map(|pair| [pair.public_key_path, pair.private_key_path]);
+        halves.chain([self.ack_key_file.clone()]).find(|file| file.exists())
+    }
+
+    /// Whether there is one.
+    pub fn any_file_exists(&self) -> bool {
+        self.any_file_exists_and_return().is_some()
+    }
+}
+
+#[allow(missing_docs, reason = "they lend the fields")]
+impl ClientKeysPaths {
+    pub fn private_identity_key(&self) -> &Path {
+        &self.private_identity_key_file
+    }
+
+    pub fn public_identity_key(&self) -> &Path {
+        &self.public_identity_key_file
+    }
+
+    pub fn private_encryption_key(&self) -> &Path {
+        &self.private_encryption_key_file
+    }
+
+    pub fn public_encryption_key(&self) -> &Path {
+        &self.public_encryption_key_file
+    }
+
+    pub fn ack_key(&self) -> &Path {
+        &self.ack_key_file
     }
 }
 

@@ -11,7 +11,7 @@ pub use config::{BandwidthController, GatewayClientConfig, GatewayConfig};
 use line::{Line, Shared};
 pub use nym_client_core::gateways::{GatewayListeners, SharedSymmetricKey};
 use nym_network::NymNetworkDetails;
-use nym_packets::ForwardForm;
+use nym_packets::{ForwardForm, SessionKey};
 use rand::rngs::OsRng;
 use tokio::net::lookup_host;
 use tokio::time::{sleep, timeout};
@@ -121,7 +121,7 @@ impl<C, St> GatewayClient<C, St> {
             #[cfg(unix)]
             on_socket,
         );
-        (client.cfg, client.visit.account.key) = (cfg, key.map(Arc::unwrap_or_clone));
+        (client.cfg, client.visit.account.key) = (cfg, key.as_deref().map(SessionKey::from));
         client.upgrade(router, payer, statistics, token)
     }
 
@@ -132,7 +132,7 @@ impl<C, St> GatewayClient<C, St> {
 
     /// The key that both have agreed on.
     pub fn shared_key(&self) -> Option<Arc<SharedSymmetricKey>> {
-        self.visit.account.key.clone().map(Arc::new)
+        self.visit.account.key.clone().map(|key| Arc::new(key.into()))
     }
 
     /// Its latest socket.
@@ -244,7 +244,7 @@ impl<C, St> GatewayClient<C, St> {
         }
     }
 
-    async fn send(&mut self, frame: impl Fn(&SharedSymmetricKey) -> Frame) -> GatewayResult<()> {
+    async fn send(&mut self, frame: impl Fn(&SessionKey) -> Frame) -> GatewayResult<()> {
         let mut attempts = if self.cfg.comes_back { self.cfg.attempts } else { 0 };
         if self.visit.line.is_none() {
             self.try_reconnect().await?;

@@ -116,6 +116,29 @@ async fn a_bare_ticketbook_gets_its_public_data_when_it_is_spent_also_after_new_
 }
 
 #[tokio::test]
+async fn a_programs_export_is_imported_and_its_wrong_signatures_are_fetched_anew() {
+    let (quorum, store) = (issuers_of_today().await, Store::in_memory().await.unwrap());
+    let book = quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    let (epoch_id, expiration) = (book.epoch_id, book.expiration_date);
+    let mut wrong = store.coin_indices(epoch_id).await.unwrap().unwrap().item;
+    wrong.signatures[0].signature = wrong.signatures[1].signature;
+    let export = IssuedTicketBook(book).begin_export().with_coin_index_signatures(&wrong);
+    let export = export.with_maybe_master_verification_key(&store.master_key(epoch_id).await.unwrap());
+    let export = export.with_maybe_expiration_date_signatures(&None).finalize_export();
+
+    let parts = export.try_unpack().unwrap().try_unpack_full().unwrap();
+    assert!(parts.expiration_date_signatures.is_none() && parts.ticketbook.0.expiration_date == expiration);
+    let (purse, now) = (Purse::new(ReadyStorage::default()), quorum.now().await);
+    purse.insert(Item::Ticketbook(&parts.ticketbook)).await.unwrap();
+    purse.insert(Item::Key(&parts.master_verification_key.unwrap())).await.unwrap();
+    purse.insert(Item::CoinIndices(&parts.coin_index_signatures.unwrap())).await.unwrap();
+    let buyer = quorum.buyer(purse.store().await.unwrap().clone());
+    let fetch = async |epoch, date| buyer.fetch_public_data_of(epoch, date).await;
+    purse.payment(TYPE, &PROVIDER, now, fetch).await.unwrap();
+    assert_ne!(buyer.store.coin_indices(epoch_id).await.unwrap().unwrap().item.signatures, wrong.signatures);
+}
+
+#[tokio::test]
 async fn further_tickets_of_a_ticketbook_are_taken_and_none_twice() {
     let quorum = issuers_of_today().await;
     let book = quorum.buyer(Store::in_memory().await.unwrap()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();

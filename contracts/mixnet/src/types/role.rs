@@ -70,7 +70,19 @@ impl Role {
     /// Whether nodes of this role do the work of an active node.
     #[must_use]
     pub const fn is_active(self) -> bool {
-        !matches!(self, Role::Standby)
+        !self.is_standby()
+    }
+
+    /// Whether they only stand by.
+    #[must_use]
+    pub const fn is_standby(self) -> bool {
+        matches!(self, Role::Standby)
+    }
+
+    /// Whether they mix.
+    #[must_use]
+    pub const fn is_mixnode(self) -> bool {
+        matches!(self, Role::Layer1 | Role::Layer2 | Role::Layer3)
     }
 }
 

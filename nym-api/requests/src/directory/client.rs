@@ -11,6 +11,8 @@ use crate::{ClientError, NymApiClient};
 
 /// Nodes that a list may have; there are some hundreds.
 const MOST_NODES: usize = 10_000;
+/// Each page has a deadline of its own, so an API could else hold its caller for days.
+const MOST_PAGES: u32 = 100;
 
 impl NymApiClient {
     /// Which packet keys are in use.
@@ -107,16 +109,20 @@ impl NymApiClient {
     /// All pages of a list as one. Pages of two epochs make none.
     async fn list<N: DeserializeOwned>(&self, path: &str) -> Result<NodeList<N>, ClientError> {
         let page = async |page: u32| self.get::<NodeList<N>>(path, &[("page", page.to_string())]).await;
+        let unreadable =
+            |reason: &str| ClientError::Decode { url: format!("{}{path}", self.base()), reason: reason.to_owned() };
         let mut list = page(0).await?;
         let total = list.nodes.pagination.total.min(MOST_NODES);
         for number in 1_u32.. {
             if list.nodes.data.len() >= total {
                 break;
             }
+            if number == MOST_PAGES {
+                return Err(unreadable("it has too many pages: ask another nym-api"));
+            }
             let next = page(number).await?;
             if next.metadata.absolute_epoch_id != list.metadata.absolute_epoch_id {
-                let reason = "the epoch changed between two pages: ask again".to_owned();
-                return Err(ClientError::Decode { url: format!("{}{path}", self.base()), reason });
+                return Err(unreadable("the epoch changed between two pages: ask again"));
             }
             if next.nodes.data.is_empty() {
                 break;

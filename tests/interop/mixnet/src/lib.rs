@@ -25,16 +25,19 @@ pub enum Sdk {
 }
 
 impl Sdk {
-    /// The client's program.
-    pub fn program(self) -> Result<PathBuf> {
+    /// An example, built with it.
+    pub fn program(self, name: &str) -> Result<PathBuf> {
         Ok(match self {
             // Tests and benches are in the folder of the programs or one below.
             Self::Published => {
                 let this = std::env::current_exe()?;
                 let folders = this.ancestors().skip(1);
-                folders.map(|folder| folder.join("talk")).find(|file| file.is_file()).context("no program 'talk'")?
+                folders
+                    .map(|folder| folder.join(name))
+                    .find(|file| file.is_file())
+                    .with_context(|| format!("no {name}"))?
             }
-            Self::Ours => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/release/talk"),
+            Self::Ours => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/release").join(name),
         })
     }
 }
@@ -50,7 +53,7 @@ pub struct Client {
 impl Client {
     /// Starts a client with these arguments and waits until it is connected.
     pub async fn start(sdk: Sdk, arguments: &[&str]) -> Result<Self> {
-        let program = sdk.program()?;
+        let program = sdk.program("talk")?;
         let mut program = Command::new(&program)
             .args(arguments)
             .stdin(Stdio::null())

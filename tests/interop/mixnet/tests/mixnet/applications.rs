@@ -12,6 +12,7 @@ use nym_ip_packet_client::{IprClientConnect, IprListener, MixnetMessageOutcome};
 use nym_ip_packet_requests::codec::MultiIpPacketCodec;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender};
 use tokio::net::UdpSocket;
+use tokio::process::Command;
 use tokio::time::timeout;
 
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -24,6 +25,20 @@ pub async fn streams_are_echoed(network: &LocalnetProgram) -> Result<()> {
         let opener = Client::start(opening, &[&details, "stream", "100000", &listener.address]).await?;
         opener.ended().await.with_context(|| format!("opened by {opening:?}"))?;
     }
+    Ok(())
+}
+
+/// One program reads the same of the nodes with both SDKs, from the second nym-api when the first is not there.
+pub async fn exits_are_found(network: &LocalnetProgram) -> Result<()> {
+    let lines = async |sdk: Sdk| {
+        let mut program = Command::new(sdk.program("find_exits")?);
+        let output = program.args(["http://127.0.0.1:1", network.nym_api_url()]).kill_on_drop(true).output();
+        let output = timeout(PATIENCE, output).await??;
+        ensure!(output.status.success(), "{sdk:?}: {output:?}");
+        Ok(String::from_utf8(output.stdout)?)
+    };
+    let (published, ours) = (lines(Sdk::Published).await?, lines(Sdk::Ours).await?);
+    ensure!(published == ours && ours.contains(&network.exit()?.network_requester), "{published}\nours:\n{ours}");
     Ok(())
 }
 

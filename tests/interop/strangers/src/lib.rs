@@ -1,0 +1,1 @@
+//! `build` puts the programs beside this.
