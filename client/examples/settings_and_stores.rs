@@ -5,10 +5,14 @@
 #![allow(clippy::print_stdout, reason = "an example")]
 
 use anyhow::{Context, Result};
-use nym_credentials_interface::TicketType;
+use nym_credentials::IssuanceTicketBook;
+use nym_credentials::ecash::bandwidth::serialiser::VersionedSerialise;
+use nym_credentials_interface::{Base58, TicketType, WithdrawalRequest};
 use nym_gateway_requests::SharedSymmetricKey;
 use nym_ip_packet_requests::codec::{IprPacket, MultiIpPacketCodec};
-use nym_sdk::mixnet::{AnonymousSenderTag, CombinedReplyStorage};
+use nym_sdk::mixnet::{AnonymousSenderTag, CombinedReplyStorage, ed25519};
+use nym_sphinx::anonymous_replies::requests::ReplyMessage;
+use nym_sphinx::message::NymMessage;
 use nym_sphinx::params::{PacketSize, SphinxKeyRotation};
 use nym_sphinx_anonymous_replies::ReplySurb;
 use nym_statistics_common::types::SessionType;
@@ -24,6 +28,11 @@ fn main() -> Result<()> {
     gateway_key()?;
     reply_blocks()?;
     bundles()?;
+    let packets = |len| {
+        NymMessage::new_reply(ReplyMessage::new_data_message(vec![0; len])).required_packets(PacketSize::default())
+    };
+    println!("reply blocks for answers: {:?}", [0, 1601, 1603, 1_000_000].map(packets));
+    purchase()?;
     for kind in (0..=4).filter_map(|number| TicketType::try_from_encoded(number).ok()) {
         println!("ticket {}: {kind}, {} bytes", kind.encode(), kind.to_repr().bandwidth_value());
     }
@@ -111,6 +120,25 @@ fn reply_blocks() -> Result<()> {
         let block = nym_sphinx_anonymous_replies::ReplySurbWithKeyRotation::from(block);
         println!("block {}, {left} left", block.encryption_key().as_bytes()[0]);
     }
+    Ok(())
+}
+
+/// One that is long past.
+fn purchase() -> Result<()> {
+    let (deposit_key, last_day) = (ed25519::PrivateKey::from_bytes(&[2; 32])?, time::Date::from_ordinal_date(2024, 7)?);
+    let pending = IssuanceTicketBook::new_with_expiration(9, "secret", deposit_key, TicketType::V1MixnetExit, last_day);
+    println!("purchase of {}: {:?}", pending.ecash_pubkey_bs58(), pending.pack().data);
+    let data = pending.prepare_for_signing();
+    let body = json!(pending.create_blind_sign_request_body(&data));
+    let request = WithdrawalRequest::try_from_bs58(data.withdrawal_request.to_bs58())?;
+    let signed = IssuanceTicketBook::request_plaintext(&request, pending.deposit_id());
+    let is_signed = body["signature"] == json!(pending.identity_key().sign(signed));
+    println!(
+        "its request: {} {} {is_signed}, outdated {}",
+        body["deposit_id"],
+        body["ticketbook_type"],
+        pending.check_expiration_date()
+    );
     Ok(())
 }
 

@@ -23,6 +23,8 @@ use nym_statistics_common::clients::ClientStatsSender;
 use nym_task::{ShutdownManager, ShutdownToken};
 use nym_topology::Role;
 use nym_validator_client::client::{NymApiClient, NymApiClientExt};
+use published_core::error::ClientCoreError;
+use published_core::init::helpers::gateways_for_init;
 use rand::rngs::OsRng;
 
 use crate::embedding::nodes;
@@ -88,6 +90,18 @@ async fn a_client_of_nym_apis_goes_on_by_one_when_they_do_not_answer() {
     assert!(impatient.get_all_described_nodes().await.unwrap_err().is_timeout());
     ClientBuilder::new_with_urls(Vec::new()).unwrap_err();
     builder.with_user_agent("two\nlines").build().unwrap_err();
+}
+
+#[tokio::test]
+async fn a_program_chooses_among_the_gateways_that_are_good_enough() {
+    let network = in_time(TestMixnet::start(2)).await;
+    let urls = ["http://127.0.0.1:1", &network.directory.url].map(|url| url.parse().unwrap());
+    let gateways = async |urls, percent| in_time(gateways_for_init(urls, None, percent, true, None)).await;
+    let found = gateways(&urls, 100).await.unwrap();
+    assert!(found.len() == 2 && found.iter().all(|node| node.entry.is_some()));
+    assert_eq!(gateways(&urls, 101).await.unwrap(), []);
+    assert!(matches!(gateways(&urls[..1], 0).await, Err(ClientCoreError::NymApiQueryFailure { .. })));
+    assert!(matches!(gateways(&[], 0).await, Err(ClientCoreError::ListOfNymApisIsEmpty)));
 }
 
 #[tokio::test]

@@ -3,6 +3,12 @@
 use std::collections::BTreeSet;
 
 use mixnet_rig::{TestMixnet, quiet};
+use nym_credentials::{IssuanceTicketBook, day_of};
+use nym_credentials_interface::{Base58, BlindedSignature, TicketType};
+use nym_ecash::{
+    CoinIndexProof, DealtKeys, PreparedKey, SecretKeyAuth, issue, sign_coin_indices, sign_expiration_dates, verify,
+};
+use nym_ecash_time::ecash_today_date;
 use nym_sdk::mixnet::{NymTopology, OnDiskPersistent, Socks5, StoragePaths, ed25519, x25519};
 use nym_sdk::{ClientCoreError, Error};
 use nym_topology::{EpochRewardedSet, NymRouteProvider, NymTopologyError, Role, RoutingNode, SupportedRoles};
@@ -115,4 +121,42 @@ fn what_socks5_settings_leave_out_is_anonymous_and_a_typo_is_refused() {
     assert!(Socks5::new("any").send_anonymously);
     written["send_anonymusly"] = json!(false);
     assert!(from_value::<Socks5>(written).unwrap_err().to_string().contains("unknown field"));
+}
+
+#[test]
+fn a_ticketbook_is_bought_and_spent_by_hand() {
+    let (keys, kind, today) =
+        (DealtKeys::deal(3, 2, &mut OsRng), TicketType::V1MixnetEntry, day_of(ecash_today_date()));
+    let pending = IssuanceTicketBook::new(1, "secret", ed25519::PrivateKey::new(&mut OsRng), kind);
+    let (data, master) = (pending.prepare_for_signing(), keys.master.verification_key());
+    let body = pending.create_blind_sign_request_body(&data);
+    assert!(body.is_signed_by(pending.identity_key().public_key().as_bytes()));
+    let last_day = body.expiration_date;
+    assert!(last_day >= today.default_expiration().unwrap());
+    let share = |(index, key): &(u64, SecretKeyAuth)| {
+        // A midnight may have passed since `today`.
+        let day = last_day.first_spending_day().unwrap();
+        let answer = issue(key, &body.inner_sign_request, &body.ecash_pubkey, last_day, kind, day).unwrap();
+        let answer = BlindedSignature::try_from_bs58(answer.to_bs58()).unwrap();
+        pending.unblind_signature(&master, &data, answer, *index).unwrap_err();
+        pending.unblind_signature(&key.verification_key(), &data, answer, *index).unwrap()
+    };
+    let shares = Vec::from_iter(keys.shares[1..].iter().map(share));
+    pending.aggregate_signature_shares(&master, &shares[1..], data.clone()).unwrap_err();
+    let mut book = pending.to_issued_ticketbook(pending.aggregate_signature_shares(&master, &shares, data).unwrap(), 7);
+
+    let prepared = PreparedKey::new(master.clone()).unwrap();
+    let coins = sign_coin_indices(&keys.master, &prepared);
+    let dates = sign_expiration_dates(&keys.master, last_day).unwrap();
+    let mut pay =
+        |tickets| book.prepare_for_spending(&master, book.generate_pay_info([9; 32]), &coins, &dates, tickets);
+    let [most, too_many, last] = [49, 2, 1].map(&mut pay);
+    too_many.unwrap_err();
+    for payment in [most.unwrap(), last.unwrap()] {
+        verify(&payment.claim(&prepared), CoinIndexProof::Required, &mut OsRng).unwrap();
+    }
+    assert_eq!((book.spent_tickets(), book.epoch_id()), (50, 7));
+    for text in [String::new(), "0".to_owned(), "z".repeat(1 << 24)] {
+        BlindedSignature::try_from_bs58(text).unwrap_err();
+    }
 }

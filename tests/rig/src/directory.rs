@@ -100,6 +100,10 @@ fn router(answers: Arc<Answers>) -> Router {
         .route("/v1/epoch/key-rotation-info", get(async |State(answers): Asked| Json(answers.rotation)))
         .route("/v1/nym-nodes/rewarded-set", get(async |State(answers): Asked| Json(answers.rewarded_set().await)))
         .route(
+            "/v2/unstable/nym-nodes/skimmed",
+            get(async |State(answers): Asked| Json(answers.clients_list(|_| true).await)),
+        )
+        .route(
             "/v2/unstable/nym-nodes/skimmed/mixnodes/active",
             get(async |State(answers): Asked| Json(answers.clients_list(|node| node.entry.is_none()).await)),
         )

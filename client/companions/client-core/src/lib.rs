@@ -3,22 +3,16 @@
 //! Our crate of that name lies below the SDK, which has the stores. So a manifest names this one with `package = …`.
 #![allow(missing_docs, reason = "the modules are only paths")]
 
+pub mod init;
+
 pub mod client {
     pub mod base_client {
         pub use nym_sdk::mixnet::{EventReceiver, EventSender, GatewayConnection, MixnetClientEvent};
 
         pub mod storage {
             pub use gateways_storage::{GatewaysDetailsStore, InMemGatewaysDetails, OnDiskGatewaysDetails};
+            pub use nym_client_core_gateways_storage as gateways_storage;
             pub use nym_sdk::mixnet::{Ephemeral, MixnetClientStorage, OnDiskPersistent, PersistentCredentialStorage};
-
-            pub mod gateways_storage {
-                pub use nym_client_core::gateways::*;
-                pub use nym_sdk::mixnet::{
-                    GatewaysDetails as InMemGatewaysDetails, GatewaysDetails as OnDiskGatewaysDetails,
-                    GatewaysDetailsStore,
-                };
-                pub use nym_sdk::{Error as InMemStorageError, Error as StorageError};
-            }
         }
     }
 

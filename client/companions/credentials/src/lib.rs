@@ -2,8 +2,10 @@
 //!
 //! These are the ticketbooks of `nym-ecash` with the dates of the crate `time`; their bytes are the same.
 
+mod by_hand;
 mod packing;
 
+pub use nym_credentials_interface::CredentialSigningData;
 pub use nym_ecash::{
     AggregatedCoinIndicesSignatures, CredentialSpendingData, EcashError as Error, EpochVerificationKey,
 };
@@ -47,7 +49,7 @@ macro_rules! type_and_date {
 
         /// Whether that has passed, by this machine's clock.
         pub fn expired(&self) -> bool {
-            self.expiration_date() < OffsetDateTime::now_utc().date()
+            self.expiration_date() < nym_ecash_time::ecash_today_date()
         }
     };
 }
@@ -132,7 +134,7 @@ pub fn day_of(date: Date) -> EcashDay {
 #[allow(missing_docs, reason = "only paths")]
 pub mod ecash {
     pub mod bandwidth {
-        pub use crate::{CredentialSpendingData, IssuanceTicketBook, IssuedTicketBook};
+        pub use crate::{CredentialSigningData, CredentialSpendingData, IssuanceTicketBook, IssuedTicketBook};
         pub mod importable {
             pub use crate::{DecodedImportableTicketBook, ImportableTicketBook};
         }

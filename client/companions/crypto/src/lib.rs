@@ -2,7 +2,7 @@
 #![allow(missing_docs, reason = "the modules are only paths")]
 
 pub mod asymmetric {
-    pub use nym_sdk::mixnet::{ed25519, x25519};
+    pub use nym_sdk::mixnet::{ed25519, ed25519 as identity, x25519, x25519 as encryption};
 }
 
 pub mod hkdf {

@@ -11,3 +11,18 @@ pub fn ecash_today() -> OffsetDateTime {
 pub fn ecash_today_date() -> Date {
     OffsetDateTime::now_utc().date()
 }
+
+/// The midnight so many days later.
+pub fn ecash_date_offset(days: i8) -> OffsetDateTime {
+    ecash_today() + time::Duration::days(days.into())
+}
+
+/// That of the last day of a ticketbook that is bought today.
+pub fn cred_exp_date() -> OffsetDateTime {
+    ecash_today() + time::Duration::DAY * (nym_ecash::VALIDITY_DAYS - 1)
+}
+
+/// Its date.
+pub fn ecash_default_expiration_date() -> Date {
+    cred_exp_date().date()
+}

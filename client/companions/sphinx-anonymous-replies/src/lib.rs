@@ -9,4 +9,15 @@ pub mod encryption_key {
 
 pub mod requests {
     pub use nym_sdk::mixnet::AnonymousSenderTag;
+
+    /// An answer, whose packets `nym-sphinx` counts.
+    #[derive(Debug)]
+    pub struct ReplyMessage(#[doc(hidden)] pub Vec<u8>);
+
+    impl ReplyMessage {
+        /// One that says this.
+        pub fn new_data_message(data: Vec<u8>) -> Self {
+            Self(data)
+        }
+    }
 }

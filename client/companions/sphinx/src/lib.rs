@@ -15,6 +15,8 @@ pub mod forwarding {
     }
 }
 
+pub mod message;
+
 pub mod params {
     pub use nym_client_core::PacketType;
     pub use nym_client_core::config::PacketSize;
