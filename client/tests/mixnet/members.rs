@@ -143,11 +143,15 @@ fn a_ticketbook_is_bought_and_spent_by_hand() {
     };
     let shares = Vec::from_iter(keys.shares[1..].iter().map(share));
     pending.aggregate_signature_shares(&master, &shares[1..], data.clone()).unwrap_err();
+    pending.aggregate_signature_shares(&master, &[shares[0].clone(), shares[0].clone()], data.clone()).unwrap_err();
     let mut book = pending.to_issued_ticketbook(pending.aggregate_signature_shares(&master, &shares, data).unwrap(), 7);
 
     let prepared = PreparedKey::new(master.clone()).unwrap();
     let coins = sign_coin_indices(&keys.master, &prepared);
     let dates = sign_expiration_dates(&keys.master, last_day).unwrap();
+    let mut wrong = coins.clone();
+    wrong[0].signature = wrong[1].signature;
+    book.prepare_for_spending(&master, book.generate_pay_info([9; 32]), &wrong, &dates, 1).unwrap_err();
     let mut pay =
         |tickets| book.prepare_for_spending(&master, book.generate_pay_info([9; 32]), &coins, &dates, tickets);
     let [most, too_many, last] = [49, 2, 1].map(&mut pay);
@@ -156,7 +160,7 @@ fn a_ticketbook_is_bought_and_spent_by_hand() {
         verify(&payment.claim(&prepared), CoinIndexProof::Required, &mut OsRng).unwrap();
     }
     assert_eq!((book.spent_tickets(), book.epoch_id()), (50, 7));
-    for text in [String::new(), "0".to_owned(), "z".repeat(1 << 24)] {
-        BlindedSignature::try_from_bs58(text).unwrap_err();
+    for (text, why) in [(String::new(), "96"), ("0".to_owned(), "character"), ("z".repeat(4001), "too long")] {
+        assert!(BlindedSignature::try_from_bs58(text).unwrap_err().to_string().contains(why), "{why}");
     }
 }

@@ -9,9 +9,6 @@ pub use nym_ecash::{
 use nym_ecash::{Result, Signature};
 use rand::rngs::OsRng;
 
-/// Base58 takes quadratic time. The longest that is read, a payment of fifty tickets, has less than half as many letters.
-const LONGEST_TEXT: usize = 100_000;
-
 /// A request for a ticketbook. **Keep it until that is complete**: signers sign no second one for its deposit.
 #[derive(Clone, Debug)]
 pub struct CredentialSigningData {
@@ -38,6 +35,9 @@ pub trait Bytable: Sized {
 
 /// The same as text.
 pub trait Base58: Bytable {
+    /// Letters that are read: base58 takes quadratic time. A verification key has about 1,100.
+    const LONGEST_TEXT: usize = 4000;
+
     /// That text.
     fn to_bs58(&self) -> String {
         bs58::encode(self.to_byte_vec()).into_string()
@@ -46,7 +46,7 @@ pub trait Base58: Bytable {
     /// Reads it, and fails for other text.
     fn try_from_bs58<S: AsRef<str>>(text: S) -> Result<Self> {
         let malformed = |reason| CompactEcashError::Malformed { object: "base58", reason };
-        if text.as_ref().len() > LONGEST_TEXT {
+        if text.as_ref().len() > Self::LONGEST_TEXT {
             return Err(malformed("it is too long".to_owned()));
         }
         Self::try_from_byte_slice(
@@ -74,7 +74,6 @@ macro_rules! forms {
 forms!(
     BlindedSignature,
     PartialWallet,
-    Payment,
     PublicKeyUser,
     RequestInfo,
     SecretKeyUser,

@@ -6,9 +6,9 @@ use std::borrow::Borrow;
 use nym_api_requests::ecash::BlindSignRequestBody;
 use nym_client_core::ed25519::PrivateKey;
 use nym_ecash::{
-    BlindedSignature, CoinIndexSignature, ExpirationDateSignature, KeyPairUser, PartialWallet, PayInfo, PreparedKey,
-    Result, SecretKeyUser, Share, SignatureSets, Spend, TicketType, VerificationKeyAuth, WalletSignatures,
-    WithdrawalRequest,
+    BlindedSignature, CoinIndexProof, CoinIndexSignature, ExpirationDateSignature, KeyPairUser, PartialWallet, PayInfo,
+    PreparedKey, Result, SecretKeyUser, Share, SignatureSets, Spend, TicketType, VerificationKeyAuth, WalletSignatures,
+    WithdrawalRequest, verify,
 };
 use nym_ecash_time::{ecash_default_expiration_date, ecash_today_date};
 use rand::rngs::OsRng;
@@ -166,7 +166,7 @@ impl IssuedTicketBook {
     /// Spends the next tickets today. **Store the count before the payment leaves**: a ticket that is spent twice reveals its owner.
     ///
     /// # Errors
-    /// Too few tickets, another day than one of its seven, signatures of another date. Nothing is counted then.
+    /// Too few tickets, another day than one of its seven, signatures that are wrong. Nothing is counted then.
     pub fn prepare_for_spending<I: Borrow<CoinIndexSignature>, E: Borrow<ExpirationDateSignature>>(
         &mut self,
         master: &VerificationKeyAuth,
@@ -181,8 +181,11 @@ impl IssuedTicketBook {
         let (sets, spend) =
             (SignatureSets { expiration_dates, coin_indices }, Spend { tickets, pay_info: &pay_info, day });
         let payment = wallet.spend(&self.0.ecash_secret_key, &master, sets, spend, &mut OsRng)?;
+        let data = CredentialSpendingData { payment, pay_info, spend_date: day, epoch_id: self.epoch_id() };
+        // Whoever has given the signatures could else have all tickets counted for payments that nobody takes.
+        verify(&data.claim(&master), CoinIndexProof::Required, &mut OsRng)?;
         self.update_spent_tickets(wallet.tickets_spent());
-        Ok(CredentialSpendingData { payment, pay_info, spend_date: day, epoch_id: self.epoch_id() })
+        Ok(data)
     }
 }
 

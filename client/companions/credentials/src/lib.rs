@@ -14,7 +14,7 @@ pub use packing::{DecodedImportableTicketBook, ImportableTicketBook, VersionSeri
 use serde::{Deserialize, Serialize};
 use time::{Date, Duration, OffsetDateTime};
 
-/// A complete ticketbook.
+/// A complete ticketbook. **A clone has the same tickets**: spend from one of them only.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct IssuedTicketBook(pub nym_ecash::IssuedTicketBook);
 

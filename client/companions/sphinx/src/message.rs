@@ -20,7 +20,7 @@ impl NymMessage {
         Self(Message::Reply(Reply::Data(data)))
     }
 
-    /// As many as are sent. The published crate forgets the byte that ends a message, and so says one less of one that fills its last.
+    /// As many as are sent. The published crate reckons with a byte less in each, and so may say a few more.
     pub fn required_packets(&self, size: PacketSize) -> usize {
         Fragments::new(&self.0.to_bytes(), size.into(), &mut rand::thread_rng()).expect("it is no size of acks").len()
     }

@@ -1,6 +1,7 @@
 //! Bundles by the traits of `tokio-util`, as programs for the published crate make and read them.
 
 pub use std::io::Error;
+use std::io::ErrorKind;
 
 use bytes::{Bytes, BytesMut};
 use tokio_util::codec::{Decoder, Encoder};
@@ -10,7 +11,7 @@ use super::{PREFIX_LEN, append, unbundle};
 /// Bytes to which it fills a bundle.
 pub const MAX_PACKET_SIZE: usize = 1500;
 
-/// Holds packets back until their bundle is full or flushed. Neither encoding nor decoding fails.
+/// Holds packets back until their bundle is full or flushed. It refuses more than the 65535 bytes that a packet can have.
 #[derive(Debug, Default)]
 pub struct MultiIpPacketCodec {
     held: Vec<u8>,
@@ -62,6 +63,8 @@ impl Encoder<IprPacket> for MultiIpPacketCodec {
     fn encode(&mut self, packet: IprPacket, bundle: &mut BytesMut) -> Result<(), Error> {
         let before = self.held.len();
         if let IprPacket::Data(packet) = &packet {
+            u16::try_from(packet.len())
+                .map_err(|_| Error::new(ErrorKind::InvalidInput, "this is too long for an IP packet"))?;
             append(&mut self.held, packet);
         }
         if packet == IprPacket::Flush || self.held.len() > MAX_PACKET_SIZE {
