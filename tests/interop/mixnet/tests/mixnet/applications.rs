@@ -30,9 +30,11 @@ pub async fn streams_are_echoed(network: &LocalnetProgram) -> Result<()> {
 
 /// One program reads the same of the nodes with both SDKs, from the second nym-api when the first is not there.
 pub async fn exits_are_found(network: &LocalnetProgram) -> Result<()> {
+    // The published client tries again with the next one's host, but the first one's port.
+    let absent = network.nym_api_url().replace("127.0.0.1", "127.0.0.2");
     let lines = async |sdk: Sdk| {
         let mut program = Command::new(sdk.program("find_exits")?);
-        let output = program.args(["http://127.0.0.1:1", network.nym_api_url()]).kill_on_drop(true).output();
+        let output = program.args([&absent, network.nym_api_url()]).kill_on_drop(true).output();
         let output = timeout(PATIENCE, output).await??;
         ensure!(output.status.success(), "{sdk:?}: {output:?}");
         Ok(String::from_utf8(output.stdout)?)
