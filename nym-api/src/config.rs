@@ -5,7 +5,6 @@
 
 mod addresses;
 mod directory;
-mod durations;
 mod ecash;
 mod monitor;
 mod rewarding;

@@ -3,11 +3,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use nym_api_requests::encoding::duration;
 use nym_keyfiles::empty_is_none;
 use serde::{Deserialize, Serialize};
 use url::Url;
-
-use super::durations;
 
 /// The ecash signer and dealer.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -44,16 +43,16 @@ pub struct EcashPaths {
 #[serde(default)]
 pub struct EcashDebug {
     /// How often the driver of key generations looks at the chain.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub dkg_contract_polling_rate: Duration,
     /// How much longer each signer waits than the one before it, where one acts for all in a key generation.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub dkg_stagger: Duration,
     /// Take part in key generations in format 1, the only one that signers up to 1.21.1 know. It binds keys and dealings to
     /// nobody, so that a member can hand in what others made. All signers of a quorum must have the same setting.
     pub dkg_format_1: bool,
     /// How often old data is removed.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub stale_data_cleaner_interval: Duration,
     /// Days that issued ticketbooks are kept after their expiration.
     pub issued_ticketbooks_retention_period_days: u32,
@@ -65,13 +64,13 @@ pub struct EcashDebug {
     /// Most ticketbooks in one answer to a rewarder, at least 50.
     pub maximum_size_of_data_request: usize,
     /// How often keys in service and proposals are looked at.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub quorum_polling_rate: Duration,
     /// How often other signers' shards of spent tickets are read.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub spent_tickets_polling_rate: Duration,
     /// How long the first of several tickets waits for more to be verified with. A lone one does not wait.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub verification_window: Duration,
     /// Most tickets verified together.
     pub verification_batch: usize,

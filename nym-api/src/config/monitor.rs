@@ -4,9 +4,8 @@ use std::num::NonZeroU8;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use nym_api_requests::encoding::duration;
 use serde::{Deserialize, Serialize};
-
-use super::durations;
 
 /// Measuring nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -28,23 +27,23 @@ pub struct NetworkMonitor {
 #[serde(default)]
 pub struct MonitorDebug {
     /// Measurements are spread over what is left of the epoch, and over this at most.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub longest_round: Duration,
     /// After a report. Epochs that pass meanwhile get none: for test networks, whose epochs are no longer than a round.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub rest: Duration,
     /// Before a node that has failed is tried again.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub retry_pause: Duration,
     /// After which a packet is lost.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub packet_patience: Duration,
     /// Packets of one try. With fewer, scores are coarser: for test networks.
     pub packets_per_try: NonZeroU8,
     /// Loops through each active mixnode in an epoch, on average.
     pub loops_per_node: u16,
     /// Between two questions to the other members for their reports.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub exchange_rate: Duration,
 }
 

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
+use nym_api_requests::encoding::duration;
 use serde::{Deserialize, Serialize};
-
-use super::durations;
 
 /// Turning epochs, and checking how others have (`docs/protocol/epochs.md`).
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -21,7 +20,7 @@ pub struct Rewarding {
 #[serde(default)]
 pub struct RewardingDebug {
     /// Between two looks whose turn it is: well below the stagger that the contract sets.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub epoch_polling_rate: Duration,
 }
 

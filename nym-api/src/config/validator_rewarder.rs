@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
+use nym_api_requests::encoding::duration;
 use nyxd_client::AccountId;
 use serde::{Deserialize, Serialize};
-
-use super::durations;
 
 /// Paying validators and signers out of this process's account (`docs/protocol/validator-rewards.md`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,10 +24,10 @@ pub struct ValidatorRewarding {
     /// With fewer ticketbooks of one expiration date nobody is paid for them.
     pub minimum_daily_ticketbooks: usize,
     /// How much of the chain's time one payment for blocks covers.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub period: Duration,
     /// Between two looks at the chain.
-    #[serde(with = "durations")]
+    #[serde(with = "duration")]
     pub polling_rate: Duration,
 }
 

@@ -46,7 +46,7 @@ pub enum ChainStatus {
     /// Its latest block is old.
     Stalled {
         /// How old, written as in `6m 12s`.
-        #[serde(with = "spoken_duration")]
+        #[serde(with = "crate::encoding::duration")]
         #[cfg_attr(feature = "openapi", schema(value_type = String))]
         approximate_amount: Duration,
     },
@@ -154,21 +154,6 @@ impl ChainDetails {
 
 fn block_id(id: tendermint::block::Id) -> BlockId {
     BlockId { hash: id.hash, part_set_header: Parts { total: id.part_set_header.total, hash: id.part_set_header.hash } }
-}
-
-mod spoken_duration {
-    use std::time::Duration;
-
-    use serde::de::Error;
-    use serde::{Deserialize, Deserializer, Serializer};
-
-    pub(super) fn serialize<S: Serializer>(duration: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(&humantime::format_duration(*duration))
-    }
-
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
-        humantime::parse_duration(&String::deserialize(deserializer)?).map_err(D::Error::custom)
-    }
 }
 
 mod lower_hex {
