@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::marker::PhantomData;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -350,9 +351,15 @@ impl Plan {
                 }
                 Carrier::Program(transport) => transport.run(&mut work, to_say, last_word).boxed(),
             };
-            let carried = token.run_until_cancelled(carrying).await;
+            // After a panic, of the program's transport or store for instance, streams must not look finished, nor a tracker wait.
+            let carried = token.run_until_cancelled(AssertUnwindSafe(carrying).catch_unwind()).await;
+            let failure = match carried {
+                Some(Ok(Err(error))) => Some(error.to_string()),
+                Some(Err(_)) => Some("a panic".to_owned()),
+                Some(Ok(Ok(()))) | None => None,
+            };
             // A transport of the program may fail because of the same cancellation.
-            if let Some(Err(error)) = carried.filter(|_| !token.is_cancelled()) {
+            if let Some(error) = failure.filter(|_| !token.is_cancelled()) {
                 work.fail();
                 tracing::error!(%error, "the client ends: it does not get to its gateway any more");
                 if let Some(EventSender(events)) = events {

@@ -9,6 +9,7 @@ use futures::{FutureExt, StreamExt};
 use tokio::runtime::Handle;
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::task::coop::consume_budget;
+use tokio::task::yield_now;
 use tokio::time::{Instant, sleep_until};
 
 use super::directory::Listing;
@@ -25,6 +26,9 @@ use crate::Error;
 
 /// When the engine has nothing to do.
 const LATER: Duration = Duration::from_secs(3600);
+/// Frames that are read for each packet that is sent, if they are there. A packet of cover comes back as three, which would pile up
+/// while packets are always due; and without a limit whoever floods the client could stop its cover.
+pub(super) const READS_PER_PACKET: usize = 8;
 /// Between looks for idle streams: at most, and at least.
 const INSPECTION: Duration = Duration::from_secs(10);
 const SHORTEST_INSPECTION: Duration = Duration::from_millis(10);
@@ -32,6 +36,10 @@ const SHORTEST_INSPECTION: Duration = Duration::from_millis(10);
 const BROKEN_LANES: usize = 4096;
 /// Requests that wait for the gateway.
 const REQUESTS: usize = 8;
+/// How long the client keeps its thread. An optimised build makes tens of packets in that time.
+const TURN: Duration = Duration::from_millis(5);
+/// After so many packets in a row that take more than a turn, the program is told.
+const SLOW_PACKETS: u32 = 50;
 
 /// A client's state while it runs.
 pub(super) struct Work {
@@ -46,6 +54,9 @@ pub(super) struct Work {
     stream_idle_timeout: Duration,
     inspection: Instant,
     leaving: watch::Receiver<Option<Instant>>,
+    turn_began: Instant,
+    /// In a row; `None` once the program was told.
+    slow_packets: Option<u32>,
     /// `None` once the reply blocks are saved.
     keeper: Option<Keeper>,
 }
@@ -100,6 +111,8 @@ impl Work {
             stream_idle_timeout,
             inspection,
             leaving,
+            turn_began: Instant::now(),
+            slow_packets: Some(0),
             keeper,
         };
         (work, handles, to_say)
@@ -111,7 +124,27 @@ impl Work {
     }
 
     pub(super) fn next_packet(&mut self) -> Option<MixPacket> {
-        self.engine.next_packet(self.now())
+        let began = self.now();
+        let packet = self.engine.next_packet(began)?;
+        let took = self.now() - began;
+        self.slow_packets = self.slow_packets.map(|slow| if took > TURN { slow + 1 } else { 0 });
+        if self.slow_packets.take_if(|slow| *slow == SLOW_PACKETS).is_some() {
+            tracing::warn!(
+                ?took,
+                "packets take so long to make that their schedule may not be kept: build with --release, or with \
+                 `opt-level = 3` under `[profile.dev.package.\"*\"]`"
+            );
+        }
+        Some(packet)
+    }
+
+    /// Lets the runtime look at its sockets and timers. It does so by itself after a number of steps, however long they take:
+    /// where a packet is always due, that was seen to be once in many seconds.
+    pub(super) async fn take_turns(&mut self) {
+        if self.turn_began.elapsed() > TURN {
+            yield_now().await;
+            self.turn_began = Instant::now();
+        }
     }
 
     /// Takes what the gateway has delivered.

@@ -1,20 +1,23 @@
 //! What programs bring along: topologies, stores, transports, hooks.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures::StreamExt;
 use futures::channel::{mpsc, oneshot};
 use mixnet_rig::{TestMixnet, details, quiet, quiet_config};
 use nym_mixnet_client::forwarder::mix_forwarding_channels;
 use nym_sdk::config::PacketSize;
 use nym_sdk::mixnet::{
-    AnonymousSenderTag, DerivationMaterial, Ephemeral, EventSender, GatewaysDetailsStore, IncludedSurbs, InputMessage,
-    KeyStore, MixTrafficEvent, MixnetClient, MixnetClientEvent, MixnetClientStorage, MixnetMessageSender,
-    MixnetMessageSink, PacketType, StoragePaths, TransmissionLane,
+    AnonymousSenderTag, ClientRequest, DerivationMaterial, Ephemeral, EventSender, GatewaysDetailsStore, IncludedSurbs,
+    InputMessage, KeyStore, MixTrafficEvent, MixnetClient, MixnetClientEvent, MixnetClientStorage, MixnetMessageSender,
+    MixnetMessageSink, NodeIdentity, PacketType, RawFd, StoragePaths, TransmissionLane,
 };
 use nym_sdk::{
-    Error, ForgetMe, LocalGateway, NymApiTopologyProvider, PacketRouter, RemoteGateway, ShutdownTracker,
+    DebugConfig, ErasedGatewayError, Error, ForgetMe, GatewayClientError, GatewayReceiver, GatewaySender,
+    GatewayTransceiver, LocalGateway, NymApiTopologyProvider, PacketRouter, RemoteGateway, ShutdownTracker,
     TopologyProvider,
 };
 use nym_sphinx::forwarding::packet::MixPacket;
@@ -91,6 +94,69 @@ async fn packets_of_a_local_transport_can_be_sent_by_another_client_and_its_fail
     client.send_plain_message(*other.nym_address(), "in vain").await.unwrap();
     assert_eq!(in_time(heard.next()).await, Some(MixnetClientEvent::Traffic(MixTrafficEvent::FailedSendingSphinx)));
     in_time(client.cancellation_token().cancelled()).await;
+}
+
+/// A program's transport that does this in the place of sending.
+struct Instead(NodeIdentity, Box<dyn Fn() + Send + Sync>);
+
+#[async_trait]
+impl GatewayTransceiver for Instead {
+    fn gateway_identity(&self) -> NodeIdentity {
+        self.0
+    }
+
+    fn ws_fd(&self) -> Option<RawFd> {
+        None
+    }
+
+    async fn send_client_request(&mut self, _: ClientRequest) -> Result<(), GatewayClientError> {
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl GatewaySender for Instead {
+    async fn send_mix_packet(&mut self, _: MixPacket) -> Result<(), ErasedGatewayError> {
+        self.1();
+        Ok(())
+    }
+}
+
+impl GatewayReceiver for Instead {}
+
+#[tokio::test]
+async fn a_panic_of_the_programs_transport_fails_streams_and_ends_the_tracker() {
+    let (network, tracker) = (TestMixnet::start(1).await, ShutdownTracker::default());
+    let peer = *network.connect(quiet()).await.unwrap().nym_address();
+    let builder =
+        quiet().custom_gateway_transceiver(Box::new(Instead(peer.gateway(), Box::new(|| panic!("on purpose")))));
+    let mut client = network.connect(builder.custom_shutdown(tracker.clone())).await.unwrap();
+    let mut stream = client.open_stream(peer, None).await.unwrap();
+    in_time(stream.read_to_end(&mut Vec::new())).await.unwrap_err();
+    in_time(tracker.clone_shutdown_token().cancelled()).await;
+}
+
+/// As in a build without optimisation.
+#[tokio::test]
+async fn a_client_whose_packets_are_always_due_leaves_the_program_its_timers() {
+    let (network, sent) = (TestMixnet::start(1).await, Arc::new(AtomicUsize::new(0)));
+    let gateway = network.connect(quiet()).await.unwrap().nym_address().gateway();
+    let counter = sent.clone();
+    let slowly = move || {
+        std::thread::sleep(Duration::from_millis(10));
+        counter.fetch_add(1, Ordering::Relaxed);
+    };
+    let mut config = DebugConfig::default();
+    config.traffic.message_sending_average_delay = Duration::from_millis(1);
+    let builder = quiet().debug_config(config).custom_gateway_transceiver(Box::new(Instead(gateway, Box::new(slowly))));
+    let _client = network.connect(builder).await.unwrap();
+    let mut before = 0;
+    while before < 20 {
+        tokio::time::sleep(Duration::from_millis(1)).await;
+        let between = sent.load(Ordering::Relaxed) - before;
+        assert!(between < 10, "{between} packets before the timer was looked at");
+        before += between;
+    }
 }
 
 #[tokio::test]

@@ -195,6 +195,19 @@ fn sorted(messages: impl IntoIterator<Item = Vec<u8>>) -> Vec<Vec<u8>> {
 }
 
 #[test]
+fn a_machine_too_slow_for_its_cover_still_sends_messages() {
+    let mut world = World::new(0.0, DebugConfig::default());
+    let to_bob = world.clients[BOB].engine.address();
+    world.send(ALICE, InputMessage::new_regular(to_bob, vec![1], LANE, None));
+    let engine = &mut world.clients[ALICE].engine;
+    assert_eq!(engine.lane_length(LANE), 1);
+    assert!((1..10).any(|minute| {
+        engine.next_packet(Duration::from_secs(60 * minute)).unwrap();
+        engine.lane_length(LANE) == 0
+    }));
+}
+
+#[test]
 fn every_message_and_every_answer_arrives_once_whatever_is_lost() {
     let mut world = World::new(0.25, quiet());
     let to_bob = world.clients[BOB].engine.address();

@@ -33,7 +33,10 @@ impl<F: PacketFormat> Engine<F> {
     pub fn next_packet(&mut self, now: Duration) -> Option<ForwardRequest> {
         self.repeat_lost(now);
         self.repeat_requests(now);
-        if is_due(&mut self.cover, now, &mut self.rng) {
+        // The earlier moment first: on a machine so slow that both are always due, messages have to leave, too.
+        let moments = self.cover.as_ref().zip(self.departures.as_ref());
+        let cover_waits = moments.is_some_and(|(cover, departures)| departures.next() < cover.next());
+        if !cover_waits && is_due(&mut self.cover, now, &mut self.rng) {
             return self.cover_packet();
         }
         if self.departures.is_none() {
