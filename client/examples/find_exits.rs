@@ -1,7 +1,7 @@
 //! What a nym-api says of the network's nodes, and which addresses their exits have. Nothing of it is verified:
 //! a connected client knows better.
 //!
-//! The arguments are URLs of nym-apis; when one fails, the next is asked. It prints the same with the published SDK.
+//! The arguments are URLs of nym-apis; when one does not answer, the next is asked. It prints the same with the published SDK.
 #![allow(clippy::print_stdout, reason = "an example")]
 
 use std::time::Duration;

@@ -84,7 +84,7 @@ pub struct Acknowledgements {
     /// How long each node keeps an ack, on average.
     #[serde(with = "text::duration")]
     pub average_ack_delay: Duration,
-    /// How many times the expected delays to wait for an ack,
+    /// How many times the expected delays to wait for an ack (what is not from 1 to below 100 counts as 1.5),
     pub ack_wait_multiplier: f64,
     /// and how much longer. Each further wait for the same packet is twice as long, up to 32 times.
     #[serde(with = "text::duration")]

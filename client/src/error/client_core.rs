@@ -18,7 +18,9 @@ use crate::mixnet::{AnonymousSenderTag, BadGateway, engine};
 #[non_exhaustive]
 pub enum ClientCoreError {
     /// The network's description has no address to ask for its nodes.
-    #[error("the network's description names neither a nym-api nor a chain: set its `nym_api_urls` and `endpoints`")]
+    #[error(
+        "neither a nym-api nor a chain is named: give one, in a network's description as `nym_api_urls` and `endpoints`"
+    )]
     ListOfNymApisIsEmpty,
     /// Neither the chain nor a nym-api tells the network's nodes.
     #[error("cannot read the list of the network's nodes: {source}")]

@@ -72,7 +72,7 @@ pub enum BandwidthControllerError {
     /// The tickets are used up or expired.
     #[error(
         "the store has no V1MixnetEntry tickets that are not spent or expired: buy a ticketbook for it, \
-         with `nym-cli ecash issue-ticket-book` or `create_bandwidth_client`"
+         with `create_bandwidth_client`, or with `nym-cli ecash issue-ticket-book` as \"Tickets\" in the SDK's README shows"
     )]
     NoCredentialsAvailable,
     /// The store fails, or lacks what belongs to a ticketbook.

@@ -75,7 +75,7 @@ async fn ask(
         let answer = account.ask(connection, &request).await;
         match (&answer, wallet) {
             (Ok(GatewayMessage::Bandwidth { available_total, .. }), _) => connection.bandwidth = *available_total,
-            (Ok(GatewayMessage::TypedError { error: TypedError::TicketReplay }), Some(_)) => {}
+            (Ok(GatewayMessage::TypedError { error: TypedError::TicketReplay }), Some(_)) => warn_of_replay(),
             (Ok(_), _) => {
                 return Err(GatewayClientError::GatewayError("it does not say what bandwidth there is".to_owned()));
             }
@@ -107,7 +107,7 @@ impl Bandwidth {
                 self.answered(*available_total >= LOW).await;
             }
             GatewayMessage::TypedError { error: TypedError::TicketReplay } => {
-                tracing::warn!("a ticket was spent before: the next one is spent");
+                warn_of_replay();
                 self.answered(false).await;
             }
             GatewayMessage::TypedError { error: TypedError::OutOfBandwidth { available, .. } } => self.note(*available),
@@ -164,6 +164,14 @@ impl Bandwidth {
             Some(wallet) => Stage::Paying(tokio::spawn(async move { wallet.payment().await })),
         };
     }
+}
+
+/// Only the gateway says so, which may lie: so the client goes on.
+fn warn_of_replay() {
+    tracing::warn!(
+        "the gateway says that a ticket was spent before, and the next one is spent. If its ticketbook is a copy, stop using \
+         it: spending twice reveals the buyer's key, which is blacklisted"
+    );
 }
 
 fn credential(payment: &[u8], key: &SessionKey) -> ClientMessage {

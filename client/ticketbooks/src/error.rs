@@ -138,7 +138,9 @@ pub enum TicketbookError {
         tried: Vec<(String, String)>,
     },
     /// Public data that spending needs is not in the store.
-    #[error("the store lacks the {what} of epoch {epoch_id}: import them, or export the ticketbook with them")]
+    #[error(
+        "the store lacks the {what} of epoch {epoch_id}: import that, or export the ticketbook with it (`nym-cli`: the `--include-…` options)"
+    )]
     Missing {
         /// What is lacking.
         what: &'static str,

@@ -237,7 +237,8 @@ impl Session {
         let mut changed = None;
         match message {
             ClientMessage::ClaimFreeTestnetBandwidth if self.gateway.enforces_tickets => Reaction::refusal(
-                "this gateway gives bandwidth for tickets only: buy a ticketbook, and connect with credentials"
+                "this gateway gives bandwidth for tickets only: have a ticketbook, and connect with \
+                 `enable_credentials_mode` or `--enabled-credentials-mode true`"
                     .to_owned(),
             ),
             ClientMessage::ClaimFreeTestnetBandwidth => {

@@ -359,7 +359,9 @@ impl NymApiClient {
     }
 
     pub(crate) fn request(&self, method: Method, path: &str) -> Result<RequestBuilder> {
-        let url = self.base.join(path).map_err(|error| ClientError::Build(error.to_string()))?;
+        let no_url =
+            |_| ClientError::Build(format!("{} leads to no nym-api: begin it with http:// or https://", self.base));
+        let url = self.base.join(path).map_err(no_url)?;
         Ok(self.http.request(method, url))
     }
 
