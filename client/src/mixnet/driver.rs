@@ -12,14 +12,14 @@ use rand::rngs::OsRng;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
-use tokio_tungstenite::tungstenite::{self, Bytes, Message as Frame};
+use tokio_tungstenite::tungstenite::{Bytes, Message as Frame};
 
 use super::ClientRequest;
 use super::bandwidth::{Bandwidth, top_up};
 use super::directory::Listing;
 use super::gateway::{Account, Connection, Socket};
 use super::wallet::Wallet;
-use super::work::{READS_PER_PACKET, Work};
+use super::work::Work;
 use crate::error::GatewayResult;
 
 /// Frames that wait for the network; then packets wait in the engine.
@@ -85,14 +85,21 @@ impl Driver<'_> {
         let mut bandwidth = Bandwidth::new(key.clone(), self.wallet.clone(), bandwidth);
         let (mut heard, mut unanswered) = (Instant::now(), None);
         loop {
-            self.work.take_turns().await;
             let next = self.work.due();
             let is_due = next <= Instant::now();
             tokio::select! {
                 frame = incoming.next() => {
                     (heard, unanswered) = (Instant::now(), None);
-                    if let Err(reason) = self.hear(frame, &key, &mut bandwidth).await {
-                        return Some(reason);
+                    match frame {
+                        Some(Ok(Frame::Binary(frame))) => self.deliver(&key, &frame),
+                        Some(Ok(Frame::Text(text))) => match GatewayMessage::from_json(&text) {
+                            Ok(GatewayMessage::Error { message }) => return Some(message),
+                            Ok(message) => bandwidth.take(&message).await,
+                            Err(error) => tracing::debug!(%error, "the gateway says something unknown"),
+                        },
+                        Some(Ok(Frame::Close(_))) | None => return Some("the gateway has closed it".to_owned()),
+                        Some(Ok(_)) => {}
+                        Some(Err(error)) => return Some(error.to_string()),
                     }
                 }
                 room = frames.reserve(), if is_due => {
@@ -100,12 +107,6 @@ impl Driver<'_> {
                     if let Some(packet) = self.work.next_packet() {
                         room.send(Frame::Binary(key.seal_request(&packet, ForwardForm::V2, &mut OsRng).into()));
                         unanswered.get_or_insert_with(Instant::now);
-                    }
-                    for frame in std::iter::from_fn(|| incoming.next().now_or_never()).take(READS_PER_PACKET) {
-                        (heard, unanswered) = (Instant::now(), None);
-                        if let Err(reason) = self.hear(frame, &key, &mut bandwidth).await {
-                            return Some(reason);
-                        }
                     }
                 }
                 room = frames.reserve(), if bandwidth.is_ready() => {
@@ -134,27 +135,6 @@ impl Driver<'_> {
                 }
             }
         }
-    }
-
-    /// Fails with why the connection is over.
-    async fn hear(
-        &mut self,
-        frame: Option<tungstenite::Result<Frame>>,
-        key: &SessionKey,
-        bandwidth: &mut Bandwidth,
-    ) -> Result<(), String> {
-        match frame {
-            Some(Ok(Frame::Binary(frame))) => self.deliver(key, &frame),
-            Some(Ok(Frame::Text(text))) => match GatewayMessage::from_json(&text) {
-                Ok(GatewayMessage::Error { message }) => return Err(message),
-                Ok(message) => bandwidth.take(&message).await,
-                Err(error) => tracing::debug!(%error, "the gateway says something unknown"),
-            },
-            Some(Ok(Frame::Close(_))) | None => return Err("the gateway has closed it".to_owned()),
-            Some(Ok(_)) => {}
-            Some(Err(error)) => return Err(error.to_string()),
-        }
-        Ok(())
     }
 
     /// Late or unanswered, the client ends all the same.

@@ -14,7 +14,7 @@ use tokio::sync::mpsc::{self};
 use tokio::task::coop::consume_budget;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::work::{READS_PER_PACKET, Work};
+use super::work::Work;
 use super::{ClientRequest, MixPacket, NodeIdentity, RawFd};
 use crate::ShutdownToken;
 pub use crate::error::GatewayClientError;
@@ -214,7 +214,6 @@ impl Transport {
         last_word: Option<ClientRequest>,
     ) -> GatewayResult<()> {
         loop {
-            work.take_turns().await;
             let next = work.due();
             let is_due = next <= Instant::now();
             tokio::select! {
@@ -222,7 +221,6 @@ impl Transport {
                 Some(request) = to_say.recv() => self.say(request).await?,
                 () = consume_budget(), if is_due => if let Some(packet) = work.next_packet() {
                     timeout(PATIENCE, self.transceiver.send_mix_packet(packet)).await.map_err(|_| GatewayClientError::Timeout)?.map_err(failed)?;
-                    std::iter::from_fn(|| self.deliveries.try_recv().ok()).take(READS_PER_PACKET).for_each(|delivered| work.deliver(&delivered));
                 },
                 () = sleep_until(next), if !is_due => {}
                 next = work.attend() => if next.is_break() { break },
