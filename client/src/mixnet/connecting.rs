@@ -351,7 +351,7 @@ impl Plan {
                 }
                 Carrier::Program(transport) => transport.run(&mut work, to_say, last_word).boxed(),
             };
-            // After a panic, of the program's transport or store for instance, streams must not look finished, nor a tracker wait.
+            // After a panic, of the program's transport for instance, streams must not look finished, nor a tracker wait.
             let carried = token.run_until_cancelled(AssertUnwindSafe(carrying).catch_unwind()).await;
             let failure = match carried {
                 Some(Ok(Err(error))) => Some(error.to_string()),
@@ -367,7 +367,8 @@ impl Plan {
                     let _ = events.unbounded_send(MixnetClientEvent::Traffic(MixTrafficEvent::FailedSendingSphinx));
                 }
             }
-            work.finish().await;
+            // The same for its store of reply blocks. The panic has been reported.
+            let _ = AssertUnwindSafe(work.finish()).catch_unwind().await;
             drop(ending);
             if let Some(token) = to_cancel {
                 token.cancel();

@@ -85,8 +85,10 @@ impl Driver<'_> {
         let mut bandwidth = Bandwidth::new(key.clone(), self.wallet.clone(), bandwidth);
         let (mut heard, mut unanswered) = (Instant::now(), None);
         loop {
-            let next = self.work.due();
+            let next = self.work.due().await;
             let is_due = next <= Instant::now();
+            // Branches are tried in a circle from a random one, so reading mostly wins over the branch behind it. It has to where
+            // packets are always due: each comes back as three frames.
             tokio::select! {
                 frame = incoming.next() => {
                     (heard, unanswered) = (Instant::now(), None);

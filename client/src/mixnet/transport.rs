@@ -214,14 +214,15 @@ impl Transport {
         last_word: Option<ClientRequest>,
     ) -> GatewayResult<()> {
         loop {
-            let next = work.due();
+            let next = work.due().await;
             let is_due = next <= Instant::now();
+            // Sending stands right behind reading, as in the driver.
             tokio::select! {
                 Some(delivered) = self.deliveries.recv() => work.deliver(&delivered),
-                Some(request) = to_say.recv() => self.say(request).await?,
                 () = consume_budget(), if is_due => if let Some(packet) = work.next_packet() {
                     timeout(PATIENCE, self.transceiver.send_mix_packet(packet)).await.map_err(|_| GatewayClientError::Timeout)?.map_err(failed)?;
                 },
+                Some(request) = to_say.recv() => self.say(request).await?,
                 () = sleep_until(next), if !is_due => {}
                 next = work.attend() => if next.is_break() { break },
             }

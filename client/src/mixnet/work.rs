@@ -26,9 +26,6 @@ use crate::Error;
 
 /// When the engine has nothing to do.
 const LATER: Duration = Duration::from_secs(3600);
-/// Frames that are read for each packet that is sent, if they are there. A packet of cover comes back as three, which would pile up
-/// while packets are always due; and without a limit whoever floods the client could stop its cover.
-pub(super) const READS_PER_PACKET: usize = 8;
 /// Between looks for idle streams: at most, and at least.
 const INSPECTION: Duration = Duration::from_secs(10);
 const SHORTEST_INSPECTION: Duration = Duration::from_millis(10);
@@ -119,7 +116,13 @@ impl Work {
     }
 
     /// When to ask for [`Self::next_packet`].
-    pub(super) fn due(&self) -> Instant {
+    pub(super) async fn due(&mut self) -> Instant {
+        // By itself the runtime looks at its sockets and timers after a number of steps, however long they take. Where a packet
+        // is always due, that is once in many seconds.
+        if self.turn_began.elapsed() > TURN {
+            yield_now().await;
+            self.turn_began = Instant::now();
+        }
         self.streams.started + self.engine.deadline().unwrap_or(self.now() + LATER)
     }
 
@@ -136,15 +139,6 @@ impl Work {
             );
         }
         Some(packet)
-    }
-
-    /// Lets the runtime look at its sockets and timers. It does so by itself after a number of steps, however long they take:
-    /// where a packet is always due, that was seen to be once in many seconds.
-    pub(super) async fn take_turns(&mut self) {
-        if self.turn_began.elapsed() > TURN {
-            yield_now().await;
-            self.turn_began = Instant::now();
-        }
     }
 
     /// Takes what the gateway has delivered.

@@ -150,13 +150,16 @@ async fn a_client_whose_packets_are_always_due_leaves_the_program_its_timers() {
     config.traffic.message_sending_average_delay = Duration::from_millis(1);
     let builder = quiet().debug_config(config).custom_gateway_transceiver(Box::new(Instead(gateway, Box::new(slowly))));
     let _client = network.connect(builder).await.unwrap();
-    let mut before = 0;
-    while before < 20 {
-        tokio::time::sleep(Duration::from_millis(1)).await;
-        let between = sent.load(Ordering::Relaxed) - before;
-        assert!(between < 10, "{between} packets before the timer was looked at");
-        before += between;
-    }
+    in_time(async {
+        let mut before = 0;
+        while before < 20 {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            let between = sent.load(Ordering::Relaxed) - before;
+            assert!(between < 10, "{between} packets before the timer was looked at");
+            before += between;
+        }
+    })
+    .await;
 }
 
 #[tokio::test]
