@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures::StreamExt;
+use futures::future::join_all;
 use localnet::{Localnet, Setup};
 use nym_network::{ApiUrl, NymNetworkDetails};
 use nym_sdk::DebugConfig;
@@ -53,7 +54,12 @@ async fn all_follow(network: &Localnet, client: &MixnetClient) {
 }
 
 /// Messages are sent before, during and after an event, and each arrives once.
-async fn nothing_is_lost(from: &MixnetClient, to: &mut MixnetClient, event: impl Future<Output = ()>) {
+async fn nothing_is_lost(
+    network: &Localnet,
+    from: &MixnetClient,
+    to: &mut MixnetClient,
+    event: impl Future<Output = ()>,
+) {
     let (address, mut missing) = (*to.nym_address(), BTreeSet::new());
     let mut send = async || {
         let message = rand::random::<[u8; 16]>().to_vec();
@@ -67,7 +73,10 @@ async fn nothing_is_lost(from: &MixnetClient, to: &mut MixnetClient, event: impl
     }
     send().await;
     while !missing.is_empty() {
-        let received = timeout(PATIENCE, to.next()).await.unwrap_or_else(|_| panic!("{} are lost", missing.len()));
+        let Ok(received) = timeout(PATIENCE, to.next()).await else {
+            let counts = join_all(network.nodes.iter().map(localnet::Node::packets)).await;
+            panic!("{} are lost; the nodes have counted {counts:?}", missing.len())
+        };
         assert!(missing.remove(&received.unwrap().message), "a message has come twice");
     }
 }
@@ -80,7 +89,7 @@ async fn keys_rotate(network: &Localnet, from: &MixnetClient, to: &mut MixnetCli
             localnet::next_epoch(network).await.unwrap();
             all_follow(network, from).await;
         };
-        nothing_is_lost(from, to, turn).await;
+        nothing_is_lost(network, from, to, turn).await;
     }
     assert!(network.nodes[0].key_rotation().await.unwrap() > before);
 }
@@ -103,12 +112,12 @@ async fn epochs_and_keys_change_without_loss_whether_the_nym_api_is_current_stal
         Some(answer)
     });
     keys_rotate(&network, &alice, &mut bob).await;
-    nothing_is_lost(&client(&network, &details, "carol").await, &mut bob, async {}).await;
+    nothing_is_lost(&network, &client(&network, &details, "carol").await, &mut bob, async {}).await;
 
     api.is_away();
     network.signer(1).stop().await;
     keys_rotate(&network, &alice, &mut bob).await;
-    nothing_is_lost(&client(&network, &details, "dave").await, &mut bob, async {}).await;
+    nothing_is_lost(&network, &client(&network, &details, "dave").await, &mut bob, async {}).await;
     tokio::join!(alice.disconnect(), bob.disconnect());
     network.discard().await.unwrap();
 }
@@ -130,7 +139,8 @@ async fn messages_flow_while_the_chain_is_away_for_an_hour() {
     let (alice, mut bob) = (client(&network, &details, "alice").await, client(&network, &details, "bob").await);
     all_follow(&network, &alice).await;
 
-    nothing_is_lost(&alice, &mut bob, async { tokio::task::spawn_blocking(|| drop(chain)).await.unwrap() }).await;
+    nothing_is_lost(&network, &alice, &mut bob, async { tokio::task::spawn_blocking(|| drop(chain)).await.unwrap() })
+        .await;
     assert!(network.queries().height().await.is_err());
     // The hour passes in what a client has stored, and on the chain's clock. Bob and the nodes run through it.
     let (read_at, file) = (alice.network_status().read_at, network.path("alice/topology.json"));
@@ -140,8 +150,8 @@ async fn messages_flow_while_the_chain_is_away_for_an_hour() {
     std::fs::write(&file, stored.to_string()).unwrap();
     let mut alice = client(&network, &details, "alice").await;
     assert!(alice.network_status().age().as_secs() >= HOUR, "{}", alice.network_status());
-    nothing_is_lost(&alice, &mut bob, async {}).await;
-    nothing_is_lost(&bob, &mut alice, async {}).await;
+    nothing_is_lost(&network, &alice, &mut bob, async {}).await;
+    nothing_is_lost(&network, &bob, &mut alice, async {}).await;
 
     let chain = start_chain();
     let later = chain.chain().tip().block.time().0 + i64::try_from(HOUR * 1_000_000_000).unwrap();
@@ -150,7 +160,7 @@ async fn messages_flow_while_the_chain_is_away_for_an_hour() {
         localnet::next_epoch(&network).await.unwrap();
         all_follow(&network, &alice).await;
     };
-    nothing_is_lost(&alice, &mut bob, goes_on).await;
+    nothing_is_lost(&network, &alice, &mut bob, goes_on).await;
     assert!(alice.network_status().age().as_secs() < HOUR);
     tokio::join!(alice.disconnect(), bob.disconnect());
     network.discard().await.unwrap();

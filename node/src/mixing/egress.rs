@@ -180,10 +180,11 @@ impl Link {
     async fn serve(mut self) {
         let (mut rest, mut retry_at, mut failures) = (FIRST_REST, Instant::now(), 0);
         let mut expected_until = Instant::now();
-        while let Some(first) = self.next().await {
+        let mut batch = Vec::new();
+        while !batch.is_empty() || self.next(&mut batch, 1).await {
             // What comes too late helps nobody: its sender has sent it once more.
             if Instant::now() < retry_at {
-                self.context.counters.drop_packets(DropReason::Unreachable, 1);
+                self.give_up(&mut batch);
                 continue;
             }
             let mut connected = self.connect(failures).await;
@@ -194,14 +195,15 @@ impl Link {
             match connected {
                 Ok(connection) => {
                     rest = FIRST_REST;
-                    if let Err(error) = self.write(connection, first).await {
+                    if let Err(error) = self.write(connection, &mut batch).await {
                         tracing::debug!(address = %self.address, %error, "a connection to another node ended");
+                        self.give_up(&mut batch);
                     }
                     expected_until = Instant::now() + RESTART_PATIENCE;
                 }
                 Err(error) => {
                     tracing::debug!(address = %self.address, %error, "another node does not answer");
-                    self.context.counters.drop_packets(DropReason::Unreachable, 1);
+                    self.give_up(&mut batch);
                     failures += 1;
                     retry_at = Instant::now() + rest;
                     rest = LONGEST_REST.min(2 * rest);
@@ -210,9 +212,14 @@ impl Link {
         }
     }
 
-    /// The next packet; none if the link has been idle for long or nobody can send any more.
-    async fn next(&mut self) -> Option<Bytes> {
-        timeout(IDLE, self.queue.recv()).await.unwrap_or(None)
+    /// Takes up to `most` packets; false if the link has been idle for long or nobody can send any more.
+    async fn next(&mut self, batch: &mut Vec<Bytes>, most: usize) -> bool {
+        matches!(timeout(IDLE, self.queue.recv_many(batch, most)).await, Ok(1..))
+    }
+
+    fn give_up(&self, batch: &mut Vec<Bytes>) {
+        self.context.counters.drop_packets(DropReason::Unreachable, batch.len());
+        batch.clear();
     }
 
     /// Where several nodes claim to answer, each failure is followed by the next one's turn. A node that announces a key is
@@ -241,14 +248,15 @@ impl Link {
         }
     }
 
-    /// Writes packets until the other side closes or has another key, or nothing comes for long.
-    async fn write(&mut self, connection: Connection, first: Bytes) -> Result<(), LinkError> {
+    /// Writes packets until the other side closes or has another key, or nothing comes for long. What is not written stays in
+    /// `batch`: another key is only noticed when there are packets, and they belong on the next connection.
+    async fn write(&mut self, connection: Connection, batch: &mut Vec<Bytes>) -> Result<(), LinkError> {
         let Connection { stream, mut encryption } = connection;
         let (mut reader, mut writer) = stream.into_split();
         let mut nothing = [0];
         // The other side never writes: whatever is read is the end.
         let mut closed = pin!(reader.read(&mut nothing));
-        let (mut batch, mut sealed) = (vec![first], Vec::new());
+        let mut sealed = Vec::new();
         while self.is_current(encryption.as_ref()) {
             let mut bytes = batch.concat();
             if let Some((_, sealer)) = &mut encryption {
@@ -256,22 +264,17 @@ impl Link {
                 sealer.seal(&bytes, &mut sealed)?;
                 std::mem::swap(&mut bytes, &mut sealed);
             }
-            let written = timeout(WRITE_PATIENCE, writer.write_all(&bytes)).await;
-            if let Err(error) = written.map_err(io::Error::from).flatten() {
-                self.context.counters.drop_packets(DropReason::Unreachable, batch.len());
-                return Err(error.into());
-            }
+            timeout(WRITE_PATIENCE, writer.write_all(&bytes)).await.map_err(io::Error::from)??;
             add(&self.context.counters.sent, batch.len());
             batch.clear();
             tokio::select! {
                 biased;
-                _ = &mut closed => return Ok(()),
-                received = timeout(IDLE, self.queue.recv_many(&mut batch, BATCH)) => if !matches!(received, Ok(1..)) {
-                    return Ok(());
+                _ = &mut closed => break,
+                has_more = self.next(batch, BATCH) => if !has_more {
+                    break;
                 },
             }
         }
-        self.context.counters.drop_packets(DropReason::Unreachable, batch.len());
         Ok(())
     }
 }
@@ -280,6 +283,9 @@ impl Link {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+    use nym_api_requests::directory::NoiseKey;
+    use nym_node_links::answer;
+    use rand::rngs::OsRng;
     use tokio::net::TcpListener;
 
     use super::*;
@@ -320,6 +326,34 @@ mod tests {
         tokio::select! {
             accepted = listener.accept() => assert_eq!(packet(&mut accepted.unwrap().0).await, 3),
             () = next => {}
+        }
+    }
+
+    #[tokio::test]
+    async fn no_packet_is_lost_when_a_next_hop_announces_a_key_and_then_another() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let (next_hops, counters) = (Arc::new(NextHops::new(true)), Arc::<Counters>::default());
+        let egress = Egress::new(Some(SecretKey::generate(&mut OsRng)), next_hops.clone(), counters.clone());
+        egress.send([outgoing(address, 1)]);
+        let (mut stream, _) = listener.accept().await.unwrap();
+        assert_eq!(packet(&mut stream).await, 1);
+        for byte in [2, 3] {
+            let key = SecretKey::generate(&mut OsRng);
+            let announced = NoiseKey { supported_version: 1, x25519_pubkey: key.public_key().to_bytes() };
+            next_hops.replace_agents(&[(address, announced)]);
+            egress.send([outgoing(address, byte)]);
+            assert_eq!(stream.read(&mut [0]).await.unwrap(), 0, "the old connection carries nothing more");
+            assert_eq!(counters.dropped(DropReason::Unreachable), 0);
+
+            (stream, _) = listener.accept().await.unwrap();
+            let (mut opener, _) = answer(&mut stream, &key).await.unwrap();
+            let (mut sealed, mut frame) = (Vec::new(), Vec::new());
+            while frame.is_empty() {
+                assert_ne!(stream.read_buf(&mut sealed).await.unwrap(), 0);
+                opener.open(&sealed, &mut frame).unwrap();
+            }
+            assert_eq!(frame[4], byte);
         }
     }
 
