@@ -223,12 +223,15 @@ impl Link {
     }
 
     /// Where several nodes claim to answer, each failure is followed by the next one's turn. A node that announces a key is
-    /// never sent anything without encryption.
+    /// never sent anything without encryption, nor is one that has left the list while packets waited for it.
     async fn connect(&self, failures: usize) -> Result<Connection, LinkError> {
+        let keys = self.context.next_hops.link_keys(self.address);
+        if keys.is_empty() && !self.context.next_hops.contains(self.address) {
+            return Err(LinkError::Unexpected("it is not listed any more"));
+        }
         let mut stream =
             timeout(CONNECT_PATIENCE, TcpStream::connect(self.address)).await.map_err(io::Error::from)??;
         stream.set_nodelay(true)?;
-        let keys = self.context.next_hops.link_keys(self.address);
         let encryption = match &self.context.key {
             Some(own) if !keys.is_empty() => {
                 let peer = keys[failures % keys.len()];
@@ -355,6 +358,17 @@ mod tests {
             }
             assert_eq!(frame[4], byte);
         }
+    }
+
+    #[tokio::test]
+    async fn a_next_hop_that_has_left_the_list_gets_nothing_in_plain() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (address, counters) = (listener.local_addr().unwrap(), Arc::<Counters>::default());
+        let egress =
+            Egress::new(Some(SecretKey::generate(&mut OsRng)), Arc::new(NextHops::new(false)), counters.clone());
+        egress.send([outgoing(address, 1)]);
+        egress.close().await;
+        assert_eq!((counters.sent(), counters.dropped(DropReason::Unreachable)), (0, 1));
     }
 
     #[tokio::test]
