@@ -50,7 +50,7 @@ pub enum ClientCoreError {
     #[error("what is requested is no gateway: give its identity in base58")]
     UnableToCreatePublicKeyFromGatewayId(#[source] Ed25519RecoveryError),
     /// The gateway is not reached, refuses the client, or cannot be paid.
-    #[error("{source} (gateway {gateway_id})")]
+    #[error("{source} (gateway {gateway_id}){}", source.advice())]
     GatewayClientError {
         /// Its identity.
         gateway_id: String,

@@ -10,6 +10,9 @@ use nym_ticketbooks::TicketbookError;
 use super::{ClientCoreError, Error};
 use crate::mixnet::NodeIdentity;
 
+/// The stage that fails if a gateway is away.
+pub(crate) const CONNECTING: &str = "connecting to the gateway";
+
 /// Why a gateway does not carry the client's packets. A program's own transport may return any of these.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -89,6 +92,16 @@ impl GatewayClientError {
     /// Never: when a gateway knows a ticket already, the client spends the next one.
     pub fn is_ticket_replay(&self) -> bool {
         false
+    }
+
+    /// For the end of the client's error: a client that has a gateway does not look for another by itself.
+    pub(super) fn advice(&self) -> &'static str {
+        match self {
+            Self::Connection { stage: CONNECTING, .. } | Self::Deadline { stage: CONNECTING, .. } => {
+                "; try again later, or request another gateway, which changes the client's address"
+            }
+            _ => "",
+        }
     }
 
     /// As the client's error, which names the gateway.

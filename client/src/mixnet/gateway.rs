@@ -22,7 +22,7 @@ use super::directory::Gateway;
 use super::ed25519::KeyPair;
 use super::storage::Store;
 use super::{GatewayConnection, RawFd};
-use crate::error::{GatewayClientError, GatewayResult};
+use crate::error::{CONNECTING, GatewayClientError, GatewayResult};
 
 /// Longest message of a gateway: the content of the largest packet takes 33 KiB.
 const LONGEST_MESSAGE: usize = 128 << 10;
@@ -31,7 +31,6 @@ const MOST_EARLY: usize = 32 << 20;
 /// For a connection to one of a gateway's addresses.
 const CONNECT_PATIENCE: Duration = Duration::from_secs(10);
 
-const CONNECTING: &str = "connecting to the gateway";
 const REGISTERING: &str = "registering with the gateway";
 const AUTHENTICATING: &str = "authenticating at the gateway";
 const ASKING: &str = "asking the gateway for bandwidth";
@@ -239,7 +238,9 @@ async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
         reason: format!("{address}: {error}"),
     };
     let (scheme, connector) = if access.force_tls {
-        ("wss", Connector::Rustls(Arc::new(nyxd_client::system_trust().map_err(|error| failed(&error))?)))
+        let trust = nyxd_client::system_trust()
+            .map_err(|error| GatewayClientError::Connection { stage: "setting up TLS", reason: error.to_string() })?;
+        ("wss", Connector::Rustls(Arc::new(trust)))
     } else {
         ("ws", Connector::Plain)
     };

@@ -217,6 +217,7 @@ async fn a_client_has_several_gateways_and_moves_only_if_it_may() {
         panic!("{error}")
     };
     assert_eq!(*gateway_id, registered[0].to_string());
+    assert!(error.to_string().contains("request another gateway"), "{error}");
     let mut moved = network.connect(stored().with_gateway_fallback(true)).await.unwrap();
     assert_eq!(*moved.nym_address(), at_second);
     assert_eq!(moved.next().await.unwrap().message, b"to the old address");

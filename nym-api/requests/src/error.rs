@@ -152,7 +152,7 @@ impl FromStr for Consumed {
 
 /// A refusal as a client sees it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{url} answered {status}: {message}")]
+#[error("{url} answered {status}: {message}{}", self.doubt())]
 pub struct ServerError {
     /// What was asked.
     pub url: String,
@@ -164,4 +164,11 @@ pub struct ServerError {
     pub consumed: Option<Consumed>,
     /// The server's words, shortened.
     pub message: String,
+}
+
+impl ServerError {
+    /// A 404 without a cause is what any web server says, and so what a wrong address leads to.
+    fn doubt(&self) -> &'static str {
+        if self.status == 404 && self.code.is_none() { " (no nym-api, or one without this?)" } else { "" }
+    }
 }
