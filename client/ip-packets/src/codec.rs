@@ -3,6 +3,8 @@
 #[cfg(not(target_arch = "wasm32"))]
 mod framed;
 
+use std::num::TryFromIntError;
+
 use bytes::{Buf, Bytes};
 #[cfg(not(target_arch = "wasm32"))]
 pub use framed::{Error, IprPacket, MAX_PACKET_SIZE, MultiIpPacketCodec};
@@ -29,7 +31,7 @@ impl Bundler {
                 self.left = Some(packet);
                 break;
             }
-            append(&mut bundle, &packet);
+            let _is_no_ip_packet = append(&mut bundle, &packet);
         }
         (!bundle.is_empty()).then(|| bundle.into())
     }
@@ -49,9 +51,9 @@ pub fn unbundle(mut bundle: Bytes) -> impl Iterator<Item = Bytes> {
     .fuse()
 }
 
-fn append(bundle: &mut Vec<u8>, packet: &[u8]) {
-    if let Ok(len) = u16::try_from(packet.len()) {
-        bundle.extend_from_slice(&len.to_be_bytes());
-        bundle.extend_from_slice(packet);
-    }
+/// Leaves the bundle as it is if the packet has more than the 65535 bytes that one can have.
+fn append(bundle: &mut Vec<u8>, packet: &[u8]) -> Result<(), TryFromIntError> {
+    bundle.extend_from_slice(&u16::try_from(packet.len())?.to_be_bytes());
+    bundle.extend_from_slice(packet);
+    Ok(())
 }

@@ -35,7 +35,7 @@ impl MultiIpPacketCodec {
     /// A bundle of this packet alone; an empty one for more than the 65535 bytes that a packet can have.
     pub fn bundle_one_packet(packet: Bytes) -> Bytes {
         let mut bundle = Vec::new();
-        append(&mut bundle, &packet);
+        let _is_no_ip_packet = append(&mut bundle, &packet);
         bundle.into()
     }
 
@@ -63,9 +63,8 @@ impl Encoder<IprPacket> for MultiIpPacketCodec {
     fn encode(&mut self, packet: IprPacket, bundle: &mut BytesMut) -> Result<(), Error> {
         let before = self.held.len();
         if let IprPacket::Data(packet) = &packet {
-            u16::try_from(packet.len())
+            append(&mut self.held, packet)
                 .map_err(|_| Error::new(ErrorKind::InvalidInput, "this is too long for an IP packet"))?;
-            append(&mut self.held, packet);
         }
         if packet == IprPacket::Flush || self.held.len() > MAX_PACKET_SIZE {
             // What has no room begins the next bundle; what is too long for any travels alone.
