@@ -54,6 +54,7 @@
 //! Tables are built on first use and shared: 0.5 MiB for a point of G1 and 0.9 MiB for one of G2, in all 4 MiB for the
 //! generators and 3 MiB for a key. They hold public values only.
 
+mod conversions;
 mod date;
 pub mod decoders;
 mod encoding;

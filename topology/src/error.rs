@@ -36,3 +36,18 @@ pub enum TopologyError {
     #[error("the endpoints of the chain do not say the same ({0}): one of them lies or lags behind, name others")]
     Disagreement(String),
 }
+
+impl TopologyError {
+    /// Whether a nym-api's answer, or the whole of the chain's, has not come in time.
+    pub fn is_timeout(&self) -> bool {
+        match self {
+            Self::Api(error) => error.is_timeout(),
+            other => matches!(other, Self::Slow(_)),
+        }
+    }
+
+    /// The status with which a nym-api has refused.
+    pub fn status_code(&self) -> Option<reqwest::StatusCode> {
+        if let Self::Api(error) = self { error.status_code() } else { None }
+    }
+}

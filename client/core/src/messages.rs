@@ -1,5 +1,7 @@
 //! What goes into a client and comes out of one.
 
+use nym_packets::PacketError;
+
 use super::{AnonymousSenderTag, Recipient};
 
 /// A message to be sent.
@@ -67,6 +69,14 @@ pub enum PacketType {
     #[default]
     #[serde(alias = "sphinx")]
     Mix,
+}
+
+impl TryFrom<u8> for PacketType {
+    type Error = PacketError;
+
+    fn try_from(value: u8) -> Result<Self, PacketError> {
+        (value == Self::Mix as u8).then_some(Self::Mix).ok_or(PacketError::UnknownTag { what: "type of packet", value })
+    }
 }
 
 /// A queue. Each gets its turn, so that a long message in one does not hold up those in others.

@@ -21,7 +21,7 @@ use nym_sdk::mixnet::{CredentialStorage, EphemeralCredentialStorage, NymTopology
 use nym_sphinx::acknowledgements::AckKey;
 use nym_statistics_common::clients::ClientStatsSender;
 use nym_task::{ShutdownManager, ShutdownToken};
-use nym_topology::Role;
+use nym_topology::{Role, TopologyError};
 use nym_validator_client::client::{NymApiClient, NymApiClientExt};
 use published_core::error::ClientCoreError;
 use published_core::init::helpers::gateways_for_init;
@@ -85,9 +85,11 @@ async fn a_client_of_nym_apis_goes_on_by_one_when_they_do_not_answer() {
     assert!(with(1).get_rewarded_set().await.is_err() && with(2).get_rewarded_set().await.is_ok());
     let refusing = ClientBuilder::new(format!("{}/elsewhere", good.trim_start_matches("http://"))).unwrap();
     let refusing = refusing.add_url(urls[2].clone()).with_retries(1).build().unwrap();
-    assert_eq!(refusing.get_rewarded_set().await.unwrap_err().status_code().unwrap(), 404);
+    let refusal = TopologyError::from(refusing.get_rewarded_set().await.unwrap_err());
+    assert!(refusal.status_code().unwrap() == 404 && !refusal.is_timeout());
+    assert!(refusal.to_string().contains("no nym-api"), "{refusal}");
     let impatient = NymApiClient::new_with_timeout(silent.parse().unwrap(), Duration::from_millis(1));
-    assert!(impatient.get_all_described_nodes().await.unwrap_err().is_timeout());
+    assert!(TopologyError::from(impatient.get_all_described_nodes().await.unwrap_err()).is_timeout());
     ClientBuilder::new_with_urls(Vec::new()).unwrap_err();
     builder.with_user_agent("two\nlines").build().unwrap_err();
 }

@@ -9,8 +9,10 @@ use nym_ecash::{
     CoinIndexProof, DealtKeys, PreparedKey, SecretKeyAuth, issue, sign_coin_indices, sign_expiration_dates, verify,
 };
 use nym_ecash_time::ecash_today_date;
+use nym_ip_packet_requests::v8::request::{Protocol, ServiceProviderType};
 use nym_sdk::mixnet::{NymTopology, OnDiskPersistent, Socks5, StoragePaths, ed25519, x25519};
 use nym_sdk::{ClientCoreError, Error};
+use nym_sphinx::params::PacketType;
 use nym_topology::{EpochRewardedSet, NymRouteProvider, NymTopologyError, Role, RoutingNode, SupportedRoles};
 use rand::rngs::OsRng;
 use serde_json::{Value, from_value, json};
@@ -115,6 +117,21 @@ fn an_entry_is_a_url_of_a_host_alone_and_ipv6_comes_first_if_preferred() {
 }
 
 #[test]
+fn roles_services_and_types_of_packets_have_their_published_bytes() {
+    let (bytes, roles): (Vec<_>, Vec<_>) =
+        (0..=u8::MAX).filter_map(|byte| Some((byte, Role::try_from(byte).ok()?))).unzip();
+    assert_eq!(bytes, [0, 1, 2, 3, 4, 128]);
+    assert_eq!(json!(roles), json!(["eg", "l1", "l2", "l3", "xg", "stb"]));
+    assert!(roles.is_sorted() && Role::Standby as u8 == 128);
+
+    let router = Protocol { version: 8, service_provider_type: ServiceProviderType::IpPacketRouter };
+    assert_eq!(Protocol::try_from(&[8, 1]).unwrap(), router);
+    Protocol::try_from(&[8, 3]).unwrap_err();
+    // 2 is Outfox.
+    assert_eq!([0, 1, 2].map(|byte| PacketType::try_from(byte).ok()), [Some(PacketType::Mix), None, None]);
+}
+
+#[test]
 fn what_socks5_settings_leave_out_is_anonymous_and_a_typo_is_refused() {
     let mut written = json!({"bind_address": "127.0.0.1:1080", "provider_mix_address": "any"});
     assert_eq!(from_value::<Socks5>(written.clone()).unwrap(), Socks5::new("any"));
@@ -138,6 +155,7 @@ fn a_ticketbook_is_bought_and_spent_by_hand() {
         let day = last_day.first_spending_day().unwrap();
         let answer = issue(key, &body.inner_sign_request, &body.ecash_pubkey, last_day, kind, day).unwrap();
         let answer = BlindedSignature::try_from_bs58(answer.to_bs58()).unwrap();
+        assert_eq!(BlindedSignature::try_from(&answer.to_bytes()[..]).unwrap(), answer);
         pending.unblind_signature(&master, &data, answer, *index).unwrap_err();
         pending.unblind_signature(&key.verification_key(), &data, answer, *index).unwrap()
     };

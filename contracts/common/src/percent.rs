@@ -1,9 +1,10 @@
 //! A share of a whole.
 
 use std::fmt;
+use std::ops::{Deref, Mul};
 use std::str::FromStr;
 
-use cosmwasm_std::{Decimal, StdError, Uint128};
+use cosmwasm_std::{Decimal, Fraction, OverflowError, StdError, Uint128};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use thiserror::Error;
@@ -72,6 +73,27 @@ impl Percent {
         u8::try_from(Uint128::new(100).mul_floor(self.0).u128()).unwrap_or(100)
     }
 
+    /// The nearest whole hundredth; halves go up.
+    #[must_use]
+    pub fn round_to_two_decimal_places(&self) -> Self {
+        let hundredth = Decimal::percent(1);
+        Percent((self.0 / hundredth + Decimal::percent(50)).floor() * hundredth)
+    }
+
+    /// The mean of two, rounded down in the 18th place.
+    #[must_use]
+    pub fn average(&self, other: &Self) -> Self {
+        Percent((self.0 + other.0) / Uint128::new(2))
+    }
+
+    /// The share taken of itself so many times.
+    ///
+    /// # Errors
+    /// Never, since no power exceeds the whole; the published signature has them.
+    pub fn checked_pow(&self, exponent: u32) -> Result<Self, OverflowError> {
+        self.0.checked_pow(exponent).map(Percent)
+    }
+
     /// Whether it is nothing.
     #[must_use]
     pub fn is_zero(self) -> bool {
@@ -96,6 +118,45 @@ impl TryFrom<Decimal> for Percent {
 impl From<Percent> for Decimal {
     fn from(percent: Percent) -> Self {
         percent.0
+    }
+}
+
+impl Deref for Percent {
+    type Target = Decimal;
+
+    fn deref(&self) -> &Decimal {
+        &self.0
+    }
+}
+
+impl Mul<Decimal> for Percent {
+    type Output = Decimal;
+
+    fn mul(self, whole: Decimal) -> Decimal {
+        self.0 * whole
+    }
+}
+
+impl Mul<Percent> for Decimal {
+    type Output = Decimal;
+
+    fn mul(self, share: Percent) -> Decimal {
+        share * self
+    }
+}
+
+impl Fraction<Uint128> for Percent {
+    fn numerator(&self) -> Uint128 {
+        self.0.numerator()
+    }
+
+    fn denominator(&self) -> Uint128 {
+        self.0.denominator()
+    }
+
+    /// Only the whole has an inverse that is a share.
+    fn inv(&self) -> Option<Self> {
+        self.is_hundred().then_some(*self)
     }
 }
 
@@ -138,6 +199,19 @@ mod tests {
         for wrong in [r#""1.1""#, r#""1.000000000000000001""#, "0.2", r#"".5""#, r#""0.1000000000000000000""#] {
             assert!(from_json::<Percent>(wrong).is_err(), "{wrong} was taken");
         }
+    }
+
+    #[test]
+    fn what_is_computed_of_shares_stays_within_the_whole() {
+        let share = |text: &str| text.parse::<Percent>().unwrap();
+        for (exact, rounded) in [("0.124999999999999999", "0.12"), ("0.125", "0.13"), ("0.995", "1"), ("1", "1")] {
+            assert_eq!(share(exact).round_to_two_decimal_places(), share(rounded));
+        }
+        assert_eq!(share("1").average(&share("0.999999999999999999")), share("0.999999999999999999"));
+        assert_eq!([0, 3, u32::MAX].map(|n| share("0.5").checked_pow(n).unwrap()), ["1", "0.125", "0"].map(share));
+        assert_eq!(["0", "0.999999999999999999", "1"].map(|text| share(text).inv()), [None, None, Some(share("1"))]);
+        assert_eq!(Uint128::new(999).mul_floor(share("0.1")).u128(), 99);
+        assert_eq!(Decimal::percent(300) * share("0.5"), Decimal::percent(150));
     }
 
     #[test]

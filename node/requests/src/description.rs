@@ -1,5 +1,6 @@
 //! What a node says of itself over HTTP (5.1, 5.2). Members keep their order: the signature is over the text.
 
+use std::fmt;
 use std::net::IpAddr;
 
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
@@ -104,6 +105,14 @@ pub struct BuildInformation {
     pub rustc_channel: String,
     pub cargo_profile: String,
     pub cargo_triple: String,
+}
+
+impl fmt::Display for BuildInformation {
+    /// One line, for people.
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { binary_name, build_version, commit_sha, build_timestamp, .. } = self;
+        write!(formatter, "{binary_name} {build_version} (commit {commit_sha}, built {build_timestamp})")
+    }
 }
 
 impl BuildInformation {

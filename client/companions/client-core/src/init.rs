@@ -7,7 +7,8 @@ pub mod helpers {
     use nym_validator_client::nym_api::NymApiClientExt;
 
     /// The gateways that a nym-api lists with so many percent at least; only with `ignore_epoch_roles` those that can mix, too.
-    /// All nodes of a localnet can, so it has none without that. Nothing is verified. Without an answer it goes on to the next nym-api, `retries` times or else three.
+    /// All nodes of a localnet can, so it has none without that. Nothing is verified. Without an answer it goes on to the next
+    /// nym-api, `retries` times or else three.
     ///
     /// # Errors
     /// [`ClientCoreError::ListOfNymApisIsEmpty`], [`ClientCoreError::NymApiQueryFailure`].

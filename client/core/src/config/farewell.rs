@@ -131,6 +131,14 @@ impl std::str::FromStr for SessionType {
     }
 }
 
+impl TryFrom<&str> for SessionType {
+    type Error = serde::de::value::Error;
+
+    fn try_from(name: &str) -> Result<Self, Self::Error> {
+        name.parse()
+    }
+}
+
 impl std::fmt::Display for SessionType {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         std::fmt::Debug::fmt(self, formatter)

@@ -6,6 +6,7 @@ use std::fmt;
 use bincode::Options;
 use bytes::Bytes;
 use nym_client_core::ReconstructedMessage;
+use nym_packets::PacketError;
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
@@ -35,6 +36,24 @@ pub enum ServiceProviderType {
     NetworkRequester,
     IpPacketRouter,
     Authenticator,
+}
+
+impl TryFrom<&[u8; 2]> for Protocol {
+    type Error = PacketError;
+
+    /// From the first bytes of a message.
+    fn try_from(&[version, service]: &[u8; 2]) -> Result<Self, PacketError> {
+        Ok(Self { version, service_provider_type: service.try_into()? })
+    }
+}
+
+impl TryFrom<u8> for ServiceProviderType {
+    type Error = PacketError;
+
+    fn try_from(value: u8) -> Result<Self, PacketError> {
+        let all = [Self::NetworkRequester, Self::IpPacketRouter, Self::Authenticator];
+        all.get(usize::from(value)).copied().ok_or(PacketError::UnknownTag { what: "service of a node", value })
+    }
 }
 
 /// What a message says.

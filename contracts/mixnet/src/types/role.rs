@@ -3,31 +3,33 @@
 use std::fmt;
 
 use cosmwasm_schema::cw_serde;
+use cosmwasm_std::StdError;
 
 use super::{EpochId, NodeId};
 
 /// The role of a node in an epoch.
 #[cw_serde]
-#[derive(Copy, Eq, Hash)]
+#[derive(Copy, Eq, Hash, PartialOrd)]
+#[repr(u8)]
 pub enum Role {
     /// Takes packets from clients.
     #[serde(rename = "eg", alias = "entry", alias = "entry_gateway")]
-    EntryGateway,
+    EntryGateway = 0,
     /// First mixing layer.
     #[serde(rename = "l1", alias = "layer1")]
-    Layer1,
+    Layer1 = 1,
     /// Second mixing layer.
     #[serde(rename = "l2", alias = "layer2")]
-    Layer2,
+    Layer2 = 2,
     /// Third mixing layer.
     #[serde(rename = "l3", alias = "layer3")]
-    Layer3,
+    Layer3 = 3,
     /// Hands packets to the outside.
     #[serde(rename = "xg", alias = "exit", alias = "exit_gateway")]
-    ExitGateway,
+    ExitGateway = 4,
     /// Ready to replace others.
     #[serde(rename = "stb", alias = "standby")]
-    Standby,
+    Standby = 128,
 }
 
 impl Role {
@@ -39,6 +41,12 @@ impl Role {
     #[must_use]
     pub const fn first() -> Role {
         Role::ExitGateway
+    }
+
+    /// Whether this is that one.
+    #[must_use]
+    pub fn is_first(&self) -> bool {
+        *self == Role::first()
     }
 
     /// The role that is assigned after this one; `None` after the last.
@@ -57,14 +65,7 @@ impl Role {
     /// The byte that stands for the role in storage keys.
     #[must_use]
     pub const fn storage_byte(self) -> u8 {
-        match self {
-            Role::EntryGateway => 0,
-            Role::Layer1 => 1,
-            Role::Layer2 => 2,
-            Role::Layer3 => 3,
-            Role::ExitGateway => 4,
-            Role::Standby => 128,
-        }
+        self as u8
     }
 
     /// Whether nodes of this role do the work of an active node.
@@ -83,6 +84,16 @@ impl Role {
     #[must_use]
     pub const fn is_mixnode(self) -> bool {
         matches!(self, Role::Layer1 | Role::Layer2 | Role::Layer3)
+    }
+}
+
+impl TryFrom<u8> for Role {
+    type Error = StdError;
+
+    /// The reverse of [`Role::storage_byte`].
+    fn try_from(byte: u8) -> Result<Self, StdError> {
+        let role = Role::IN_ORDER_OF_ASSIGNMENT.into_iter().find(|role| role.storage_byte() == byte);
+        role.ok_or_else(|| StdError::generic_err(format!("{byte} is no role")))
     }
 }
 
