@@ -13,6 +13,7 @@
 //! ```
 
 mod files;
+mod lock;
 pub mod pem;
 mod secret;
 pub mod settings;
@@ -20,5 +21,6 @@ pub mod settings;
 pub use files::{
     FileError, create_private, failed, owner_only, read, warn_if_others_can_read, wipe, write_private, write_public,
 };
+pub use lock::FileLock;
 pub use pem::{ED25519, KeyFileError, KeyKind, X25519};
 pub use secret::{Secret, empty_is_none};

@@ -1,6 +1,6 @@
 //! `nym-node run`.
 
-use std::fs::{File, TryLockError, create_dir_all};
+use std::fs::create_dir_all;
 use std::net::IpAddr;
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use nym_exits::policy::source_addresses;
+use nym_keyfiles::FileLock;
 use nym_network::Network;
 use nym_node::{Config, Node, NodeKeys};
 use nym_program::{Format, end_of_stdin, stop_signal};
@@ -119,19 +120,13 @@ impl Run {
 }
 
 /// Two nodes with the same keys would take each other's packets.
-fn lock(data: &Path) -> anyhow::Result<File> {
-    let file = data.join("lock");
-    let lock = File::create(&file).with_context(|| format!("cannot write {}", file.display()))?;
-    match lock.try_lock() {
-        Ok(()) => Ok(lock),
-        Err(TryLockError::WouldBlock) => {
-            bail!(
-                "another nym-node runs with {}: stop it, or give this one a name or folder of its own (--id, --folder)",
-                data.display()
-            )
-        }
-        Err(TryLockError::Error(error)) => Err(error).with_context(|| format!("cannot lock {}", file.display())),
-    }
+fn lock(data: &Path) -> anyhow::Result<FileLock> {
+    FileLock::try_new(&data.join("lock"))?.with_context(|| {
+        format!(
+            "another nym-node runs with {}: stop it, or give this one a name or folder of its own (--id, --folder)",
+            data.display()
+        )
+    })
 }
 
 /// Adds what follows from the network and the machine.

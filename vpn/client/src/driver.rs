@@ -3,10 +3,10 @@
 
 use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
-use std::fs::File;
 use std::sync::Arc;
 use std::time::Duration;
 
+use nym_keyfiles::FileLock;
 use nym_topology::Topology;
 use nyxd_client::machine_time;
 use rand::rngs::OsRng;
@@ -60,7 +60,7 @@ pub(crate) struct Client {
     machine: RefCell<Machine>,
     way: watch::Sender<Way>,
     began: Instant,
-    _lock: File,
+    _lock: FileLock,
 }
 
 impl Vpn {

@@ -1,11 +1,11 @@
 //! A client's folder, and the settings in it.
 
-use std::fs::{self, File, TryLockError};
+use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::{failed, owner_only, write_private};
+use nym_keyfiles::{FileLock, failed, write_private};
 use serde::{Deserialize, Serialize};
 
 use crate::gateways::Choice;
@@ -93,13 +93,7 @@ impl Home {
     }
 
     /// Nobody else pays gateways from this folder until the result is dropped.
-    pub(crate) fn lock(&self) -> Result<File> {
-        let path = self.path("lock");
-        let file = owner_only().create(true).append(true).open(&path).map_err(failed("open", &path))?;
-        match file.try_lock() {
-            Ok(()) => Ok(file),
-            Err(TryLockError::WouldBlock) => Err(Error::InUse(self.0.clone())),
-            Err(TryLockError::Error(error)) => Err(failed("lock", &path)(error).into()),
-        }
+    pub(crate) fn lock(&self) -> Result<FileLock> {
+        FileLock::try_new(&self.path("lock"))?.ok_or_else(|| Error::InUse(self.0.clone()))
     }
 }

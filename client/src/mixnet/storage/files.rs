@@ -1,11 +1,11 @@
 //! The storage in a folder.
 
-use std::fs::{self, File, TryLockError};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use nym_credential_storage::ReadyStorage;
-use nym_keyfiles::{failed, owner_only};
+use nym_keyfiles::{FileLock, failed};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{CommonClientPaths, GatewaysDetails, MixnetClientStorage, OnDiskKeys, ReplyStorage};
@@ -23,14 +23,14 @@ pub struct OnDiskPersistent {
     /// The file of `gateways`; if they have none, that of `replies`.
     registrations: PathBuf,
     /// Locked as long as a clone of this is there. Without it each [`Claim`] locks the file.
-    lock: Option<Arc<File>>,
+    lock: Option<Arc<FileLock>>,
     /// Clones share the lock, so it does not keep them apart.
     one_client: Arc<Semaphore>,
 }
 
 /// The files, in the hands of the one client that runs with them.
 pub(in crate::mixnet) struct Claim {
-    _lock: Arc<File>,
+    _lock: Arc<FileLock>,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -212,14 +212,10 @@ impl MixnetClientStorage for OnDiskPersistent {
     }
 }
 
-fn locked(registrations: &Path) -> Result<Arc<File>> {
+fn locked(registrations: &Path) -> Result<Arc<FileLock>> {
     let path = in_its_folder(&extended(registrations, ".lock"))?;
-    let lock = owner_only().create(true).truncate(false).write(true).open(&path).map_err(failed("open", &path))?;
-    match lock.try_lock() {
-        Ok(()) => Ok(Arc::new(lock)),
-        Err(TryLockError::WouldBlock) => Err(ClientCoreError::StorageInUse(path.with_extension("")).into()),
-        Err(TryLockError::Error(error)) => Err(failed("lock", &path)(error).into()),
-    }
+    let lock = FileLock::try_new(&path)?.ok_or_else(|| ClientCoreError::StorageInUse(path.with_extension("")))?;
+    Ok(Arc::new(lock))
 }
 
 pub(super) fn in_its_folder(file: &Path) -> Result<PathBuf> {

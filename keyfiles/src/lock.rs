@@ -1,0 +1,50 @@
+//! One user of a folder at a time.
+
+use std::fs::{File, TryLockError};
+use std::path::Path;
+
+use crate::{FileError, failed, owner_only};
+
+/// Keeps others, of this process too, from locking the same file until it is dropped or the process ends.
+#[derive(Debug)]
+pub struct FileLock(File);
+
+impl FileLock {
+    /// Locks a file, which is made if it is not there. `None` if somebody else has locked it.
+    ///
+    /// # Errors
+    /// The file cannot be opened, or its file system has no locks.
+    pub fn try_new(path: &Path) -> Result<Option<Self>, FileError> {
+        let file = owner_only().create(true).append(true).open(path).map_err(failed("open", path))?;
+        match file.try_lock() {
+            Ok(()) => Ok(Some(Self(file))),
+            Err(TryLockError::WouldBlock) => Ok(None),
+            Err(TryLockError::Error(error)) => Err(failed("lock", path)(error)),
+        }
+    }
+}
+
+impl Drop for FileLock {
+    fn drop(&mut self) {
+        // Closing is not enough: a program that another thread is just starting has a copy of the descriptor.
+        let _ends_with_the_last_copy = self.0.unlock();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+    use super::*;
+
+    #[test]
+    fn a_lock_ends_when_it_is_dropped_whoever_has_a_copy_of_its_descriptor() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("lock");
+        let lock = FileLock::try_new(&path).unwrap().unwrap();
+        assert!(FileLock::try_new(&path).unwrap().is_none());
+        let _of_a_child = lock.0.try_clone().unwrap();
+        drop(lock);
+        assert!(FileLock::try_new(&path).unwrap().is_some());
+    }
+}
