@@ -22,17 +22,25 @@ const MOST_ASKED: usize = 1000;
 const PATIENCE: Duration = Duration::from_secs(15);
 /// Until a node that has answered is asked again, as published ones are, whose descriptions no nym-api passes on.
 const REST: Duration = Duration::from_secs(3600);
-/// The same for one that has not.
+/// The same for one that has failed to, twice in a row.
 const SHORT_REST: Duration = Duration::from_secs(300);
 
 /// The last word of each node.
 #[derive(Debug, Default)]
 pub(crate) struct Descriptions {
     said: BTreeMap<NodeId, (SignedDescription, Announcement)>,
-    /// Until when a node is not asked, and in which rotation that was.
-    asked: HashMap<NodeId, (Instant, u32)>,
+    asked: HashMap<NodeId, Question>,
     /// What each nym-api adds: where nodes answer, and how well they work.
     hints: Vec<HashMap<NodeId, (Option<IpAddr>, Percent)>>,
+}
+
+/// The last one to a node.
+#[derive(Debug)]
+struct Question {
+    rotation: u32,
+    has_failed: bool,
+    /// No other follows before, unless the rotation changes.
+    rest_until: Instant,
 }
 
 impl Descriptions {
@@ -73,33 +81,64 @@ impl Descriptions {
         }
     }
 
-    /// Asks those themselves of whom no nym-api has everything, first those that have a role.
+    /// Asks those themselves of whom no nym-api has everything: first those that have a role, and last those that have failed to answer.
     pub(crate) async fn complete(&mut self, registry: &Registry, rotation: u32, asker: &Asker) {
+        self.complete_until(tokio::time::sleep(PATIENCE), registry, rotation, asker).await;
+    }
+
+    async fn complete_until(
+        &mut self,
+        end: impl Future<Output = ()>,
+        registry: &Registry,
+        rotation: u32,
+        asker: &Asker,
+    ) {
         let now = Instant::now();
-        let is_whole = |node_id: &NodeId| matches!(self.said.get(node_id), Some((SignedDescription::Whole(_), _)));
-        let is_known = |node_id: &NodeId| is_whole(node_id) && self.has_key(node_id, rotation);
-        let may_rest = |node_id| self.asked.get(node_id).is_some_and(|(rest, of)| now < *rest && *of == rotation);
-        let missing = registry.bonds.iter().filter(|(node_id, _)| !is_known(node_id) && !may_rest(*node_id));
-        let mut missing: Vec<_> = missing.collect();
-        missing.sort_by_key(|(node_id, _)| !registry.roles.contains_key(node_id));
-        let ask = |(node_id, bond)| async move { (node_id, bond, Asker::patiently(ask(asker, bond)).await) };
-        let questions: Vec<_> = missing.into_iter().take(MOST_ASKED).map(ask).collect();
-        let answers = futures::stream::iter(questions).buffer_unordered(AT_ONCE);
-        let mut answers = Box::pin(answers.take_until(tokio::time::sleep(PATIENCE)));
-        while let Some((node_id, bond, answer)) = answers.next().await {
+        let mut missing = self.missing(registry, rotation, now);
+        let ask = |&(node_id, bond)| async move { (node_id, Asker::patiently(ask(asker, bond)).await) };
+        let mut questions = missing.iter().map(ask).collect::<Vec<_>>().into_iter();
+        let answers = futures::stream::iter(&mut questions).buffer_unordered(AT_ONCE).take_until(end);
+        let mut answers: HashMap<_, _> = answers.collect().await;
+        // A question that the end has cut off has failed: else hosts that stall would take all places at every reading.
+        missing.truncate(missing.len() - questions.len());
+        for (node_id, bond) in missing {
+            let answer = answers.remove(&node_id).unwrap_or(Err(AskingError::Slow));
+            let has_failed = answer.is_err();
             let rest = match answer {
                 Ok(said) => {
-                    self.learn(*node_id, bond, &said, asker);
+                    self.learn(node_id, bond, &said, asker);
                     // One that has not heard of the rotation yet will tell its key in a moment.
-                    if self.has_key(node_id, rotation) { REST } else { Duration::ZERO }
+                    if self.has_key(&node_id, rotation) { REST } else { Duration::ZERO }
                 }
                 Err(error) => {
                     tracing::debug!(node_id, %error, "a node does not describe itself");
-                    SHORT_REST
+                    // One that was just restarting shall not be without packets for minutes.
+                    if self.has_failed(node_id, rotation) { SHORT_REST } else { Duration::ZERO }
                 }
             };
-            self.asked.insert(*node_id, (now + rest, rotation));
+            self.asked.insert(node_id, Question { rotation, has_failed, rest_until: now + rest });
         }
+    }
+
+    /// Whom to ask, in this order.
+    fn missing<'a>(&self, registry: &'a Registry, rotation: u32, now: Instant) -> Vec<(NodeId, &'a NymNode)> {
+        let is_whole = |node_id| matches!(self.said.get(&node_id), Some((SignedDescription::Whole(_), _)));
+        let is_known = |node_id| is_whole(node_id) && self.has_key(&node_id, rotation);
+        let may_rest = |node_id| self.last_question(node_id, rotation).is_some_and(|last| now < last.rest_until);
+        let bonds = registry.bonds.iter().map(|(node_id, bond)| (*node_id, bond));
+        let mut missing: Vec<_> = bonds.filter(|(node_id, _)| !is_known(*node_id) && !may_rest(*node_id)).collect();
+        missing
+            .sort_by_key(|(node_id, _)| (!registry.roles.contains_key(node_id), self.has_failed(*node_id, rotation)));
+        missing.truncate(MOST_ASKED);
+        missing
+    }
+
+    fn last_question(&self, node_id: NodeId, rotation: u32) -> Option<&Question> {
+        self.asked.get(&node_id).filter(|last| last.rotation == rotation)
+    }
+
+    fn has_failed(&self, node_id: NodeId, rotation: u32) -> bool {
+        self.last_question(node_id, rotation).is_some_and(|last| last.has_failed)
     }
 
     fn has_key(&self, node_id: &NodeId, rotation: u32) -> bool {
@@ -192,6 +231,7 @@ mod tests {
     use ed25519_dalek::SigningKey;
     use nym_node_requests::{HostInformation, HostKeys, Roles, Signed, SphinxPublicKey, Websockets};
     use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState, Role};
+    use tokio::net::TcpListener;
 
     use super::*;
     use crate::chain::Epoch;
@@ -210,6 +250,13 @@ mod tests {
         let key_rotation = KeyRotationState { validity_epochs: 24, initial_epoch_id: 0 };
         let roles = BTreeMap::from([(1, Role::Layer1)]);
         Registry { epoch: Epoch { interval, key_rotation }, roles, bonds: [1, 2, 3].map(bond).into() }
+    }
+
+    async fn bonded_at_a_listener(nodes: NodeId) -> (TcpListener, Registry) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let custom_http_port = Some(listener.local_addr().unwrap().port());
+        let bond = NymNode { host: "127.0.0.1".into(), custom_http_port, identity_key: String::new() };
+        (listener, Registry { bonds: (1..=nodes).map(|node_id| (node_id, bond.clone())).collect(), ..registry() })
     }
 
     /// What a node says at a time: its address is that of another, and its packet key that of a rotation.
@@ -272,6 +319,40 @@ mod tests {
         let nodes = known.nodes(&registry(), 0);
         let [node] = &nodes[..] else { panic!("{nodes:?}") };
         assert_eq!((node.node_id, node.performance), (2, Percent::from_percentage_value(90).unwrap()));
+    }
+
+    #[tokio::test]
+    async fn a_node_that_fails_to_answer_is_asked_once_more_and_then_left_alone() {
+        let (listener, registry) = bonded_at_a_listener(1).await;
+        let (mut known, asker) = (Descriptions::default(), Asker::new("test", true));
+        for (rotation, is_asked) in [(0, true), (0, true), (0, false), (1, true), (1, true), (1, false)] {
+            let mut was_asked = false;
+            let hanging_up = async {
+                loop {
+                    let _connection = listener.accept().await.unwrap();
+                    was_asked = true;
+                }
+            };
+            tokio::select! {
+                () = known.complete(&registry, rotation, &asker) => {}
+                () = hanging_up => {}
+            }
+            assert_eq!(was_asked, is_asked, "in rotation {rotation}");
+        }
+    }
+
+    #[tokio::test]
+    async fn hosts_that_stall_keep_nobody_from_being_asked() {
+        let (_never_accepting, registry) = bonded_at_a_listener(65).await;
+        let (mut known, asker) = (Descriptions::default(), Asker::new("test", true));
+        let next = |known: &Descriptions| -> Vec<_> {
+            known.missing(&registry, 0, Instant::now()).into_iter().map(|(node_id, _)| node_id).collect()
+        };
+        // Each reading ends as soon as its first 64 questions are under way.
+        known.complete_until(tokio::task::yield_now(), &registry, 0, &asker).await;
+        assert_eq!(next(&known)[..3], [1, 65, 2], "by role, then whoever has not failed");
+        known.complete_until(tokio::task::yield_now(), &registry, 0, &asker).await;
+        assert_eq!(next(&known), [64, 65], "all others have failed twice");
     }
 
     #[test]
