@@ -223,12 +223,11 @@ impl Link {
     }
 
     /// Where several nodes claim to answer, each failure is followed by the next one's turn. A node that announces a key is
-    /// never sent anything without encryption, nor is one that has left the list while packets waited for it.
+    /// never sent anything without encryption, nor is one that has left the list while packets waited for it (but in a local
+    /// network any private address will do).
     async fn connect(&self, failures: usize) -> Result<Connection, LinkError> {
         let keys = self.context.next_hops.link_keys(self.address);
-        if keys.is_empty() && !self.context.next_hops.contains(self.address) {
-            return Err(LinkError::Unexpected("it is not listed any more"));
-        }
+        let keys = keys.ok_or(LinkError::Unexpected("it is not listed any more"))?;
         let mut stream =
             timeout(CONNECT_PATIENCE, TcpStream::connect(self.address)).await.map_err(io::Error::from)??;
         stream.set_nodelay(true)?;
@@ -242,9 +241,9 @@ impl Link {
         Ok(Connection { stream, encryption })
     }
 
-    /// Whether the node still announces what the connection was made with.
+    /// Whether the node is still listed, and announces what the connection was made with.
     fn is_current(&self, encryption: Option<&(LinkKey, Sealer)>) -> bool {
-        let keys = self.context.next_hops.link_keys(self.address);
+        let Some(keys) = self.context.next_hops.link_keys(self.address) else { return false };
         match encryption {
             Some((peer, _)) => keys.contains(peer),
             None => keys.is_empty() || self.context.key.is_none(),
@@ -369,6 +368,20 @@ mod tests {
         egress.send([outgoing(address, 1)]);
         egress.close().await;
         assert_eq!((counters.sent(), counters.dropped(DropReason::Unreachable)), (0, 1));
+    }
+
+    #[tokio::test]
+    async fn the_connection_to_a_next_hop_ends_when_it_has_left_the_list() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (address, next_hops) = (listener.local_addr().unwrap(), Arc::new(NextHops::new(false)));
+        next_hops.replace([address].into_iter());
+        let egress = Egress::new(None, next_hops.clone(), Arc::default());
+        egress.send([outgoing(address, 1)]);
+        let (mut stream, _) = listener.accept().await.unwrap();
+        assert_eq!(packet(&mut stream).await, 1);
+        next_hops.replace([].into_iter());
+        egress.send([outgoing(address, 2)]);
+        assert_eq!(stream.read(&mut [0]).await.unwrap(), 0);
     }
 
     #[tokio::test]

@@ -47,7 +47,7 @@ impl NextHops {
 
     /// Whether packets may go there.
     pub(crate) fn contains(&self, address: SocketAddr) -> bool {
-        let found = self.local && is_private(address.ip().to_canonical())
+        let found = self.is_local(address)
             || self.listed.borrow().keys.contains_key(&canonical(address))
             || self.agents.read().contains_key(&canonical(address));
         if !found {
@@ -77,10 +77,16 @@ impl NextHops {
         self.listed.borrow().ring.clone()
     }
 
-    /// The keys for links to an address; none if they are plain TCP. One of them is that of the node which answers there.
-    pub(crate) fn link_keys(&self, address: SocketAddr) -> Vec<LinkKey> {
+    /// The keys for links to an address, one of which is that of the node which answers there. Empty if links are plain TCP,
+    /// `None` if packets may not go there.
+    pub(crate) fn link_keys(&self, address: SocketAddr) -> Option<Vec<LinkKey>> {
         let of_nodes = self.listed.borrow().keys.get(&canonical(address)).cloned();
-        of_nodes.unwrap_or_else(|| self.agents.read().get(&canonical(address)).copied().into_iter().collect())
+        let of_agent = || self.agents.read().get(&canonical(address)).map(|key| vec![*key]);
+        of_nodes.or_else(of_agent).or_else(|| self.is_local(address).then(Vec::new))
+    }
+
+    fn is_local(&self, address: SocketAddr) -> bool {
+        self.local && is_private(address.ip().to_canonical())
     }
 
     /// Whether a listed node or agent calls with this key.
@@ -203,9 +209,9 @@ mod tests {
         next_hops.replace_agents(&[(agent, key), (plain, key)]);
         next_hops.replace_list(1, &[node("203.0.113.9", None)]);
         assert!(next_hops.contains(agent) && next_hops.knows_caller(&link_key(key).key));
-        assert_eq!([agent, plain].map(|address| next_hops.link_keys(address)), [vec![link_key(key)], vec![]]);
+        assert_eq!([agent, plain].map(|address| next_hops.link_keys(address)), [vec![link_key(key)], vec![]].map(Some));
         next_hops.replace_agents(&[]);
-        assert!(!next_hops.contains(agent));
+        assert!(!next_hops.contains(agent) && next_hops.link_keys(agent).is_none());
     }
 
     #[test]
@@ -218,8 +224,8 @@ mod tests {
         );
         let key = |version, byte| LinkKey { version, key: PublicKey::from_bytes([byte; 32]) };
         let (old, new) = (NoiseVersion::V1, NoiseVersion::V1Uniform);
-        assert_eq!(next_hops.link_keys(at(shared)), [key(old, 1), key(new, 0x81)]);
-        assert_eq!(next_hops.link_keys(at("203.0.113.8")), [key(old, 2)]);
+        assert_eq!(next_hops.link_keys(at(shared)).unwrap(), [key(old, 1), key(new, 0x81)]);
+        assert_eq!(next_hops.link_keys(at("203.0.113.8")).unwrap(), [key(old, 2)]);
         let plain_callers = [shared, own, "203.0.113.7"].map(|ip| next_hops.knows_plain_caller(ip.parse().unwrap()));
         assert_eq!(plain_callers, [Some(true), None, Some(false)]);
         assert_eq!([1, 3].map(|byte| next_hops.knows_caller(&PublicKey::from_bytes([byte; 32]))), [true, false]);
