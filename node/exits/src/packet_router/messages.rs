@@ -1,6 +1,8 @@
 //! Requests out of their frames, and what is answered (4.1 to 4.3).
 
-use nym_ip_packet_requests::v8::request::{ControlRequest, IpPacketRequest, IpPacketRequestData, ServiceProviderType};
+use nym_ip_packet_requests::v8::request::{
+    ControlRequest, IpPacketRequest, IpPacketRequestData, Protocol, ServiceProviderType,
+};
 use nym_ip_packet_requests::v8::response::{
     ConnectFailureReason, ConnectResponse, ConnectResponseReply, ConnectSuccess, ControlResponse,
     DisconnectFailureReason, DisconnectResponse, DisconnectResponseReply, HealthResponse, HealthResponseReply,
@@ -50,10 +52,11 @@ impl Asked {
             Ok(frame) => (Some(frame.stream), frame.sequence, frame.data, v9::VERSION..=v10::VERSION),
             Err(_) => (None, 0, message, v8::VERSION..=v8::VERSION),
         };
-        let &[version, service, ..] = bytes else { return Err(MALFORMED) };
-        if service != ServiceProviderType::IpPacketRouter as u8 {
+        let protocol = bytes.first_chunk::<2>().map(Protocol::try_from);
+        let Some(Ok(Protocol { version, service_provider_type: ServiceProviderType::IpPacketRouter })) = protocol
+        else {
             return Err(MALFORMED);
-        }
+        };
         if !spoken.contains(&version) {
             let way = Way { version: *spoken.end(), stream };
             let reply = InfoResponseReply::VersionMismatch { request_version: version, response_version: way.version };
