@@ -6,7 +6,6 @@ mod gateway;
 use std::path::PathBuf;
 
 pub use client_core::ClientCoreError;
-pub(crate) use gateway::CONNECTING;
 pub use gateway::{BandwidthControllerError, GatewayClientError};
 use nym_ip_packet_requests::session::End;
 use nym_ip_packet_requests::v9::response::{ConnectFailureReason, IpPacketResponseData};

@@ -10,9 +10,6 @@ use nym_ticketbooks::TicketbookError;
 use super::{ClientCoreError, Error};
 use crate::mixnet::NodeIdentity;
 
-/// The stage that fails if a gateway is away.
-pub(crate) const CONNECTING: &str = "connecting to the gateway";
-
 /// Why a gateway does not carry the client's packets. A program's own transport may return any of these.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -49,7 +46,10 @@ pub enum GatewayClientError {
         /// How long it was waited for.
         limit: Duration,
     },
-    /// The connection cannot be made, or broke off.
+    /// No websocket opens at any of the gateway's addresses; this tells of the last one.
+    #[error("connecting to the gateway failed: {0}")]
+    Unreachable(String),
+    /// The connection broke off, or cannot be used.
     #[error("{stage} failed: {reason}")]
     Connection {
         /// What was being done.
@@ -97,9 +97,7 @@ impl GatewayClientError {
     /// For the end of the client's error: a client that has a gateway does not look for another by itself.
     pub(super) fn advice(&self) -> &'static str {
         match self {
-            Self::Connection { stage: CONNECTING, .. } | Self::Deadline { stage: CONNECTING, .. } => {
-                "; try again later, or request another gateway, which changes the client's address"
-            }
+            Self::Unreachable(_) => "; try again later, or request another gateway, which changes the client's address",
             _ => "",
         }
     }

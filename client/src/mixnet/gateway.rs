@@ -22,7 +22,7 @@ use super::directory::Gateway;
 use super::ed25519::KeyPair;
 use super::storage::Store;
 use super::{GatewayConnection, RawFd};
-use crate::error::{CONNECTING, GatewayClientError, GatewayResult};
+use crate::error::{GatewayClientError, GatewayResult};
 
 /// Longest message of a gateway: the content of the largest packet takes 33 KiB.
 const LONGEST_MESSAGE: usize = 128 << 10;
@@ -90,7 +90,8 @@ impl Account {
     /// Goes to the gateway. A client that it does not know, or not any more, registers first.
     ///
     /// # Errors
-    /// [`GatewayClientError::Deadline`] and [`GatewayClientError::Connection`], which name the step, [`GatewayClientError::GatewayError`].
+    /// [`GatewayClientError::Unreachable`], [`GatewayClientError::GatewayError`], and [`GatewayClientError::Deadline`] and
+    /// [`GatewayClientError::Connection`], which name the step.
     pub(super) async fn connect(&mut self) -> GatewayResult<Connection> {
         if let Some(key) = self.key.clone() {
             match self.authenticate(key).await {
@@ -180,7 +181,7 @@ impl Account {
     }
 
     async fn open(&self, stage: &'static str) -> GatewayResult<Conversation> {
-        let mut result = Err(GatewayClientError::Connection { stage, reason: "it announces no address".to_owned() });
+        let mut result = Err(GatewayClientError::Unreachable("it announces no address".to_owned()));
         let addresses = if self.access.force_tls {
             let (host, port) = self.gateway.tls.as_ref().ok_or(GatewayClientError::NoTls)?;
             vec![format!("{host}:{port}")]
@@ -188,7 +189,7 @@ impl Account {
             self.gateway.addresses.iter().map(ToString::to_string).collect()
         };
         for address in addresses {
-            result = within(CONNECTING, CONNECT_PATIENCE, open(address, &self.access)).await;
+            result = open(address, &self.access).await;
             if result.is_ok() {
                 break;
             }
@@ -233,10 +234,7 @@ impl std::fmt::Debug for Access {
 
 /// A websocket at a host and port.
 async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
-    let failed = |error: &dyn Display| GatewayClientError::Connection {
-        stage: CONNECTING,
-        reason: format!("{address}: {error}"),
-    };
+    let failed = |error: &dyn Display| GatewayClientError::Unreachable(format!("{address}: {error}"));
     let (scheme, connector) = if access.force_tls {
         let trust = nyxd_client::system_trust()
             .map_err(|error| GatewayClientError::Connection { stage: "setting up TLS", reason: error.to_string() })?;
@@ -251,7 +249,11 @@ async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
         stream.set_nodelay(true)?;
         client_async_tls_with_config(format!("{scheme}://{address}/"), stream, Some(config), Some(connector)).await
     };
-    Box::pin(opening).await.map(|(socket, _)| Box::new(socket)).map_err(|error| failed(&error))
+    match timeout(CONNECT_PATIENCE, Box::pin(opening)).await {
+        Ok(Ok((socket, _))) => Ok(Box::new(socket)),
+        Ok(Err(error)) => Err(failed(&error)),
+        Err(_) => Err(failed(&format_args!("no answer within {CONNECT_PATIENCE:?}"))),
+    }
 }
 
 impl<S: BorrowMut<Socket>> Conversation<S> {
