@@ -20,7 +20,7 @@ pub(crate) fn initialise(storage: &mut dyn Storage) -> StdResult<()> {
     for bucket in [RoleBucket::A, RoleBucket::B] {
         ROLES_METADATA.save(storage, bucket.storage_byte(), &RewardedSetMetadata::default())?;
         for role in Role::IN_ORDER_OF_ASSIGNMENT {
-            ROLES.save(storage, (bucket.storage_byte(), role.storage_byte()), &Vec::new())?;
+            ROLES.save(storage, (bucket.storage_byte(), role), &Vec::new())?;
         }
     }
     Ok(())
@@ -72,7 +72,7 @@ fn check_and_record(storage: &dyn Storage, assignment: RoleAssignment) -> Result
     let (bucket, bonds) = (ACTIVE_BUCKET.load(storage)?.other().storage_byte(), bonds());
     let mut placed = Vec::new();
     for earlier in Role::IN_ORDER_OF_ASSIGNMENT.into_iter().take_while(|role| *role != assignment.role) {
-        placed.extend(ROLES.load(storage, (bucket, earlier.storage_byte()))?);
+        placed.extend(ROLES.load(storage, (bucket, earlier))?);
     }
     for &node_id in &assignment.nodes {
         if !bonds.has(storage, node_id) {
@@ -98,7 +98,7 @@ fn ensure_role_count(storage: &dyn Storage, role: Role, nodes: &[NodeId]) -> Res
 
 fn save(storage: &mut dyn Storage, role: Role, nodes: &Vec<NodeId>, num_nodes: u32) -> StdResult<()> {
     let bucket = ACTIVE_BUCKET.load(storage)?.other().storage_byte();
-    ROLES.save(storage, (bucket, role.storage_byte()), nodes)?;
+    ROLES.save(storage, (bucket, role), nodes)?;
     let mut metadata = ROLES_METADATA.load(storage, bucket)?;
     let highest_id = nodes.iter().copied().max().unwrap_or(0);
     metadata.set(role, RoleMetadata { highest_id, num_nodes });
@@ -112,7 +112,7 @@ pub(crate) fn active_metadata(storage: &dyn Storage) -> StdResult<RewardedSetMet
 
 /// The nodes that have a role in the current epoch.
 pub(crate) fn active_nodes(storage: &dyn Storage, role: Role) -> StdResult<Vec<NodeId>> {
-    ROLES.load(storage, (ACTIVE_BUCKET.load(storage)?.storage_byte(), role.storage_byte()))
+    ROLES.load(storage, (ACTIVE_BUCKET.load(storage)?.storage_byte(), role))
 }
 
 /// The role that a node has in the current epoch.

@@ -10,7 +10,7 @@ use crate::types::{
     ContractState, Delegation, DelegationKey, EpochEventId, EpochStatus, HistoricalNymNodeVersion, Holder, Interval,
     IntervalEventId, KeyRotationState, KeyValidity, NextIntervalConfig, NodeId, NodeRewarding, Nonce, NymNodeBond,
     Payment, PendingEpochEventData, PendingIntervalEventData, PendingNodeChanges, PendingPoolChange,
-    RewardedSetMetadata, Rewarders, RewardingParams, RoleBucket, Totals, UnbondedNymNode, WorkFactor,
+    RewardedSetMetadata, Rewarders, RewardingParams, Role, RoleBucket, Totals, UnbondedNymNode, WorkFactor,
 };
 
 /// Who administers the contract. To whom that is offered is under `offered_admin`
@@ -81,8 +81,8 @@ pub const FORMER_VESTING: Map<Addr, Empty> = Map::new("former_vesting");
 
 /// Which of the two role buckets is in force.
 pub const ACTIVE_BUCKET: Item<RoleBucket> = Item::new("active_roles");
-/// Nodes by bucket and role ([`RoleBucket::storage_byte`], `Role::storage_byte`).
-pub const ROLES: Map<(u8, u8), Vec<NodeId>> = Map::new("roles");
+/// Nodes by bucket ([`RoleBucket::storage_byte`]) and role.
+pub const ROLES: Map<(u8, Role), Vec<NodeId>> = Map::new("roles");
 /// Outline of the roles by bucket.
 pub const ROLES_METADATA: Map<u8, RewardedSetMetadata> = Map::new("roles_metadata");
 

@@ -3,7 +3,8 @@
 use std::fmt;
 
 use cosmwasm_schema::cw_serde;
-use cosmwasm_std::StdError;
+use cosmwasm_std::{StdError, StdResult};
+use cw_storage_plus::{Key, KeyDeserialize, PrimaryKey};
 
 use super::{EpochId, NodeId};
 
@@ -94,6 +95,27 @@ impl TryFrom<u8> for Role {
     fn try_from(byte: u8) -> Result<Self, StdError> {
         let role = Role::IN_ORDER_OF_ASSIGNMENT.into_iter().find(|role| role.storage_byte() == byte);
         role.ok_or_else(|| StdError::generic_err(format!("{byte} is no role")))
+    }
+}
+
+impl PrimaryKey<'_> for Role {
+    type Prefix = ();
+    type SubPrefix = ();
+    type Suffix = Self;
+    type SuperSuffix = Self;
+
+    fn key(&self) -> Vec<Key<'_>> {
+        vec![Key::Val8([self.storage_byte()])]
+    }
+}
+
+impl KeyDeserialize for Role {
+    type Output = Self;
+
+    const KEY_ELEMS: u16 = 1;
+
+    fn from_vec(bytes: Vec<u8>) -> StdResult<Self> {
+        u8::from_vec(bytes)?.try_into()
     }
 }
 
