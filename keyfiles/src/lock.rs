@@ -5,7 +5,8 @@ use std::path::Path;
 
 use crate::{FileError, failed, owner_only};
 
-/// Keeps others, of this process too, from locking the same file until it is dropped or the process ends.
+/// Keeps others, of this process too, from locking the same file until it is dropped or the process ends. After a `fork`
+/// without `exec` the first copy that is dropped unlocks for both: a daemon locks after it has forked.
 #[derive(Debug)]
 pub struct FileLock(File);
 
