@@ -30,7 +30,7 @@ impl NodeAddress {
 
     /// Type, port and IP: 7 or 19 bytes.
     pub fn to_bytes(&self) -> Vec<u8> {
-        self.padded::<ADDRESS_LEN>()[..self.len()].to_vec()
+        self.padded::<ADDRESS_LEN>()[..self.bytes_min_len()].to_vec()
     }
 
     /// Type, port and IP, then zeros up to `N` bytes, which are 19 or 32.
@@ -82,9 +82,30 @@ impl NodeAddress {
         }
         Ok(address)
     }
+}
 
-    fn len(&self) -> usize {
+/// By the names that programs for the published SDK call.
+impl NodeAddress {
+    /// [`Self::to_bytes`].
+    pub fn as_bytes(&self) -> Vec<u8> {
+        self.to_bytes()
+    }
+
+    /// The same, then zeros up to `len` bytes. An address is never cut.
+    pub fn as_zero_padded_bytes(&self, len: usize) -> Vec<u8> {
+        let mut bytes = self.to_bytes();
+        bytes.resize(len.max(bytes.len()), 0);
+        bytes
+    }
+
+    /// Bytes without padding: 7 or 19.
+    pub fn bytes_min_len(&self) -> usize {
         if self.0.is_ipv4() { IPV4_LEN } else { ADDRESS_LEN }
+    }
+
+    /// The first byte: 4 or 6.
+    pub fn addr_type_as_u8(&self) -> u8 {
+        if self.0.is_ipv4() { IPV4 } else { IPV6 }
     }
 }
 

@@ -56,6 +56,9 @@ proptest! {
         let address = NodeAddress::new(ip, port);
         let bytes = address.to_bytes();
         prop_assert_eq!(NodeAddress::split_from(&bytes), Ok((address, [].as_slice())));
+        prop_assert_eq!((address.addr_type_as_u8(), address.bytes_min_len()), (bytes[0], bytes.len()));
+        prop_assert_eq!(address.as_zero_padded_bytes(32), [bytes.clone(), vec![0; 32 - bytes.len()]].concat());
+        prop_assert_eq!(address.as_zero_padded_bytes(3), bytes);
         let frame = StreamFrame { stream, kind: StreamFrameKind::Data, sequence, data: &data };
         let bytes = frame.to_bytes();
         prop_assert_eq!(StreamFrame::from_bytes(&bytes), Ok(frame));

@@ -182,6 +182,7 @@ pub struct SemiSkimmedNode {
 /// A node's role in an epoch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum NodeRole {
     /// It mixes.
     Mixnode {
@@ -203,6 +204,7 @@ pub enum NodeRole {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[allow(clippy::struct_excessive_bools, reason = "the wire has them")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct SupportedRoles {
     /// Mix.
     pub mixnode: bool,
@@ -217,6 +219,7 @@ pub struct SupportedRoles {
 /// Where clients connect to a gateway.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct EntryDetails {
     /// Its name, needed for `wss://`.
     pub hostname: Option<String>,

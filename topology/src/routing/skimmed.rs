@@ -11,17 +11,25 @@ use super::{NymTopologyError, RoutingNode};
 
 /// A [`SkimmedNode`] whose identity is a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "utoipa", derive(utoipa::ToSchema))]
 #[serde(try_from = "SkimmedNode", into = "SkimmedNode")]
 #[allow(missing_docs, reason = "as there")]
 pub struct SkimmedNodeV1 {
     pub node_id: u32,
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub ed25519_identity_pubkey: ed25519::PublicKey,
+    #[cfg_attr(feature = "utoipa", schema(value_type = Vec<String>))]
     pub ip_addresses: Vec<IpAddr>,
     pub mix_port: u16,
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub x25519_sphinx_pubkey: x25519::PublicKey,
     pub role: NodeRole,
     pub supported_roles: SupportedRoles,
     pub entry: Option<EntryDetails>,
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub performance: Percent,
 }
 

@@ -11,19 +11,32 @@ pub type BinaryBuildInformationOwned = BuildInformation<String>;
 
 /// A program and its version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "utoipa", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "schemars", schemars(bound = "T: schemars::JsonSchema + Serialize + From<&'static str>"))]
 #[allow(missing_docs, reason = "the names say what")]
 #[serde(bound(deserialize = "T: Deserialize<'de> + From<&'static str>"))]
 pub struct BuildInformation<T> {
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub binary_name: T,
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub build_timestamp: T,
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub build_version: T,
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub commit_sha: T,
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub commit_timestamp: T,
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub commit_branch: T,
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub rustc_version: T,
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub rustc_channel: T,
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub cargo_profile: T,
-    #[serde(default = "unknown")]
+    #[serde(default = "unknown::<T>")]
+    #[cfg_attr(feature = "utoipa", schema(value_type = String))]
     pub cargo_triple: T,
 }
 
