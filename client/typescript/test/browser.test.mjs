@@ -3,10 +3,13 @@ import { after, describe } from "node:test";
 
 import { messages } from "./messages.mjs";
 import { playground } from "./playground.mjs";
+import { published } from "./published.mjs";
+import { socks } from "./socks.mjs";
 import { stop } from "./support.mjs";
 import { tunnel } from "./tunnel.mjs";
 
 describe("in a browser", () => {
   after(stop);
-  for (const suite of [messages, tunnel, playground]) describe(suite.name, { timeout: 400_000 }, suite);
+  for (const suite of [messages, tunnel, playground, published, socks])
+    describe(suite.name, { timeout: 400_000 }, suite);
 });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { network, newPage, site, watchSockets } from "./support.mjs";
+import { pageFromWebpack } from "./webpack.mjs";
 
 /** With a client `nym` that is not started, and `roundTrip`, which starts it, writes to itself, stops, and returns its address. */
 async function pageWithClient(t, page) {
@@ -73,6 +74,32 @@ export function messages() {
     );
   });
 
+  test("a client tells that it is loaded and connected, sends bare bytes, and is told what is text", async (t) => {
+    const [page] = await pageWithClient(t);
+    const { address, ...got } = await page.evaluate(async () => {
+      const { client, events } = await createNymMixnetClient();
+      const loaded = await next(events.subscribeToLoaded);
+      const [connected] = await Promise.all([next(events.subscribeToConnected), client.start()]);
+      const recipient = connected.address;
+      client.rawSend({ payload: Uint8Array.of(1, 2, 3), recipient });
+      const raw = [...(await next(events.subscribeToRawMessageReceivedEvent)).payload];
+      await client.setTextMimeTypes(["text/csv"]);
+      const typed = [];
+      for (const mimeType of ["text/csv", "text/plain"]) {
+        client.send({ payload: { message: "a,b", mimeType }, recipient });
+        const either = [events.subscribeToTextMessageReceivedEvent, events.subscribeToBinaryMessageReceivedEvent];
+        typed.push(String((await Promise.race(either.map(next))).payload));
+      }
+      return { address: await client.selfAddress(), loaded, connected, raw, typed };
+    });
+    assert.deepEqual(got, {
+      loaded: { loaded: true },
+      connected: { address },
+      raw: [1, 2, 3],
+      typed: ["a,b", "97,44,98"],
+    });
+  });
+
   test("a client keeps its address, and a registration that went bad heals", async (t) => {
     const [page, roundTrip] = await pageWithClient(t);
     const address = await roundTrip();
@@ -141,6 +168,13 @@ export function messages() {
         Object.assign(window, module.exports);
       }, name);
       const [, roundTrip] = await pageWithClient(t, page);
+      assert.match(await roundTrip(), /@/);
+    });
+  }
+
+  for (const name of ["sdk", "sdk-full-fat", "sdk-commonjs", "sdk-full-fat-commonjs"]) {
+    test(`${name} carries a message after Webpack`, async (t) => {
+      const [, roundTrip] = await pageWithClient(t, await pageFromWebpack(t, name));
       assert.match(await roundTrip(), /@/);
     });
   }

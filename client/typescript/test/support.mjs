@@ -8,9 +8,13 @@ import { startLocalnet } from "../../../tests/interop/js/localnet.mjs";
 const localnet = process.env.PLAYGROUND ? undefined : await startLocalnet(["--no-monitors", "--signer-port", "0"]);
 export const site = process.env.PLAYGROUND ?? localnet.report.endpoints.playground;
 export const { options: network } = await (await fetch(`${site}network.json`)).json();
-export const browser = await chromium.launch({
-  executablePath: process.env.CHROMIUM ?? String(execSync("command -v chromium")).trim(),
-});
+export const envFile = localnet?.envFile;
+export const browser = await launch();
+
+export function launch(args) {
+  const executablePath = process.env.CHROMIUM ?? String(execSync("command -v chromium")).trim();
+  return chromium.launch({ executablePath, args });
+}
 
 export async function stop() {
   await browser.close();

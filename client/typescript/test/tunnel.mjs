@@ -79,6 +79,16 @@ export function tunnel() {
     assert.match(await get(page, secure), /A page/);
   });
 
+  test("createMixFetch sets the tunnel up, also with the options of 1.x", async (t) => {
+    const fetchWith = async (url, options) =>
+      (await newPage(t, PACKAGES)).evaluate(
+        async ([url, options]) => (await (await createMixFetch(options))(url)).text(),
+        [url, { primaryDns: dns, ...options }],
+      );
+    assert.match(await fetchWith(plain), /A page/);
+    await assert.rejects(fetchWith(`${plain}/never`, { mixFetchOverride: { requestTimeoutMs: 200 } }), /than 200 ms/);
+  });
+
   test("a secure websocket echoes", async (t) => {
     const page = await pageWithTunnel(t);
     const got = await page.evaluate(
