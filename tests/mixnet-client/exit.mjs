@@ -1,5 +1,5 @@
-// A published client of August 2026, unmodified, builds a tunnel through a packet router, resolves a name and fetches a page.
-// Without a router's address it finds one itself.
+// The worker of the published `mix-tunnel`, adapted to Node (worker.mjs), builds a tunnel through a packet router, resolves a name
+// and fetches a page. Without a router's address it finds one itself.
 //   node exit.mjs NYM-API-URL [ROUTER]
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";

@@ -1,5 +1,5 @@
-// A published client of August 2026, unmodified: it registers, authenticates, and its cover traffic comes back. It wants a
-// tunnel over an exit, which is not there.
+// The worker of the published `mix-tunnel`, adapted to Node (worker.mjs): it registers, authenticates, and its cover traffic comes
+// back. It wants a tunnel over an exit, which is not there.
 //   node tunnel.mjs NYM-API-URL
 import { acked } from "./browser.mjs";
 import { startWorker } from "./worker.mjs";

@@ -1,5 +1,6 @@
-// The worker of a published client of August 2026, unmodified. It knows the live network's directory only, so its requests are
-// led to another one.
+// The worker of the published `mix-tunnel` (August 2026), cut out of its bundle to run in Node: the line that hands its API to a
+// page is rewritten, its WebAssembly is as published. It knows the live network's directory only, so its requests are led to
+// another one. The whole package runs unmodified in client/typescript/test/published.mjs.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import "./browser.mjs";
