@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, Read};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -10,14 +11,15 @@ use smoltcp::iface::{Config, Interface, SocketHandle, SocketSet, SocketStorage};
 use smoltcp::phy::{Checksum, Device, DeviceCapabilities, Medium, RxToken, TxToken};
 use smoltcp::socket::tcp::{CongestionControl, RecvError, Socket, SocketBuffer, State};
 use smoltcp::time::Instant;
-use smoltcp::wire::HardwareAddress;
+use smoltcp::wire::{HardwareAddress, TcpPacket, TcpSeqNumber};
 use tokio::io::ReadBuf;
 
 use crate::packet::Packet;
 use crate::stack::{Ends, Settings, Waiting};
 
-/// Bytes for each direction of a wide connection: 20 Mbit/s where a round trip takes 100 ms.
-const WIDE_BUFFER: usize = 256 << 10;
+/// Bytes for each direction of a wide connection: 20 Mbit/s where a round trip takes 100 ms. `smoltcp` scales the window of its
+/// own opening, which is not to be scaled, and takes that much: only just below a power of two does it fit into the buffer.
+const WIDE_BUFFER: usize = (256 << 10) - 1;
 
 pub(crate) struct Connection {
     interface: Interface,
@@ -30,9 +32,14 @@ pub(crate) struct Connection {
     heard: Option<Duration>,
     /// The sequence number that was last asked of the peer.
     expected: Option<i32>,
+    /// The sequence number behind all that was written, once the opening has left.
+    written: Option<TcpSeqNumber>,
+    /// The one behind the peer's end, once that is taken.
+    end_of_peer: Option<TcpSeqNumber>,
     /// Nothing more is written.
     ending: bool,
     timed_out: bool,
+    panicked: bool,
     failed: bool,
     watchers: Waiting,
     owner: Owner,
@@ -71,8 +78,11 @@ impl Connection {
             rest: None,
             heard: None,
             expected: None,
+            written: None,
+            end_of_peer: None,
             ending: false,
             timed_out: false,
+            panicked: false,
             failed: false,
             watchers: Waiting::default(),
             owner: Owner::Present,
@@ -90,23 +100,41 @@ impl Connection {
 
     /// Takes a segment, and gives the answer that is due at once.
     pub(crate) fn receive(&mut self, packet: &Packet<'_>, now: Duration) -> Option<Vec<u8>> {
-        // `smoltcp` can panic at a number from the far side of the circle.
-        let sequence = packet.segment()?.seq_number().0;
-        let is_near = self.expected.is_some_and(|expected| sequence.wrapping_sub(expected).unsigned_abs() < 1 << 30);
-        if !is_near && !matches!(self.socket().state(), State::Listen | State::SynSent) {
-            return None;
+        let segment = packet.segment().filter(|segment| self.is_plausible(segment))?;
+        // `smoltcp` would probe a closed window without a pause once our end is acknowledged, when no window matters any more.
+        if segment.window_len() == 0 && self.written.is_some_and(|written| segment.ack_number() == written + 1) {
+            return self.receive(&Packet::parse_authentic(&packet.with_window(1)?).ok()?, now);
         }
         // It also takes the end of a segment whose data it has cut to the window.
-        let Some(parts) = packet.split_end() else { return self.process(packet.bytes, now) };
-        let [to_data, to_end] = parts.map(|part| self.process(&part, now));
-        to_end.or(to_data)
+        let answer = match packet.split_end() {
+            Some(parts) => parts.iter().fold(None, |answer, part| self.process(part, now).or(answer)),
+            None => self.process(packet.bytes, now),
+        };
+        if matches!(self.socket().state(), State::CloseWait | State::Closing | State::TimeWait) {
+            self.end_of_peer.get_or_insert(segment.seq_number() + segment.segment_len());
+        }
+        answer
+    }
+
+    /// `smoltcp` can panic at an opening that answers none of ours, and at a number from the far side of the circle. It takes data
+    /// behind the peer's end.
+    fn is_plausible(&mut self, segment: &TcpPacket<&[u8]>) -> bool {
+        let sequence = segment.seq_number();
+        match self.socket().state() {
+            State::Listen => true,
+            State::SynSent => segment.ack() && self.written.is_some(),
+            _ => {
+                self.expected.is_some_and(|expected| sequence.0.wrapping_sub(expected).unsigned_abs() < 1 << 30)
+                    && self.end_of_peer.is_none_or(|end| sequence + segment.payload().len() <= end)
+            }
+        }
     }
 
     fn process(&mut self, packet: &[u8], now: Duration) -> Option<Vec<u8>> {
         let mut wire = Wire::new(&self.settings, Some(packet));
         self.heard = Some(now);
         let unfinished = self.socket().is_open() && self.socket().state() != State::LastAck;
-        self.interface.poll_ingress_single(instant(now), &mut wire, &mut self.sockets);
+        self.run(|interface, sockets| interface.poll_ingress_single(instant(now), &mut wire, sockets))?;
         // After a reset during the handshake it would wait for another one without end.
         if self.socket().is_listening() || (unfinished && self.socket().state() == State::Closed) {
             self.fail();
@@ -138,13 +166,32 @@ impl Connection {
             self.fail();
         }
         let mut wire = Wire::new(&self.settings, None);
-        self.interface.poll_egress(instant(now), &mut wire, &mut self.sockets);
+        self.run(|interface, sockets| interface.poll_egress(instant(now), &mut wire, sockets))?;
         wire.outgoing.inspect(|sent| self.note(sent))
     }
 
+    /// Strangers steer `smoltcp`, and one task drives the connections of all of them. So a panic that they find in it ends only
+    /// their connection, which shares no state with any other and is not run again.
+    fn run<T>(&mut self, step: impl FnOnce(&mut Interface, &mut SocketSet<'static>) -> T) -> Option<T> {
+        if self.panicked {
+            return None;
+        }
+        let result = catch_unwind(AssertUnwindSafe(|| step(&mut self.interface, &mut self.sockets))).ok();
+        if result.is_none() {
+            self.panicked = true;
+            self.fail();
+        }
+        result
+    }
+
     fn note(&mut self, sent: &[u8]) {
-        let sent = Packet::parse_authentic(sent).ok().and_then(|packet| packet.segment());
-        self.expected = sent.filter(|sent| sent.ack() && !sent.rst()).map(|sent| sent.ack_number().0).or(self.expected);
+        let Some(sent) = Packet::parse_authentic(sent).ok().and_then(|packet| packet.segment()) else { return };
+        if sent.syn() {
+            self.written = Some(sent.seq_number() + 1);
+        }
+        if sent.ack() && !sent.rst() {
+            self.expected = Some(sent.ack_number().0);
+        }
     }
 
     /// As the second to end, `smoltcp` overlooks that a window opens. So that end waits until the data has arrived.
@@ -156,7 +203,7 @@ impl Connection {
     }
 
     pub(crate) fn next_deadline(&mut self, now: Duration) -> Option<Duration> {
-        let timer = self.interface.poll_at(instant(now), &self.sockets);
+        let timer = self.run(|interface, sockets| interface.poll_at(instant(now), sockets)).flatten();
         let timer = timer.map(|at| Duration::from_micros(at.total_micros().try_into().unwrap_or(0)));
         let abandoned = if let Owner::Gone(until) = self.owner { Some(until) } else { None };
         [timer, abandoned, self.end_of_patience(now)].into_iter().flatten().min()
@@ -248,7 +295,10 @@ impl Connection {
         }
         match self.socket().send_slice(data) {
             Ok(0) if !data.is_empty() => self.wait_to_write(context),
-            Ok(len) => Poll::Ready(Ok(len)),
+            Ok(len) => {
+                self.written = self.written.map(|written| written + len);
+                Poll::Ready(Ok(len))
+            }
             Err(_) if self.socket().state() == State::SynReceived => self.wait_to_write(context),
             Err(_) => self.failure(ErrorKind::BrokenPipe, "the connection is closed"),
         }
@@ -271,8 +321,13 @@ impl Connection {
     }
 
     fn failure<T>(&self, kind: ErrorKind, text: &str) -> Poll<io::Result<T>> {
-        let (kind, text) =
-            if self.timed_out { (ErrorKind::TimedOut, "the peer does not answer") } else { (kind, text) };
+        let (kind, text) = if self.panicked {
+            (ErrorKind::InvalidData, "the peer's segments have broken the connection: open another one")
+        } else if self.timed_out {
+            (ErrorKind::TimedOut, "the peer does not answer")
+        } else {
+            (kind, text)
+        };
         Poll::Ready(Err(io::Error::new(kind, text)))
     }
 }

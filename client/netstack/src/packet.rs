@@ -118,18 +118,25 @@ impl<'p> Packet<'p> {
     /// A segment that has both data and an end, as one packet for each.
     pub(crate) fn split_end(&self) -> Option<[Vec<u8>; 2]> {
         let whole = self.segment().filter(|segment| segment.fin() && !segment.payload().is_empty())?;
-        let (from, to, bytes) = (self.source.ip(), self.destination.ip(), whole.as_ref());
-        let part = |len, sequence, ends| {
-            write(from, to, IpProtocol::Tcp, len, |room| {
-                room.copy_from_slice(&bytes[..len]);
-                let mut part = TcpPacket::new_unchecked(room);
-                part.set_seq_number(sequence);
-                part.set_fin(ends);
-                part.fill_checksum(&from.into(), &to.into());
-            })
-        };
-        let end = part(usize::from(whole.header_len()), whole.seq_number() + whole.payload().len(), true)?;
-        Some([part(bytes.len(), whole.seq_number(), false)?, end])
+        let behind = whole.seq_number() + whole.payload().len();
+        let data = self.altered(whole.as_ref(), |data| data.set_fin(false))?;
+        Some([data, self.altered(&whole.as_ref()[..whole.header_len().into()], |end| end.set_seq_number(behind))?])
+    }
+
+    /// The same segment with another window.
+    pub(crate) fn with_window(&self, window: u16) -> Option<Vec<u8>> {
+        self.altered(self.segment()?.as_ref(), |segment| segment.set_window_len(window))
+    }
+
+    /// A packet between the same hosts, with a changed copy of `segment`.
+    fn altered(&self, segment: &[u8], change: impl Fn(&mut TcpPacket<&mut [u8]>)) -> Option<Vec<u8>> {
+        let (from, to) = (self.source.ip(), self.destination.ip());
+        write(from, to, IpProtocol::Tcp, segment.len(), |room| {
+            room.copy_from_slice(segment);
+            let mut copy = TcpPacket::new_unchecked(room);
+            change(&mut copy);
+            copy.fill_checksum(&from.into(), &to.into());
+        })
     }
 
     /// The packet with which a router tells the sender to keep to an MTU (RFC 1191, RFC 4443 3.2).

@@ -3,6 +3,7 @@
 
 mod direct;
 mod flows;
+mod hostile;
 mod kernel;
 mod mixnet;
 mod names;
