@@ -179,14 +179,17 @@ impl Streams {
             _ => return false,
         };
         let bytes = &received.message.message;
-        if let Some((id, signal)) = Signal::from_bytes(bytes) {
+        let signal = Signal::from_bytes(bytes);
+        let frame = StreamFrame::from_bytes(signal.map_or(bytes, |(.., rest)| rest)).ok();
+        if let Some((id, signal, _)) = signal {
             let key = StreamKey { id, peer };
             // Who has forgotten a stream cannot confirm that nothing of it was lost.
             let is_known = || self.streams.contains_key(&key) && !self.unopened.contains(&key);
             if !matches!(signal, Signal::Idle(_)) || is_known() {
                 self.arrive(key, now, |stream, orders| stream.take_signal(signal, orders));
             }
-        } else if let Ok(frame) = StreamFrame::from_bytes(bytes) {
+        }
+        if let Some(frame) = frame {
             let key = StreamKey { id: frame.stream, peer };
             match frame.kind {
                 StreamFrameKind::Open => self.take_opening(key, &frame, now),
@@ -195,10 +198,8 @@ impl Streams {
                 }
             }
             self.make_room();
-        } else {
-            return false;
         }
-        true
+        signal.is_some() || frame.is_some()
     }
 
     /// Whether there is something for [`Self::hand_over`].

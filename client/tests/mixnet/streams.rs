@@ -108,10 +108,34 @@ fn both_write(seed: u64, loss: f64, retransmissions: u32, lens: &[usize]) {
         let ((read, ending), is_complete) = (world.read(end), world.clients[end.0].streams.is_complete(end.1));
         assert!(ending.is_some() && bytes.starts_with(&read));
         assert!(is_complete || !must_arrive, "{ending:?}");
-        // Who has heard no signal cannot know that the other end would say where it ends.
-        assert!(is_complete || ending != Some(Ok(())) || end.0 == OPENER);
+        // Who has heard nothing at all cannot know that the other end would say where it ends.
+        assert!(is_complete || ending != Some(Ok(())) || end.0 == OPENER && read.is_empty());
         assert!(!is_complete || read == bytes && ending == Some(Ok(())));
     }
+}
+
+#[test]
+fn an_opener_that_has_missed_the_acknowledgement_takes_no_part_for_the_whole() {
+    let mut config = quiet_config();
+    config.traffic.maximum_number_of_retransmissions = Some(0);
+    let mut world = World::new(1, &[config; 2]);
+    let opener = world.open();
+    let listener = loop {
+        assert!(world.step());
+        if let Some(listener) = world.accept() {
+            break listener;
+        }
+    };
+    world.loss = 1.0;
+    world.run(10);
+    assert!(world.clients[OPENER].streams.poll_acknowledged(opener.1, Waker::noop()).is_pending());
+    for (loss, part) in [(0.0, b"head"), (1.0, b"tail")] {
+        world.loss = loss;
+        assert!(world.write(listener, part).is_ready());
+        world.run(10);
+    }
+    (0..2).for_each(|_| world.wait(IDLE));
+    assert_eq!(world.read(opener), (b"head".to_vec(), Some(Err(StreamError::Lost))));
 }
 
 #[test]

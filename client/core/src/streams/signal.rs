@@ -32,11 +32,12 @@ impl Signal {
         [KIND.as_slice(), &stream.to_be_bytes(), &[tag], &number.to_be_bytes()].concat()
     }
 
-    /// The stream and its signal.
-    pub(super) fn from_bytes(bytes: &[u8]) -> Option<(u64, Self)> {
+    /// The stream, its signal, and what follows that in the message.
+    pub(super) fn from_bytes(bytes: &[u8]) -> Option<(u64, Self, &[u8])> {
         let (stream, rest) = bytes.strip_prefix(&KIND)?.split_first_chunk()?;
-        let (tag, number) = rest.split_first()?;
-        let number = u64::from_be_bytes(number.try_into().ok()?);
+        let (tag, rest) = rest.split_first()?;
+        let (number, rest) = rest.split_first_chunk()?;
+        let number = u64::from_be_bytes(*number);
         let signal = match tag {
             0 => Self::Read(number),
             1 => Self::End(number),
@@ -45,6 +46,6 @@ impl Signal {
             4 => Self::Idle(number),
             _ => return None,
         };
-        Some((u64::from_be_bytes(*stream), signal))
+        Some((u64::from_be_bytes(*stream), signal, rest))
     }
 }

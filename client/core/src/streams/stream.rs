@@ -228,7 +228,11 @@ impl Stream {
     }
 
     fn frame(&mut self, kind: StreamFrameKind, sequence: u32, data: &[u8], orders: &mut Orders) {
-        let frame = StreamFrame { stream: self.key.id, kind, sequence, data }.to_bytes();
+        let mut frame = StreamFrame { stream: self.key.id, kind, sequence, data }.to_bytes();
+        // The acknowledgement may be lost, and an opener that has read anything has to know that silence is no end.
+        if self.frames == 0 && self.has_signals && matches!(self.key.peer, Peer::Opener(_)) {
+            frame.splice(..0, Signal::Read(self.told).to_bytes(self.key.id));
+        }
         orders.push_back(Order::Frame(self.message(frame, self.reply_blocks, self.lane)));
         self.unsent = None;
     }
