@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::handshake;
 use super::selector::Candidates;
@@ -19,6 +19,8 @@ use crate::mixnet::inbox::Inbox;
 
 /// Connections at a time; further ones wait. Exits of ours allow twice as many, since they learn of an end later.
 const MOST_CONNECTIONS: usize = 256;
+/// Between looks of a full proxy for connections that it can do without.
+const INSPECTION: Duration = Duration::from_secs(1);
 /// Exits that one connection is tried at, if they do not answer.
 const MOST_EXITS: usize = 3;
 const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(10);
@@ -47,6 +49,8 @@ impl Proxy {
     /// Until the client ends.
     pub(super) async fn run(self: Arc<Self>, listener: TcpListener, mut inbox: Inbox) {
         let mut connections = JoinSet::new();
+        let mut inspections = interval(INSPECTION);
+        inspections.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
                 received = poll_fn(|context| inbox.poll_next(context)) => match received {
@@ -61,6 +65,7 @@ impl Proxy {
                         sleep(ACCEPT_PAUSE).await;
                     }
                 },
+                _ = inspections.tick(), if connections.len() >= MOST_CONNECTIONS => self.latest().make_room(),
                 Some(_) = connections.join_next() => {}
             }
         }

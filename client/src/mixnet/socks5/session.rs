@@ -13,7 +13,7 @@ use nym_service_providers_common::socks5::{
 use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::sync::{MutexGuard, Notify, watch};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::Socks5Debug;
 use super::relay::{Inbound, KEEP_ALIVE, PACKET_BYTES, Peer, UPLOAD_WINDOW, WINDOW_STEP, relay};
@@ -39,6 +39,8 @@ const MOST_UNACKNOWLEDGED: usize = 256;
 const MOST_BYTES: usize = 128 << 20;
 /// For the confirmation of a connection. The exit itself gives up after 30 s.
 const CONNECT_PATIENCE: Duration = Duration::from_secs(60);
+/// Silence of a server after its application has ended, with which a connection gives up its place in a full proxy.
+const DISPENSABLE: Duration = Duration::from_secs(10);
 
 /// How a client speaks to any exit.
 #[derive(Clone)]
@@ -78,6 +80,8 @@ struct Entry {
     inbound: Inbound,
     /// The exit's run that has confirmed it.
     run: watch::Sender<Option<u64>>,
+    /// Once the application has ended its direction: when that was, or when the server has last said something since.
+    waiting_since: Arc<Mutex<Option<Instant>>>,
 }
 
 /// A connection that the exit was asked for.
@@ -125,6 +129,16 @@ impl Session {
         self.connections.lock().values().for_each(|entry| entry.inbound.fail(failure));
     }
 
+    /// An application that has left looks like one that waits for its answer, until the server says something. A web page that
+    /// gives up requests to a mute server of its own would so take all places.
+    pub(super) fn make_room(&self) {
+        for entry in self.connections.lock().values().filter(|entry| entry.inbound.bytes() == 0) {
+            if entry.waiting_since.lock().is_some_and(|since| since.elapsed() >= DISPENSABLE) {
+                entry.inbound.fail(Failure::Reset);
+            }
+        }
+    }
+
     pub(super) fn has_ended(&self) -> bool {
         *self.kind.borrow() == Kind::Gone
     }
@@ -133,7 +147,11 @@ impl Session {
     pub(super) async fn open(self: Arc<Self>, target: String) -> Result<Connection, Failure> {
         let kind = self.becomes(|kind| kind != Kind::Unknown).await;
         let is_extended = kind == Kind::Ours && self.manners.versions == Versions::CURRENT;
-        let entry = Entry { inbound: Inbound::new(self.bytes.clone(), KEEP_ALIVE), run: watch::Sender::default() };
+        let entry = Entry {
+            inbound: Inbound::new(self.bytes.clone(), KEEP_ALIVE),
+            run: watch::Sender::default(),
+            waiting_since: Arc::default(),
+        };
         let connection =
             Connection { session: self.clone(), number: rand::random(), entry: entry.clone(), is_extended };
         self.connections.lock().insert(connection.number, entry.clone());
@@ -183,7 +201,13 @@ impl Session {
         let connections = self.connections.lock();
         match content {
             Socks5ResponseContent::Segment(number, segment) => {
-                connections.get(&number)?.inbound.take(segment);
+                let entry = connections.get(&number)?;
+                if matches!(&segment, Segment::Data { data, .. } if !data.is_empty())
+                    && let Some(since) = &mut *entry.waiting_since.lock()
+                {
+                    *since = Instant::now();
+                }
+                entry.inbound.take(segment);
                 if self.bytes.load(Ordering::Relaxed) > MOST_BYTES {
                     connections.values().max_by_key(|entry| entry.inbound.bytes())?.inbound.fail(Failure::Overloaded);
                 }
@@ -286,6 +310,9 @@ impl Peer for Connection {
     }
 
     async fn send(&self, segment: Segment) -> Result<(), Failure> {
+        if matches!(segment, Segment::Data { is_last: true, .. }) {
+            *self.entry.waiting_since.lock() = Some(Instant::now());
+        }
         let Manners { blocks, config, .. } = &self.session.manners;
         let blocks = match segment {
             Segment::Data { .. } => blocks.per_request_surbs,
@@ -307,10 +334,31 @@ impl Drop for Connection {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_silent_exit_is_given_up_within_ten_seconds() {
+    /// It waits once after each greeting. These are counted with a short patience, and reckoned with the usual one.
+    #[tokio::test]
+    async fn a_silent_exit_is_given_up_within_ten_seconds() {
+        let (requests, mut sent) = tokio::sync::mpsc::channel(1);
+        let sender = MixnetClientSender {
+            requests,
+            commands: futures::channel::mpsc::unbounded().0,
+            lengths: Default::default(),
+            broken: tokio::sync::broadcast::Sender::new(1).downgrade(),
+            streams: Arc::default(),
+        };
+        let mut config = DebugConfig::default();
+        config.acknowledgements.ack_wait_addition = Duration::ZERO;
+        let blocks = Socks5Debug::default();
+        let manners = Manners { sender, versions: Versions::CURRENT, return_address: None, blocks, config };
+        let exit = Recipient::try_from_bytes([1; Recipient::LEN]).expect("these bytes are keys");
+        let opening = tokio::spawn(Session::begin(exit, manners).open("example.org:80".to_owned()));
+        let mut greetings = 0;
+        while let Some(greeting) = sent.recv().await {
+            greetings += 1;
+            assert!(greeting.queued.send(Ok(())).is_ok() && greetings <= SILENCES);
+        }
+        assert!(matches!(opening.await, Ok(Err(Failure::Silent))) && greetings == SILENCES);
         // What it has said last may still be on its way when it dies.
         let on_its_way = Duration::from_secs(1);
-        assert!(on_its_way + SILENCES * patience(&DebugConfig::default()) < Duration::from_secs(10));
+        assert!(on_its_way + greetings * patience(&DebugConfig::default()) < Duration::from_secs(10));
     }
 }

@@ -91,6 +91,24 @@ async fn every_version_of_socks_connects_or_says_why_not() {
     assert_eq!(say::<8>(&proxy, &[&[4, 1, 0, 80, 10, 0, 0, 1, 0]]).await.1[1], 0x5b);
     assert_eq!(say::<12>(&proxy, &[&[5, 1, 0, 5, 3, 0, 1], &[0; 6]]).await.1[3], 7);
     assert_eq!(say(&proxy, &[&[5, 1, 2]]).await.1, [5, 0xff]);
+    assert_eq!(say::<12>(&proxy, &[&[5, 1, 0, 5, 1, 0, 9]]).await.1[3], 8);
+
+    // Another protocol; of each version a name without an end or that is no text, and a request that is cut short.
+    let endless_name = [&[4, 1, 0, 80, 127, 0, 0, 1][..], &[b'a'; 256]].concat();
+    let malformed: [(&[u8], &[u8]); 6] = [
+        (b"G", &[]),
+        (&endless_name, &[]),
+        (&[4, 1, 0, 80, 0, 0, 0, 1, 0, 0xff, 0], &[]),
+        (&[4, 1, 0], &[]),
+        (&[5, 1, 0, 5, 1, 0, 3, 1, 0xff, 0, 80], &[5, 0]),
+        (&[5, 1, 0, 5, 1, 0, 3, 9, b'l'], &[5, 0]),
+    ];
+    for (request, expected) in malformed {
+        let ((mut socket, []), mut answer) = (say(&proxy, &[request]).await, Vec::new());
+        socket.shutdown().await.unwrap();
+        soon(socket.read_to_end(&mut answer)).await.unwrap();
+        assert_eq!(answer, expected, "to {request:?}");
+    }
 
     // Neither an application nor a client that leaves is waited for.
     connect(&proxy, endless()).await.unwrap().read_u8().await.unwrap();
@@ -100,6 +118,23 @@ async fn every_version_of_socks_connects_or_says_why_not() {
     is_reset(open).await;
     until(|| counters.get("connections") == 0).await;
     assert_eq!(counters.dropped("silent_client"), 0);
+}
+
+/// A web page can do this: it asks a server of its own, which never ends a connection, and gives up.
+#[tokio::test]
+async fn connections_that_applications_have_left_keep_nobody_out() {
+    let (network, _) = network(&["CH"]).await;
+    let proxy = proxy(&network, Socks5::new("any")).await.unwrap();
+    let mute = server(|socket| async move {
+        let _held = socket;
+        std::future::pending::<()>().await;
+    });
+    let only_quiet = connect(&proxy, echo()).await.unwrap();
+    for _ in 0..17 {
+        futures::future::try_join_all((0..15).map(|_| connect(&proxy, mute))).await.unwrap();
+    }
+    echoes(connect(&proxy, echo()).await.unwrap(), 10).await;
+    echoes(only_quiet, 10).await;
 }
 
 #[tokio::test]
