@@ -29,7 +29,9 @@ pub enum Error {
     Listen { address: String, reason: io::Error },
     #[error("{0}; `nym-client diagnose` says where a connection fails")]
     Connection(nym_sdk::Error),
-    #[error("the exit has not answered within {0:?}: check its address, or take another one")]
+    #[error(
+        "the exit has not answered within {0:?}: check that its address is a network requester's, not a packet router's or a proxy server's, or take another one"
+    )]
     Silent(Duration),
     #[error("{0}")]
     Failed(String),

@@ -112,7 +112,7 @@ fn complete(written: &mut Paths, folder: &Path) -> Result<StoragePaths> {
     ] {
         if written.as_os_str().is_empty() {
             *written = Path::new("../data").join(path.file_name().unwrap_or_default());
-        // A published client keeps registrations and reply blocks in databases, which are left alone.
+        // A published client keeps registrations and reply blocks in databases, which ours must not overwrite.
         } else if written.extension().is_none_or(|extension| extension != "sqlite") {
             *path = folder.join(written);
         }

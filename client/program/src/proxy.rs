@@ -92,7 +92,9 @@ impl Server {
             .common
             .output
             .print(format!("{address} leads to {upstream}"), &json!({"address": address, "upstream": upstream}));
-        finish(proxy.run_with_shutdown(), stop, signal.send(())).await
+        finish(proxy.run_with_shutdown(), stop, signal.send(())).await?;
+        proxy.disconnect().await;
+        Ok(())
     }
 }
 

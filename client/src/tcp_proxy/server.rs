@@ -106,6 +106,11 @@ impl NymProxyServer {
         self.stop.0.clone()
     }
 
+    /// Leaves the network after a run, once visitors have been told of the resets. If it is only dropped, they wait for half an hour.
+    pub async fn disconnect(self) {
+        self.client.disconnect().await;
+    }
+
     /// Where visitors reach it.
     pub fn nym_address(&self) -> &Recipient {
         self.client.nym_address()

@@ -1,12 +1,13 @@
 //! One connection, at either end.
 
 use std::future::poll_fn;
+use std::io::{self, ErrorKind};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use nym_client_core::streams::{Ordered, Peer};
+use nym_client_core::streams::{Ordered, Peer, StreamError};
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
@@ -68,6 +69,8 @@ impl Link {
         }
     }
 
+    /// A direction also ends when its reader has closed in good order: what that one has written, a refusal of the rest for
+    /// instance, is still carried. The writer learns of it as in TCP, when it writes to the closed socket.
     async fn copy(&self, socket: &mut TcpStream, linger: Duration, active: &Mutex<Instant>) -> Result<()> {
         let (mut reader, mut writer) = socket.split();
         // Changes with every piece, and says how long the next may take.
@@ -76,20 +79,28 @@ impl Link {
             let (mut piece, mut number) = (vec![0; PIECE], 0u16);
             loop {
                 let len = reader.read(&mut piece).await?;
-                self.send(&piece[..len], number).await?;
+                let has_ended = match self.send(&piece[..len], number).await {
+                    Err(error) if is_closed(&error) => true,
+                    sent => sent.map(|()| len == 0)?,
+                };
                 number = number.wrapping_add(1);
-                progress.send_replace(if len == 0 { linger } else { IDLE });
-                if len == 0 {
+                progress.send_replace(if has_ended { linger } else { IDLE });
+                if has_ended {
                     return anyhow::Ok(());
                 }
             }
         };
         let inwards = async {
             while let Some(piece) = self.receive().await? {
-                writer.write_all(&piece).await?;
+                match writer.write_all(&piece).await {
+                    Err(error) if error.kind() == ErrorKind::BrokenPipe => break,
+                    written => written?,
+                }
                 progress.send_modify(|_| {});
             }
-            Ok(writer.shutdown().await?)
+            // Reading finds out if the socket is broken.
+            let _ = writer.shutdown().await;
+            Ok(())
         };
         let silence = async {
             loop {
@@ -134,6 +145,11 @@ impl Link {
         room.truncate(len);
         Ok((len > 0).then_some(room))
     }
+}
+
+fn is_closed(error: &anyhow::Error) -> bool {
+    let cause = error.downcast_ref().and_then(io::Error::get_ref);
+    cause.and_then(|cause| cause.downcast_ref()) == Some(&StreamError::Closed)
 }
 
 impl Session {

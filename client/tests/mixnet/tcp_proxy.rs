@@ -83,6 +83,29 @@ async fn a_service_that_breaks_off_does_not_look_as_if_it_had_finished() {
 }
 
 #[tokio::test]
+async fn an_answer_arrives_whose_service_has_not_waited_for_the_question() {
+    let network = TestMixnet::start(1).await;
+    let (service, address) = service(&network).await;
+    let mut connection = connect(&network, address, 1800).await;
+    let (mut served, _) = in_time(service.accept()).await.unwrap();
+    // So little that the system has passed it on, with its end, before the question comes.
+    let (answer, mut received) = (numbered(30_000), vec![0; 30_000]);
+    // Parts of it have to be repeated, when the question has long been refused.
+    network.nodes[1].loss().set(5, 0);
+    served.write_all(&answer).await.unwrap();
+    drop(served);
+    // The visitor is told that nobody reads.
+    in_time(async {
+        while connection.write_all(b"question").await.is_ok() {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    })
+    .await;
+    in_time(connection.read_exact(&mut received)).await.unwrap();
+    assert!(received == answer);
+}
+
+#[tokio::test]
 async fn connections_to_a_server_that_has_stopped_are_reset() {
     let (network, service) = (TestMixnet::start(1).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
     let upstream = service.local_addr().unwrap().to_string();

@@ -5,7 +5,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 
-use crate::{User, soon};
+use crate::{Running, User, soon};
 
 #[tokio::test]
 async fn curl_fetches_a_page_through_socks() {
@@ -42,19 +42,20 @@ async fn curl_fetches_a_page_through_both_ends_of_a_tcp_proxy() {
 
 #[tokio::test]
 async fn half_an_answer_does_not_look_whole_when_the_proxy_is_killed() {
-    let (user, service) = (User::new(1).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
-    let upstream = service.local_addr().unwrap();
-    let server = user.starts(&format!("nym-proxy-server -u {upstream} -c keys -e network.env --no-cover")).await;
-    let address = server.said("address");
-    let mut client =
-        user.starts(&format!("nym-proxy-client -s {address} --listen-port 0 --env-path network.env --no-cover")).await;
-    let mut asker = TcpStream::connect(client.said("listening")).await.unwrap();
-    asker.write_all(b"question").await.unwrap();
-    let (mut answerer, _) = soon(service.accept()).await.unwrap();
-    answerer.write_all(b"half").await.unwrap();
-    soon(asker.read_exact(&mut [0; 4])).await.unwrap();
+    let user = User::new(1).await;
+    let (_server, mut client, mut asker, _answerer) = half_answered(&user).await;
     client.process.kill().await.unwrap();
     assert_eq!(soon(asker.read(&mut [0])).await.unwrap_err().kind(), std::io::ErrorKind::ConnectionReset);
+}
+
+#[tokio::test]
+async fn a_proxy_server_that_is_stopped_resets_its_downloads() {
+    let user = User::new(1).await;
+    let (server, _client, mut asker, mut answerer) = half_answered(&user).await;
+    tokio::spawn(async move { tokio::io::copy(&mut tokio::io::repeat(0), &mut answerer).await });
+    soon(asker.read_exact(&mut vec![0; 100_000])).await.unwrap();
+    server.stop().await;
+    assert_eq!(soon(asker.read_to_end(&mut Vec::new())).await.unwrap_err().kind(), std::io::ErrorKind::ConnectionReset);
 }
 
 #[tokio::test]
@@ -69,6 +70,22 @@ async fn an_exit_answers_questions() {
     assert!(ask("exit-policy").await["Query"]["ExitPolicy"].to_string().contains("127.0.0.0/8"));
     assert!(ask("binary-info").await["Control"]["BinaryInfo"]["binary_name"].is_string());
     assert!(ask("supported-request-versions").await["Control"]["SupportedRequestVersions"].is_object());
+}
+
+/// A TCP proxy's server and client, and both ends of a connection through them.
+async fn half_answered(user: &User) -> (Running, Running, TcpStream, TcpStream) {
+    let service = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let upstream = service.local_addr().unwrap();
+    let server = user.starts(&format!("nym-proxy-server -u {upstream} -c keys -e network.env --no-cover")).await;
+    let address = server.said("address");
+    let client =
+        user.starts(&format!("nym-proxy-client -s {address} --listen-port 0 --env-path network.env --no-cover")).await;
+    let mut asker = TcpStream::connect(client.said("listening")).await.unwrap();
+    asker.write_all(b"question").await.unwrap();
+    let (mut answerer, _) = soon(service.accept()).await.unwrap();
+    answerer.write_all(b"half").await.unwrap();
+    soon(asker.read_exact(&mut [0; 4])).await.unwrap();
+    (server, client, asker, answerer)
 }
 
 fn page() -> String {
