@@ -81,7 +81,7 @@ impl Descriptions {
         }
     }
 
-    /// Asks those themselves of whom no nym-api has everything: first those that have a role, and last those that have failed to answer.
+    /// Asks those themselves of whom no nym-api has everything: first those that have a role, then whoever has been due for longest.
     pub(crate) async fn complete(&mut self, registry: &Registry, rotation: u32, asker: &Asker) {
         self.complete_until(tokio::time::sleep(PATIENCE), registry, rotation, asker).await;
     }
@@ -124,11 +124,12 @@ impl Descriptions {
     fn missing<'a>(&self, registry: &'a Registry, rotation: u32, now: Instant) -> Vec<(NodeId, &'a NymNode)> {
         let is_whole = |node_id| matches!(self.said.get(&node_id), Some((SignedDescription::Whole(_), _)));
         let is_known = |node_id| is_whole(node_id) && self.has_key(&node_id, rotation);
-        let may_rest = |node_id| self.last_question(node_id, rotation).is_some_and(|last| now < last.rest_until);
+        let due = |node_id| self.last_question(node_id, rotation).map(|last| last.rest_until);
+        let may_rest = |node_id| due(node_id).is_some_and(|due| now < due);
         let bonds = registry.bonds.iter().map(|(node_id, bond)| (*node_id, bond));
         let mut missing: Vec<_> = bonds.filter(|(node_id, _)| !is_known(*node_id) && !may_rest(*node_id)).collect();
-        missing
-            .sort_by_key(|(node_id, _)| (!registry.roles.contains_key(node_id), self.has_failed(*node_id, rotation)));
+        // By turns, whatever they have answered: hosts that are slow on purpose shall keep nobody from being asked.
+        missing.sort_by_key(|(node_id, _)| (!registry.roles.contains_key(node_id), due(*node_id)));
         missing.truncate(MOST_ASKED);
         missing
     }
@@ -350,9 +351,18 @@ mod tests {
         };
         // Each reading ends as soon as its first 64 questions are under way.
         known.complete_until(tokio::task::yield_now(), &registry, 0, &asker).await;
-        assert_eq!(next(&known)[..3], [1, 65, 2], "by role, then whoever has not failed");
+        assert_eq!(next(&known)[..3], [1, 65, 2], "by role, then whoever has not been asked");
         known.complete_until(tokio::task::yield_now(), &registry, 0, &asker).await;
         assert_eq!(next(&known), [64, 65], "all others have failed twice");
+    }
+
+    #[test]
+    fn a_host_that_answers_without_a_key_goes_behind_those_that_have_waited() {
+        let (mut known, earlier) = (Descriptions::default(), Instant::now());
+        let now = earlier + Duration::from_secs(1);
+        known.asked.insert(2, Question { rotation: 0, has_failed: false, rest_until: now });
+        known.asked.insert(3, Question { rotation: 0, has_failed: true, rest_until: earlier });
+        assert!(known.missing(&registry(), 0, now).iter().map(|(node_id, _)| *node_id).eq([1, 3, 2]));
     }
 
     #[test]
