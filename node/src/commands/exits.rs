@@ -208,6 +208,9 @@ impl Providers {
             let rules =
                 rules.map_err(|error| SettingsError::Syntax { path: path.clone(), reason: error.to_string() })?;
             tracing::info!("the {name} has the exit policy of {}", path.display());
+            if self.open_proxy {
+                tracing::warn!("--open-proxy has no effect beside a policy file: leave one of them out");
+            }
             warn_of_mistakes(&rules);
             return Ok(Policy::new(rules));
         }

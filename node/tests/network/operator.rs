@@ -217,6 +217,7 @@ async fn an_exit_gateway_declares_the_exits_that_it_runs() {
         let metrics = reqwest::Client::new().get(format!("http://{}/api/v1/metrics/prometheus", node.http_address));
         let metrics = metrics.bearer_auth("test").send().await.unwrap().text().await.unwrap();
         assert!(metrics.contains("# TYPE nym_node_network_requester_dropped counter"), "{metrics}");
+        assert_eq!(metrics.contains("# TYPE nym_node_ip_packet_router_dropped counter"), has_router, "{metrics}");
     }
 }
 
@@ -238,6 +239,9 @@ async fn an_exit_on_its_own_answers_and_keeps_its_address() {
         if kind == "network-requester" {
             client.send_plain_message(address, [3, 0, 0]).await.unwrap();
             assert_eq!(client.wait_for_messages().await.unwrap()[0].message, [3, 0, 0]);
+        } else {
+            let client = network.connect(mixnet_rig::quiet()).await.unwrap();
+            nym_sdk::ipr_wrapper::IpMixStream::connect(client, vec![address], Default::default()).await.unwrap();
         }
         assert!(exit.wait().await.unwrap().success());
         addresses.push(address);
