@@ -80,7 +80,7 @@ struct Entry {
     inbound: Inbound,
     /// The exit's run that has confirmed it.
     run: watch::Sender<Option<u64>>,
-    /// Once the application has ended its direction: when that was, or when the server has last said something since.
+    /// Once the application has ended its direction: when that was, or when its answer has last got on since.
     waiting_since: Arc<Mutex<Option<Instant>>>,
 }
 
@@ -202,10 +202,8 @@ impl Session {
         match content {
             Socks5ResponseContent::Segment(number, segment) => {
                 let entry = connections.get(&number)?;
-                if matches!(&segment, Segment::Data { data, .. } if !data.is_empty())
-                    && let Some(since) = &mut *entry.waiting_since.lock()
-                {
-                    *since = Instant::now();
+                if matches!(&segment, Segment::Data { data, .. } if !data.is_empty()) {
+                    entry.note_progress();
                 }
                 entry.inbound.take(segment);
                 if self.bytes.load(Ordering::Relaxed) > MOST_BYTES {
@@ -292,6 +290,14 @@ fn patience(DebugConfig { traffic, acknowledgements, .. }: &DebugConfig) -> Dura
     acknowledgements.ack_wait_addition + 4 * (traffic.average_packet_delay + traffic.message_sending_average_delay)
 }
 
+impl Entry {
+    fn note_progress(&self) {
+        if let Some(since) = &mut *self.waiting_since.lock() {
+            *since = Instant::now();
+        }
+    }
+}
+
 impl Connection {
     pub(super) async fn carry(&self, socket: TcpStream) -> Result<(), Failure> {
         relay(socket, &self.entry.inbound, self, self.is_extended.then_some(UPLOAD_WINDOW)).await
@@ -310,8 +316,11 @@ impl Peer for Connection {
     }
 
     async fn send(&self, segment: Segment) -> Result<(), Failure> {
-        if matches!(segment, Segment::Data { is_last: true, .. }) {
-            *self.entry.waiting_since.lock() = Some(Instant::now());
+        match segment {
+            Segment::Data { is_last: true, .. } => *self.entry.waiting_since.lock() = Some(Instant::now()),
+            // Until now the server may have been held up by a slow reader.
+            Segment::Window(_) => self.entry.note_progress(),
+            _ => {}
         }
         let Manners { blocks, config, .. } = &self.session.manners;
         let blocks = match segment {
