@@ -2,7 +2,7 @@
 //!
 //! Both hold *leases*: an account enters something about a client's address, with the signature of that client, for a term and
 //! against a deposit that is used up day by day. The two contracts put their published messages on top. What they do is shown by
-//! the scenarios in `contracts/scenarios/src/leases`.
+//! the scenarios in `tests/scenarios/src/leases`.
 
 mod error;
 pub mod queries;

@@ -1,4 +1,4 @@
-//! `docs/protocol/vectors/dvpn.json`, which `vpn/requests` is tested with, is what the published crates write.
+//! `docs/protocol/vectors/dvpn.json`, which `common/vpn-requests` is tested with, is what the published crates write.
 
 use std::collections::BTreeMap;
 
