@@ -13,6 +13,7 @@
 //! ```
 
 mod files;
+mod format;
 mod lock;
 pub mod pem;
 mod secret;
@@ -21,6 +22,7 @@ pub mod settings;
 pub use files::{
     FileError, create_private, failed, owner_only, read, warn_if_others_can_read, wipe, write_private, write_public,
 };
+pub use format::FolderFormat;
 pub use lock::FileLock;
 pub use pem::{ED25519, KeyFileError, KeyKind, X25519};
 pub use secret::{Secret, empty_is_none};
