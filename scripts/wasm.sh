@@ -45,7 +45,6 @@ need_package() {
 wasm_cargo() {
     local subcommand=$1
     shift
-    # The path of a wrapper would change the bytes.
-    RUSTC_WORKSPACE_WRAPPER='' CARGO_TARGET_DIR=$wasm_target "${cargo_command[@]}" "$subcommand" --locked --quiet \
+    CARGO_INCREMENTAL=0 CARGO_TARGET_DIR=$wasm_target "${cargo_command[@]}" "$subcommand" --locked --quiet \
         --target wasm32-unknown-unknown -Zbuild-std=core,alloc,std,panic_abort "$@"
 }

@@ -36,3 +36,9 @@ pub use format::{Format, quoted, sentence};
 pub use json::plain_value;
 pub use log::KeptLog;
 pub use stop::{end_of_stdin, hangup, stop_signal};
+
+/// The commit that this program was built from, or `unknown`.
+pub const COMMIT: &str = env!("NYM_PROGRAM_COMMIT");
+
+/// Version and commit, as `--version` prints them.
+pub const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("NYM_PROGRAM_COMMIT"), ")");
