@@ -31,7 +31,7 @@ pub use identity::{
     ED25519_PUBLIC_KEY_LENGTH, ED25519_SIGNATURE_LENGTH, IdentityKey, IdentityKeyRef, MalformedIdentityKey,
     MalformedSignature, MalformedSigningKey, MessageSignature, decode_identity_key, decode_signing_key,
 };
-pub use migration::{MigrationError, check_and_bump_contract_version};
+pub use migration::{MigrationError, check_and_bump_contract_version, compare_contract_versions};
 pub use paging::page_limit;
 pub use percent::{Percent, PercentError};
 pub use safe_bytes::{ContractSafeBytes, MalformedBase58};

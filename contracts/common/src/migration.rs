@@ -1,5 +1,7 @@
 //! The check before a migration: same contract, not an older version.
 
+use std::cmp::Ordering;
+
 use cosmwasm_std::{StdError, Storage};
 use semver::Version;
 use thiserror::Error;
@@ -49,11 +51,20 @@ pub fn check_and_bump_contract_version(
     if stored.contract != contract_name {
         return Err(MigrationError::OtherContract { stored: stored.contract, new: contract_name.to_owned() });
     }
-    if semantic(&stored.version)? > semantic(contract_version)? {
+    if compare_contract_versions(&stored.version, contract_version)?.is_gt() {
         return Err(MigrationError::OlderVersion { stored: stored.version, new: contract_version.to_owned() });
     }
     cw2::set_contract_version(storage, contract_name, contract_version)?;
     Ok(())
+}
+
+/// Orders two cw2 versions as a migration does: `Less` means that the deployed contract is older. Build metadata counts, because
+/// the group and the multisig keep their own version there.
+///
+/// # Errors
+/// When a version is not semver.
+pub fn compare_contract_versions(deployed: &str, current: &str) -> Result<Ordering, MigrationError> {
+    Ok(semantic(deployed)?.cmp(&semantic(current)?))
 }
 
 fn semantic(version: &str) -> Result<Version, MigrationError> {
@@ -80,6 +91,14 @@ mod tests {
             let mut storage = stored("crate:nym-x", old);
             check_and_bump_contract_version(&mut storage, "crate:nym-x", "1.5.1").unwrap();
             assert_eq!(cw2::get_contract_version(&storage).unwrap().version, "1.5.1");
+        }
+    }
+
+    #[test]
+    fn build_metadata_is_ordered_by_its_numbers() {
+        let rising = ["2.0.0", "2.0.0+nym.0.1.1", "2.0.0+nym.0.1.9", "2.0.0+nym.0.1.10", "2.0.0+nym.0.2.0", "2.0.1"];
+        for pair in rising.windows(2) {
+            assert_eq!(compare_contract_versions(pair[0], pair[1]), Ok(Ordering::Less), "{pair:?}");
         }
     }
 

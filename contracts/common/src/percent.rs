@@ -19,7 +19,7 @@ pub struct Percent(Decimal);
 #[derive(Debug, Error, PartialEq)]
 pub enum PercentError {
     /// More than the whole.
-    #[error("{value} is more than the whole: a percentage is between 0 and 1")]
+    #[error("{value} is too large: a percentage is between 0 and 1")]
     AboveOne {
         /// The value that was given.
         value: Decimal,

@@ -20,7 +20,7 @@ pub struct ContractSafeBytes(pub Vec<u8>);
 
 /// Text that is not base58.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
-#[error("character {position} is not one of base58")]
+#[error("character {position} is not valid base58")]
 pub struct MalformedBase58 {
     /// Place of the first wrong character, from 0.
     pub position: usize,

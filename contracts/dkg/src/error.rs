@@ -41,11 +41,11 @@ pub enum ContractError {
     TooEarly { seconds: u64 },
     #[error("a ceremony is running ({current}): it has to end, or be cancelled, before another begins")]
     CeremonyRunning { current: EpochState },
-    #[error("no keys are in service that could be shared anew")]
+    #[error("no keys are in service that could be reshared")]
     NothingToReshare,
     #[error("no ceremony is running and none is to be tried again")]
     NothingToCancel,
-    #[error("no keys came of epoch {epoch_id}, or their tickets can no longer be spent")]
+    #[error("epoch {epoch_id} produced no keys, or their tickets can no longer be spent")]
     NoOutgoingKeys { epoch_id: EpochId },
     #[error(
         "the keys of epoch {epoch_id} have the master key that is in service (epoch {in_service}): make a new one first, with 'trigger_reset'"
@@ -59,15 +59,15 @@ pub enum ContractError {
     #[error("a key has between 1 and {maximum} scalars, not {key_size}")]
     ImpossibleKeySize { key_size: u32, maximum: u32 },
 
-    #[error("only voting members of the group may do this, and {address} is none")]
+    #[error("only voting members of the group may do this, and {address} is not one")]
     NotInGroup { address: Addr },
     #[error("{dealer} is registered for epoch {epoch_id} already")]
     AlreadyADealer { dealer: Addr, epoch_id: EpochId },
-    #[error("{dealer} is no dealer of epoch {epoch_id}")]
+    #[error("{dealer} is not a dealer of epoch {epoch_id}")]
     NotADealer { dealer: Addr, epoch_id: EpochId },
-    #[error("{dealer} has no accepted share of the keys of epoch {epoch_id}, which are shared anew")]
+    #[error("{dealer} has no accepted share of the keys of epoch {epoch_id}, which are being reshared")]
     NotAHolder { dealer: Addr, epoch_id: EpochId },
-    #[error("{address} has a place as a dealer already, which it would lose")]
+    #[error("{address} is already a dealer, and would lose its own registration")]
     AlreadyHasAPlace { address: Addr },
     #[error(transparent)]
     MalformedIdentity(#[from] MalformedSigningKey),
@@ -96,14 +96,14 @@ pub enum ContractError {
     DealingTooLarge { dealing_index: DealingIndex, size: u64, maximum: u64 },
     #[error("chunk {chunk_index} of dealing {dealing_index} was not announced")]
     ChunkNotDeclared { dealing_index: DealingIndex, chunk_index: ChunkIndex },
-    #[error("chunk {chunk_index} of dealing {dealing_index} was brought at height {height} already")]
+    #[error("chunk {chunk_index} of dealing {dealing_index} was already submitted at height {height}")]
     ChunkAlreadyCommitted { dealing_index: DealingIndex, chunk_index: ChunkIndex, height: u64 },
     #[error("chunk {chunk_index} of dealing {dealing_index} was announced with {announced} bytes and has {length}")]
     ChunkLength { dealing_index: DealingIndex, chunk_index: ChunkIndex, announced: u64, length: usize },
 
-    #[error("{owner} has brought a verification key for epoch {epoch_id} already")]
+    #[error("{owner} has already submitted a verification key for epoch {epoch_id}")]
     ShareExists { owner: Addr, epoch_id: EpochId },
-    #[error("{owner} has brought no verification key for epoch {epoch_id}")]
+    #[error("{owner} has submitted no verification key for epoch {epoch_id}")]
     NoShare { owner: Addr, epoch_id: EpochId },
     #[error("a verification key is base58 text of 1 to {maximum} characters")]
     MalformedShare { maximum: usize },

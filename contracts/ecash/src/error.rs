@@ -71,7 +71,7 @@ pub enum ContractError {
 
     #[error("'{commitment}' is not a commitment to tickets: it has to be the base58 form of 32 bytes")]
     MalformedCommitment { commitment: String },
-    #[error("there is nothing to pay for no tickets")]
+    #[error("the number of tickets must be at least 1")]
     NoTickets,
     #[error("{requested} tickets cannot be paid for: deposits cover {payable} more")]
     MoreTicketsThanDeposits { requested: u64, payable: u64 },
@@ -86,7 +86,7 @@ pub enum ContractError {
     #[error("{gateway} has not asked to be paid for the commitment {commitment}")]
     NoSuchPayout { gateway: Addr, commitment: String },
 
-    #[error("only voting members of the group may do this, and {sender} is none")]
+    #[error("only voting members of the group may do this, and {sender} is not one")]
     NotInGroup { sender: Addr },
     #[error(
         "a key is not blacklisted without evidence: use 'propose_blacklisting' with both spendings of the ticket instead"
@@ -96,7 +96,7 @@ pub enum ContractError {
     MalformedPublicKey { key: String },
     #[error("a spending has between 1 and {maximum} bytes, not {length}")]
     SpendingLength { length: usize, maximum: usize },
-    #[error("two spendings that are the same convict nobody")]
+    #[error("two identical spendings are not evidence of double spending")]
     SameSpendings,
     #[error("the key {key} is on the blacklist since block {height}")]
     AlreadyBlacklisted { key: String, height: u64 },

@@ -12,21 +12,24 @@ use cw4_group::state::ADMIN;
 use nym_contracts_common::handover::{self, OFFERED_ADMIN};
 use nym_contracts_common::{MigrationError, check_and_bump_contract_version, store_build_information};
 
+use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION};
 use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
-
-/// The cw2 name and version of the published contract, which clients know
-/// (`docs/protocol/quorum-contracts.md` §1.5).
-const CW2_NAME: &str = "crates.io:cw4-group";
-const CW2_VERSION: &str = "2.0.0";
 
 /// Sets the admin and the first members.
 ///
 /// # Errors
 /// When a member is named twice, an address is not one, or the weights overflow.
 #[cfg_attr(feature = "entry-points", entry_point)]
-pub fn instantiate(deps: DepsMut, env: Env, info: MessageInfo, msg: InstantiateMsg) -> Result<Response, ContractError> {
+pub fn instantiate(
+    mut deps: DepsMut,
+    env: Env,
+    info: MessageInfo,
+    msg: InstantiateMsg,
+) -> Result<Response, ContractError> {
     store_build_information(deps.storage, env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"))?;
-    cw4_group::contract::instantiate(deps, env, info, msg)
+    let response = cw4_group::contract::instantiate(deps.branch(), env, info, msg)?;
+    cw2::set_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
+    Ok(response)
 }
 
 /// Changes the admin, the members or the hooks.
@@ -80,7 +83,7 @@ pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> StdResult<Binary> {
 /// When it is another contract or a newer version.
 #[cfg_attr(feature = "entry-points", entry_point)]
 pub fn migrate(deps: DepsMut, _env: Env, MigrateMsg {}: MigrateMsg) -> Result<Response, MigrationError> {
-    check_and_bump_contract_version(deps.storage, CW2_NAME, CW2_VERSION)?;
+    check_and_bump_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
     store_build_information(deps.storage, env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"))?;
     Ok(Response::new())
 }

@@ -13,6 +13,7 @@
 //! # Ok::<(), cosmwasm_std::StdError>(())
 //! ```
 
+pub mod constants;
 pub mod contract;
 pub mod msg;
 

@@ -35,7 +35,10 @@ fn build_information_and_the_published_cw2_name_are_stored() {
     let build: ContractBuildInformation = raw(&app, &group, "contract_build_info");
     assert_eq!(build.contract_name, "nym-group-contract");
     let version: ContractVersion = raw(&app, &group, "contract_info");
-    assert_eq!((version.contract.as_str(), version.version.as_str()), ("crates.io:cw4-group", "2.0.0"));
+    assert_eq!(
+        (version.contract.as_str(), version.version.as_str()),
+        ("crates.io:cw4-group", concat!("2.0.0+nym.", env!("CARGO_PKG_VERSION")))
+    );
 }
 
 #[test]

@@ -41,7 +41,7 @@ pub enum ContractError {
     TooMany(String),
     #[error("sweep {MOST_LEASES} entries at most at once")]
     LongSweep,
-    #[error("all numbers have been given: use another contract")]
+    #[error("all entry ids are used up: use another contract")]
     NoNumber,
     #[error("{0} not found: it was never entered, was deleted, or has expired")]
     NotFound(&'static str),

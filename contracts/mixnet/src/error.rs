@@ -23,17 +23,17 @@ pub enum ContractError {
     Handover(#[from] HandoverError),
     #[error("only the rewarding validator may do this")]
     Unauthorized,
-    #[error("{current} is turning this epoch: it has to finish, or be late by the length of an epoch or an hour")]
+    #[error("{current} is advancing this epoch: it has to finish, or be late by the length of an epoch or an hour")]
     RewardingValidatorMismatch { current: Addr },
     #[error("only a rewarder may do this: 'get_epoch_transition' lists them")]
     NoRewarder,
-    #[error("a group turns the epochs: its members send 'take_epoch_transition'")]
+    #[error("a group advances the epochs: its members send 'take_epoch_transition'")]
     GroupTurnsEpochs,
     #[error("it is the sender's turn from {from} on (seconds since 1970)")]
     OutOfTurn { from: u64 },
     #[error("the current epoch is {current}")]
     OtherEpoch { current: EpochId },
-    #[error("the hash of a sheet has 64 hex digits in lower case")]
+    #[error("the hash of the reward inputs must be 64 hex digits in lower case")]
     MalformedSheetHash,
     #[error("stagger and term last from 1 to 3600 seconds")]
     WaitOutOfRange,
@@ -46,13 +46,13 @@ pub enum ContractError {
 
     #[error("this message needs no coins, and {received} came with it: send it without any")]
     UnexpectedFunds { received: Coin },
-    #[error("nothing is kept for {owner}")]
+    #[error("there are no unpaid funds for {owner}")]
     NothingUnpaid { owner: Addr },
     #[error("no reply with the number {id} is expected")]
     UnknownReply { id: u64 },
     #[error("a node is bonded with at least {minimum}, not {received}")]
     InsufficientPledge { received: Coin, minimum: Coin },
-    #[error("the least delegation is {minimum}, not {received}")]
+    #[error("the minimum delegation is {minimum}, not {received}")]
     InsufficientDelegation { received: Coin, minimum: Coin },
     #[error("send the pledge with this message")]
     NoBondFound,
@@ -86,7 +86,7 @@ pub enum ContractError {
     #[error("{owner} has bonded node {node_id} already: an account bonds one node")]
     AlreadyOwnsNymNode { owner: Addr, node_id: NodeId },
 
-    #[error("nothing like that waits: it was never asked for, or has happened already")]
+    #[error("no such request is pending: it was never made, or was already executed")]
     NothingQueued,
     #[error("node {node_id} was not offered to {address}: its owner has to send 'offer_node' with this address first")]
     NodeNotOffered { node_id: NodeId, address: Addr },
@@ -103,7 +103,7 @@ pub enum ContractError {
     #[error("{address} has delegated nothing to node {node_id}")]
     NodeDelegationNotFound { node_id: NodeId, address: Addr },
     #[error(
-        "{address} has asked node {node_id} for everything back already (epoch event {pending_event_id}): wait for the end of the epoch"
+        "{address} is already undelegating from node {node_id} (epoch event {pending_event_id}): wait for the end of the epoch"
     )]
     PendingUndelegation { node_id: NodeId, address: Addr, pending_event_id: EpochEventId },
     #[error("node {node_id} is bonded: its delegators take their stake back themselves")]
@@ -146,7 +146,7 @@ pub enum ContractError {
     InvalidActiveSetSize { rewarded_set_size: u32 },
     #[error("the staking supply is too small to divide: a node without stake would be saturated")]
     NoSaturationPoint,
-    #[error("the sizes of the rewarded set sum to nothing, or to more than 32 bits hold")]
+    #[error("the total size of the rewarded set must be above zero and fit in 32 bits")]
     InvalidRewardedSetSize,
     #[error(transparent)]
     InvalidInterval(#[from] InvalidInterval),
@@ -168,7 +168,7 @@ pub enum ContractError {
 
     #[error(transparent)]
     Arithmetic(#[from] ArithmeticError),
-    #[error("what is stored contradicts itself: {comment}")]
+    #[error("the contract's state is inconsistent: {comment}")]
     InconsistentState { comment: String },
 
     #[error("only the vesting contract {vesting_contract} acts for accounts, not {received}")]

@@ -9,15 +9,11 @@ use cw3_flex_multisig::state::CONFIG as STOCK_CONFIG;
 use cw3_flex_multisig::{ContractError as StockError, contract as stock};
 use nym_contracts_common::{check_and_bump_contract_version, store_build_information};
 
+use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION};
 use crate::error::MultisigError;
 use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
 use crate::propose::propose;
 use crate::state::{CONFIG, Config, MIXNET};
-
-/// The cw2 name and version of the published contract, which clients know
-/// (`docs/protocol/quorum-contracts.md` §1.5).
-const CW2_NAME: &str = "crates.io:cw3-flex-multisig";
-const CW2_VERSION: &str = "2.0.0";
 
 /// Sets the group, the contracts that may propose, and the voting rules.
 ///
@@ -40,6 +36,7 @@ pub fn instantiate(
         proposal_deposit: msg.proposal_deposit,
     };
     let response = stock::instantiate(deps.branch(), env, info, published)?;
+    cw2::set_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
     let config = Config::new(STOCK_CONFIG.load(deps.storage)?, ecash, dkg);
     CONFIG.save(deps.storage, &config)?;
     store_build_information(deps.storage, env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"))?;
@@ -87,7 +84,7 @@ pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> StdResult<Binary> {
 /// When it is another contract or a newer version, or an address is not one.
 #[cfg_attr(feature = "entry-points", entry_point)]
 pub fn migrate(deps: DepsMut, _env: Env, msg: MigrateMsg) -> Result<Response, MultisigError> {
-    check_and_bump_contract_version(deps.storage, CW2_NAME, CW2_VERSION)?;
+    check_and_bump_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
     store_build_information(deps.storage, env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"))?;
     let mut config = CONFIG.load(deps.storage)?;
     config.coconut_bandwidth_addr = deps.api.addr_validate(&msg.coconut_bandwidth_address)?;

@@ -22,6 +22,7 @@
 //! # Ok::<(), cosmwasm_std::StdError>(())
 //! ```
 
+pub mod constants;
 pub mod contract;
 pub mod error;
 pub mod msg;

@@ -14,11 +14,9 @@ use nym_contracts_common::{
     MigrationError, check_and_bump_contract_version, decode_identity_key, page_limit, store_build_information,
 };
 
+use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION};
 use crate::msg::{Agent, Agents, ExecuteMsg, InstantiateMsg, MigrateMsg, Orchestrator, Orchestrators, QueryMsg};
 use crate::{AGENTS_PAGE, ContractError, MOST_AGENTS, MOST_ORCHESTRATORS};
-
-const NAME: &str = env!("CARGO_PKG_NAME");
-const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 const ADMIN: Admin = Admin::new("contract-admin");
 const ORCHESTRATORS: Map<&Addr, Orchestrator> = Map::new("authorised-orchestrators");
@@ -36,8 +34,8 @@ pub fn instantiate(
     info: MessageInfo,
     msg: InstantiateMsg,
 ) -> Result<Response, ContractError> {
-    cw2::set_contract_version(deps.storage, NAME, VERSION)?;
-    store_build_information(deps.storage, NAME, VERSION)?;
+    cw2::set_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
+    store_build_information(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
     ADMIN.set(deps.branch(), Some(info.sender.clone()))?;
     execute(deps, env, info, ExecuteMsg::AuthoriseNetworkMonitorOrchestrator { address: msg.orchestrator_address })
 }
@@ -116,8 +114,8 @@ pub fn query(deps: Deps, _env: Env, msg: QueryMsg) -> StdResult<Binary> {
 /// When the stored contract is another one, or newer.
 #[cfg_attr(feature = "entry-points", entry_point)]
 pub fn migrate(deps: DepsMut, _env: Env, MigrateMsg {}: MigrateMsg) -> Result<Response, MigrationError> {
-    check_and_bump_contract_version(deps.storage, NAME, VERSION)?;
-    store_build_information(deps.storage, NAME, VERSION)?;
+    check_and_bump_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
+    store_build_information(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
     Ok(Response::new())
 }
 

@@ -18,7 +18,7 @@ pub enum ContractError {
     Handover(#[from] HandoverError),
     #[error("this contract takes no coins: send the message without any")]
     Funds,
-    #[error("{0} is no orchestrator: the admin has to authorise it first")]
+    #[error("{0} is not an orchestrator: the admin has to authorise it first")]
     NoOrchestrator(Addr),
     #[error("the agent at this address is one of {0}: only that account and the admin can revoke it")]
     OthersAgent(Addr),

@@ -3,6 +3,7 @@
 //! The admin lists *orchestrators*, whose results nym-apis take. Each lists its *agents*, to which nodes forward packets. The contract
 //! holds no coins and no results.
 
+pub mod constants;
 pub mod contract;
 mod error;
 pub mod msg;

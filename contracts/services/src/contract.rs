@@ -12,14 +12,13 @@ use nym_leases::queries::{by_id, by_index, in_force, one_in_force, page, per_pag
 use nym_leases::state::{ADMIN, BY_ADDRESS, BY_OWNER, DEPOSIT, TERM_DAYS};
 use nym_leases::transactions::{self, begin, delete, renew, sweep, update_deposit};
 
+use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION};
 use crate::msg::{
     ConfigResponse, ExecuteMsg, InstantiateMsg, MigrateMsg, PagedServicesListResponse, QueryMsg, ServicesListResponse,
 };
 use crate::types::{NymAddress, Service, ServiceDetails};
 
 const PACKAGE: &str = env!("CARGO_PKG_NAME");
-const CONTRACT: &str = concat!("crate:", env!("CARGO_PKG_NAME"));
-const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Sets the admin, the deposit and the term.
 ///
@@ -32,8 +31,8 @@ pub fn instantiate(
     info: MessageInfo,
     msg: InstantiateMsg,
 ) -> Result<Response, ContractError> {
-    cw2::set_contract_version(deps.storage, CONTRACT, VERSION)?;
-    store_build_information(deps.storage, PACKAGE, VERSION)?;
+    cw2::set_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
+    store_build_information(deps.storage, PACKAGE, CONTRACT_VERSION)?;
     transactions::instantiate(deps, &info, &msg)
 }
 
@@ -108,9 +107,9 @@ pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> Result<Binary, ContractErro
 /// When the stored contract is another one, newer, or of another storage layout.
 #[cfg_attr(feature = "entry-points", entry_point)]
 pub fn migrate(deps: DepsMut, _env: Env, MigrateMsg {}: MigrateMsg) -> Result<Response, MigrationError> {
-    check_and_bump_contract_version(deps.storage, CONTRACT, VERSION)?;
+    check_and_bump_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
     // A contract of this name without terms keeps its deposits where this code would never find them.
     TERM_DAYS.load(deps.storage)?;
-    store_build_information(deps.storage, PACKAGE, VERSION)?;
+    store_build_information(deps.storage, PACKAGE, CONTRACT_VERSION)?;
     Ok(Response::new())
 }

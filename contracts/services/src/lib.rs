@@ -2,6 +2,7 @@
 //!
 //! Deposits, signatures, terms and storage are those of [`nym_leases`].
 
+pub mod constants;
 pub mod contract;
 pub mod msg;
 pub mod types;

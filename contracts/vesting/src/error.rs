@@ -33,7 +33,9 @@ pub enum ContractError {
     StakingAccountExists { address: Addr },
     #[error("{given} periods: a schedule has 1 to {most}")]
     InvalidPeriods { given: u64, most: u64 },
-    #[error("a period of {seconds} seconds from {start_time} on: it has to last, and to end by the year 2554")]
+    #[error(
+        "a period of {seconds} seconds from {start_time} on: it has to be longer than zero, and to end by the year 2554"
+    )]
     InvalidPeriodLength { start_time: u64, seconds: u64 },
     #[error("{sent} cannot be divided into {periods} periods: send at least as many base units")]
     MinVestingFunds { sent: Coin, periods: u64 },

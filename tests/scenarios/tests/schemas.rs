@@ -15,10 +15,9 @@ use nym_dkg_contract::types::{ChunkSubmissionStatus, DealingStatus, SubmittedChu
 /// Name of a folder under `schema/`, and the contract's interface as one JSON document.
 fn interfaces() -> Vec<(&'static str, String)> {
     macro_rules! interfaces {
-        ($($folder:literal: $package:ident, $name:tt, $version:tt;)*) => {
-            vec![$(($folder, render(generate_api! {
+        ($($folder:literal: $package:ident, $name:tt;)*) => {
+            vec![$(($folder, render($package::constants::CONTRACT_VERSION, generate_api! {
                 name: $name,
-                version: $version,
                 instantiate: $package::msg::InstantiateMsg,
                 execute: $package::msg::ExecuteMsg,
                 query: $package::msg::QueryMsg,
@@ -27,19 +26,20 @@ fn interfaces() -> Vec<(&'static str, String)> {
         };
     }
     interfaces! {
-        "dkg": nym_dkg_contract, "nym-dkg-contract", "0.1.0";
-        "ecash": nym_ecash_contract, "nym-ecash-contract", "0.1.0";
-        "group": nym_group_contract, "nym-group-contract", "0.1.0";
-        "mixnet": nym_mixnet_contract, "nym-mixnet-contract", "1.5.1";
-        "names": nym_name_service, "nym-name-service", "0.1.0";
-        "network-monitors": nym_network_monitors_contract, "nym-network-monitors-contract", "0.1.0";
-        "services": nym_service_provider_directory, "nym-service-provider-directory", "0.1.0";
-        "vesting": nym_vesting_contract, "nym-vesting-contract", "1.4.1";
-        "multisig": nym_multisig_contract, "nym-multisig-contract", "0.1.0";
+        "dkg": nym_dkg_contract, "nym-dkg-contract";
+        "ecash": nym_ecash_contract, "nym-ecash-contract";
+        "group": nym_group_contract, "nym-group-contract";
+        "mixnet": nym_mixnet_contract, "nym-mixnet-contract";
+        "names": nym_name_service, "nym-name-service";
+        "network-monitors": nym_network_monitors_contract, "nym-network-monitors-contract";
+        "services": nym_service_provider_directory, "nym-service-provider-directory";
+        "vesting": nym_vesting_contract, "nym-vesting-contract";
+        "multisig": nym_multisig_contract, "nym-multisig-contract";
     }
 }
 
-fn render(mut api: Api) -> String {
+fn render(version: &str, mut api: Api) -> String {
+    api.contract_version = version.to_owned();
     let answers = api.responses.as_mut().unwrap();
     if api.contract_name == "nym-multisig-contract" {
         // The queries are the stock contract's, but this answer has two members more.

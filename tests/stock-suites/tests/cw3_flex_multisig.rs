@@ -40,7 +40,7 @@ mod contract {
     use nym_multisig_contract::{MultisigError, contract as ours};
 
     pub const CONTRACT_NAME: &str = "crates.io:cw3-flex-multisig";
-    pub const CONTRACT_VERSION: &str = "2.0.0";
+    pub const CONTRACT_VERSION: &str = nym_multisig_contract::constants::CONTRACT_VERSION;
 
     pub fn instantiate(
         deps: DepsMut,

@@ -17,7 +17,7 @@ use crate::types::{
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
 pub enum ArithmeticError {
     /// Too large, or below zero.
-    #[error("a reward calculation leaves the range of numbers: the parameters cannot be meant like this")]
+    #[error("a reward calculation overflows: check the reward parameters")]
     Overflow,
     /// Nothing to divide by.
     #[error("a reward calculation divides by zero: no set, stake or interval may be empty")]

@@ -16,7 +16,7 @@ pub(super) fn requests_taken_back<E: Engine>(engine: &mut E) {
     let cancel = |request| ExecuteMsg::CancelRequest { request };
     let pledge_change = cancel(QueuedRequest::PledgeChange);
     for request in [QueuedRequest::PledgeChange, QueuedRequest::CostParamsChange, QueuedRequest::Unbonding] {
-        mixnet.refuses(&operator, &cancel(request), &[], "nothing like that waits");
+        mixnet.refuses(&operator, &cancel(request), &[], "no such request is pending");
         mixnet.refuses(&alice, &cancel(request), &[], "has bonded no node");
     }
 
@@ -34,8 +34,8 @@ pub(super) fn requests_taken_back<E: Engine>(engine: &mut E) {
     mixnet.takes(&operator, &cancel(QueuedRequest::Unbonding), &[]);
 
     let (back, forth) = (QueuedRequest::Undelegation { node_id }, QueuedRequest::Delegation { node_id });
-    mixnet.refuses(&alice, &cancel(back), &[], "nothing like that waits");
-    mixnet.refuses(&alice, &cancel(forth), &[], "nothing like that waits");
+    mixnet.refuses(&alice, &cancel(back), &[], "no such request is pending");
+    mixnet.refuses(&alice, &cancel(forth), &[], "no such request is pending");
     mixnet.takes(&alice, &ExecuteMsg::Undelegate { node_id }, &[]);
     mixnet.delegate("alice", node_id, 70);
     mixnet.refuses(&alice, &cancel(back), &[], "changes at the end of the epoch");
@@ -56,7 +56,7 @@ pub(super) fn requests_taken_back<E: Engine>(engine: &mut E) {
     // What the admin has decided stays so.
     let admin = mixnet.admin.clone();
     mixnet.takes(&admin, &ExecuteMsg::RemoveNymNode { node_id }, &[]);
-    mixnet.refuses(&operator, &cancel(QueuedRequest::Unbonding), &[], "nothing like that waits");
+    mixnet.refuses(&operator, &cancel(QueuedRequest::Unbonding), &[], "no such request is pending");
 }
 
 /// A node keeps its number, its stake and its delegators.

@@ -71,7 +71,7 @@ pub(super) fn delegating_and_undelegating<E: Engine>(engine: &mut E) {
         attributes_of(&executed, "v2_pending_undelegation"),
         [pair("delegator", &alice), pair("mix_id", node_id)]
     );
-    mixnet.refuses(&alice, &undelegate, &[], "has asked node 1 for everything back already (epoch event 3)");
+    mixnet.refuses(&alice, &undelegate, &[], "is already undelegating from node 1 (epoch event 3)");
     mixnet.begin();
     let reconciled = mixnet.reconcile();
     assert_eq!(

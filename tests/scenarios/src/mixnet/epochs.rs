@@ -270,7 +270,7 @@ pub(super) fn takeover<E: Engine>(engine: &mut E) {
     let assignment = RoleAssignment { role: Role::ExitGateway, nodes: Vec::new() };
     let assign = ExecuteMsg::AssignRoles { assignment };
     for message in [&reward, &reconcile, &assign] {
-        mixnet.refuses(&new, message, &[], "is turning this epoch");
+        mixnet.refuses(&new, message, &[], "is advancing this epoch");
     }
     mixnet.takes(&old, &reward, &[]);
     mixnet.wait(1);

@@ -52,7 +52,10 @@ pub(super) fn of_settings<E: Engine>(engine: &mut E) {
         |message| message.initial_rewarding_params.initial_reward_pool = dec("1000000000000001"),
         "units that exist",
     );
-    refuses(|message| message.initial_rewarding_params.active_set_work_factor = dec("0.9"), "the range of numbers");
+    refuses(
+        |message| message.initial_rewarding_params.active_set_work_factor = dec("0.9"),
+        "a reward calculation overflows",
+    );
 
     let mut mixnet = Mixnet::deploy(engine);
     let admin = mixnet.admin.clone();
@@ -83,8 +86,11 @@ pub(super) fn of_settings<E: Engine>(engine: &mut E) {
     for (updated_params, words) in [
         (Update { reward_pool: Some(dec("1000000000000001")), ..Update::default() }, "base units that exist"),
         (Update { staking_supply: Some(dec("0")), ..Update::default() }, "too small to divide"),
-        (Update { active_set_work_factor: Some(dec("0.5")), ..Update::default() }, "the range of numbers"),
-        (Update { active_set_work_factor: Some(dec("100000000000")), ..Update::default() }, "the range of numbers"),
+        (Update { active_set_work_factor: Some(dec("0.5")), ..Update::default() }, "a reward calculation overflows"),
+        (
+            Update { active_set_work_factor: Some(dec("100000000000")), ..Update::default() },
+            "a reward calculation overflows",
+        ),
     ] {
         for force_immediately in [false, true] {
             let message = ExecuteMsg::UpdateRewardingParams { updated_params, force_immediately };

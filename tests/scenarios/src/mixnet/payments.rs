@@ -96,14 +96,14 @@ pub(super) fn a_payment_that_fails_is_kept<E: Engine>(engine: &mut E) {
     // He cannot be paid yet; what he is owed stays. Then somebody pays in.
     let withdraw = ExecuteMsg::WithdrawUnpaid { owner: None };
     mixnet.refuses(&bob, &withdraw, &[], "");
-    mixnet.refuses(&carol, &withdraw, &[], "nothing is kept for");
+    mixnet.refuses(&carol, &withdraw, &[], "no unpaid funds for");
     mixnet.fund(owed);
     // An owner that is a contract may know no such message: anybody sends it, and the owner is paid.
     let for_bob = |owner: &str| ExecuteMsg::WithdrawUnpaid { owner: Some(owner.to_owned()) };
     mixnet.refuses(&carol, &for_bob("bob"), &[], "");
-    mixnet.refuses(&bob, &for_bob(carol.as_str()), &[], "nothing is kept for");
+    mixnet.refuses(&bob, &for_bob(carol.as_str()), &[], "no unpaid funds for");
     let executed = mixnet.takes(&carol, &for_bob(bob.as_str()), &[]);
     assert_eq!(attributes_of(&executed, "v2_withdraw_unpaid"), payment);
     assert_eq!((mixnet.balance(&bob), mixnet.balance(&carol)), (owed, of_carol));
-    mixnet.refuses(&bob, &withdraw, &[], "nothing is kept for");
+    mixnet.refuses(&bob, &withdraw, &[], "no unpaid funds for");
 }

@@ -113,7 +113,7 @@ pub(super) fn of_instantiation<E: Engine>(engine: &mut E) {
     );
     refuses(
         |message| message.initial_rewarding_params.rewarded_set_params.standby = u32::MAX,
-        "leaves the range of numbers",
+        "a reward calculation overflows",
     );
 }
 
@@ -201,7 +201,7 @@ pub(super) fn of_delegators<E: Engine>(engine: &mut E) {
         ..ContractStateParamsUpdate::default()
     };
     mixnet.takes(&admin, &ExecuteMsg::UpdateContractStateParams { update }, &[]);
-    mixnet.refuses(&alice, &delegate, &[nym(999)], "the least delegation is 1000unym, not 999unym");
+    mixnet.refuses(&alice, &delegate, &[nym(999)], "the minimum delegation is 1000unym, not 999unym");
 
     let nothing = "has delegated nothing to node 1";
     mixnet.refuses(&alice, &ExecuteMsg::Undelegate { node_id }, &[], nothing);
@@ -320,7 +320,7 @@ pub(super) fn of_the_admin<E: Engine>(engine: &mut E) {
         mixnet.refuses(&admin, &params(nothing, force), &[], "no parameter is given");
         mixnet.refuses(&admin, &params(sizes(0, 3), force), &[], "at least one of each");
         mixnet.refuses(&admin, &params(sizes(1, 4), force), &[], "4 mixnodes cannot be divided");
-        mixnet.refuses(&admin, &params(sizes(u32::MAX, 3), force), &[], "more than 32 bits");
+        mixnet.refuses(&admin, &params(sizes(u32::MAX, 3), force), &[], "fit in 32 bits");
         mixnet.refuses(&admin, &config(0, 1, force), &[], "at least one epoch");
         mixnet.refuses(&admin, &config(1, 0, force), &[], "at least one second");
         mixnet.refuses(&admin, &config(1, u64::MAX, force), &[], "a whole number of seconds");

@@ -12,7 +12,7 @@ use crate::{Contract, Engine, HOUR};
 const ACTIVE: &str = "0.0087719298245614";
 const STANDBY: &str = "0.00087719298245614";
 const NOT_YET: &str = "it is the sender's turn from";
-const NOT_ITS: &str = "a group turns the epochs";
+const NOT_ITS: &str = "a group advances the epochs";
 
 impl<E: Engine> Mixnet<'_, E> {
     /// Hands the epochs to a new group of so many voting members and one, "observer", that does not vote. Returns those that

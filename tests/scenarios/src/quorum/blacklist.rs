@@ -155,7 +155,7 @@ pub(super) fn refusals<E: Engine>(engine: &mut E) {
     }
     let same = DoubleSpendEvidence { first: evidence().first, second: evidence().first };
     let message = EcashMsg::ProposeBlacklisting { public_key: public_key(1), evidence: same };
-    quorum.ecash_refuses(&signer, &message, &[], "two spendings that are the same");
+    quorum.ecash_refuses(&signer, &message, &[], "two identical spendings");
     quorum.ecash_takes(&signer, &with(MAX_SPENDING_RECORD_LENGTH, MAX_SPENDING_RECORD_LENGTH), &[]);
 }
 

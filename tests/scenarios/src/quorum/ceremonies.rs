@@ -208,7 +208,7 @@ pub(super) fn leaked_keys_are_ended<E: Engine>(engine: &mut E) {
     quorum.dkg_refuses(&admin, &end(1), "the master key that is in service (epoch 1)");
     // The keys before have the same master key: ending them would stop no forger.
     quorum.dkg_refuses(&admin, &end(0), "the master key that is in service (epoch 1)");
-    quorum.dkg_refuses(&admin, &end(2), "no keys came of epoch 2");
+    quorum.dkg_refuses(&admin, &end(2), "epoch 2 produced no keys");
 
     quorum.trigger(false);
     quorum.ceremony(false);
@@ -222,7 +222,7 @@ pub(super) fn leaked_keys_are_ended<E: Engine>(engine: &mut E) {
     let ended = quorum.dkg_takes(&admin, &end(0));
     assert_eq!(ended.events.iter().filter(|event| event.ty == "wasm-dkg-keys-ended").count(), 2);
     assert_eq!(outgoing(&mut quorum), [2]);
-    quorum.dkg_refuses(&admin, &end(1), "no keys came of epoch 1, or their tickets can no longer be spent");
+    quorum.dkg_refuses(&admin, &end(1), "epoch 1 produced no keys, or their tickets can no longer be spent");
     let history: nym_dkg_contract::msg::PagedKeyGenerationsResponse =
         quorum.dkg_asks(&DkgQuery::GetKeyGenerationsHistory { limit: None, start_after: None });
     let now = quorum.engine.block_time();

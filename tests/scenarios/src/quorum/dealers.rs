@@ -207,7 +207,7 @@ pub(super) fn handing_a_place_over<E: Engine>(engine: &mut E) {
     quorum.update_members(&[(&to, 1)], &[]);
     quorum.dkg_refuses(&to, &transfer(&to), "is no dealer of epoch 1");
     // A dealer that got another place would lose its own.
-    quorum.dkg_refuses(&from, &transfer(&other), "has a place as a dealer already");
+    quorum.dkg_refuses(&from, &transfer(&other), "is already a dealer");
     let executed = quorum.dkg_takes(&from, &transfer(&to));
     let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
     assert_eq!(

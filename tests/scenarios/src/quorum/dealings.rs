@@ -70,7 +70,7 @@ pub(super) fn chunks<E: Engine>(engine: &mut E) {
     }
     // In any order, and zeros are bytes like others.
     let taken = quorum.dkg_takes(&signer, &chunk(0, 1, &[0, 0, 0, 9]));
-    quorum.dkg_refuses(&signer, &chunk(0, 1, b"abcd"), &format!("was brought at height {} already", taken.height));
+    quorum.dkg_refuses(&signer, &chunk(0, 1, b"abcd"), &format!("was already submitted at height {}", taken.height));
     let dealer = signer.to_string();
     let status = |chunk_index| DkgQuery::GetDealingChunkStatus {
         epoch_id: 0,

@@ -302,7 +302,7 @@ pub(super) fn refusals<E: Engine>(engine: &mut E) {
     let mut quorum = QuorumDeployment::deploy(engine, 3);
     buy(&mut quorum, 1);
     let gateway = quorum.engine.account("gateway", &[]);
-    quorum.ecash_refuses(&gateway, &request(1, 0), &[], "nothing to pay for no tickets");
+    quorum.ecash_refuses(&gateway, &request(1, 0), &[], "number of tickets must be at least 1");
     for wrong in [String::new(), "0".to_owned(), bs58::encode([1; 33]).into_string()] {
         let message = EcashMsg::RequestPayout { commitment_bs58: wrong, number_of_tickets: 1 };
         quorum.ecash_refuses(&gateway, &message, &[], "is not a commitment to tickets");

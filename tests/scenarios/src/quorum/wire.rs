@@ -38,7 +38,7 @@ pub(super) fn answers_of_the_dkg_contract<E: Engine>(engine: &mut E) {
         format!(r#"{{"mix_denom":"unym","multisig_addr":"{multisig}","group_addr":"{group}","key_size":2}}"#)
     );
     let version = quorum.text(&dkg, r#"{"get_cw2_contract_version":{}}"#);
-    assert_eq!(version, r#"{"contract":"crate:nym-coconut-dkg","version":"0.1.0"}"#);
+    assert_eq!(version, r#"{"contract":"crate:nym-coconut-dkg","version":"0.1.1"}"#);
 
     let before = quorum.engine.block_height();
     quorum.initiate();
@@ -215,7 +215,7 @@ pub(super) fn storage<E: Engine>(engine: &mut E) {
         [(&dkg, "crate:nym-coconut-dkg", "nym-dkg-contract"), (&ecash, "crate:nym-ecash", "nym-ecash-contract")]
     {
         let info = raw(&mut quorum, contract, b"contract_info").expect("it is stored");
-        assert_eq!(info, format!(r#"{{"contract":"{cw2}","version":"0.1.0"}}"#));
+        assert_eq!(info, format!(r#"{{"contract":"{cw2}","version":"0.1.1"}}"#));
         let build = raw(&mut quorum, contract, b"contract_build_info").expect("it is stored");
         assert!(build.contains(&format!(r#""contract_name":"{package}""#)), "{build}");
     }

@@ -78,9 +78,9 @@ pub(super) fn delegating_and_undelegating<E: Engine>(engine: &mut E) {
     assert_eq!(vesting.ask::<cosmwasm_std::Coin>(&about(owner.to_string())), nym(earned));
 
     vesting.takes(&owner, &undelegate(mix_id));
-    vesting.refuses(&owner, &undelegate(mix_id), &[], "has asked node");
+    vesting.refuses(&owner, &undelegate(mix_id), &[], "is already undelegating from node");
     // What came after could not be told from what comes back.
-    vesting.refuses(&owner, &delegate(mix_id, 1), &[], "has asked node");
+    vesting.refuses(&owner, &delegate(mix_id, 1), &[], "is already undelegating from node");
     vesting.mixnet.turn(&[]);
     assert_eq!((delegation(&mut vesting, &owner, mix_id), vesting.mixnet.balance(&owner)), (None, 0));
     let contract = vesting.contract.clone();

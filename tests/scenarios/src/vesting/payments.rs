@@ -40,7 +40,7 @@ pub(super) fn a_refused_message_stops_no_epoch<E: Engine>(engine: &mut E) {
     vesting.takes(&admin, &ExecuteMsg::UpdateMixnetAddress { address });
     vesting.refuses(&owner, &delegate(100), &[], "something could not be paid back");
     vesting.mixnet.takes(&anyone, &pay, &[]);
-    vesting.mixnet.refuses(&anyone, &pay, &[], "nothing is kept for");
+    vesting.mixnet.refuses(&anyone, &pay, &[], "no unpaid funds for");
     assert_eq!((vesting.mixnet.balance(&contract), vesting.standing(&owner)[2]), (1000, 0));
     vesting.takes(&owner, &delegate(100));
 }

@@ -1,0 +1,6 @@
+//! The name and version that the contract stores.
+
+/// The cw2 name of the contract.
+pub const CONTRACT_NAME: &str = "crate:nym-service-provider-directory";
+/// Version of the contract and of its package.
+pub const CONTRACT_VERSION: &str = env!("CARGO_PKG_VERSION");
