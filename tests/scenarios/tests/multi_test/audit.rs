@@ -1,5 +1,5 @@
 //! The 19 findings of Oak Security's audit of the reference's mixnet and vesting contracts (March 2023), each tried on ours.
-//! Where a scenario shows it on all engines, the test names that one.
+//! Each has a test here, an entry in [`SCENARIOS`], or both.
 
 use cosmwasm_std::Addr;
 use nym_contract_scenarios::mixnet::{self, Mixnet, NodeIdentity, nym, usual_costs};
@@ -12,9 +12,36 @@ use nym_vesting_contract::msg::ExecuteMsg as VestingMsg;
 
 const PLEDGE: u128 = 100_000_000;
 
-fn shown_by(name: &str) {
-    let scenario = mixnet::scenarios().into_iter().chain(vesting::scenarios()).find(|one| one.name == name);
-    (scenario.unwrap().run)(&mut MultiTest::default());
+/// Numbers of findings, and the scenarios that cover them. Those run with all other scenarios, on every engine.
+const SCENARIOS: &[(u8, &str)] = &[
+    // A failing event blocks no epoch.
+    (1, "payments::a_payment_that_fails_is_kept"),
+    (1, "payments::a_refused_message_stops_no_epoch"),
+    // Keys of owner and proxy do not collide.
+    (6, "delegations::two_delegations_of_one_owner"),
+    // The owner controls a bond made by proxy.
+    (8, "nodes::a_bonded_node"),
+    // A long queue does not exhaust an epoch.
+    (11, "epochs::reconciling_in_steps"),
+    (11, "delegations::one_account_cannot_fill_the_queue"),
+    // No nym-api is a single point of failure.
+    (13, "rewarders::members_take_turns"),
+    (13, "rewarders::a_rewarder_that_crawls_is_relieved"),
+    (13, "rewarders::rewards_and_roles_are_checked"),
+    // Lengths of zero are refused.
+    (14, "refusals::of_instantiation"),
+    // Ownership can be transferred.
+    (15, "admin::handover_in_two_steps"),
+    (15, "changes::another_owner_and_identity"),
+];
+
+#[test]
+fn the_scenarios_that_cover_findings_exist() {
+    let all = mixnet::scenarios::<MultiTest>().into_iter().chain(vesting::scenarios());
+    let names: Vec<_> = all.map(|scenario| scenario.name).collect();
+    for (finding, name) in SCENARIOS {
+        assert!(names.contains(name), "finding {finding} has lost its scenario {name}");
+    }
 }
 
 /// Both contracts, node 1 with its operator, and the owner of a vesting account.
@@ -32,12 +59,6 @@ fn delegate(amount: u128) -> VestingMsg {
 
 fn is_unknown(mixnet: &mut Mixnet<MultiTest>, sender: &Addr, name: &str) -> bool {
     mixnet.execute_json(sender, &format!(r#"{{"{name}":{{}}}}"#), &[]).unwrap_err().contains("unknown variant")
-}
-
-#[test]
-fn oak_01_a_failing_event_blocks_no_epoch() {
-    shown_by("payments::a_payment_that_fails_is_kept");
-    shown_by("payments::a_refused_message_stops_no_epoch");
 }
 
 /// There are no families. What else binds two accounts, a handover, needs both.
@@ -104,7 +125,6 @@ fn oak_05_signatures_cannot_be_replayed() {
 /// The key is still the XOR of both, but nobody chooses the proxy: owner and proxy swapped would give the same one.
 #[test]
 fn oak_06_keys_of_owner_and_proxy_do_not_collide() {
-    shown_by("delegations::two_delegations_of_one_owner");
     with_a_node(|vesting, _, owner| {
         vesting.takes(owner, &delegate(5));
         vesting.mixnet.turn(&[]);
@@ -133,7 +153,6 @@ fn oak_07_delegations_of_one_block_do_not_overwrite_each_other() {
 /// Through the vesting contract at any time, and without it once nothing is locked.
 #[test]
 fn oak_08_the_owner_controls_a_bond_made_by_proxy() {
-    shown_by("nodes::a_bonded_node");
     with_a_node(|vesting, _, owner| {
         vesting.takes(owner, &vesting.bond_message(owner, 2, PLEDGE));
         vesting.mixnet.wait(5);
@@ -176,12 +195,6 @@ fn oak_10_reordering_transactions_extracts_no_reward() {
 }
 
 #[test]
-fn oak_11_a_long_queue_does_not_exhaust_an_epoch() {
-    shown_by("epochs::reconciling_in_steps");
-    shown_by("delegations::one_account_cannot_fill_the_queue");
-}
-
-#[test]
 fn oak_12_both_contracts_store_their_cw2_version() {
     with_a_node(|Vesting { mixnet, contract }, _, _| {
         for (address, name) in [(&mixnet.contract, "mixnet"), (&*contract, "vesting")] {
@@ -193,15 +206,7 @@ fn oak_12_both_contracts_store_their_cw2_version() {
 }
 
 #[test]
-fn oak_13_no_nym_api_is_a_single_point_of_failure() {
-    shown_by("rewarders::members_take_turns");
-    shown_by("rewarders::a_rewarder_that_crawls_is_relieved");
-    shown_by("rewarders::rewards_and_roles_are_checked");
-}
-
-#[test]
 fn oak_14_lengths_of_zero_are_refused() {
-    shown_by("refusals::of_instantiation");
     with_a_node(|Vesting { mixnet, .. }, _, _| {
         for (epochs_in_interval, epoch_duration_secs) in [(0, 1), (1, 0)] {
             let update =
@@ -209,12 +214,6 @@ fn oak_14_lengths_of_zero_are_refused() {
             mixnet.refuses(&mixnet.admin.clone(), &update, &[], "at least one");
         }
     });
-}
-
-#[test]
-fn oak_15_ownership_can_be_transferred() {
-    shown_by("admin::handover_in_two_steps");
-    shown_by("changes::another_owner_and_identity");
 }
 
 /// A rewarder may still leave a layer empty: the epochs of a network with two nodes have to end as well.
