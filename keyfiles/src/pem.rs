@@ -103,7 +103,7 @@ pub fn encode(tag: &str, bytes: &[u8]) -> Zeroizing<String> {
 /// # Errors
 /// What is wrong with the text, which is not repeated.
 pub fn decode(tag: &str, text: &[u8]) -> Result<Zeroizing<Vec<u8>>, String> {
-    let (found, bytes) = only_block(text).ok_or_else(|| format!("it is no PEM file with the tag {tag}"))?;
+    let (found, bytes) = only_block(text).ok_or_else(|| format!("it is not a PEM file with the tag {tag}"))?;
     if found == tag { Ok(bytes) } else { Err(format!("its tag is {found:.80}, not {tag}")) }
 }
 
@@ -148,10 +148,10 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("key.pem");
         for (contents, reason) in [
-            ("hello", "it is no PEM file"),
-            (&ED25519.private_pem(&[0; 32]).repeat(2), "it is no PEM file"),
-            ("-----BEGIN KEY\nAAEC-----\n-----END KEY\nAAEC-----\n", "it is no PEM file"),
-            ("-----BEGIN ED25519 PRIVATE KEY-----\nAAEC\n", "it is no PEM file"),
+            ("hello", "it is not a PEM file"),
+            (&ED25519.private_pem(&[0; 32]).repeat(2), "it is not a PEM file"),
+            ("-----BEGIN KEY\nAAEC-----\n-----END KEY\nAAEC-----\n", "it is not a PEM file"),
+            ("-----BEGIN ED25519 PRIVATE KEY-----\nAAEC\n", "it is not a PEM file"),
             ("-----BEGIN X25519 PRIVATE KEY-----\nAAEC\n-----END X25519 PRIVATE KEY-----\n", "its tag is X25519"),
             ("-----BEGIN ED25519 PRIVATE KEY-----\nAAEC\n-----END ED25519 PRIVATE KEY-----\n", "it holds 3 bytes"),
         ] {

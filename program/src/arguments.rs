@@ -5,7 +5,7 @@ use std::io::Write;
 
 use clap::{Args, Command, CommandFactory, Parser};
 
-use crate::{Format, completions};
+use crate::{Exit, Format, completions, man};
 
 /// The heading, in a help text, of the options that all commands of a program take. [`parse`] puts them there.
 pub const GLOBAL_OPTIONS: &str = "Global options";
@@ -13,10 +13,10 @@ pub const GLOBAL_OPTIONS: &str = "Global options";
 /// The options of every program.
 #[derive(Clone, Debug, Default, Args)]
 pub struct Common {
-    /// Results and errors as text or json
+    /// Output format of results and errors: text or json
     #[arg(short, long, global = true, value_name = "FORMAT", value_enum, default_value_t, hide_possible_values = true)]
     pub output: Format,
-    /// How much to log, for instance debug [env: RUST_LOG]
+    /// Log level or filter, for example debug [env: RUST_LOG]
     #[arg(long, global = true, value_name = "FILTER", value_parser = crate::log::checked)]
     pub log: Option<String>,
 }
@@ -28,7 +28,12 @@ pub fn parse<Cli: Parser>() -> Cli {
 
 /// As [`parse`], of these words, the first of which is the program.
 pub fn parse_from<Cli: Parser>(words: Vec<OsString>) -> Cli {
-    let matches = command::<Cli>().get_matches_from(words);
+    let matches = command::<Cli>().subcommand(man::command()).get_matches_from(words);
+    if let Some(asked) = matches.subcommand_matches(man::NAME) {
+        let Err(error) = man::write(command::<Cli>(), asked) else { std::process::exit(0) };
+        Format::Text.fail(&error, Exit::Input);
+        std::process::exit(Exit::Input as i32);
+    }
     if let Some(asked) = matches.subcommand_matches(completions::NAME) {
         let _closed = std::io::stdout().lock().write_all(completions::answer(command::<Cli>(), asked).as_bytes());
         std::process::exit(0);

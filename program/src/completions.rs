@@ -46,14 +46,14 @@ complete -c PROGRAM -f -a '(_PROGRAM)'
 ];
 
 pub(crate) fn command(program: &str) -> Command {
-    let shell = Arg::new("shell").value_name("SHELL").help("For which").required(true);
+    let shell = Arg::new("shell").value_name("SHELL").help("The shell to complete for").required(true);
     let typed = Arg::new("typed")
         .long("typed")
         .help("Read the words up to the cursor, each ended by a zero byte")
         .action(ArgAction::SetTrue)
         .hide(true);
     Command::new(NAME)
-        .about("Print what makes a shell complete commands and options")
+        .about("Print a shell completion script")
         .args([shell.value_parser(SCRIPTS.map(|(shell, _)| shell)), typed])
         .after_help(format!(
             "Examples:\n  source <({program} {NAME} bash)\n  source <({program} {NAME} zsh)\n  {program} {NAME} fish | source"

@@ -28,6 +28,7 @@ mod exit;
 mod format;
 mod json;
 mod log;
+mod man;
 mod stop;
 
 pub use arguments::{Common, GLOBAL_OPTIONS, command, parse, parse_from};

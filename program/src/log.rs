@@ -88,7 +88,7 @@ fn has_colours() -> bool {
 
 /// Whoever is sent a log asks first which release has written it.
 fn first_line() {
-    tracing::debug!(version = env!("CARGO_PKG_VERSION"), "the log begins");
+    tracing::debug!(version = env!("CARGO_PKG_VERSION"), "logging started");
 }
 
 /// The value of `--log`. A misspelt level would pass for the name of a module, and silence all others.
@@ -97,5 +97,5 @@ pub(crate) fn checked(filter: &str) -> Result<String, &'static str> {
     if has_levels && EnvFilter::try_new(filter).is_ok() {
         return Ok(filter.to_owned());
     }
-    Err("give off, error, warn, info, debug or trace, also for single modules: warn,nyxd_client=debug")
+    Err("use off, error, warn, info, debug or trace, optionally per module: warn,nyxd_client=debug")
 }

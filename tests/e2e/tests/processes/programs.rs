@@ -48,7 +48,7 @@ fn logs_are_asked_for_alike_and_have_no_colour_in_files() {
             [("debug", "", true), ("off", " --log debug", true), ("debug", " --log warn", false)]
         {
             let [result, log] = types(variable, program, &format!("{mistake}{option}"), code);
-            assert_eq!(log.contains("the log begins"), is_loud, "RUST_LOG={variable} {program}{option}: {log}");
+            assert_eq!(log.contains("logging started"), is_loud, "RUST_LOG={variable} {program}{option}: {log}");
             assert!(result.is_empty() && !log.contains('\x1b'), "{program}: {result}{log}");
         }
         assert!(types("", program, "--log verbose", 2)[1].contains("debug or trace"), "{program}");
@@ -62,6 +62,14 @@ fn global_options_stand_under_their_heading() {
         let (own, global) = help.split_once("\nGlobal options:\n").unwrap();
         assert!(own.contains("\nOptions:\n"), "{help}");
         assert!(["-o, --output", "--log", "RUST_LOG"].iter().all(|word| global.contains(word)), "{help}");
+    }
+}
+
+#[test]
+fn versions_name_the_commit() {
+    for (program, ..) in MISTAKES {
+        let expected = format!("{program} {} ({})\n", env!("CARGO_PKG_VERSION"), nym_program::COMMIT);
+        assert_eq!(types("", program, "--version", 0)[0], expected);
     }
 }
 

@@ -1,0 +1,28 @@
+# What the release archive and the Debian packages share. Sourced after scripts/stages.sh.
+# shellcheck shell=bash
+
+# program_version PROGRAM
+program_version() { "$1" --version | cut -d' ' -f2; }
+
+# install_help PROGRAM NAME SHARE: writes its completions and man pages below the folder SHARE.
+install_help() {
+    local program=$1 name=$2 share=$3
+    mkdir -p "$share"/{bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
+    if [ "$name" = nyxd ]; then
+        # It has no man pages, and every command writes a configuration into its home.
+        local home
+        home=$(mktemp -d)
+        HOME=$home "$program" completion bash >"$share/bash-completion/completions/$name"
+        HOME=$home "$program" completion zsh >"$share/zsh/vendor-completions/_$name"
+        HOME=$home "$program" completion fish >"$share/fish/vendor_completions.d/$name.fish"
+        rm -r "$home"
+        return
+    fi
+    "$program" completions bash >"$share/bash-completion/completions/$name"
+    "$program" completions fish >"$share/fish/vendor_completions.d/$name.fish"
+    # Zsh runs this file as the completion function the first time, so it ends with a call.
+    { echo "#compdef $name" && "$program" completions zsh && echo "_$name"; } >"$share/zsh/vendor-completions/_$name"
+    mkdir -p "$share/man/man1"
+    "$program" generate-man-pages "$share/man/man1"
+    find "$share/man/man1" -name '*.1' -exec gzip -9n {} +
+}
