@@ -51,7 +51,7 @@ print_stages() {
 need() {
     local command=$1 package=$2
     command -v "$command" >/dev/null 2>&1 && return
-    if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
+    if may_install; then
         say "installing $package (for $command)"
         apt_refresh
         DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${@:2}" >/dev/null
@@ -77,38 +77,67 @@ need_rust() {
     need ld.lld lld
 }
 
-# What `localnet` starts and what the README types, nothing else. `workspace-hack` asks for the features that the tests
-# want too, so that `build_everything` compiles no shared crate once more (scripts/features).
-programs=(localnet nym-api nym-cli nym-client nym-node nym-vpnc nyxlet)
-# shellcheck disable=SC2207
-programs_selection=(--bins $(printf -- '-p %s ' "${programs[@]}") -p workspace-hack)
-build_programs() {
-    cargo build --release --locked "${programs_selection[@]}" "$@" || return 1
-    leave_programs "${programs[@]}"
+# may_install: whether missing Debian packages are installed, or only named.
+may_install() { [ -z "${NYM_NO_INSTALL:-}" ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; }
+
+# need_cargo_tool NAME VERSION [conda]: puts it on the PATH, from a cache folder. With `conda`, conda-forge's build is tried first.
+need_cargo_tool() {
+    local name=$1 version=$2 folder=${XDG_CACHE_HOME:-$HOME/.cache}/nym/tools/$1-$2
+    export PATH=$folder/bin:$PATH
+    [[ $("$name" --version 2>/dev/null) != "$name $version"* ]] || return 0
+    say "installing $name $version in $folder"
+    if [ "${3:-}" = conda ] && command -v micromamba >/dev/null 2>&1; then
+        ! micromamba create --quiet --yes --prefix "$folder" --channel conda-forge "$name=$version" >&2 || return 0
+    fi
+    CARGO_PROFILE_DEV_DEBUG=false env -u CARGO_TARGET_DIR cargo install --locked --debug --root "$folder" "$name@$version"
 }
+need_nextest() { need_cargo_tool cargo-nextest 0.9.132 conda; }
+
+# Cargo for the root workspace. If NYM_CLIPPY holds a lint option, clippy compiles our crates. That lints and builds in one
+# pass, where `cargo clippy` would check every dependency once more.
+workspace_cargo() {
+    if [ -n "${NYM_CLIPPY:-}" ]; then
+        RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=$NYM_CLIPPY cargo "$@"
+    else
+        cargo "$@"
+    fi
+}
+
+# NYM_PROFILE=release makes any script build optimised programs. NYM_SKIP_BUILD=1 makes it use those that are there.
+use_profile() {
+    export NYM_PROFILE=$1
+    profile=$1 built=$target/${1/#dev/debug}
+}
+use_profile "${NYM_PROFILE:-dev}"
+cargo_build() { [ -n "${NYM_SKIP_BUILD:-}" ] || workspace_cargo build --profile "$profile" --locked "$@"; }
+cargo_test() { workspace_cargo test --profile "$profile" --locked --workspace "$@"; }
+# One test more than there are cores, because many of them wait.
+nextest() {
+    NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} \
+        workspace_cargo nextest run --cargo-profile "$profile" --locked --workspace "$@"
+}
+
+# `workspace-hack` asks for the features that the tests want too, so that they share all dependencies (scripts/features).
+programs=(localnet nym-api nym-cli nym-client nym-node nym-vpnc nyxlet)
+programs_selection=(--bins "${programs[@]/#/--package=}" --package=workspace-hack)
+everything_selection=(--workspace --bins --tests --examples --bench '*')
+
+build_programs() { cargo_build "${programs_selection[@]}" "$@" && link_programs "${programs[@]}"; }
 
 # And examples of ours, to meet their namesakes with the published SDK.
 build_programs_and_client() {
-    build_programs -p nym-sdk --example talk --example find_exits || return 1
-    mkdir -p "$repo/target/release"
-    cp -u "$target"/release/examples/{talk,find_exits} "$repo/target/release"
+    build_programs -p nym-sdk --example talk --example find_exits && link_programs examples/{talk,find_exits}
 }
 
-# The tests of the workspace, with the programs that they and the scripts start. The bench is compiled as a test only.
-tools=(contracts-check engines)
-# shellcheck disable=SC2207
-everything_selection=(--workspace --tests $(printf -- '--bin %s ' "${programs[@]}" "${tools[@]}"))
-build_everything() {
-    cargo build --release --locked "${everything_selection[@]}" || return 1
-    leave_programs "${programs[@]}" "${tools[@]}"
-}
+# build_tool NAME: one program alone, with the features of the whole workspace.
+build_tool() { cargo_build --workspace --bin "$1" && link_programs "$1"; }
 
-# leave_programs NAME…: in target/release, whatever target folder is in use.
-leave_programs() {
-    [ "$target" != "$repo/target" ] || return 0
+# link_programs NAME…: target/release/NAME is the program that was built last, whatever its profile and target folder.
+link_programs() {
     mkdir -p "$repo/target/release"
-    local program
+    local program link
     for program in "$@"; do
-        cp -u "$target/release/$program" "$repo/target/release/$program"
+        link=$repo/target/release/${program##*/}
+        [ "$link" -ef "$built/$program" ] || ln -sfr "$built/$program" "$link"
     done
 }

@@ -14,7 +14,7 @@ choose_compiler() {
     if [ -d "$(library_source)" ]; then
         return
     fi
-    if command -v rustup >/dev/null 2>&1 && timeout 300 rustup component add rust-src >&2; then
+    if [ -z "${NYM_NO_INSTALL:-}" ] && command -v rustup >/dev/null 2>&1 && timeout 300 rustup component add rust-src >&2; then
         return
     fi
     say "no library source for $(rustc --version): using Debian's compiler"
@@ -31,7 +31,7 @@ library_source() { printf '%s/lib/rustlib/src/rust/library' "$(rustc --print sys
 
 need_package() {
     [ "$(dpkg-query -W -f='${Status}' "$1" 2>/dev/null)" != "install ok installed" ] || return 0
-    if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
+    if may_install; then
         say "installing $1"
         apt_refresh
         DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$1" >/dev/null ||
@@ -39,6 +39,20 @@ need_package() {
     else
         fail "no compiler for wasm: run 'rustup component add rust-src', or on Debian 'sudo apt-get install rustc-web cargo-web rust-web-src lld binaryen', then run this again"
     fi
+}
+
+# Every build takes the same flags, so that std is compiled once.
+set_flags() {
+    local sysroot crates
+    sysroot=$(rustc --print sysroot)
+    # Chains run the instruction set of 2017 only, hence mvp.
+    RUSTFLAGS="-C target-cpu=mvp -C embed-bitcode=yes -C link-arg=-s $linker --remap-path-prefix=$repo=/nym \
+--remap-path-prefix=$sysroot=/rust --remap-path-prefix=$(readlink -f "$sysroot/lib/rustlib/src/rust")=/rust/lib/rustlib/src/rust"
+    # One name for every crate's source, whatever registry or mirror it came from.
+    for crates in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*; do
+        RUSTFLAGS+=" --remap-path-prefix=$crates=/crates"
+    done
+    export RUSTFLAGS
 }
 
 # wasm_cargo SUBCOMMAND ARGUMENTS…: cargo for wasm32, with the standard library built along.
