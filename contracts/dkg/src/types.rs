@@ -420,7 +420,7 @@ impl fmt::Display for CeremonyFailure {
                 write!(formatter, "{submitted} dealers completed dealing {dealing_index}, {needed} are needed")
             }
             CeremonyFailure::TooFewKeyShares { submitted, needed } => {
-                write!(formatter, "{submitted} verification keys were brought, {needed} are needed")
+                write!(formatter, "{submitted} verification keys were submitted, {needed} are needed")
             }
             CeremonyFailure::TooFewVerifiedKeys { verified, needed } => {
                 write!(formatter, "{verified} verification keys were accepted, {needed} are needed")

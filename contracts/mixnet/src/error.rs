@@ -1,5 +1,5 @@
 //! Why the contract refuses (`docs/protocol/mixnet-contract.md` §12). What that section lists and
-//! nothing can cause any more is not defined here; the crate's README says why for each.
+//! nothing can cause any more is not defined here; it says why for each.
 
 use cosmwasm_std::{Addr, Coin, Decimal, StdError, Uint128};
 use cw_controllers::AdminError;

@@ -130,7 +130,7 @@ pub(super) fn changing_the_identity_key<E: Engine>(engine: &mut E) {
     let signer = quorum.signers[0].clone();
     let change = |number| DkgMsg::UpdateIdentityKey { identity_key: NodeIdentity::number(number).to_base58() };
     let stranger = quorum.engine.account("stranger", &[]);
-    quorum.dkg_refuses(&stranger, &change(9), "is no dealer of epoch 0");
+    quorum.dkg_refuses(&stranger, &change(9), "is not a dealer of epoch 0");
     let nonsense = DkgMsg::UpdateIdentityKey { identity_key: "1".to_owned() };
     quorum.dkg_refuses(&signer, &nonsense, "is not an identity key");
     // Also while a ceremony runs, for which it has registered the old one.
@@ -205,7 +205,7 @@ pub(super) fn handing_a_place_over<E: Engine>(engine: &mut E) {
     let transfer = |to: &Addr| DkgMsg::TransferOwnership { transfer_to: to.to_string() };
     quorum.dkg_refuses(&from, &transfer(&to), "only voting members of the group");
     quorum.update_members(&[(&to, 1)], &[]);
-    quorum.dkg_refuses(&to, &transfer(&to), "is no dealer of epoch 1");
+    quorum.dkg_refuses(&to, &transfer(&to), "is not a dealer of epoch 1");
     // A dealer that got another place would lose its own.
     quorum.dkg_refuses(&from, &transfer(&other), "is already a dealer");
     let executed = quorum.dkg_takes(&from, &transfer(&to));
@@ -232,7 +232,7 @@ pub(super) fn announcing_another_address<E: Engine>(engine: &mut E) {
     let signer = quorum.signers[0].clone();
     let update = |address: &str| DkgMsg::UpdateAnnounceAddress { new_address: address.to_owned() };
     let stranger = quorum.engine.account("stranger", &[]);
-    quorum.dkg_refuses(&stranger, &update("https://new.example"), "is no dealer of epoch 0");
+    quorum.dkg_refuses(&stranger, &update("https://new.example"), "is not a dealer of epoch 0");
     for url in ["new.example"].into_iter().chain(NO_URLS) {
         quorum.dkg_refuses(&signer, &update(url), "cannot be announced");
     }

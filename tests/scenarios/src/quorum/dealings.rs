@@ -28,7 +28,7 @@ pub(super) fn metadata<E: Engine>(engine: &mut E) {
     quorum.register(1, false);
     quorum.dkg_refuses(&signer, &announced(0, &[1]), "only during 'exchange of dealings'");
     quorum.advance_late();
-    quorum.dkg_refuses(&late, &announced(0, &[1]), "is no dealer of epoch 0");
+    quorum.dkg_refuses(&late, &announced(0, &[1]), "is not a dealer of epoch 0");
     let resharing = DkgMsg::CommitDealingsMetadata { dealing_index: 0, chunks: vec![], resharing: true };
     quorum.dkg_refuses(&signer, &resharing, "only during 'exchange of dealings (resharing)'");
     quorum.dkg_refuses(&signer, &announced(KEY_SIZE, &[1]), "there is no dealing 2");
