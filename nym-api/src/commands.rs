@@ -38,7 +38,7 @@ const METRICS_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHO
 #[derive(Debug, Parser)]
 #[command(name = "nym-api", version, arg_required_else_help = true)]
 pub(crate) struct Cli {
-    /// The network's env file; `init` remembers it
+    /// Network env file; `init` saves its path in the configuration
     #[arg(short, long, global = true, env = "NYMAPI_CONFIG_ENV_FILE_ARG", value_name = "FILE")]
     config_env_file: Option<PathBuf>,
     /// Kept for scripts of earlier releases; there is no banner
@@ -52,9 +52,9 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Write a configuration and an identity
+    /// Create a configuration and an identity key
     Init(Init),
-    /// Serve until a signal
+    /// Run the service until interrupted
     #[command(after_help = "/swagger describes the routes, /health answers probes, /metrics is for Prometheus.")]
     Run(Run),
     /// Show or check the configuration
@@ -62,49 +62,49 @@ enum Command {
         #[command(subcommand)]
         command: ConfigCommand,
     },
-    /// Check clock, balance, membership, reachability and versions before a key generation
+    /// Check the clock, balance, group membership, reachability and contract versions
     Doctor(Instance),
-    /// Key generations
+    /// Inspect distributed key generation (DKG)
     Dkg {
         #[command(subcommand)]
         command: DkgCommand,
     },
     /// Recompute a node's score from the monitors' signed reports; needs no account
     Score(score::Score),
-    /// What each node was paid for an epoch, beside what its score gives; needs no account
+    /// Compare each node's reward for an epoch with the recomputed amount; needs no account
     Rewards(epochs::Rewards),
-    /// Repeat the rewards of an epoch and the choice of roles at its end; needs no account
+    /// Verify an epoch's rewards and the role assignment that followed; needs no account
     Epoch(epochs::Epoch),
-    /// Copy everything that this signer is to a new folder; it may be running
+    /// Back up the configuration, keys and database; safe while the signer is running
     Backup {
         #[command(flatten)]
         instance: Instance,
-        /// Where to: empty, or not there yet
+        /// Destination directory; must be empty or not exist
         backup: PathBuf,
     },
-    /// Make a signer of a copy
+    /// Restore a signer from a backup
     Restore {
         #[command(flatten)]
         instance: Instance,
-        /// What `nym-api backup` has written
+        /// Directory created by `nym-api backup`
         backup: PathBuf,
     },
-    /// The key that other signers know this one by
+    /// Manage the Ed25519 identity key that authenticates this signer
     Identity {
         #[command(subcommand)]
         command: IdentityCommand,
     },
-    /// Hand this signer's place to another account, which votes in the group already
+    /// Transfer this signer's quorum seat to another account
     Transfer {
         #[command(flatten)]
         instance: Instance,
-        /// Who gets it
+        /// Receiving account; must already be a voting member of the group
         #[arg(long, value_name = "ADDRESS")]
         to: String,
     },
-    /// The OpenAPI document
+    /// Print the OpenAPI document
     Openapi,
-    /// What this program was built from
+    /// Print the version and commit
     BuildInfo,
 }
 
@@ -112,17 +112,17 @@ enum Command {
 enum ConfigCommand {
     /// Print the configuration without its secrets
     Show(Instance),
-    /// Check it
+    /// Validate the configuration
     Check(Instance),
 }
 
 #[derive(Debug, Subcommand)]
 enum DkgCommand {
-    /// How far every signer has come
+    /// Show the DKG phase and each signer's progress
     Status {
         #[command(flatten)]
         instance: Instance,
-        /// Show every change
+        /// Keep running and print every change
         #[arg(long)]
         watch: bool,
         /// As `--output json`, for scripts of earlier releases
@@ -133,10 +133,10 @@ enum DkgCommand {
 
 #[derive(Debug, Args)]
 struct Instance {
-    /// Which configuration
+    /// Instance name
     #[arg(long, env = "NYMAPI_ID_ARG", default_value = "default")]
     id: String,
-    /// Folder of the instance instead of ~/.nym/nym-api/<ID>
+    /// Instance directory [default: ~/.nym/nym-api/<ID>]
     #[arg(long, env = "NYMAPI_FOLDER", value_name = "DIR")]
     folder: Option<PathBuf>,
 }
@@ -166,7 +166,7 @@ impl Instance {
 struct Init {
     #[command(flatten)]
     instance: Instance,
-    /// Sign ticketbooks and take part in key generations
+    /// Sign ticketbooks and take part in distributed key generation
     #[arg(long, alias = "enable-coconut", alias = "enable_coconut", env = "NYMAPI_ENABLE_ZK_NYM_ARG")]
     enable_zk_nym: bool,
     #[command(flatten)]
@@ -177,11 +177,11 @@ struct Init {
 struct Run {
     #[command(flatten)]
     instance: Instance,
-    /// Sign ticketbooks and take part in key generations
+    /// Sign ticketbooks and take part in distributed key generation
     #[arg(long, alias = "enable-coconut", alias = "enable_coconut", env = "NYMAPI_ENABLE_ZK_NYM_ARG")]
     enable_zk_nym: Option<bool>,
-    /// End when standard input does too: a program that starts this one and keeps a pipe to it takes it along, even when
-    /// it is killed
+    /// Exit when standard input closes, so that the service stops with a parent process that holds a pipe to it, even if
+    /// the parent is killed
     #[arg(long)]
     until_stdin_ends: bool,
     #[command(flatten)]

@@ -275,7 +275,7 @@ impl Config {
         if (self.ecash_signer.enabled || self.rewarding.enabled || self.validator_rewarder.enabled)
             && self.base.mnemonic.is_none()
         {
-            let advice = "set base.mnemonic, or NYMAPI_MNEMONIC_ARG where no file shall hold its words";
+            let advice = "set base.mnemonic, or NYMAPI_MNEMONIC_ARG to keep the mnemonic out of the file";
             return Err(ConfigError::Invalid(format!("a signer needs an account: {advice}")));
         }
         self.check_settings()
@@ -293,12 +293,13 @@ impl Config {
         }
         if self.network_monitor.enabled && !signer.enabled {
             return invalid(
-                "only the reports of signers count: set ecash_signer.enabled, or network_monitor.enabled to false",
+                "only signers can monitor the network: set ecash_signer.enabled to true, or network_monitor.enabled \
+                 to false",
             );
         }
         if self.base.metrics_address == Some(self.base.bind_address) && self.base.bind_address.port() != 0 {
             return invalid(
-                "base.metrics_address is base.bind_address: choose another port, or \"\" to serve both there",
+                "base.metrics_address equals base.bind_address: choose another port, or \"\" to serve both on one",
             );
         }
         if signer.debug.maximum_size_of_data_request < 50 {

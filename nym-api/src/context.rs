@@ -59,7 +59,10 @@ impl Context {
     /// The generation in service.
     pub(crate) fn in_service(&self) -> ApiResult<Arc<Generation>> {
         self.generations.in_service().ok_or_else(|| {
-            ApiError::refused(ErrorCode::NoKeys, "no key generation is in service yet: try again after the first one")
+            ApiError::refused(
+                ErrorCode::NoKeys,
+                "there is no signing key yet: try again after the first key generation",
+            )
         })
     }
 
@@ -69,10 +72,7 @@ impl Context {
         self.generations.generation(epoch_id).ok_or_else(|| {
             ApiError::refused(
                 ErrorCode::UnknownEpoch,
-                format!(
-                    "this API knows no key generation of epoch {epoch_id}; it knows {:?}",
-                    self.generations.epochs()
-                ),
+                format!("no key is known for DKG epoch {epoch_id}; known epochs: {:?}", self.generations.epochs()),
             )
         })
     }
@@ -83,7 +83,7 @@ impl Context {
             ApiError::refused(
                 ErrorCode::NotASigner,
                 format!(
-                    "this API is no signer of key generation {}: ask one of {}",
+                    "this API is not a signer of DKG epoch {}: use one of {}",
                     generation.epoch_id(),
                     generation.public.signers.iter().map(|signer| signer.api.as_str()).collect::<Vec<_>>().join(", ")
                 ),

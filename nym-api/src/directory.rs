@@ -93,7 +93,7 @@ impl Directory {
         file: PathBuf,
     ) -> Result<Self, ClientError> {
         if allow_illegal_ips {
-            tracing::warn!("nodes are listed at addresses that are not of the public internet: for test networks only");
+            tracing::warn!("nodes with non-public IP addresses are allowed: use this on test networks only");
         }
         let address = network.and_then(|network| network.details.contracts.mixnet_contract_address.as_deref());
         let address = address.map(|address| parse_address(address, ledger.prefix())).transpose()?;
@@ -172,7 +172,7 @@ impl Directory {
         let Some((registry, _)) = registry else { return self.snapshot().map(|_| ()) };
         let bond = requester(&registry, request, request.is_signed()).await?;
         if !self.records.lock().may_request(bond.node_id, Instant::now(), REQUEST_REST) {
-            return refused(ErrorCode::TooSoon, "this node was asked at its own request less than 60 s ago");
+            return refused(ErrorCode::TooSoon, "this node made the same request less than 60 s ago");
         }
         let answer = self.asker.describe(&bond.node).await;
         let failure = answer.as_ref().err().map(ToString::to_string);
@@ -196,7 +196,7 @@ impl Directory {
         else {
             return Err(ApiError::refused(
                 ErrorCode::NodeSilent,
-                "this node has not told its ports yet: is its HTTP port open?",
+                "this node has not announced its ports yet: is its HTTP port open?",
             ));
         };
         Ok(self.port_checks.check(node_id, announced, Instant::now()).await)
@@ -207,7 +207,7 @@ impl Directory {
         loop {
             let read = self.read_contract(mixnet).await;
             match &read {
-                Err(error) if !was_silent => tracing::warn!(%error, "the mixnet contract does not tell of nodes"),
+                Err(error) if !was_silent => tracing::warn!(%error, "cannot read the nodes from the mixnet contract"),
                 _ => {}
             }
             was_silent = read.is_err();
@@ -253,7 +253,7 @@ impl Directory {
     async fn ask(&self, node_id: NodeId, node: NymNode) {
         let answer = self.asker.describe(&node).await;
         if let Err(error) = &answer {
-            tracing::debug!(node_id, %error, "a node does not describe itself");
+            tracing::debug!(node_id, %error, "cannot fetch a node's self-description");
         }
         let Some((registry, _)) = self.registry.lock().clone() else { return };
         self.records.lock().note(node_id, &node, answer, Instant::now(), registry.describe_every());
@@ -318,12 +318,15 @@ async fn requester<'r>(
         return refused(ErrorCode::UnknownNode, "no node is bonded with this identity");
     };
     if !is_signed {
-        return refused(ErrorCode::NodeSignature, "the node has not signed this");
+        return refused(ErrorCode::NodeSignature, "the request is not signed by the node");
     }
     // Nodes go by their machines' clocks, whatever the chain's says.
     let age = Clock::system().now().await.saturating_sub(request.request_timestamp);
     if !(0..=REQUEST_VALIDITY).contains(&age) {
-        return refused(ErrorCode::DateOutOfRange, "the request is older than 30 s or of the future: check the clock");
+        return refused(
+            ErrorCode::DateOutOfRange,
+            "the request is older than 30 s or dated in the future: check the clock",
+        );
     }
     Ok(bond)
 }

@@ -58,7 +58,7 @@ impl Rewarder {
             }
         };
         if tokio::time::timeout(DIRECTORY_PATIENCE, directory).await.is_err() {
-            tracing::warn!("not all nodes were asked yet; this member turns epochs only if no other does");
+            tracing::warn!("the node directory is incomplete; this rewarder advances epochs only if no other does");
         }
         let history = Arc::new(self.history.clone());
         let mut driver = Driver::new(self.mixnet.clone(), history, self.clone(), self.roles.epochs.clone());
@@ -73,7 +73,7 @@ impl Rewarder {
                 Err(error) => {
                     self.metrics.failures.inc();
                     if failures.is_power_of_two() {
-                        tracing::warn!(%error, failures, "this member cannot turn epochs; trying again");
+                        tracing::warn!(%error, failures, "cannot advance the epoch; retrying");
                     }
                     tokio::time::sleep(self.look * failures.min(LONGEST_REST)).await;
                 }
@@ -109,7 +109,7 @@ impl Evidence for Rewarder {
         let peers: Vec<_> = others.map(|signer| context.peer(&signer.api)).collect();
         let sheet = fetch_sheet(&peers, epoch, &holder.sheet).await?;
         if let Err(error) = archive.keep_sheet(epoch, &sheet) {
-            tracing::warn!(%error, "another member's sheet cannot be kept");
+            tracing::warn!(%error, "cannot store another rewarder's reward inputs");
         }
         Some(sheet)
     }
@@ -120,7 +120,7 @@ impl Evidence for Rewarder {
         while let Some(monitors) = candidates.next().await {
             // A sheet that names many reports and serves them slowly must not keep later epochs from being audited.
             let scores = tokio::time::timeout(REPORTS_PATIENCE, board.recompute(epoch, &sheet.reports, &monitors));
-            match scores.await.map_err(|_| "the reports that its sheet names do not arrive in time")? {
+            match scores.await.map_err(|_| "timed out fetching the reports listed in its reward inputs")? {
                 Ok(scores) => return Ok(scores),
                 Err(error) => failure = error.to_string(),
             }

@@ -19,7 +19,7 @@ pub struct ApiError {
 }
 
 /// What is said of answers that make no sense.
-const UNUSABLE: &str = "the chain's answer cannot be used";
+const UNUSABLE: &str = "invalid response from the chain";
 
 /// Result of handling a request.
 pub type ApiResult<T> = Result<T, ApiError>;

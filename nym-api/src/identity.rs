@@ -20,8 +20,8 @@ pub enum IdentityError {
     File(#[from] KeyFileError),
     /// The secret file is gone, and others know the key that was in it.
     #[error(
-        "{path} is missing: restore it from a backup. If there is none, `nym-api identity replace` makes a new one and tells \
-         the chain; until then other signers refuse what this one signs"
+        "{path} is missing: restore it from a backup, or create and register a new key with `nym-api identity \
+         replace`; until then other signers reject this signer's messages"
     )]
     Lost {
         /// The file.
@@ -96,13 +96,15 @@ pub async fn check(queries: &QueryClient, dkg_contract: &AccountId, account: &Ac
     let own = bs58::encode(key.as_bytes()).into_string();
     let dealer = Dkg::new(queries.clone(), dkg_contract.clone()).dealer(account).await;
     let (result, detail) = match dealer.map(|dealer| dealer.details) {
-        Ok(Some(dealer)) if dealer.ed25519_identity == own => (CheckResult::Good, format!("the chain knows {own}")),
+        Ok(Some(dealer)) if dealer.ed25519_identity == own => {
+            (CheckResult::Good, format!("{own} is registered on the chain"))
+        }
         Ok(Some(dealer)) => {
             let known = dealer.ed25519_identity;
             let advice = "restore the key from a backup, or run `nym-api identity register`";
-            (CheckResult::Bad, format!("the chain knows {known} and this signer signs with {own}: {advice}"))
+            (CheckResult::Bad, format!("the chain has {known} registered, but this signer uses {own}: {advice}"))
         }
-        Ok(None) => (CheckResult::Good, format!("{own} is registered with the next key generation")),
+        Ok(None) => (CheckResult::Good, format!("{own} will be registered at the next key generation")),
         Err(error) => (CheckResult::Bad, error.to_string()),
     };
     Check { name: "identity", result, detail }

@@ -173,8 +173,8 @@ impl Issuance {
         }
         Err(ApiError::refused(
             ErrorCode::KeysChanging,
-            "new keys are being made: try again in some minutes, the deposit is not used up; a client that keeps its \
-             request, and says so with keeps_request=true, need not wait",
+            "a key generation is running: try again in a few minutes, the deposit is not used up; a client that \
+             stores its request for retries can pass keeps_request=true to avoid waiting",
         )
         .with_consumed(Consumed::No))
     }
@@ -189,7 +189,9 @@ impl Issuance {
     ) -> ApiResult<ApiError> {
         self.metrics.blacklisted_requests.inc();
         if never_withheld {
-            return Ok(blacklisted(&public_key, "the deposit is good for another key").with_consumed(Consumed::No));
+            return Ok(
+                blacklisted(&public_key, "the deposit can still be used with another key").with_consumed(Consumed::No)
+            );
         }
         let deposit_id = body.deposit_id;
         let record = ForfeitRecord {
@@ -237,8 +239,7 @@ fn taken(deposit_id: u32) -> ApiError {
     ApiError::refused(
         ErrorCode::DepositTaken,
         format!(
-            "deposit {deposit_id} belongs to another request: send the request that was made first, with the secrets \
-             that were kept for it"
+            "deposit {deposit_id} belongs to another request: resend the original request and use its stored secrets"
         ),
     )
     .with_consumed(Consumed::Yes)

@@ -209,10 +209,10 @@ impl Generations {
                 match files::wipe_secret(&self.shared.key_file, epoch_id) {
                     Ok(()) => {
                         state.secrets.remove(&epoch_id);
-                        tracing::info!(epoch_id, "the share of a key that was replaced is wiped");
+                        tracing::info!(epoch_id, "erased the share of a replaced key");
                         continue;
                     }
-                    Err(error) => tracing::warn!(epoch_id, %error, "the share of a key that was replaced stays"),
+                    Err(error) => tracing::warn!(epoch_id, %error, "cannot erase the share of a replaced key"),
                 }
             }
             replaced.insert(epoch_id, noticed);

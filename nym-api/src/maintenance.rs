@@ -69,7 +69,7 @@ impl Cleaner {
         let kept = i64::from(debug.evidence_retention_period_days.max(u32::from(VALIDITY_DAYS) + 1));
         let removed = self.storage.remove_evidence(days_ago(kept), days_ago(DAYS_OF_A_REQUEST)).await?;
         if removed > 0 {
-            tracing::info!(removed, "removed evidence that has served");
+            tracing::info!(removed, "removed evidence past its retention period");
         }
         if let Ok(first) = today.minus_days(u32::from(VALIDITY_DAYS) - 1) {
             debug_assert!(filter::is_kept(first, today));
@@ -80,7 +80,7 @@ impl Cleaner {
         }
         let pages = self.storage.give_back_space().await?;
         if pages > 0 {
-            tracing::info!(pages, "the database has become shorter");
+            tracing::info!(pages, "reclaimed free space in the database");
         }
         Ok(())
     }

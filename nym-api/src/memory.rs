@@ -107,8 +107,9 @@ impl Memory {
         match storage.recollection(memory.epoch_id, deposit_id).await? {
             Recollection::Complete => Ok(Recalled::FromOthers),
             Recollection::Missing | Recollection::Undecided => Err(incomplete(format!(
-                "deposit {deposit_id} is older than this signer's memory, and too few of the signers of epoch {} say whether \
-                 it is used: try again in some minutes; an operator can help by starting signers that have left",
+                "deposit {deposit_id} predates this signer's records, and too few signers of DKG epoch {} have \
+                 confirmed whether it is used: try again in a few minutes; operators can help by starting former \
+                 signers",
                 source.epoch_id()
             ))),
         }
@@ -177,8 +178,8 @@ impl Memory {
         let heard = self.listen(generation, needed).await?;
         if heard < needed {
             return Err(incomplete(format!(
-                "this signer has started, and too few of the others answer ({heard} of {needed}) to tell whether its \
-                 database is the latest: try again when they do"
+                "this signer has restarted, and too few other signers ({heard} of {needed}) have confirmed that its \
+                 database is up to date: try again when they are reachable"
             )));
         }
         Ok(())
@@ -219,7 +220,7 @@ impl Memory {
             let status = match answer {
                 Ok(status) => status,
                 Err(error) => {
-                    tracing::debug!(index = signer.index, %error, "a signer does not tell what it remembers");
+                    tracing::debug!(index = signer.index, %error, "cannot fetch a signer's record count");
                     continue;
                 }
             };
@@ -230,7 +231,7 @@ impl Memory {
                 let message = serde_json::to_string(&status.own).unwrap_or_default();
                 let MemoryMark { identity, records } = status.own.body;
                 if let Err(error) = self.storage.hear(identity, records, message).await {
-                    tracing::debug!(%error, "a signer's mark was not kept");
+                    tracing::debug!(%error, "cannot store a signer's record count");
                 }
             }
             let heard = status.heard.iter().find(|mark| is_of(mark, &own)).map_or(0, |mark| mark.body.records);
@@ -259,10 +260,10 @@ impl Memory {
         tracing::error!(
             records,
             first_deposit = memory.first_deposit,
-            "this database is older than what this signer had told others, or was kept under another identity: it was \
-             restored from a backup, or the disk was lost. Tickets are checked with the other signers for eight days; \
-             deposits of before are signed for again after that, or with the next keys; payments of tickets of before are \
-             left to the others"
+            "this database is older than the state last reported to other signers, or belongs to another identity: it \
+             was restored from a backup, or the disk was lost. For eight days tickets are checked with the other \
+             signers. Earlier deposits are served again after that, or after the next key generation. Redemption of \
+             earlier tickets is left to the other signers"
         );
         Ok(())
     }
@@ -378,6 +379,6 @@ fn incomplete(reason: String) -> ApiError {
 
 /// New keys come into service at this moment.
 pub(crate) fn keys_changing() -> ApiError {
-    ApiError::refused(ErrorCode::KeysChanging, "new keys are coming into service: try again in some seconds")
+    ApiError::refused(ErrorCode::KeysChanging, "new keys are being activated: try again in a few seconds")
         .with_consumed(Consumed::No)
 }

@@ -80,7 +80,7 @@ impl Scores {
     fn new(registry: &Registry) -> Self {
         let gauge = |name: &str, help: &str| register(registry, IntGauge::new(format!("nym_api_{name}"), help));
         let counter = |name: &str, help: &str| register(registry, IntCounter::new(format!("nym_api_{name}"), help));
-        let findings = Opts::new("nym_api_monitors_named", "monitors that something is held against");
+        let findings = Opts::new("nym_api_monitors_named", "monitors with recorded misconduct");
         Self {
             nodes: gauge("nodes_scored", "nodes that have a score"),
             voters: gauge("monitors_voting", "monitors whose reports count"),
@@ -120,15 +120,21 @@ impl Vitals {
     fn new(registry: &Registry) -> Self {
         let gauge = |name: &str, help: &str| register(registry, IntGauge::new(format!("nym_api_{name}"), help));
         Self {
-            balance: gauge("account_balance", "what the account holds, in base units"),
-            minimum_balance: gauge("account_balance_minimum", "what the account should hold, in base units"),
-            silence: gauge("seconds_since_new_block", "since this signer heard of a new block"),
-            failed_ceremony: gauge("key_generation_failed", "1 while a failed one waits for its next attempt"),
-            overdue_ceremony: gauge("key_generation_overdue_seconds", "by which its phase has been overrun"),
-            waiting_votes: gauge("votes_waiting", "decided and not on the chain yet"),
-            waiting_accusations: gauge("accusations_waiting", "which the quorum has not decided on"),
-            database: gauge("database_bytes", "length of the database, its log included"),
-            free_disk: gauge("disk_free_bytes", "free where the database lies"),
+            balance: gauge("account_balance", "account balance, in base units"),
+            minimum_balance: gauge("account_balance_minimum", "configured minimum balance, in base units"),
+            silence: gauge("seconds_since_new_block", "seconds since this signer saw a new block"),
+            failed_ceremony: gauge(
+                "key_generation_failed",
+                "1 while a failed key generation waits for its next attempt",
+            ),
+            overdue_ceremony: gauge("key_generation_overdue_seconds", "seconds past the deadline of the DKG phase"),
+            waiting_votes: gauge("votes_waiting", "votes decided but not yet cast on the chain"),
+            waiting_accusations: gauge(
+                "accusations_waiting",
+                "double spends and forfeited deposits awaiting the quorum's decision",
+            ),
+            database: gauge("database_bytes", "size of the database, including its write-ahead log"),
+            free_disk: gauge("disk_free_bytes", "free space on the database's file system"),
         }
     }
 }
@@ -177,13 +183,13 @@ impl EpochMetrics {
         let opts = |name: &str, help: &str| Opts::new(format!("nym_api_epoch_{name}"), help);
         let gauge = |name, help| register(registry, IntGauge::with_opts(opts(name, help)));
         let counter = |name, help| register(registry, IntCounter::with_opts(opts(name, help)));
-        let findings = opts("findings", "of the audits of the last 24 epochs");
+        let findings = opts("findings", "findings from verifying the last 24 epochs");
         Self {
             current: gauge("current", "the mixnet's epoch, counted since the network began"),
-            overdue: gauge("overdue_seconds", "since the current epoch should have ended"),
-            gas: counter("gas_total", "used by this member to turn epochs"),
-            failures: counter("failures_total", "attempts of this member that failed"),
-            unaudited: gauge("audits_missing", "of the last 24 epochs"),
+            overdue: gauge("overdue_seconds", "seconds since the current epoch should have ended"),
+            gas: counter("gas_total", "gas used by this rewarder to advance epochs"),
+            failures: counter("failures_total", "failed attempts of this rewarder to advance an epoch"),
+            unaudited: gauge("audits_missing", "epochs among the last 24 that are not verified"),
             findings: register(registry, IntGaugeVec::new(findings, &["rewarder", "verdict"])),
         }
     }
@@ -218,16 +224,16 @@ impl Metrics {
             proposals: counters("proposals_total", "proposals made", "kind"),
             votes: counters("votes_total", "votes on proposals", "vote"),
             redemptions: counter("redemptions_total", "batches of tickets that a vote was promised for"),
-            bad_parts: counter("bad_signature_parts_total", "wrong parts of shared signatures from other signers"),
-            bad_shards: counter("bad_shard_segments_total", "wrong segments of other signers' shards"),
+            bad_parts: counter("bad_signature_parts_total", "invalid partial signatures from other signers"),
+            bad_shards: counter("bad_shard_segments_total", "invalid segments of other signers' spent-ticket shards"),
             memory_pages_missing: register(
                 &registry,
                 IntGauge::new(
                     "nym_api_memory_pages_missing",
-                    "pages of earlier deposits that are not completely known",
+                    "pages of earlier deposits that are not fully synchronised",
                 ),
             ),
-            bonded_nodes: register(&registry, IntGauge::new("nym_api_nodes_bonded", "nodes that the chain knows")),
+            bonded_nodes: register(&registry, IntGauge::new("nym_api_nodes_bonded", "nodes bonded on the chain")),
             described_nodes: register(
                 &registry,
                 IntGauge::new("nym_api_nodes_described", "bonded nodes that are listed"),
@@ -242,11 +248,8 @@ impl Metrics {
                 ),
             ),
             connections: register(&registry, IntGauge::new("nym_api_connections", "open connections")),
-            refused_connections: counter("connections_refused_total", "refused since their address had its share"),
-            node_disagreements: counter(
-                "node_disagreements_total",
-                "answers in which the two nodes of the chain differ",
-            ),
+            refused_connections: counter("connections_refused_total", "refusals due to per-address limits"),
+            node_disagreements: counter("node_disagreements_total", "responses in which the two RPC nodes differ"),
             vitals: Vitals::new(&registry),
             registry,
         }

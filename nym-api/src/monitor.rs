@@ -63,7 +63,7 @@ enum RoundError {
     Chain(#[from] ClientError),
     #[error(transparent)]
     Disk(#[from] FileError),
-    #[error("the others would refuse the report: {0}")]
+    #[error("the report is invalid: {0}")]
     Report(#[from] ReportError),
 }
 
@@ -101,7 +101,7 @@ impl Monitor {
                 let pause = match self.round(mixnet, &snapshot).await {
                     Ok(()) => self.settings.rest,
                     Err(error) => {
-                        tracing::warn!(%error, "a round of measurements has no report");
+                        tracing::warn!(%error, "cannot produce a report for a measurement round");
                         self.settings.retry_pause
                     }
                 };
@@ -152,7 +152,7 @@ impl Monitor {
         if registry.key_rotation.rotation_id(now) != round.rotation || self.has_reported(epoch) {
             tracing::info!(
                 epoch,
-                "a round is dropped: the packet keys have changed meanwhile, or the epoch has its report"
+                "discarding a measurement round: the packet keys have rotated, or the epoch already has a report"
             );
             return Ok(());
         }

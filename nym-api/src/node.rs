@@ -62,7 +62,7 @@ pub fn ledger(config: &Config, network: &Network, metrics: &Metrics) -> Result<A
     let disagreements = metrics.node_disagreements.clone();
     Ok(Arc::new(Confirmed::new(first, Arc::new(second), move |about| {
         disagreements.inc();
-        tracing::error!(about, "the two nodes of the chain disagree: one of them is broken or lies");
+        tracing::error!(about, "the two RPC nodes disagree: one of them is faulty or dishonest");
     })))
 }
 
@@ -99,9 +99,9 @@ pub async fn settle(mut config: Config, network: &Network, patience: Duration) -
     while !answers(&local).await {
         if Instant::now() >= end {
             tracing::warn!(
-                "no node of the chain runs at {local}, which an earlier release wrote into the configuration: {other} is \
-                 asked instead, and believed. Name a node of your own as base.local_validator; \"\" means the network's, and \
-                 then this start does not wait for one"
+                "no RPC node is running at {local}, the default of an earlier release: trusting {other} instead. Set \
+                 base.local_validator to your own node, or to \"\" to use the network's node without this startup \
+                 delay"
             );
             base.local_validator = None;
             break;
@@ -128,19 +128,20 @@ fn place(url: &Url) -> Option<(String, u16)> {
 pub async fn check(queries: &QueryClient, second: Option<&QueryClient>) -> Check {
     let url = &queries.config().rpc_url;
     let (result, detail) = match (addresses(url).await, second) {
-        (Err(reason), _) => (CheckResult::Bad, format!("{url} cannot be found: {reason}")),
+        (Err(reason), _) => (CheckResult::Bad, format!("cannot resolve {url}: {reason}")),
         (Ok(found), _) if found.iter().all(|address| is_private(*address)) => {
             (CheckResult::Good, format!("{url} is on this machine or in its network"))
         }
         (Ok(_), Some(second)) => {
             let second = &second.config().rpc_url;
-            (CheckResult::Good, format!("{url} is not on a private address; what it says is compared with {second}"))
+            (CheckResult::Good, format!("{url} is not on a private address; its responses are compared with {second}"))
         }
         (Ok(_), None) => (
             CheckResult::Doubtful,
             format!(
-                "{url} is not on a private address, and whoever runs it can make up deposits and take this signer's share: run a node of your own \
-                 and name it as base.local_validator, or name another operator's as base.second_validator"
+                "{url} is not on a private address, and its operator could forge deposits and obtain this signer's \
+                 key share: set base.local_validator to a node of your own, or base.second_validator to another \
+                 operator's"
             ),
         ),
     };
@@ -148,11 +149,11 @@ pub async fn check(queries: &QueryClient, second: Option<&QueryClient>) -> Check
 }
 
 async fn addresses(url: &Url) -> Result<Vec<IpAddr>, String> {
-    let place = place(url).ok_or("it names no host")?;
+    let place = place(url).ok_or("the URL has no host")?;
     let found = tokio::time::timeout(CONNECT_PATIENCE, tokio::net::lookup_host(place));
-    let found = found.await.map_err(|_| "its name is not resolved in time")?.map_err(|error| error.to_string())?;
+    let found = found.await.map_err(|_| "DNS lookup timed out")?.map_err(|error| error.to_string())?;
     let found: Vec<IpAddr> = found.map(|address| address.ip().to_canonical()).collect();
-    if found.is_empty() { Err("its name has no address".into()) } else { Ok(found) }
+    if found.is_empty() { Err("DNS lookup returned no address".into()) } else { Ok(found) }
 }
 
 #[cfg(test)]

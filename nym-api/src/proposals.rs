@@ -53,22 +53,22 @@ impl Proposals {
                 Ok(true) => {}
                 Ok(false) => {
                     if let Err(error) = self.memory.note_absence().await {
-                        tracing::warn!(%error, "it is not noted that others vote in this signer's place");
+                        tracing::warn!(%error, "cannot record that this signer is not a voting member");
                     }
                     continue;
                 }
                 Err(error) => {
-                    tracing::debug!(%error, "cannot tell whether this account votes");
+                    tracing::debug!(%error, "cannot check this account's group membership");
                     continue;
                 }
             }
             if let Err(error) = self.keep_promises(&mut agenda).await {
-                tracing::warn!(%error, "casting promised votes failed and is tried again");
+                tracing::warn!(%error, "cannot cast promised votes; retrying");
             }
             let open = match self.chain.undecided_proposals().await {
                 Ok(open) => open,
                 Err(error) => {
-                    tracing::warn!(%error, "cannot tell what the quorum is to decide");
+                    tracing::warn!(%error, "cannot read the open proposals");
                     continue;
                 }
             };
@@ -80,7 +80,7 @@ impl Proposals {
                 ("proposing to withhold deposits", self.propose_forfeits(&open, &mut agenda).await),
             ] {
                 if let Err(error) = outcome {
-                    tracing::warn!(%error, "{what} failed and is tried again");
+                    tracing::warn!(%error, "{what} failed; retrying");
                 }
             }
         }
@@ -105,7 +105,7 @@ impl Proposals {
                     waiting.extend([second, first]);
                 }
                 (Err(error), _) => {
-                    tracing::warn!(%error, "votes were not cast and are tried again");
+                    tracing::warn!(%error, "cannot cast votes; retrying");
                     break;
                 }
             }
@@ -162,7 +162,7 @@ struct Patience(u32);
 impl Patience {
     /// Notes a failure. False when the rest had better wait for the next round.
     fn endures(&mut self, what: &str, subject: impl Display, error: impl Display) -> bool {
-        tracing::warn!(%subject, %error, "{what} failed and is tried again");
+        tracing::warn!(%subject, %error, "{what} failed; retrying");
         self.0 += 1;
         self.0 < 3
     }

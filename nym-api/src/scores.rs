@@ -193,7 +193,7 @@ impl Scoreboard {
             return Err(ApiError::refused(ErrorCode::UnknownNode, "no node is bonded with this identity"));
         };
         if !VerifyingKey::from_bytes(&signed.body.maintenance_of).is_ok_and(|key| signed.is_signed_by(&key)) {
-            return Err(ApiError::refused(ErrorCode::NodeSignature, "the node has not signed this"));
+            return Err(ApiError::refused(ErrorCode::NodeSignature, "the request is not signed by the node"));
         }
         let granted = self.maintenance.change(|granted| {
             granted.retain(|node_id, _| snapshot.registry().node(*node_id).is_some());

@@ -131,7 +131,7 @@ impl Service {
                     handle.stop().await;
                     return Err(ServiceError::Silence(error));
                 }
-                tracing::warn!(%error, "the chain does not answer; serving with the keys of before");
+                tracing::warn!(%error, "the chain does not answer; serving with the stored keys");
             }
             if let Some(address) = &network.details.contracts.network_monitors_contract_address {
                 let contract = NetworkMonitors::new(ledger.clone(), parse_address(address, ledger.prefix())?);
@@ -195,13 +195,13 @@ impl Service {
         let storage = Storage::open(database).await?;
         let shutdown = Shutdown::new();
         if let Err(error) = generations.end_outdated(clock.now().await) {
-            tracing::warn!(%error, "outdated keys are out of use, and still on record");
+            tracing::warn!(%error, "expired keys are disabled, but could not be removed from the cache file");
         }
         let settings = &config.ecash_signer.debug;
         if settings.believe_fewer_former_signers {
             tracing::warn!(
-                "fewer former signers than usual are enough to tell which deposits are used: if one of them lies, a deposit \
-                 can buy two ticketbooks"
+                "believe_fewer_former_signers is set: if one former signer lies about which deposits are used, a \
+                 deposit can buy two ticketbooks"
             );
         }
         let context = Arc::new(Context::new(identity, generations, clock, config.ecash_signer.enabled)?);

@@ -51,7 +51,7 @@ impl Signatures {
         loop {
             changes.mark_unchanged();
             if let Err(error) = self.prefetch().await {
-                tracing::debug!(%error, "shared signatures are not complete yet");
+                tracing::debug!(%error, "aggregated signatures are not complete yet");
             }
             if !shutdown.sleep_until_change(&mut changes, every).await {
                 return;
@@ -201,7 +201,7 @@ impl Signatures {
             match answer {
                 Ok(part) => parts.push((index, part)),
                 Err(Silence(reason)) => {
-                    tracing::debug!(index, address, reason, "a signer gave no part");
+                    tracing::debug!(index, address, reason, "cannot fetch a signer's partial signatures");
                     failures.push(format!("{address}: {reason}"));
                 }
             }
@@ -228,13 +228,17 @@ impl Signatures {
                 Ok(set) => {
                     for index in &set.rejected {
                         self.metrics.bad_parts.inc();
-                        tracing::warn!(index, epoch_id = generation.epoch_id(), "a signer gave a wrong part");
+                        tracing::warn!(
+                            index,
+                            epoch_id = generation.epoch_id(),
+                            "a signer returned invalid partial signatures"
+                        );
                     }
                     return Ok(set.signatures);
                 }
                 Err(error) => {
                     // Some part is wrong; with one more there may be enough good ones.
-                    tracing::debug!(%error, parts = tried.len(), "not enough good parts yet");
+                    tracing::debug!(%error, parts = tried.len(), "not enough valid partial signatures yet");
                     parts.append(&mut tried);
                 }
             }
@@ -242,7 +246,8 @@ impl Signatures {
         Err(ApiError::refused(
             ErrorCode::NotEnoughSigners,
             format!(
-                "{} of {} signers gave a part and {} good ones are needed: try again in a minute ({})",
+                "{} of {} signers returned partial signatures, and {} valid ones are needed: try again in a minute \
+                 ({})",
                 parts.len(),
                 generation.public.signers.len(),
                 generation.public.threshold,

@@ -192,7 +192,10 @@ impl Spending {
         for (key, earlier) in [(named, first), (again, *second)] {
             let Some(key) = key else { continue };
             if !self.storage.has_bought(&key.to_bytes()).await? {
-                tracing::info!(public_key = key.to_base58(), "two payments of a ticket name a key that bought nothing");
+                tracing::info!(
+                    public_key = key.to_base58(),
+                    "a double spend identifies a key with no recorded purchase"
+                );
                 continue;
             }
             let record = DoubleSpendRecord {

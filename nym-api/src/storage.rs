@@ -132,7 +132,7 @@ impl Storage {
         self.writer.close().await;
         // Connections that close at the same time leave the log as it is, and what was removed stays in the file.
         if let Err(error) = sqlx::query("PRAGMA wal_checkpoint(TRUNCATE)").execute(&self.pool).await {
-            tracing::debug!(%error, "the log beside the database is left for the next start");
+            tracing::debug!(%error, "cannot checkpoint the write-ahead log; it is kept for the next start");
         }
         self.pool.close().await;
     }

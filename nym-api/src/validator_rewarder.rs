@@ -38,9 +38,9 @@ pub enum RewarderError {
     File(#[from] FileError),
     #[error("the chain names no validators; on nyxlet, set block_signing_daily_budget = 0: {0}")]
     Staking(ClientError),
-    #[error("{0} is damaged: move it away to begin anew from now on; nothing is paid twice then")]
+    #[error("{0} is damaged: move it away to start again with the next period; nothing will be paid twice")]
     Damaged(PathBuf),
-    #[error("{account} lacks {missing} base units for a payment and its own reserve: send it more, and it pays")]
+    #[error("{account} lacks {missing} base units for a payment and its minimum balance: fund it, and payments resume")]
     Poor { account: AccountId, missing: u128 },
 }
 
@@ -85,7 +85,7 @@ impl ValidatorRewarder {
 
     /// Until the end, which may come anywhere. A part that fails keeps no other from its work.
     pub(crate) async fn run(mut self, shutdown: Shutdown) {
-        let mode = if self.settings.monitor_only { "only works out what is due" } else { "PAYS" };
+        let mode = if self.settings.monitor_only { "calculates rewards without paying" } else { "PAYS" };
         let (account, daily_budget) = (self.client.address(), self.settings.daily_budget());
         tracing::info!(%account, daily_budget, "the validator rewarder {mode}, after each whole period and day");
         let work = async {
@@ -98,7 +98,7 @@ impl ValidatorRewarder {
                 for (part, result) in parts {
                     if let Err(error) = result {
                         self.metrics.failures.inc();
-                        tracing::warn!(part, %error, "the validator rewarder tries again");
+                        tracing::warn!(part, %error, "the validator rewarder failed; retrying");
                     }
                 }
                 self.metrics.unpaid.set(self.journal.payments.iter().map(|payment| i64::from(payment.is_open())).sum());

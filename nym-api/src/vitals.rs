@@ -51,14 +51,14 @@ impl Vitals {
         self.gauges().database.set(size(&self.database));
         match free_space(&self.database) {
             Ok(free) => self.gauges().free_disk.set(free),
-            Err(error) => tracing::debug!(%error, "cannot tell how much disk is free"),
+            Err(error) => tracing::debug!(%error, "cannot read the free disk space"),
         }
         match self.storage.backlog().await {
             Ok(backlog) => {
                 self.gauges().waiting_votes.set(backlog.votes);
                 self.gauges().waiting_accusations.set(backlog.accusations);
             }
-            Err(error) => tracing::debug!(%error, "cannot tell what waits for the quorum"),
+            Err(error) => tracing::debug!(%error, "cannot count pending votes and accusations"),
         }
     }
 
@@ -87,8 +87,8 @@ impl Vitals {
                 %account,
                 balance,
                 minimum,
-                "the account is short of money: send it some, or this signer can soon neither vote nor take part in key \
-                 generations; ticketbooks and tickets need none"
+                "the account balance is low: fund it, or this signer will be unable to vote or take part in key \
+                 generations; issuing and verifying tickets costs no fees"
             );
         }
         seen.is_poor = is_poor;

@@ -11,7 +11,7 @@ const WAITING_PER_WORKER: usize = 256;
 
 /// More work waits than can be done in reasonable time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("too much is asked at once: try again in a few seconds")]
+#[error("the server is busy: try again in a few seconds")]
 pub struct Busy;
 
 /// A bounded number of threads. Clones share it.

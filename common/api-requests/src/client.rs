@@ -60,7 +60,7 @@ pub enum ClientError {
         limit: usize,
     },
     /// The answer is of another form than promised.
-    #[error("{url} answered something that cannot be read: {reason}")]
+    #[error("{url} returned an invalid response: {reason}")]
     Decode {
         /// What was asked.
         url: String,
@@ -359,8 +359,12 @@ impl NymApiClient {
     }
 
     pub(crate) fn request(&self, method: Method, path: &str) -> Result<RequestBuilder> {
-        let no_url =
-            |_| ClientError::Build(format!("{} leads to no nym-api: begin it with http:// or https://", self.base));
+        let no_url = |_| {
+            ClientError::Build(format!(
+                "{} is not a valid nym-api URL: it must begin with http:// or https://",
+                self.base
+            ))
+        };
         let url = self.base.join(path).map_err(no_url)?;
         Ok(self.http.request(method, url))
     }

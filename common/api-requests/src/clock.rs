@@ -84,7 +84,7 @@ impl ChainTime {
                 seconds
             }
             Err(error) => {
-                tracing::debug!(%error, "no block time, the last one is carried on");
+                tracing::debug!(%error, "cannot read the block time; continuing from the last known one");
                 match last {
                     Some((seconds, heard)) => {
                         seconds.saturating_add(i64::try_from(heard.elapsed().as_secs()).unwrap_or(i64::MAX))

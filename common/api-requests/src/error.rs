@@ -169,6 +169,6 @@ pub struct ServerError {
 impl ServerError {
     /// A 404 without a cause is what any web server says, and so what a wrong address leads to.
     fn doubt(&self) -> &'static str {
-        if self.status == 404 && self.code.is_none() { " (no nym-api, or one without this?)" } else { "" }
+        if self.status == 404 && self.code.is_none() { " (not a nym-api, or one without this endpoint?)" } else { "" }
     }
 }

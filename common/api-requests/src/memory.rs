@@ -116,7 +116,7 @@ impl DepositPage {
         let (header, rest) = signed.split_first_chunk::<HEADER>().ok_or_else(|| malformed("it has no header"))?;
         let (states, requests) = rest.split_first_chunk::<STATES>().ok_or_else(|| malformed("it is cut off"))?;
         if &header[..4] != MAGIC || header[4] != VERSION {
-            return Err(malformed("another format or version"));
+            return Err(malformed("unsupported format or version"));
         }
         let (requests, []) = requests.as_chunks::<REQUEST>() else { return Err(malformed("a request is cut off")) };
         key.verify_strict(signed, &Signature::from_bytes(signature))

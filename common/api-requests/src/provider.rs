@@ -96,7 +96,7 @@ impl ProviderClient {
         if let Some(payable) = presented.payable
             && payable != crate::Payable::Yes
         {
-            tracing::warn!(signer = signer.owner, %payable, "a ticket cannot be paid");
+            tracing::warn!(signer = signer.owner, %payable, "a ticket cannot be redeemed");
         }
         Ok(presented)
     }

@@ -128,7 +128,7 @@ impl KeyGeneration {
             match signer {
                 Ok(signer) => signers.push(signer),
                 Err(reason) => {
-                    tracing::warn!(epoch_id, owner, reason, "a signer's share is left out");
+                    tracing::warn!(epoch_id, owner, reason, "ignoring a signer's key share");
                     left_out.push((owner, reason));
                 }
             }
@@ -217,7 +217,7 @@ pub fn announced_api(address: &str) -> Result<Url, String> {
     match address.parse::<Url>() {
         Ok(api) if matches!(api.scheme(), "http" | "https") => Ok(api),
         Ok(_) => Err(format!("its address {address:?} is neither http nor https")),
-        Err(reason) => Err(format!("its address {address:?} is no URL: {reason}")),
+        Err(reason) => Err(format!("its address {address:?} is not a valid URL: {reason}")),
     }
 }
 
@@ -262,7 +262,9 @@ mod tests {
         };
         assert_eq!(with(&|_| {}).unwrap().index, 1);
         assert!(with(&|share| share.verified = false).unwrap_err().contains("not verified"));
-        assert!(with(&|share| share.announce_address = "signer.example".into()).unwrap_err().contains("no URL"));
+        assert!(
+            with(&|share| share.announce_address = "signer.example".into()).unwrap_err().contains("not a valid URL")
+        );
         assert!(with(&|share| share.announce_address = "ftp://a.example".into()).unwrap_err().contains("neither"));
         assert!(with(&|share| share.share = "nonsense".into()).is_err());
     }

@@ -56,7 +56,7 @@ pub async fn audit(
         let sheet = evidence.sheet(epoch, &term.holder).await;
         let scores = match &sheet {
             Some(sheet) => evidence.recompute(epoch, sheet).await,
-            None => Err(format!("nobody serves its sheet {}", term.holder.sheet)),
+            None => Err(format!("no nym-api serves its reward inputs {}", term.holder.sheet)),
         };
         let scores = scores.map_err(|reason| check.find(Verdict::Unproven, [reason])).ok();
         check.rewards(sheet.as_ref(), scores.as_ref())?;
@@ -108,12 +108,12 @@ impl Check<'_> {
                 reward.earned.as_ref().map(|got| (got.operator, got.delegates)).unwrap_or_default();
             if performance != score {
                 wrong.push(format!(
-                    "node {node_id} was paid for {}, and its score is {}",
+                    "node {node_id} was paid for performance {}, but its score is {}",
                     performance.value(),
                     score.value()
                 ));
             } else if due.is_some_and(|due| due != RewardDistribution { operator, delegates }) {
-                wrong.push(format!("node {node_id} got another amount than the formula gives"));
+                wrong.push(format!("the reward of node {node_id} does not match the reward formula"));
             }
             let recomputed = due.map(|due| due.operator.saturating_add(due.delegates));
             self.audit.rewards.push(Paid { node_id, performance, operator, delegates, recomputed });
@@ -141,7 +141,7 @@ impl Check<'_> {
     /// The sheet has all nodes, with the stake that they had.
     async fn stakes(&mut self, sheet: &Sheet, mixnet: &Mixnet, history: &dyn History) -> Result<(), EpochError> {
         let (taken, height, epoch) = (self.term.holder.height, sheet.height, self.audit.epoch);
-        let untimely = [format!("its sheet is not of the end of this epoch, but of block {height}")];
+        let untimely = [format!("its reward inputs are from block {height}, not from the end of this epoch")];
         if sheet.epoch != epoch || !(taken.saturating_sub(OLDEST_SHEET).max(1)..=taken).contains(&height) {
             self.find(Verdict::Wrong, untimely);
             return Ok(());
@@ -157,7 +157,7 @@ impl Check<'_> {
             }
             Err(EpochError::Chain(error)) if error.chain_failure().is_some() => {
                 let verdict = if taken - height > USUAL_SHEET { Verdict::Unproven } else { Verdict::Unchecked };
-                self.find(verdict, [format!("the chain's node no longer has the stakes of block {height}")]);
+                self.find(verdict, [format!("the RPC node has pruned the stakes of block {height}")]);
             }
             Err(error) => return Err(error),
         }
@@ -171,7 +171,7 @@ impl Check<'_> {
         let wrong = self.term.roles.iter().zip(&drawn).filter(|(given, drawn)| given != drawn);
         self.find(
             Verdict::Wrong,
-            wrong.map(|(given, _)| format!("the role {} went to other nodes than were drawn", given.role)),
+            wrong.map(|(given, _)| format!("the role {} was not assigned to the nodes that were drawn", given.role)),
         );
         Ok(())
     }
@@ -182,7 +182,8 @@ impl Check<'_> {
         let scores = own.scores_for(sheet, &self.term.holder);
         let left_out = scores.reports().iter().filter(|report| !sheet.reports.contains(report)).count();
         if left_out > 0 {
-            let case = |node_id| format!("node {node_id} has another score with {left_out} reports that it left out");
+            let case =
+                |node_id| format!("the score of node {node_id} changes when {left_out} omitted reports are included");
             self.find(Verdict::Doubtful, differing(sheet, &scores, SCORE_TOLERANCE).map(case));
         }
         let mut offers = own.offers();
@@ -191,7 +192,9 @@ impl Check<'_> {
         if offers.len() > tolerated {
             self.find(
                 Verdict::Doubtful,
-                offers.keys().map(|node_id| format!("node {node_id} offers other roles than it says")),
+                offers
+                    .keys()
+                    .map(|node_id| format!("node {node_id} offers different roles than the reward inputs list")),
             );
         }
     }

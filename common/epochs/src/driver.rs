@@ -100,7 +100,7 @@ impl Driver {
         let messages: Vec<_> = messages.into_iter().map(|message| (message, Vec::new())).collect();
         match self.mixnet.execute_many(&messages, &format!("epoch {} by sheet {hash}", facts.epoch)).await {
             Ok(sent) => {
-                tracing::info!(epoch = facts.epoch, ?action, height = sent.height, "turning the epoch");
+                tracing::info!(epoch = facts.epoch, ?action, height = sent.height, "advancing the epoch");
                 if action == Action::Assign {
                     (self.rewards_at_once, self.requests_at_once) = (REWARDS_AT_ONCE, REQUESTS_AT_ONCE);
                 }
@@ -118,7 +118,9 @@ impl Driver {
             draft
         } else {
             if offers.is_empty() {
-                tracing::warn!("no node has described itself: those that have a role are taken to offer it again");
+                tracing::warn!(
+                    "no node has served a self-description: assuming that nodes still offer their current roles"
+                );
                 let roles = self.mixnet.rewarded_set().await?.roles();
                 offers = roles.into_iter().map(|(node_id, role)| (node_id, offer_of(role))).collect();
             }

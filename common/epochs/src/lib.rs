@@ -52,7 +52,7 @@ pub enum EpochError {
     #[error(transparent)]
     Quorum(#[from] nym_api_requests::KeyGenerationError),
     /// Nothing was paid for it yet.
-    #[error("epoch {epoch} is not over: name one before {current}, which runs now")]
+    #[error("epoch {epoch} is not over: choose one before the current epoch, {current}")]
     NotOver {
         /// What was asked for.
         epoch: EpochId,
@@ -63,15 +63,15 @@ pub enum EpochError {
     #[error("there is no node {0} in that epoch: `nym-cli mixnet query nodes` lists them")]
     UnknownNode(NodeId),
     /// What a score follows from cannot be had.
-    #[error("{0}: members keep reports and sheets for 720 epochs, and one of them has to be running")]
+    #[error("{0}: quorum members keep reports and reward inputs for 720 epochs, and at least one must be running")]
     Unpublished(String),
     /// Stakes or parameters are out of range.
     #[error(transparent)]
     Arithmetic(#[from] ArithmeticError),
     /// The node does not know the whole transition.
     #[error(
-        "the chain's node has no complete record of the end of epoch {0}: name an epoch that is over, and ask a node that \
-         indexes transactions and has kept them"
+        "the RPC node has no complete record of the end of epoch {0}: choose a finished epoch, and use a node that \
+         indexes transactions and has not pruned them"
     )]
     NotRecorded(EpochId),
 }

@@ -99,7 +99,7 @@ impl Published {
         let mut transition = self.transition(epoch).await?;
         let paying = transition.terms.iter().position(|term| term.rewards.iter().any(|got| got.node_id == node_id));
         let term = transition.terms.swap_remove(paying.unwrap_or(transition.terms.len() - 1));
-        let missing = || EpochError::Unpublished(format!("nobody serves the sheet of epoch {epoch}"));
+        let missing = || EpochError::Unpublished(format!("no nym-api serves the reward inputs of epoch {epoch}"));
         let sheet = self.sheet(epoch, &term.holder).await.ok_or_else(missing)?;
         if paying.is_none() && !sheet.nodes.contains_key(&node_id) {
             return Err(EpochError::UnknownNode(node_id));
@@ -127,14 +127,14 @@ impl Published {
                 }
                 let (listed, due) = (said.listed, scores.listing(node_id));
                 differences.extend(
-                    (listed != due).then(|| format!("{} says {listed}, and its reports give {due}", api.base())),
+                    (listed != due).then(|| format!("{} lists {listed}, but its reports give {due}", api.base())),
                 );
                 Ok::<_, EpochError>(())
             };
             failures.extend(compare.await.err().map(|error| error.to_string()));
         }
         if failures.len() == self.apis.len() {
-            return Err(EpochError::Unpublished(format!("no nym-api hands out reports ({})", failures.join("; "))));
+            return Err(EpochError::Unpublished(format!("no nym-api serves reports ({})", failures.join("; "))));
         }
         let scores = Scores::compute(epoch, &reports.into_values().collect::<Vec<_>>());
         Ok(Explained { explanation: scores.explain(node_id), paid: None, differences })
@@ -189,7 +189,7 @@ impl Evidence for Published {
                 }
             }
         }
-        Err(format!("nobody serves all reports that its sheet names: {failure}"))
+        Err(format!("cannot fetch all reports listed in its reward inputs: {failure}"))
     }
 }
 

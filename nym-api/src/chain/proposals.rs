@@ -104,7 +104,7 @@ impl QuorumChain {
                 // One that nobody can read must not hide the others.
                 Err(
                     error @ (ClientError::Chain(_) | ClientError::Answer { .. } | ClientError::Disagreement { .. }),
-                ) => tracing::warn!(proposal = id, %error, "a proposal is left out"),
+                ) => tracing::warn!(proposal = id, %error, "skipping a proposal"),
                 Err(error) => return Err(error),
             }
         }

@@ -11,17 +11,17 @@ use nyxd_client::QueryClient;
 
 #[derive(Debug, Args)]
 pub(super) struct Rewards {
-    /// The epoch, counted since the network began
+    /// Absolute epoch number
     #[arg(long, value_name = "NUMBER")]
     epoch: u32,
-    /// Say whether every reward follows from the signed reports; exit status 11 if not
+    /// Verify every reward against the signed reports; exit status 11 on a mismatch
     #[arg(long)]
     recompute: bool,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct Epoch {
-    /// The epoch whose end is checked, counted since the network began; exit status 11 on a difference
+    /// Absolute number of the epoch to verify; exit status 11 on a mismatch
     #[arg(long, value_name = "NUMBER")]
     verify: u32,
 }

@@ -13,9 +13,9 @@ use nyxd_client::{ClientError, Stage};
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Missing {
-    #[error("there is no {}: run `nym-api init` first, or name --id or --folder", .0.display())]
+    #[error("{} does not exist: run `nym-api init` first, or pass --id or --folder", .0.display())]
     Configuration(PathBuf),
-    #[error("no network was named: pass its env file with --config-env-file, or set NYMAPI_CONFIG_ENV_FILE_ARG")]
+    #[error("no network specified: pass its env file with --config-env-file, or set NYMAPI_CONFIG_ENV_FILE_ARG")]
     Network,
     #[error("this needs the signer's account: set base.mnemonic or NYMAPI_MNEMONIC_ARG")]
     Account,

@@ -16,10 +16,10 @@ use nyxd_client::dkg::Dkg;
 
 #[derive(Debug, Args)]
 pub(super) struct Score {
-    /// The node's number
+    /// ID of the node whose score to explain
     #[arg(long, value_name = "NODE")]
     explain: u32,
-    /// A past epoch, counted since the network began [default: now]
+    /// Absolute number of a past epoch [default: the current epoch]
     #[arg(long)]
     epoch: Option<u32>,
     /// As `--output json`, for scripts of earlier releases
@@ -39,19 +39,24 @@ impl Score {
 /// For `doctor`: whether the running monitor publishes reports that count. Key generations do not depend on it.
 pub(super) async fn check(config: &Config, queries: &QueryClient, network: &Network, own: MonitorId) -> Check {
     let examine = async {
-        let api = NymApiClient::new(config.ecash_signer.announce_address.clone().context("it announces no address")?)?;
+        let api =
+            NymApiClient::new(config.ecash_signer.announce_address.clone().context("no announce address is set")?)?;
         let epoch = api.scores().await?.epoch;
         let last = api.report_index(epoch).await?.into_iter().rfind(|entry| entry.monitor == own);
         let last = last.filter(|last| epoch.saturating_sub(last.epoch) <= 2);
-        let last =
-            last.context("no report of the last two epochs: it measures once it has a share of the keys in service")?;
+        let last = last.context(
+            "no report in the last two epochs: monitoring starts once this signer holds a share of the active key",
+        )?;
         let report = api.report(last.hash, &monitors(queries, network).await?).await?;
         anyhow::ensure!(!report.void, "its last report is void: allow outgoing connections to all ports");
         if let Some(found) = api.findings().await?.iter().find(|found| found.monitor == own) {
-            anyhow::bail!("it {}", found.misconduct);
+            anyhow::bail!("this monitor {}", found.misconduct);
         }
         let loops = report.confidence.loops;
-        anyhow::ensure!(loops.1 > 0, "it sends no loops: where gateways want tickets, set network_monitor.ticketbooks");
+        anyhow::ensure!(
+            loops.1 > 0,
+            "no loop packets are sent: if gateways require tickets, set network_monitor.ticketbooks"
+        );
         Ok(format!("epoch {}: {} nodes, {loops} loops came back", report.epoch, report.nodes.len()))
     };
     match examine.await {

@@ -10,37 +10,37 @@ use url::Url;
 /// What may be set at `init` and overridden at `run`.
 #[derive(Debug, Args)]
 pub(super) struct Settings {
-    /// CometBFT RPC of this signer's own node [default: the network's node, which is then believed]
+    /// CometBFT RPC URL of your own chain node [default: the network's node, trusted without verification]
     #[arg(long, env = "NYMAPI_NYXD_VALIDATOR_ARG", value_name = "URL", value_parser = http_url)]
     nyxd_validator: Option<Url>,
-    /// CometBFT RPC of a node that somebody else runs, to compare with
+    /// CometBFT RPC URL of another operator's node, used to cross-check responses
     #[arg(long, env = "NYMAPI_SECOND_VALIDATOR_ARG", value_name = "URL", value_parser = http_url)]
     second_validator: Option<Url>,
-    /// Words of the account. Others on this machine can see arguments: prefer the variable, or the file
-    #[arg(long, env = super::MNEMONIC, hide_env_values = true, value_name = "WORDS")]
+    /// BIP-39 mnemonic. Prefer the environment variable or config.toml: other users can see arguments
+    #[arg(long, env = super::MNEMONIC, hide_env_values = true, value_name = "MNEMONIC")]
     mnemonic: Option<Secret>,
     /// Measure the network's nodes and sign reports
     #[arg(short = 'm', long, env = "NYMAPI_ENABLE_MONITOR_ARG", num_args = 0..=1, default_missing_value = "true")]
     enable_monitor: Option<bool>,
-    /// Turn epochs with the other rewarders, and audit them
+    /// Advance epochs in rotation with the other rewarders, and verify their results
     #[arg(short = 'r', long, env = "NYMAPI_ENABLE_REWARDING_ARG", num_args = 0..=1, default_missing_value = "true")]
     enable_rewarding: Option<bool>,
-    /// Where others reach this signer, like https://signer.example/
+    /// Public URL of this signer, such as https://signer.example/
     #[arg(long, env = "NYMAPI_ANNOUNCE_ADDRESS_ARG", value_name = "URL", value_parser = http_url)]
     announce_address: Option<Url>,
     /// The same under the name that `init` had in earlier releases
     #[arg(long = "announce-address-nym", env = "NYMAPI_ANNOUNCE_ADDRESS_NYM_ARG", hide = true, value_name = "URL", value_parser = http_url)]
     announce_address_nym: Option<Url>,
-    /// Where HTTP is served [default: 0.0.0.0:8000]
+    /// HTTP listen address [default: 0.0.0.0:8000]
     #[arg(long, value_name = "ADDRESS")]
     bind_address: Option<SocketAddr>,
-    /// Where `/metrics` is served [default of init: 127.0.0.1:8001]
+    /// Listen address for `/metrics` [default for init: 127.0.0.1:8001]
     #[arg(long, value_name = "ADDRESS")]
     metrics_address: Option<SocketAddr>,
-    /// Token that opens the utility routes
+    /// Bearer token for the utility routes
     #[arg(long, env = "NYMAPI_UTILITY_ROUTES_BEARER_ARG", hide_env_values = true, value_name = "TOKEN")]
     utility_routes_bearer: Option<Secret>,
-    /// Tell the time by the chain's blocks: for chains under time control
+    /// Use block time instead of the system clock, for test chains whose time can be changed
     #[arg(long)]
     chain_time: bool,
 }

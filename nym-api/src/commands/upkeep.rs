@@ -19,11 +19,11 @@ use super::{Instance, Missing, network};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum IdentityCommand {
-    /// Print the key that others know this signer by
+    /// Print the public identity key
     Show(Instance),
-    /// Tell the chain the key that is here, where it has another one
+    /// Register the local identity key in the DKG contract
     Register(Instance),
-    /// Make a new key, because the old one is lost or known to others, and tell the chain
+    /// Generate and register a new identity key, to replace a lost or compromised one
     Replace(Instance),
 }
 
@@ -31,7 +31,8 @@ pub(super) async fn backup(instance: &Instance, folder: &Path, output: Format) -
     let config = Config::load(&instance.file())?;
     let folder = std::path::absolute(folder)?;
     instance::copy(&config, &folder).await?;
-    let advice = "who has it can sign as this signer: encrypt it, and destroy it after the next key generation";
+    let advice =
+        "the backup contains this signer's secret keys: encrypt it, and destroy it after the next key generation";
     let folder = folder.to_string_lossy();
     output.print(format!("copied {} to {folder}\n{advice}", instance.folder().display()), &json!({ "folder": folder }));
     Ok(ExitCode::SUCCESS)
@@ -40,7 +41,7 @@ pub(super) async fn backup(instance: &Instance, folder: &Path, output: Format) -
 pub(super) async fn restore(instance: &Instance, backup: &Path, output: Format) -> anyhow::Result<ExitCode> {
     let folder = std::path::absolute(instance.folder())?;
     let config = instance::restore(backup, &folder).await?;
-    let advice = "the signer that it is a copy of must never run again";
+    let advice = "the original instance must never run again";
     let (id, folder) = (&config.base.id, folder.to_string_lossy());
     output.print(format!("restored {id} to {folder}\n{advice}"), &json!({ "id": id, "folder": folder }));
     Ok(ExitCode::SUCCESS)
@@ -64,8 +65,11 @@ pub(super) async fn transfer(
         dkg.transfer_ownership(&to).await?;
     }
     Store::at(&config.dkg_folder()).hand_over(to.as_ref())?;
-    let advice = "give this signer its words (base.mnemonic, or what sets it) and restart it";
-    output.print(format!("{to} has the place of {from}: {advice}"), &json!({ "from": from, "to": to }));
+    let advice = "set the new account's mnemonic (base.mnemonic or NYMAPI_MNEMONIC_ARG) and restart this signer";
+    output.print(
+        format!("transferred the quorum seat from {from} to {to}: {advice}"),
+        &json!({ "from": from, "to": to }),
+    );
     Ok(ExitCode::SUCCESS)
 }
 
@@ -83,11 +87,13 @@ impl IdentityCommand {
                 dkg(&config, &network)?;
                 let key = identity::create(paths)?;
                 let told = register(&config, &network, &key).await;
-                let told =
-                    told.context("the new identity is made and not on the chain: try `nym-api identity register`")?;
+                let told = told.context(
+                    "the new identity key was created but not registered on the chain: try `nym-api identity \
+                         register`",
+                )?;
                 format!(
-                    "{told}\nfor eight days this signer asks the others about every ticket: let that pass before another signer of \
-                     the quorum replaces its identity, or tickets wait"
+                    "{told}\nfor eight days this signer checks every ticket with the other signers: do not replace \
+                     another signer's identity during that time, or ticket verification may stall"
                 )
             }
         };
@@ -99,7 +105,7 @@ impl IdentityCommand {
 /// Returns what the operator is told.
 async fn register(config: &Config, network: &Network, key: &SigningKey) -> anyhow::Result<String> {
     dkg(config, network)?.update_identity_key(&words(key)).await?;
-    Ok(format!("identity {} is on the chain: restart this signer if it runs with another", words(key)))
+    Ok(format!("identity {} is on the chain: restart this signer if it is running with a different key", words(key)))
 }
 
 pub(super) fn words(key: &SigningKey) -> String {

@@ -41,7 +41,7 @@ impl FromStr for AddressRange {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || format!("{text:?} is no address: write 10.0.0.7, or a network of them as 10.0.0.0/8");
+        let wrong = || format!("{text:?} is not an IP address or range: expected a form like 10.0.0.7 or 10.0.0.0/8");
         let (first, bits) = text.split_once('/').map_or((text, None), |(first, bits)| (first, Some(bits)));
         let whole = Self::from(first.parse::<IpAddr>().map_err(|_| wrong())?);
         let bits = bits.map_or(Ok(whole.bits), |bits| bits.parse().map_err(|_| wrong()))?;

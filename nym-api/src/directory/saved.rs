@@ -45,7 +45,7 @@ impl Saved {
         let write =
             move || nym_keyfiles::write_public(&file, &serde_json::to_vec(&self).expect("it is a plain structure"));
         if let Ok(Err(error)) = tokio::task::spawn_blocking(write).await {
-            tracing::warn!(%error, "the directory is not saved: after a restart nodes are listed once all were asked");
+            tracing::warn!(%error, "cannot save the node directory: after a restart it is unavailable until all nodes have been queried");
         }
     }
 
@@ -63,7 +63,10 @@ impl Saved {
         let until = |validity: Duration| now + validity.min(KEPT).saturating_sub(age);
         let described = saved.described.into_iter();
         records.restore(described.map(|(node_id, said, validity)| (node_id, (said.into(), until(validity)))).collect());
-        tracing::info!("nodes are listed as they were {} ago until the chain answers", humantime::format_duration(age));
+        tracing::info!(
+            "serving the node directory cached {} ago until the chain responds",
+            humantime::format_duration(age)
+        );
         Some((saved.registry, records, saved.refreshed_at))
     }
 }

@@ -92,8 +92,9 @@ impl Controller {
         };
         if settings.format_1 {
             tracing::warn!(
-                "this signer takes part in key generations in format 1 (ecash_signer.debug.dkg_format_1): a member can \
-                 hand in what others made; switch it off together with all other signers once none is of release 1.21"
+                "key generation uses format 1 (ecash_signer.debug.dkg_format_1), in which a member can submit copies \
+                 of others' keys and dealings; disable it on all signers together once none runs upstream 1.21 or \
+                 commit ccd6d9b"
             );
         }
         Ok(Self {
@@ -275,7 +276,7 @@ impl Controller {
                 Ok(())
             }
             Err(error) if error.is_refusal() && self.batches.refused(size) => {
-                tracing::debug!(%error, messages = size, "fewer messages go into the next transaction");
+                tracing::debug!(%error, messages = size, "reducing the number of messages per transaction");
                 Ok(())
             }
             Err(error) => Err(error.into()),

@@ -132,14 +132,14 @@ async fn check_clock(ledger: &dyn Ledger, chain_time: bool) -> Check {
         Err(error) => return bad(name, error.to_string()),
     };
     if chain_time {
-        return good(name, format!("block {}, whose time is the only time here", block.height));
+        return good(name, format!("using the time of block {} instead of the system clock", block.height));
     }
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
     let (behind, ahead) = (now.saturating_sub(block.time), block.time.saturating_sub(now));
     if ahead > CLOCK_TOLERANCE {
         bad(name, format!("this machine is {ahead} s behind block {}: set up time synchronisation", block.height))
     } else if behind > STALLED {
-        let advice = "the chain stands still, its node lags, or this machine's clock is ahead";
+        let advice = "the chain has halted, the RPC node is behind, or this machine's clock is ahead";
         bad(name, format!("block {} is {behind} s old: {advice}", block.height))
     } else if behind > CLOCK_TOLERANCE {
         doubtful(name, format!("block {} is {behind} s old: check the node and this machine's clock", block.height))
@@ -190,7 +190,7 @@ async fn check_membership(group: &Group<Arc<dyn Ledger>>, account: &AccountId) -
             let group = group.address();
             let message = format!(r#"{{"update_members":{{"add":[{{"addr":"{account}","weight":1}}],"remove":[]}}}}"#);
             let command = format!("nym-cli cosmwasm execute {group} '{message}'");
-            bad(name, format!("{account} is no voting member of group {group}: its admin adds it with {command}"))
+            bad(name, format!("{account} is not a voting member of group {group}: its admin can add it with {command}"))
         }
         Err(error) => bad(name, error.to_string()),
     }
@@ -215,7 +215,10 @@ async fn check_voting(multisig: &Multisig<Arc<dyn Ledger>>, dkg: &Dkg<Arc<dyn Le
         VotingPeriod::Time(period) if period < needed => {
             return doubtful(
                 name,
-                format!("proposals end after {period} s, votes may be due {needed} s after a share is published"),
+                format!(
+                    "proposals expire after {period} s, but voting may last until {needed} s after a share is \
+                     published"
+                ),
             );
         }
         VotingPeriod::Height(_) => {
@@ -227,7 +230,7 @@ async fn check_voting(multisig: &Multisig<Arc<dyn Ledger>>, dkg: &Dkg<Arc<dyn Le
         ThresholdResponse::AbsolutePercentage { percentage, total_weight } if percentage <= Decimal::one() => {
             good(name, format!("{} of {total_weight} votes decide", Uint128::from(total_weight).mul_ceil(percentage)))
         }
-        other => doubtful(name, format!("gateways need a threshold by percentage, this one is {other:?}")),
+        other => doubtful(name, format!("gateways require a percentage threshold, but the multisig has {other:?}")),
     }
 }
 
@@ -247,9 +250,11 @@ async fn check_address(http: &reqwest::Client, checkup: &Checkup) -> Check {
     };
     // Whoever answers there must sign as this signer does.
     match SignedMessage::<SignerStatusBody>::read_verified(&body, &checkup.identity) {
-        Ok(status) if status.body.signer_disabled => doubtful(name, format!("{address} is this signer, switched off")),
+        Ok(status) if status.body.signer_disabled => {
+            doubtful(name, format!("{address} is this signer, but signing is disabled"))
+        }
         Ok(_) => good(name, format!("{address} is this signer")),
-        Err(reason) => bad(name, format!("what answers at {url} is not this signer ({reason}): check the URL")),
+        Err(reason) => bad(name, format!("the server at {url} is not this signer ({reason}): check the URL")),
     }
 }
 

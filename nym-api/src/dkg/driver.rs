@@ -38,7 +38,7 @@ pub async fn run(mut controller: Controller, pace: Pace, shutdown: Shutdown) {
         let interval = if running { pace.running } else { pace.idle };
         let pause = match pass {
             Ok(Pass::Did(step)) => {
-                tracing::info!(?step, "done for the key generation");
+                tracing::info!(?step, "completed a key generation step");
                 silence = Duration::ZERO;
                 complaints.forget();
                 Duration::ZERO

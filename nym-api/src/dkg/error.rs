@@ -14,13 +14,13 @@ pub enum CeremonyError {
     #[error(transparent)]
     Chain(#[from] ClientError),
     /// The chain moved on while its facts were read.
-    #[error("the DKG epoch changed while it was read: it is read again")]
+    #[error("the DKG epoch changed during the query: retrying")]
     Moved,
     /// A record could not be read or written. Nothing was sent to the chain.
     #[error("{0}; check that the disk has space and that this user owns the folder")]
     Storage(FileError),
     /// A record that holds something else than what was written there.
-    #[error("{} is damaged: {reason}; restore it from a backup, or move it away to sit out DKG epoch {epoch}", path.display())]
+    #[error("{} is damaged: {reason}; restore it from a backup, or move it away to skip DKG epoch {epoch}", path.display())]
     DamagedRecord {
         /// The file.
         path: PathBuf,
@@ -30,15 +30,13 @@ pub enum CeremonyError {
         reason: String,
     },
     /// The secret key of the generation that is reshared is not on this machine.
-    #[error(
-        "the signing key of generation {generation} is not in the store: this signer can receive a share but deal none"
-    )]
+    #[error("the signing key of DKG epoch {generation} is missing: this signer can receive a share but cannot deal")]
     NoBaseKey {
         /// The key generation.
         generation: u64,
     },
     /// A computation failed that cannot fail with verified dealings and intact records.
-    #[error("the key generation of DKG epoch {epoch} cannot be concluded here: {source}")]
+    #[error("this signer cannot complete the key generation of DKG epoch {epoch}: {source}")]
     Dealings {
         /// The DKG epoch.
         epoch: u64,
@@ -54,13 +52,13 @@ pub enum CeremonyError {
         source: EcashError,
     },
     /// A message could not be written as JSON.
-    #[error("cannot write a message to a contract: {0}")]
+    #[error("cannot encode a contract message: {0}")]
     Message(#[from] serde_json::Error),
     /// The signing key could not be kept. Nothing was sent to the chain.
     #[error(transparent)]
     Keys(#[from] crate::keys::KeyError),
     /// A thread of computation died.
-    #[error("a computation of the key generation ended early: {0}; the next pass starts it again")]
+    #[error("a key generation task was interrupted and will be retried: {0}")]
     Computation(#[from] tokio::task::JoinError),
 }
 

@@ -220,7 +220,7 @@ impl fmt::Display for Status {
             write!(f, " (resharing)")?;
         }
         match self.seconds_left {
-            Some(0) => write!(f, ", time is over")?,
+            Some(0) => write!(f, ", deadline passed")?,
             Some(left) => write!(f, ", {left} s left")?,
             None => {}
         }
@@ -237,7 +237,7 @@ impl fmt::Display for Status {
             writeln!(f, "DKG epoch {failed_epoch} failed ({reason}), the next attempt begins in {seconds_left} s")?;
         }
         if let Some(threshold) = self.threshold.filter(|_| self.phase != words(Phase::InProgress)) {
-            writeln!(f, "threshold of the key in the making: {threshold}")?;
+            writeln!(f, "threshold of the new key: {threshold}")?;
         }
         let width = self.signers.iter().map(|signer| signer.address.len()).max().unwrap_or(6).max(6);
         writeln!(
@@ -271,15 +271,15 @@ impl fmt::Display for Status {
                 signer.address
             )?;
             if !signer.member {
-                write!(f, "  no member any more")?;
+                write!(f, "  no longer a member")?;
             }
             if let Some(reason) = &signer.left_out {
-                write!(f, "  left out: {reason}")?;
+                write!(f, "  excluded: {reason}")?;
             }
             writeln!(f)?;
         }
         if self.signers.iter().any(|signer| signer.votes_due > 0) {
-            writeln!(f, "votes: for and against its share; voted: on how many of all shares")?;
+            writeln!(f, "votes: for and against the signer's share; voted: shares it has voted on, out of all shares")?;
         }
         Ok(())
     }
@@ -316,7 +316,7 @@ pub async fn show(
             }
             Err(CeremonyError::Moved) if every.is_none() => continue,
             Err(error) if last.is_none() => return Err(error),
-            Err(error) => tracing::debug!(%error, "the status is read again"),
+            Err(error) => tracing::debug!(%error, "cannot read the status; retrying"),
         }
         match every {
             None => return Ok(()),

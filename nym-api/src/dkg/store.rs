@@ -147,7 +147,7 @@ impl Store {
         };
         match split_blocks(&bytes) {
             Some(dealings) => Ok(Some(dealings)),
-            None => Err(damaged(&path, epoch, "its lengths do not add up")),
+            None => Err(damaged(&path, epoch, "invalid length prefixes")),
         }
     }
 
@@ -179,7 +179,7 @@ impl Store {
                     verdicts.insert(node, verdict);
                 }
                 Err(error) => {
-                    tracing::warn!(path = %path.display(), %error, "a verdict is damaged, the dealer is judged again")
+                    tracing::warn!(path = %path.display(), %error, "a stored verification result is damaged; verifying the dealer again")
                 }
             }
         }
@@ -260,7 +260,7 @@ impl Store {
         }
         let free = (1..).map(|count| self.folder.join(format!("other-chain-{count}"))).find(|path| !path.exists());
         let aside = free.expect("there are fewer folders than numbers");
-        tracing::warn!(folder = %aside.display(), "records of key generations on another chain are set aside");
+        tracing::warn!(folder = %aside.display(), "moving aside DKG records that belong to another chain");
         fs::create_dir_all(&aside).map_err(failed("create", &aside))?;
         for epoch in epochs {
             let (from, to) = (self.folder.join(format!("epoch-{epoch}")), aside.join(format!("epoch-{epoch}")));

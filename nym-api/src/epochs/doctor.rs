@@ -31,11 +31,12 @@ async fn examine(
     let facts = mixnet.epoch_transition().await?;
     let doubt = |detail: String| Ok((CheckResult::Doubtful, detail));
     match (facts.turns.iter().any(|turn| turn.rewarder.as_str() == account.as_ref()), is_enabled) {
-        (false, false) => return Ok((CheckResult::Good, "others turn them".into())),
+        (false, false) => return Ok((CheckResult::Good, "advanced by other rewarders".into())),
         (true, false) => return doubt(format!("{account} is a rewarder and misses its turns: set rewarding.enabled")),
         (false, true) => {
             return doubt(format!(
-                "{account} only audits: it has no vote in the group that 'update_rewarders' has named"
+                "{account} can verify epochs but not advance them: it has no vote in the group set by \
+                 'update_rewarders'"
             ));
         }
         (true, true) => {}

@@ -69,8 +69,10 @@ impl Rewarder {
         let told = progress.findings.replace(audit.findings.clone()).unwrap_or_default();
         for Finding { rewarder, verdict, detail } in audit.findings.iter().filter(|finding| !told.contains(finding)) {
             match verdict {
-                Verdict::Wrong => tracing::error!(epoch, rewarder, detail, "a member has turned an epoch wrongly"),
-                Verdict::Doubtful => tracing::warn!(epoch, rewarder, detail, "a member has seen the nodes otherwise"),
+                Verdict::Wrong => tracing::error!(epoch, rewarder, detail, "a rewarder advanced an epoch incorrectly"),
+                Verdict::Doubtful => {
+                    tracing::warn!(epoch, rewarder, detail, "a rewarder's view of the nodes differs from ours")
+                }
                 Verdict::Unproven | Verdict::Unchecked => {
                     tracing::info!(epoch, rewarder, detail, "an audit is incomplete")
                 }

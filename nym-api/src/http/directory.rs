@@ -73,21 +73,21 @@ pub(super) async fn bonded(State(roles): State<Arc<Roles>>, wanted: Wanted) -> A
     Ok(wanted.answer(&roles.directory.snapshot()?.bonded))
 }
 
-/// What nodes say of themselves.
+/// Nodes' self-descriptions.
 #[utoipa::path(get, path = "/described", tag = "nodes", params(OutputQuery),
     responses((status = 200, body = Paged<DescribedNode>), Refusal))]
 pub(super) async fn described(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.described))
 }
 
-/// What nodes have signed of themselves, for those who know from the chain whose word counts.
+/// Nodes' signed announcements, for clients that verify them against the chain.
 #[utoipa::path(get, path = "/announced", tag = "nodes", params(OutputQuery),
     responses((status = 200, body = Paged<AnnouncedNode>), Refusal))]
 pub(super) async fn announced(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.announced))
 }
 
-/// The same without what was added since.
+/// Nodes' self-descriptions in the v1 format.
 #[utoipa::path(get, path = "/described", tag = "nodes", params(OutputQuery), responses((status = 200, body = Value), Refusal))]
 pub(super) async fn described_v1(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.described_v1))
@@ -100,7 +100,7 @@ pub(super) async fn rewarded_set(State(roles): State<Arc<Roles>>, wanted: Wanted
     Ok(wanted.answer(&roles.directory.snapshot()?.rewarded_set))
 }
 
-/// What is thought of a node.
+/// A node's performance and role.
 #[utoipa::path(get, path = "/annotation/{node_id}", tag = "nodes", params(("node_id" = u32, Path), OutputQuery),
     responses((status = 200, body = AnnotationResponse), Refusal))]
 pub(super) async fn annotation(
@@ -112,7 +112,7 @@ pub(super) async fn annotation(
     Ok(query.output.unwrap_or_default().write(&AnnotationResponse { node_id, annotation }))
 }
 
-/// The same with the result of stress tests.
+/// A node's performance and role, with stress test results.
 #[utoipa::path(get, path = "/annotation/{node_id}", tag = "nodes", params(("node_id" = u32, Path), OutputQuery),
     responses((status = 200, body = AnnotationResponseV2), Refusal))]
 pub(super) async fn annotation_v2(
@@ -133,7 +133,7 @@ pub(super) async fn stake_saturation(
     Path(node_id): Path<u32>,
     wanted: Wanted,
 ) -> ApiResult<Response> {
-    let unknown = || ApiError::refused(ErrorCode::UnknownNode, format!("no node is bonded as number {node_id}"));
+    let unknown = || ApiError::refused(ErrorCode::UnknownNode, format!("no bonded node has ID {node_id}"));
     Ok(wanted.output.write(&roles.directory.snapshot()?.stake_saturation(node_id).ok_or_else(unknown)?))
 }
 
@@ -144,7 +144,7 @@ pub(super) async fn noise(State(roles): State<Arc<Roles>>, wanted: Wanted) -> Ap
     Ok(wanted.answer(&roles.directory.snapshot()?.noise))
 }
 
-/// How much of what it is given a node delivers.
+/// A node's performance.
 #[utoipa::path(get, path = "/performance/{node_id}", tag = "nodes", params(("node_id" = u32, Path), OutputQuery),
     responses((status = 200, body = PerformanceResponse), Refusal))]
 pub(super) async fn performance(
@@ -157,7 +157,7 @@ pub(super) async fn performance(
     Ok(query.output.unwrap_or_default().write(&PerformanceResponse { node_id, performance }))
 }
 
-/// Asks the node that has signed this what it says of itself.
+/// Refreshes the self-description of the node that signed the request.
 #[utoipa::path(post, path = "/refresh-described", tag = "nodes", request_body = RefreshRequest,
     responses((status = 200, body = Value), Refusal, BodyRefusal))]
 pub(super) async fn refresh_described(
@@ -177,7 +177,7 @@ pub(super) async fn check_ports(
     roles.directory.check_ports(&request).await.map(Json)
 }
 
-/// Which nodes are at some addresses.
+/// Looks up nodes by IP address.
 #[utoipa::path(post, path = "/by-addresses", tag = "nodes", request_body = AddressesBody,
     responses((status = 200, body = AddressesResponse), Refusal, BodyRefusal))]
 pub(super) async fn by_addresses(

@@ -34,7 +34,7 @@ use crate::service::Roles;
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct OutputQuery {
-    /// Form of the answer.
+    /// Response format.
     pub(super) output: Option<Output>,
 }
 
@@ -45,7 +45,7 @@ pub(super) struct SigningQuery {
     /// Whether the client keeps its request and can come again with the same one, so that it may be signed while new keys
     /// are made. Without it nothing is signed then, as clients of earlier releases expect.
     keeps_request: Option<bool>,
-    /// Form of the answer.
+    /// Response format.
     output: Option<Output>,
 }
 
@@ -55,7 +55,7 @@ pub(super) struct SigningQuery {
 pub(super) struct EpochQuery {
     /// Epoch of the key generation; the one in service by default.
     epoch_id: Option<u64>,
-    /// Form of the answer.
+    /// Response format.
     output: Option<Output>,
 }
 
@@ -68,7 +68,7 @@ pub(super) struct DateQuery {
     expiration_date: Option<String>,
     /// Epoch of the key generation; the one in service by default.
     epoch_id: Option<u64>,
-    /// Form of the answer.
+    /// Response format.
     output: Option<Output>,
 }
 
@@ -80,7 +80,7 @@ pub(super) struct PageQuery {
     page: Option<u32>,
     /// At most 100; 50 by default.
     per_page: Option<u32>,
-    /// Form of the answer.
+    /// Response format.
     output: Option<Output>,
 }
 
@@ -98,7 +98,7 @@ pub(super) struct FromQuery {
 pub(super) struct LeafQuery {
     /// Leaf of the first deposit that is wanted; 0 by default.
     from: Option<u64>,
-    /// Form of the answer.
+    /// Response format.
     output: Option<Output>,
 }
 
@@ -217,7 +217,7 @@ pub(super) async fn verify_ecash_ticket(
     Ok(response)
 }
 
-/// Tells who is paid for a provider's tickets. Answers the provider's latest statement.
+/// Sets the payee of a provider's tickets. Returns the provider's latest statement.
 #[utoipa::path(post, path = "/payee-statement", tag = "ecash", params(OutputQuery),
     request_body = PayeeStatement,
     responses((status = 200, body = PayeeStatement), Refusal, BodyRefusal))]
@@ -315,7 +315,7 @@ pub(super) async fn issued_ticketbooks_challenge_commitment(
     Ok(query.output.unwrap_or_default().write(&roles.issuance.challenge(request).await?))
 }
 
-/// The ticketbooks themselves.
+/// Issued ticketbooks, by deposit.
 #[utoipa::path(post, path = "/issued-ticketbooks-data", tag = "ecash", params(OutputQuery),
     request_body = SignedMessage<IssuedTicketbooksRequestBody>,
     responses((status = 200, body = SignedMessage<IssuedTicketbooksDataResponseBody>), Refusal, BodyRefusal))]
@@ -344,7 +344,7 @@ pub(super) async fn spent_tickets(State(roles): State<Arc<Roles>>, Query(query):
     query.output.unwrap_or_default().write(&roles.spent_tickets.status())
 }
 
-/// What this signer verified on a day, from an entry on.
+/// Spent tickets that this signer verified on a day, starting at `from`.
 #[utoipa::path(get, path = "/spent-tickets/{spend_date}/shard", tag = "spent tickets",
     params(("spend_date" = String, Path, format = Date), FromQuery),
     responses((status = 200, body = Vec<u8>, content_type = "application/octet-stream"), Refusal))]
@@ -356,7 +356,7 @@ pub(super) async fn spent_tickets_shard(
     segment(&roles, ShardKind::Signer, &date, &query).await
 }
 
-/// What a threshold of signers reported of a day, from an entry on.
+/// Spent tickets that a threshold of signers reported for a day, starting at `from`.
 #[utoipa::path(get, path = "/spent-tickets/{spend_date}/aggregate", tag = "spent tickets",
     params(("spend_date" = String, Path, format = Date), FromQuery),
     responses((status = 200, body = Vec<u8>, content_type = "application/octet-stream"), Refusal))]
@@ -370,7 +370,7 @@ pub(super) async fn spent_tickets_aggregate(
 
 async fn segment(roles: &Roles, kind: ShardKind, date: &str, query: &FromQuery) -> ApiResult<Response> {
     let bytes = roles.spent_tickets.segment(kind, day(date)?, query.from.unwrap_or(0)).await?.ok_or_else(|| {
-        ApiError::refused(ErrorCode::Malformed, "`from` lies beyond the end of the list: read it from the start")
+        ApiError::refused(ErrorCode::Malformed, "`from` is past the end of the list: read it from the start")
     })?;
     Ok(([(header::CONTENT_TYPE, "application/octet-stream")], bytes).into_response())
 }
@@ -389,7 +389,7 @@ fn to_the_end<T: Send + 'static>(
 ) -> impl Future<Output = ApiResult<T>> {
     tokio::spawn(work).unwrap_or_else(|error| {
         tracing::error!(%error, "a request failed");
-        Err(ApiError::refused(ErrorCode::StorageFailed, "the request failed inside the service: send it again")
+        Err(ApiError::refused(ErrorCode::StorageFailed, "internal error: retry the request")
             .with_consumed(Consumed::Unknown))
     })
 }

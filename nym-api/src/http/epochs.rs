@@ -13,16 +13,16 @@ use crate::error::{ApiError, ApiResult};
 use crate::service::Roles;
 use crate::validator_rewarder::Journal;
 
-/// Who has turned an epoch, what each node was paid, and what this member found when it recomputed that.
+/// Who advanced an epoch, each node's reward, and the result of this API's verification.
 #[utoipa::path(get, path = "/{epoch}/audit", tag = "epochs", operation_id = "epoch_audit", params(("epoch" = u32, Path)),
-    responses((status = 200, body = Audit), (status = 404, description = "It has none.", body = String), Refusal))]
+    responses((status = 200, body = Audit), (status = 404, description = "Not in this API's archive.", body = String), Refusal))]
 pub(super) async fn audit(State(roles): State<Arc<Roles>>, Path(epoch): Path<u32>) -> ApiResult<Response> {
     file(move || roles.epochs.audit_bytes(epoch)).await
 }
 
-/// What a rewarder went by. The hash stands on the chain, and in the epoch's audit.
+/// An epoch's reward inputs, by the hash that is recorded on the chain.
 #[utoipa::path(get, path = "/{epoch}/sheets/{hash}", tag = "epochs", params(("epoch" = u32, Path), ("hash" = String, Path)),
-    responses((status = 200, body = Sheet), (status = 404, description = "It has none.", body = String), Refusal))]
+    responses((status = 200, body = Sheet), (status = 404, description = "Not in this API's archive.", body = String), Refusal))]
 pub(super) async fn sheet(
     State(roles): State<Arc<Roles>>,
     Path((epoch, hash)): Path<(u32, String)>,
@@ -32,16 +32,16 @@ pub(super) async fn sheet(
 
 /// What this API owes to validators and signers, and has paid them in the last 30 days.
 #[utoipa::path(get, path = "/v1/validator-rewards", tag = "epochs",
-    responses((status = 200, body = Journal), (status = 404, description = "It pays nobody.", body = String), Refusal))]
+    responses((status = 200, body = Journal), (status = 404, description = "This API is not a validator rewarder.", body = String), Refusal))]
 pub(super) async fn validator_rewards(State(roles): State<Arc<Roles>>) -> ApiResult<Response> {
-    let none = |_| ApiError::refused(ErrorCode::NotArchived, "this API is no validator rewarder");
+    let none = |_| ApiError::refused(ErrorCode::NotArchived, "this API is not a validator rewarder");
     file(move || std::fs::read(&roles.validator_rewards).ok()).await.map_err(none)
 }
 
 async fn file(read: impl FnOnce() -> Option<Vec<u8>> + Send + 'static) -> ApiResult<Response> {
     let bytes = tokio::task::spawn_blocking(read).await.ok().flatten().ok_or_else(|| {
-        let advice = format!("rewarders keep the last {} epochs that are over; ask another", Archive::EPOCHS);
-        ApiError::refused(ErrorCode::NotArchived, format!("this API does not have that: {advice}"))
+        let advice = format!("rewarders keep the last {} finished epochs; try another nym-api", Archive::EPOCHS);
+        ApiError::refused(ErrorCode::NotArchived, format!("not in this API's archive: {advice}"))
     })?;
     Ok(([(header::CONTENT_TYPE, "application/json")], bytes).into_response())
 }

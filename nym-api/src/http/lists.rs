@@ -104,10 +104,10 @@ fn with_selection(
 fn summary(selection: Selection) -> String {
     let (All(ability) | Active(ability)) = selection;
     let ability = match ability {
-        Any => "describe themselves",
+        Any => "serve a self-description",
         Mix => "are able to mix",
-        Entry => "take clients",
-        Exit => "take traffic out of the mixnet",
+        Entry => "can act as entry gateways",
+        Exit => "can act as exit gateways",
     };
     let role = if matches!(selection, Active(_)) { " and have a role in this epoch" } else { "" };
     format!("Nodes that {ability}{role}.")
@@ -170,14 +170,14 @@ async fn semi_skimmed_v3(State(roles): State<Arc<Roles>>, wanted: Wanted) -> Api
     Ok(wanted.answer(&roles.directory.snapshot()?.semi_skimmed_v3))
 }
 
-/// Nodes that are bonded as mixnodes of old: none.
+/// Legacy mixnodes: always empty.
 #[utoipa::path(get, path = "/v1/legacy/mixnodes", tag = "nodes", params(OutputQuery),
     responses((status = 200, body = Value), Refusal))]
 async fn legacy_mixnodes(wanted: Wanted) -> Response {
     wanted.output.write(&LegacyBonds::default())
 }
 
-/// Nodes that are bonded as gateways of old: none.
+/// Legacy gateways: always empty.
 #[utoipa::path(get, path = "/v1/legacy/gateways", tag = "nodes", params(OutputQuery),
     responses((status = 200, body = Value), Refusal))]
 async fn legacy_gateways(wanted: Wanted) -> Response {

@@ -14,14 +14,14 @@ use super::openapi::{BodyRefusal, Refusal};
 use crate::error::ApiResult;
 use crate::service::Roles;
 
-/// How much this signer has recorded, and what it heard of others.
+/// This signer's record count, and the latest counts of the other signers.
 #[utoipa::path(get, path = "/memory", tag = "among signers", params(OutputQuery),
     responses((status = 200, body = MemoryStatus), Refusal))]
 pub(super) async fn status(State(roles): State<Arc<Roles>>, Query(query): Query<OutputQuery>) -> ApiResult<Response> {
     Ok(query.output.unwrap_or_default().write(&roles.memory.status().await?))
 }
 
-/// Which deposits of a page are used. Signers are answered only.
+/// Which deposits of a page are used. For signers only.
 #[utoipa::path(post, path = "/memory/deposits", tag = "among signers",
     request_body = SignedMessage<DepositsQuestion>,
     responses((status = 200, body = Vec<u8>, content_type = "application/octet-stream"), Refusal, BodyRefusal))]
@@ -33,7 +33,7 @@ pub(super) async fn deposits(
     Ok(([(header::CONTENT_TYPE, "application/octet-stream")], page).into_response())
 }
 
-/// Which payment of a ticket is on record. Signers are answered only.
+/// Which payment of a ticket is on record. For signers only.
 #[utoipa::path(post, path = "/memory/ticket", tag = "among signers", params(OutputQuery),
     request_body = SignedMessage<TicketQuestion>,
     responses((status = 200, body = SignedMessage<TicketMemory>), Refusal, BodyRefusal))]

@@ -39,7 +39,7 @@ impl Abandon for TcpStream {
     fn abandon(&self) {
         // Otherwise the system keeps the answer, and tries to deliver it for minutes.
         if let Err(error) = self.set_zero_linger() {
-            tracing::debug!(%error, "a connection is closed slowly");
+            tracing::debug!(%error, "cannot set the connection to close immediately");
         }
     }
 }
@@ -64,7 +64,7 @@ impl<S: Abandon> Progress<S> {
             .get_or_insert_with(|| Waiting { since: Instant::now(), end: Box::pin(tokio::time::sleep(patience)) });
         ready!(waiting.end.as_mut().poll(context));
         self.stream.abandon();
-        Poll::Ready(Err(io::Error::new(ErrorKind::TimedOut, "the answer is not taken")))
+        Poll::Ready(Err(io::Error::new(ErrorKind::TimedOut, "the client is not reading the response")))
     }
 }
 

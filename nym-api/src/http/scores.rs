@@ -79,13 +79,13 @@ async fn report(State(roles): State<Arc<Roles>>, Path(hash): Path<ReportHash>) -
     Ok((headers, file).into_response())
 }
 
-/// What this API holds against monitors.
+/// Misconduct of monitors that this API has detected.
 #[utoipa::path(get, path = "/v1/scores/findings", tag = "scores", responses((status = 200, body = Vec<Finding>), Refusal))]
 async fn findings(State(roles): State<Arc<Roles>>) -> Json<Vec<Finding>> {
     Json(roles.scores.findings())
 }
 
-/// A node says that it will be away, and this API's monitor does not measure it meanwhile.
+/// Announces a node's maintenance, during which this API does not measure it.
 #[utoipa::path(post, path = "/v1/scores/maintenance", tag = "scores", request_body = SignedMessage<Maintenance>,
     responses((status = 200, body = Value), (status = 401, body = String), (status = 404, body = String),
         (status = 429, body = String), Refusal, BodyRefusal))]
@@ -103,7 +103,7 @@ async fn known_monitor(State(roles): State<Arc<Roles>>, Path(identity_key): Path
     Json(KnownMonitor { identity_key, authorised: roles.stress.knows(identity_key) })
 }
 
-/// An orchestrator of the network-monitors contract hands in stress tests.
+/// Submits stress test results, signed by an orchestrator of the network-monitors contract.
 #[utoipa::path(post, path = "/v3/nym-nodes/stress-testing/batch-submit", tag = "scores",
     request_body = SignedMessage<StressBatch>,
     responses((status = 200, body = Value), (status = 401, body = String), Refusal, BodyRefusal))]

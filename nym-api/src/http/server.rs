@@ -92,7 +92,7 @@ pub(crate) async fn serve(listener: TcpListener, router: Router, access: Access)
         let peer = access.peer(address.ip());
         let Some(place) = places.take(peer, 1) else {
             access.metrics.refused_connections.inc();
-            tracing::debug!(%address, "it has its share of the connections already");
+            tracing::debug!(%address, "per-address connection limit reached");
             continue;
         };
         let patience = if permits.available_permits() < most / 2 { CROWDED_PATIENCE } else { HEADER_PATIENCE };

@@ -48,7 +48,7 @@ async fn health(status: Extension<Arc<Status>>, wanted: Wanted) -> Response {
     wanted.output.write(&status.health().await)
 }
 
-/// The published release that this API behaves as.
+/// The upstream release that this API is compatible with.
 #[utoipa::path(get, path = "/v1/api-status/build-information", tag = "status", params(OutputQuery),
     responses((status = 200, body = BuildInformation), Refusal))]
 async fn build_information(wanted: Wanted) -> Response {
@@ -111,7 +111,7 @@ async fn config_score_details(status: Extension<Arc<Status>>, wanted: Wanted) ->
     Ok(wanted.output.write(&*status.releases().await?))
 }
 
-/// Where the tokens are, in base units.
+/// Total, reserved, vesting and circulating supply, in base units.
 #[utoipa::path(get, path = "/v1/circulating-supply", tag = "status", params(OutputQuery),
     responses((status = 200, body = Supply), Refusal))]
 async fn supply(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {

@@ -33,7 +33,7 @@ impl Wanted {
             (Output::Json | Output::Yaml, _) => &document.json,
             (Output::Bincode, Some(bincode)) => bincode,
             (Output::Bincode, None) => {
-                let reason = "this answer has no bincode form: ask for output=json";
+                let reason = "this response is not available as bincode: use output=json";
                 return ApiError::refused(ErrorCode::Malformed, reason).into_response();
             }
         };

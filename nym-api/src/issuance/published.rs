@@ -90,7 +90,7 @@ impl Issuance {
         let IssuedTicketbooksRequestBody { expiration_date, deposits } = &request.body;
         self.check_published(*expiration_date).await?;
         if deposits.is_empty() {
-            return Err(ApiError::refused(ErrorCode::Malformed, "a challenge names at least one deposit"));
+            return Err(ApiError::refused(ErrorCode::Malformed, "a challenge must list at least one deposit"));
         }
         let (issuance, date, asked) = (self.clone(), *expiration_date, deposits.clone());
         let merkle_proof = self
@@ -117,7 +117,7 @@ impl Issuance {
         if deposits.len() > limit {
             return Err(ApiError::refused(
                 ErrorCode::Malformed,
-                format!("{} deposits are asked for and {limit} are answered at once", deposits.len()),
+                format!("{} deposits requested, but the limit is {limit}", deposits.len()),
             ));
         }
         let ticketbooks = self.storage.issued_ticketbooks(*expiration_date, deposits).await?;

@@ -108,7 +108,7 @@ impl KeyFollower {
         if ended == noted {
             return Ok(());
         }
-        tracing::warn!(epochs = ?ended, "keys have ended before their time: nobody is paid for their tickets");
+        tracing::warn!(epochs = ?ended, "keys were revoked early: their tickets cannot be redeemed");
         self.storage.end_generations(ended).await
     }
 
@@ -120,7 +120,7 @@ impl KeyFollower {
         }
         *learned = Some(Instant::now());
         if let Err(error) = self.refresh().await {
-            tracing::debug!(%error, "the chain does not tell who signs");
+            tracing::debug!(%error, "cannot read the signers from the chain");
         }
     }
 }

@@ -58,7 +58,7 @@ pub(super) fn load(path: &Path) -> Result<Record, KeyError> {
     let generations = stored.generations.into_iter().filter_map(|stored| {
         let signers = stored.signers.into_iter().filter_map(read_signer).collect();
         KeyGeneration::new(stored.epoch_id, stored.threshold, stored.usable_until, signers)
-            .inspect_err(|error| tracing::warn!(%error, "a remembered key generation is left out"))
+            .inspect_err(|error| tracing::warn!(%error, "ignoring a cached key generation"))
             .ok()
     });
     Ok(Record { in_service: stored.in_service, generations: generations.collect(), replaced: stored.replaced })

@@ -51,8 +51,8 @@ impl Memory {
             };
             match gathered {
                 Ok(0) => {}
-                Ok(missing) => tracing::info!(missing, "pages of earlier deposits are not completely known yet"),
-                Err(error) => tracing::debug!(%error, "nothing was taken over from other signers"),
+                Ok(missing) => tracing::info!(missing, "earlier deposits are not fully synchronised yet"),
+                Err(error) => tracing::debug!(%error, "cannot synchronise records from other signers"),
             }
             if !shutdown.sleep_until_change(&mut changes, every).await {
                 return;
@@ -91,7 +91,7 @@ impl Memory {
         let source = match self.source(memory).await {
             Ok(source) => source,
             Err(error) => {
-                tracing::debug!(epoch_id = memory.epoch_id, %error, "nobody can be asked for earlier deposits");
+                tracing::debug!(epoch_id = memory.epoch_id, %error, "no signers are available to synchronise earlier deposits from");
                 return Ok(missing.len());
             }
         };
@@ -113,8 +113,8 @@ impl Memory {
                 let rest = lost_at.saturating_add(FORGETTABLE).saturating_sub(self.context.now().await);
                 if rest > 0 {
                     return Err(incomplete(format!(
-                        "this signer has lost its memory and signs for earlier deposits again in {} hours, or with the next \
-                         keys: ask the others",
+                        "this signer has lost records and serves earlier deposits again in {} hours, or after the \
+                         next key generation: use the other signers",
                         rest / 3600 + 1
                     )));
                 }
@@ -179,7 +179,7 @@ impl Memory {
             match answer {
                 Ok(list) => lists.push(list),
                 Err(reason) => {
-                    tracing::debug!(page, reason, "a signer does not tell which deposits are used");
+                    tracing::debug!(page, reason, "cannot fetch used deposits from a signer");
                     continue;
                 }
             }
@@ -207,11 +207,11 @@ impl Memory {
         let (epoch_id, page) = (question.epoch_id, question.page);
         if self.context.is_this(signer) {
             if source.is_own {
-                return Err("it is this one, which has lost its memory".into());
+                return Err("it is this signer, which has lost records".into());
             }
             self.storage.settle().await.map_err(|error| error.to_string())?;
             let own = self.storage.deposit_page(epoch_id, page).await.map_err(|error| error.to_string())?;
-            return own.ok_or_else(|| "it is this one, which does not know them itself".into());
+            return own.ok_or_else(|| "it is this signer, whose records are incomplete".into());
         }
         let identity = signer.identity.and_then(|identity| VerifyingKey::from_bytes(&identity).ok());
         let identity = identity.ok_or("it registered no ed25519 identity")?;

@@ -190,7 +190,7 @@ impl Memory {
                     }
                 }
                 Some((_, Err(reason))) => {
-                    tracing::debug!(reason, "a signer does not tell whether a ticket was spent");
+                    tracing::debug!(reason, "cannot check with a signer whether a ticket was spent");
                 }
                 None => break,
             }
@@ -233,7 +233,7 @@ impl Memory {
         let identity = VerifyingKey::from_bytes(identity).map_err(|_| "it registered no ed25519 identity")?;
         let answer = self.context.peer(address).ticket_memory(question).await.map_err(|error| error.to_string())?;
         if answer.body.question != question.signature || !answer.is_signed_by(&identity) {
-            return Err(format!("{address} answered another question, or with another key"));
+            return Err(format!("the response of {address} does not match the request or its identity key"));
         }
         Ok(answer.body)
     }
@@ -241,8 +241,8 @@ impl Memory {
 
 fn undecided() -> ApiError {
     incomplete(
-        "the ticket is of keys or a time that this signer does not remember, and too few of those who do say that it was not \
-         spent otherwise: ask the others, or again in half a minute"
+        "this signer's records do not cover the ticket's key or date, and too few other signers have confirmed that \
+         it is unspent: use the other signers, or retry in 30 s"
             .into(),
     )
     .with_consumed(Consumed::Unknown)

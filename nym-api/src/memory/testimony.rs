@@ -19,7 +19,7 @@ impl Memory {
     pub(crate) async fn deposit_memory(&self, question: SignedMessage<DepositsQuestion>) -> ApiResult<Vec<u8>> {
         let asked = &question.body;
         if asked.asked != self.context.identity_text() {
-            return Err(ApiError::refused(ErrorCode::Malformed, "the question is for another signer"));
+            return Err(ApiError::refused(ErrorCode::Malformed, "the request is addressed to another signer"));
         }
         let asker = self.require_signers_question(&question, &asked.identity, asked.time).await?;
         let _question = self.state.question_of(asker, PAGE)?;
@@ -34,7 +34,7 @@ impl Memory {
         // What is being signed with earlier keys is stored by now, or never will be.
         self.storage.settle().await?;
         let deposits = self.storage.deposit_page(asked.epoch_id, asked.page).await?.ok_or_else(|| {
-            incomplete(format!("this signer does not know enough itself of page {} of the deposits", asked.page))
+            incomplete(format!("this signer's records of deposit page {} are incomplete", asked.page))
         })?;
         let page = DepositPage {
             epoch_id: asked.epoch_id,
@@ -64,7 +64,7 @@ impl Memory {
         let spending = self.storage.spending(&serial).await?;
         let payment = spending.map(|spending| payment_digest(&spending.data.pay_info)).or(asked_about);
         if payment.is_none() && self.state.is_lost(self.context.now().await) {
-            return Err(incomplete("this signer has lost its memory and cannot tell: ask the others".into()));
+            return Err(incomplete("this signer has lost records: use the other signers".into()));
         }
         let payment = payment.map(|payment| bs58::encode(payment).into_string());
         let is_claimed = self.storage.is_claimed(&serial).await?;
@@ -85,10 +85,10 @@ impl Memory {
             return refused("identity must be the base58 of an ed25519 key");
         }
         if self.context.now().await.abs_diff(time) > CLOCKS {
-            return refused("the question is of another time: check the clock");
+            return refused("the request's timestamp is too far from the current time: check the clock");
         }
         if !VerifyingKey::from_bytes(&key).is_ok_and(|key| question.is_signed_by(&key)) {
-            return refused("the question is not signed by the identity that it names");
+            return refused("the request is not signed by the identity that it names");
         }
         if !self.is_signer(&key) {
             self.keys.learn_signers().await;
@@ -96,7 +96,7 @@ impl Memory {
         if self.is_signer(&key) {
             Ok(key)
         } else {
-            refused("only signers are answered, and the chain lists none with this identity")
+            refused("this endpoint is for signers only, and the chain lists none with this identity")
         }
     }
 

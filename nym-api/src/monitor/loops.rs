@@ -66,7 +66,7 @@ impl Round<'_> {
         let loops = match probe.enter(gateway.websocket).await {
             Ok(session) => self.circulate(session, gateway, layers, moments(count, end)).await,
             Err(error) => {
-                tracing::debug!(gateway.node_id, %error, "no loops start at a gateway");
+                tracing::debug!(gateway.node_id, %error, "cannot send loop packets through a gateway");
                 Vec::new()
             }
         };

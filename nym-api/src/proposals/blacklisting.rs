@@ -232,7 +232,7 @@ impl Proposals {
                 return Ok(None);
             }
             Err(reason) => {
-                tracing::warn!(proposal = proposal.id, %reason, "the evidence of a proposal does not hold");
+                tracing::warn!(proposal = proposal.id, %reason, "the evidence of a proposal is invalid");
                 false
             }
         };

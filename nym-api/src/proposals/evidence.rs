@@ -13,7 +13,7 @@ use rand::rngs::OsRng;
 /// Why evidence does not hold.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum EvidenceError {
-    #[error("the named key is no key")]
+    #[error("the accused public key is invalid")]
     Key,
     #[error("spending {0} does not decode: {1}")]
     Undecodable(usize, String),
@@ -21,11 +21,11 @@ pub(super) enum EvidenceError {
     UnknownEpoch(usize, u64),
     #[error("spending {0} does not verify: {1}")]
     Invalid(usize, String),
-    #[error("the two spendings name nobody: {0}")]
+    #[error("the two spendings do not identify a double spender: {0}")]
     Nobody(String),
-    #[error("the two spendings name another key: {0}")]
+    #[error("the two spendings identify a different key: {0}")]
     Another(String),
-    #[error("the withdrawal request is none of this key")]
+    #[error("the withdrawal request was not made with this key")]
     ForeignRequest,
     #[error("the deposit's key did not sign the request")]
     Signature,
@@ -57,7 +57,7 @@ pub(super) fn check_double_spend(
     match identify(&first.payment, &first.pay_info, &second.payment, &second.pay_info) {
         Ok(Identification::DoubleSpender(found)) if found.to_base58() == public_key => Ok(()),
         Ok(Identification::DoubleSpender(found)) => Err(EvidenceError::Another(found.to_base58())),
-        Ok(Identification::DuplicatePayInfo(_)) => Err(EvidenceError::Nobody("they are one payment".into())),
+        Ok(Identification::DuplicatePayInfo(_)) => Err(EvidenceError::Nobody("they are the same payment".into())),
         Err(error) => Err(EvidenceError::Nobody(error.to_string())),
     }
 }

@@ -38,8 +38,8 @@ impl Proposals {
             return Err(ApiError::refused(
                 ErrorCode::NoPayeeStatement,
                 format!(
-                    "no provider has signed here that {account} is paid for its tickets: have them verified first, and \
-                     send a payee statement ('nym-cli ecash state-payee')"
+                    "no provider has named {account} as its payee at this signer: have the tickets verified first, \
+                     and send a payee statement ('nym-cli ecash state-payee')"
                 ),
             ));
         }
@@ -50,13 +50,13 @@ impl Proposals {
         let serials = distinct_serials(&body)?;
         let digest = BatchRedeemTicketsBody::digest(&body.included_serial_numbers);
         if body.digest != digest {
-            return Err(refused("the digest is not the one of the included serial numbers".into()));
+            return Err(refused("the digest does not match the included serial numbers".into()));
         }
         let proposal = self
             .chain
             .proposal(proposal_id)
             .await?
-            .ok_or_else(|| refused(format!("proposal {proposal_id} is none of the ecash contract's")))?;
+            .ok_or_else(|| refused(format!("proposal {proposal_id} was not created by the ecash contract")))?;
         check_proposal(&proposal, &body, &digest)?;
         // A promise that was forgotten, or that others gave before this signer's time, must not be given again.
         self.memory.confirm(&generation).await?;
@@ -94,7 +94,10 @@ impl Proposals {
         let is_over = self.chain.proposal(proposal_id).await?.is_some_and(|proposal| proposal.is_rejected());
         let is_released = is_over && self.storage.release(proposal_id).await?;
         if is_released {
-            tracing::info!(proposal = proposal_id, "a payment was not decided in time: its tickets are free again");
+            tracing::info!(
+                proposal = proposal_id,
+                "a redemption was not approved in time: its tickets can be redeemed again"
+            );
         }
         Ok(is_released)
     }
@@ -109,7 +112,7 @@ impl Proposals {
                 Ok(Some(proposal)) if proposal.open && !proposal.passed && !proposal.voted => votes.push((id, true)),
                 Ok(Some(_)) => self.storage.note_promise(id, Promise::Kept).await?,
                 Ok(None) => {}
-                Err(error) if patience.endures("looking at a payment", id, &error) => {}
+                Err(error) if patience.endures("checking a redemption", id, &error) => {}
                 Err(_) => break,
             }
         }
@@ -122,7 +125,7 @@ impl Proposals {
         for id in kept {
             match self.follow(id).await {
                 Ok(()) => {}
-                Err(error) if patience.endures("following a payment", id, &error) => {}
+                Err(error) if patience.endures("tracking a redemption", id, &error) => {}
                 Err(_) => break,
             }
         }
@@ -175,7 +178,7 @@ fn check_proposal(proposal: &Proposal, body: &BatchRedeemTicketsBody, digest: &[
         return refused("the proposal was rejected or has expired: make a new one");
     }
     let Matter::Redeem { commitment, tickets, provider } = &proposal.matter else {
-        return refused("the proposal is about something else");
+        return refused("the proposal is not a ticket redemption");
     };
     if *commitment != bs58::encode(digest).into_string() {
         return refused("the proposal commits to other tickets");

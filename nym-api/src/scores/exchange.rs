@@ -20,7 +20,7 @@ impl Scoreboard {
         for (peer, api) in &peers {
             let Some(epoch) = self.epoch() else { return false };
             if let Ok(Err(error)) = timeout(PATIENCE, self.copy_from(*peer, api, epoch)).await {
-                tracing::debug!(%error, "a member does not hand out its reports");
+                tracing::debug!(%error, "cannot fetch a quorum member's reports");
             }
         }
         !peers.is_empty()
@@ -71,7 +71,7 @@ impl Scoreboard {
             self.name(report.monitor, Misconduct::Late { epoch: report.epoch }, epoch);
         }
         if let Err(error) = self.keep(report).await {
-            tracing::error!(%error, "a report cannot be kept");
+            tracing::error!(%error, "cannot store a report");
         }
     }
 

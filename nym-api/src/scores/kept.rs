@@ -37,7 +37,7 @@ impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> Kept<T> {
             let (file, json) = (turn.clone(), serde_json::to_vec(&value).expect("these are plain structures"));
             *self.value.write() = Arc::new(value);
             if let Err(error) = blocking(move || write_public(&file, &json)).await {
-                tracing::warn!(%error, "a restart will lose what could not be written");
+                tracing::warn!(%error, "cannot save score data; it will be lost on restart");
             }
         }
         result

@@ -58,7 +58,7 @@ impl StressTests {
                         listed.into_iter().filter_map(|one| one.identity_key?.parse().ok()).collect();
                     self.submitted.change(|all| all.retain(|signer, _| self.knows(*signer))).await;
                 }
-                Err(error) => tracing::debug!(%error, "the orchestrators stay as they were"),
+                Err(error) => tracing::debug!(%error, "cannot refresh the list of orchestrators"),
             }
             self.submitted.change(|all| all.values_mut().for_each(|one| one.expire(machine_time()))).await;
             if !shutdown.sleep(pause).await {
@@ -81,7 +81,7 @@ impl StressTests {
         let mut batch = read.map_err(|error| ApiError::refused(ErrorCode::Malformed, error.to_string()))?.body;
         let untimely = |advice| ApiError::refused(ErrorCode::DateOutOfRange, advice);
         if batch.timestamp.unix_timestamp().abs_diff(machine_time()) > CLOCK_TOLERANCE {
-            return Err(untimely("the batch is more than 30 s off: check the clock, and sign it anew"));
+            return Err(untimely("the batch's timestamp is more than 30 s off: check the clock, and sign it again"));
         }
         let key = VerifyingKey::from_bytes(&batch.signer.0).ok().filter(|_| self.knows(batch.signer));
         if key.is_none_or(|key| SignedMessage::<StressBatch>::read_verified(json, &key).is_err()) {
@@ -90,7 +90,11 @@ impl StressTests {
         }
         batch.results.retain(|result| registry.node(result.node_id).is_some());
         let is_new = self.submitted.change(|all| all.entry(batch.signer).or_default().take(&batch)).await;
-        if is_new { Ok(()) } else { Err(untimely("the batch is not later than the last one: sign it anew")) }
+        if is_new {
+            Ok(())
+        } else {
+            Err(untimely("the batch is not later than the last one: sign it with a new timestamp"))
+        }
     }
 
     /// What a node delivers under load: the median over orchestrators.

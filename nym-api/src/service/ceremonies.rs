@@ -37,7 +37,7 @@ pub(super) fn start(
         let Some(chain_id) = first_answer(chain.as_ref(), rate, &shutdown).await else { return };
         match begin(chain_id) {
             Ok(controller) => driver::run(controller, pace, shutdown).await,
-            Err(error) => tracing::error!(%error, "this signer takes no part in key generations"),
+            Err(error) => tracing::error!(%error, "this signer cannot take part in key generations"),
         }
     }))
 }

@@ -174,8 +174,8 @@ impl Signatures {
             made
         });
         made.await.unwrap_or_else(|error| {
-            tracing::error!(%error, "a set of signatures was not made");
-            Err(ApiError::refused(ErrorCode::StorageFailed, "the request failed inside the service: send it again"))
+            tracing::error!(%error, "cannot create a set of signatures");
+            Err(ApiError::refused(ErrorCode::StorageFailed, "internal error: retry the request"))
         })
     }
 

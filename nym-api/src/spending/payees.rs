@@ -65,7 +65,7 @@ impl Payees {
         match self.storage.state_payee(statement).await? {
             Stated::Payee(known) => {
                 let provider = bs58::encode(known.provider).into_string();
-                tracing::info!(provider, account = known.account, "a provider says who is paid for its tickets");
+                tracing::info!(provider, account = known.account, "recorded a provider's payee");
                 Ok(known)
             }
             Stated::Unknown | Stated::Nothing => Err(unknown()),
@@ -94,7 +94,7 @@ impl Payees {
             match taken {
                 Ok(counts) => account = Some(counts.account),
                 Err(error) => {
-                    tracing::debug!(%error, "a payee statement was not taken");
+                    tracing::debug!(%error, "rejected a payee statement");
                     if error.code == ErrorCode::PayeeStatement {
                         missing = Payable::WrongStatement;
                     }

@@ -71,7 +71,7 @@ impl fmt::Display for Obstacle {
         for (serial, flaw) in tickets {
             by_flaw.entry(*flaw).or_default().push(bs58::encode(serial).into_string());
         }
-        f.write_str("this signer votes for a batch without these tickets")?;
+        f.write_str("this signer will approve the batch only without these tickets")?;
         for (flaw, serials) in by_flaw {
             write!(f, "; {flaw}: {}", serials.join(", "))?;
         }
@@ -84,10 +84,10 @@ impl fmt::Display for Flaw {
         match self {
             Self::Unknown => f.write_str(UNKNOWN_TICKETS),
             Self::Unproven => f.write_str("without a coin-index proof, so never paid"),
-            Self::Ended => f.write_str("of keys that were ended before their time, so never paid"),
-            Self::Forgotten => f.write_str("spent before this signer can tell what was voted for, so ask the others"),
-            Self::NoPayee => f.write_str("of a provider that has signed for no account, so send its payee statement"),
-            Self::OtherPayee => f.write_str("of a provider that has signed for another account"),
+            Self::Ended => f.write_str("issued under revoked keys, so never paid"),
+            Self::Forgotten => f.write_str("spent before this signer's voting records begin, so ask the other signers"),
+            Self::NoPayee => f.write_str("from a provider with no payee, so send its payee statement"),
+            Self::OtherPayee => f.write_str("from a provider whose payee is another account"),
             Self::Claimed(proposal_id) => write!(f, "claimed by proposal {proposal_id}, which can still pay for them"),
         }
     }

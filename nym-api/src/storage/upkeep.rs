@@ -87,7 +87,10 @@ pub(super) async fn make_shrinkable(pool: &SqlitePool) -> Result<()> {
     }
     let bytes = pragma(pool, "PRAGMA page_count").await?.saturating_mul(pragma(pool, "PRAGMA page_size").await?);
     if bytes > REWRITTEN {
-        tracing::info!(bytes, "the database cannot shrink: a backup of it, restored, can");
+        tracing::info!(
+            bytes,
+            "the database is too large to enable auto-vacuum in place: back it up and restore it to reclaim free space"
+        );
     } else if let Err(error) = sqlx::query("VACUUM").execute(pool).await {
         tracing::warn!(%error, "the database was not rewritten and cannot shrink");
     }
@@ -103,7 +106,7 @@ pub async fn copy(database: &Path, to: &Path) -> Result<()> {
         let path = path.to_owned();
         move |reason: String| StorageError::Open { path, reason }
     };
-    let text = to.to_str().ok_or_else(|| failed(to)("its name is no text".into()))?;
+    let text = to.to_str().ok_or_else(|| failed(to)("the path is not valid UTF-8".into()))?;
     // What is written into an empty file keeps its mode.
     create_private(to).map_err(|error| failed(to)(error.to_string()))?;
     let options = SqliteConnectOptions::new()

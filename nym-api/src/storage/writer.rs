@@ -97,7 +97,7 @@ async fn serve(mut connection: SqliteConnection, mut jobs: mpsc::Receiver<Box<dy
     while jobs.recv_many(&mut group, GROUP).await > 0 {
         let committed = transact(&mut connection, &mut group).await;
         if let Err(error) = &committed {
-            tracing::error!(%error, "the database did not commit; nothing of this group is stored");
+            tracing::error!(%error, "a database commit failed; none of the batched writes were stored");
             // It fails where SQLite has ended the transaction by itself.
             let _ = execute(&mut connection, "ROLLBACK").await;
         }

@@ -45,7 +45,7 @@ enum Unproven {
     Invalid(#[from] EcashError),
     #[error("it does not answer in time")]
     Slow,
-    #[error("its list of deposits is not signed by it, of another date, or endless")]
+    #[error("its list of deposits has an invalid signature, has the wrong date, or is too long")]
     List,
     #[error("it does not show the ticketbook of deposit {0} that it has committed to")]
     Ticketbook(u32),

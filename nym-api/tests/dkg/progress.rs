@@ -64,7 +64,7 @@ async fn the_status_of_a_key_generation_that_is_over_counts_nothing() {
         text.contains("in service: the key of DKG epoch 0; 3 of its 4 signers are needed for a signature"),
         "{text}"
     );
-    assert!(!text.contains("in the making"), "{text}");
+    assert!(!text.contains("threshold of the new key"), "{text}");
     let rows: Vec<Vec<&str>> = text
         .lines()
         .skip_while(|line| !line.contains("dealings"))
@@ -116,7 +116,7 @@ async fn nym_4523_the_check_up_says_what_is_missing() {
     };
     let found = bad(check_chain(ledger.clone(), &checkup).await);
     assert!(
-        matches!(&found[..], [("membership", detail)] if detail.contains("its admin adds it with nym-cli cosmwasm execute")),
+        matches!(&found[..], [("membership", detail)] if detail.contains("its admin can add it with nym-cli cosmwasm execute")),
         "{found:?}"
     );
     network.world.update_members(&[&stranger], &[]).await;

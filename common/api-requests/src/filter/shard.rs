@@ -61,7 +61,7 @@ pub enum ShardError {
     #[error("the shard was rewritten before entry {0}: its signer is faulty")]
     Rewritten(u64),
     /// The entries do not lead to the stated end.
-    #[error("the segment's entries do not lead to its head")]
+    #[error("the segment's entries do not match its head hash")]
     Head,
 }
 
@@ -217,7 +217,7 @@ impl ShardReader {
             bytes.split_last_chunk::<SIGNATURE>().ok_or(malformed("it is shorter than a signature"))?;
         let (header, entries) = signed.split_first_chunk::<HEADER>().ok_or(malformed("it has no header"))?;
         if &header[..4] != MAGIC || header[4] != VERSION {
-            return Err(malformed("another format or version"));
+            return Err(malformed("unsupported format or version"));
         }
         let (entries, []) = entries.as_chunks::<ENTRY_LENGTH>() else {
             return Err(malformed("an entry is cut off"));

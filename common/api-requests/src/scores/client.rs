@@ -65,7 +65,7 @@ impl NymApiClient {
         let (url, bytes) = self.send(request, Report::LONGEST).await?;
         let reason = match Report::read(&bytes).and_then(|report| monitors.check(&report).map(|()| report)) {
             Ok(report) if report.hash() == hash => return Ok(Arc::new(report)),
-            Ok(_) => "it is another report".to_owned(),
+            Ok(_) => "the response is not the requested report".to_owned(),
             Err(error) => error.to_string(),
         };
         Err(ClientError::Decode { url, reason })

@@ -96,7 +96,7 @@ impl fmt::Display for Explanation {
             writeln!(f, "score {score} = delivery × configuration")?;
             match self.configuration {
                 Some(configuration) => writeln!(f, "configuration {configuration}")?,
-                None => writeln!(f, "configuration 0.00: it has not described itself")?,
+                None => writeln!(f, "configuration 0.00: the node has served no self-description")?,
             }
             writeln!(f, "delivery {delivery}: the median of the monitors' means")?;
         } else {

@@ -29,9 +29,9 @@ pub struct Maintenance {
 pub enum MaintenanceError {
     #[error("maintenance takes 1 to {} minutes", Maintenance::MOST_MINUTES)]
     Length,
-    #[error("maintenance begins when it is announced, and this is more than {CLOCKS} s off: check the clock")]
+    #[error("the maintenance start time is more than {CLOCKS} s from the current time: check the clock")]
     Time,
-    #[error("this node has had maintenance twice within seven days: wait, or be measured meanwhile")]
+    #[error("this node has had maintenance twice within seven days, which is the limit: it will still be measured")]
     TooOften,
 }
 

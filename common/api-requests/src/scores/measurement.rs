@@ -58,11 +58,11 @@ pub enum Fault {
     Description,
     #[error("its description is not signed by the bonded identity")]
     Identity,
-    #[error("its host, or an address that it announces, is another node's or not of the public internet")]
+    #[error("its host, or an address that it announces, belongs to another node or is not public")]
     Address,
     #[error("it announces no packet key for this key rotation")]
     PacketKey,
-    #[error("its mix port takes no connection")]
+    #[error("its mix port does not accept connections")]
     MixPort,
     #[error("the Noise handshake with the key that it announces fails")]
     Handshake,
@@ -70,7 +70,7 @@ pub enum Fault {
     ClientPort,
     #[error("not measured: it had announced maintenance")]
     Maintenance,
-    #[error("not measured: the monitor was overloaded, or had no working gateway to receive at")]
+    #[error("not measured: the monitor was overloaded, or had no working gateway to receive test packets")]
     Inconclusive,
 }
 
@@ -120,8 +120,8 @@ impl Measurement {
         let traffic = traffic
             .map(|Traffic { own, peers, .. }| format!("{own} loops came back through it, {peers} through its peers"));
         let stress = self.stress.filter(|stress| *stress < Hundredths::ONE);
-        let stress = stress.map(|stress| format!("under load it delivered {stress}, which weighs a fifth"));
-        let clock = self.clock.map(|seconds| format!("its clock differs by {seconds:+} s (costs nothing)"));
+        let stress = stress.map(|stress| format!("under load it delivered {stress} (weight 20%)"));
+        let clock = self.clock.map(|seconds| format!("its clock differs by {seconds:+} s (no penalty)"));
         [self.fault.map(|fault| fault.to_string()), direct, traffic, stress, clock].into_iter().flatten().collect()
     }
 
@@ -198,7 +198,7 @@ impl TryFrom<u8> for Hundredths {
     type Error = &'static str;
 
     fn try_from(value: u8) -> Result<Self, Self::Error> {
-        if value <= 100 { Ok(Self(value)) } else { Err("hundredths go from 0 to 100") }
+        if value <= 100 { Ok(Self(value)) } else { Err("expected an integer from 0 to 100") }
     }
 }
 

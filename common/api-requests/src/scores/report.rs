@@ -67,15 +67,15 @@ pub struct Monitors {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[allow(missing_docs, reason = "the messages say it")]
 pub enum ReportError {
-    #[error("it is no report in canonical form")]
+    #[error("the report is not in canonical form")]
     Form,
     #[error("it is not signed by the monitor that it names")]
     Signature,
     #[error("it is a report of another network")]
     Network,
-    #[error("its signer {0} is no member of the quorum")]
+    #[error("its signer {0} is not a member of the quorum")]
     Stranger(MonitorId),
-    #[error("no window holds so many reports of {0}")]
+    #[error("too many reports from {0} for one scoring window")]
     Flood(MonitorId),
 }
 

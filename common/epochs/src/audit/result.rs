@@ -105,18 +105,19 @@ impl Audit {
 impl fmt::Display for Audit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (rewarder, sheet) in self.rewarders.iter().zip(&self.sheets) {
-            writeln!(f, "epoch {} was turned by {rewarder} with sheet {sheet}", self.epoch)?;
+            writeln!(f, "epoch {} was advanced by {rewarder} with reward inputs {sheet}", self.epoch)?;
         }
         self.findings.iter().try_for_each(|finding| writeln!(f, "{finding}"))?;
         if self.holds() {
-            write!(f, "all {} rewards and the roles of the next epoch recompute", self.rewards.len())?;
+            write!(f, "all {} rewards and the roles of the next epoch are verified", self.rewards.len())?;
             f.write_str(if self.findings.is_empty() {
                 ""
             } else {
-                ", if the sheet's stakes are true: a later epoch, or an archive node, shows that too"
+                ", assuming the stakes in the reward inputs are correct: to verify those too, use an archive node or \
+                 a more recent epoch"
             })
         } else {
-            write!(f, "epoch {} does NOT recompute", self.epoch)
+            write!(f, "epoch {} FAILED verification", self.epoch)
         }
     }
 }

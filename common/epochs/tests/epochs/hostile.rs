@@ -42,7 +42,7 @@ async fn roles_for_nobody_are_named_and_last_one_epoch() {
         }
     });
     let audit = world.run().await;
-    assert_named(&world, &audit, Verdict::Wrong, "went to other nodes than were drawn");
+    assert_named(&world, &audit, Verdict::Wrong, "was not assigned to the nodes that were drawn");
     world.turn().await;
     assert_eq!(world.mixnet.rewarded_set().await.unwrap().roles().len(), 7);
 }
@@ -55,7 +55,7 @@ async fn a_forged_sheet_is_named() {
         (|sheet| sheet.nodes.get_mut(&3).unwrap().paying = percent("1"), "the score of node 3"),
         (|sheet| sheet.nodes.get_mut(&8).unwrap().saturation = Decimal::one(), "the stake of node 8"),
         (|sheet| sheet.nodes.retain(|node_id, _| *node_id != 2), "the stake of node 2"),
-        (|sheet| sheet.height = 1, "not of the end of this epoch"),
+        (|sheet| sheet.height = 1, "not from the end of this epoch"),
     ];
     for (forge, words) in forgeries {
         let mut world = World::usual().await;
@@ -86,7 +86,7 @@ async fn what_is_invented_left_out_or_hidden_is_named() {
         let audit = world.run().await;
         assert_named(&world, &audit, verdict, words);
         std::fs::remove_dir_all(world.disks.path()).unwrap();
-        assert_named(&world, &world.audit(1).await, Verdict::Unproven, "nobody serves its sheet");
+        assert_named(&world, &world.audit(1).await, Verdict::Unproven, "no nym-api serves its reward inputs");
     }
 }
 

@@ -81,7 +81,7 @@ impl Controller {
     fn keep_verdict(&mut self, facts: &Facts, node: u64, verdict: Verdict) -> Result<(), CeremonyError> {
         if let Verdict::Rejected(reason) = &verdict {
             let dealer = facts.dealers.get(&node).map_or("", |dealer| dealer.address.as_str());
-            tracing::warn!(epoch = facts.epoch, node, dealer, reason, "a dealer is left out");
+            tracing::warn!(epoch = facts.epoch, node, dealer, reason, "excluding a dealer");
         }
         self.store.save_verdict(facts.epoch, node, &verdict)?;
         self.memory.verdicts.insert(node, verdict);
@@ -115,7 +115,7 @@ impl Controller {
                 self.keys.store_secret(facts.epoch, &key)?;
             }
             Some(Err(error)) => {
-                tracing::error!(epoch = facts.epoch, %error, "this signer's own share cannot be computed: it sits this key generation out");
+                tracing::error!(epoch = facts.epoch, %error, "cannot compute this signer's share: it gets no key from this key generation");
             }
             None => {}
         }
@@ -125,10 +125,10 @@ impl Controller {
                 dealers = outcome.accepted.len(),
                 left_out = ?outcome.rejected,
                 copies = ?outcome.copies,
-                "the dealings give a key"
+                "derived a key from the dealings"
             ),
             Err(reason) => {
-                tracing::error!(epoch = facts.epoch, reason, left_out = ?outcome.rejected, "the dealings give no key");
+                tracing::error!(epoch = facts.epoch, reason, left_out = ?outcome.rejected, "cannot derive a key from the dealings");
             }
         }
         record.outcome = Some(outcome);
@@ -170,7 +170,7 @@ impl Controller {
         .await?;
         for (_, ballot) in &ballots {
             if let Some(reason) = &ballot.objection {
-                tracing::warn!(epoch = facts.epoch, owner = ballot.owner, reason, "a key share is voted down");
+                tracing::warn!(epoch = facts.epoch, owner = ballot.owner, reason, "voting against a key share");
             }
         }
         record.ballots.extend(ballots);
@@ -188,10 +188,12 @@ impl Controller {
         match &ceremony {
             Ok(ceremony) => {
                 for refused in ceremony.refused() {
-                    tracing::warn!(epoch = facts.epoch, node = refused.node, reason = %refused.reason, "a registration is left out");
+                    tracing::warn!(epoch = facts.epoch, node = refused.node, reason = %refused.reason, "excluding a dealer's registration");
                 }
             }
-            Err(error) => tracing::error!(epoch = facts.epoch, %error, "the registrations allow no key"),
+            Err(error) => {
+                tracing::error!(epoch = facts.epoch, %error, "cannot generate a key with the registered dealers")
+            }
         }
         self.memory.ceremony.insert(ceremony.map(Arc::new)).clone()
     }
@@ -209,7 +211,8 @@ impl Controller {
         if own.as_deref() != Some(dealer.encryption_key.as_str()) {
             tracing::error!(
                 epoch = facts.epoch,
-                "the encryption key registered for this signer is not the one in its store: it can receive no share, and votes all the same"
+                "this signer's registered encryption key differs from the stored one: it cannot receive a share, but \
+                 will still vote"
             );
             return Ok(None);
         }
