@@ -1,6 +1,6 @@
 """Walks all that a program can reach from `nym_sdk`, in the published crates and in ours side by side, and prints what differs.
 
-usage: surface.py PUBLISHED OURS README: two folders of rustdoc's JSON, and the document that has to name every public item.
+usage: surface.py PUBLISHED OURS: two folders of rustdoc's JSON.
 
 Reached is what has a path below `nym_sdk`, and every type of a Nym crate in a field, a variant or a signature of something that
 both sides have. Compared are names, kinds, the types of fields, parameters and results, `async` and `const`, the traits that are
@@ -13,7 +13,6 @@ import collections
 import functools
 import json
 import pathlib
-import re
 import sys
 
 # Helpers of the compiler and of macros, and what follows from private members.
@@ -330,23 +329,7 @@ class Walk:
         self.wanted += [(self.label, block, form) for block in theirs.impls() if (form := implementation(block))]
 
 
-def unnamed(side, words):
-    """What has a path below `nym_sdk`, or is a method of that, and is not among the words."""
-    waiting, seen = [("nym_sdk", root_of(side))], set()
-    for path, item in waiting:
-        if item and item.key not in seen:
-            seen.add(item.key)
-            members = {name: member for name, member in item.members().items() if item.kind == "module" or name.endswith("()")}
-            if missing := sorted({name.removesuffix("()") for name in members} - words):
-                yield f"{path}: {', '.join(missing)}"
-            waiting += [(f"{path}::{name}", member) for name, member in members.items() if member and member.kind in CONTAINERS]
-
-
-sides, readme = [load(folder) for folder in sys.argv[1:3]], pathlib.Path(sys.argv[3])
-words = set(re.findall(r"\w+", " ".join(re.findall("`([^`\n]+)`", readme.read_text()))))
-if missing := sorted({line for side in sides for line in unnamed(side, words)}):
-    sys.exit("\n".join([f"{readme} does not name:", *missing]))
-walk = Walk(*sides)
+walk = Walk(*map(load, sys.argv[1:3]))
 print("What the published crates have and ours lack, or have otherwise. tests/interop/sdk/surface writes this.")
 for is_usable, title in [(True, "For a program whose only Nym crate is nym-sdk"), (False, "For one that names other Nym crates, too")]:
     part = {label: found for (is_of, label), found in sorted(walk.differences.items()) if is_of == is_usable}

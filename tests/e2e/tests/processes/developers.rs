@@ -8,7 +8,7 @@ use nym_network::variable::CONFIGURED;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-const README: &str = include_str!("../../../../README.md");
+const GUIDE: &str = include_str!("../../../../docs/sdk.md");
 const SIMPLE: &str = include_str!("../../../../client/examples/simple.rs");
 /// As on a full disk, files can be made, and no byte can be written to them.
 const FULL_DISK: &str = "trap '' XFSZ; ulimit -f 0;";
@@ -24,13 +24,13 @@ async fn example(before: &str, name: &str, arguments: &[&Path]) -> Result<String
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_examples_run_as_the_readme_says_and_survive_a_full_disk() {
+async fn the_examples_run_as_the_manual_says_and_survive_a_full_disk() {
     let network = localnet::mixing(Setup { signers: 1, nodes: Some(5), ..Setup::default() }).await.unwrap();
     let (env_file, folder) = (network.env_file(), network.path("client"));
 
-    assert!(README.contains(&format!("```rust\n{SIMPLE}```")), "the README shows another program");
+    assert!(GUIDE.contains(&format!("```rust\n{SIMPLE}```")), "docs/sdk.md shows another program");
     let said = example("", "simple", &[&env_file]).await.unwrap();
-    assert!(README.contains(&format!("localnet.env\n{said}```")), "{said}");
+    assert!(GUIDE.contains(&format!("localnet.env\n{said}```")), "{said}");
     assert_eq!(example("", "client_pool", &[&env_file]).await.unwrap(), "the stream says: welcome\n");
     // A misspelt file does not lead to the live network.
     for name in ["simple", "client_pool"] {

@@ -1,21 +1,26 @@
-//! The README's walks, as they are printed and in their order, in one shell on one fresh localnet.
+//! Runs the manual's commands as printed, on one localnet. Each page gets a new shell and folder, so it cannot rely on another.
 //!
-//! A section is walked if it has the [`MARK`]. Every command has to succeed, and to say the lines that are printed below it, in
-//! which `…` stands for anything. Only ports and the home folder are others: more than this runs on the machine.
+//! A section is run if it has the [`MARK`]. Every command must succeed and print the lines shown below it, in which `…` matches
+//! anything. Only ports and the home folder are changed, because other tests share the machine.
 
 use std::fs;
 use std::net::SocketAddr;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use localnet::{Process, beside, free_port};
 use serde_json::Value;
 
-const MARK: &str = "<!-- walk: scripts/test types the commands of this section -->";
+const MARK: &str = "<!-- tested: scripts/test runs the commands of this section -->";
+/// The pages of `docs` with a [`MARK`]. The last one moves the chain's clock.
+const PAGES: [&str; 8] =
+    ["scores.md", "chain.md", "clients.md", "vpn.md", "staking.md", "node.md", "nym-api.md", "localnet.md"];
+/// How every page starts its localnet.
+const START: &str = "scripts/localnet --env-file localnet.env --json localnet.json";
 /// Stands before each command's output.
 const SEPARATOR: &str = "-- next command --";
-/// For the localnet, and for the walks: what waits for something that never comes ends all the same.
+/// For the localnet, and for each page: what waits for something that never comes ends all the same.
 const PATIENCE: Duration = Duration::from_secs(600);
 
 /// A command, and the lines below it.
@@ -25,29 +30,55 @@ struct Step {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_walks_of_the_readme_run_as_they_are_printed() {
-    let (folder, steps) = (tempfile::tempdir().unwrap(), steps());
-    let (start, steps) = steps.split_first().unwrap();
-    let (localnet, report) = start_localnet(&start.command, folder.path()).await;
+async fn the_commands_of_the_manual_run_as_printed() {
+    let shared = tempfile::tempdir().unwrap();
+    let (localnet, report) = start_localnet(shared.path()).await;
     assert_eq!(report["ok"], true, "{:?}", localnet.last_lines(20));
-    let mut shell = shell(steps, report["endpoints"]["rpc"].as_str().unwrap(), folder.path());
-    let ended = tokio::task::spawn_blocking(move || shell.status().unwrap()).await.unwrap();
-    let screen = fs::read_to_string(folder.path().join("screen")).unwrap();
-    let outputs: Vec<_> = screen.split(SEPARATOR).skip(1).collect();
-    assert!(ended.success() && outputs.len() == steps.len(), "{screen}\n{ended}: {}", steps[outputs.len() - 1].command);
-    for (Step { command, says }, output) in steps.iter().zip(outputs) {
-        let mut lines = output.lines();
-        for printed in says {
-            assert!(lines.any(|line| is_like(line, printed)), "$ {command}{output}but the README has: {printed}");
+    for page in PAGES {
+        let folder = tempfile::tempdir().unwrap();
+        for file in ["localnet.env", "localnet.env.sh", "localnet.json"] {
+            symlink(shared.path().join(file), folder.path().join(file)).unwrap();
         }
+        run_page(page, report["endpoints"]["rpc"].as_str().unwrap(), folder.path()).await;
     }
     assert!(localnet.stop().await);
 }
 
-fn steps() -> Vec<Step> {
-    let readme = fs::read_to_string(repository().join("README.md")).unwrap().replace("\\\n", "");
+#[test]
+fn every_marked_page_is_run_and_says_how_to_start_its_localnet() {
+    let names = fs::read_dir(repository().join("docs")).unwrap().map(|entry| entry.unwrap().file_name());
+    for page in names.map(|name| name.into_string().unwrap()).filter(|name| name.ends_with(".md")) {
+        let text = read_page(&page);
+        let is_marked = text.lines().any(|line| line == MARK);
+        assert_eq!(is_marked, PAGES.contains(&page.as_str()), "{page}");
+        assert!(!is_marked || (text.contains(START) && !steps(&page).is_empty()), "{page}");
+    }
+}
+
+async fn run_page(page: &str, rpc: &str, folder: &Path) {
+    let steps = steps(page);
+    let mut shell = shell(&steps, rpc, folder);
+    let ended = tokio::task::spawn_blocking(move || shell.status().unwrap()).await.unwrap();
+    let screen = fs::read_to_string(folder.join("screen")).unwrap();
+    let outputs: Vec<_> = screen.split(SEPARATOR).skip(1).collect();
+    let last = &steps[outputs.len() - 1].command;
+    assert!(ended.success() && outputs.len() == steps.len(), "{screen}\n{page}: {ended}: {last}");
+    for (Step { command, says }, output) in steps.iter().zip(outputs) {
+        let mut lines = output.lines();
+        for printed in says {
+            assert!(lines.any(|line| is_like(line, printed)), "$ {command}{output}but {page} has: {printed}");
+        }
+    }
+}
+
+fn read_page(page: &str) -> String {
+    fs::read_to_string(repository().join("docs").join(page)).unwrap()
+}
+
+fn steps(page: &str) -> Vec<Step> {
+    let text = read_page(page).replace("\\\n", "");
     let mut steps = Vec::new();
-    for section in readme.split("\n## ").filter(|section| section.contains(MARK)) {
+    for section in text.split("\n## ").filter(|section| section.contains(MARK)) {
         let blocks = section.split("```console\n").skip(1).map(|rest| rest.split("```").next().unwrap());
         for line in blocks.flat_map(str::lines) {
             match line.strip_prefix("$ ") {
@@ -59,9 +90,9 @@ fn steps() -> Vec<Step> {
     steps
 }
 
-/// The first command has a terminal of its own, and the reader waits for its report.
-async fn start_localnet(command: &str, folder: &Path) -> (Process, Value) {
-    let options = command.strip_prefix("scripts/localnet ").unwrap().split(' ').map(|option| match option {
+/// The localnet has a terminal of its own, and the reader waits for its report.
+async fn start_localnet(folder: &Path) -> (Process, Value) {
+    let options = START.strip_prefix("scripts/localnet ").unwrap().split(' ').map(|option| match option {
         file if file.starts_with("localnet.") => folder.join(file).display().to_string(),
         option => option.to_owned(),
     });
@@ -96,12 +127,10 @@ fn shell(steps: &[Step], rpc: &str, folder: &Path) -> std::process::Command {
         .replace("127.0.0.1:26657", rpc.trim_start_matches("http://").trim_end_matches('/'))
         .replace("127.0.0.1:8100", &signer.to_string())
         .replace("127.0.0.1:8101", &metrics.to_string());
-    fs::write(folder.join("walk.sh"), script + "echo\n").unwrap();
-    let programs = beside("nym-cli").unwrap();
-    let path = format!("{}:{}", programs.parent().unwrap().display(), std::env::var("PATH").unwrap());
+    fs::write(folder.join("page.sh"), script + "echo\n").unwrap();
     let mut bash = std::process::Command::new("timeout");
-    bash.arg(PATIENCE.as_secs().to_string()).args(["bash", "walk.sh"]);
-    bash.current_dir(folder).env_clear().env("PATH", path).env("HOME", folder);
+    bash.arg(PATIENCE.as_secs().to_string()).args(["bash", "page.sh"]);
+    bash.current_dir(folder).env_clear().env("PATH", std::env::var("PATH").unwrap()).env("HOME", folder);
     for (name, address) in [("HTTP", http), ("MIXNET", mixnet), ("ENTRY", clients)] {
         bash.env(format!("NYMNODE_{name}_BIND_ADDRESS"), address.to_string());
     }
