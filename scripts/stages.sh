@@ -111,10 +111,12 @@ use_profile() {
 use_profile "${NYM_PROFILE:-dev}"
 cargo_build() { [ -n "${NYM_SKIP_BUILD:-}" ] || workspace_cargo build --profile "$profile" --locked "$@"; }
 cargo_test() { workspace_cargo test --profile "$profile" --locked --workspace "$@"; }
-# One test more than there are cores, because many of them wait.
+
+# One test more runs than there are cores, because many of them wait.
 nextest() {
-    NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} \
-        workspace_cargo nextest run --cargo-profile "$profile" --locked --workspace "$@"
+    PATH=$PATH:/usr/sbin:/sbin need ip iproute2
+    NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} workspace_cargo nextest run --cargo-profile "$profile" \
+        --locked --workspace --config "target.'cfg(unix)'.runner = ['$repo/tests/loopback-only']" "$@"
 }
 
 # `workspace-hack` asks for the features that the tests want too, so that they share all dependencies (scripts/features).
