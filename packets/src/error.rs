@@ -16,7 +16,7 @@ pub enum PacketError {
         got: usize,
     },
     /// Input of another length than the format has.
-    #[error("{what} has {expected} bytes, not {got}")]
+    #[error("{what} must have {expected} bytes, not {got}")]
     WrongLength {
         /// What was being read.
         what: &'static str,
@@ -34,10 +34,10 @@ pub enum PacketError {
         got: usize,
     },
     /// A length that no packet of the network has.
-    #[error("{0} bytes are no packet: packets have 386, 2413, 8557, 16749 or 33133")]
+    #[error("invalid packet length {0}: expected 386, 2413, 8557, 16749 or 33133 bytes")]
     UnknownPacketLength(usize),
     /// A byte that should name one of a few things and does not.
-    #[error("{value} is no {what}")]
+    #[error("{value} is not a valid {what}")]
     UnknownTag {
         /// What the byte stands for.
         what: &'static str,
@@ -57,7 +57,10 @@ pub enum PacketError {
     #[error("the payload was changed on the way or encrypted with other keys: drop it")]
     WrongPayload,
     /// A reply block whose length fits no number of keys.
-    #[error("{0} bytes are no reply block: it has 380 and a seed of 16 or a key of 192 for each of 1 to 5 hops")]
+    #[error(
+        "invalid reply block length {0}: expected 380 bytes plus a 16-byte seed or a 192-byte key for each of 1 \
+         to 5 hops"
+    )]
     ReplyBlockLength(usize),
     /// A route that a header cannot hold.
     #[error("a route has 1 to 5 hops, not {0}")]
@@ -74,15 +77,16 @@ pub enum PacketError {
     #[error("ack packets carry no messages: choose another packet size")]
     NoRoomForMessages,
     /// Padding without its end marker.
-    #[error(
-        "no byte 1 marks where the padding begins: the message was changed on the way or encrypted with other keys"
-    )]
+    #[error("the padding marker is missing: the message was modified in transit or encrypted with other keys")]
     NoEndMarker,
     /// A fragment's header that no sender writes.
     #[error("malformed fragment: {0}")]
     Fragment(&'static str),
     /// A fragment that disagrees with the one its set began with.
-    #[error("fragment of a set of {got} in a set of {expected}: two senders chose one set id, or one of them lies")]
+    #[error(
+        "the fragment's set has {expected} fragments, not {got}: two senders chose the same set id, or the \
+         fragment is forged"
+    )]
     OtherSet {
         /// Fragments of the set that is being put together.
         expected: u8,
@@ -90,7 +94,7 @@ pub enum PacketError {
         got: u8,
     },
     /// Reply blocks that one message cannot carry together.
-    #[error("reply blocks of one message have equal numbers of hops and one kind of keys, and are 65535 at most")]
+    #[error("a message carries at most 65535 reply blocks, all with the same number of hops and kind of keys")]
     MixedReplyBlocks,
     /// Text that is no recipient's address.
     #[error("a recipient is written IDENTITY.ENCRYPTION@GATEWAY, three keys in base58")]
@@ -99,7 +103,7 @@ pub enum PacketError {
     #[error("a sender tag is 16 bytes in base58")]
     SenderTagText,
     /// Bytes that are no ed25519 public key.
-    #[error("the {0} key is no point of the curve: nobody can hold its secret")]
+    #[error("the {0} key is not a valid curve point")]
     NoPublicKey(&'static str),
     /// A frame that the session key does not open.
     #[error("the frame was encrypted with another session key or changed on the way: register or connect again")]

@@ -5,6 +5,9 @@
 //! are those of `docs/protocol/data-plane.md`. What it is not: a node or a client. It opens no connection, keeps no time
 //! and chooses no route.
 //!
+//! With the cargo feature `sphinx-packet`, upstream's crate of that name unwraps packets (see [`BACKEND`]). Packets and
+//! reply blocks are always built by this crate.
+//!
 //! A message to somebody, from its sender to its recipient:
 //!
 //! ```
@@ -81,8 +84,8 @@ pub use rotation::KeyRotation;
 pub use session::SessionKey;
 pub use size::PacketSize;
 pub use sphinx::{
-    Destination, HeaderPlan, Hop, MAX_HOPS, OutgoingPacket, PacketSecrets, Processed, ReplayTag, ReplyBlock, SphinxKey,
-    Version,
+    BACKEND, Destination, HeaderPlan, Hop, MAX_HOPS, OutgoingPacket, PacketSecrets, Processed, ReplayTag, ReplyBlock,
+    SphinxKey, Version,
 };
 pub(crate) use sphinx::{HEADER_LEN, PAYLOAD_OVERHEAD};
 pub(crate) use x25519::X25519_LEN;

@@ -23,7 +23,7 @@ impl AckKey {
     /// # Errors
     /// Another length.
     pub fn try_from_bytes(bytes: &[u8]) -> Result<Self, PacketError> {
-        exactly(bytes, "key of acks").copied().map(Self::from_bytes)
+        exactly(bytes, "ack key").copied().map(Self::from_bytes)
     }
 }
 

@@ -18,7 +18,7 @@ pub use hop::{Destination, Hop, SphinxKey};
 use keys::MAC_LEN;
 pub(crate) use keys::stream;
 pub use reply_block::{OutgoingPacket, ReplyBlock};
-pub use unwrap::{PacketSecrets, Processed, ReplayTag};
+pub use unwrap::{BACKEND, PacketSecrets, Processed, ReplayTag};
 
 /// Most hops of a route.
 pub const MAX_HOPS: usize = 5;

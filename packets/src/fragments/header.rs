@@ -107,7 +107,7 @@ impl FragmentHeader {
         let set = SetId::from_wire([*a, *b, *c, *d])?;
         let (total, index) = (*total, *index);
         if index == 0 || index > total {
-            return Err(PacketError::Fragment("its number is not among those of its set"));
+            return Err(PacketError::Fragment("its index is out of range for its set"));
         }
         let id = FragmentId { set, index };
         if *linked == 0 {
@@ -116,10 +116,14 @@ impl FragmentHeader {
         let (neighbour, data) = take::<4>(&fragment[UNLINKED_LEN - 1..], "fragment")?;
         let neighbour = SetId::from_wire(*neighbour)?;
         let link = match index {
-            _ if neighbour == set => return Err(PacketError::Fragment("its set continues itself")),
+            _ if neighbour == set => return Err(PacketError::Fragment("its set links to itself")),
             1 => Link::Previous(neighbour),
             FULL_SET => Link::Next(neighbour),
-            _ => return Err(PacketError::Fragment("only the ends of a set have neighbours")),
+            _ => {
+                return Err(PacketError::Fragment(
+                    "only the first and last fragments of a set may link to another set",
+                ));
+            }
         };
         Ok((Self { id, total, link }, data))
     }
