@@ -248,7 +248,7 @@ impl Connection {
         match self.socket().state() {
             State::SynSent | State::SynReceived => self.wait_to_write(context),
             State::Closed => {
-                self.failure(ErrorKind::ConnectionRefused, "the server or the exit refuses the connection")
+                self.failure(ErrorKind::ConnectionRefused, "the server or the exit refused the connection")
             }
             _ => Poll::Ready(Ok(())),
         }
@@ -261,7 +261,7 @@ impl Connection {
     /// As [`Self::poll_flushed`], but an end before that is an error.
     pub(crate) fn poll_confirmed(&mut self, context: &Context<'_>) -> Poll<io::Result<()>> {
         if !self.socket().is_open() && self.socket().send_queue() > 0 {
-            return self.failure(ErrorKind::BrokenPipe, "the connection ended before all was sent");
+            return self.failure(ErrorKind::BrokenPipe, "the connection closed before all data was sent");
         }
         self.poll_flushed(context)
     }
@@ -322,7 +322,7 @@ impl Connection {
 
     fn failure<T>(&self, kind: ErrorKind, text: &str) -> Poll<io::Result<T>> {
         let (kind, text) = if self.panicked {
-            (ErrorKind::InvalidData, "the peer's segments have broken the connection: open another one")
+            (ErrorKind::InvalidData, "the peer sent invalid TCP segments: open a new connection")
         } else if self.timed_out {
             (ErrorKind::TimedOut, "the peer does not answer")
         } else {

@@ -71,7 +71,7 @@ impl Resolver {
     /// # Errors
     /// `InvalidInput` for what is no name, `NotFound` for one without such addresses, else the last server's failure.
     pub async fn lookup(&self, stack: &Stack, name: &str, family: Family) -> io::Result<Resolved> {
-        let mut failure = io::Error::new(ErrorKind::InvalidInput, "name a DNS server");
+        let mut failure = io::Error::new(ErrorKind::InvalidInput, "no DNS server is configured");
         for &server in &self.servers {
             let question = Question::new(stack.0.lock().rng.r#gen(), name, family)?;
             failure = match stack.within(self.timeout, follow(stack, server, question)).await {
@@ -93,10 +93,11 @@ async fn follow(stack: &Stack, server: SocketAddr, mut question: Question) -> io
         if !answer.knows(&question.name) {
             answer = ask(stack, reachable(server)?, &question).await?;
             if answer.truncated {
-                answer = ask_by_tcp(stack, server, &question).await?.ok_or_else(|| fault("answers nonsense"))?;
+                answer =
+                    ask_by_tcp(stack, server, &question).await?.ok_or_else(|| fault("sent a malformed response"))?;
             }
             if answer.failed {
-                return Err(fault("cannot or will not answer"));
+                return Err(fault("failed or refused the query"));
             }
             ttl = ttl.min(answer.ttl);
         }
@@ -106,7 +107,7 @@ async fn follow(stack: &Stack, server: SocketAddr, mut question: Question) -> io
         let Some(meant) = answer.aliases.get(&question.name) else { return Ok(None) };
         question.name.clone_from(meant);
     }
-    Err(fault("answers with aliases without end"))
+    Err(fault("returned too long a CNAME chain"))
 }
 
 async fn ask(stack: &Stack, server: SocketAddr, question: &Question) -> io::Result<Answer> {

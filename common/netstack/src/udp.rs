@@ -35,7 +35,7 @@ impl Stack {
         state.check_open()?;
         let port = if port == 0 { state.free_port(|state, port| state.ports.contains_key(&port))? } else { port };
         if state.ports.contains_key(&port) {
-            return Err(io::Error::new(ErrorKind::AddrInUse, format!("port {port} is in use: take another one")));
+            return Err(io::Error::new(ErrorKind::AddrInUse, format!("port {port} is in use: choose another")));
         }
         state.ports.insert(port, Port::default());
         Ok(UdpSocket { stack: self.clone(), port })
@@ -89,7 +89,7 @@ impl UdpSocket {
         let too_long = || {
             io::Error::new(
                 ErrorKind::InvalidData,
-                format!("a datagram of {} bytes is dropped: give a longer buffer", data.len()),
+                format!("dropped a datagram of {} bytes: use a larger buffer", data.len()),
             )
         };
         buffer.get_mut(..data.len()).ok_or_else(too_long)?.copy_from_slice(&data);

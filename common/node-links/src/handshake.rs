@@ -75,7 +75,7 @@ pub async fn answer(
     };
     let (noise, version) = timeout(HANDSHAKE_PATIENCE, handshake).await.unwrap_or(Err(LinkError::Silent))?;
     let caller = noise.get_remote_static().and_then(|key| key.try_into().ok());
-    let caller = PublicKey::from_bytes(caller.ok_or(LinkError::Unexpected("the caller has shown no key"))?);
+    let caller = PublicKey::from_bytes(caller.ok_or(LinkError::Unexpected("the initiator sent no static key"))?);
     Ok((Opener::new(noise, version)?, caller))
 }
 
@@ -99,7 +99,7 @@ async fn write(
         version,
         pattern: NoisePattern::XkPsk3,
         kind: NoiseMessageKind::Handshake,
-        len: u16::try_from(len).map_err(|_| LinkError::Unexpected("a message of the handshake is too long"))?,
+        len: u16::try_from(len).map_err(|_| LinkError::Unexpected("a handshake message is too long"))?,
     };
     stream.write_all(&[header.to_bytes().as_slice(), &message[..len]].concat()).await?;
     Ok(())
@@ -114,7 +114,7 @@ async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Result<(NoiseVersion, Ve
     }
     let len = usize::from(header.len);
     if len > LONGEST {
-        return Err(LinkError::Unexpected("a message of the handshake is too long"));
+        return Err(LinkError::Unexpected("a handshake message is too long"));
     }
     let mut message = vec![0; len];
     stream.read_exact(&mut message).await?;

@@ -40,7 +40,7 @@ pub enum LinkError {
     #[error(transparent)]
     Io(#[from] std::io::Error),
     /// No handshake within [`HANDSHAKE_PATIENCE`].
-    #[error("the other side does not finish the handshake: it may not know yet that this node encrypts")]
+    #[error("the peer did not finish the Noise handshake: it may not have this node's Noise key yet")]
     Silent,
     /// A frame that is none.
     #[error(transparent)]
@@ -49,6 +49,6 @@ pub enum LinkError {
     #[error("{0}")]
     Unexpected(&'static str),
     /// What the other side sent does not fit the keys.
-    #[error("the other side does not hold the key that it announces, or somebody changed what it sent: {0}")]
+    #[error("the peer does not hold its announced key, or the data was modified in transit: {0}")]
     Noise(#[from] snow::Error),
 }

@@ -117,12 +117,16 @@ impl End {
             && header.pattern == NoisePattern::XkPsk3
             && header.kind == NoiseMessageKind::Data;
         if !belongs {
-            return Err(LinkError::Unexpected("only data of the same version follows a handshake"));
+            return Err(LinkError::Unexpected("expected a data message with the handshake's version"));
         }
         let has_its_length = match self.version {
             NoiseVersion::V1 => len >= TAG,
             NoiseVersion::V1Uniform => len == UNIFORM + TAG,
         };
-        if has_its_length { Ok(len) } else { Err(LinkError::Unexpected("no message of this version is that long")) }
+        if has_its_length {
+            Ok(len)
+        } else {
+            Err(LinkError::Unexpected("the message is too long for this protocol version"))
+        }
     }
 }

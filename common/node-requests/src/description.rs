@@ -116,7 +116,7 @@ impl fmt::Display for BuildInformation {
 }
 
 impl BuildInformation {
-    /// Of a program that behaves as this published release does. Our builds record no time or commit.
+    /// Of a program that behaves as this published release does. All other fields are `unknown`.
     pub fn new(binary_name: &str, release: &str) -> Self {
         let unknown = || "unknown".to_owned();
         Self {

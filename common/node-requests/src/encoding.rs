@@ -15,7 +15,7 @@ pub(crate) mod base58 {
         let mut bytes = [0; N];
         match bs58::decode(String::deserialize(deserializer)?).onto(&mut bytes) {
             Ok(length) if length == N => Ok(bytes),
-            Ok(length) => Err(D::Error::custom(format_args!("{length} bytes in base58 where {N} belong"))),
+            Ok(length) => Err(D::Error::custom(format_args!("expected {N} bytes in base58, got {length}"))),
             Err(error) => Err(D::Error::custom(error)),
         }
     }

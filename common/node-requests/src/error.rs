@@ -7,7 +7,7 @@ use thiserror::Error;
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum GatewayProtocolError {
     /// A handshake message that no peer of this protocol sends.
-    #[error("message {number} of the registration has {expected} bytes, not {got}")]
+    #[error("registration message {number} must have {expected} bytes, not {got}")]
     HandshakeLength {
         /// Which of its messages.
         number: u8,
@@ -17,16 +17,16 @@ pub enum GatewayProtocolError {
         got: usize,
     },
     /// An identity that is no ed25519 public key.
-    #[error("the identity is no ed25519 public key")]
+    #[error("the identity is not a valid ed25519 public key")]
     Identity,
     /// Proof by another key than that of the peer that was meant.
-    #[error("the signature is not of the identity that it should be of: somebody else answers there")]
+    #[error("the signature does not match the expected identity key")]
     Signature,
     /// A ciphertext that the session key does not open.
-    #[error("the key that was agreed on does not open the message: register again")]
+    #[error("the shared key does not decrypt the message: register again")]
     Ciphertext(#[from] PacketError),
     /// A protocol that this side does not speak.
-    #[error("gateway protocol {got} is not spoken here, {oldest} to {newest} are")]
+    #[error("gateway protocol {got} is not supported: use {oldest} to {newest}")]
     Version {
         /// What was asked for.
         got: u8,

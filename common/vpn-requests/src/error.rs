@@ -12,13 +12,13 @@ pub enum Error {
     #[error("the connection has ended: {0}")]
     Io(#[from] std::io::Error),
     /// After [`crate::PATIENCE`].
-    #[error("the other side does not answer in time")]
+    #[error("the peer did not answer in time")]
     Timeout,
     /// No session came about.
     #[error("the handshake has failed: {0}")]
     Handshake(&'static str),
     /// Bytes that are not what belongs here.
-    #[error("the other side's message is malformed: {0}")]
+    #[error("the peer's message is malformed: {0}")]
     Malformed(String),
     /// Part of the protocol that is not spoken here.
     #[error("{0}")]

@@ -140,7 +140,7 @@ async fn ask(
     let answer = Envelope::from_json(&in_time(post(stream, path, body)).await?)?;
     let (answered, content): (Topic, &[u8]) = decode(&answer.inner)?;
     if (answer.version, answered) != (Version::V2, topic) {
-        return Err(Error::malformed("it answers another question"));
+        return Err(Error::malformed("the response does not match the request"));
     }
     // Published gateways let a peer run into debt.
     decode::<(i64, bool)>(content).map(|(available, _)| u64::try_from(available).unwrap_or(0))

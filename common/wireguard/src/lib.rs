@@ -50,19 +50,19 @@ impl fmt::Display for Kind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[allow(missing_docs, reason = "the messages say it")]
 pub enum Refused {
-    #[error("this is no message of WireGuard")]
+    #[error("not a WireGuard message")]
     Garbage,
-    #[error("no peer has this key or index: register, and shake hands")]
+    #[error("no peer has this key or index: register, then start a handshake")]
     Stranger,
     #[error("the message is not authentic")]
     Forged,
-    #[error("the message has come before, or its sender's clock has jumped back: then register again")]
+    #[error("the message is a replay; if the sender's clock was set back, register again")]
     Replayed,
     #[error("there are too many handshakes: try again")]
     Busy,
     #[error("a handshake has to come first")]
     NoSession,
-    #[error("the packet is malformed, a fragment, or none of TCP, UDP and pings")]
+    #[error("the packet is malformed, fragmented, or not TCP, UDP or ICMP echo")]
     Unreadable,
     #[error("the packet is longer than the MTU")]
     TooLong,
@@ -70,7 +70,7 @@ pub enum Refused {
     Spoofed,
     #[error("the balance is used up: spend a ticket")]
     Exhausted,
-    #[error("the peer was sent much, and has said nothing")]
+    #[error("too much data was sent to the peer without a response")]
     Unanswered,
 }
 

@@ -150,7 +150,7 @@ impl Path {
         if SocketAddr::new(to.ip().to_canonical(), to.port()) == METADATA {
             return Err(io::Error::new(
                 ErrorKind::PermissionDenied,
-                "the gateway's own service is not for applications",
+                "applications cannot connect to the gateway's metadata endpoint",
             ));
         }
         self.0.stacks.applications.tcp_connect(to).await

@@ -35,7 +35,7 @@ pub struct Peer {
 
 /// Why a peer is not added.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0} belongs to the gateway or to another peer: hand out another address")]
+#[error("{0} belongs to the gateway or to another peer: assign another address")]
 pub struct AddressTaken(pub IpAddr);
 
 /// All peers. One has a tunnel from its first handshake until that expires, and for so long the caller can keep an `L` with it.

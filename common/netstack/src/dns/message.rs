@@ -37,7 +37,7 @@ impl Question {
             name(labels.map(|label| label.bytes().all(is_usual).then_some(label.as_bytes()))).ok_or_else(|| {
                 io::Error::new(
                     io::ErrorKind::InvalidInput,
-                    format!("{text:?} is no host name: write it like example.org, in ASCII"),
+                    format!("{text:?} is not a valid host name: use ASCII, as in example.org"),
                 )
             })?;
         Ok(Self { id, name, kind: if family == Family::V4 { DnsQueryType::A } else { DnsQueryType::Aaaa } })

@@ -130,9 +130,9 @@ fn split_version(bytes: &[u8]) -> Result<(u8, &[u8])> {
     match bytes {
         [version @ (LEGACY | VERSION), AUTHENTICATOR, rest @ ..] => Ok((*version, rest)),
         [version, AUTHENTICATOR, ..] => {
-            Err(Error::Unsupported(format!("version {version} of the authenticator is not spoken: use {VERSION}")))
+            Err(Error::Unsupported(format!("authenticator version {version} is not supported: use {VERSION}")))
         }
-        _ => Err(Error::malformed("it is not of the authenticator")),
+        _ => Err(Error::malformed("it is not an authenticator message")),
     }
 }
 

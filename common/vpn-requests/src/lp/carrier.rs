@@ -77,14 +77,14 @@ impl Forward {
         let to = SocketAddr::new(ip, u16::from_le_bytes(next(&mut frame)?));
         let answer_size = Some(u32::from_le_bytes(next(&mut frame)?) as usize).filter(|&size| size > 0);
         if next::<4>(&mut frame)? != length_bytes(frame.len())? {
-            return Err(Error::malformed("it is not as long as it says"));
+            return Err(Error::malformed("its length field is wrong"));
         }
         Ok(Self { to, answer_size, bytes: frame.to_vec() })
     }
 }
 
 fn next<const N: usize>(bytes: &mut &[u8]) -> Result<[u8; N]> {
-    let (part, rest) = bytes.split_first_chunk().ok_or_else(|| Error::malformed("it ends early"))?;
+    let (part, rest) = bytes.split_first_chunk().ok_or_else(|| Error::malformed("it is truncated"))?;
     *bytes = rest;
     Ok(*part)
 }

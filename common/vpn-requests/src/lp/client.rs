@@ -81,7 +81,7 @@ impl<C: Carrier> Client<C> {
         let packet = self.carrier.exchange(&self.session.seal(kind, content)?, None).await?;
         match self.session.open(&packet)? {
             (answered, content) if answered == kind => Ok(content),
-            _ => Err(Error::malformed("it answers another question")),
+            _ => Err(Error::malformed("the response does not match the request")),
         }
     }
 }

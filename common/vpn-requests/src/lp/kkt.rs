@@ -60,7 +60,7 @@ pub(super) fn answer(keys: &Keys, request: &[u8]) -> Result<(Wish, Vec<u8>)> {
     let frame = to_gateway.open(sealed)?;
     let rest = frame.strip_prefix(&ASKING).and_then(|rest| <[u8; 25]>::try_from(rest).ok());
     let Some([kem, hash @ 0..=3, hash_length @ (0 | 16..), 0, _, flags, _, _, _, seed @ ..]) = rest else {
-        return Err(Error::Handshake("it is no client's request for a key"));
+        return Err(Error::Handshake("it is not a client's key request"));
     };
     if kem != ML_KEM {
         return Err(Error::Handshake("only ML-KEM-768 is offered"));

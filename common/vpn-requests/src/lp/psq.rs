@@ -59,7 +59,7 @@ pub(super) fn respond(keys: &Keys, request: &[u8], seed: &[u8; 16]) -> Result<(S
         .map_err(failed)?;
     responder.read_message(request, &mut [0; REQUEST_LEN]).map_err(failed)?;
     let Some(Authenticator::Dh(client)) = responder.initiator_authenticator() else {
-        return Err(Error::Handshake("the client shows no X25519 key"));
+        return Err(Error::Handshake("the client sent no X25519 key"));
     };
     let mut response = vec![0; RESPONSE_LEN];
     responder.write_message(&[], &mut response).map_err(failed)?;

@@ -75,7 +75,7 @@ impl Request {
             (FOR_VPN, WireRequest::Finish(credential, kind), _) => {
                 Ok(Self::Finish(Claim { ticket: ticket_of(credential)?, kind }))
             }
-            _ => Err(Error::malformed("it is no registration for the VPN")),
+            _ => Err(Error::malformed("it is not a VPN registration")),
         }
     }
 }

@@ -83,7 +83,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Server<S> {
     pub async fn relay(&mut self, forward: &Forward, exit: &mut impl Carrier) -> Result<()> {
         let handshake = [(kkt::REQUEST_LEN, kkt::RESPONSE_LEN), (psq::REQUEST_LEN, psq::RESPONSE_LEN)];
         if forward.answer_size.map(|size| (forward.bytes.len(), size)) != handshake.get(self.relayed).copied() {
-            return Err(Error::malformed("it is no step of a registration"));
+            return Err(Error::malformed("it is not a registration message"));
         }
         self.relayed += 1;
         let answer = in_time(exit.exchange(&forward.bytes, forward.answer_size)).await?;
