@@ -29,11 +29,11 @@ use crate::clock::Nanos;
 pub enum AppStateError {
     /// Not the JSON of a genesis document.
     #[error(
-        "it is no genesis document: {0}; give what 'nyxd export' writes, or a node's genesis.json; of an answer to nyxlet_dumpState, its member result"
+        "it is not a genesis document: {0}; give the output of 'nyxd export', a node's genesis.json, or the 'result' field of a nyxlet_dumpState response"
     )]
     Json(#[from] serde_json::Error),
     /// A member with a value that it cannot have.
-    #[error("its member {member} has no valid value: {reason}")]
+    #[error("its field {member} is invalid: {reason}")]
     Member {
         /// Where it stands.
         member: &'static str,
@@ -109,7 +109,7 @@ impl NodeGenesis {
     pub fn from_json(bytes: &[u8]) -> Result<Self, AppStateError> {
         let document: Document = serde_json::from_slice(bytes)?;
         let genesis_time = Nanos::parse_rfc3339(&document.genesis_time)
-            .ok_or_else(|| AppStateError::member("genesis_time", "not a time of RFC 3339"))?;
+            .ok_or_else(|| AppStateError::member("genesis_time", "not an RFC 3339 time"))?;
         Ok(Self {
             chain_id: document.chain_id,
             genesis_time,

@@ -78,7 +78,7 @@ pub enum ChainError {
     #[error("the genesis in the home folder is damaged: {0}; remove the home folder to begin a new chain")]
     Genesis(String),
     /// The system gives no thread.
-    #[error("the system refuses a thread for block production: {0}; free resources and start again")]
+    #[error("cannot start the thread for block production: {0}; free resources and start again")]
     Thread(std::io::Error),
     /// The first block failed.
     #[error(transparent)]
@@ -216,7 +216,7 @@ impl Chain {
             .stack_size(16 << 20)
             .spawn(move || {
                 if catch_unwind(AssertUnwindSafe(|| producer.run())).is_err() {
-                    guarded.stop("a block failed in an unforeseen way; restart to go on from the last block");
+                    guarded.stop("block production panicked; restart to resume from the last block");
                 }
             })
             .map_err(ChainError::Thread)?;

@@ -71,7 +71,7 @@ pub fn from_timestamp(time: Option<&Timestamp>) -> Nanos {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ClockError {
     /// Block time would go back.
-    #[error("the chain stands at {chain}, its time cannot go back to {wanted}; choose a later moment")]
+    #[error("block time is {chain} and cannot go back to {wanted}; choose a later time")]
     Backwards {
         /// The moment of the last block.
         chain: String,
@@ -79,7 +79,7 @@ pub enum ClockError {
         wanted: String,
     },
     /// Beyond what 64 bits of nanoseconds express.
-    #[error("block time ends in the year 2262; warp less far")]
+    #[error("block time ends in the year 2262; choose an earlier time")]
     TooFar,
 }
 

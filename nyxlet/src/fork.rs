@@ -81,7 +81,7 @@ impl Fork {
             }),
             bonds: Vec::new(),
         };
-        let loaded = state.into_loaded().map_err(|error| format!("a contract's history is no JSON: {error}"))?;
+        let loaded = state.into_loaded().map_err(|error| format!("a contract's history is not valid JSON: {error}"))?;
         let chain_id = nym_network::LOCAL_CHAIN_ID.into();
         Ok(NodeGenesis { chain_id, genesis_time: time, initial_height: node.height + 1, loaded })
     }
@@ -144,5 +144,7 @@ async fn codes(node: &mut Node, ids: BTreeSet<u64>) -> Result<Vec<LoadedCode>, S
 fn local(there: &str) -> Result<String, String> {
     let bytes =
         address::bech32::decode(there).ok().map(|(_, bytes)| bytes).filter(|bytes| address::check(bytes).is_ok());
-    bytes.map(|bytes| address::encode(&bytes)).ok_or_else(|| format!("{there:?} is no address; check --fork-contract"))
+    bytes
+        .map(|bytes| address::encode(&bytes))
+        .ok_or_else(|| format!("{there:?} is not a valid address; check --fork-contract"))
 }

@@ -99,7 +99,7 @@ pub enum GenesisDocError {
     #[error(transparent)]
     State(#[from] AppStateError),
     /// A member with a value that it cannot have.
-    #[error("its member {0} has no valid value")]
+    #[error("its field {0} is invalid")]
     Member(&'static str),
 }
 

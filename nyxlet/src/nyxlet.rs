@@ -68,7 +68,7 @@ pub enum NyxletError {
     #[error(transparent)]
     Rpc(#[from] RpcStartError),
     /// The system gives no threads.
-    #[error("the system refuses threads for the RPC: {0}; free resources and start again")]
+    #[error("cannot start the threads of the RPC server: {0}; free resources and start again")]
     Runtime(std::io::Error),
 }
 
@@ -106,7 +106,7 @@ impl Nyxlet {
         };
         if let Some(fork) = &config.fork {
             match record::load_genesis(&db.snapshot()?)? {
-                Some(_) => tracing::warn!("the home holds a chain already, which goes on: no contract is fetched"),
+                Some(_) => tracing::warn!("resuming the chain in the home folder: no contract is fetched"),
                 None => loaded = Some(fork.fetch(&accounts).map_err(NyxletError::Fork)?),
             }
         }

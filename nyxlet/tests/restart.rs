@@ -1,6 +1,8 @@
 //! A chain in a home folder: it goes on where it stood, however it ended.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[path = "restart/released.rs"]
+mod released;
 mod support;
 
 use std::net::SocketAddr;
@@ -64,7 +66,7 @@ fn a_home_of_a_chain_called_nyx_goes_on_as_nyx() {
     let process = Process::start(home.path(), "--port 0 --home .");
     commit(process.address, &transfer("nyx", 0, 1, 5, 1));
     let said = process.said();
-    assert!(said.contains("holds chain nyx, which goes on under its id"), "{said}");
+    assert!(said.contains("resuming chain nyx from the home folder"), "{said}");
     assert!(said.contains("the id of the public network mainnet"), "{said}");
 }
 

@@ -58,7 +58,9 @@ impl Frames {
             return Err(Code::Unimplemented.because("send the message without compression"));
         }
         if length > largest {
-            return Err(Code::ResourceExhausted.because(format!("the message has {length} bytes; {largest} are taken")));
+            return Err(
+                Code::ResourceExhausted.because(format!("the message has {length} bytes; the limit is {largest}"))
+            );
         }
         Ok(Some(length))
     }

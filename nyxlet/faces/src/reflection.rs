@@ -20,7 +20,7 @@ pub const PATHS: [&str; 2] = [
 /// The request does not decode, or asks nothing.
 pub fn answer(request: Bytes) -> Result<Vec<u8>, Status> {
     let request = Request::decode(request).map_err(|error| Code::InvalidArgument.because(error))?;
-    let wish = request.wish.as_ref().ok_or_else(|| Code::InvalidArgument.because("the request asks nothing"))?;
+    let wish = request.wish.as_ref().ok_or_else(|| Code::InvalidArgument.because("the request is empty"))?;
     let unknown =
         || Reply::Error(Failure { code: Code::NotFound as i32, message: "the name is not known here".into() });
     let reply = Some(look_up(wish).unwrap_or_else(unknown));

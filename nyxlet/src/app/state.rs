@@ -51,7 +51,7 @@ pub enum AppError {
     #[error(transparent)]
     Store(#[from] StoreError),
     /// A module refused the genesis or failed at a block's begin or end.
-    #[error("the chain's own rules failed: {0}")]
+    #[error("a chain module failed: {0}")]
     Exec(#[from] ExecError),
     /// No genesis was written yet.
     #[error("the state is empty; initialise the chain first")]

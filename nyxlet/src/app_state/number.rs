@@ -14,6 +14,6 @@ enum Written {
 pub(super) fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     match Written::deserialize(deserializer)? {
         Written::Number(number) => Ok(number),
-        Written::Text(text) => text.parse().map_err(|_| D::Error::custom(format!("{text:?} is no whole number"))),
+        Written::Text(text) => text.parse().map_err(|_| D::Error::custom(format!("{text:?} is not a whole number"))),
     }
 }

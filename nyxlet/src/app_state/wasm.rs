@@ -227,7 +227,7 @@ impl HistoryDocument {
             Some("MIGRATE") => HistoryOperation::Migrate,
             Some("GENESIS") => HistoryOperation::Genesis,
             _ => {
-                let reason = format!("a history has the operation {:?}", self.operation);
+                let reason = format!("a contract's history has the unknown operation {:?}", self.operation);
                 return Err(AppStateError::member("app_state.wasm.contracts", reason));
             }
         };
@@ -246,7 +246,7 @@ fn access_type(text: &str) -> Result<AccessType, AppStateError> {
         "Nobody" => Ok(AccessType::Nobody),
         "Everybody" => Ok(AccessType::Everybody),
         "AnyOfAddresses" => Ok(AccessType::AnyOfAddresses),
-        _ => Err(AppStateError::member("app_state.wasm", format!("{text:?} is no permission"))),
+        _ => Err(AppStateError::member("app_state.wasm", format!("{text:?} is not a valid permission"))),
     }
 }
 

@@ -79,7 +79,9 @@ pub enum ControlError {
     #[error("the balance cannot be set: {0}")]
     Balance(String),
     /// The id is unknown, or used up.
-    #[error("there is no snapshot {0}: it ends with a revert to it or before it, and with the program; take a new one")]
+    #[error(
+        "there is no snapshot {0}: a snapshot is dropped on exit, and by a revert to it or to an earlier one; take a new one"
+    )]
     NoSnapshot(u64),
     /// No room for another snapshot.
     #[error("{MOST_SNAPSHOTS} snapshots are kept already; revert to one, which frees it and all later ones")]

@@ -48,16 +48,14 @@ pub(super) fn establish(
     if let Some(document) = record::load_genesis(&snapshot)? {
         let found = GenesisDoc::from_json(&document).map_err(|error| ChainError::Genesis(error.to_string()))?;
         if wanted.loaded.is_some() {
-            tracing::warn!("the home holds a chain already, which goes on: the state to load is not read");
+            tracing::warn!("resuming the chain in the home folder: --load-state is ignored");
         }
         if found.chain_id != wanted.chain_id {
             let (found, wanted) = (found.chain_id.clone(), wanted.chain_id);
             if id_is_given {
                 return Err(ChainError::OtherChain { home: home.unwrap_or_default(), found, wanted });
             }
-            tracing::info!(
-                "the home holds chain {found}, which goes on under its id; in a new home it is called {wanted}"
-            );
+            tracing::info!("resuming chain {found} from the home folder; a new home would have the chain id {wanted}");
         }
         if record::last_block(&snapshot)?.is_none() {
             // Killed between the genesis and the first block.

@@ -145,7 +145,7 @@ fn next_number(ctx: &Context) -> ExecResult<u64> {
     let number = match kv.get(&[NEXT_NUMBER_KEY])? {
         Some(bytes) => {
             let bytes = bytes.as_ref().try_into();
-            u64::from_be_bytes(bytes.map_err(|_| ExecError::Panic("the account counter is no number".into()))?)
+            u64::from_be_bytes(bytes.map_err(|_| ExecError::Panic("the account counter is not a number".into()))?)
         }
         // The SDK looks for the counter of older versions before it starts at 0.
         None => {

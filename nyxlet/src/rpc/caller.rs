@@ -35,7 +35,9 @@ impl Caller {
     pub(super) fn may_control(self) -> Result<(), RpcError> {
         Err(RpcError::server(match self {
             Self::Controller => return Ok(()),
-            Self::OtherMachine => "only its own machine controls this chain; start nyxlet with --allow-remote-control",
+            Self::OtherMachine => {
+                "control methods are accepted only from the local machine; start nyxlet with --allow-remote-control"
+            }
             Self::ForeignPage => "this web page may not control the chain; name it in nyxlet's --allow-control-origin",
             Self::Link => "a link on any web page could have caused this request; send it by POST",
         }))

@@ -1,4 +1,4 @@
-//! The methods that drive a development chain: blocks, time, snapshots, balances, signatures. The crate's README says
+//! The methods that drive a development chain: blocks, time, snapshots, balances, signatures. `docs/chain.md` says
 //! what each does.
 
 use std::str::FromStr;

@@ -64,7 +64,8 @@ pub(super) async fn credit(State(rpc): State<Arc<Rpc>>, request: Request) -> Res
     let Ok(included) = timeout(patience, included).await else {
         return Err((StatusCode::ACCEPTED, "the coins come with the next block".into()));
     };
-    let Included { block, index } = included.map_err(|_| failed("its transaction was thrown out; ask again"))?;
+    let Included { block, index } =
+        included.map_err(|_| failed("its transaction was dropped from the mempool; try again"))?;
     match &block.txs[index].result {
         Some(result) if result.code != 0 => Err(failed(&result.log)),
         _ => Ok("ok"),

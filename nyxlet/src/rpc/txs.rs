@@ -65,7 +65,9 @@ pub(super) fn broadcast_commit(rpc: &Arc<Rpc>, params: &Params<'_>) -> Begun {
                 let result = tx.result.clone().unwrap_or_default();
                 answer(&BroadcastCommit::new(&checked, &result, &hash, tx.height))
             }
-            Ok(Err(_)) => Err(RpcError::internal("txSub was canceled (reason: the transaction was thrown out again)")),
+            Ok(Err(_)) => {
+                Err(RpcError::internal("txSub was canceled (reason: the transaction was dropped from the mempool)"))
+            }
             Err(_) => Err(RpcError::internal("timed out waiting for tx to be included in a block")),
         }
     };

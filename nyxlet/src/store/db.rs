@@ -25,12 +25,12 @@ pub enum Order {
 /// Why committed state cannot be read or written.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum StoreError {
-    /// The home folder cannot be created.
-    #[error("cannot create the folder {path}: {reason}; choose another --home or give it write permission")]
+    /// The home folder cannot be created, or its format version is newer than this release or cannot be read.
+    #[error("cannot use {path}: {reason}")]
     Folder {
-        /// The folder.
+        /// The folder, or its version file.
         path: String,
-        /// What the system said.
+        /// What is wrong.
         reason: String,
     },
     /// Another process has the file open.
@@ -63,7 +63,8 @@ impl Db {
     /// State in `home/state.redb`, created when absent.
     ///
     /// # Errors
-    /// The folder cannot be created, another process holds the file, or the file is not a database.
+    /// The folder cannot be created, another process holds the file, or the file is not a database. A home with a newer
+    /// format is refused before anything is written.
     pub fn open(home: &Path) -> Result<Self, StoreError> {
         DiskDb::open(home).map(|db| Self(Backend::Disk(Arc::new(db))))
     }

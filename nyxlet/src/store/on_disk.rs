@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::path::Path;
 
 use bytes::Bytes;
+use nym_keyfiles::{FileError, FolderFormat};
 use parking_lot::Mutex;
 use redb::{
     Database, DatabaseError, Durability, ReadOnlyTable, ReadTransaction, ReadableDatabase, Savepoint, TableDefinition,
@@ -15,6 +16,9 @@ use super::db::{Order, RangeIter, StoreError, Table, WriteBatch, bounds};
 type Opened = ReadOnlyTable<&'static [u8], &'static [u8]>;
 type Guard = redb::AccessGuard<'static, &'static [u8]>;
 
+/// Covers `state.redb`, `validator_key.json` and `wasm/state`, which are of use only together. The database is opened first.
+const HOME_FORMAT: FolderFormat = FolderFormat::new("nyxlet", 1);
+
 /// How much of the file is kept in memory, in bytes.
 const CACHE: usize = 64 << 20;
 
@@ -24,13 +28,18 @@ pub(super) struct DiskDb {
 
 impl DiskDb {
     pub(super) fn open(home: &Path) -> Result<Self, StoreError> {
-        std::fs::create_dir_all(home)
-            .map_err(|error| StoreError::Folder { path: home.display().to_string(), reason: error.to_string() })?;
+        std::fs::create_dir_all(home).map_err(|error| StoreError::Folder {
+            path: home.display().to_string(),
+            reason: format!("{error}; choose another --home or give it write permission"),
+        })?;
+        // Opening the database writes to it.
+        HOME_FORMAT.check(home).map_err(folder)?;
         let path = home.join("state.redb");
         let database = Database::builder().set_cache_size(CACHE).create(&path).map_err(|error| match error {
             DatabaseError::DatabaseAlreadyOpen => StoreError::InUse { path: path.display().to_string() },
             other => database(other),
         })?;
+        HOME_FORMAT.record(home).map_err(folder)?;
         Ok(Self { database })
     }
 
@@ -124,6 +133,10 @@ impl DiskSnapshot {
 
 fn definition(table: Table) -> TableDefinition<'static, &'static [u8], &'static [u8]> {
     TableDefinition::new(table.0)
+}
+
+fn folder(error: FileError) -> StoreError {
+    StoreError::Folder { path: error.path.display().to_string(), reason: error.source.to_string() }
 }
 
 fn database(error: impl std::fmt::Display) -> StoreError {

@@ -165,10 +165,8 @@ fn a_home_in_use_is_named() {
 }
 
 /// The process that dies: started by [`a_killed_process_loses_nothing_that_it_acknowledged`] on the test binary itself.
-#[test]
-fn writes_until_it_is_killed() {
+fn write_until_killed(home: &str) {
     use std::io::Write;
-    let Ok(home) = std::env::var("NYXLET_TEST_KILL_HOME") else { return };
     let db = Db::open(home.as_ref()).unwrap();
     let mut out = std::io::stdout();
     for number in 0u64.. {
@@ -186,9 +184,12 @@ fn writes_until_it_is_killed() {
 fn a_killed_process_loses_nothing_that_it_acknowledged() {
     use std::io::{BufRead, BufReader};
     use std::process::{Command, Stdio};
+    if let Ok(home) = std::env::var("NYXLET_TEST_KILL_HOME") {
+        return write_until_killed(&home);
+    }
     let folder = tempfile::tempdir().unwrap();
     let mut child = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "store::tests::writes_until_it_is_killed", "--nocapture"])
+        .args(["--exact", "store::tests::a_killed_process_loses_nothing_that_it_acknowledged", "--nocapture"])
         .env("NYXLET_TEST_KILL_HOME", folder.path())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())

@@ -28,7 +28,7 @@ fn a_balance_is_set_and_the_supply_follows() {
         (json!([stranger, -1]), "a whole number"),
         (json!([stranger]), "give amount"),
         (json!([stranger, 1, "NYM"]), "give the amount in unym"),
-        (json!([stranger, 1, "?"]), "no denom"),
+        (json!([stranger, 1, "?"]), "not a valid denom"),
         (json!(["0xf39f", 1]), "give the address"),
         (json!([address::encode(&address::module("wasm")), 1]), "belongs to a module"),
     ] {

@@ -31,7 +31,7 @@ fn a_contract_of_another_chain_goes_on_here() {
 
     let of = |contract: &str| format!("-p 0 --home h --fork-url http://{} --fork-contract {contract}", live.address);
     for (words, advice) in [
-        (of("n1"), "is no address"),
+        (of("n1"), "is not a valid address"),
         (of(&account(0).address), "no such contract"),
         (of(puppet::ADDRESS) + " --fork-height 99", "give a --fork-height"),
         ("-p 0 --fork-url http://127.0.0.1:1 --fork-contract n1".into(), "check --fork-url"),

@@ -50,7 +50,7 @@ fn the_banner_has_what_a_client_asks_for() {
 }
 
 #[test]
-fn help_and_readme_name_every_control_method() {
+fn help_and_manual_name_every_control_method() {
     let folder = tempdir().unwrap();
     let help = String::from_utf8(typed(folder.path(), "--help").output().unwrap().stdout).unwrap();
     let chain = Nyxlet::start(Config::default()).unwrap();
@@ -59,7 +59,7 @@ fn help_and_readme_name_every_control_method() {
     assert!(methods.contains(&"nyxlet_revert"));
     for method in methods {
         assert_line(&help, &[method]);
-        assert_line(include_str!("../../README.md"), &["| ", method]);
+        assert_line(include_str!("../../../docs/chain.md"), &["| ", method]);
     }
     let curl = help.lines().find(|line| line.contains("curl")).unwrap();
     post(chain.address(), "/", curl.split('\'').nth(1).unwrap());

@@ -9,6 +9,7 @@ use std::process::{Child, Command, Stdio};
 pub fn typed(folder: &Path, words: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_nyxlet"));
     command.args(words.split_whitespace()).current_dir(folder).env_remove("RUST_LOG").env_remove("NYXLET_MNEMONIC");
+    command.env_remove("NYXLET_LOG");
     command
 }
 

@@ -22,7 +22,7 @@ type Members<'a> = BTreeMap<String, &'a RawValue>;
 /// The message of a body; no body is the empty message.
 pub(crate) fn body(kind: &MessageDescriptor, body: &[u8]) -> Result<DynamicMessage, String> {
     let members = if body.is_empty() { Ok(Members::new()) } else { serde_json::from_slice(body) };
-    let members = members.map_err(|error| format!("the body is no object of JSON: {error}"))?;
+    let members = members.map_err(|error| format!("the body is not a JSON object: {error}"))?;
     Reader { values_left: MOST_VALUES }.members(kind.clone(), &members, 0)
 }
 
@@ -37,7 +37,7 @@ pub(crate) fn parameter(mut message: &mut DynamicMessage, name: &str, text: &str
             single => return scalar(&field, text).map(|value| *single = value).map_err(mismatch),
         }
     }
-    Err(mismatch("name one of its members".into()))
+    Err(mismatch("name one of its fields".into()))
 }
 
 /// Whether a parameter may be given more than once.
@@ -61,7 +61,7 @@ impl Reader {
         depth: usize,
     ) -> Result<DynamicMessage, String> {
         if depth > DEEPEST {
-            return Err(format!("messages lie more than {DEEPEST} deep"));
+            return Err(format!("messages are nested more than {DEEPEST} deep"));
         }
         let mut message = DynamicMessage::new(kind.clone());
         for (name, json) in members.iter().filter(|(_, json)| json.get() != "null") {
@@ -94,7 +94,7 @@ impl Reader {
         let mut message = DynamicMessage::new(kind.clone());
         match kind.full_name() {
             TIMESTAMP => {
-                let time = OffsetDateTime::parse(&string(json)?, &Rfc3339).map_err(|_| "give a time of RFC 3339")?;
+                let time = OffsetDateTime::parse(&string(json)?, &Rfc3339).map_err(|_| "give an RFC 3339 time")?;
                 message.set_field_by_name("seconds", Value::I64(time.unix_timestamp()));
                 message.set_field_by_name("nanos", Value::I32(time.nanosecond().cast_signed()));
             }
@@ -133,7 +133,7 @@ fn scalar(field: &FieldDescriptor, text: &str) -> Result<Value, String> {
             let numbered = text.parse().ok().and_then(|number| kind.get_value(number));
             let named = || kind.values().find(|value| value.name() == text || table::spelling(value) == text);
             Value::EnumNumber(
-                numbered.or_else(named).ok_or_else(|| format!("{text:?} is no {}", kind.name()))?.number(),
+                numbered.or_else(named).ok_or_else(|| format!("{text:?} is not a valid {}", kind.name()))?.number(),
             )
         }
         _ => return Err("it cannot be given as text".into()),
@@ -141,7 +141,7 @@ fn scalar(field: &FieldDescriptor, text: &str) -> Result<Value, String> {
 }
 
 fn number<T: FromStr>(text: &str) -> Result<T, String> {
-    text.parse().map_err(|_| format!("{text:?} is no whole number that fits {}", std::any::type_name::<T>()))
+    text.parse().map_err(|_| format!("{text:?} is not a whole number that fits {}", std::any::type_name::<T>()))
 }
 
 /// Either alphabet. A space is the `+` of a `next_key` that was put into a query as it came.

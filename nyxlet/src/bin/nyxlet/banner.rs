@@ -103,7 +103,7 @@ impl fmt::Display for Banner {
             writeln!(out, r#"Faucet    POST {path} {{"address":"n1…","denom":"unym"}}"#)?;
         }
         writeln!(out, "Chain id  {}", self.chain_id)?;
-        writeln!(out, "Kept      {}", self.home.as_deref().unwrap_or("in memory"))?;
+        writeln!(out, "Storage   {}", self.home.as_deref().unwrap_or("in memory"))?;
         writeln!(out, "Explorer  {}", self.explorer)?;
         writeln!(out, "Control   nyxlet_warp, nyxlet_snapshot, nyxlet_setBalance, …: see --help")?;
         writeln!(out, "REST      {}", self.rest)?;

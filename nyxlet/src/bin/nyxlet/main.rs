@@ -37,7 +37,10 @@ fn return_freed_memory() {
 
 fn main() -> ExitCode {
     return_freed_memory();
-    let options: Options = nym_program::parse();
+    let mut options: Options = nym_program::parse();
+    if options.common.log.is_none() {
+        options.common.log = std::env::var("NYXLET_LOG").ok().filter(|filter| !filter.is_empty());
+    }
     options.common.start_log(if options.quiet { "error" } else { "warn,nyxlet=info" });
     match run(&options) {
         Ok(()) => ExitCode::SUCCESS,
@@ -83,7 +86,7 @@ fn run(options: &Options) -> Result<(), Failure> {
     drop(handle);
     if let Some(file) = &options.dump_state {
         dump(&chain, file)?;
-        tracing::info!("the state is written; go on with --load-state {}", file.display());
+        tracing::info!("state saved; resume with --load-state {}", file.display());
     }
     Ok(())
 }
@@ -151,7 +154,7 @@ enum Failure {
     State(#[from] AppError),
     #[error("{0}; choose another --dump-state")]
     Dump(#[from] FileError),
-    #[error("{} is no plain file; name one with {}", .0.display(), .1)]
+    #[error("{} is not a regular file; name one with {}", .0.display(), .1)]
     NoFile(PathBuf, &'static str),
     #[error("{0}; choose another --config-out")]
     ConfigOut(FileError),
@@ -159,7 +162,7 @@ enum Failure {
     StateFile(PathBuf),
     #[error("--home is not empty, and a chain in it would overwrite {}; choose a new --home or another --dump-state", .0.display())]
     OtherChain(PathBuf),
-    #[error("signals cannot be waited for: {0}; free resources and start again")]
+    #[error("cannot install signal handlers: {0}; free resources and start again")]
     Signals(#[from] std::io::Error),
 }
 

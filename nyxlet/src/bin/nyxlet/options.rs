@@ -13,86 +13,88 @@ use nyxlet::mnemonic::PUBLIC_MNEMONIC;
 use nyxlet::{Config, Controllers, Fork, RpcLimits, control_methods};
 use url::{Origin, Url};
 
-/// A Nym chain in one process: real contracts, the RPC of a CometBFT node, block time under your control.
+/// A development chain for Nym in one process. It runs CosmWasm contracts, serves CometBFT RPC, REST and gRPC, and lets you
+/// control block time.
 #[derive(Parser)]
-#[command(name = "nyxlet", version, after_help = after_help())]
+#[command(name = "nyxlet", version = nym_program::VERSION, after_help = after_help())]
 pub struct Options {
-    /// Words whose accounts are funded. Prefer the environment variable: other users see the command line. The default is
-    /// public: never send anything of value to its accounts.
-    #[arg(long, short, value_name = "WORDS", env = "NYXLET_MNEMONIC", default_value = PUBLIC_MNEMONIC, hide_env_values = true)]
+    /// BIP-39 mnemonic of the funded accounts. Prefer the environment variable: other users can see arguments. The
+    /// default is public: never send anything of value to its accounts.
+    #[arg(long, short, value_name = "MNEMONIC", env = "NYXLET_MNEMONIC", default_value = PUBLIC_MNEMONIC, hide_env_values = true)]
     mnemonic: String,
-    /// How many accounts of the mnemonic are funded, at m/44'/118'/0'/0/0 and on: 10, or none with --load-state.
+    /// Number of accounts to fund, starting at m/44'/118'/0'/0/0 [default: 10, or 0 with --load-state]
     #[arg(long, short)]
     accounts: Option<u32>,
-    /// What each account gets, in base units of unym and of unyx.
+    /// Initial balance of each account, in unym and in unyx.
     #[arg(long, default_value_t = 1_000_000_000_000_000)]
     balance: u128,
-    /// The chain's id [default: nyx-local-1, or the id of the chain in --home or --load-state]. Not that of a public
-    /// network (nyx, sandbox): what is signed here could be valid there, and wallets would send to that network.
+    /// Chain id [default: nyx-local-1, or the id of the chain in --home or --load-state]. Avoid the id of a public
+    /// network (nyx, sandbox): transactions signed here could be valid there, and wallets would send to that network.
     #[arg(long, value_name = "ID")]
     chain_id: Option<String>,
-    /// Produce a block every so many seconds (fractions allowed) instead of whenever a transaction waits.
+    /// Produce blocks at this interval (fractions allowed) instead of whenever a transaction is pending.
     #[arg(long, short, value_name = "SECONDS", value_parser = parse_seconds)]
     block_time: Option<Duration>,
-    /// With --block-time: produce a block whenever a transaction waits, too.
+    /// With --block-time: also produce a block whenever a transaction is pending.
     #[arg(long, requires = "block_time")]
     mixed_mining: bool,
     /// Produce blocks only on `nyxlet_mine`.
     #[arg(long, conflicts_with = "block_time")]
     no_mining: bool,
-    /// The address on which the RPC listens; 0.0.0.0 lets other machines in.
+    /// IP address to listen on; 0.0.0.0 accepts connections from other machines.
     #[arg(long, value_name = "IP", default_value = "127.0.0.1", value_parser = parse_host)]
     host: IpAddr,
-    /// The port of the RPC; 0 picks a free one.
+    /// Port for RPC, REST and gRPC; 0 picks a free one.
     #[arg(long, short, default_value_t = 26657)]
     port: u16,
     /// --host and --port in one, like 127.0.0.1:26657, or a port alone.
     #[arg(long, value_name = "ADDRESS", value_parser = parse_address, conflicts_with_all = ["host", "port"])]
     rpc: Option<SocketAddr>,
-    /// Let whoever reaches the port call the control methods, from outside a container for instance.
+    /// Allow anyone who can reach the port to call the control methods (nyxlet_*), for example from outside a
+    /// container.
     #[arg(long)]
     allow_remote_control: bool,
-    /// Let web pages of this origin call them, like https://app.example; those from localhost may anyway. Repeatable.
+    /// Allow web pages of this origin, like https://app.example, to call the control methods. Pages on localhost are
+    /// always allowed. Repeatable.
     #[arg(long, value_name = "ORIGIN", value_parser = parse_origin)]
     allow_control_origin: Vec<Origin>,
-    /// Keep the chain in this folder; without it, in memory until the program ends.
+    /// Store the chain in this folder [default: in memory, lost on exit]
     #[arg(long, value_name = "DIR")]
     home: Option<PathBuf>,
-    /// Begin with the state of another chain: the file that --dump-state or `nyxd export` writes, or a node's
-    /// genesis.json. Its heights go on here, and its id, unless that is a public network's; every account and contract is
-    /// there, with its balance and storage.
+    /// Start from another chain's accounts, contracts and height: a file written by --dump-state or `nyxd export`, or a
+    /// node's genesis.json. Its chain id is kept unless it is a public network's.
     #[arg(long, value_name = "FILE")]
     load_state: Option<PathBuf>,
     /// Write the state into this file when the program is stopped (Ctrl-C, SIGTERM, a closed terminal).
     #[arg(long, value_name = "FILE")]
     pub dump_state: Option<PathBuf>,
-    /// With --dump-state: write it every so many seconds, too, if there are new blocks.
+    /// With --dump-state: also write the state at this interval, if there are new blocks.
     #[arg(long, value_name = "SECONDS", value_parser = parse_seconds, requires = "dump_state")]
     pub state_interval: Option<Duration>,
-    /// Begin with contracts of a running wasmd chain, read from this JSON-RPC: code, storage, history and balance.
+    /// Copy contracts (code, storage, history and balance) from the wasmd chain at this JSON-RPC endpoint.
     #[arg(long, value_name = "URL", value_parser = parse_url, requires = "fork_contract", conflicts_with = "load_state")]
     fork_url: Option<Url>,
-    /// A contract to take from --fork-url. Repeatable: name those that it calls, too.
+    /// Contract to copy from --fork-url. Repeatable: also list the contracts that it calls.
     #[arg(long, value_name = "ADDRESS", requires = "fork_url")]
     fork_contract: Vec<String>,
-    /// Take them as they were after this block, not after the latest.
+    /// Block height at which to copy the contracts [default: the latest]
     #[arg(long, value_name = "HEIGHT", requires = "fork_url")]
     fork_height: Option<u64>,
-    /// Write endpoints, addresses and secret keys into this file as JSON, once the chain answers.
+    /// Write endpoints, addresses and private keys to this file as JSON once the chain is ready.
     #[arg(long, value_name = "FILE")]
     pub config_out: Option<PathBuf>,
-    /// Send so many base units (1000 NYM without a number) from the last account to whoever POSTs
+    /// Enable a faucet that pays this many base units (1000 NYM if omitted) from the last account. To use it, POST
     /// {"address":"n1…","denom":"unym"} to /credit.
     #[arg(long, value_name = "AMOUNT", num_args = 0..=1, default_missing_value = "1000000000")]
     faucet: Option<NonZeroU128>,
-    /// The most connections at one time, websockets included. Keep it below `ulimit -n`.
+    /// Maximum number of concurrent connections, websockets included. Keep it below `ulimit -n`.
     #[arg(long, value_name = "COUNT", default_value_t = RpcLimits::default().connections, value_parser = parse_connections)]
     max_connections: usize,
-    /// Time of a new chain's first block, in RFC 3339; now without it. With --no-mining later blocks follow it at the
-    /// interval that nyxlet_mine is given.
+    /// Time of a new chain's first block, in RFC 3339 [default: now]. With --no-mining, later blocks follow it at the
+    /// interval passed to nyxlet_mine.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     genesis_time: Option<Nanos>,
-    /// Print nothing but errors, and with port 0 the RPC's URL.
+    /// Print only errors, and the RPC URL if the port is 0.
     #[arg(long, short, alias = "silent")]
     pub quiet: bool,
     #[command(flatten)]
@@ -137,15 +139,18 @@ impl Options {
 fn after_help() -> String {
     format!(
         r#"Control:
-  JSON-RPC methods on the same port; parameters by name or in order.
+  JSON-RPC methods on the same port; parameters by name or by position.
 
 {}
-  A week passes:
+  To advance block time by a week:
   curl 127.0.0.1:26657 -d '{{"id":1,"method":"nyxlet_warp","params":[604800]}}'
 
 Clients:
   One port serves CometBFT's RPC (CosmJS, nym-cli, nyxd), REST (Keplr, cosmpy)
-  and gRPC without TLS (grpcurl, cw-orch). /keplr.json describes it to a wallet."#,
+  and gRPC without TLS (grpcurl, cw-orch). /keplr.json describes it to a wallet.
+
+Environment:
+  NYXLET_LOG  Log filter. It overrides RUST_LOG, and --log overrides it."#,
         control_methods()
     )
 }

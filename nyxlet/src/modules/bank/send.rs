@@ -75,7 +75,7 @@ pub fn burn_coins(ctx: &Context, module: &str, amount: &[Coin]) -> ExecResult<()
 pub fn overwrite_balance(ctx: &Context, owner: &[u8], coin: &Coin) -> ExecResult<()> {
     let refused = |reason: &str| ExecError::from(SdkError::unregistered(reason));
     if !coins::is_denom(&coin.denom) {
-        return Err(refused("that is no denom; give one like unym"));
+        return Err(refused("that is not a valid denom; give one like unym"));
     }
     if auth::is_blocked(owner) {
         return Err(refused("the address belongs to a module of the chain; choose another one"));

@@ -146,11 +146,11 @@ pub(super) fn amount(bytes: &[u8]) -> ExecResult<u128> {
     std::str::from_utf8(bytes)
         .ok()
         .and_then(|digits| digits.parse().ok())
-        .ok_or_else(|| ExecError::Panic("a stored amount is no number".into()))
+        .ok_or_else(|| ExecError::Panic("a stored amount is not a number".into()))
 }
 
 pub(super) fn text(bytes: &[u8]) -> ExecResult<String> {
-    String::from_utf8(bytes.to_vec()).map_err(|_| ExecError::Panic("a stored denom is no text".into()))
+    String::from_utf8(bytes.to_vec()).map_err(|_| ExecError::Panic("a stored denom is not valid UTF-8".into()))
 }
 
 fn digits(amount: u128) -> Vec<u8> {
