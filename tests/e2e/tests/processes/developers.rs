@@ -35,7 +35,7 @@ async fn the_examples_run_as_the_manual_says_and_survive_a_full_disk() {
     // A misspelt file does not lead to the live network.
     for name in ["simple", "client_pool"] {
         let log = example("", name, &[Path::new("missing.env")]).await.unwrap_err();
-        assert!(log.contains("missing.env") && log.contains("no network is named"), "{log}");
+        assert!(log.contains("missing.env") && log.contains("no network is configured"), "{log}");
     }
 
     network.make_keys().await.unwrap();
