@@ -13,7 +13,7 @@ try {
   offerPages(options, example);
   await offerMessages(options);
 } catch (error) {
-  status.textContent = `It cannot start: ${error.message}`;
+  status.textContent = `Cannot start: ${error.message}`;
 }
 
 async function offerMessages(options) {

@@ -30,7 +30,7 @@ export class Collector {
   /** Fails if so many more bytes would be too many. */
   expect(length: number) {
     if (this.length + length > this.most)
-      throw new Error(`the answer is longer than ${this.most} bytes (maxResponseBytes)`);
+      throw new Error(`the response is longer than ${this.most} bytes (maxResponseBytes)`);
   }
 
   add(part: ArrayLike<number>) {

@@ -70,7 +70,7 @@ export function messages() {
     );
     await assert.rejects(
       page.evaluate(async () => (await createNymMixnetClient()).client.start({ clientId: "bob" })),
-      /runs already/,
+      /is already running/,
     );
   });
 
@@ -113,6 +113,15 @@ export function messages() {
     assert.notEqual(await roundTrip(), address);
   });
 
+  test("a database newer than the released format is refused unchanged", async (t) => {
+    const [page, roundTrip] = await pageWithClient(t);
+    await roundTrip();
+    await page.evaluate(() => new Promise((resolve) => (indexedDB.open("nym-clients", 99).onsuccess = () => resolve())));
+    const before = await changeStored(page, {});
+    await assert.rejects(roundTrip(), /a newer release/);
+    assert.deepEqual(await changeStored(page, {}), before);
+  });
+
   test("a passphrase hides the keys, and a wrong one costs no address", async (t) => {
     const [page, roundTrip] = await pageWithClient(t);
     const address = await roundTrip({ storagePassphrase: "right" });
@@ -141,7 +150,7 @@ export function messages() {
   test("no network is chosen silently, and a nym-api that lies or hangs is an error", async (t) => {
     const [page, roundTrip] = await pageWithClient(t);
     await page.evaluate(() => delete window.nymNetwork);
-    await assert.rejects(roundTrip(), /no network is named/);
+    await assert.rejects(roundTrip(), /no network is configured/);
     await roundTrip({ nymApiUrl: [`${site}nothing`, ...network.nymApiUrl] });
     await assert.rejects(roundTrip({ ...network, forceTls: true }), /offers TLS/);
     await roundTrip({ ...network, nyxdUrl: [network.nyxdUrl, network.nyxdUrl.replace("127.0.0.1", "localhost")] });
@@ -150,7 +159,7 @@ export function messages() {
     await page.route("**/announced", async (route) => {
       const response = await route.fetch();
       const json = await response.json();
-      for (const { said } of json.data) said.data.host.ip_address = ["127.6.6.6"];
+      for (const { said } of json.data) said.data.host.ip_address = ["::ffff:127.0.0.1"];
       await route.fulfill({ response, json });
     });
     await assert.rejects(roundTrip(network), /signed descriptions of only 0/);

@@ -17,7 +17,9 @@ export async function startServers() {
   const { root, ...identity } = certificates();
   const [plain, secure] = [http.createServer(answer), https.createServer(identity, answer)];
   secure.keepAliveTimeout = 60_000;
-  new WebSocketServer({ server: secure }).on("connection", (socket) => {
+  new WebSocketServer({ server: secure }).on("connection", (socket, request) => {
+    const frames = new URL(request.url, "http://site.test").searchParams.get("frames");
+    if (frames) request.socket.write(Buffer.from(frames, "hex"));
     socket.on("message", (data, binary) => {
       // In two frames, with a ping between them that has to be answered.
       socket.send(data.subarray(0, 3), { binary, fin: false });
@@ -28,11 +30,16 @@ export async function startServers() {
   const listening = [plain.listen(0, "127.0.0.1"), secure.listen(0, "127.0.0.1"), names.bind(0, "127.0.0.1")];
   await Promise.all(listening.map((server) => once(server.unref(), "listening")));
   const [plainPort, securePort, namesPort] = listening.map((server) => server.address().port);
+  const closed = http.createServer().listen(0, "127.0.0.1");
+  await once(closed, "listening");
+  const closedPort = closed.address().port;
+  closed.close();
   const stop = () => [plain, secure].forEach((server) => server.closeAllConnections());
   return {
     root,
     plain: `http://site.test:${plainPort}`,
     secure: `https://site.test:${securePort}`,
+    closed: `http://127.0.0.1:${closedPort}`,
     dns: `127.0.0.1:${namesPort}`,
     stop,
   };
@@ -51,6 +58,7 @@ async function answer(request, response) {
     "/gzip": () => response.setHeader("content-encoding", "gzip").end(gzipSync("z".repeat(searchParams.get("length")))),
     "/raw": () => socket.end(searchParams.get("text")),
     "/reset": () => socket.write("HTTP/1.1 200 OK\r\n\r\nhalf", () => setTimeout(() => socket.resetAndDestroy(), 500)),
+    "/header": () => response.setHeader("long", "h".repeat(searchParams.get("length"))).end("read"),
     "/forever": pour,
     "/never": () => {},
   };

@@ -1,4 +1,4 @@
-// "A page through the mixnet" of the repository's README.
+// A browser behind the SOCKS proxy, as in docs/clients.md.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -5,7 +5,7 @@ import { startServers } from "./servers.mjs";
 import { network, newPage, watchSockets } from "./support.mjs";
 
 const PACKAGES = ["mix-fetch", "mix-dns", "mix-websocket"];
-const { root, plain, secure, dns, stop } = await startServers();
+const { root, plain, secure, closed, dns, stop } = await startServers();
 
 const setUp = (page, options) =>
   page.evaluate((options) => setupMixTunnel(options), { primaryDns: dns, rootCertificates: [root], ...options });
@@ -114,7 +114,45 @@ export function tunnel() {
       },
       [secure, plain].map((url) => url.replace("http", "ws")),
     );
-    assert.deepEqual(got, ["echo", "grüß dich", true, true, 4000, "done", 3, "is no websocket: status 200"]);
+    assert.deepEqual(got, ["echo", "grüß dich", true, true, 4000, "done", 3, "is not a websocket: status 200"]);
+  });
+
+  test("responses and websocket frames are parsed within limits", async (t) => {
+    const page = await pageWithTunnel(t, { disablePoissonTraffic: true });
+    const chunked = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n";
+    const accepted = [
+      raw(`${chunked}2;name=value\r\nre\r\n2\nad\n0\r\ntrailer: x\r\n\r\n`),
+      raw("HTTP/1.1 200\nname: grüß\ncontent-length:4\n\nread"),
+      `${plain}/header?length=20000`,
+    ];
+    for (const url of accepted) assert.equal(await get(page, url), "read", url);
+    const refused = [
+      [raw(`${chunked}\r\n\r\n`), /malformed chunk/],
+      [raw(`${chunked}1\r\nab\r\n0\r\n\r\n`), /malformed chunk/],
+      [raw(`${chunked}100000001\r\na\r\n0\r\n\r\n`), /maxResponseBytes/],
+      [raw(`${chunked}1;${"x".repeat(1024)}\r\n`), /longer than 1024/],
+      [raw("HTTP/1.1 200 OK\r\nno colon\r\n\r\n"), /malformed header/],
+      [raw("HTTP/1.1 600 Odd\r\n\r\n"), /does not answer in HTTP/],
+      [`${plain}/header?length=262144`, /longer than 262144/],
+    ];
+    await Promise.all(refused.map(([url, error]) => assert.rejects(get(page, url), error, url)));
+
+    for (const [what, frames, error = /malformed websocket frame/] of [
+      ["a reserved bit", "c100"],
+      ["a reserved opcode", "8300"],
+      ["a mask", "818000000000"],
+      ["a fragmented ping", "0900"],
+      ["a long ping", "897e007e"],
+      ["a continuation without a message", "8000"],
+      ["a message within a message", "01008100"],
+      ["a length beyond 32 bits", "827f000000010000000161", /maxResponseBytes/],
+    ]) {
+      const message = await page.evaluate(
+        (url) => new Promise((resolve) => new MixWebSocket(url).addEventListener("error", (event) => resolve(event.message))),
+        `${secure.replace("http", "ws")}/?frames=${frames}`,
+      );
+      assert.match(message, error, what);
+    }
   });
 
   test("servers that behave badly are errors, and the tunnel goes on", async (t) => {
@@ -126,7 +164,7 @@ export function tunnel() {
     });
     const faults = [
       [secure, /UnknownIssuer/],
-      ["http://127.0.0.1:1", /refuse/],
+      [closed, /refuse/],
       ["http://169.254.169.254", /exit policy/],
       [`${plain}/never`, /took more than 30000 ms/],
       [`${plain}/forever`, /maxResponseBytes/],
@@ -150,7 +188,7 @@ export function tunnel() {
     const page = await newPage(t, PACKAGES);
     const state = async () => (await page.evaluate(() => getTunnelState())).state;
     await assert.rejects(get(page, plain), /tunnel not connected/);
-    for (const wrong of [{ preferredIpr: "nobody" }, { primaryDns: "8.8.8.8" }, { rootCertificates: ["none"] }]) {
+    for (const wrong of [{ preferredIpr: "nobody" }, { primaryDns: "127.0.0.1" }, { rootCertificates: ["none"] }]) {
       await assert.rejects(setUp(page, wrong), new RegExp(Object.keys(wrong)[0]));
     }
     await assert.rejects(setUp(page, { nymApiUrl: network.nymApiUrl, forceTls: null }), /that offers TLS/);

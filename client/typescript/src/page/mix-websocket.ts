@@ -67,7 +67,7 @@ export class MixWebSocket extends EventTarget {
   /** Begins to close; the event `close` follows. */
   async close(code = 1000, reason = ""): Promise<void> {
     if (this.state >= CLOSING) return;
-    if (new TextEncoder().encode(reason).length > 123) throw new Error("a reason for closing has 123 bytes at most");
+    if (new TextEncoder().encode(reason).length > 123) throw new Error("the close reason must be at most 123 bytes");
     this.state = CLOSING;
     await (await getMixTunnel()).wsClose(await this.id, code, reason);
   }

@@ -77,7 +77,7 @@ export async function createNymMixnetClient(options?: NymMixnetClientOptions): P
 function wrap({ message, mimeType, headers }: Payload): Bytes {
   const isText = typeof message === "string";
   if (!isText && !(message instanceof Uint8Array))
-    throw new TypeError("a payload's message is a string or a Uint8Array");
+    throw new TypeError("payload.message must be a string or a Uint8Array");
   mimeType ??= isText ? MimeTypes.TextPlain : MimeTypes.ApplicationOctetStream;
   const metadata = encode(JSON.stringify({ mimeType, headers: headers ?? null }));
   const wrapped = concat([new Uint8Array(8), metadata, isText ? encode(message) : message]);

@@ -22,7 +22,7 @@ export function readRegistry(endpoints: string[], contract: string, signal: Abor
       const registry = await read(endpoint, contract, signal);
       if (said.has(JSON.stringify(registry))) return registry;
       said.add(JSON.stringify(registry));
-      throw new Error(`nobody confirms ${endpoint}`);
+      throw new Error(`no other endpoint confirms ${endpoint}`);
     });
     return Promise.any(confirmations).catch(({ errors }) => {
       throw new Error(`no two endpoints of the chain agree: ${errors.map(reasonOf).join("; ")}`);
@@ -69,7 +69,7 @@ async function queryContract(endpoint: string, contract: string, message: object
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "abci_query", params });
   const { result, error } = await ask(endpoint, signal, { method: "POST", body });
   if (!result?.response.value)
-    throw new Error(`${endpoint} knows no mixnet contract ${contract}: ${result?.response.log ?? error?.message}`);
+    throw new Error(`${endpoint} has no mixnet contract ${contract}: ${result?.response.log ?? error?.message}`);
   const answer = fromLatin1(atob(result.response.value));
   const endOfLength = answer.findIndex((byte, index) => index > 0 && byte < 128);
   return JSON.parse(decode(answer.subarray(endOfLength + 1)));

@@ -1,12 +1,12 @@
-// A connection through the tunnel, read by lines and by lengths.
-import { Collector, toLatin1, type Bytes } from "../bytes.js";
+// A connection through the tunnel, read by lengths and by the parsers in the WebAssembly.
+import { Collector, concat, type Bytes } from "../bytes.js";
+import type { Core } from "./core.js";
 import { socketAddress } from "./directory.js";
 import type { Tunnel } from "./tunnel.js";
 import { firstOf, reasonOf, within } from "./waiting.js";
 
 const ADDRESSES_TRIED = 3;
 const LONGEST_WRITE = 32 << 10;
-const LINE_FEED = 10;
 
 export class Connection {
   /** How long a read waits. */
@@ -46,6 +46,10 @@ export class Connection {
     });
   }
 
+  get core(): Core {
+    return this.tunnel.mixnet.core;
+  }
+
   async write(bytes: Bytes) {
     while (bytes.length > 0) {
       const offer = () => this.call<number>("write", bytes.subarray(0, LONGEST_WRITE)).value || undefined;
@@ -76,14 +80,18 @@ export class Connection {
     return whole.bytes();
   }
 
-  /** Without its end. */
-  async line(most: number): Promise<string> {
-    for (let line = ""; line.length <= most;) {
-      if (line.endsWith("\n")) return line.replace(/\r?\n$/, "");
-      await this.fill();
-      line += toLatin1((await this.read(this.unread.indexOf(LINE_FEED) + 1 || Infinity)) ?? this.cutShort());
+  /** Reads until the parser has a result, which may span `most` bytes. */
+  async parse<T>(parser: `${"http" | "websocket"}.${string}`, most: number, args: object = {}): Promise<T> {
+    for (let bytes: Bytes = new Uint8Array(); bytes.length < most;) {
+      const part = (await this.read()) ?? this.cutShort();
+      bytes = bytes.length > 0 ? concat([bytes, part]) : part;
+      const { value } = this.core.call<[number, T] | undefined>(parser, args, bytes.subarray(0, most));
+      if (!value) continue;
+      const [consumed, result] = value;
+      this.unread = bytes.subarray(consumed);
+      return result;
     }
-    throw new Error(`${this.host} sends headers without end`);
+    throw new Error(`${this.host} sent headers longer than ${most} bytes`);
   }
 
   /** Whether it is open, and the server has said nothing unasked. If not, it is of no further use. */
@@ -119,7 +127,7 @@ export class Connection {
 
   private call<T>(method: "read" | "write", bytes?: Bytes) {
     try {
-      return this.tunnel.mixnet.core.call<T>(`tunnel.${method}`, { id: this.id }, bytes);
+      return this.core.call<T>(`tunnel.${method}`, { id: this.id }, bytes);
     } catch (error) {
       this.isLost = true;
       throw new Error(`the connection to ${this.host} broke: ${reasonOf(error)}`);
@@ -128,6 +136,6 @@ export class Connection {
 
   private cutShort(): never {
     this.isLost = true;
-    throw new Error(`${this.host} has hung up before the end of its answer`);
+    throw new Error(`${this.host} closed the connection before the end of its response`);
   }
 }

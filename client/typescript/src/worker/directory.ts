@@ -1,4 +1,4 @@
-// The network's nodes. README.md says who is trusted for what.
+// The network's nodes. docs/sdk.md says who is trusted for what.
 import type { NetworkOptions } from "../page/options.js";
 import { ask, askList } from "./asking.js";
 import { readRegistry } from "./chain.js";
@@ -29,7 +29,7 @@ export interface Listing {
   checkedBy: "nobody" | "one endpoint of the chain" | "two endpoints of the chain";
 }
 
-const NO_NETWORK = "no network is named: give the option nymApiUrl, or set globalThis.nymNetwork";
+const NO_NETWORK = "no network is configured: pass the option nymApiUrl, or set globalThis.nymNetwork";
 const EVERY_ROTATION = 2 ** 32 - 1;
 
 export class Directory {
@@ -45,7 +45,7 @@ export class Directory {
     this.endpoints = [...new Set([nyxdUrl].flat())];
     this.contract = mixnetContract;
     if (this.contract && this.endpoints.length === 0)
-      throw new Error("mixnetContract is read on the chain: give nyxdUrl too");
+      throw new Error("mixnetContract requires nyxdUrl");
   }
 
   /** Reads the network, and hands it to the core, which refuses one that carries no packets. */
@@ -112,7 +112,7 @@ export class Directory {
       ];
       if (2 * known < bonded)
         throw new Error(
-          `${api} has signed descriptions of only ${known} of ${bonded} nodes of a role: name another nym-api`,
+          `${api} has signed descriptions of only ${known} of ${bonded} nodes of a role: use another nym-api`,
         );
     }
     return {

@@ -36,7 +36,7 @@ export async function fetchThrough(
     headers.set("accept-encoding", /gzip/.test(headers.get("accept-encoding")!) ? "gzip" : "identity");
 
   for (let redirects = 0; ; redirects++) {
-    if (!/^https?:$/.test(url.protocol)) throw new Error(`mixFetch takes http and https, not ${url.protocol}`);
+    if (!/^https?:$/.test(url.protocol)) throw new Error(`mixFetch supports http and https, not ${url.protocol}`);
     const [head, content] = await ask(tunnel, method, url, headers, body, signal);
     const { status, statusText } = head;
     const location = head.headers.get("location");

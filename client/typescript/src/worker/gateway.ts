@@ -115,7 +115,7 @@ export class Link {
     return this.changes.until(signal, () => {
       const found = look();
       if (!found && this.socket.readyState > WebSocket.OPEN)
-        throw new Error(`the gateway at ${this.socket.url} cannot be reached, or has hung up`);
+        throw new Error(`the gateway at ${this.socket.url} cannot be reached, or closed the connection`);
       return found;
     });
   }

@@ -1,8 +1,9 @@
-// HTTP/1.1 on a connection (RFC 9112).
+// HTTP/1.1 on a connection (RFC 9112). `wasm/src/http.rs` parses the responses.
 import { Collector, concat, fromLatin1, type Bytes } from "../bytes.js";
 import type { Connection } from "./connection.js";
 
 const LONGEST_HEAD = 256 << 10;
+const LONGEST_CHUNK_LINE = 1024;
 const MOST_INTERIM_RESPONSES = 8;
 /** The same for everybody: a browser's own would tell its users apart. */
 const USUAL_HEADERS = {
@@ -19,6 +20,8 @@ export interface Head {
   /** Whether the connection takes another request. */
   persists: boolean;
 }
+
+type ParsedHead = { minorVersion: number; status: number; statusText: string; fields: [string, string][] };
 
 /** Sends a request, and reads the head of its response. `Headers` and `URL` let no line break through. */
 export async function exchange(
@@ -41,11 +44,10 @@ export async function exchange(
   await connection.write(concat([fromLatin1(lines.join("\r\n")), body]));
 
   for (let interim = 0; interim < MOST_INTERIM_RESPONSES; interim++) {
-    const [, minor, code, statusText = ""] =
-      /^HTTP\/1\.([01]) ([1-5]\d\d)(?: (.*))?$/.exec(await connection.line(LONGEST_HEAD)) ?? [];
-    if (!code) break;
-    const [status, headers] = [Number(code), await readFields(connection)];
-    const persists = minor === "1" && !/\bclose\b/i.test(`${headers.get("connection")} ${fields.get("connection")}`);
+    const head = await connection.parse<ParsedHead>("http.head", LONGEST_HEAD);
+    const [{ status, statusText }, headers] = [head, new Headers(head.fields)];
+    const persists =
+      head.minorVersion === 1 && !/\bclose\b/i.test(`${headers.get("connection")} ${fields.get("connection")}`);
     if (status >= 200 || status === 101) return { status, statusText, headers, persists };
   }
   throw new Error(`${url.host} does not answer in HTTP/1.1`);
@@ -63,30 +65,17 @@ export async function readBody(
   const [coding, length] = [headers.get("transfer-encoding"), headers.get("content-length")];
   if (coding !== null) {
     if (coding.toLowerCase() !== "chunked")
-      throw new Error(`the server uses the transfer coding '${coding}', which nobody asked for`);
-    for (;;) {
-      const size = parseInt(/^[\da-f]+(?=\s*(;|$))/i.exec(await connection.line(1024))?.[0] ?? "", 16);
-      if (size === 0) break;
-      if (size > 0) await connection.readInto(body, size);
-      if (Number.isNaN(size) || (await connection.line(1024)) !== "")
-        throw new Error("the server sends a malformed chunk");
+      throw new Error(`the server uses the transfer coding '${coding}', which is not supported`);
+    for (let size: number; (size = await connection.parse<number>("http.chunkSize", LONGEST_CHUNK_LINE));) {
+      await connection.readInto(body, size);
+      await connection.parse("http.chunkEnd", LONGEST_CHUNK_LINE);
     }
-    await readFields(connection);
+    await connection.parse("http.trailers", LONGEST_HEAD);
   } else if (length !== null) {
-    if (!/^(\d+)(, \1)*$/.test(length)) throw new Error(`the server sends the malformed length '${length}'`);
+    if (!/^(\d+)(, \1)*$/.test(length)) throw new Error(`the server sent the malformed length '${length}'`);
     await connection.readInto(body, parseInt(length, 10));
   } else {
     for (let part; (part = await connection.read());) body.add(part);
   }
   return body.bytes();
-}
-
-async function readFields(connection: Connection): Promise<Headers> {
-  const headers = new Headers();
-  for (let left = LONGEST_HEAD, line; (line = await connection.line(left)); left -= line.length + 32) {
-    const [, name, value] = /^([^:\s]+):(.*)$/.exec(line) ?? [];
-    if (!name) throw new Error("the server sends a malformed header");
-    headers.append(name, value);
-  }
-  return headers;
 }

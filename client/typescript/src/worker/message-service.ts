@@ -49,7 +49,7 @@ async function connect(settings: Settings, ending: AbortController, signal: Abor
   ]);
   // Whoever names a client expects its address.
   if (store.isTaken && clientId)
-    throw new Error(`the client '${clientId}' runs already, maybe in another tab: stop it, or give another clientId`);
+    throw new Error(`the client '${clientId}' is already running, maybe in another tab: stop it, or give another clientId`);
   const mixnet = new Mixnet(core, store, settings, ending);
   const address = await mixnet.start(signal, (bytes, { senderTag }) => {
     postMessage({ topic: "message", data: { bytes, senderTag: senderTag ?? undefined } });
@@ -63,7 +63,7 @@ async function connect(settings: Settings, ending: AbortController, signal: Abor
 
 async function queue(method: `client.${string}`, args: object, bytes: Uint8Array) {
   if (!running) throw new Error("the client has not been started: call start first");
-  if (!(bytes instanceof Uint8Array)) throw new TypeError("a raw payload is a Uint8Array");
+  if (!(bytes instanceof Uint8Array)) throw new TypeError("a raw payload must be a Uint8Array");
   const mixnet = await running.started;
   mixnet.core.call(method, args, bytes);
   mixnet.wake();

@@ -117,8 +117,8 @@ export class Mixnet {
     // What is stored stays until another gateway has taken the client.
     const account: Account = known.gateway === node.identity ? known : { secret: known.secret, gateway: node.identity };
     const patience = Number(this.settings.clientOverride?.gatewayConnection?.gatewayResponseTimeoutMs ?? ENTERING_MS);
-    this.link = await firstOf(this.urls(node), "the gateway takes no clients any more", (url) =>
-      within(patience, `entering at ${url}`, outer, (signal) => enter(url, account, this.core, signal)),
+    this.link = await firstOf(this.urls(node), "the gateway no longer accepts clients", (url) =>
+      within(patience, `connecting to ${url}`, outer, (signal) => enter(url, account, this.core, signal)),
     );
     Object.assign(known, account);
     await this.store.save();
@@ -126,7 +126,7 @@ export class Mixnet {
 
   private async stayConnected(onMessage: OnMessage) {
     while (this.link) {
-      await this.converse(this.link, onMessage).catch((error) => this.note("the gateway is lost", error));
+      await this.converse(this.link, onMessage).catch((error) => this.note("lost the connection to the gateway", error));
       this.link.close();
       this.link = undefined;
       await within(SEARCH_MS, "waiting for the gateway to come back", this.ending.signal, async (signal) => {
@@ -134,7 +134,7 @@ export class Mixnet {
           await pause(ms, signal);
           signal.throwIfAborted();
           const node = this.listing.nodes.find((node) => node.identity === this.store.account.gateway);
-          if (node) await this.connect(node, signal).catch((error) => this.note("the gateway is not back yet", error));
+          if (node) await this.connect(node, signal).catch((error) => this.note("cannot reconnect to the gateway yet", error));
         }
       });
     }
@@ -181,7 +181,7 @@ export class Mixnet {
       try {
         this.listing = await this.directory.read(signal);
       } catch (error) {
-        this.note("the last list of nodes serves on", error);
+        this.note("cannot update the topology: using the last one", error);
       }
     }
   }

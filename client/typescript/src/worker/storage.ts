@@ -4,6 +4,8 @@ import { Changes } from "./waiting.js";
 
 /** Identity, key for messages, key for acks. */
 const SECRET_LENGTH = 32 + 32 + 16;
+/** Of the database. IndexedDB upgrades it atomically, and refuses to open a newer one. */
+const FORMAT_VERSION = 1;
 const ROUNDS = 600_000;
 /** A page that is loaded again finds its predecessor's lock for a moment. */
 const LOCK_MS = 1000;
@@ -29,12 +31,14 @@ type Sealed = { salt: Bytes; iv: Bytes; sealed: ArrayBuffer };
 export async function openStore(name: string, passphrase: string | undefined, signal: AbortSignal): Promise<Store> {
   const fresh: Account = { secret: [...random(SECRET_LENGTH)] };
   const inMemory = { account: fresh, isTaken: false, save: async () => {} };
-  const notKept = (error: unknown) => console.warn("the mixnet client's keys are not kept:", error);
+  const notKept = (error: unknown) => console.warn("cannot store the mixnet client's keys:", error);
   let isOurs, stored;
   try {
     isOurs = await lock(name, signal);
     stored = await transact("readonly", (clients) => clients.get(name));
   } catch (error) {
+    if (error instanceof DOMException && error.name === "VersionError")
+      throw new Error("a newer release stored the mixnet client's keys: update this package", { cause: error });
     notKept(error);
     return inMemory;
   }
@@ -83,7 +87,7 @@ async function unseal({ iv, sealed }: Sealed, key: CryptoKey | undefined, name: 
 }
 
 async function transact(mode: IDBTransactionMode, action: (clients: IDBObjectStore) => IDBRequest): Promise<any> {
-  const opening = indexedDB.open("nym-clients", 1);
+  const opening = indexedDB.open("nym-clients", FORMAT_VERSION);
   opening.onupgradeneeded = () => opening.result.createObjectStore("clients");
   await new Promise((onsuccess, reject) => Object.assign(opening, { onsuccess, onerror: () => reject(opening.error) }));
   const transaction = opening.result.transaction("clients", mode);

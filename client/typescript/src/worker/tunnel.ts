@@ -57,7 +57,7 @@ export class Tunnel {
       ]);
       core.call("new.tunnel", settings);
       const tunnel = new Tunnel(new Mixnet(core, store, settings, ending), settings);
-      stage = "entering the mixnet";
+      stage = "connecting to the mixnet";
       await tunnel.mixnet.start(signal, (message, { answeredBy }) => {
         // Not what comes to the address: a router could try whether one that it guesses leads into this tunnel.
         if (answeredBy && answeredBy === tunnel.router) core.call("tunnel.receive", {}, message);
@@ -122,7 +122,7 @@ export class Tunnel {
     // The one that was lost comes last, and what it has said of names goes with it.
     routers.sort((one, other) => Number(one === this.router) - Number(other === this.router));
     this.names.clear();
-    await firstOf(routers, "the network lists no IP packet router: name one with preferredIpr", (router) =>
+    await firstOf(routers, "the network lists no IP packet router: specify one with preferredIpr", (router) =>
       within(routers.length > 1 ? JOINING_MS : Infinity, `the packet router ${router}`, outer, (signal) => {
         this.act("join", { router: (this.router = router) });
         return changes.until(signal, () => core.call<boolean>("tunnel.isJoined").value);

@@ -1,4 +1,4 @@
-// A client's side of a websocket (RFC 6455), without extensions.
+// A client's side of a websocket (RFC 6455), without extensions. `wasm/src/websocket.rs` parses and checks the frame headers.
 import { Collector, concat, digest, encode, random, toLatin1, view, type Bytes } from "../bytes.js";
 import type { WsEventType } from "../page/tunnel-types.js";
 import { Connection } from "./connection.js";
@@ -7,12 +7,14 @@ import type { Tunnel } from "./tunnel.js";
 import { reasonOf, within } from "./waiting.js";
 
 const [CONTINUATION, TEXT, BINARY, CLOSE, PING, PONG] = [0, 1, 2, 8, 9, 10];
-const [FINAL, RESERVED, MASKED] = [0x80, 0x70, 0x80];
+const LONGEST_FRAME_HEADER = 14;
 const [NO_CODE, ABNORMAL] = [1005, 1006];
 const KEY_SUFFIX = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const CLOSING_MS = 10_000;
 
 const strictText = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+type FrameHeader = { opcode: number; isFinal: boolean; length: number };
 
 export class TunnelledWebSocket {
   private readonly ending = new AbortController();
@@ -64,20 +66,15 @@ export class TunnelledWebSocket {
     let message: { opcode: number; parts: Collector } | undefined;
     let isAnswering = false;
     for (;;) {
-      const [first, second] = await connection.exactly(2);
-      const opcode = first & 15;
-      let length = second & 127;
-      if (length === 126) length = view(await connection.exactly(2)).getUint16(0);
-      else if (length === 127) length = Number(view(await connection.exactly(8)).getBigUint64(0));
-      const isControl = [CLOSE, PING, PONG].includes(opcode) && first & FINAL && length < 126;
-      const isData = (message ? [CONTINUATION] : [TEXT, BINARY]).includes(opcode);
-      if (first & RESERVED || second & MASKED || !(isControl || isData))
-        throw new Error("the server sends a malformed websocket frame");
-
-      if (isData) {
+      const { opcode, isFinal, length }: FrameHeader = await connection.parse(
+        "websocket.parseHeader",
+        LONGEST_FRAME_HEADER,
+        { inMessage: message !== undefined },
+      );
+      if ([CONTINUATION, TEXT, BINARY].includes(opcode)) {
         message ??= { opcode, parts: new Collector(most) };
         await connection.readInto(message.parts, length);
-        if (!(first & FINAL)) continue;
+        if (!isFinal) continue;
         if (message.opcode === TEXT) this.tell("text", strictText.decode(message.parts.bytes()));
         else this.tell("binary", message.parts.bytes());
         message = undefined;
@@ -103,14 +100,14 @@ export class TunnelledWebSocket {
   private async write(opcode: number, content: Uint8Array) {
     const { connection } = this;
     if (!connection || this.isClosing) throw new Error("the websocket is not open");
-    this.written = this.written.then(() => connection.write(frame(opcode, content)));
+    this.written = this.written.then(() => connection.write(frame(connection, opcode, content)));
     this.written.catch((error) => this.ending.abort(error));
     await this.written;
   }
 }
 
 async function open(tunnel: Tunnel, url: URL, protocols: string[], signal: AbortSignal): Promise<[Connection, string]> {
-  if (!/^wss?:$/.test(url.protocol)) throw new Error(`a websocket takes ws and wss, not ${url.protocol}`);
+  if (!/^wss?:$/.test(url.protocol)) throw new Error(`MixWebSocket supports ws and wss, not ${url.protocol}`);
   const key = btoa(toLatin1(random(16)));
   const accept = await digest("SHA-1", encode(key + KEY_SUFFIX));
   const request = new Headers({
@@ -125,7 +122,7 @@ async function open(tunnel: Tunnel, url: URL, protocols: string[], signal: Abort
     const { status, headers } = await exchange(connection, "GET", url, request, new Uint8Array());
     const protocol = headers.get("sec-websocket-protocol") ?? "";
     if (status !== 101 || headers.get("sec-websocket-accept") !== accept)
-      throw new Error(`${url} is no websocket: status ${status}`);
+      throw new Error(`${url} is not a websocket: status ${status}`);
     if (protocol && !protocols.includes(protocol))
       throw new Error(`${url} chooses the protocol '${protocol}', which was not offered`);
     return [connection, protocol];
@@ -135,10 +132,8 @@ async function open(tunnel: Tunnel, url: URL, protocols: string[], signal: Abort
   }
 }
 
-function frame(opcode: number, content: Uint8Array): Bytes {
-  const [mask, long] = [random(4), new Uint8Array(8)];
-  view(long).setBigUint64(0, BigInt(content.length));
-  const [short, ...rest] =
-    content.length < 126 ? [content.length] : content.length < 65536 ? [126, ...long.subarray(6)] : [127, ...long];
-  return concat([[FINAL | opcode, MASKED | short], rest, mask, content.map((byte, index) => byte ^ mask[index & 3])]);
+function frame({ core }: Connection, opcode: number, content: Uint8Array): Bytes {
+  const mask = random(4);
+  const header = core.call("websocket.writeHeader", { opcode, length: content.length }, mask).bytes;
+  return concat([header, content.map((byte, index) => byte ^ mask[index & 3])]);
 }

@@ -181,7 +181,7 @@ impl Client {
     pub fn send(&mut self, message: InputMessage) -> Answer {
         let (now, engine) = (self.now(), self.engine()?);
         if engine.unacknowledged() >= MOST_PARTS {
-            return Err("too much waits to be sent: try again when some of it has arrived".into());
+            return Err("the send queue is full: try again later".into());
         }
         engine.send(message, now)?;
         value(())

@@ -4,9 +4,11 @@
 //! outside. Errors are sentences for the page.
 
 mod client;
+mod http;
 mod socket;
 mod trace;
 mod tunnel;
+mod websocket;
 
 use std::cell::RefCell;
 
@@ -36,6 +38,8 @@ enum Call {
     New(Box<New>),
     Client(client::Call),
     Tunnel(tunnel::Call),
+    Http(http::Call),
+    Websocket(websocket::Call),
 }
 
 #[derive(Deserialize)]
@@ -71,7 +75,7 @@ pub extern "C" fn call(json_length: usize) -> *const u8 {
 
 impl State {
     fn answer(&mut self, input: &[u8], json_length: usize) -> Answer {
-        let (json, bytes) = input.split_at_checked(json_length).ok_or("the call is cut short")?;
+        let (json, bytes) = input.split_at_checked(json_length).ok_or("the call is truncated")?;
         let call = serde_json::from_slice(json).map_err(|error| format!("a value is malformed: {error}"))?;
         match (call, &mut self.client, &mut self.tunnel) {
             (Call::New(new), client, tunnel) => match *new {
@@ -84,6 +88,8 @@ impl State {
                     value(())
                 }
             },
+            (Call::Http(call), ..) => http::answer(call, bytes),
+            (Call::Websocket(call), ..) => websocket::answer(call, bytes),
             (Call::Client(call), Some(client), _) => client.answer(call, bytes),
             (Call::Tunnel(call), Some(client), Some(tunnel)) => tunnel.answer(call, bytes, client),
             (Call::Tunnel(tunnel::Call::Turn {}), ..) => value(()),

@@ -54,7 +54,9 @@ impl Socket {
         {
             tls.process_new_packets().map_err(|error| format!("TLS: {error}"))?;
             match read {
-                0 if tls.is_handshaking() => return Err("the server hangs up in the handshake of TLS".into()),
+                0 if tls.is_handshaking() => {
+                    return Err("the server closed the connection during the TLS handshake".into());
+                }
                 0 => break,
                 _ => {}
             }

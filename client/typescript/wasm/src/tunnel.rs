@@ -126,7 +126,8 @@ impl Tunnel {
             resolver.servers.truncate(1);
             resolver.servers.push(parse("fallbackDns (ip:port)", server)?);
         }
-        let (tls, exit) = (Arc::new(tls_config(&options.root_certificates)?), Err("no router was asked".to_owned()));
+        let (tls, exit) =
+            (Arc::new(tls_config(&options.root_certificates)?), Err("no packet router was contacted".to_owned()));
         Ok(Self { options, resolver, tls, exit, notice: String::new(), handles: BTreeMap::new() })
     }
 
@@ -134,7 +135,7 @@ impl Tunnel {
         let now = client.now();
         match call {
             Call::Join { router } => {
-                self.lose("the tunnel has gone to another router".to_owned());
+                self.lose("the tunnel has switched to another router".to_owned());
                 // The worker has the deadline.
                 let session =
                     Session::new(rand::random(), Patience { connect: Duration::MAX, ..Patience::default() }, now);
@@ -227,7 +228,7 @@ impl Tunnel {
     }
 
     fn stack(&mut self) -> Result<Stack> {
-        Ok(self.exit()?.stack.clone().ok_or("the router has given no addresses yet")?)
+        Ok(self.exit()?.stack.clone().ok_or("the router has assigned no addresses yet")?)
     }
 
     fn socket(&mut self, id: u32) -> Result<&mut Socket> {
