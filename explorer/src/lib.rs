@@ -54,7 +54,7 @@ static FILES: LazyLock<HashMap<String, File>> =
 async fn file(uri: Uri, request: HeaderMap) -> Response {
     let name = uri.path().strip_prefix(PATH).filter(|name| !name.is_empty()).unwrap_or("index.html");
     let Some(file) = FILES.get(name) else {
-        return (StatusCode::NOT_FOUND, "the explorer has no such file: its pages are behind /explorer/#/\n")
+        return (StatusCode::NOT_FOUND, "the explorer has no such file: its pages are under /explorer/#/\n")
             .into_response();
     };
     let said = |name: header::HeaderName| request.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();

@@ -84,7 +84,7 @@ async function look() {
     words = tip.doubt;
     refresh(tip.height);
   } catch (error) {
-    words = `${reason(error)} What is shown may be old or wrong. The page keeps trying; another node can be chosen under Sources.`;
+    words = `${reason(error)} The data shown may be old or wrong. Retrying; you can choose another node under Sources.`;
   }
   const trouble = element("#trouble");
   trouble.hidden = !words;

@@ -25,9 +25,9 @@ test("hostile labels, memos, messages, errors, hosts and links are text", async 
     ["nodes", "<img src"],
     [`node/${node_id}`, MARKUP],
     ["contracts", `${twin.contractAddress.slice(-5)} “<img src`],
-    [`contract/${twin.contractAddress}`, `What it isLabel${MARKUP}`],
+    [`contract/${twin.contractAddress}`, `DetailsLabel${MARKUP}`],
     [`tx/${twin.transactionHash}`, `${MARKUP}\ufffdWWW`],
-    [`tx/${failed.transactionHash}`, "What it didError", MARKUP, "18446744073709551615"],
+    [`tx/${failed.transactionHash}`, "DetailsError", MARKUP, "18446744073709551615"],
     [`search/${encodeURIComponent(`${MARKUP}!`)}`, MARKUP],
     ["account/x' OR tx.height>'0", "has no address"],
     ["..%2Fmain", "no such page"],
@@ -72,7 +72,7 @@ test("a node that lies about heights, blocks and transactions is found out", asy
   await lie("status", ({ sync_info }) => Object.assign(sync_info, { latest_block_height: "5", latest_block_hash: old.id }));
   await shows(trouble, "has gone back");
   await tamper(page, "status", () => ({ sync_info: null }));
-  await shows(trouble, "not what it should be");
+  await shows(trouble, "Unexpected response");
 
   const [tx, other] = await chain.searchTx(`execute._contract_address='${contracts.ecash}'`);
   await tamper(page, "block", (ask) => ask({ height: "2" }));

@@ -28,14 +28,14 @@ test("every page shows its facts with their source and age, and is accessible: l
     [`block/${height}`]: [(await chain.getBlock(height)).id, "register"],
     [`tx/${transactionHash}`]: [addresses["user-1"], `"name": "${name}"`, "(names)"],
     [`account/${addresses["user-1"]}`]: [written((await chain.getBalance(addresses["user-1"], "unym")).amount), name],
-    nodes: ["Node 7", "Layer 2", "Loops that came back"],
-    "node/1": [(await bondOf(1)).node.identity_key, "Paid for", "nym-node ", "Since block"],
+    nodes: ["Node 7", "Layer 2", "Loop packets returned"],
+    "node/1": [(await bondOf(1)).node.identity_key, "EpochPerformance", "nym-node ", "Since block"],
     contracts: ["mixnet “", "dkg “"],
     "contracts/1": [(await chain.getContract((await chain.getContracts(1))[0])).label],
     [`contract/${contracts.group}`]: ["crates.io:cw4-group", `members / ${addresses["signer-1"].slice(0, 7)}`],
-    quorum: ["Signs", "Retired", "Number 1", "Executed"],
-    "quorum/0": ["Number 0", "Signer 3: 5 dealings", /Signer \d: voted on/, "Signer 1: confirmed", "The key is in serviceBlock"],
-    tickets: [`Deposited${written(pool.total_deposited.amount)}`, `To providers${written(pool.total_paid.amount)}`, "Spent tickets it verified", "57.5 NYM", "Blacklisted in"],
+    quorum: [/\dSigning/, "Retired", "DKG epoch 1", "Executed"],
+    "quorum/0": ["DKG epoch 0", "Signer 3: 5 dealings", /Signer \d: voted on/, "Signer 1: confirmed", "The key is in serviceBlock"],
+    tickets: [`Deposited${written(pool.total_deposited.amount)}`, `To providers${written(pool.total_paid.amount)}`, "Spent tickets verified", "57.5 NYM", "Blacklisted in"],
     names: [name],
     [`names/${name}`]: [`${key}.${key}@`],
     validators: ["Active", /%(\d+) of \1none/],
@@ -62,7 +62,7 @@ test("every page shows its facts with their source and age, and is accessible: l
 test("search finds hashes, heights, addresses, nodes and names, by keyboard", async (t) => {
   const { name, height, transactionHash } = await registerName();
   const page = await visit(t, "#/search/nothing-like-it");
-  await shows(page.locator("main"), "Nothing that this node keeps");
+  await shows(page.locator("main"), "No results on this RPC node");
   for (const [typed, hash] of [
     [height, `block/${height}`],
     [transactionHash.toLowerCase(), `tx/${transactionHash}`],
@@ -86,7 +86,7 @@ test("a score is explained; nodes sort by value and are filtered; a contract ans
   const page = await visit(t, "#/node/3", { settings: { rpc: endpoints.rpc, api: endpoints.nym_api } });
   await until("the signer's score on the page", async () =>
     (await part(page, "Score").textContent()).includes(`Score${((await ask("v1/scores/nodes/3")).score / 100).toFixed(2)}`));
-  await shows(part(page, "Score"), /Its last loss.*\d+ of \d+ test packets/, "× Configuration1.00");
+  await shows(part(page, "Score"), /Last packet loss.*\d+ of \d+ test packets/, "× Configuration1.00");
 
   await go(page, "#/nodes");
   const list = part(page, "Bonded nodes");
@@ -101,9 +101,9 @@ test("a score is explained; nodes sort by value and are filtered; a contract ans
   assert.deepEqual(await list.locator("td:first-child").allTextContents(), ["Node 5"]);
 
   await go(page, `#/contract/${contracts.mixnet}`);
-  await page.getByText("Its queries").click();
+  await page.getByText("Available queries").click();
   await press(page, "get_totals");
-  await shows(part(page, "Ask it"), '"nodes": 7');
+  await shows(part(page, "Query"), '"nodes": 7');
   const firstKey = () => part(page, "State").locator("td").first().textContent();
   const before = await firstKey();
   await press(part(page, "State"), "Next");

@@ -9,10 +9,10 @@ import { chainId, endpoints, go, part, press, shows, visit } from "./world.mjs";
 
 test("the files as they are ask for a node; a nym-api alone is enough, too", async (t) => {
   const page = await visit(t, "#/nodes", { settings: null });
-  await page.getByLabel("A node's RPC").fill(endpoints.rpc);
-  await press(page, "Use these");
+  await page.getByLabel("RPC endpoint").fill(endpoints.rpc);
+  await press(page, "Save");
   await shows(part(page, "Bonded nodes"), "Node 7");
-  await shows(part(await visit(t, "#/sources", { settings: { api: endpoints.nym_api } }), "In use"), chainId, "named by", "mixnetvestingdkgecashgroupmultisignamesservices");
+  await shows(part(await visit(t, "#/sources", { settings: { api: endpoints.nym_api } }), "In use"), chainId, "configured by", "mixnetvestingdkgecashgroupmultisignamesservices");
 });
 
 test("a signer serves it, and /scores leads there", async (t) => {

@@ -15,7 +15,7 @@ test("a play key delegates, sees its reward after an epoch, claims it and undele
   await press(page, "Delegate");
   await press(page, "Connect Keplr");
   await shows(dialog, "has no Keplr");
-  await press(page, "Use a play key");
+  await press(page, "Use a test key");
   await delegate(page, "1,5", "no commas");
   await delegate(page, "200000", "insufficient funds");
   await isAccessible(page);
@@ -30,7 +30,7 @@ test("a play key delegates, sees its reward after an epoch, claims it and undele
   const earned = async () => (await mixnet.query.getPendingDelegatorReward({ address, node_id: 1 })).amount_earned.amount;
   const reward = await earned();
   assert.ok(reward > 0);
-  await shows(delegations, `not yet claimed${written(reward)}`);
+  await shows(delegations, `Unclaimed rewards${written(reward)}`);
 
   for (const action of ["Claim from node 1", "Undelegate from node 1"]) {
     await press(page, action);
@@ -41,7 +41,7 @@ test("a play key delegates, sees its reward after an epoch, claims it and undele
   assert.equal(await earned(), "0");
   await shows(part(page, "Claimed from delegations"), written(reward));
   await nextEpoch();
-  await shows(delegations, "None in force");
+  await shows(delegations, "No active delegations");
   await shows(part(page, "Holdings"), written((await chain.getBalance(address, "unym")).amount));
 });
 
@@ -69,6 +69,6 @@ test("CosmJS behind Keplr's interface signs with a fee of its own, and a lost an
 test("on a chain of value money goes only to a contract that the site names", async (t) => {
   const payee = async (named) => (await visit(t, "#/sources", { settings: { rpc: endpoints.rpc, contracts: named } }))
     .evaluate(async () => (await import("./wallet/sending.js")).payee("nyx").catch(String));
-  assert.match(await payee({}), /Nothing is signed here/);
+  assert.match(await payee({}), /Signing is disabled/);
   assert.equal(await payee({ mixnet: contracts.mixnet }), contracts.mixnet);
 });

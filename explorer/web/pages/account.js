@@ -27,7 +27,7 @@ export default function (address) {
       panel("Delegations", (ask) => delegations(ask, address, order)),
       pagedPanel("Claimed from delegations", 1, (ask, page) => claimed(ask, address, page)),
       transactionPanel("Sent", { "message.sender": address }),
-      transactionPanel("Paid to it", { "transfer.recipient": address }),
+      transactionPanel("Received", { "transfer.recipient": address }),
     ],
   };
 }
@@ -49,10 +49,10 @@ async function holdings(ask, address) {
     figures(["Balance", coins(balances)]),
     facts([
       ["Operates", node && [nodeLink(node.node_id), " with a pledge of ", coins([node.original_pledge])]],
-      ["Earned with it", earned && [coins([earned]), " ", isOwn(address) && earned.amount !== "0" && button("Claim", claimAsOperator, "button.small")]],
-      ["Owed to it", unpaid && unpaid.amounts.length > 0 && coins(unpaid.amounts)],
+      ["Operator rewards", earned && [coins([earned]), " ", isOwn(address) && earned.amount !== "0" && button("Claim", claimAsOperator, "button.small")]],
+      ["Unpaid amounts", unpaid && unpaid.amounts.length > 0 && coins(unpaid.amounts)],
       ["Names", row(names?.names.map(({ name: { name } }) => link("names", name, name)))],
-      ["Contracts made", row(made?.repeated(1).map((contract) => addressLink(text(contract))))],
+      ["Contracts created", row(made?.repeated(1).map((contract) => addressLink(text(contract))))],
     ]),
   ];
 }
@@ -75,9 +75,9 @@ async function delegations(ask, address, order) {
     figure: true,
   };
   return [
-    rows.length > 0 && figures(["Delegated", nym(sum(rows.map((row) => row.amount)))], ["Earned, not yet claimed", nym(sum(rows.map((row) => row.earned)))]),
-    table(rows, "None in force. A delegation begins on a node's page.", [
-      { head: "Node", cell: ({ node_id, bonded, proxy }) => [nodeLink(node_id), " ", !bonded && badge("Gone", "bad"), proxy && badge("Locked tokens", "quiet")], by: (row) => row.node_id },
+    rows.length > 0 && figures(["Delegated", nym(sum(rows.map((row) => row.amount)))], ["Unclaimed rewards", nym(sum(rows.map((row) => row.earned)))]),
+    table(rows, "No active delegations. To delegate, open a node's page.", [
+      { head: "Node", cell: ({ node_id, bonded, proxy }) => [nodeLink(node_id), " ", !bonded && badge("Unbonded", "bad"), proxy && badge("Locked tokens", "quiet")], by: (row) => row.node_id },
       { head: "Amount", cell: ({ amount }) => nym(amount), by: ({ amount }) => Number(amount), figure: true },
       { head: "Earned", cell: ({ earned }) => nym(earned), by: ({ earned }) => Number(earned), figure: true },
       { head: "Since block", cell: ({ height }) => blockLink(height), figure: true },
@@ -90,7 +90,7 @@ async function delegations(ask, address, order) {
 /** @param {Reading} ask @param {string} delegator @param {number} page */
 async function claimed(ask, delegator, page) {
   const { found, next } = await events(ask, "mixnet", "v2_withdraw_delegator_reward", { delegator }, page);
-  const content = table(found, "Nothing that the index keeps.", [
+  const content = table(found, "None in the transaction index.", [
     { head: "Node", cell: ({ event }) => nodeLink(event.delegation_target) },
     { head: "Amount", cell: ({ event }) => nym(event.amount.replace("unym", "")), figure: true },
     { head: "Transaction", cell: ({ tx }) => txLink(tx.hash), figure: true },

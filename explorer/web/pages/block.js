@@ -26,12 +26,12 @@ async function block(ask, height) {
   const { hash, time, proposer, appHash, txs } = await blockWithTransactions(ask, height);
   return [
     facts([
-      ["Made", [date(time), ", ", ago(time)]],
+      ["Created", [date(time), ", ", ago(time)]],
       ["Hash", h("code", hash)],
       ["Proposer", link("validators", "", h("code", proposer))],
-      ["State before it", h("code", appHash)],
+      ["App hash", h("code", appHash)],
     ]),
     h("h2", "Transactions"),
-    transactionTable(txs, "It has none."),
+    transactionTable(txs, "No transactions."),
   ];
 }

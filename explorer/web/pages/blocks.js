@@ -15,7 +15,7 @@ async function blocks(ask, from) {
   const first = Math.max(tip.earliest, last - 19);
   const content = table(await headers(ask, first, last), "None yet.", [
     { head: "Height", cell: ({ height }) => blockLink(height) },
-    { head: "Made", cell: ({ time }) => ago(time) },
+    { head: "Created", cell: ({ time }) => ago(time) },
     { head: "Transactions", cell: ({ txs }) => count(txs) },
     { head: "Hash", cell: ({ hash }) => short(hash) },
     { head: "Proposer", cell: ({ proposer }) => short(proposer) },

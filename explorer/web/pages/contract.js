@@ -11,14 +11,14 @@ import { badge, facts, folded, json, readable } from "../view/parts.js";
 import { table } from "../view/table.js";
 
 const ENTRIES = 20;
-const OPERATIONS = ["Set", "Made", "Migrated", "Imported"];
+const OPERATIONS = ["Set", "Created", "Migrated", "Imported"];
 
 /** @param {string} address @returns {Page} */
 export default (address) => ({
   title: "Contract",
   lead: h("code", expect(address, ADDRESS, "address")),
   parts: [
-    panel("What it is", (ask) => about(ask, address), { every: 30, half: true }),
+    panel("Details", (ask) => about(ask, address), { every: 30, half: true }),
     queryBox(address),
     pagedPanel("State", utf8(""), (ask, /** @type {Uint8Array} */ key) => state(ask, address, key)),
     transactionPanel("Calls", { "execute._contract_address": address }),
@@ -36,11 +36,11 @@ async function about(ask, address) {
   return facts([
     ["In this network", name && badge(`the ${name} contract`, "good")],
     ["Label", info.text(4)],
-    ["Calls itself", clip(cw2.join(" "), 200)],
+    ["Name and version (cw2)", clip(cw2.join(" "), 200)],
     ["Code", link("contracts", info.number(1), `Code ${info.number(1)}`)],
-    ["Made by", addressLink(info.text(2))],
+    ["Creator", addressLink(info.text(2))],
     ["Admin", addressLink(info.text(3))],
-    ["Holds", coins(balances)],
+    ["Balance", coins(balances)],
     ["History", history.all(1).map(step)],
   ]);
 }
@@ -56,14 +56,14 @@ function queryBox(address) {
   /** A refusal is an answer, too. @param {unknown} error */
   const refusal = (error) => (error instanceof Refusal ? error.message : Promise.reject(error));
 
-  const section = panel("Ask it", async (ask) => {
+  const section = panel("Query", async (ask) => {
     // A contract names its queries when it refuses one that it does not know.
     const expected = (await ask.smart(address, '{"?":{}}').catch(refusal)).split("expected")[1] ?? "";
     const names = [...expected.matchAll(/`(\w{1,80})`/g)].slice(0, 200).map(([, name]) => name);
     const answer = box.value && (await ask.smart(address, box.value).then(json, async (error) => h("pre.bad", clip(await refusal(error), 400))));
-    return [answer, names.length > 0 && folded(`Its queries (${names.length})`, () => h("div.row", names.map(offer)))];
+    return [answer, names.length > 0 && folded(`Available queries (${names.length})`, () => h("div.row", names.map(offer)))];
   }, { every: 0, half: true });
-  section.firstChild?.after(form(() => reload(section), h("label.field", "Query, as JSON", box), h("div", h("button.primary", "Ask"))));
+  section.firstChild?.after(form(() => reload(section), h("label.field", "Query, as JSON", box), h("div", h("button.primary", "Run query"))));
   return section;
 }
 
@@ -71,7 +71,7 @@ function queryBox(address) {
 async function state(ask, address, key) {
   const page = await ask.wasm("AllContractState", { 1: address, 2: { 1: key, 3: ENTRIES } });
   const value = (/** @type {string} */ text) => (text.length > 60 ? folded(h("code", clip(text, 60)), () => json(text)) : h("code", text));
-  const content = table(page.all(1), "It stores nothing.", [
+  const content = table(page.all(1), "No state.", [
     { head: "Key", cell: (entry) => h("p", keyParts(entry.bytes(1)).map((part, at) => [at > 0 && h("span.quiet", " / "), keyPart(part)])) },
     { head: "Value", cell: (entry) => value(readable(entry.bytes(2))) },
   ]);

@@ -13,8 +13,8 @@ const START = new Uint8Array();
 
 /** @param {string} code @returns {Page} */
 export default (code) => ({
-  title: code ? `Contracts of code ${expect(code, NUMBER, "number of a code")}` : "Contracts",
-  lead: "A label is whatever its maker has written. Only the network's own contracts are linked by a name.",
+  title: code ? `Contracts of code ${expect(code, NUMBER, "code ID")}` : "Contracts",
+  lead: "Labels are set by a contract's creator and are not verified. Only the network's own contracts are shown by name.",
   parts: [code ? pagedPanel("Oldest first", START, (ask, key) => ofCode(ask, code, key), { every: 60 }) : pagedPanel("By code", START, codes, { every: 60 })],
 });
 
@@ -31,7 +31,7 @@ async function codes(ask, key) {
         next && link("contracts", code.number(1), "more"),
       ],
     },
-    { head: "Stored by", cell: ({ code }) => addressLink(code.text(2)) },
+    { head: "Uploaded by", cell: ({ code }) => addressLink(code.text(2)) },
     { head: "Checksum", cell: ({ code }) => short(hex(code.bytes(3)).toLowerCase()) },
   ]);
   return { content, next: page.nextKey() };
@@ -43,7 +43,7 @@ async function ofCode(ask, code, key) {
   const content = table(found, "None.", [
     { head: "Contract", cell: ({ address }) => addressLink(address) },
     { head: "Label", cell: ({ label }) => h("p", label) },
-    { head: "Made by", cell: ({ creator }) => addressLink(creator) },
+    { head: "Creator", cell: ({ creator }) => addressLink(creator) },
   ]);
   return { content, next };
 }

@@ -14,7 +14,7 @@ export default function (name) {
   const [first, second] = [{}, {}];
   return {
     title: "Names",
-    lead: "A name stands for a client's address in the mixnet, as long as its deposit lasts.",
+    lead: "A name resolves to a client's mixnet address until its registration expires.",
     parts: [panel("Registered names", (ask) => names(ask, first), { every: 30 }), panel("Services", (ask) => services(ask, second), { every: 30 })],
   };
 }
@@ -30,7 +30,7 @@ const written = ({ address: { nym_address: parts } }) => `${parts.client_id}.${p
 
 /** @param {Reading} ask @param {TableState} order */
 async function names(ask, order) {
-  return table(await ask.list("names").leases(), "None yet. One is made with: nym-cli name register", [
+  return table(await ask.list("names").leases(), "No names yet. Register one with: nym-cli name register", [
     { head: "Name", cell: ({ lease: { subject: { name } } }) => link("names", name, clip(name, 64)), by: ({ lease }) => lease.subject.name },
     { head: "Address", cell: ({ lease }) => short(written(lease.subject)) },
     ...LEASE,
@@ -39,7 +39,7 @@ async function names(ask, order) {
 
 /** @param {Reading} ask @param {TableState} order */
 async function services(ask, order) {
-  return table(await ask.list("services").leases(), "None is announced.", [
+  return table(await ask.list("services").leases(), "No services are announced.", [
     { head: "Kind", cell: ({ lease }) => words(lease.subject.service_type) },
     { head: "Address", cell: ({ lease }) => h("p", h("code", lease.subject.nym_address.address)) },
     ...LEASE,
@@ -49,7 +49,7 @@ async function services(ask, order) {
 /** @param {Reading} ask @param {string} name */
 async function entry(ask, name) {
   const found = await ask.query("names").byName({ name }).catch(absent);
-  if (!found) return h("p", "Nobody holds this name.");
+  if (!found) return h("p", "This name is not registered.");
   const { gateway_id: gateway } = found.name.address.nym_address;
   return facts([
     ["Address", h("code", written(found.name))],

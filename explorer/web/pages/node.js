@@ -12,7 +12,7 @@ import { delegate } from "../wallet/dialogs.js";
 
 /** @param {string} argument @returns {Page} */
 export default function (argument) {
-  const id = Number(expect(argument, /^\d{1,9}$/, "number of a node"));
+  const id = Number(expect(argument, /^\d{1,9}$/, "node ID"));
   /** @type {TableState} */
   const order = { head: "Amount", descending: true };
   return {
@@ -21,7 +21,7 @@ export default function (argument) {
       panel("Bond", (ask) => bond(ask, id), { every: 10 }),
       panel("Score", (ask) => explainedScore(ask, id), { half: true, every: 15 }),
       pagedPanel("Rewards", 1, (ask, page) => rewards(ask, id, page), { half: true, every: 30 }),
-      panel("What it says of itself", (ask) => description(ask, id), { half: true, every: 300 }),
+      panel("Self-description", (ask) => description(ask, id), { half: true, every: 300 }),
       panel("Delegations", (ask) => delegations(ask, id, order), { half: true, every: 10 }),
     ],
   };
@@ -33,8 +33,8 @@ async function bond(ask, node_id) {
   const [{ details }, assigned, saturated] = await Promise.all([mixnet.getNymNodeDetails({ node_id }), roles(ask), mixnet.getNodeStakeSaturation({ node_id })]);
   if (!details) {
     const { details: left } = await mixnet.getUnbondedNymNode({ node_id });
-    if (!left) return h("p", "No node has this number.");
-    return facts([["Left in block", blockLink(left.unbonding_height)], ["Identity", h("code", left.identity_key)], ["Owner", addressLink(left.owner, true)]]);
+    if (!left) return h("p", "No node has this ID.");
+    return facts([["Unbonded in block", blockLink(left.unbonding_height)], ["Identity", h("code", left.identity_key)], ["Owner", addressLink(left.owner, true)]]);
   }
   const { bond_information: { node, owner, bonding_height, is_unbonding }, rewarding_details: stake, pending_changes } = details;
   const event_id = pending_changes.cost_params_change;
@@ -43,11 +43,11 @@ async function bond(ask, node_id) {
   const share = Number(saturated.uncapped_saturation);
   return [
     figures(
-      ["Role", [roleBadge(assigned.get(node_id)), is_unbonding && badge("Leaving", "bad")], "in this epoch"],
-      ["Stake", nym(stakeOf(details), 0), [nym(stake.operator, 0), " its operator's"]],
+      ["Role", [roleBadge(assigned.get(node_id)), is_unbonding && badge("Unbonding", "bad")], "in this epoch"],
+      ["Stake", nym(stakeOf(details), 0), [nym(stake.operator, 0), " from the operator"]],
       ["Saturation", saturation(share), `delegations: ${count(stake.unique_delegations)}`],
-      ["Margin", percent(stake.cost_params.profit_margin_percent), "of the profit, for its operator"],
-      ["Cost", coins([stake.cost_params.interval_operating_cost]), "an interval, paid first"],
+      ["Margin", percent(stake.cost_params.profit_margin_percent), "operator's share of the profit"],
+      ["Cost", coins([stake.cost_params.interval_operating_cost]), "per interval, paid first"],
     ),
     coming && h("p.warn", `From the next interval on: a margin of ${percent(coming.profit_margin_percent)} and a cost of `, coins([coming.interval_operating_cost])),
     facts([["Host", node.host], ["Identity", h("code", node.identity_key)], ["Owner", addressLink(owner, true)], ["Bonded in block", blockLink(bonding_height)]]),
@@ -68,14 +68,14 @@ async function rewards(ask, node_id, page) {
   const content = [
     chart("Reward by epoch, the latest on the right", rows.toReversed().map(({ epoch, whole }) =>
       ({ label: `Epoch ${epoch}: ${nym(whole).textContent}`, share: Number(whole) / most, tone: "info" }))),
-    table(rows, "None that the index keeps. A node earns in epochs in which it has a role.", [
+    table(rows, "None in the transaction index. A node earns in epochs in which it has a role.", [
       { head: "Epoch", cell: ({ epoch }) => epoch },
-      { head: "Paid for", cell: ({ given, why }) => (why ? badge(words(why), "bad") : given && Number(given.performance).toFixed(2)) },
+      { head: "Performance", cell: ({ given, why }) => (why ? badge(words(why), "bad") : given && Number(given.performance).toFixed(2)) },
       { head: "Operator", cell: ({ operator }) => nym(operator, 3), figure: true },
       { head: "Delegators", cell: ({ delegates }) => nym(delegates, 3), figure: true },
       { head: "Transaction", cell: ({ tx }) => txLink(tx.hash) },
     ]),
-    rows.length > 0 && !next && h("p.quiet", "The index keeps no earlier ones."),
+    rows.length > 0 && !next && h("p.quiet", "The transaction index has no earlier rewards."),
   ];
   return { content, next };
 }
@@ -85,17 +85,17 @@ async function description(ask, id) {
   /** @type {{ data: { node_id: number, description: any }[] }} */
   const { data } = await ask.api("v1/nym-nodes/described");
   const said = data.find((node) => node.node_id === id)?.description;
-  if (!said) return h("p.warn", "The directory has no description of it: it is new, has left, or does not answer at its bonded host and port.");
+  if (!said) return h("p.warn", "The nym-api has no description of this node: it is new, has unbonded, or does not answer at its bonded host and port.");
   const { host_information: host, build_information: build, auxiliary_details: more, mixnet_websockets: clients } = said;
   return facts([
     ["Program", `${build.binary_name} ${build.build_version}`],
-    ["Offers", Object.keys(said.declared_role).filter((role) => said.declared_role[role]).join(", ")],
+    ["Declared roles", Object.keys(said.declared_role).filter((role) => said.declared_role[role]).join(", ")],
     ["Addresses", [host.ip_address.join(", "), !String(host.ip_address).includes(":") && h("span.quiet", " (no IPv6)")]],
     ["Ports", `${more.announce_ports.mix_port ?? 1789} for packets, ${clients.wss_port ?? clients.ws_port} for clients`],
     ["Location", more.location],
     ["Terms", more.accepted_operator_terms_and_conditions ? "accepted" : badge("not accepted", "bad")],
     // As `2026-01-02 3:04:05.6 +00:00:00`, which no browser reads.
-    ["Asked", said.last_polled.replace(/(\.\d+)? \+00:00:00$/, " UTC")],
+    ["Last polled", said.last_polled.replace(/(\.\d+)? \+00:00:00$/, " UTC")],
   ]);
 }
 
@@ -103,7 +103,7 @@ async function description(ask, id) {
 async function delegations(ask, node_id, order) {
   const [made, requests] = await Promise.all([ask.list("mixnet").getNodeDelegations({ node_id }), waiting(ask)]);
   return [
-    table(made, "Nobody delegates to it.", [
+    table(made, "No delegations.", [
       { head: "Account", cell: ({ owner }) => addressLink(owner) },
       { head: "Amount", cell: ({ amount }) => coins([amount]), by: ({ amount }) => Number(amount.amount), figure: true },
       { head: "Since block", cell: ({ height }) => blockLink(height), by: ({ height }) => height, figure: true },

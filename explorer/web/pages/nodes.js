@@ -28,8 +28,8 @@ export default function (wanted) {
   }
   return {
     title: "Nodes",
-    lead: "A score is delivery × configuration. Beyond a saturation of 100 % more stake earns a node nothing more.",
-    parts: [panel("Bonded nodes", list, { controls: filter, every: 10 }), panel("Who measures", monitors, { every: 60 })],
+    lead: "Score = delivery × configuration. Stake above 100 % saturation earns no additional rewards.",
+    parts: [panel("Bonded nodes", list, { controls: filter, every: 10 }), panel("Network monitors", monitors, { every: 60 })],
   };
 }
 
@@ -41,7 +41,7 @@ async function nodes(ask) {
     ask.list("mixnet").getNymNodesDetailedPaged(),
     roles(ask),
     ask.query("mixnet").getRewardingParams(),
-    Promise.race([measurements(ask), late]).catch((error) => void ask.caveats.add(`No scores and rewards. ${reason(error)}`)),
+    Promise.race([measurements(ask), late]).catch((error) => void ask.caveats.add(`No scores or rewards. ${reason(error)}`)),
   ]);
   return bonded.map((node) => {
     const { node_id: id, node: { host, identity_key }, owner, is_unbonding: leaving } = node.bond_information;
@@ -52,7 +52,7 @@ async function nodes(ask) {
       saturated: Number(stake) / Number(interval.stake_saturation_point),
       scored: measured && (measured.scores[id] ?? { score: null }),
       paid: measured?.paid.get(id),
-      words: [`node ${id}`, host, identity_key, owner, role ? ROLES.get(role) : "not chosen"].join("\n").toLowerCase(),
+      words: [`node ${id}`, host, identity_key, owner, role ? ROLES.get(role) : "not selected"].join("\n").toLowerCase(),
     };
   });
 }
@@ -70,9 +70,9 @@ async function measurements(ask) {
 /** @param {Awaited<ReturnType<typeof nodes>>} rows @param {TableState} state */
 const nodeTable = (rows, state) => table(rows, "No such node is bonded.", [
   { head: "Node", cell: ({ id }) => nodeLink(id), by: ({ id }) => id },
-  { head: "Role", cell: ({ role, leaving }) => [roleBadge(role), leaving && badge("Leaving", "bad")], by: ({ role }) => role ?? "" },
+  { head: "Role", cell: ({ role, leaving }) => [roleBadge(role), leaving && badge("Unbonding", "bad")], by: ({ role }) => role ?? "" },
   { head: "Score", cell: ({ scored }) => scored && score(scored.score), by: ({ scored }) => scored?.score ?? -1 },
-  { head: "Its parts", cell: ({ scored }) => (scored?.score == null ? null : h("span.quiet", `${hundredths(scored.delivery)} × ${hundredths(scored.configuration?.score ?? 0)}`)) },
+  { head: "Delivery × config", cell: ({ scored }) => (scored?.score == null ? null : h("span.quiet", `${hundredths(scored.delivery)} × ${hundredths(scored.configuration?.score ?? 0)}`)) },
   { head: "Stake", cell: ({ stake }) => nym(stake, 0), by: ({ stake }) => Number(stake), figure: true },
   { head: "Saturation", cell: ({ saturated }) => saturation(saturated), by: ({ saturated }) => saturated },
   { head: "Margin", cell: ({ costs }) => percent(costs.profit_margin_percent), by: ({ costs }) => Number(costs.profit_margin_percent), figure: true },
@@ -91,12 +91,12 @@ async function monitors(ask) {
     const last = own[0] && (await ask.api(`v1/scores/reports/${encodeURIComponent(own[0].hash)}`)).body;
     return { address, identity, own, last, named: findings.filter(({ monitor }) => monitor === identity) };
   }));
-  return table(rows, "Nobody.", [
+  return table(rows, "None.", [
     { head: "Monitor", cell: ({ identity }) => short(identity) },
     { head: "Account", cell: ({ address }) => addressLink(address) },
     { head: "Reports", cell: ({ own }) => own.length },
-    { head: "Last one", cell: ({ last }) => last && [`epoch ${last.epoch} `, last.void && badge("void", "warn")] },
-    { head: "Loops that came back", cell: ({ last }) => last?.confidence.loops.join(" of ") },
-    { head: "Named for", cell: ({ named }) => (named.length ? named.map(({ misconduct }) => badge(misconduct.kind, "bad")) : "nothing") },
+    { head: "Last report", cell: ({ last }) => last && [`epoch ${last.epoch} `, last.void && badge("void", "warn")] },
+    { head: "Loop packets returned", cell: ({ last }) => last?.confidence.loops.join(" of ") },
+    { head: "Misconduct", cell: ({ named }) => (named.length ? named.map(({ misconduct }) => badge(misconduct.kind, "bad")) : "none") },
   ]);
 }

@@ -20,7 +20,7 @@ export default () => ({
   parts: [
     panel("Chain", chain, { half: true, every: 2 }),
     panel("Epoch", epoch, { half: true, every: 2 }),
-    panel("A packet's way in this epoch", route, { every: 10 }),
+    panel("Node roles in this epoch", route, { every: 10 }),
     panel("Stake", stake, { half: true, every: 30 }),
     panel("Quorum", quorum, { half: true, every: 30 }),
     panel("Latest transactions", transactions),
@@ -35,7 +35,7 @@ async function chain(ask) {
   return figures(
     ["Height", blockLink(tip.height), ago(tip.time)],
     ["Block time", gaps.length ? `${(gaps[gaps.length >> 1] / 1000).toFixed(1)} s` : "–", `median of ${last.length} blocks`],
-    ["Chain id", tip.chainId],
+    ["Chain ID", tip.chainId],
   );
 }
 
@@ -80,7 +80,7 @@ async function stake(ask) {
 async function quorum(ask) {
   const [{ in_service: keys, ceremony }, sold] = await Promise.all([ask.query("dkg").getKeyGenerations(), ask.query("ecash").getDepositsStatistics()]);
   return figures(
-    ["Key generation", link("quorum", "", keys?.epoch_id ?? "none yet"), ceremony && "a ceremony runs"],
+    ["Key generation", link("quorum", "", keys?.epoch_id ?? "none yet"), ceremony && "ceremony in progress"],
     ["Signers needed", keys ? `${keys.threshold} of ${keys.verified_keys}` : "–"],
     ["Ticketbooks sold", link("tickets", "", count(sold.total_deposits_made))],
   );

@@ -15,24 +15,24 @@ const PROPOSALS = 10;
 /** The steps, and what a signer has done in each. @type {[state: string, title: string, part?: (dealer: DealerProgress & { votes: number }) => string | false][]} */
 const STEPS = [
   ["public_key_submission", "Signers register", () => "registered"],
-  ["dealing_exchange", "They deal shares to each other", ({ complete_dealings: dealt, key_share_submitted }) => (dealt ? `${dealt} dealings` : key_share_submitted && "no dealings are kept")],
-  ["verification_key_submission", "Each publishes its part of the key", (dealer) => dealer.key_share_submitted && "published"],
-  ["verification_key_validation", "They check the parts, and vote", ({ votes }) => votes > 0 && `voted on ${votes}`],
-  ["verification_key_finalization", "The parts are confirmed", (dealer) => dealer.key_share_verified && "confirmed"],
+  ["dealing_exchange", "Signers exchange dealings", ({ complete_dealings: dealt, key_share_submitted }) => (dealt ? `${dealt} dealings` : key_share_submitted && "no dealings stored")],
+  ["verification_key_submission", "Signers publish verification key shares", (dealer) => dealer.key_share_submitted && "published"],
+  ["verification_key_validation", "Signers validate the shares and vote", ({ votes }) => votes > 0 && `voted on ${votes}`],
+  ["verification_key_finalization", "Key shares are finalized", (dealer) => dealer.key_share_verified && "confirmed"],
   ["in_progress", "The key is in service"],
 ];
 
 /** @param {string} epoch @returns {Page} */
 export default function (epoch) {
-  const wanted = epoch ? Number(expect(epoch, NUMBER, "number of a ceremony")) : undefined;
+  const wanted = epoch ? Number(expect(epoch, NUMBER, "ceremony number")) : undefined;
   return {
     title: "Quorum",
-    lead: "The signers hold parts of a key that nobody has whole, and sign ticketbooks with it.",
+    lead: "The signers issue ticketbooks with a threshold key. Each gets one share of it in a distributed key generation (DKG) ceremony.",
     parts: [
       panel("Signers", members, { half: true, every: 30 }),
       panel("Key generations", generations, { half: true, every: 15 }),
       panel("Ceremony", (ask) => ceremony(ask, wanted), { every: 10 }),
-      pagedPanel("Votes", 0, proposals),
+      pagedPanel("Proposals", 0, proposals),
     ],
   };
 }
@@ -48,7 +48,7 @@ async function members(ask) {
   }));
   return table(rows, "None yet.", [
     { head: "Signer", cell: ({ assigned_index }) => assigned_index },
-    { head: "State", cell: ({ status }) => (!status ? badge("No answer", "bad") : status.hasSigningKeys && !status.signerDisabled ? badge("Signs", "good") : badge("Does not sign", "warn")) },
+    { head: "State", cell: ({ status }) => (!status ? badge("Unreachable", "bad") : status.hasSigningKeys && !status.signerDisabled ? badge("Signing", "good") : badge("Not signing", "warn")) },
     { head: "Account", cell: ({ address }) => addressLink(address) },
     { head: "API", cell: ({ announce_address }) => clip(announce_address, 60) },
   ]);
@@ -59,11 +59,11 @@ async function generations(ask) {
   const [all, { retry }] = await Promise.all([ask.list("dkg").getKeyGenerationsHistory(), ask.query("dkg").getKeyGenerations()]);
   return [
     retry && h("p.warn", link("quorum", retry.failed_epoch_id, `Ceremony ${retry.failed_epoch_id}`), " has failed. Next attempt: ", ago(time(retry.not_before))),
-    table(all.reverse(), "No key has been made.", [
+    table(all.reverse(), "No key has been generated.", [
       { head: "From", cell: ({ epoch_id }) => link("quorum", epoch_id, `Ceremony ${epoch_id}`) },
-      { head: "Key", cell: ({ resharing }) => (resharing ? "shared anew" : "new") },
-      { head: "Needs", cell: ({ threshold, verified_keys }) => `${threshold} of ${verified_keys}` },
-      { head: "State", cell: ({ usable_until: end }) => (end ? [badge("Retired", "quiet"), " last use ", ago(time(end))] : badge("In service", "good")) },
+      { head: "Key", cell: ({ resharing }) => (resharing ? "reshared" : "new") },
+      { head: "Threshold", cell: ({ threshold, verified_keys }) => `${threshold} of ${verified_keys}` },
+      { head: "State", cell: ({ usable_until: end }) => (end ? [badge("Retired", "quiet"), " validity ends ", ago(time(end))] : badge("In service", "good")) },
     ]),
   ];
 }
@@ -85,15 +85,15 @@ async function ceremony(ask, wanted) {
   const reached = steps.filter(({ height, part }) => height || (part && dealers.some(part)));
   const neighbours = [epoch_id > 0 && link("quorum", epoch_id - 1, "← Earlier"), epoch_id < latest && link("quorum", epoch_id + 1, "Later →")];
   return [
-    h("div.row", h("h3", `Number ${epoch_id}`), neighbours),
+    h("div.row", h("h3", `DKG epoch ${epoch_id}`), neighbours),
     h("ol.timeline", reached.map(({ title, part, height, began }, at) => {
       const ended = reached[at + 1]?.began;
-      const when = height ? ["Block ", blockLink(height), began && [` · ${date(began)}`, ended && ` · took ${duration(ended - began)}`]] : "The index does not keep when.";
+      const when = height ? ["Block ", blockLink(height), began && [` · ${date(began)}`, ended && ` · took ${duration(ended - began)}`]] : "The transaction index has no time for this phase.";
       const done = part && dealers.map((dealer) => badge(`Signer ${dealer.node_index}: ${part(dealer) || "nothing"}`, part(dealer) ? "good" : "warn"));
       return h("li", h("strong", title), h("span.quiet", when), h("div.row", done));
     })),
-    running?.epoch_id === epoch_id && running.deadline && h("p.info", "It runs. The deadline of this step: ", ago(time(running.deadline))),
-    failure && h("p.bad", "It failed in block ", blockLink(failure.tx.height), `: ${failure.event.reason}`),
+    running?.epoch_id === epoch_id && running.deadline && h("p.info", "In progress. Deadline of this phase: ", ago(time(running.deadline))),
+    failure && h("p.bad", "Failed in block ", blockLink(failure.tx.height), `: ${failure.event.reason}`),
     h("div.row.quiet", dealers.map(({ node_index, dealer }) => h("span", `Signer ${node_index} is `, addressLink(dealer), "."))),
   ];
 }
@@ -120,9 +120,9 @@ async function votersOf(ask, proposal_id) {
 /** @param {Reading} ask @param {number} before */
 async function proposals(ask, before) {
   const { proposals } = await ask.query("multisig").reverseProposals({ limit: PROPOSALS, start_before: before || undefined });
-  const content = table(proposals, "Nothing has been proposed.", [
+  const content = table(proposals, "No proposals.", [
     { head: "Number", cell: ({ id }) => id },
-    { head: "On", cell: ({ title }) => clip(title, 70) },
+    { head: "Title", cell: ({ title }) => clip(title, 70) },
     { head: "Proposed by", cell: ({ proposer }) => addressLink(proposer) },
     { head: "State", cell: ({ status }) => badge(words(status), status === "executed" ? "good" : status === "rejected" ? "bad" : "info") },
   ]);

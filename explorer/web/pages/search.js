@@ -11,15 +11,15 @@ import { table } from "../view/table.js";
 /** @typedef {[page: string, argument: string | number, label: string]} Meaning */
 
 /** @param {string} text @returns {Page} */
-export default (text) => ({ title: "Search", lead: h("code", clip(text, 200)), parts: [panel("Found", (ask) => results(ask, text), { every: 0 })] });
+export default (text) => ({ title: "Search", lead: h("code", clip(text, 200)), parts: [panel("Results", (ask) => results(ask, text), { every: 0 })] });
 
 /** @param {Reading} ask @param {string} text */
 async function results(ask, text) {
   const { hash } = location;
   const found = await meanings(ask, text);
   if (found.length === 1 && hash === location.hash) location.replace(path(found[0][0], found[0][1]));
-  const advice = "Nothing that this node keeps. Try a hash, a height, an address, a name, or a node's number, identity or host.";
-  return table(found, advice, [{ head: "It may mean", cell: (meaning) => link(...meaning) }]);
+  const advice = "No results on this RPC node. Try a hash, a height, an address, a name, or a node's ID, identity or host.";
+  return table(found, advice, [{ head: "Match", cell: (meaning) => link(...meaning) }]);
 }
 
 /** @param {Reading} ask @param {string} text @returns {Promise<Meaning[]>} */

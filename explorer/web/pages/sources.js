@@ -11,7 +11,7 @@ import { facts } from "../view/parts.js";
 /** @returns {Page} */
 export default () => ({
   title: "Sources",
-  lead: "This page has no database. Your browser asks one node of the chain, and a nym-api for scores and spent tickets.",
+  lead: "The explorer has no database. Your browser queries one RPC node, and a nym-api for scores and spent tickets.",
   parts: [settings.problem && h("p.problem", settings.problem), settings.rpc && panel("In use", inUse, { half: true, every: 60 }), choice()],
 });
 
@@ -21,14 +21,14 @@ async function inUse(ask) {
   return [
     facts([
       ["Node", settings.rpc?.href],
-      ["Chain id", tip.chainId],
-      ["Keeps blocks", [blockLink(tip.earliest), " to ", blockLink(tip.height)]],
+      ["Chain ID", tip.chainId],
+      ["Available blocks", [blockLink(tip.earliest), " to ", blockLink(tip.height)]],
       ["nym-api", signer],
       ["Contracts", h("div.row", Object.values(known).map((address) => address && addressLink(address)))],
-      ["They are", settings.contracts.mixnet ? "named by explorer.json or the nym-api" : "the oldest on the chain that call themselves so"],
+      ["Contract addresses", settings.contracts.mixnet ? "configured by explorer.json or the nym-api" : "the oldest on the chain with the expected cw2 names"],
     ]),
-    h("p.quiet", "Blocks and transactions are held against their hashes. Validators' signatures and the state are not checked: ",
-      "a node that lies without contradicting itself is believed. For what matters, ask a node of your own."),
+    h("p.quiet", "Blocks and transactions are checked against their hashes. Validators' signatures and the state are not checked: ",
+      "an RPC node that returns consistent false data is not detected. Use your own node for anything important."),
   ];
 }
 
@@ -40,9 +40,9 @@ function choice() {
     stored.set("api", signer.value);
     location.reload();
   };
-  return h("section.half", h("h2", settings.rpc ? "Ask others" : "Choose a node"), form(use,
-    h("label.field", "A node's RPC", rpc),
-    h("label.field", "A nym-api (optional)", signer),
-    h("p.quiet", "Only those that you trust: they decide what you see. This browser keeps your choice; empty fields mean the site's own."),
-    h("div", h("button.primary", "Use these"))));
+  return h("section.half", h("h2", settings.rpc ? "Change endpoints" : "Choose a node"), form(use,
+    h("label.field", "RPC endpoint", rpc),
+    h("label.field", "nym-api URL (optional)", signer),
+    h("p.quiet", "Use only endpoints that you trust: they control what you see. This browser stores your choice; empty fields use the site's defaults."),
+    h("div", h("button.primary", "Save"))));
 }

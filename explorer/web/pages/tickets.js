@@ -15,9 +15,9 @@ export default () => ({
   parts: [
     panel("Sold", sold, { half: true }),
     panel("Paid", paid, { half: true }),
-    panel("Issued and spent, as one signer keeps it", days, { every: 15 }),
+    panel("Issued and spent, as reported by one signer", days, { every: 15 }),
     pagedPanel("Payments to providers", 1, payments, { half: true }),
-    panel("Caught spending twice", blacklist, { half: true, every: 60 }),
+    panel("Blacklisted for double spending", blacklist, { half: true, every: 60 }),
   ],
 });
 
@@ -28,7 +28,7 @@ async function sold(ask) {
   return figures(
     ["Ticketbooks", count(books), `${count(books * TICKETS_IN_A_BOOK)} tickets`],
     ["Deposited", coins([deposits.total_deposited])],
-    ["Price", coins([price]), "a ticketbook"],
+    ["Price", coins([price]), "per ticketbook"],
   );
 }
 
@@ -38,7 +38,7 @@ async function paid(ask) {
   return figures(
     ["Tickets", count(pool.tickets_paid)],
     ["To providers", coins([pool.total_paid])],
-    ["Left", coins([pool.left]), `for ${count(pool.tickets_payable)} tickets`],
+    ["Remaining", coins([pool.left]), `for ${count(pool.tickets_payable)} tickets`],
   );
 }
 
@@ -48,18 +48,18 @@ async function days(ask) {
   const [{ issued }, { days }] = await Promise.all([ask.api("v1/ecash/issued-ticketbooks-count?per_page=100"), ask.api("v1/ecash/spent-tickets")]);
   const spent = new Map(days.filter((day) => day.shard_entries || day.aggregate_entries).map((day) => [day.spend_date, day]));
   const dates = new Set([...issued.map((books) => books.issuanceDate), ...spent.keys()]);
-  return table([...dates].sort().reverse(), "Nothing in the days that it keeps.", [
+  return table([...dates].sort().reverse(), "No records within the signer's retention period.", [
     { head: "Day", cell: (day) => day },
-    { head: "Ticketbooks it signed", cell: (day) => count(issued.reduce((all, books) => all + (books.issuanceDate === day ? books.count : 0), 0)), figure: true },
-    { head: "Spent tickets it verified", cell: (day) => count(spent.get(day)?.shard_entries ?? "–"), figure: true },
-    { head: "Spent, by the quorum's lists", cell: (day) => count(spent.get(day)?.aggregate_entries ?? "–"), figure: true },
+    { head: "Ticketbooks signed", cell: (day) => count(issued.reduce((all, books) => all + (books.issuanceDate === day ? books.count : 0), 0)), figure: true },
+    { head: "Spent tickets verified", cell: (day) => count(spent.get(day)?.shard_entries ?? "–"), figure: true },
+    { head: "Spent across all signers", cell: (day) => count(spent.get(day)?.aggregate_entries ?? "–"), figure: true },
   ]);
 }
 
 /** @param {Reading} ask @param {number} page */
 async function payments(ask, page) {
   const { found, next } = await events(ask, "ecash", "ticket_payout", {}, page);
-  const content = table(found, "None that the index keeps.", [
+  const content = table(found, "None in the transaction index.", [
     { head: "Provider", cell: ({ event }) => addressLink(event.gateway) },
     { head: "Tickets", cell: ({ event }) => count(event.tickets), figure: true },
     { head: "Amount", cell: ({ event }) => nym(event.amount.replace("unym", "")), figure: true },
@@ -70,9 +70,9 @@ async function payments(ask, page) {
 
 /** @param {Reading} ask */
 async function blacklist(ask) {
-  return table(await ask.list("ecash").getBlacklistPaged(), "Nobody.", [
+  return table(await ask.list("ecash").getBlacklistPaged(), "None.", [
     { head: "Key", cell: ({ public_key }) => short(public_key) },
-    { head: "Vote", cell: ({ info }) => info.proposal_id },
+    { head: "Proposal", cell: ({ info }) => info.proposal_id },
     { head: "Blacklisted in block", cell: ({ info }) => (info.finalized_at_height ? blockLink(info.finalized_at_height) : "only proposed") },
   ]);
 }

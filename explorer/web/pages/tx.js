@@ -17,20 +17,20 @@ const OPEN_MESSAGES = 3;
 export default (hash) => ({
   title: "Transaction",
   lead: h("code", expect(hash, HASH, "hash").toUpperCase()),
-  parts: [panel("What it did", (ask) => transaction(ask, hash), { every: 0 })],
+  parts: [panel("Details", (ask) => transaction(ask, hash), { every: 0 })],
 });
 
 /** @param {Reading} ask @param {string} hash */
 async function transaction(ask, hash) {
   const tx = await byHash(ask, hash);
   const { time, txs } = (await block(ask, tx.height).catch(absent)) ?? {};
-  if (!txs) ask.caveats.add("The node does not show the block that it names for this transaction.");
+  if (!txs) ask.caveats.add("The node did not return the block that it reports for this transaction.");
   else if (!txs.some((bytes) => hex(sha256(bytes)) === tx.hash)) throw contradiction(`it puts this transaction into block ${tx.height}, which does not have it`);
   const events = tx.outcome?.events ?? [];
   return [
     Boolean(tx.outcome?.code) && h("pre.bad", `Error ${tx.outcome?.code}: ${tx.outcome?.log}`),
     facts([
-      ["Outcome", outcomeBadge(tx)],
+      ["Result", outcomeBadge(tx)],
       ["Block", [blockLink(tx.height), time && [" · ", date(time), ", ", ago(time)]]],
       ["Fee", coins(tx.fee)],
       ["Gas", `${count(tx.outcome?.gas_used ?? 0)} used of ${count(tx.gas)}`],

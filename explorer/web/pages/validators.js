@@ -16,7 +16,7 @@ const FOR_THE_BLOCK = 2;
 export default function () {
   /** @type {TableState} */
   const order = {};
-  return { title: "Validators", parts: [panel("Power and signatures", (ask) => validators(ask, order), { every: 120 })] };
+  return { title: "Validators", parts: [panel("Voting power and signatures", (ask) => validators(ask, order), { every: 120 })] };
 }
 
 /** @param {Reading} ask @param {TableState} order */
@@ -32,11 +32,11 @@ async function validators(ask, order) {
     table(rows, "None.", [
       { head: "Validator", cell: ({ address, moniker }) => [short(address), " ", clip(moniker ?? "", 40)], by: ({ moniker }) => moniker ?? "" },
       { head: "State", cell: ({ power, jailed }) => (jailed ? badge("Jailed", "bad") : power ? badge("Active", "good") : badge("Inactive", "quiet")) },
-      { head: "Power", cell: ({ power }) => percent(power / whole), by: ({ power }) => power },
+      { head: "Voting power", cell: ({ power }) => percent(power / whole), by: ({ power }) => power },
       { head: "Signed", cell: ({ missed }) => `${heights.length - missed.length} of ${heights.length}`, by: ({ missed }) => -missed.length },
-      { head: "Not signed", cell: ({ missed }) => (missed.length ? folded("Heights", () => h("div.row", missed.map(blockLink))) : "none") },
+      { head: "Missed", cell: ({ missed }) => (missed.length ? folded("Heights", () => h("div.row", missed.map(blockLink))) : "none") },
     ], order),
-    h("p.quiet", `Counted are signatures for the ${heights.length} blocks before ${count(tip.height)}, whether the validator was active then or not.`),
+    h("p.quiet", `Signatures are counted over the ${heights.length} blocks before ${count(tip.height)}, whether the validator was active then or not.`),
   ];
 }
 

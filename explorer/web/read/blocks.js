@@ -29,10 +29,10 @@ const latest = remembered(500, async () => {
   highest = Math.max(highest, height);
   if (isLocal(block.chainId)) ahead = Math.max(ahead, block.time - Date.now());
   let doubt = "";
-  if (height + SLACK < highest) doubt = `The node has gone back from height ${highest}. If the chain was started anew, load this page again.`;
-  else if (said.catching_up) doubt = "The node is still catching up: what it says is of the past.";
+  if (height + SLACK < highest) doubt = `The node has gone back from height ${highest}. If the chain was reset, reload this page.`;
+  else if (said.catching_up) doubt = "The node is still catching up: its data is out of date.";
   else if (!isLocal(block.chainId) && Date.now() - block.time > STALE_MINUTES * 60_000) {
-    doubt = `The node's last block is more than ${STALE_MINUTES} minutes old: it is behind, or the chain stands still.`;
+    doubt = `The node's last block is more than ${STALE_MINUTES} minutes old: it is behind, or the chain has halted.`;
   }
   return { ...block, earliest: Number(said.earliest_block_height) || 1, doubt };
 });
@@ -66,7 +66,7 @@ export async function block(ask, height) {
 /** @param {any} header @param {string} hash @param {number} height */
 function checked(header, hash, height) {
   if (Number(header.height) !== height) throw contradiction(`asked for block ${height}, it shows block ${Number(header.height)}`);
-  if (headerHash(header) !== hash) throw contradiction(`block ${height} does not have the hash that it is given`);
+  if (headerHash(header) !== hash) throw contradiction(`block ${height} does not have the hash that the node reports`);
   const [chainId, proposer, appHash] = [header.chain_id, header.proposer_address, header.app_hash].map(String);
   return { height, hash, time: Date.parse(header.time), chainId, proposer, appHash };
 }

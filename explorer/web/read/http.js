@@ -9,7 +9,7 @@ export class Refusal extends Error {}
 /** @param {unknown} error */
 export const reason = (error) =>
   error instanceof TypeError || error instanceof SyntaxError || error instanceof RangeError
-    ? `An answer is not what it should be (${error.message.slice(0, 200)}).`
+    ? `Unexpected response (${error.message.slice(0, 200)}).`
     : String(error instanceof Error ? error.message : error).slice(0, 600);
 
 /** For `catch`, where a refusal means "there is none". A node that is away means no such thing. @param {unknown} error */
@@ -39,7 +39,7 @@ export async function fetchJson(url, body) {
 
 /** @param {URL} url @param {unknown} body */
 async function exchange(url, body) {
-  const away = () => Promise.reject(new Error(`${url.host} does not answer, or does not let pages of other sites ask (CORS).`));
+  const away = () => Promise.reject(new Error(`${url.host} does not answer, or does not allow cross-origin requests (CORS).`));
   // Without a content type the browser needs no request beforehand.
   const post = body ? { method: "POST", body: JSON.stringify(body) } : {};
   const response = await fetch(url, { ...post, signal: AbortSignal.timeout(PATIENCE_MS) }).catch(away);

@@ -28,14 +28,14 @@ export class Reading {
     if (!settings.rpc) throw new Error("Choose a node under Sources.");
     const { result, error } = await fetchJson(settings.rpc, { jsonrpc: "2.0", id: 1, method, params });
     this.note(source);
-    if (error) throw new Refusal(`The node says: ${error.data || error.message}`);
+    if (error) throw new Refusal(`RPC error: ${error.data || error.message}`);
     return result;
   }
 
   /** A query of a module. @param {string} path @param {Fields} request @param {string} source */
   async module(path, request, source) {
     const { response } = await this.rpc("abci_query", { path, data: hex(encode(request)) }, source);
-    if (response.code) throw new Refusal(`The chain says: ${response.log}`);
+    if (response.code) throw new Refusal(`Chain error: ${response.log}`);
     this.height = Math.min(this.height, Number(response.height) || Infinity);
     return new Message(fromBase64(response.value ?? ""));
   }
@@ -142,7 +142,7 @@ export const api = remembered(30_000, async () => {
   for (const url of urls.slice(0, 5)) {
     if (await fetchJson(new URL("v1/ecash/signer-status", url)).catch(() => false)) return url;
   }
-  throw new Error("No signer answers: name a nym-api under Sources.");
+  throw new Error("No signer answers: set a nym-api under Sources.");
 });
 
 /** An object whose method `getState` asks `get_state`. @param {(query: string, fields: object) => unknown} ask @returns {any} */

@@ -5,7 +5,7 @@ import { absent } from "./http.js";
 import { Message } from "./protobuf.js";
 import { addressOf, contracts } from "./reading.js";
 
-const INDEX = "index of transactions";
+const INDEX = "transaction index";
 const PER_PAGE = 12;
 
 /** @param {Uint8Array} bytes @param {number} height @param {Outcome} [outcome] missing where the node has not kept it */

@@ -33,7 +33,7 @@ export function coins(list) {
 export function parseNym(typed) {
   const [, whole = "0", places = ""] = typed.trim().match(/^(\d{1,15})(?:\.(\d{1,6}))?$/) ?? [];
   const amount = BigInt(whole + places.padEnd(6, "0"));
-  if (!amount) throw new Error("Write an amount above zero such as 1000 or 12.5, with at most six places and no commas.");
+  if (!amount) throw new Error("Enter a positive amount such as 1000 or 12.5, with at most six decimal places and no commas.");
   return amount;
 }
 

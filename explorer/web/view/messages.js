@@ -65,10 +65,10 @@ export function action({ type, value }) {
 }
 
 /** @param {Transaction} tx */
-export const outcomeBadge = ({ outcome }) => (!outcome ? badge("Not kept", "quiet") : outcome.code ? badge("Failed", "bad") : badge("Done", "good"));
+export const outcomeBadge = ({ outcome }) => (!outcome ? badge("Unavailable", "quiet") : outcome.code ? badge("Failed", "bad") : badge("Success", "good"));
 
 /** @param {Transaction[]} txs */
-export function transactionTable(txs, empty = "None that this node keeps.") {
+export function transactionTable(txs, empty = "No transactions found on this RPC node.") {
   /** @param {number} field @returns {(tx: Transaction) => Content} */
   const party = (field) => ({ messages: [first] }) =>
     first && Object.values(FIELDS[first.type] ?? {})[field - 1] === address && (field === 1 || [EXECUTE, SEND].includes(first.type))
@@ -76,10 +76,10 @@ export function transactionTable(txs, empty = "None that this node keeps.") {
       : undefined;
   return table(txs, empty, [
     { head: "Transaction", cell: ({ hash }) => txLink(hash) },
-    { head: "What", cell: ({ messages: [first, ...more] }) => (first ? [action(first), more.length > 0 && h("span.quiet", ` and ${more.length} more`)] : "unreadable") },
+    { head: "Action", cell: ({ messages: [first, ...more] }) => (first ? [action(first), more.length > 0 && h("span.quiet", ` and ${more.length} more`)] : "unreadable") },
     { head: "From", cell: party(1) },
     { head: "To", cell: party(2) },
-    { head: "Outcome", cell: outcomeBadge },
+    { head: "Result", cell: outcomeBadge },
     { head: "Block", cell: ({ height }) => blockLink(height), figure: true },
   ]);
 }

@@ -38,7 +38,7 @@ export function panel(title, load, { every = 5, half, controls } = {}) {
       if (mine !== last) return;
       const words = reason(error);
       failure = { words, repeated: !problem.hidden && words === failure.words ? Math.min(failure.repeated + 1, RETRY_SECONDS.length - 1) : 0 };
-      fill(problem, words, body.hasChildNodes() && " Below is what was read before.").hidden = false;
+      fill(problem, words, body.hasChildNodes() && " Showing the last data received.").hidden = false;
     }
     mine.took = Date.now() - mine.began;
     section.ariaBusy = "false";

@@ -28,7 +28,7 @@ export function folded(summary, content) {
 }
 
 /** @param {Role | undefined} role */
-export const roleBadge = (role) => (role ? badge(ROLES.get(role), role === "stb" ? "warn" : role.endsWith("g") ? "info" : "good") : badge("Not chosen", "quiet"));
+export const roleBadge = (role) => (role ? badge(ROLES.get(role), role === "stb" ? "warn" : role.endsWith("g") ? "info" : "good") : badge("Not selected", "quiet"));
 
 /** @param {number | null | undefined} value */
 export const hundredths = (value) => (value == null ? "–" : (value / 100).toFixed(2));

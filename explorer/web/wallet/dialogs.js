@@ -33,22 +33,22 @@ export const openWallet = () => withWallet("Wallet", async (own) => [
 export function delegate(node_id, saturation) {
   const amount = input({ inputmode: "decimal", required: "" });
   offer(`Delegate to node ${node_id}`, { delegate: { node_id } }, [
-    h("p", "The stake joins the node when this epoch ends, and earns from the next one on."),
-    saturation >= 1 && h("p.warn", "This node is saturated: more stake only spreads its reward thinner."),
+    h("p", "The delegation takes effect when this epoch ends, and earns rewards from the next epoch."),
+    saturation >= 1 && h("p.warn", "This node is saturated: more stake lowers the reward per token."),
     h("label.field", "Amount in NYM", amount),
   ], () => [{ amount: String(parseNym(amount.value)), denom: "unym" }]);
 }
 
 /** @param {number} node_id */
 export const claim = (node_id) =>
-  offer(`Claim from node ${node_id}`, { withdraw_delegator_reward: { node_id } }, h("p", "What you have earned goes to your balance. The delegation stays."));
+  offer(`Claim from node ${node_id}`, { withdraw_delegator_reward: { node_id } }, h("p", "Your rewards go to your balance. The delegation stays."));
 
 /** @param {number} node_id */
 export const undelegate = (node_id) =>
-  offer(`Undelegate from node ${node_id}`, { undelegate: { node_id } }, h("p", "The stake and what it has earned come back when this epoch ends."));
+  offer(`Undelegate from node ${node_id}`, { undelegate: { node_id } }, h("p", "The stake and its rewards are returned when this epoch ends."));
 
 export const claimAsOperator = () =>
-  offer("Claim from your node", { withdraw_operator_reward: {} }, h("p", "What you have earned goes to your balance. The pledge stays."));
+  offer("Claim from your node", { withdraw_operator_reward: {} }, h("p", "Your rewards go to your balance. The pledge stays."));
 
 /** @param {string} title @param {MixnetMessage} message @param {Content} explanation @param {() => Coin[]} funds */
 function offer(title, message, explanation, funds = () => []) {
@@ -92,7 +92,7 @@ function withWallet(title, content) {
     });
     return [
       button("Connect Keplr", connect(keplr), "button.primary"),
-      isLocal(chainId) && [button("Use a play key", connect(fundedPlayKey)), h("p.quiet", "A play key gets test money, and is gone when this page is closed or loaded again.")],
+      isLocal(chainId) && [button("Use a test key", connect(fundedPlayKey)), h("p.quiet", "A test key is funded with test tokens, and is discarded when you close or reload this page.")],
       h("p.quiet", "This page never asks for a mnemonic."),
     ];
   });

@@ -7,7 +7,7 @@ import { settings } from "../read/settings.js";
 /** @param {string} chainId @returns {Promise<Signer>} */
 export async function keplr(chainId) {
   const wallet = window.keplr;
-  if (!wallet) throw new Error("This browser has no Keplr: install the extension, and load this page again.");
+  if (!wallet) throw new Error("This browser has no Keplr: install the extension, and reload this page.");
   // nyxlet describes itself. A chain of value is one that the wallet has to know by itself.
   const described = isLocal(chainId) && (await fetchJson(new URL("keplr.json", settings.rpc)).catch(() => undefined));
   if (described && described.chainId === chainId) await wallet.experimentalSuggestChain(described);

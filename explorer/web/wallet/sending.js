@@ -18,7 +18,7 @@ const PATIENCE_MS = 60_000;
 export class Unsettled extends Error {
   /** @param {string} hash */
   constructor(hash) {
-    super("The node has not said what became of the transaction. It may still take effect: look before you send it again.");
+    super("The result of the transaction is unknown. It may still take effect: check before you send it again.");
     this.hash = hash;
   }
 }
@@ -31,7 +31,7 @@ export class Unsettled extends Error {
 export async function payee(chainId) {
   if (isLocal(chainId)) return addressOf("mixnet");
   if (settings.payee) return settings.payee;
-  throw new Error("Nothing is signed here: this site does not name the mixnet contract in its explorer.json, and the chain's id is not a localnet's (nyx-local-… or nyxlet-…).");
+  throw new Error("Signing is disabled: this site's explorer.json does not set the mixnet contract, and the chain ID is not a localnet's (nyx-local-… or nyxlet-…).");
 }
 
 /** @param {Signer & { chainId: string }} signer @param {MixnetMessage} msg @param {Coin[]} funds @returns {Promise<Transaction>} */
@@ -57,7 +57,7 @@ export async function send({ address: sender, publicKey, chainId, sign }, msg, f
   });
   const trial = await ask.module("/cosmos.tx.v1beta1.Service/Simulate", { 2: assemble({ signed: draft, signature: new Uint8Array(64) }) }, "trial");
   const gas = Math.ceil(Number(trial.one(1).number(2)) * GAS_MARGIN);
-  if (gas > MOST_GAS) throw new Error(`The node asks for ${gas} gas, far more than this takes: choose another under Sources.`);
+  if (gas > MOST_GAS) throw new Error(`The node asks for ${gas} gas, far more than this transaction needs: choose another under Sources.`);
   return deliver(ask, assemble(await sign({ ...draft, fee: feeFor(gas) })));
 }
 
@@ -69,10 +69,10 @@ async function deliver(ask, bytes) {
   const hash = hex(sha256(bytes));
   // Where the answer is lost, the transaction may have arrived all the same.
   const checked = await ask.rpc("broadcast_tx_sync", { tx: base64(bytes) }, "mempool").catch(() => undefined);
-  if (checked?.code) throw new Error(`The chain says: ${checked.log}`);
+  if (checked?.code) throw new Error(`Chain error: ${checked.log}`);
   for (const end = Date.now() + PATIENCE_MS; Date.now() < end; ) {
     const tx = await byHash(ask, hash).catch(() => undefined);
-    if (tx?.outcome?.code) throw new Error(`It failed, and only its fee is paid: ${tx.outcome.log}`);
+    if (tx?.outcome?.code) throw new Error(`The transaction failed, and only its fee was paid: ${tx.outcome.log}`);
     if (tx) return tx;
     await new Promise((resolve) => setTimeout(resolve, 500));
   }

@@ -73,7 +73,7 @@ export class Sender {
 /** A contract at its address. */
 export class Contract<Query> {
   constructor(readonly chain: Querier, readonly address: string) {
-    if (!address) throw new Error("the contract's address is missing: it stands in the network's env file");
+    if (!address) throw new Error("the contract's address is missing: find it in the network's env file");
   }
 
   protected ask<Answer>(query: Query): Promise<Answer> {
@@ -91,7 +91,7 @@ export async function* items<Member extends string, Cursor, Item>(
     const page = await ask(after);
     const next = page.start_next_after;
     if (next != null && JSON.stringify(next) === JSON.stringify(after)) {
-      throw new Error(`the list does not get past ${JSON.stringify(after)}: ask another endpoint`);
+      throw new Error(`pagination does not advance past ${JSON.stringify(after)}: use another endpoint`);
     }
     yield* page[member];
     if (next == null) return;

@@ -1,4 +1,4 @@
-// What a web developer meets: the README's programs with what npm installs today, and the example page in a browser.
+// What a web developer meets: the manual's programs with what npm installs today, and the example page in a browser.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -53,8 +53,8 @@ test("a page lists the nodes and delegates with a key in memory", async (t) => {
   assert.deepEqual(await waitingDelegations(mixnet, addresses["user-2"]), [[3, "10000000"], [5, "10000000"]]);
 });
 
-test("the README's walk lists the nodes", (t) => {
-  const [program, walk] = ["ts", "console"].map((language) => block("README.md", "A web page of your own", language));
+test("the manual's example lists the nodes", (t) => {
+  const [program, walk] = ["ts", "console"].map((language) => block("docs/chain.md", "Query from TypeScript", language));
   assertCompiles(`declare const process: { env: Record<string, string | undefined> };\n${program}`);
   const cwd = join(besideRepository(t), "explorer");
   mkdirSync(cwd);
@@ -63,12 +63,13 @@ test("the README's walk lists the nodes", (t) => {
   assert.ok(said.endsWith(bonds.map(({ node_id, node }) => `${node_id} ${node.host} ${node.identity_key}\n`).join("")), said);
 });
 
-test("the README's contract from CosmJS runs", (t) => {
-  const program = block("README.md", "A contract from CosmJS", "js");
+test("the manual's contract from CosmJS runs", (t) => {
+  const program = block("docs/chain.md", "Deploy a contract with CosmJS", "js");
   const cwd = join(besideRepository(t), "nym");
+  symlinkSync(join(repository, "target/contracts/cw4_group.wasm"), join(cwd, "cw4_group.wasm"));
   writeFileSync(join(cwd, "contract.mjs"), program.replace("http://127.0.0.1:26657", endpoints.rpc));
   run("bash", ["-ec", `npm init -y; ${program.match(/npm install .*/)}`], { cwd });
-  assert.equal(run("node", ["contract.mjs"], { cwd, env: { ...process.env, MNEMONIC: mnemonics["user-1"] } }), "{ weight: 2 }\n");
+  assert.equal(run("node", ["contract.mjs"], { cwd, env: { ...process.env, MNEMONIC: mnemonics["user-1"] } }), "{ weight: 1 }\n");
 });
 
 test("the package's own README compiles", () => {

@@ -40,7 +40,7 @@ test("an amount is exact or refused", () => {
 
 test("an endpoint that repeats a page is not asked for ever", async () => {
   const stuck = { queryContractSmart: async () => ({ delegations: [], start_next_after: [1, "n1"] }) };
-  await assert.rejects(collect(new Mixnet.QueryClient(stuck, "n1").list.getAllDelegations()), /does not get past/);
+  await assert.rejects(collect(new Mixnet.QueryClient(stuck, "n1").list.getAllDelegations()), /does not advance past/);
 });
 
 test("a schema of an unknown kind stops the generator", () => {
