@@ -98,7 +98,9 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             match self.resume(purchase, progress).await {
                 Ok(Some(book)) => return Ok(book),
                 Ok(None) => {}
-                Err(error @ TicketbookError::SecondRequest(_)) => tracing::warn!(%error, "a purchase stays unfinished"),
+                Err(error @ TicketbookError::SecondRequest(_)) => {
+                    tracing::warn!(%error, "a purchase remains unfinished")
+                }
                 Err(error) => return Err(error),
             }
         }

@@ -17,7 +17,7 @@ pub enum TicketbookError {
     #[error(transparent)]
     Chain(#[from] ClientError),
     /// The database file cannot be made or protected.
-    #[error("cannot use {} as a store of ticketbooks: {reason}", path.display())]
+    #[error("cannot use {} as a ticketbook store: {reason}", path.display())]
     File {
         /// The file.
         path: PathBuf,
@@ -25,7 +25,7 @@ pub enum TicketbookError {
         reason: io::Error,
     },
     /// The database does not do what it is asked.
-    #[error("the store of ticketbooks failed to {action}: {reason}")]
+    #[error("the ticketbook store failed to {action}: {reason}")]
     Database {
         /// What was to be done.
         action: &'static str,
@@ -33,7 +33,9 @@ pub enum TicketbookError {
         reason: sqlx::Error,
     },
     /// A database of a later version.
-    #[error("the store has version {found}, this program knows {known}: use a newer program")]
+    #[error(
+        "the ticketbook store has format version {found}, and this release reads up to version {known}: install a newer release"
+    )]
     StoreVersion {
         /// Version of the file.
         found: i64,
@@ -42,11 +44,11 @@ pub enum TicketbookError {
     },
     /// A database of the published client, which may still be using it.
     #[error(
-        "the store is the published client's: name another file, or let a client of this release take it over for good, as `nym-client socks5 ecash import-ticket-book` does"
+        "the store belongs to the upstream client: choose another file, or convert it permanently by opening it with a client of this release, for example with `nym-client socks5 ecash import-ticket-book`"
     )]
     PublishedStore,
     /// A row that this program cannot have written.
-    #[error("the store holds an unusable {what}: {reason}; restore the file from a copy")]
+    #[error("the store holds an unusable {what}: {reason}; restore the file from a backup")]
     Corrupt {
         /// What the row should hold.
         what: &'static str,
@@ -54,7 +56,7 @@ pub enum TicketbookError {
         reason: String,
     },
     /// Another program took over the purchase.
-    #[error("another program that uses the same store is at this purchase: let it finish, then run this again")]
+    #[error("another program that uses the same store is working on this purchase: let it finish, then run this again")]
     TakenOver,
     /// The chain names no keys to buy with.
     #[error("the quorum has no keys in service yet: wait for its first key generation to finish")]
@@ -64,7 +66,7 @@ pub enum TicketbookError {
     BrokenGeneration(KeyGenerationError),
     /// The chain's key differs from a stored one of the same number.
     #[error(
-        "the stored master key of epoch {epoch_id} is not the chain's: the store belongs to another network, name another file"
+        "the stored master key of epoch {epoch_id} is not the chain's: the store belongs to another network; choose another file"
     )]
     OtherNetwork {
         /// The epoch.
@@ -72,12 +74,12 @@ pub enum TicketbookError {
     },
     /// The user's key is on the blacklist.
     #[error(
-        "the quorum has blacklisted this client's key for double spending: it issues nothing to it any more; nothing was paid"
+        "the quorum has blacklisted this client's key for double spending: it can no longer buy ticketbooks; nothing was paid"
     )]
     Blacklisted,
     /// A deposit may or may not have been made.
     #[error(
-        "it is not known yet whether the deposit was made ({reason}): it can come until the chain has made block {last_block}; everything is stored, run this command or the recovery again after that; nothing is paid twice"
+        "it is not known yet whether the deposit was made ({reason}): it can be included up to block {last_block}; everything is stored, run this command or the recovery again after that; nothing is paid twice"
     )]
     DepositUncertain {
         /// Why it is not known.
@@ -87,7 +89,7 @@ pub enum TicketbookError {
     },
     /// Something failed after the deposit was made.
     #[error(
-        "deposit {deposit_id} is made, its ticketbook is not there yet ({reason}); everything is stored, run this command or the recovery again; nothing is paid twice"
+        "deposit {deposit_id} was made, but its ticketbook has not been issued yet ({reason}); everything is stored, run this command or the recovery again; nothing is paid twice"
     )]
     AfterDeposit {
         /// The deposit.
@@ -107,7 +109,7 @@ pub enum TicketbookError {
     },
     /// The deposit was made and too few signers answered.
     #[error(
-        "{have} of {asked} shares are there, {needed} are needed; deposit {deposit_id} and the request are stored, recover the ticketbook later: {}",
+        "{have} of {asked} shares were received, {needed} are needed; deposit {deposit_id} and the request are stored, recover the ticketbook later: {}",
         listed(refused)
     )]
     NotEnoughShares {
@@ -123,12 +125,10 @@ pub enum TicketbookError {
         refused: Vec<(String, String)>,
     },
     /// The same of a deposit's second request.
-    #[error(
-        "{0}; signers may have signed an earlier request for that deposit, so it does not keep another one from being made"
-    )]
+    #[error("{0}; signers may have signed an earlier request for that deposit, so it does not block a new purchase")]
     SecondRequest(Box<TicketbookError>),
     /// No API gave usable public signatures.
-    #[error("no API gives the {what} of epoch {epoch_id}: {}", listed(tried))]
+    #[error("no API returned the {what} of epoch {epoch_id}: {}", listed(tried))]
     Unavailable {
         /// What was asked for.
         what: &'static str,
@@ -149,7 +149,7 @@ pub enum TicketbookError {
     },
     /// Too few usable tickets.
     #[error(
-        "{wanted} {ticket_type} tickets are wanted, the store has {left} that are not spent or expired: buy a ticketbook"
+        "{wanted} {ticket_type} tickets are needed, but the store has {left} that are not spent or expired: buy a ticketbook"
     )]
     NoTickets {
         /// What they pay for.
@@ -170,7 +170,7 @@ pub enum TicketbookError {
         next: u64,
     },
     /// An expired ticketbook.
-    #[error("the ticketbook expired on {expired}: its tickets can be spent no more")]
+    #[error("the ticketbook expired on {expired}: its tickets can no longer be spent")]
     Expired {
         /// Its last day.
         expired: EcashDay,
@@ -179,7 +179,7 @@ pub enum TicketbookError {
     #[error("the store holds this ticketbook already: importing it twice would spend its tickets twice")]
     AlreadyHeld,
     /// A file that is not what it should be.
-    #[error("this is no {what}: {reason}")]
+    #[error("invalid {what}: {reason}")]
     Import {
         /// What it should be.
         what: &'static str,

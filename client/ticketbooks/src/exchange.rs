@@ -179,7 +179,7 @@ fn part(mut book: IssuedTicketBook, tickets: Tickets, today: EcashDay) -> Result
     let first = tickets.start.max(book.spent_tickets);
     if tickets.end > TICKETBOOK_SIZE || first >= tickets.end {
         return Err(refused(format!(
-            "tickets {} to {} are wanted, it has {} to {TICKETBOOK_SIZE} (the last not included)",
+            "tickets {} to {} were requested, but it has {} to {TICKETBOOK_SIZE} (end exclusive)",
             tickets.start, tickets.end, book.spent_tickets
         )));
     }

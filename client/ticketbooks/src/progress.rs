@@ -61,10 +61,10 @@ impl std::fmt::Display for Progress {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Resuming { ticket_type, deposit_id: Some(deposit_id) } => {
-                write!(f, "going on with the {ticket_type} ticketbook of deposit {deposit_id}")
+                write!(f, "resuming the {ticket_type} ticketbook of deposit {deposit_id}")
             }
             Self::Resuming { ticket_type, deposit_id: None } => {
-                write!(f, "going on with an interrupted purchase of a {ticket_type} ticketbook")
+                write!(f, "resuming an interrupted purchase of a {ticket_type} ticketbook")
             }
             Self::PublicDataReady { epoch_id } => write!(f, "public signatures of epoch {epoch_id} are verified"),
             Self::Depositing { price } => write!(f, "depositing {price}"),

@@ -85,7 +85,7 @@ impl Store {
                 let payment = built.remove(0);
                 // The ticket is counted, so this payment is all that is left of it.
                 if let Err(error) = self.keep_by_index(reservation.held.id, provider, &payment).await {
-                    tracing::warn!("the payment with ticket {index} cannot be shown a second time: {error}");
+                    tracing::warn!("cannot save the payment with ticket {index} for resending: {error}");
                 }
                 Ok(payment)
             }

@@ -23,7 +23,7 @@ use nym_ecash::EcashDay;
 use parking_lot::Mutex;
 pub use purchases::{Purchase, SentDeposit, Stage};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
-use sqlx::{ConnectOptions, Row, SqliteConnection, SqlitePool};
+use sqlx::{ConnectOptions, Connection, Row, SqliteConnection, SqlitePool};
 
 use crate::public_data::PublicData;
 use crate::{Result, TicketbookError};
@@ -151,6 +151,9 @@ impl Store {
 
     async fn in_file(path: &Path, may_take_over: bool) -> Result<Self> {
         protect(path).map_err(|reason| TicketbookError::File { path: path.into(), reason })?;
+        if let Some(found) = stored_version(path).await {
+            check_version(found)?;
+        }
         let options = SqliteConnectOptions::new()
             .filename(path)
             .journal_mode(SqliteJournalMode::Wal)
@@ -194,7 +197,7 @@ impl Store {
         // The last connection does the same when it ends, but several that end at once leave it to each other.
         let brought = sqlx::raw_sql("PRAGMA wal_checkpoint(TRUNCATE)").execute(&self.pool).await;
         if let Err(reason) = brought {
-            tracing::warn!("the journal of a store of ticketbooks stays beside it: {reason}");
+            tracing::warn!("cannot checkpoint the ticketbook store; keep its -wal file with it: {reason}");
         }
         self.pool.close().await;
     }
@@ -209,14 +212,12 @@ impl Store {
     }
 
     async fn prepare_tables(&self, may_take_over: bool) -> Result<()> {
-        let failed = || TicketbookError::database("make its tables");
+        let failed = || TicketbookError::database("create or migrate its tables");
         // The lock is taken before the version is read, so that two programs do not both bring the tables up to date.
         let mut change = self.pool.begin_with("BEGIN IMMEDIATE").await.map_err(failed())?;
         let row = sqlx::query("PRAGMA user_version").fetch_one(&mut *change).await.map_err(failed())?;
         let found: i64 = row.try_get(0).map_err(failed())?;
-        if found > VERSION {
-            return Err(TicketbookError::StoreVersion { found, known: VERSION });
-        }
+        check_version(found)?;
         let is_published = published::is_there(&mut change).await?;
         if is_published && !may_take_over {
             return Err(TicketbookError::PublishedStore);
@@ -239,6 +240,26 @@ impl Store {
     }
 }
 
+/// Reads the version without changing the database. A writable connection would set the journal mode, and checkpoint when it
+/// closes. Failures are left to that connection, which reads the version again under its lock.
+async fn stored_version(path: &Path) -> Option<i64> {
+    // Unless the file is opened as immutable, even a reader creates the write-ahead log.
+    let has_log = path.canonicalize().ok().is_some_and(|file| {
+        let mut log = file.into_os_string();
+        log.push("-wal");
+        Path::new(&log).exists()
+    });
+    let options = SqliteConnectOptions::new().filename(path).read_only(true).immutable(!has_log).busy_timeout(BUSY);
+    let mut connection = options.connect().await.ok()?;
+    let version = sqlx::query_scalar("PRAGMA user_version").fetch_one(&mut connection).await;
+    connection.close().await.ok()?;
+    version.ok()
+}
+
+fn check_version(found: i64) -> Result<()> {
+    if found > VERSION { Err(TicketbookError::StoreVersion { found, known: VERSION }) } else { Ok(()) }
+}
+
 /// The file exists afterwards and only its owner can read it; SQLite gives its companions the same mode.
 ///
 /// A file that is there is not opened: closing it would give up the locks of all connections that this process has to it. Another
@@ -255,7 +276,7 @@ fn protect(path: &Path) -> std::io::Result<()> {
         use std::os::unix::fs::PermissionsExt;
         let found = std::fs::metadata(path)?;
         if found.is_file() && found.permissions().mode() & 0o077 != 0 {
-            tracing::warn!("others could read {}: its mode is 0600 now", path.display());
+            tracing::warn!("{} was readable by other users: changed its mode to 0600", path.display());
             std::fs::set_permissions(path, PermissionsExt::from_mode(0o600))?;
         }
     }

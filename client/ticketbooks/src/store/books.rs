@@ -54,7 +54,7 @@ impl Store {
     /// # Errors
     /// [`TicketbookError::AlreadyHeld`] for any other that is there: its counter must not start anew.
     pub async fn insert(&self, book: &IssuedTicketBook, end: u64) -> Result<()> {
-        let failed = || TicketbookError::database("keep a ticketbook");
+        let failed = || TicketbookError::database("save a ticketbook");
         let mut connection = self.pool.acquire().await.map_err(failed())?;
         if insert(&mut connection, book, end).await? { Ok(()) } else { Err(TicketbookError::AlreadyHeld) }
     }
@@ -178,7 +178,7 @@ impl Store {
             .bind(integer(held.used))
             .execute(&self.pool)
             .await
-            .map_err(TicketbookError::database("hand a ticketbook over"))?;
+            .map_err(TicketbookError::database("mark a ticketbook as exported"))?;
         if done.rows_affected() == 1 { Ok(()) } else { Err(TicketbookError::TakenOver) }
     }
 
@@ -188,7 +188,7 @@ impl Store {
     /// # Errors
     /// When the database fails.
     pub async fn remove_expired(&self, last_block: Block) -> Result<u64> {
-        let failed = || TicketbookError::database("remove what is expired");
+        let failed = || TicketbookError::database("remove expired data");
         let today = EcashDay::containing(last_block.time.cast_signed())?;
         let midnight = i64::from(today.timestamp());
         let mut change = self.pool.begin_with("BEGIN IMMEDIATE").await.map_err(failed())?;
@@ -226,7 +226,7 @@ pub(super) async fn insert(connection: &mut SqliteConnection, book: &IssuedTicke
     .bind(integer(book.spent_tickets.min(TICKETBOOK_SIZE)))
     .execute(connection)
     .await
-    .map_err(TicketbookError::database("keep a ticketbook"))?;
+    .map_err(TicketbookError::database("save a ticketbook"))?;
     Ok(inserted.rows_affected() == 1)
 }
 

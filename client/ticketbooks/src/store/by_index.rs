@@ -51,7 +51,7 @@ impl Store {
             .bind(payment.data.to_bytes())
             .execute(&self.pool)
             .await
-            .map_err(TicketbookError::database("keep a payment"))?;
+            .map_err(TicketbookError::database("save a payment"))?;
         Ok(())
     }
 }

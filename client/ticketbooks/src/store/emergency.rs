@@ -20,7 +20,7 @@ impl Store {
     pub async fn keep_emergency(&self, kind: &str, content: &[u8], expiry: Option<i64>) -> Result<()> {
         let query = sqlx::query("INSERT OR IGNORE INTO emergency_credential (kind, content, expiry) VALUES (?, ?, ?)");
         let kept = query.bind(kind).bind(content).bind(expiry).execute(&self.pool).await;
-        kept.map(drop).map_err(TicketbookError::database("keep an emergency credential"))
+        kept.map(drop).map_err(TicketbookError::database("save an emergency credential"))
     }
 
     /// The latest of a kind that has not expired.

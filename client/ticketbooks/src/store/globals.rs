@@ -32,7 +32,7 @@ impl Store {
         .bind(i64::from(packed.revision))
         .execute(&self.pool)
         .await
-        .map_err(TicketbookError::database("keep a master key"))?;
+        .map_err(TicketbookError::database("save a master key"))?;
         match self.master_key(key.epoch_id).await? {
             Some(stored) if stored == *key => Ok(()),
             _ => Err(TicketbookError::OtherNetwork { epoch_id: key.epoch_id }),
@@ -68,7 +68,7 @@ impl Store {
         .bind(i64::from(verified))
         .execute(&self.pool)
         .await
-        .map_err(TicketbookError::database("keep coin-index signatures"))?;
+        .map_err(TicketbookError::database("save coin-index signatures"))?;
         Ok(())
     }
 
@@ -104,7 +104,7 @@ impl Store {
         .bind(i64::from(verified))
         .execute(&self.pool)
         .await
-        .map_err(TicketbookError::database("keep expiration-date signatures"))?;
+        .map_err(TicketbookError::database("save expiration-date signatures"))?;
         Ok(())
     }
 

@@ -74,9 +74,7 @@ pub(super) async fn take_over(file: &mut SqliteConnection) -> Result<()> {
         if let Some((book, end)) = readable(ticketbook(&row))
             && !books::insert(file, &book, end).await?
         {
-            tracing::warn!(
-                "the published client had a ticketbook twice: only the tickets behind the higher count are spent"
-            );
+            tracing::warn!("the upstream client stored a ticketbook twice: using the higher count of spent tickets");
         }
     }
     for row in sqlx::query(PURCHASES).fetch_all(&mut *file).await.map_err(failed())? {
@@ -87,7 +85,7 @@ pub(super) async fn take_over(file: &mut SqliteConnection) -> Result<()> {
             paid.bind(pending.deposit_id).bind(id).execute(&mut *file).await.map_err(failed())?;
         }
     }
-    tracing::warn!("the published client's store of tickets is taken over: that client cannot use it any more");
+    tracing::warn!("converted the upstream client's ticketbook store: that client can no longer use it");
     Ok(())
 }
 
@@ -100,7 +98,7 @@ fn ticketbook(row: &SqliteRow) -> Result<(IssuedTicketBook, u64)> {
 
 /// One bad row does not keep the others from being used.
 fn readable<T>(read: Result<T>) -> Option<T> {
-    read.inspect_err(|error| tracing::warn!(%error, "a row of the published client is left where it is")).ok()
+    read.inspect_err(|error| tracing::warn!(%error, "skipped an unreadable row of the upstream client's store")).ok()
 }
 
 async fn has(file: &mut SqliteConnection, table: &str, column: &str) -> Result<bool> {
@@ -109,5 +107,5 @@ async fn has(file: &mut SqliteConnection, table: &str, column: &str) -> Result<b
 }
 
 fn failed() -> impl FnOnce(sqlx::Error) -> TicketbookError {
-    TicketbookError::database("take over the file of a published client")
+    TicketbookError::database("convert the upstream client's database")
 }

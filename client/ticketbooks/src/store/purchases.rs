@@ -172,7 +172,7 @@ impl Store {
     pub async fn paid(&self, id: i64, deposit_id: u32) -> Result<()> {
         let change =
             sqlx::query("UPDATE purchase SET deposit_id = ? WHERE id = ?").bind(i64::from(deposit_id)).bind(id);
-        self.change_one(change, "keep a deposit").await
+        self.change_one(change, "save a deposit").await
     }
 
     /// Replaces the request of a purchase by one with a later date, and drops what signers answered to the old one.
@@ -226,7 +226,7 @@ impl Store {
             .bind(share.to_bytes().as_slice())
             .execute(&self.pool)
             .await
-            .map_err(TicketbookError::database("keep a share"))?;
+            .map_err(TicketbookError::database("save a share"))?;
         Ok(())
     }
 
@@ -286,12 +286,12 @@ impl Store {
         self.drop_where("DELETE FROM purchase WHERE deposit_id = ?", deposit_id).await
     }
 
-    async fn drop_where(&self, statement: &'static str, id: i64) -> Result<()> {
+    pub(crate) async fn drop_where(&self, statement: &'static str, id: i64) -> Result<()> {
         let dropped = sqlx::query(statement).bind(id).execute(&self.pool).await;
         dropped.map(drop).map_err(TicketbookError::database("drop a purchase"))
     }
 
-    async fn change_one<'q>(
+    pub(crate) async fn change_one<'q>(
         &self,
         change: sqlx::query::Query<'q, sqlx::Sqlite, sqlx::sqlite::SqliteArguments<'q>>,
         action: &'static str,
@@ -315,7 +315,7 @@ pub(super) async fn insert(file: impl SqliteExecutor<'_>, purchase: &Purchase) -
     .bind(Zeroizing::new(purchase.info.to_bytes()).as_slice())
     .execute(file)
     .await
-    .map_err(TicketbookError::database("keep a purchase"))?;
+    .map_err(TicketbookError::database("save a purchase"))?;
     Ok(inserted.last_insert_rowid())
 }
 

@@ -32,7 +32,7 @@ impl Store {
             .bind(payment.as_slice())
             .execute(&self.pool)
             .await
-            .map_err(TicketbookError::database("keep a payment"))?;
+            .map_err(TicketbookError::database("save a payment"))?;
         Ok(payment)
     }
 

@@ -11,5 +11,6 @@ mod published;
 mod purchases;
 mod purse;
 mod quorum;
+mod released;
 mod reported_issues;
 mod spending;
