@@ -12,7 +12,7 @@ use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
 #[tokio::main]
 async fn main() -> Result<()> {
     nym_network_defaults::setup_env(Some(env::var("NYM_ENV_PATH").context("set NYM_ENV_PATH to an env file")?));
-    let mnemonic = env::var("MNEMONIC").context("set MNEMONIC to the words of the account that pays")?;
+    let mnemonic = env::var("MNEMONIC").context("set MNEMONIC to the mnemonic of the account that pays")?;
     let paths = StoragePaths::new_from_dir(env::args().nth(1).context("name a folder for the tickets")?)?;
 
     let client = MixnetClientBuilder::new_with_default_storage(paths).await?.enable_credentials_mode().build()?;

@@ -99,7 +99,7 @@ impl ClientPool {
                 connecting.spawn(async move {
                     let connected = client.connect_to_mixnet().await;
                     if let Err(error) = &connected {
-                        tracing::warn!(%error, "a client for the pool does not connect");
+                        tracing::warn!(%error, "a pooled client failed to connect");
                         sleep(rest).await;
                     }
                     connected.ok()

@@ -25,13 +25,13 @@ pub(crate) type GatewayResult<T> = Result<T, GatewayClientError>;
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// No nym-api is named that could tell of packet routers.
-    #[error("the network's description names no nym-api, or one by no URL: set its `nym_api_urls`")]
+    #[error("the network configuration has no valid nym-api URL: set `nym_api_urls`")]
     NoNymAPIUrl,
     /// No gateway has a packet router.
-    #[error("the network lists no IP packet router: name one by its address")]
+    #[error("the network lists no IP packet router: specify one by its address")]
     NoGatewayAvailable,
     /// Tickets without the mode in which a client spends them.
-    #[error("this client pays with no tickets: build it with `enable_credentials_mode()`")]
+    #[error("credentials mode is disabled for this client: build it with `enable_credentials_mode()`")]
     DisabledCredentialsMode,
     /// For `?` in programs that return this error.
     #[error(transparent)]
@@ -43,19 +43,19 @@ pub enum Error {
         source: Box<TicketbookError>,
     },
     /// The store of ticketbooks cannot be used.
-    #[error("the client's ticketbooks: {source}")]
+    #[error("cannot use the client's ticketbooks: {source}")]
     CredentialStorageError {
         /// Why not.
         source: Box<dyn std::error::Error + Send + Sync>,
     },
     /// The network's description does not lead to its chain.
-    #[error("tickets are bought on the chain, and the network's description does not lead there: {0}")]
+    #[error("buying tickets requires the chain, which the network configuration does not describe correctly: {0}")]
     BadValidatorDetails(#[source] Box<nyxd_client::ClientError>),
     /// The words of an account are none.
     #[error("the mnemonic is not valid: give 12 or 24 English BIP-39 words")]
     InvalidMnemonic(#[from] bip39::Error),
     /// A file where the folder for a client's files should be.
-    #[error("{} is a file: name the folder that keeps the client's files", .0.display())]
+    #[error("{} is a file: specify a folder for the client's data", .0.display())]
     ExpectedDirectory(PathBuf),
     /// The client's keys cannot be used.
     #[error("{source}")]
@@ -64,7 +64,7 @@ pub enum Error {
         source: Box<dyn std::error::Error + Send + Sync>,
     },
     /// Reply blocks cannot be stored.
-    #[error("the store of reply blocks: {source}")]
+    #[error("cannot use the reply block store: {source}")]
     ReplyStorageError {
         /// Why not.
         source: Box<dyn std::error::Error + Send + Sync>,
@@ -73,10 +73,10 @@ pub enum Error {
     #[error("{} holds another key: move it away, or choose another folder", .0.display())]
     DontOverwrite(PathBuf),
     /// A gateway without an address for clients.
-    #[error("the gateway names no address for clients: choose another one")]
+    #[error("the gateway announces no address for clients: choose another one")]
     GatewayWithUnknownEndpoint,
     /// `setup_gateway` for the second time.
-    #[error("this client has its gateway already: connect it")]
+    #[error("this client already has a gateway: connect it")]
     ReregisteringGatewayNotSupported,
     /// The network, the gateway or a message: most failures of connecting and sending.
     #[error(transparent)]
@@ -94,7 +94,7 @@ pub enum Error {
     #[error(transparent)]
     Ed25519RecoveryError(#[from] Ed25519RecoveryError),
     /// Never returned; programs may name it.
-    #[error("a key of a gateway is there already")]
+    #[error("a gateway key already exists")]
     DontOverwriteGatewayKey(PathBuf),
     /// Never returned; programs may name it.
     #[error("there is no gateway to store")]
@@ -103,31 +103,31 @@ pub enum Error {
     #[error("the client is not registered")]
     FailedToTransitionToRegisteredState,
     /// Never returned; programs may name it.
-    #[error("no key is agreed on with the gateway")]
+    #[error("there is no shared key with the gateway")]
     NoGatewayKeySet,
     /// Never returned; programs may name it.
     #[error("the voucher cannot be read")]
     InvalidVoucherBlob,
     /// Never returned; programs may name it.
-    #[error("the client cannot begin with streams")]
+    #[error("the client cannot enter stream mode")]
     StreamInitFailure,
     /// Never returned; programs may name it.
-    #[error("the packet router answers with something else: {0:?}")]
+    #[error("unexpected response from the packet router: {0:?}")]
     UnexpectedResponseType(IpPacketResponseData),
     /// Never returned; programs may name it.
     #[error("the SOCKS5 proxy has not started")]
     Socks5NotStarted,
     /// Never returned; programs may name it.
-    #[error("the registry of tasks cannot be used")]
+    #[error("the task registry cannot be used")]
     RegistryAccess(std::convert::Infallible),
     /// For programs that return this error and use `?` on their own input and output.
     #[error(transparent)]
     IoError(#[from] std::io::Error),
     /// The client is not there any more.
-    #[error("the client has ended: it was disconnected, or its gateway stayed away for too long")]
+    #[error("the client has stopped: it was disconnected, or its gateway was unreachable for too long")]
     MessageSendingFailure,
     /// Messages and streams do not go together.
-    #[error("this client has streams: from then on they are all that it sends and receives")]
+    #[error("this client is in stream mode: it can no longer send or receive individual messages")]
     StreamModeActive,
     /// A proxy without its settings, or these without a proxy.
     #[error("`socks5_config(…)` and `connect_to_mixnet_via_socks5()` go together: call both or neither")]
@@ -151,13 +151,13 @@ pub enum Error {
     #[error("{0}")]
     IPRMessageVersionCheckFailed(String),
     /// The client below a tunnel has ended.
-    #[error("the tunnel's client of the mixnet has ended: build a new tunnel")]
+    #[error("the tunnel's mixnet client has stopped: build a new tunnel")]
     IPRClientStreamClosed,
     /// A tunnel is used after its end.
     #[error("the tunnel has ended: build a new one")]
     IprStreamClientNotConnected,
     /// A second listener.
-    #[error("this client has a listener already: it takes all streams")]
+    #[error("this client already has a listener, which accepts all streams")]
     ListenerAlreadyTaken,
     /// Something that this SDK does not do.
     #[error("{details}")]

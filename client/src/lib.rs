@@ -1,8 +1,8 @@
 //! A client of the mixnet: it sends messages that nobody can follow, and is answered without saying who it is.
 //!
 //! Names and behaviour are those of the published SDK (`docs/protocol/clients-and-exit.md` 2), so that programs written for
-//! it compile; section numbers of packets and gateways are those of `docs/protocol/data-plane.md`. Every public item
-//! is listed in `client/README.md`.
+//! it compile; section numbers of packets and gateways are those of `docs/protocol/data-plane.md`. The guide is
+//! `docs/sdk.md`.
 //!
 //! A program that writes to itself. The network is the one of the environment ([`mixnet::MixnetClientBuilder`] takes
 //! another); none is chosen silently.

@@ -24,7 +24,7 @@ pub struct ShutdownDropGuard(DropGuard);
 
 /// A task was ended by the token.
 #[derive(Debug, thiserror::Error)]
-#[error("the task was ended before it was done")]
+#[error("the task was cancelled before it finished")]
 pub struct Cancelled;
 
 impl ShutdownToken {
@@ -36,7 +36,7 @@ impl ShutdownToken {
     /// Writes into the log; nobody else hears of it.
     #[deprecated = "log it yourself"]
     pub fn send_status_msg(&self, status: Box<dyn std::fmt::Display + Send + Sync>) {
-        tracing::warn!(%status, "a task tells its state");
+        tracing::warn!(%status, "task status");
     }
 
     /// The same token as tokio's.

@@ -52,17 +52,17 @@ pub struct Found {
 #[derive(Debug, thiserror::Error)]
 #[allow(missing_docs, reason = "the messages say it")]
 pub enum AskingError {
-    #[error("'{0}' is neither a name nor an address of the public internet")]
+    #[error("'{0}' is neither a hostname nor a public IP address")]
     Host(String),
     #[error("{url} does not answer: {reason}")]
     Silent { url: String, reason: String },
-    #[error("{url} answers more than {limit} bytes")]
+    #[error("{url} returned more than {limit} bytes")]
     TooLong { url: String, limit: usize },
-    #[error("{url} answers something that cannot be read: {reason}")]
+    #[error("{url} returned an unreadable response: {reason}")]
     Unreadable { url: String, reason: String },
-    #[error("what it says is not signed by the identity that it is bonded with")]
+    #[error("its description is not signed by its bonded identity key")]
     Forged,
-    #[error("it names no address, or one that is not of the public internet: {0:?}")]
+    #[error("it announces no address, or one that is not public: {0:?}")]
     Addresses(Vec<IpAddr>),
     #[error("it does not answer within {} s", PATIENCE.as_secs())]
     Slow,
@@ -265,7 +265,7 @@ impl Resolve for Resolver {
             let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
             let allowed: Vec<SocketAddr> = found.filter(|found| is_allowed(found.ip(), is_local)).collect();
             if allowed.is_empty() {
-                return Err("the name has no address of the public internet".into());
+                return Err("the hostname has no public IP address".into());
             }
             let allowed: Addrs = Box::new(allowed.into_iter());
             Ok(allowed)

@@ -77,7 +77,7 @@ impl Descriptions {
                 self.said.insert(node_id, (said.clone(), new));
             }
             Ok(_) => {}
-            Err(error) => tracing::debug!(node_id, %error, "a node's description does not count"),
+            Err(error) => tracing::debug!(node_id, %error, "rejected a node's description"),
         }
     }
 
@@ -111,7 +111,7 @@ impl Descriptions {
                     if self.has_key(&node_id, rotation) { REST } else { Duration::ZERO }
                 }
                 Err(error) => {
-                    tracing::debug!(node_id, %error, "a node does not describe itself");
+                    tracing::debug!(node_id, %error, "cannot fetch a node's description");
                     // One that was just restarting shall not be without packets for minutes.
                     if self.has_failed(node_id, rotation) { SHORT_REST } else { Duration::ZERO }
                 }

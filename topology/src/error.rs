@@ -4,36 +4,36 @@
 #[derive(Debug, thiserror::Error)]
 pub enum TopologyError {
     /// Nobody can be asked.
-    #[error("the network's description names neither a nym-api nor an endpoint of the chain: set one of them")]
+    #[error("the network configuration has neither a nym-api nor a chain endpoint: set one of them")]
     NoSource,
     /// No nym-api answers, in a network without the chain.
     #[error(transparent)]
     Api(#[from] nym_api_requests::ClientError),
     /// A nym-api that knows no network.
-    #[error("{0} knows no nodes")]
+    #[error("{0} lists no nodes")]
     Empty(String),
     /// A nym-api that lags behind the others.
-    #[error("{0} is in another epoch than others: ask again")]
+    #[error("{0} reports a different epoch than the others: try again")]
     OtherEpoch(String),
     /// The chain does not answer, and nothing was verified before.
-    #[error("the chain does not tell of nodes: {0}")]
+    #[error("cannot read the nodes from the chain: {0}")]
     Chain(#[from] nyxd_client::ClientError),
     /// It answers too slowly.
-    #[error("the chain has not told of all nodes within {0:?}: name a faster endpoint")]
+    #[error("the chain did not list all nodes within {0:?}: use a faster endpoint")]
     Slow(std::time::Duration),
     /// The network has no name service.
-    #[error("the network's description lacks the chain or its name service: set NAME_SERVICE_CONTRACT_ADDRESS")]
+    #[error("the network configuration lacks the chain or its name service: set NAME_SERVICE_CONTRACT_ADDRESS")]
     NoNames,
     /// The name may be among those that were not read.
-    #[error("only the oldest {0} names could be read in time: use the address, which `nym-cli name resolve` tells")]
+    #[error("only the oldest {0} names could be read in time: use the address, which `nym-cli name resolve` prints")]
     TooManyNames(usize),
     /// Whoever silences the other endpoints could lead a name anywhere.
     #[error(
-        "only one of the chain's endpoints answers, and a name needs two: try again, or name only one that you trust"
+        "only one of the chain's endpoints answers, and resolving a name needs two: try again, or configure a single trusted endpoint"
     )]
     Unconfirmed,
     /// Whom to believe?
-    #[error("the endpoints of the chain do not say the same ({0}): one of them lies or lags behind, name others")]
+    #[error("the chain endpoints disagree ({0}): one is dishonest or out of date; configure others")]
     Disagreement(String),
 }
 

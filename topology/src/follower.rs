@@ -156,11 +156,11 @@ impl Follower {
                     Ok(topology) => {
                         let confirmation = topology.status.confirmation;
                         if trusted.replace(confirmation) != Some(confirmation) {
-                            tracing::info!(nodes = topology.nodes.len(), status = %topology.status, "the network is known");
+                            tracing::info!(nodes = topology.nodes.len(), status = %topology.status, "loaded the topology");
                         }
                         tell(topology);
                     }
-                    Err(error) => tracing::warn!(%error, "the network cannot be followed at the moment"),
+                    Err(error) => tracing::warn!(%error, "cannot update the topology"),
                 }
             }
             tokio::time::sleep(self.pause).await;
@@ -181,7 +181,7 @@ impl Follower {
                 if std::mem::take(&mut self.is_fresh) {
                     let reason =
                         answer.map_or_else(|error| error.to_string(), |_| "only one endpoint answers".to_owned());
-                    tracing::warn!(reason, "the chain is out of reach: what was last verified serves on");
+                    tracing::warn!(reason, "the chain is unreachable: using the last verified topology");
                 }
                 false
             }
@@ -198,7 +198,7 @@ impl Follower {
                     Err(error) if self.known.is_none() => return Err(error),
                     Err(error) => {
                         self.is_fresh = false;
-                        tracing::warn!(%error, "the chain is out of reach: what was last verified serves on");
+                        tracing::warn!(%error, "the chain is unreachable: using the last verified topology");
                     }
                 }
                 let topology = self.describe(&lists).await?;
@@ -222,7 +222,7 @@ impl Follower {
         if self.is_fresh {
             self.known = Some(new);
         } else {
-            tracing::warn!("only one endpoint of the chain answers: what two have said serves on");
+            tracing::warn!("only one chain endpoint answers: using the last topology that two confirmed");
         }
     }
 
@@ -346,7 +346,7 @@ async fn announced(apis: &[NymApiClient]) -> Vec<Vec<AnnouncedNode>> {
 async fn announced_by(api: &NymApiClient) -> Vec<AnnouncedNode> {
     let nodes = api.announced_nodes().await;
     nodes.unwrap_or_else(|error| {
-        tracing::debug!(%error, "a nym-api does not pass on what nodes say");
+        tracing::debug!(%error, "cannot fetch node descriptions from a nym-api");
         Vec::new()
     })
 }

@@ -17,6 +17,9 @@ use crate::topology::now;
 /// otherwise decide who is there.
 const TRUSTED: Duration = Duration::from_secs(6 * 3600);
 
+/// Format version of the file. A file without one has version 1.
+const VERSION: u32 = 1;
+
 /// What the chain has said.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Known {
@@ -36,6 +39,7 @@ impl Known {
 /// Everything, as it is stored. Nobody else writes it, but signatures are checked again all the same.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Stored {
+    version: Option<u32>,
     /// Of another network's file nothing is used.
     contract: String,
     pub(crate) known: Known,
@@ -44,7 +48,7 @@ pub(crate) struct Stored {
 
 impl Stored {
     pub(crate) fn new(contract: &str, known: Known, said: BTreeMap<NodeId, SignedDescription>) -> Self {
-        Self { contract: contract.to_owned(), known, said }
+        Self { version: Some(VERSION), contract: contract.to_owned(), known, said }
     }
 
     /// The file's content, if it is one of this network. A damaged one is as good as none.
@@ -56,6 +60,10 @@ impl Stored {
                 return None;
             }
         };
+        if is_newer(&text) {
+            tracing::warn!(file = %file.display(), "a newer release wrote the topology cache: it is neither used nor updated");
+            return None;
+        }
         match serde_json::from_slice::<Self>(&text) {
             Ok(stored) => Some(stored).filter(|stored| stored.contract == contract),
             Err(error) => {
@@ -68,11 +76,59 @@ impl Stored {
     /// Replaces the file, on a thread that may wait for the disk.
     pub(crate) async fn store(self, file: PathBuf) {
         let write = move || -> Result<(), FileError> {
+            if read(&file).ok().flatten().is_some_and(|text| is_newer(&text)) {
+                return Ok(());
+            }
             let text = serde_json::to_vec(&self).expect("it is a plain structure");
             write_private(&file, &text)
         };
         if let Ok(Err(error)) = tokio::task::spawn_blocking(write).await {
-            tracing::warn!(%error, "the topology is not kept for the next start");
+            tracing::warn!(%error, "cannot save the topology cache");
         }
+    }
+}
+
+fn is_newer(text: &[u8]) -> bool {
+    #[derive(Deserialize)]
+    struct Versioned {
+        version: u32,
+    }
+    serde_json::from_slice(text).is_ok_and(|Versioned { version }| version > VERSION)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use std::fs;
+
+    use super::*;
+
+    const CONTRACT: &str = "n10tf7wcu0a84d3a5fl6waqeuy6w959tj5a3udf76mvuvxau0qaqzs9wh5ms";
+
+    fn released() -> Stored {
+        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/96829f30/topology.json");
+        Stored::load(file.as_ref(), CONTRACT).unwrap()
+    }
+
+    #[test]
+    fn the_released_cache_loads() {
+        let Stored { known: Known { registry, .. }, said, .. } = released();
+        assert_eq!((registry.bonds.len(), registry.roles.len(), said.len()), (6, 6, 6));
+        assert_eq!(registry.bonds[&6].identity_key, "5hcT6jtrsad6pYcof7ReKqsq12yy2sLDv9wCni1rsLrn");
+    }
+
+    #[tokio::test]
+    async fn a_cache_newer_than_released_is_neither_used_nor_replaced() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("topology.json");
+        Stored::new(CONTRACT, released().known, released().said).store(file.clone()).await;
+        assert_eq!(Stored::load(&file, CONTRACT).unwrap().version, Some(VERSION));
+
+        Stored { version: Some(VERSION + 1), ..released() }.store(file.clone()).await;
+        let newer = fs::read(&file).unwrap();
+        assert!(Stored::load(&file, CONTRACT).is_none());
+        released().store(file.clone()).await;
+        assert_eq!(fs::read(&file).unwrap(), newer);
     }
 }

@@ -112,13 +112,13 @@ pub enum NymTopologyError {
     #[error("a layer has no described node for the route: add one")]
     NoMixnodesAvailable,
     /// The end of a route is not described.
-    #[error("the topology has no node {node_identity}: add it, or name another")]
+    #[error("the topology has no node {node_identity}: add it, or choose another")]
     NonExistentNode {
         /// Which.
         node_identity: Box<ed25519::PublicKey>,
     },
     /// The end of a route mixes.
-    #[error("{node_identity} mixes in this epoch: end the route at another node, or ignore the roles")]
+    #[error("{node_identity} is a mixnode in this epoch: end the route at another node, or ignore the roles")]
     InvalidEgressRole {
         /// Which.
         node_identity: Box<ed25519::PublicKey>,
@@ -127,7 +127,7 @@ pub enum NymTopologyError {
     #[error("node {0} lacks an address or a key: leave it out")]
     UnusableNode(u32),
     /// No topology has come.
-    #[error("no usable topology has come in time")]
+    #[error("timed out waiting for a usable topology")]
     TimedOutWaitingForTopology,
 }
 

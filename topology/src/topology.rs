@@ -124,10 +124,10 @@ impl Status {
 impl fmt::Display for Status {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let who = match self.confirmation {
-            Confirmation::Program => "as the program says",
-            Confirmation::NymApi => "as a nym-api says, which nothing has verified",
-            Confirmation::OneEndpoint => "as one endpoint of the chain says, which no other has confirmed",
-            Confirmation::TwoEndpoints => "as two endpoints of the chain say",
+            Confirmation::Program => "provided by the application",
+            Confirmation::NymApi => "from a nym-api, unverified",
+            Confirmation::OneEndpoint => "from one chain endpoint, unconfirmed",
+            Confirmation::TwoEndpoints => "confirmed by two chain endpoints",
         };
         write!(formatter, "epoch {}, {who}, {} s ago", self.epoch, self.age().as_secs())
     }

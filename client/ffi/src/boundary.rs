@@ -102,7 +102,7 @@ pub fn null(name: &str) -> Error {
 }
 
 fn defect() -> Error {
-    Error::Failed("a defect of the library has ended this call: please report what standard error says".to_owned())
+    Error::Failed("internal error in the library: please report it with the output on standard error".to_owned())
 }
 
 /// Rust programs ignore SIGPIPE; a C program would die when a peer closes a connection that is being written to.

@@ -168,7 +168,7 @@ unsafe extern "C" fn nym_proxy_start_client(
         let server = unsafe { text("server", server) }?;
         let listen = unsafe { text("listen", listen) }?;
         let close_timeout = Duration::from_secs(close_timeout_seconds.into());
-        let reserve = reserve.try_into().map_err(|_| Error::argument("reserve", "255 clients are the most"))?;
+        let reserve = reserve.try_into().map_err(|_| Error::argument("reserve", "the maximum is 255 clients"))?;
         *proxy = run(Proxy::start_client(options, server, listen, close_timeout, reserve))?;
         Ok(())
     })

@@ -76,7 +76,7 @@ impl Client {
 
     pub async fn accept(self: Arc<Self>) -> Result<u64> {
         let mut listener = self.listener.lock().await;
-        let listener = listener.as_mut().ok_or_else(|| Error::argument("client", "let it listen first"))?;
+        let listener = listener.as_mut().ok_or_else(|| Error::argument("client", "start listening first"))?;
         listener.accept().await.map(Stream::open).ok_or(Error::Ended)
     }
 

@@ -6,11 +6,11 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub enum Error {
     #[error("{0}")]
     BadArgument(String),
-    #[error("the handle is closed, or is none of this kind")]
+    #[error("the handle is closed, or has the wrong type")]
     Closed,
-    #[error("the client has ended: its gateway stayed away for too long; close it and connect again")]
+    #[error("the client has stopped: its gateway was unreachable for too long; close it and connect again")]
     Ended,
-    #[error("nothing has come in time")]
+    #[error("timed out")]
     Timeout,
     #[error("{0}")]
     Failed(String),

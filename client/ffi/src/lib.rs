@@ -1,4 +1,4 @@
-//! The client of the mixnet as a C library. `include/nym.h` documents the calls, `README.md` the languages above them.
+//! The client of the mixnet as a C library. `include/nym.h` documents the calls, `docs/sdk.md` the languages above them.
 //!
 //! Only `calls`, `published` and `boundary` see pointers. What they call is safe code that runs on the library's own threads.
 

@@ -36,7 +36,7 @@ impl Options {
         };
         network.map(|network| network.details).map_err(|error| match error {
             NetworkError::NotChosen => Error::argument(
-                "no network is named",
+                "no network is configured",
                 "give the option envFile or network, or put the variables of an env file into the environment",
             ),
             error => Error::argument("options", error),

@@ -37,7 +37,7 @@ extern "C" fn init_ephemeral() -> c_int {
     code(NOT_CONNECTED, || {
         let mut client = THE_CLIENT.lock();
         if client.is_some() {
-            return Err(Error::Failed("there is a client already: nym_client_connect makes more".to_owned()));
+            return Err(Error::Failed("a client already exists: use nym_client_connect to create more".to_owned()));
         }
         *client = Some(run(Client::connect(Options::default()))?);
         Ok(())

@@ -16,7 +16,7 @@ pub enum IprResponseError {
     NoVersionByte,
     #[error("the packet router answers in version {received}, not {expected}: choose another one")]
     VersionMismatch { expected: u8, received: u8 },
-    #[error("the packet router answers something else than was asked: {0:?}")]
+    #[error("unexpected response from the packet router: {0:?}")]
     UnexpectedResponse(IpPacketResponseData),
     #[error("the packet router gives no addresses ({0}): choose another one")]
     ConnectDenied(ConnectFailureReason),

@@ -119,7 +119,8 @@ impl Config {
     pub fn traffic(&self) -> Result<DebugConfig> {
         let mut settings = json!(DebugConfig::default());
         replace(&mut settings, json!(self.debug), "debug")?;
-        let mut config = DebugConfig::deserialize(settings).map_err(|error| Error::value("the table debug", error))?;
+        let mut config =
+            DebugConfig::deserialize(settings).map_err(|error| Error::value("the [debug] table", error))?;
         config.traffic.disable_main_poisson_packet_distribution |= self.client.no_cover;
         config.cover_traffic.disable_loop_cover_traffic_stream |= self.client.no_cover;
         Ok(config)

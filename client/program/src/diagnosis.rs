@@ -21,10 +21,10 @@ use crate::setup::{Connection, Setup, base58};
 
 #[derive(Args)]
 pub struct Diagnose {
-    /// The exit's address or name [default: a random one of the network]
+    /// Address or name of the exit [default: a random exit]
     #[arg(short, long, value_name = "ADDRESS")]
     provider: Option<String>,
-    /// How long each answer is waited for
+    /// Timeout for each response
     #[arg(long, default_value = "10s", value_name = "DURATION", value_parser = humantime::parse_duration)]
     timeout: Duration,
     #[command(flatten)]
@@ -63,9 +63,10 @@ impl Diagnosis {
 
     async fn chain(&mut self, chain: Option<&ChainSource>) {
         let Some(chain) = chain else {
-            return self
-                .report
-                .skipped(Stage::Chain, "the network names no mixnet contract, so its nym-apis are believed");
+            return self.report.skipped(
+                Stage::Chain,
+                "no mixnet contract is configured, so the nym-apis are trusted without verification",
+            );
         };
         let asked = chain.endpoints.iter().map(async |url| {
             let alone = ChainSource { endpoints: vec![url.clone()], ..chain.clone() };
@@ -78,7 +79,7 @@ impl Diagnosis {
 
     async fn nym_apis(&mut self, urls: &[Url]) {
         if urls.is_empty() {
-            return self.report.skipped(Stage::NymApi, "the network names none, so each node is asked itself");
+            return self.report.skipped(Stage::NymApi, "none is configured, so each node is queried directly");
         }
         let asked = urls.iter().map(async |url| {
             let list = async { self.follower(Sources { nym_apis: vec![url.clone()], chain: None })?.read().await };
@@ -99,10 +100,12 @@ impl Diagnosis {
             Ok(Some((address, Question::Ping.ask(&mut client, address, self.patience).await)))
         };
         let outcome = match ping.await {
-            Ok(None) => return self.report.skipped(Stage::Exit, "the network lists none: name one with --provider"),
+            Ok(None) => {
+                return self.report.skipped(Stage::Exit, "the network lists no exit: specify one with --provider");
+            }
             Ok(Some((address, Ok(answer)))) => Ok(format!("{address} {}", answer.text())),
             Ok(Some((address, Err(error)))) => Err(format!("{address}: {}", sentence(&error))),
-            Err(Error::Connection(error)) => Err(format!("no client to ask it with: {error}")),
+            Err(Error::Connection(error)) => Err(format!("cannot start a client to query it: {error}")),
             Err(error) => Err(sentence(&error)),
         };
         self.report.tried(Stage::Exit, vec![outcome]);

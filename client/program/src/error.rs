@@ -17,20 +17,20 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub enum Error {
     #[error("{0}")]
     Usage(&'static str),
-    #[error("no network is named: give its env file with -c, or --network mainnet")]
+    #[error("no network is configured: pass its env file with -c, or --network mainnet")]
     NoNetwork,
     #[error("{what} cannot be used: {reason}")]
     Value { what: String, reason: String },
-    #[error("there is no client in {}: make it with `init`, or run one without --id", .0.display())]
+    #[error("there is no client in {}: create it with `init`, or run one without --id", .0.display())]
     NoClient(PathBuf),
     #[error("this client is not registered with {0}: use `add-gateway --set-active`")]
     NotRegistered(String),
-    #[error("cannot listen on {address}: {reason}; choose another port, or 0 for any that is free")]
+    #[error("cannot listen on {address}: {reason}; choose another port, or 0 for any free port")]
     Listen { address: String, reason: io::Error },
     #[error("{0}; `nym-client diagnose` says where a connection fails")]
     Connection(nym_sdk::Error),
     #[error(
-        "the exit has not answered within {0:?}: check that its address is a network requester's, not a packet router's or a proxy server's, or take another one"
+        "the exit has not answered within {0:?}: check that its address is a network requester's, not a packet router's or a proxy server's, or choose another exit"
     )]
     Silent(Duration),
     #[error("{0}")]
@@ -74,6 +74,11 @@ impl Error {
             Self::Connection(_) | Self::Topology(_) | Self::Silent(_) => Exit::Node,
             Self::Value { .. } | Self::Settings(_) | Self::File(_) | Self::Tickets(_) => Exit::Input,
             Self::Client(Sdk::ClientCoreError(Core::UnknownRecipient { .. })) => Exit::Input,
+            Self::Client(Sdk::ClientCoreError(Core::File(error)))
+                if error.source.kind() == io::ErrorKind::Unsupported =>
+            {
+                Exit::Input
+            }
             Self::NoClient(_)
             | Self::NotRegistered(_)
             | Self::Client(Sdk::ClientCoreError(Core::NoGatewayWithId(_))) => Exit::NotFound,

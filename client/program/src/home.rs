@@ -2,12 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::{failed, settings, write_private};
+use nym_keyfiles::{FolderFormat, failed, settings, write_private};
 use nym_sdk::mixnet::{OnDiskPersistent, StoragePaths};
 use serde_json::json;
 
 use crate::config::{Config, File, Paths};
 use crate::error::{Error, Result};
+
+/// The format of `config/`. The SDK versions `data/`.
+const FORMAT: FolderFormat = FolderFormat::new("client-config", 1);
 
 /// The clients that have a configuration.
 #[derive(Clone, Copy)]
@@ -39,6 +42,7 @@ impl Home {
             Kind::Websocket => "clients",
         };
         let folder = folder(group, id)?.join("config");
+        FORMAT.check(&folder)?;
         let file = folder.join("config.toml");
         let File { core, top, storage_paths: mut written_paths } = read(&file)?;
         let (mut config, other, table) = match kind {
@@ -46,10 +50,15 @@ impl Home {
             Kind::Websocket => (top, core, "debug"),
         };
         if !other.debug.is_empty() {
-            tracing::warn!("{}: a table debug has no effect there: this client reads [{table}]", file.display());
+            tracing::warn!(
+                "{}: the debug table has no effect in that position: this client reads [{table}]",
+                file.display()
+            );
         }
         id.clone_into(&mut config.client.id);
-        Ok(Self { kind, file, config, paths: complete(&mut written_paths, &folder)?, written_paths })
+        let paths = complete(&mut written_paths, &folder)?;
+        paths.check_format()?;
+        Ok(Self { kind, file, config, paths, written_paths })
     }
 
     /// Its files, which no other process may have at the time.
@@ -69,20 +78,21 @@ impl Home {
         file["storage_paths"] = json!(self.written_paths);
         let folder = self.file.with_file_name("");
         std::fs::create_dir_all(&folder).map_err(failed("create", &folder))?;
-        Ok(write_private(&self.file, toml::to_string(&file).map_err(unwritable)?.as_bytes())?)
+        write_private(&self.file, toml::to_string(&file).map_err(unwritable)?.as_bytes())?;
+        Ok(FORMAT.record(&folder)?)
     }
 }
 
 /// `~/.nym/GROUP/ID`.
 pub fn folder(group: &str, id: &str) -> Result<PathBuf> {
     if Path::new(id).file_name().is_none_or(|name| name != id) {
-        return Err(Error::Usage("--id is the name of a folder: give one without slashes"));
+        return Err(Error::Usage("--id must be a folder name without slashes"));
     }
     Ok(of_user()?.join(".nym").join(group).join(id))
 }
 
 pub fn of_user() -> Result<PathBuf> {
-    std::env::home_dir().ok_or(Error::Usage("there is no home folder to keep a client in: set HOME"))
+    std::env::home_dir().ok_or(Error::Usage("cannot find the home folder: set HOME"))
 }
 
 fn read(file: &Path) -> Result<File> {

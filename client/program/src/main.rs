@@ -1,4 +1,4 @@
-//! `nym-client`: the mixnet for programs that know nothing of it (`README.md`; `docs/protocol/clients-and-exit.md` 2.7, 3.5–3.7).
+//! `nym-client`: the mixnet for programs that know nothing of it (`docs/clients.md`; `docs/protocol/clients-and-exit.md` 2.7, 3.5–3.7).
 
 mod aliases;
 mod config;
@@ -20,9 +20,9 @@ use clap::{Args, Parser, Subcommand};
 use error::Result;
 use nym_program::Common;
 
-/// The mixnet for programs that know nothing of it.
+/// Mixnet client: SOCKS5 proxy, WebSocket API and TCP proxy.
 #[derive(Parser)]
-#[command(name = "nym-client", version, after_help = "To begin: nym-client -c NETWORK.env socks5 run")]
+#[command(name = "nym-client", version = nym_program::VERSION, after_help = "Example: nym-client -c NETWORK.env socks5 run")]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -32,13 +32,13 @@ struct Cli {
 
 #[derive(Args)]
 struct Global {
-    /// The network's env file
+    /// Env file that describes the network
     #[arg(short, long, short_alias = 'e', alias = "env-path", global = true, value_name = "FILE")]
     config_env_file: Option<PathBuf>,
-    /// A known network: mainnet or sandbox
+    /// Built-in network: mainnet or sandbox
     #[arg(long, global = true, value_name = "NAME")]
     network: Option<String>,
-    /// Kept for scripts; there is no banner
+    /// Accepted for compatibility; has no effect
     #[arg(long, global = true, hide = true)]
     no_banner: bool,
     #[command(flatten)]
@@ -47,19 +47,19 @@ struct Global {
 
 #[derive(Subcommand)]
 enum Command {
-    /// A SOCKS proxy for curl, browsers and the like; connections leave the mixnet at an exit
+    /// SOCKS proxy for curl, browsers and other programs; connections leave the mixnet at an exit
     #[command(subcommand)]
     Socks5(management::Command<socks5::Options>),
-    /// Sends and receives messages for programs that speak to a websocket
+    /// WebSocket API for sending and receiving mixnet messages
     #[command(subcommand)]
     Websocket(management::Command<websocket::Options>),
-    /// Carries TCP connections to a proxy server
+    /// Forward local TCP connections through the mixnet to a proxy server
     ProxyClient(proxy::Client),
-    /// Gives a TCP server an address in the mixnet
+    /// Expose a TCP server at a mixnet address
     ProxyServer(proxy::Server),
-    /// Asks an exit whether it is there, what it is and where it connects to
+    /// Ping an exit, or query its version and exit policy
     Query(query::Query),
-    /// Says where a connection fails: chain, nym-api, gateway, each layer, exit
+    /// Find where a connection fails: chain, nym-api, gateway, mix layers or exit
     Diagnose(diagnosis::Diagnose),
 }
 

@@ -27,9 +27,9 @@ pub trait Service: Args {
 
 #[derive(Subcommand)]
 pub enum Command<S: Service> {
-    /// Runs a client until it is stopped
+    /// Run a client until it is stopped
     Run {
-        /// The client that init has made [default: one with new keys, of which nothing is kept]
+        /// Name of a client created by init [default: a temporary client with new keys]
         #[arg(long)]
         id: Option<String>,
         #[command(flatten)]
@@ -37,7 +37,7 @@ pub enum Command<S: Service> {
         #[command(flatten)]
         connection: Connection,
     },
-    /// Makes a client that keeps its address, network and options, or changes the options of one
+    /// Create a client with a persistent address and configuration, or change its configuration
     Init {
         #[command(flatten)]
         client: Id,
@@ -46,36 +46,36 @@ pub enum Command<S: Service> {
         #[command(flatten)]
         connection: Connection,
     },
-    /// A client's ticketbooks, which gateways are paid with
+    /// Manage the ticketbooks with which a client pays gateways
     #[command(subcommand)]
     Ecash(tickets::Command),
-    /// The gateways that a client is registered with
+    /// List the gateways that a client is registered with
     ListGateways(Id),
-    /// Registers a client with one more gateway
+    /// Register a client with an additional gateway
     AddGateway {
         #[command(flatten)]
         client: Id,
-        /// Uses it from now on, which changes the client's address
+        /// Make it the active gateway, which changes the client's address
         #[arg(long)]
         set_active: bool,
         #[command(flatten)]
         connection: Connection,
     },
-    /// Uses another of a client's gateways from now on, which changes its address
+    /// Switch to another registered gateway, which changes the client's address
     SwitchGateway {
         #[command(flatten)]
         client: Id,
-        /// Its identity
+        /// Identity key of the gateway
         #[arg(long, alias = "gateway-id", value_name = "BASE58")]
         gateway: NodeIdentity,
     },
-    /// The program's version
+    /// Print the version and commit
     BuildInfo,
 }
 
 #[derive(Args)]
 pub struct Id {
-    /// The client's name on this machine
+    /// Local name of the client
     #[arg(long)]
     pub id: String,
 }
@@ -114,7 +114,8 @@ impl<S: Service> Command<S> {
             }
             Self::BuildInfo => {
                 let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
-                (format!("{name} {version}"), json!({"binary_name": name, "build_version": version}))
+                let json = json!({"binary_name": name, "build_version": version, "commit_sha": nym_program::COMMIT});
+                (format!("{name} {}", nym_program::VERSION), json)
             }
         };
         output.print(text, &json);

@@ -25,10 +25,10 @@ pub struct Client {
     /// The port to listen on
     #[arg(short, long, alias = "listen-port", default_value_t = 8080)]
     port: u16,
-    /// How long an answer is waited for after a program has closed its side
+    /// Time to wait for a response after the application closes its side
     #[arg(long, default_value_t = 30, value_name = "SECONDS")]
     close_timeout: u32,
-    /// Clients that are kept ready; each connection takes a new one
+    /// Number of mixnet clients to keep connected; each connection uses a new one
     #[arg(long, default_value_t = 2, value_name = "NUMBER")]
     client_pool_reserve: u8,
     #[command(flatten)]
@@ -37,13 +37,13 @@ pub struct Client {
 
 #[derive(Args)]
 pub struct Server {
-    /// The TCP server. Whoever knows the address in the mixnet reaches it, and seems to come from this machine
+    /// TCP server to forward to. Anyone who knows the mixnet address can connect, and appears to come from this machine
     #[arg(short, long, alias = "upstream-tcp-address", value_name = "HOST:PORT")]
     upstream: String,
-    /// Keeps the keys under this name, so that the address lasts [default: new keys]
+    /// Store the keys under this name, to keep the same address [default: new keys]
     #[arg(long)]
     id: Option<String>,
-    /// The same for a folder below the home folder
+    /// Store the keys in this folder, relative to the home folder
     #[arg(long, hide = true, conflicts_with = "id")]
     config_dir: Option<String>,
     #[command(flatten)]
@@ -66,7 +66,7 @@ impl Client {
         let (timeout, reserve) = (Duration::from_secs(self.close_timeout.into()), self.client_pool_reserve.into());
         let proxy = NymProxyClient::with_builder(server, listener, timeout, setup.builder()?, reserve);
         let json = json!({"listening": local, "server": server.to_string()});
-        global.common.output.print(format!("{local} leads to {server}"), &json);
+        global.common.output.print(format!("{local} forwards to {server}"), &json);
         finish(proxy.run(), stop, proxy.disconnect()).await
     }
 }
@@ -75,7 +75,7 @@ impl Server {
     pub async fn run(self, global: &Global) -> Result<()> {
         let upstream = self.upstream;
         if upstream.rsplit_once(':').is_none_or(|(host, port)| host.contains('/') || port.parse::<u16>().is_err()) {
-            return Err(Error::Usage("--upstream is a host and a port, like 127.0.0.1:8000"));
+            return Err(Error::Usage("--upstream must be a host and a port, like 127.0.0.1:8000"));
         }
         let folder = match self.config_dir {
             Some(folder) => Some(home::of_user()?.join(folder.trim_start_matches('/'))),
@@ -91,7 +91,7 @@ impl Server {
         global
             .common
             .output
-            .print(format!("{address} leads to {upstream}"), &json!({"address": address, "upstream": upstream}));
+            .print(format!("{address} forwards to {upstream}"), &json!({"address": address, "upstream": upstream}));
         finish(proxy.run_with_shutdown(), stop, signal.send(())).await?;
         proxy.disconnect().await;
         Ok(())

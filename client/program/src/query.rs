@@ -18,16 +18,16 @@ use crate::setup::Connection;
 
 #[derive(Args)]
 pub struct Query {
-    /// What to ask
+    /// Queries to send
     #[arg(value_enum, default_value = "ping")]
     question: Question,
     /// The exit's address or name
     #[arg(short, long, value_name = "ADDRESS")]
     provider: String,
-    /// How many pings
+    /// Number of pings
     #[arg(short = 'n', long, default_value_t = 4, value_name = "NUMBER")]
     ping_count: u32,
-    /// How long an answer is waited for
+    /// Timeout for each response
     #[arg(long, default_value = "10s", value_name = "DURATION", value_parser = humantime::parse_duration)]
     timeout: Duration,
     #[command(flatten)]
@@ -72,7 +72,7 @@ impl Question {
             .await
             .map_err(|_| Error::Silent(patience))?;
         let response = Response::<Socks5Request>::try_from_bytes(&received.ok_or_else(Error::ended)?);
-        let refusal = |message: String| Err(Error::Failed(format!("the exit refuses the question: {message:?}")));
+        let refusal = |message: String| Err(Error::Failed(format!("the exit rejected the request: {message:?}")));
         match response.map(|response| response.content) {
             Ok(ResponseContent::Control(answer)) => match answer {
                 ControlResponse::Health => {
@@ -87,7 +87,7 @@ impl Question {
                 QueryResponse::Error { message } => refusal(message),
                 answer => Ok(Answer::Query(answer)),
             },
-            _ => Err(Error::Failed("what answers at this address is no network requester".to_owned())),
+            _ => Err(Error::Failed("the service at this address is not a network requester".to_owned())),
         }
     }
 
@@ -110,8 +110,8 @@ impl Answer {
     pub fn text(&self) -> String {
         match self {
             Self::Ping { ping_ms, .. } => format!("answers in {ping_ms} ms"),
-            Self::Query(QueryResponse::OpenProxy(true)) => "it connects to every public address".to_owned(),
-            Self::Query(QueryResponse::OpenProxy(false)) => "it connects to what its exit-policy allows".to_owned(),
+            Self::Query(QueryResponse::OpenProxy(true)) => "it allows connections to every public address".to_owned(),
+            Self::Query(QueryResponse::OpenProxy(false)) => "it restricts connections by its exit-policy".to_owned(),
             Self::Query(QueryResponse::ExitPolicy { policy: Some(policy), .. }) => {
                 policy.to_string().trim_end().to_owned()
             }

@@ -27,31 +27,31 @@ const MEASURING: Duration = Duration::from_secs(10);
 #[derive(Args, Default)]
 #[command(next_help_heading = "Connection")]
 pub struct Connection {
-    /// The gateway's identity [default: the client's own, or a random one]
+    /// Identity key of the gateway [default: the client's active gateway, or a random one]
     #[arg(short, long, alias = "gateway-id", value_name = "BASE58")]
     pub gateway: Option<NodeIdentity>,
-    /// Takes the nearest of some gateways, which tells whoever knows the address roughly where the client is
+    /// Choose the gateway by latency. The client's address then reveals its approximate location
     #[arg(long, conflicts_with = "gateway")]
     pub latency_based_selection: bool,
-    /// Reaches the gateway by wss:// only
+    /// Connect to the gateway over TLS (wss://) only
     #[arg(long)]
     force_tls_gateway: bool,
-    /// Pays the gateway with the client's own ticketbooks (see ecash)
+    /// Pay the gateway with the client's own ticketbooks (see the ecash command)
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     enabled_credentials_mode: Option<bool>,
-    /// Pays the gateway with the ticketbooks of this store (see nym-cli ecash)
+    /// Pay the gateway from this ticketbook store (see nym-cli ecash)
     #[arg(long, value_name = "FILE")]
     credentials_store: Option<PathBuf>,
-    /// No cover traffic: faster, and whoever watches the connection sees when something is sent
+    /// Disable cover traffic: faster, but an observer of the connection can see when you send
     #[arg(long)]
     no_cover: bool,
-    /// Replaces the network's nym-apis
+    /// Override the network's nym-api URLs
     #[arg(long, value_delimiter = ',', value_name = "URL,…")]
     nym_apis: Vec<Url>,
-    /// Replaces the endpoints of the network's chain
+    /// Override the network's chain RPC endpoints
     #[arg(long, value_delimiter = ',', value_name = "URL,…")]
     nyxd_urls: Vec<Url>,
-    /// A file of nodes, for this run: it is outdated with their next keys
+    /// Topology file, for this run only; it becomes outdated when the nodes rotate their keys
     #[arg(long, hide = true)]
     custom_mixnet: Option<PathBuf>,
 }
@@ -171,7 +171,7 @@ impl Setup {
                 return Ok(base58(&node.identity));
             }
         }
-        Err(Error::Connection(nym_sdk::Error::new_unsupported("no gateway takes a connection")))
+        Err(Error::Connection(nym_sdk::Error::new_unsupported("no gateway accepts a connection")))
     }
 }
 
@@ -198,7 +198,9 @@ fn network(Config { client, .. }: &Config) -> Result<NymNetworkDetails> {
     };
     let mut network = match choice.resolve(&variables.collect()) {
         Err(NetworkError::NotChosen) if !client.nym_api_urls.is_empty() => {
-            tracing::warn!("only nym-apis are named, so their list of nodes is not checked against a chain: give -c");
+            tracing::warn!(
+                "only nym-apis are configured, so their list of nodes is not checked against a chain: pass an env file with -c"
+            );
             NymNetworkDetails::new("custom")
         }
         network => network?.details,

@@ -15,10 +15,10 @@ use crate::setup::{Setup, listen};
 
 #[derive(Args)]
 pub struct Options {
-    /// The exit's address or name [default: any of the network, and another when it fails]
+    /// Address or name of the exit [default: any exit, with failover]
     #[arg(long, value_name = "ADDRESS")]
     provider: Option<String>,
-    /// Only exits that say that they are in one of these countries
+    /// Use only exits whose self-reported location is one of these countries
     #[arg(long, value_delimiter = ',', value_name = "CH,DE,…", conflicts_with = "provider")]
     countries: Vec<String>,
     /// The port to listen on [default: 1080]
@@ -27,7 +27,7 @@ pub struct Options {
     /// The address to listen on [default: 127.0.0.1]
     #[arg(long)]
     host: Option<IpAddr>,
-    /// With false the exit is told this client's address [default: true]
+    /// Use reply blocks (SURBs) to hide this client's address from the exit [default: true]
     #[arg(long, alias = "use-anonymous-replies", value_name = "BOOL")]
     use_reply_surbs: Option<bool>,
 }
@@ -51,10 +51,12 @@ impl Service for Options {
         // A port that is taken shall be noticed before a ticket is spent.
         drop(listen(&bind_address.ip().to_string(), bind_address.port()).await?);
         if !bind_address.ip().is_loopback() {
-            tracing::warn!("whoever reaches {bind_address} may use this proxy, and the way there is not encrypted");
+            tracing::warn!(
+                "anyone who can reach {bind_address} may use this proxy, and connections to it are not encrypted"
+            );
         }
         if !send_anonymously {
-            tracing::warn!("the exit is told this client's address: --use-reply-surbs true hides it");
+            tracing::warn!("the exit learns this client's address: --use-reply-surbs true hides it");
         }
         let exit = match &settings.provider_mix_address {
             Some(provider) => Socks5::new(setup.resolve(provider).await?.to_string()),

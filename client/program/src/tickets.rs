@@ -23,23 +23,23 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 #[derive(Subcommand)]
 pub enum Command {
-    /// Takes what nym-cli ecash issue-ticket-book has written; nobody else may spend from it afterwards
+    /// Import a ticketbook from nym-cli ecash issue-ticket-book. Do not spend it anywhere else afterwards
     ImportTicketBook {
         #[command(flatten)]
         import: Import,
-        /// It is a bare ticketbook, whose public data was imported before
+        /// Import only the ticketbook; its verification key and signatures must already be imported
         #[arg(long)]
         standalone: bool,
         #[arg(long, hide = true, conflicts_with = "standalone")]
         full: bool,
     },
-    /// Takes the quorum's signatures on the numbers of tickets
+    /// Import the aggregated coin index signatures of a DKG epoch
     ImportCoinIndexSignatures(Import),
-    /// Takes the quorum's signatures on the days of an expiration date
+    /// Import the aggregated signatures for an expiration date
     ImportExpirationDateSignatures(Import),
-    /// Takes the quorum's key of an epoch
+    /// Import the master verification key of a DKG epoch
     ImportMasterVerificationKey(Import),
-    /// The ticketbooks, and what is left of them
+    /// List the ticketbooks and their remaining tickets
     ShowTicketBooks(Id),
 }
 
@@ -47,10 +47,10 @@ pub enum Command {
 pub struct Import {
     #[command(flatten)]
     client: Id,
-    /// A file with the bytes or their base58
+    /// File to import, binary or base58
     #[arg(long, value_name = "FILE", aliases = ["credential-path", "signatures-path", "key-path"])]
     path: Option<PathBuf>,
-    /// Base58, which other users of this machine can read in its list of processes
+    /// Base58 data to import. Prefer --path: other users of this machine can see arguments
     #[arg(long, value_name = "BASE58", aliases = ["credential-data", "signatures-data", "key-data"], conflicts_with = "path")]
     data: Option<String>,
     #[arg(long = "version", hide = true)]
@@ -74,7 +74,9 @@ impl Command {
             Self::ImportTicketBook { import, standalone, .. } => {
                 let data = import.encoded()?.read()?;
                 if config.client.disabled_credentials_mode && config.client.credentials_store.is_none() {
-                    tracing::warn!("this client spends no tickets yet: give init or run --enabled-credentials-mode");
+                    tracing::warn!(
+                        "this client does not spend tickets yet: pass --enabled-credentials-mode to init or run"
+                    );
                 }
                 let network = Connection::default().setup(global, config, None).await?.network;
                 let today = EcashDay::containing(now(network).await).map_err(TicketbookError::from)?;
@@ -109,7 +111,7 @@ impl Import {
 
     fn encoded(&self) -> Result<Encoded> {
         let given = self.path.clone().map(Encoded::File).or(self.data.clone().map(Encoded::Argument));
-        given.ok_or(Error::Usage("name what is to be imported with --path or --data"))
+        given.ok_or(Error::Usage("specify the data to import with --path or --data"))
     }
 }
 

@@ -28,16 +28,16 @@ pub struct Options {
     /// The port to listen on [default: 1977]
     #[arg(short, long)]
     port: Option<u16>,
-    /// The address to listen on; one that other machines reach needs a token [default: 127.0.0.1]
+    /// The address to listen on; a non-loopback address requires --token-file [default: 127.0.0.1]
     #[arg(long)]
     host: Option<IpAddr>,
-    /// Admits only who shows the token in this file, which is made if it is not there
+    /// Require the access token in this file, which is created if missing
     #[arg(long, value_name = "FILE")]
     token_file: Option<PathBuf>,
-    /// Admits web pages of this origin, like http://localhost:3000; may be repeated
+    /// Allow web pages from this origin, such as http://localhost:3000; may be repeated
     #[arg(long, value_name = "ORIGIN")]
     allow_origin: Vec<String>,
-    /// Opens no port: the client only sends cover traffic
+    /// Do not listen on a port; the client only sends cover traffic
     #[arg(long, value_name = "BOOL")]
     disable_socket: Option<bool>,
 }

@@ -93,7 +93,7 @@ impl Rule {
         };
         let actions = [Action::Accept, Action::Reject, Action::Accept6, Action::Reject6];
         let action = actions.into_iter().find(|known| known.name() == action).ok_or("the action is not known")?;
-        let (addresses, ports) = pattern.rsplit_once(':').ok_or("it names no ports")?;
+        let (addresses, ports) = pattern.rsplit_once(':').ok_or("it has no ports")?;
         let ports = Ports::read(ports).ok_or("ports are `*`, or ascend from 1 to 65535")?;
         Ok(Self { action, pattern: Pattern { ip_pattern: addresses.to_owned().try_into()?, ports } })
     }
@@ -162,7 +162,7 @@ impl TryFrom<String> for Addresses {
         let address = address.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(address);
         let address: IpAddr = address.parse().map_err(|_| "its address is neither IPv4 nor IPv6")?;
         let network = bits.map_or(Some(address.into()), |bits| IpNet::new(address, bits.parse().ok()?).ok());
-        Ok(Self(Some(network.ok_or("its address has not so many bits")?)))
+        Ok(Self(Some(network.ok_or("its prefix length is too long for the address")?)))
     }
 }
 

@@ -14,7 +14,7 @@ pub enum Error {
     #[error("the message ends too early")]
     Truncated,
     /// A tag or a version of another protocol.
-    #[error("{value} is no known {what}")]
+    #[error("{value} is not a known {what}")]
     Unknown {
         /// What the byte stands for.
         what: &'static str,
@@ -25,7 +25,7 @@ pub enum Error {
     #[error("the message's {0} cannot be read")]
     Malformed(&'static str),
     /// A line of an exit policy.
-    #[error("line {line} is no rule: {reason}; write one like `ExitPolicy accept 192.0.2.0/24:80-443`")]
+    #[error("line {line} is not a valid rule: {reason}; write one like `ExitPolicy accept 192.0.2.0/24:80-443`")]
     Policy {
         /// Counted from 1.
         line: usize,

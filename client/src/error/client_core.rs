@@ -1,5 +1,6 @@
 //! What can go wrong with the network, the choice of a gateway, or a message.
 
+use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -14,12 +15,12 @@ use crate::mixnet::topology::TopologyError;
 use crate::mixnet::{AnonymousSenderTag, BadGateway, engine};
 
 /// Why a client does not connect or send. What the published client can meet, too, comes first and has its variant there.
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum ClientCoreError {
     /// The network's description has no address to ask for its nodes.
     #[error(
-        "neither a nym-api nor a chain is named: give one, in a network's description as `nym_api_urls` and `endpoints`"
+        "neither a nym-api nor a chain is configured: set `nym_api_urls` or `endpoints` in the network configuration"
     )]
     ListOfNymApisIsEmpty,
     /// Neither the chain nor a nym-api tells the network's nodes.
@@ -44,10 +45,10 @@ pub enum ClientCoreError {
         gateway: String,
     },
     /// A gateway that the network does not have, or not any more.
-    #[error("the network lists no gateway {0}: look for a typo in it, or wait until it is back")]
+    #[error("the network lists no gateway {0}: check it for typos, or wait until it is back")]
     NoGatewayWithId(String),
     /// What is requested is no gateway's name.
-    #[error("what is requested is no gateway: give its identity in base58")]
+    #[error("the requested gateway is invalid: give its identity in base58")]
     UnableToCreatePublicKeyFromGatewayId(#[source] Ed25519RecoveryError),
     /// The gateway is not reached, refuses the client, or cannot be paid.
     #[error("{source} (gateway {gateway_id}){}", source.advice())]
@@ -58,7 +59,7 @@ pub enum ClientCoreError {
         source: Box<GatewayClientError>,
     },
     /// The program's own transport does not take the client.
-    #[error("the program's transport fails: {source}")]
+    #[error("the custom transport failed: {source}")]
     ErasedGatewayClientError {
         /// Its words.
         #[from]
@@ -72,15 +73,15 @@ pub enum ClientCoreError {
     },
     /// Neither the program nor its environment says which network is meant.
     #[error(
-        "no network is named: give the builder `network_details(…)`, or load a network's env file, which sets CONFIGURED, \
-         into the environment"
+        "no network is configured: call `network_details(…)` on the builder, or export the variables of the network's \
+         env file, including CONFIGURED (for a localnet: `source localnet.env.sh`)"
     )]
     NoNetwork,
     /// The description of the network cannot be used.
     #[error(transparent)]
     Network(#[from] NetworkError),
     /// Text that leads to no client.
-    #[error("'{text}' is no address: {reason}")]
+    #[error("'{text}' is not a valid address: {reason}")]
     UnknownRecipient {
         /// What was given.
         text: String,
@@ -96,10 +97,10 @@ pub enum ClientCoreError {
         limit: Duration,
     },
     /// Another client works with the same files.
-    #[error("another client uses {}: end it, or give this one another id or folder", .0.display())]
+    #[error("another client uses {}: stop it, or give this one another id or folder", .0.display())]
     StorageInUse(PathBuf),
     /// The program's provider gives no topology, or not in time.
-    #[error("the program's provider gives no topology: wait for one with `with_wait_for_initial_topology(true)`")]
+    #[error("the custom provider returned no topology: wait for one with `with_wait_for_initial_topology(true)`")]
     NoTopologyProvided,
     /// A file cannot be read or written.
     #[error(transparent)]
@@ -113,7 +114,7 @@ pub enum ClientCoreError {
         source: std::io::Error,
     },
     /// No exit fits the selector.
-    #[error("the network lists no network requester for '{0}': name one by its address, or other countries")]
+    #[error("the network lists no network requester for '{0}': specify one by its address, or other countries")]
     NoNetworkRequester(String),
     /// It has fallen silent.
     #[error("{}", End::Silent)]
@@ -135,6 +136,34 @@ pub enum ClientCoreError {
     /// No more answers can wait, and most of those that do are for this sender.
     #[error("{}", engine::Error::Backlog(*.0))]
     Backlog(AnonymousSenderTag),
+}
+
+/// As derived, except that `NoNetwork` includes its message: it is the first error that most programs `unwrap`.
+impl fmt::Debug for ClientCoreError {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        macro_rules! variants {
+            ($($unit:ident),+; $($tuple:ident),+; $($named:ident { $($field:ident),+ }),+) => {
+                match self {
+                    Self::NoNetwork => formatter.debug_tuple("NoNetwork").field(&self.to_string()).finish(),
+                    $(Self::$unit => formatter.write_str(stringify!($unit)),)+
+                    $(Self::$tuple(value) => formatter.debug_tuple(stringify!($tuple)).field(value).finish(),)+
+                    $(Self::$named { $($field),+ } => {
+                        formatter.debug_struct(stringify!($named))$(.field(stringify!($field), $field))+.finish()
+                    })+
+                }
+            };
+        }
+        variants! {
+            ListOfNymApisIsEmpty, NoGatewaysOnNetwork, NoWssGateways, NoTopologyProvided, IprSilent;
+
+            InsufficientNetworkTopology, NoGatewayWithId, UnableToCreatePublicKeyFromGatewayId, Network, StorageInUse, File,
+            NoNetworkRequester, UnknownSender, Packet, Backlog;
+
+            NymApiQueryFailure { source }, UnsupportedWssProtocol { gateway }, GatewayClientError { gateway_id, source },
+            ErasedGatewayClientError { source }, GatewaysDetailsStoreError { source }, UnknownRecipient { text, reason },
+            Deadline { stage, limit }, Socks5Listener { address, source }, MessageTooLong { got, most }
+        }
+    }
 }
 
 impl From<engine::Error> for ClientCoreError {

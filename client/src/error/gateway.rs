@@ -21,22 +21,22 @@ pub enum GatewayClientError {
     #[error("the gateway cannot be paid: {0}")]
     BandwidthControllerError(#[from] BandwidthControllerError),
     /// Tickets are wanted, and there is no store of them.
-    #[error("tickets are wanted: give the client a `BandwidthController`")]
+    #[error("tickets are required: give the client a `BandwidthController`")]
     NoBandwidthControllerAvailable,
     /// Packets cannot flow yet, or not any more.
     #[error("there is no connection to the gateway: call `try_reconnect`")]
     ConnectionNotEstablished,
     /// The gateway has hung up.
-    #[error("the gateway has hung up")]
+    #[error("the gateway closed the connection")]
     ConnectionAbruptlyClosed,
     /// An address of a gateway that leads to none.
-    #[error("{0} is no websocket: begin it with ws:// or wss://")]
+    #[error("{0} is not a WebSocket URL: it must start with ws:// or wss://")]
     InvalidUrl(String),
     /// Whoever should take a delivery has ended.
-    #[error("the client has ended: nothing is delivered to it any more")]
+    #[error("the client has stopped: nothing is delivered to it any more")]
     MixnetMsgSenderFailedToSend,
     /// A transport has not taken something in time.
-    #[error("the way to the gateway takes nothing any more")]
+    #[error("the gateway transport is closed")]
     Timeout,
     /// A step took too long.
     #[error("{stage} took more than {limit:?}")]
@@ -75,7 +75,7 @@ pub enum BandwidthControllerError {
     /// The tickets are used up or expired.
     #[error(
         "the store has no V1MixnetEntry tickets that are not spent or expired: buy a ticketbook for it, \
-         with `create_bandwidth_client`, or with `nym-cli ecash issue-ticket-book` as \"Tickets\" in the SDK's README shows"
+         with `create_bandwidth_client`, or with `nym-cli ecash issue-ticket-book` (see docs/clients.md)"
     )]
     NoCredentialsAvailable,
     /// The store fails, or lacks what belongs to a ticketbook.

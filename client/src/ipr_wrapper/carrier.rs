@@ -106,7 +106,7 @@ impl Carrier {
     async fn handle(&mut self, event: Event) -> Result<()> {
         match event {
             Event::Send(outgoing) => return self.send(outgoing, RETRANSMISSIONS).await,
-            Event::Notice(notice) => tracing::warn!("the packet router has dropped something: {notice}"),
+            Event::Notice(notice) => tracing::warn!("the packet router dropped a packet: {notice}"),
             Event::Connected { .. } | Event::Packets(_) => {}
             Event::Ended(End::NoAnswer) => return Err(Error::IPRConnectResponseTimeout),
             Event::Ended(End::Denied(reason)) => return Err(Error::ConnectDenied(reason)),
@@ -130,7 +130,7 @@ impl Carrier {
 
     async fn send(&self, Outgoing { message, reply_blocks }: Outgoing, retransmissions: u32) -> Result<()> {
         let message = InputMessage::new_anonymous(self.router, message, reply_blocks, LANE, None);
-        let (stage, limit) = ("waiting for the gateway to take a tunnel's packets", self.patience.silence);
+        let (stage, limit) = ("waiting for the gateway to accept a tunnel's packets", self.patience.silence);
         let sending = self.client.send(message.with_max_retransmissions(retransmissions));
         timeout(limit, sending).await.unwrap_or(Err(ClientCoreError::Deadline { stage, limit }.into()))
     }

@@ -48,7 +48,9 @@ pub(super) async fn top_up(
 ) -> GatewayResult<Connection> {
     match ask(account, &mut connection, wallet, is_first).await {
         // The gateway has forgotten what it delivered meanwhile: that has to reach the application, which then tries again.
-        Err(error) if !connection.early.is_empty() => tracing::warn!(%error, "messages have come, and no bandwidth"),
+        Err(error) if !connection.early.is_empty() => {
+            tracing::warn!(%error, "messages have arrived, but no bandwidth was granted")
+        }
         asked => asked?,
     }
     Ok(connection)
@@ -66,7 +68,7 @@ async fn ask(
             Some(wallet) => match wallet.payment().await {
                 Ok(payment) => credential(&payment, &connection.key),
                 Err(error) if !is_first || connection.bandwidth > 0 => {
-                    tracing::warn!(%error, "the gateway is not paid");
+                    tracing::warn!(%error, "cannot pay the gateway");
                     break;
                 }
                 Err(error) => return Err(error),
@@ -77,7 +79,7 @@ async fn ask(
             (Ok(GatewayMessage::Bandwidth { available_total, .. }), _) => connection.bandwidth = *available_total,
             (Ok(GatewayMessage::TypedError { error: TypedError::TicketReplay }), Some(_)) => warn_of_replay(),
             (Ok(_), _) => {
-                return Err(GatewayClientError::GatewayError("it does not say what bandwidth there is".to_owned()));
+                return Err(GatewayClientError::GatewayError("it did not report the remaining bandwidth".to_owned()));
             }
             (Err(GatewayClientError::GatewayError(_)), Some(wallet)) => wallet.refused(),
             (Err(_), _) => {}
@@ -111,7 +113,7 @@ impl Bandwidth {
                 self.answered(false).await;
             }
             GatewayMessage::TypedError { error: TypedError::OutOfBandwidth { available, .. } } => self.note(*available),
-            other => tracing::debug!(?other, "the gateway says something that changes nothing"),
+            other => tracing::debug!(?other, "ignoring a gateway message"),
         }
     }
 
@@ -137,7 +139,7 @@ impl Bandwidth {
         self.stage = match payment.await {
             Ok(Ok(payment)) => Stage::Ready(credential(&payment, &self.key)),
             Ok(Err(error)) => {
-                tracing::error!(%error, "the gateway is not paid, and will take no packets soon");
+                tracing::error!(%error, "cannot pay the gateway: it will soon stop accepting packets");
                 Stage::Idle
             }
             Err(_) => Stage::Idle,
@@ -150,7 +152,7 @@ impl Bandwidth {
         if let Some(wallet) = &self.wallet
             && let Err(error) = wallet.answered(has_enough).await
         {
-            tracing::error!(%error, "the same ticket may be spent again, for nothing");
+            tracing::error!(%error, "the same ticket may be sent again without gaining bandwidth");
         }
     }
 
@@ -169,7 +171,7 @@ impl Bandwidth {
 /// Only the gateway says so, which may lie: so the client goes on.
 fn warn_of_replay() {
     tracing::warn!(
-        "the gateway says that a ticket was spent before, and the next one is spent. If its ticketbook is a copy, stop using \
+        "the gateway reports a ticket as already spent; trying the next one. If its ticketbook is a copy, stop using \
          it: spending twice reveals the buyer's key, which is blacklisted"
     );
 }

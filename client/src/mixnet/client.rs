@@ -208,7 +208,7 @@ impl MixnetClient {
     /// client ends**, with an error in its log: it does not go on by nodes that the program has not chosen.
     pub async fn manually_overwrite_topology(&self, topology: NymTopology) {
         if let Err(error) = self.listings.overwrite(topology, self.address.gateway(), &self.config.topology) {
-            tracing::error!(%error, "the client ends: it cannot use the topology that it was given");
+            tracing::error!(%error, "stopping the client: it cannot use the topology that it was given");
             self.ended.cancel();
         }
     }

@@ -136,13 +136,15 @@ impl Plan {
                 network => network?,
             };
         if settings.no_hostname && settings.choice.force_tls {
-            return Err(Error::new_unsupported("TLS needs the gateway's name: leave out `no_hostname` or `force_tls`"));
+            return Err(Error::new_unsupported(
+                "TLS needs the gateway's hostname: leave out `no_hostname` or `force_tls`",
+            ));
         }
         let config = &mut settings.config;
         config.forget_me = settings.forget_me.unwrap_or(config.forget_me);
         config.remember_me = settings.remember_me.unwrap_or(config.remember_me);
         if config.stats_reporting.enabled && config.stats_reporting.provider_address.is_some() {
-            tracing::warn!("a collector of statistics is named: this client sends it nothing");
+            tracing::warn!("a statistics collector is configured, but this client sends no statistics");
         }
         let access = Access {
             store: Some(store.clone()),
@@ -221,7 +223,8 @@ impl Plan {
         let mut directory = self.directory()?;
         let listing = self.read(&mut directory).await?;
         if let Some(transceiver) = &self.settings.transceiver {
-            let taken = || Error::new_unsupported("another client has this builder's transport: make one for each");
+            let taken =
+                || Error::new_unsupported("another client uses this builder's transport: create one per client");
             let transceiver = transceiver.lock().take().ok_or_else(taken)?;
             self.access.latest.lock().gateway_ws_fd = transceiver.ws_fd();
             let (gateway, carrier) = (transceiver.gateway_identity(), Carrier::Program(Transport::new(transceiver)?));
@@ -301,7 +304,7 @@ impl Plan {
             match entered {
                 Ok(connection) => return Ok((account, connection)),
                 Err(error) => {
-                    tracing::info!(gateway = %account.gateway.identity, %error, "a gateway does not take the client");
+                    tracing::info!(gateway = %account.gateway.identity, %error, "a gateway did not accept the client");
                     failure.get_or_insert(error.at(account.gateway.identity));
                 }
             }
@@ -361,7 +364,7 @@ impl Plan {
             // A transport of the program may fail because of the same cancellation.
             if let Some(error) = failure.filter(|_| !token.is_cancelled()) {
                 work.fail();
-                tracing::error!(%error, "the client ends: it does not get to its gateway any more");
+                tracing::error!(%error, "stopping the client: its gateway is unreachable");
                 if let Some(EventSender(events)) = events {
                     // The program need not listen.
                     let _ = events.unbounded_send(MixnetClientEvent::Traffic(MixTrafficEvent::FailedSendingSphinx));

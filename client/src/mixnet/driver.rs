@@ -97,7 +97,7 @@ impl Driver<'_> {
                         Some(Ok(Frame::Text(text))) => match GatewayMessage::from_json(&text) {
                             Ok(GatewayMessage::Error { message }) => return Some(message),
                             Ok(message) => bandwidth.take(&message).await,
-                            Err(error) => tracing::debug!(%error, "the gateway says something unknown"),
+                            Err(error) => tracing::debug!(%error, "unknown message from the gateway"),
                         },
                         Some(Ok(Frame::Close(_))) | None => return Some("the gateway has closed it".to_owned()),
                         Some(Ok(_)) => {}
@@ -157,14 +157,14 @@ impl Driver<'_> {
             Some(())
         };
         if timeout(FAREWELL, asking).await != Ok(Some(())) {
-            tracing::warn!("the gateway has not confirmed what it was asked to forget or to remember");
+            tracing::warn!("the gateway did not confirm the forget-me or remember-me request");
         }
     }
 
     fn deliver(&mut self, key: &SessionKey, frame: &[u8]) {
         match key.open_push(frame) {
             Ok(delivered) => self.work.deliver(&delivered),
-            Err(error) => tracing::debug!(%error, "the gateway delivers something unreadable"),
+            Err(error) => tracing::debug!(%error, "unreadable message from the gateway"),
         }
     }
 }
@@ -199,7 +199,7 @@ async fn search(
         match entering.await {
             Ok(connection) => return Ok(connection),
             Err(error) if lost.elapsed() > SEARCH => return Err(error),
-            Err(error) => tracing::info!(%error, "the gateway is not back yet"),
+            Err(error) => tracing::info!(%error, "cannot reconnect to the gateway yet"),
         }
         sleep(pause).await;
         pause = (pause * 2).min(LONGEST_PAUSE);
@@ -210,7 +210,7 @@ async fn search(
 async fn why_ended(writer: &mut JoinSet<()>) -> Option<String> {
     match writer.join_next().await {
         Some(Err(error)) if error.is_cancelled() => None,
-        _ => Some("nothing can be written".to_owned()),
+        _ => Some("cannot write to the connection".to_owned()),
     }
 }
 

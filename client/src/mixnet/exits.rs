@@ -91,7 +91,7 @@ async fn hearsay(nym_apis: &[Url]) -> HashMap<[u8; 32], Exits> {
     for url in nym_apis {
         match async { NymApiClient::new(url.clone())?.described_nodes().await }.await {
             Ok(nodes) => return nodes.into_iter().map(exits).collect(),
-            Err(error) => tracing::warn!(%error, "a nym-api does not tell the network's exits"),
+            Err(error) => tracing::warn!(%error, "cannot fetch the list of exits from a nym-api"),
         }
     }
     HashMap::new()

@@ -96,7 +96,7 @@ impl Account {
         if let Some(key) = self.key.clone() {
             match self.authenticate(key).await {
                 Err(GatewayClientError::GatewayError(reason)) => {
-                    tracing::info!(reason, "the gateway wants a new registration")
+                    tracing::info!(reason, "the gateway requires a new registration")
                 }
                 result => return result,
             }
@@ -107,7 +107,7 @@ impl Account {
         if let Some(store) = &self.access.store
             && let Err(error) = store.register(&self.gateway, &key).await
         {
-            tracing::warn!(%error, "the registration is not kept for the next start");
+            tracing::warn!(%error, "cannot save the gateway registration");
         }
         // A new client stays, which saves the three round trips of another connection. One that was here before is told only
         // when it authenticates what bandwidth it still has, and gets its messages from then on.

@@ -29,7 +29,7 @@ impl Deliveries {
         match self.room.clone().try_acquire_many_owned(cost) {
             // Nobody fetches it if the client has streams only, or is about to end.
             Ok(room) => drop(self.messages.send((received, room))),
-            Err(_) => tracing::warn!("a message is lost: the application does not fetch those that are there"),
+            Err(_) => tracing::warn!("dropped a message: the application is not reading its queue"),
         }
     }
 }

@@ -25,7 +25,7 @@ pub async fn resolve_recipient(address_or_name: &str, network: &NymNetworkDetail
         return read(address_or_name);
     }
     outline(address_or_name)
-        .map_err(|error| unknown(format!("an address is IDENTITY.ENCRYPTION@GATEWAY, and as a name: {error}")))?;
+        .map_err(|error| unknown(format!("expected IDENTITY.ENCRYPTION@GATEWAY or a name: {error}")))?;
     match nym_topology::address_of(address_or_name, network, PATIENCE).await {
         Ok(Some(address)) => read(&address),
         Ok(None) => Err(unknown("nobody has registered this name, or it has expired".to_owned())),

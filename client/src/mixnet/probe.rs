@@ -109,7 +109,7 @@ impl Probe {
             entered => entered?,
         };
         if connection.bandwidth < BANDWIDTH {
-            return Err(GatewayClientError::GatewayError("it gives too little bandwidth".to_owned()));
+            return Err(GatewayClientError::GatewayError("it grants too little bandwidth".to_owned()));
         }
         Ok(Session::new(&self.format, connection))
     }

@@ -134,7 +134,7 @@ impl MixnetMessageSender for MixnetClientSender {
     async fn send(&self, message: InputMessage) -> Result<()> {
         match self.try_send(message).await {
             Err(Error::ClientCoreError(error @ (ClientCoreError::UnknownSender(_) | ClientCoreError::Backlog(_)))) => {
-                tracing::warn!(%error, "an answer is dropped");
+                tracing::warn!(%error, "dropped a reply");
                 Ok(())
             }
             result => result,

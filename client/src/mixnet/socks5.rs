@@ -161,7 +161,7 @@ impl Socks5MixnetClient {
                 .map_err(|source| ClientCoreError::Socks5Listener { address, source })?;
             let (address, mut client) = (listener.local_addr()?, plan.connect().await?);
             if !address.ip().is_loopback() {
-                tracing::warn!(%address, "whoever reaches the proxy can use it, and the way there is not encrypted");
+                tracing::warn!(%address, "anyone who can reach the proxy can use it, and connections to it are not encrypted");
             }
             let candidates = Candidates::new(selector, &client).await;
             let first = candidates.best().ok_or(ClientCoreError::NoNetworkRequester(socks5.provider_mix_address))?;

@@ -74,7 +74,7 @@ impl ClientStatsSender {
 
     /// Logs an event.
     pub fn report(&self, event: ClientStatsEvents) {
-        tracing::debug!(?event, "the program counts");
+        tracing::debug!(?event, "statistics event");
         if let Some(events) = &self.0 {
             // The program need not listen.
             let _ = events.send(event);

@@ -1,6 +1,7 @@
 //! What a client keeps between two starts: its keys, what it has agreed on with gateways, its tickets, and what answers need.
 
 mod files;
+mod format;
 mod gateways;
 mod keys;
 mod paths;
@@ -171,7 +172,7 @@ impl<S: MixnetClientStorage> Store for S {
             && let Err(error) =
                 store.update_gateway_published_data(&identity, &GatewayPublishedData::new(listeners)).await
         {
-            tracing::debug!(%error, "the store is not told where the gateway is now");
+            tracing::debug!(%error, "cannot update the gateway's stored address");
         }
         Ok(())
     }
@@ -191,7 +192,7 @@ fn tolerated<T: Default>(result: Result<T, impl std::error::Error + 'static>) ->
     result.or_else(|error| match Box::<dyn std::error::Error>::from(error).downcast::<Error>() {
         Ok(ours) => Err(*ours),
         Err(error) => {
-            tracing::warn!(%error, "a store of the program fails: the client goes on without it");
+            tracing::warn!(%error, "a custom store failed: continuing without it");
             Ok(T::default())
         }
     })

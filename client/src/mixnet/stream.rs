@@ -131,7 +131,7 @@ impl MixnetStream {
             match ready!(self.streams.with(|table| table.poll_read(self.key, context.waker()))).map_err(io_error)? {
                 Some(message) => (self.message, self.read) = (message, 0),
                 None if self.needs_end && !self.is_complete() => {
-                    let words = "the stream is over, and the other side has not finished it";
+                    let words = "the stream ended before the peer finished it";
                     return Poll::Ready(Err(io::Error::new(io::ErrorKind::UnexpectedEof, words)));
                 }
                 None => return Poll::Ready(Ok(false)),

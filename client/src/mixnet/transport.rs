@@ -119,7 +119,7 @@ impl PacketRouter {
             Destination::Program { parts, .. } => hand_over(parts, batch),
             Destination::Client(client) => {
                 batch.into_iter().try_for_each(|part| client.try_send(part)).map_err(|error| match error {
-                    TrySendError::Full(_) => failed("more is delivered than the client can open"),
+                    TrySendError::Full(_) => failed("packets arrive faster than the client can decrypt them"),
                     TrySendError::Closed(_) => GatewayClientError::MixnetMsgSenderFailedToSend,
                 })
             }
@@ -245,11 +245,11 @@ fn hand_over(program: &Batches, batch: Vec<Vec<u8>>) -> GatewayResult<()> {
         return Ok(());
     }
     if program.len() >= DELIVERIES {
-        return Err(failed("more is delivered than the program reads"));
+        return Err(failed("packets arrive faster than the application reads them"));
     }
     program.unbounded_send(batch).map_err(|_| GatewayClientError::MixnetMsgSenderFailedToSend)
 }
 
 fn failed(reason: impl ToString) -> GatewayClientError {
-    GatewayClientError::Connection { stage: "using the program's transport", reason: reason.to_string() }
+    GatewayClientError::Connection { stage: "using the custom transport", reason: reason.to_string() }
 }

@@ -76,7 +76,7 @@ impl Wallet {
     async fn next_payment(&self) -> GatewayResult<Vec<u8>> {
         if self.in_vain.load(Ordering::Relaxed) >= MOST_IN_VAIN {
             let reason = format!(
-                "it gave nothing for {MOST_IN_VAIN} tickets: if their ticketbook is a copy, they were spent before, and it \
+                "it granted no bandwidth for {MOST_IN_VAIN} tickets: if their ticketbook is a copy, they were spent before, and it \
                  must not be used any more; else choose another gateway"
             );
             return Err(GatewayClientError::GatewayError(reason));

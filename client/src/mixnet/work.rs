@@ -134,7 +134,7 @@ impl Work {
         if self.slow_packets.take_if(|slow| *slow == SLOW_PACKETS).is_some() {
             tracing::warn!(
                 ?took,
-                "packets take so long to make that their schedule may not be kept: build with --release, or with \
+                "building packets is too slow to keep the sending schedule: build with --release, or with \
                  `opt-level = 3` under `[profile.dev.package.\"*\"]`"
             );
         }
@@ -146,7 +146,7 @@ impl Work {
         match self.engine.receive_with_origin(delivered, self.now()) {
             Ok(Some(received)) => self.streams.deliver(received, &self.deliveries),
             Ok(None) => {}
-            Err(error) => tracing::debug!(%error, "something was delivered that is no message"),
+            Err(error) => tracing::debug!(%error, "received a packet that is not a valid message"),
         }
     }
 
@@ -212,7 +212,7 @@ impl Work {
     fn take_listing(&mut self) {
         let topology = self.listings.borrow_and_update().topology.clone();
         if let Err(error) = self.engine.set_topology(topology, self.now()) {
-            tracing::warn!(%error, "the new list of nodes is not used");
+            tracing::warn!(%error, "ignoring the new topology");
         }
     }
 

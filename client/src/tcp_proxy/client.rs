@@ -132,12 +132,12 @@ impl NymProxyClient {
                     accepted = self.0.accept(), if connections.len() < MOST_CONNECTIONS => match accepted {
                         Ok((socket, _)) => drop(connections.spawn(self.0.clone().serve(Socket::new(socket)))),
                         Err(error) => {
-                            tracing::warn!(%error, "a connection is not accepted");
+                            tracing::warn!(%error, "cannot accept a connection");
                             sleep(PAUSE).await;
                         }
                     },
                     Some(served) = connections.join_next() => if let Err(error) = served? {
-                        tracing::warn!("a connection does not get to the server: {error:#}");
+                        tracing::warn!("cannot forward a connection to the server: {error:#}");
                     },
                     filled = &mut filling => return filled,
                     () = self.0.ended.cancelled() => return Ok(()),
@@ -163,7 +163,7 @@ impl Shared {
             self.serve_by_stream(stream, socket).await;
         } else {
             tracing::warn!(
-                "the server does not answer yet: it is not running, is slow, or is the original nym-proxy-server"
+                "the server does not answer yet: it is not running, is slow, or is the upstream nym-proxy-server"
             );
             stream.reset();
             self.serve_by_messages(&mut client, socket).await;

@@ -154,7 +154,7 @@ impl NymProxyServer {
                         self.serve(Uuid::new_v4(), stream.peer(), Link::stream(stream), &mut connections);
                     }
                     message = self.client.next() => {
-                        self.take(&message.context("the server's client has ended")?, &mut connections);
+                        self.take(&message.context("the server's mixnet client has stopped")?, &mut connections);
                     }
                     // One that was aborted is forgotten already.
                     Some(ended) = connections.tasks.join_next() => if let Ok(id) = ended {
@@ -200,7 +200,7 @@ impl NymProxyServer {
             let socket =
                 timeout(CONNECT_PATIENCE, TcpStream::connect(&upstream)).await.unwrap_or_else(|late| Err(late.into()));
             if let Err(error) = &socket {
-                tracing::warn!(%upstream, %error, "a visitor is turned away: the service takes no connection");
+                tracing::warn!(%upstream, %error, "rejected a session: cannot connect to the service");
             }
             link.carry(socket.map(Socket::new).with_context(|| format!("cannot connect to {upstream}")), IDLE, &noted)
                 .await;

@@ -113,7 +113,7 @@ impl Link {
         };
         tokio::select! {
             carried = futures::future::try_join(outwards, inwards) => carried.map(drop),
-            limit = silence => bail!("nothing has passed for {limit:?}"),
+            limit = silence => bail!("idle for {limit:?}"),
         }
     }
 

@@ -116,7 +116,10 @@ impl MessageBuffer {
             write.write_all(&bytes).await?;
         }
         let may_begin = self.written.is_none() && self.iter().any(|piece| piece.message_id == 1);
-        anyhow::ensure!(may_begin || !self.iter().any(DecayWrapper::decayed), "a piece of the connection is missing");
+        anyhow::ensure!(
+            may_begin || !self.iter().any(DecayWrapper::decayed),
+            "part of the connection's data is missing"
+        );
         Ok(false)
     }
 

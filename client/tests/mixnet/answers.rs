@@ -22,7 +22,7 @@ fn visit(world: &mut World, config: DebugConfig, blocks: u32) -> AnonymousSender
 }
 
 #[test]
-#[allow(clippy::print_stdout, reason = "the figure of the README")]
+#[allow(clippy::print_stdout, reason = "a documented figure")]
 fn a_download_uses_nine_tenths_of_what_the_schedule_carries_in_reply_blocks() {
     const PIECES: usize = 313;
     const PIECE: usize = 32_000;

@@ -87,7 +87,7 @@ async fn a_client_of_nym_apis_goes_on_by_one_when_they_do_not_answer() {
     let refusing = refusing.add_url(urls[2].clone()).with_retries(1).build().unwrap();
     let refusal = TopologyError::from(refusing.get_rewarded_set().await.unwrap_err());
     assert!(refusal.status_code().unwrap() == 404 && !refusal.is_timeout());
-    assert!(refusal.to_string().contains("no nym-api"), "{refusal}");
+    assert!(refusal.to_string().contains("not a nym-api"), "{refusal}");
     let impatient = NymApiClient::new_with_timeout(silent.parse().unwrap(), Duration::from_millis(1));
     assert!(TopologyError::from(impatient.get_all_described_nodes().await.unwrap_err()).is_timeout());
     ClientBuilder::new_with_urls(Vec::new()).unwrap_err();

@@ -272,7 +272,7 @@ async fn a_sink_sends_what_is_written_and_lanes_show_what_waits() {
 
     let mut sink = MixnetMessageSink::new_reply_sink(server.split_sender(), AnonymousSenderTag::from_bytes([0; 16]));
     sink.write_all(b"to nobody").await.unwrap();
-    assert!(sink.flush().await.unwrap_err().to_string().contains("nothing is left to answer"));
+    assert!(sink.flush().await.unwrap_err().to_string().contains("no reply blocks are left"));
 
     // Of ten packets two get reply blocks.
     let lengths = server.shared_lane_queue_lengths();

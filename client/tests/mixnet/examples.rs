@@ -32,7 +32,7 @@ async fn every_example_does_what_it_says() {
         ("settings_and_stores", &[], include_str!("settings_and_stores.txt")),
         ("simple", &[&env], "Alice reads: hello, whoever you are"),
         ("stream_idle_timeout", &[], "ended after 0 bytes; ended by the other side: false"),
-        ("stream_mode_guard", &[], "refused: this client has streams"),
+        ("stream_mode_guard", &[], "refused: this client is in stream mode"),
         ("stream_simple_read_write", &[], "answers: ONE, TWO"),
         ("stream_throughput", &[&env, "50000"], "50000 bytes have arrived"),
         ("surb_reply", &[], "answer: to me you are"),

@@ -182,7 +182,7 @@ async fn who_cannot_connect_is_told_why() {
     let error = without_apis.build().unwrap().connect_to_mixnet().await.unwrap_err();
     assert!(matches!(error, Error::ClientCoreError(ClientCoreError::ListOfNymApisIsEmpty)), "{error}");
     let error = MixnetClientBuilder::new().network_details(details(&url).into()).request_gateway("here".into()).build();
-    assert!(error.unwrap_err().to_string().contains("is no gateway"));
+    assert!(error.unwrap_err().to_string().contains("requested gateway is invalid"));
 }
 
 async fn storage(folder: &Path) -> OnDiskPersistent {

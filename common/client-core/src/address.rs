@@ -26,7 +26,7 @@ pub enum RecipientFormattingError {
     MalformedIdentityError(ed25519::Ed25519RecoveryError),
     #[error("the part of the address between its `.` and its `@` is wrong: {0}")]
     MalformedEncryptionKeyError(#[from] x25519::KeyRecoveryError),
-    #[error("the part of the address behind its `@` is wrong: {0}")]
+    #[error("the part of the address after its `@` is wrong: {0}")]
     MalformedGatewayError(ed25519::Ed25519RecoveryError),
 }
 

@@ -54,15 +54,15 @@ pub struct Signature(ed25519_dalek::Signature);
 #[derive(Debug, thiserror::Error)]
 #[allow(missing_docs, reason = "the messages say it")]
 pub enum Ed25519RecoveryError {
-    #[error("this is no identity or signature: look for a typo in it")]
+    #[error("invalid identity or signature: check it for typos")]
     MalformedBytes(#[from] SignatureError),
-    #[error("this is no key: keys have 32 bytes")]
+    #[error("invalid key: keys have 32 bytes")]
     BytesLengthError(#[from] std::array::TryFromSliceError),
-    #[error("this is no identity: give its 32 bytes in base58")]
+    #[error("invalid identity: give its 32 bytes in base58")]
     MalformedPublicKeyString { source: bs58::decode::Error },
-    #[error("this is no private key: give its 32 bytes in base58")]
+    #[error("invalid private key: give its 32 bytes in base58")]
     MalformedPrivateKeyString { source: bs58::decode::Error },
-    #[error("this is no signature: give its 64 bytes in base58")]
+    #[error("invalid signature: give its 64 bytes in base58")]
     MalformedSignatureString { source: bs58::decode::Error },
 }
 

@@ -376,7 +376,7 @@ impl<F: PacketFormat> Engine<F> {
                 self.post(&message, recipient, lane, None)
             });
             if let Err(error) = posted {
-                tracing::warn!(%recipient, %error, "no reply blocks for somebody who asks for them");
+                tracing::warn!(%recipient, %error, "cannot create the requested reply blocks");
                 return;
             }
         }

@@ -14,10 +14,10 @@ pub enum Error {
     #[error("the network lists no gateway {0}: its clients cannot be reached until it is back")]
     UnknownGateway(NodeIdentity),
     /// Nobody with this tag has written, or all that was given to answer with is used up or outdated.
-    #[error("nothing is left to answer {0} with: it has to write again")]
+    #[error("no reply blocks are left for {0}: it must send another message first")]
     UnknownSender(AnonymousSenderTag),
     /// No more answers can wait, and most of those that do are for this sender.
-    #[error("too many answers wait for reply blocks of {0}: wait until their lane is shorter")]
+    #[error("too many replies are waiting for reply blocks from {0}: wait until their lane's queue is shorter")]
     Backlog(AnonymousSenderTag),
     /// More than recipients put together.
     #[error("a message has {most} bytes at most, not {got}: send it in parts")]

@@ -92,17 +92,17 @@ pub struct GatewayListeners {
 #[derive(Debug, thiserror::Error)]
 #[allow(missing_docs, reason = "the messages say it")]
 pub enum BadGateway {
-    #[error("{gateway_id:?} is no gateway: give its identity in base58")]
+    #[error("{gateway_id:?} is not a valid gateway: give its identity in base58")]
     MalformedGatewayIdentity { gateway_id: String, source: Ed25519RecoveryError },
     #[error("the client is not registered with {gateway_id}: request that gateway, and connect")]
     MissingSharedKey { gateway_id: String },
-    #[error("the key that is stored for {gateway_id} is none: remove that registration")]
+    #[error("the stored key for gateway {gateway_id} is invalid: remove that registration")]
     MalformedSharedKeys { gateway_id: String, source: nym_packets::PacketError },
     #[error("a stored gateway is {typ:?}, and neither remote nor custom: remove that registration")]
     InvalidGatewayType { typ: String },
-    #[error("{raw_listener:?}, which is stored for {gateway_id}, is no URL: remove that registration")]
+    #[error("{raw_listener:?}, which is stored for {gateway_id}, is not a URL: remove that registration")]
     MalformedListener { gateway_id: String, raw_listener: String, source: url::ParseError },
-    #[error("{raw_listener:?}, which is stored for a gateway, is no URL: remove that registration")]
+    #[error("{raw_listener:?}, which is stored for a gateway, is not a URL: remove that registration")]
     MalformedListenerNoId { raw_listener: String, source: url::ParseError },
 }
 

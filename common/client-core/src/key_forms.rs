@@ -81,7 +81,7 @@ macro_rules! key_forms {
 
             /// Itself, if a stored public half is its own.
             fn having(self, public: PublicKey) -> Result<Self, &'static str> {
-                (self.public == public).then_some(self).ok_or("the halves of this key do not belong together")
+                (self.public == public).then_some(self).ok_or("the private and public keys do not match")
             }
         }
 

@@ -52,22 +52,22 @@ pub enum Peer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StreamError {
     /// One end has broken it off.
-    #[error("the stream was refused or broken off: open another one")]
+    #[error("the stream was refused or reset: open another one")]
     Reset,
     /// A frame was given up.
-    #[error("a part of the stream is lost for good: open another one")]
+    #[error("a part of the stream is permanently lost: open another one")]
     Lost,
     /// There was no room for what has arrived.
-    #[error("more has arrived for this client's streams than is kept: read them faster")]
+    #[error("the receive buffer of this client's streams is full: read them faster")]
     Overrun,
     /// For writers only.
-    #[error("the stream is shut down, or its other end reads no more")]
+    #[error("the stream is shut down, or the peer has stopped reading")]
     Closed,
     /// For writers only.
-    #[error("the stream was silent for too long: open another one, or raise `with_stream_idle_timeout`")]
+    #[error("the stream was idle for too long: open another one, or raise `with_stream_idle_timeout`")]
     Idle,
     /// For writers only.
-    #[error("the stream's client has ended")]
+    #[error("the stream's client has stopped")]
     ClientEnded,
 }
 
@@ -216,7 +216,7 @@ impl Streams {
                 self.with_lane(lane, |stream, orders| match sent {
                     Ok(()) => stream.note_lane(engine.lane_length(lane), true),
                     Err(error) => {
-                        tracing::warn!(%error, "a stream fails");
+                        tracing::warn!(%error, "a stream failed");
                         stream.fail(StreamError::Lost, orders);
                     }
                 });

@@ -44,16 +44,16 @@ struct UncheckedPair {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[allow(missing_docs, reason = "the messages say it")]
 pub enum KeyRecoveryError {
-    #[error("this is no public key: it has {received} bytes, not {expected}")]
+    #[error("invalid public key: it has {received} bytes, not {expected}")]
     InvalidSizePublicKey { received: usize, expected: usize },
-    #[error("this is no private key: it has {received} bytes, not {expected}")]
+    #[error("invalid private key: it has {received} bytes, not {expected}")]
     InvalidSizePrivateKey { received: usize, expected: usize },
-    #[error("this is no public key: give its 32 bytes in base58")]
+    #[error("invalid public key: give its 32 bytes in base58")]
     MalformedPublicKeyString { source: bs58::decode::Error },
-    #[error("this is no private key: give its 32 bytes in base58")]
+    #[error("invalid private key: give its 32 bytes in base58")]
     MalformedPrivateKeyString { source: bs58::decode::Error },
     /// Never returned; programs may name it.
-    #[error("a handshake does not take this key")]
+    #[error("this key is not valid for a handshake")]
     IncompatiblePSQPrivateKey,
 }
 

@@ -15,20 +15,20 @@ pub enum StorageError {
     Store(Box<dyn std::error::Error + Send + Sync>),
     /// For `?` in a program's store on SQLite.
     #[cfg(feature = "sqlx")]
-    #[error("the store of ticketbooks fails: {0}")]
+    #[error("the ticketbook store failed: {0}")]
     InternalDatabaseError(#[from] sqlx::Error),
     /// The same where it makes its tables.
     #[cfg(feature = "sqlx")]
-    #[error("the store of ticketbooks cannot make its tables: {0}")]
+    #[error("the ticketbook store cannot create or migrate its tables: {0}")]
     MigrationError(#[from] sqlx::migrate::MigrateError),
     /// A store contradicts itself.
-    #[error("the store of ticketbooks needs repair: {reason}")]
+    #[error("the ticketbook store needs repair: {reason}")]
     DatabaseInconsistency {
         /// How.
         reason: String,
     },
     /// For a program's store to return.
-    #[error("the store of ticketbooks needs repair")]
+    #[error("the ticketbook store needs repair")]
     InconsistentData,
     /// For a program's store to return.
     #[error("the store has no tickets: buy a ticketbook")]
@@ -40,7 +40,7 @@ pub enum StorageError {
         epoch_id: i64,
     },
     /// For a program's store to return.
-    #[error("the store has this already")]
+    #[error("the store already contains this item")]
     ConstraintUnique,
 }
 

@@ -98,14 +98,17 @@ impl Purse {
         let Some(memory) = &self.memory else { return Ok(buyer.issue(user, ticket_type, progress).await.map(drop)?) };
         let mut stored = memory.buying.lock().await;
         let listed = self.storage.pending().await;
-        let listed = listed.inspect_err(|error| tracing::warn!(%error, "the program's store lists no deposits")).ok();
+        let listed =
+            listed.inspect_err(|error| tracing::warn!(%error, "cannot list the deposits in the custom store")).ok();
         let is_wanted = |book: &&IssuanceTicketBook| {
             book.ticketbook_type() == ticket_type && book.0.ecash_keypair.secret_key() == user
         };
         stored.extend(listed.iter().flatten().map(IssuanceTicketBook::deposit_id));
         for pending in listed.iter().flatten().filter(is_wanted) {
             match buyer.issue_pending(&pending.0, progress).await {
-                Err(error @ TicketbookError::SecondRequest(_)) => tracing::warn!(%error, "a purchase stays unfinished"),
+                Err(error @ TicketbookError::SecondRequest(_)) => {
+                    tracing::warn!(%error, "a purchase remains unfinished")
+                }
                 book => return self.keep(IssuedTicketBook(book?), pending.clone(), Place::StoreOfEarlierCall).await,
             }
         }
@@ -116,7 +119,7 @@ impl Purse {
             stored.insert(pending.deposit_id());
             Place::Store
         } else {
-            tracing::warn!("the program's store does not keep a deposit: it is lost if the program ends now");
+            tracing::warn!("cannot save a deposit in the custom store: it is lost if the program exits now");
             Place::Memory
         };
         let book = IssuedTicketBook(buyer.issue_pending(&pending.0, progress).await?);
@@ -159,7 +162,7 @@ impl Purse {
                 fetch(book.0.epoch_id, book.0.expiration_date).await?;
                 copy_public_data(book, &self.working, &once).await?;
                 if let Err(error) = copy_public_data(book, &self.working, &*self.storage).await {
-                    tracing::warn!(%error, "the program's store does not keep public data: the next run fetches it again");
+                    tracing::warn!(%error, "cannot save public data in the custom store: the next run fetches it again");
                 }
             }
             once.insert_issued_ticketbook(book).await?;
@@ -171,7 +174,7 @@ impl Purse {
         };
         for serial_number in payment.payment.serial_numbers() {
             if !memory.spent.lock().await.insert(serial_number) {
-                return Err(StorageError::database_inconsistency("it gives a ticket for the second time"));
+                return Err(StorageError::database_inconsistency("it returned a ticket for the second time"));
             }
         }
         Ok(unanswered.entry((ticket_type, *provider)).or_insert(payment).to_bytes())

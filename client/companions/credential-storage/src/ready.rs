@@ -91,7 +91,7 @@ impl Storage for ReadyStorage {
         part.spent_tickets = part.spent_tickets.max(first.into());
         if part.spent_tickets > last.into() || u64::from(last) > TICKETBOOK_SIZE {
             let reason = format!(
-                "tickets {first} to {last} are wanted, it has {} to {}",
+                "tickets {first} to {last} were requested, but it has {} to {}",
                 book.spent_tickets(),
                 TICKETBOOK_SIZE - 1
             );

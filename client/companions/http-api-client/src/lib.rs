@@ -121,7 +121,7 @@ impl ClientBuilder {
         let url = url.as_ref();
         let parsed = if url.contains("://") { url.parse() } else { format!("http://{url}").parse() };
         Self::new_with_urls(vec![
-            parsed.map_err(|error| HttpClientError::Build(format!("{url:?} is no URL: {error}")))?,
+            parsed.map_err(|error| HttpClientError::Build(format!("{url:?} is not a URL: {error}")))?,
         ])
     }
 
@@ -131,7 +131,7 @@ impl ClientBuilder {
     /// There are none.
     pub fn new_with_urls(urls: Vec<Url>) -> Result<Self> {
         if urls.is_empty() {
-            return Err(HttpClientError::Build("no nym-api is named: give one".to_owned()));
+            return Err(HttpClientError::Build("no nym-api is configured: give its URL".to_owned()));
         }
         Ok(Self { urls, timeout: DEFAULT_TIMEOUT, retries: 0, user_agent: USER_AGENT.to_owned() })
     }

@@ -70,12 +70,15 @@ pub fn setup_env<P: AsRef<Path>>(env_file: Option<P>) {
     let network = match (env_file, env_configured()) {
         (None, true) => return,
         (Some(file), true) => {
-            eprintln!("{} is not read: the environment names a network already (CONFIGURED)", file.as_ref().display());
+            eprintln!(
+                "ignoring {}: the environment already configures a network (CONFIGURED)",
+                file.as_ref().display()
+            );
             return;
         }
         (Some(file), false) => Network::read_env_file(file.as_ref()),
         (None, false) => {
-            eprintln!("no env file is named: this program uses the live network");
+            eprintln!("no env file was given: this program uses the live network");
             Ok(KnownNetwork::Mainnet.network())
         }
     };

@@ -122,7 +122,7 @@ impl NymNetworkDetails {
     pub fn export_to_env(self) {
         let checked = nym_network::NymNetworkDetails::try_from(self);
         if let Err(error) = checked.and_then(|details| Network::from(details).export_to_env()) {
-            eprintln!("the network is not exported: {error}");
+            eprintln!("cannot export the network configuration: {error}");
         }
     }
 

@@ -49,7 +49,7 @@ impl ShutdownManager {
     pub fn with_interrupt_signal(self) -> Self {
         self.with_shutdown(async {
             if let Err(error) = tokio::signal::ctrl_c().await {
-                tracing::warn!(%error, "Ctrl-C is not heard");
+                tracing::warn!(%error, "cannot listen for Ctrl-C");
                 std::future::pending().await
             }
         })
@@ -124,7 +124,7 @@ impl ShutdownManager {
     /// Cancels the token, and waits for the tasks.
     pub async fn perform_shutdown(&mut self) {
         if tokio::time::timeout(self.patience, self.tracker.clone().shutdown()).await.is_err() {
-            tracing::warn!(tasks = self.tracked_tasks(), "tasks have not ended in time");
+            tracing::warn!(tasks = self.tracked_tasks(), "tasks did not stop in time");
         }
     }
 

@@ -124,7 +124,7 @@ func (s *single[T]) create(kind error, function func() (*T, error)) (err error) 
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	if s.value != nil {
-		return wrap(kind, errors.New("there is one already: package nym makes more"))
+		return wrap(kind, errors.New("already initialised: use package nym to create more"))
 	}
 	s.value, err = function()
 	return wrap(kind, err)

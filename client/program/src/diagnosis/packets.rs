@@ -52,7 +52,7 @@ impl Diagnosis {
         }
         let entered = probe.enter(websocket).await.map_err(|error| format!("{name}: {}", sentence(&error)));
         let session = self.report.unless_failed(Stage::Gateway, entered)?;
-        self.report.tried(Stage::Gateway, vec![Ok(format!("{name} takes a client"))]);
+        self.report.tried(Stage::Gateway, vec![Ok(format!("{name} accepts clients"))]);
 
         let rotation = KeyRotation::from_id(topology.rotation.progress.current_key_rotation_id);
         let mut loops = Loops { session, gateway, rotation, patience: self.patience, sent: 0 };
@@ -64,7 +64,7 @@ impl Diagnosis {
         let routes: Vec<Vec<_>> = (0..count).map(|place| layers.iter().map(|layer| layer[place]).collect()).collect();
         let back = self.report.unless_failed(Stage::Gateway, loops.send(&routes).await)?;
         let working = back.iter().filter(|is_back| **is_back).count();
-        let detail = format!("{working} of {count} routes through all layers bring packets back");
+        let detail = format!("{working} of {count} routes through all layers return packets");
         self.report.tried(Stage::Route, vec![if working > 0 { Ok(detail) } else { Err(detail) }]);
         (working > 0).then_some(gateway.identity)
     }
@@ -81,13 +81,13 @@ impl Diagnosis {
                 Some((address, _)) => {
                     outcomes.push(Err(format!("node {} at {address} returns no packet", node.node_id)))
                 }
-                None => outcomes.push(Err(format!("node {} has told no address or no key", node.node_id))),
+                None => outcomes.push(Err(format!("node {} announces no address or no key", node.node_id))),
             }
         }
         if routes.is_empty() {
             outcomes.push(Err("it has no node in this epoch".to_owned()));
         } else if !working.is_empty() {
-            outcomes.push(Ok(format!("{} of {} nodes tried pass packets", working.len(), routes.len())));
+            outcomes.push(Ok(format!("{} of {} tested nodes forward packets", working.len(), routes.len())));
         }
         self.report.tried(Stage::Layer(layer), outcomes);
         Some(working)
@@ -98,7 +98,7 @@ impl Loops<'_> {
     /// For each route, whether a packet is back in time.
     async fn send(&mut self, routes: &[Vec<&Node>]) -> Result<Vec<bool>, String> {
         const CLOSED: &str = "it has closed the connection";
-        let home = waypoint(self.gateway).ok_or("it has told no key for packets")?;
+        let home = waypoint(self.gateway).ok_or("it announces no Sphinx key")?;
         let mut numbers = Vec::new();
         for route in routes {
             let way: Option<Vec<_>> = route.iter().map(|node| waypoint(node)).chain([Some(home)]).collect();

@@ -76,13 +76,13 @@ impl Report {
 impl Stage {
     fn remedy(self) -> &'static str {
         match self {
-            Self::Chain => "check this machine's connection, or name other endpoints with --nyxd-urls",
-            Self::NymApi => "check this machine's connection, or name others with --nym-apis",
+            Self::Chain => "check this machine's connection, or set other endpoints with --nyxd-urls",
+            Self::NymApi => "check this machine's connection, or set other URLs with --nym-apis",
             Self::Nodes => "try again after the next epoch has begun, or with other endpoints",
-            Self::Gateway => "take another with --gateway, or give --credentials-store if it wants tickets",
-            Self::Layer(_) => "if every layer fails, take another gateway; else the next epoch brings other nodes",
-            Self::Route => "nodes that work do not reach each other; the next epoch brings others",
-            Self::Exit => "the mixnet works; take another exit with --provider",
+            Self::Gateway => "choose another with --gateway, or pass --credentials-store if it requires tickets",
+            Self::Layer(_) => "if every layer fails, choose another gateway; otherwise wait for the next epoch's nodes",
+            Self::Route => "the nodes are up but cannot reach each other; wait for the next epoch's nodes",
+            Self::Exit => "the mixnet works; choose another exit with --provider",
         }
     }
 }

@@ -53,7 +53,7 @@ impl Reader<'_> {
             [3] => return Ok(Request::SelfAddress),
             [4] => return self.number().map(Request::ClosedConnection),
             [5] => return self.number().map(Request::GetLaneQueueLength),
-            [tag] => return Err(Kind::Unknown.because(format_args!("no request begins with {tag}"))),
+            [tag] => return Err(Kind::Unknown.because(format_args!("unknown request tag {tag}"))),
         };
         let (connection, length) = (self.number()?, self.number()?);
         if length != self.0.len() as u64 {

@@ -52,7 +52,7 @@ impl Door {
         let is_right = bool::from(shown.as_bytes().ct_eq(token.expose().as_bytes()));
         is_right
             .then_some(())
-            .ok_or((StatusCode::UNAUTHORIZED, "show the token as `Authorization: Bearer …` or `?token=…`"))
+            .ok_or((StatusCode::UNAUTHORIZED, "send the token as `Authorization: Bearer …` or `?token=…`"))
     }
 }
 
@@ -69,6 +69,6 @@ fn token(file: &Path) -> Result<Secret> {
     };
     warn_if_others_can_read(file);
     let token = str::from_utf8(text.trim_ascii()).ok().filter(|token| token.len() >= SHORTEST_TOKEN);
-    let reason = format!("a token has {SHORTEST_TOKEN} characters at least; remove the file to get a random one");
+    let reason = format!("a token needs at least {SHORTEST_TOKEN} characters; remove the file to get a random one");
     token.map(Secret::new).ok_or_else(|| Error::value(file.display().to_string(), reason))
 }

@@ -117,7 +117,7 @@ impl Server {
         let check = |request: &handshake::Request, response: handshake::Response| {
             reads_text = parameter(request, "form").is_some_and(|form| form == "text");
             self.door.check(request, local).map(|()| response).map_err(|(status, reason)| {
-                tracing::warn!(origin = ?request.headers().get("origin"), "a connection is refused: {reason}");
+                tracing::warn!(origin = ?request.headers().get("origin"), "refused a connection: {reason}");
                 let mut refusal = handshake::ErrorResponse::new(Some(reason.to_owned()));
                 *refusal.status_mut() = status;
                 refusal

@@ -46,3 +46,12 @@ fn stages<'r>(report: &'r Value, verdict: &str) -> Vec<&'r str> {
     let findings = report["findings"].as_array().unwrap().iter().filter(|finding| finding["verdict"] == verdict);
     findings.map(|finding| finding["stage"].as_str().unwrap()).collect()
 }
+
+#[test]
+fn unwrapping_a_missing_network_prints_the_advice() {
+    use nym_sdk::ClientCoreError::{MessageTooLong, NoNetwork};
+
+    let printed = format!("{:?}", nym_sdk::Error::from(NoNetwork));
+    assert!(printed.starts_with("ClientCoreError(NoNetwork") && printed.contains("network_details"), "{printed}");
+    assert_eq!(format!("{:?}", MessageTooLong { got: 2, most: 1 }), "MessageTooLong { got: 2, most: 1 }");
+}

@@ -4,6 +4,7 @@
 mod diagnosis;
 mod management;
 mod proxies;
+mod released;
 mod websocket;
 
 use std::process::{Output, Stdio};

@@ -76,7 +76,7 @@ async fn mistakes_are_told_with_their_exit_codes() {
         ("websocket run --enabled-credentials-mode true", 2, "--credentials-store"),
         ("websocket run -p 0 --nym-apis http://127.0.0.1:1", 5, "diagnose"),
         ("proxy-server -u http://localhost:80", 2, "a host and a port"),
-        ("query -p no.body@home", 9, "is no address"),
+        ("query -p no.body@home", 9, "is not a valid address"),
         ("proxy-client -s shop", 9, "name service"),
     ] {
         user.fails(&format!("nym-client -c network.env {line}"), code, says).await;
@@ -99,7 +99,7 @@ async fn tickets_are_imported_once() {
         assert_eq!(user.succeeds(&format!("nym-client ecash import-{what} data --id me")).await["epoch_id"], 7);
     }
     let import = "nym-client ecash import-ticket-book --id me";
-    user.fails(&format!("{import} --full --credential-path data"), 9, "this is no").await;
+    user.fails(&format!("{import} --full --credential-path data"), 9, "invalid exported ticketbook").await;
     let import = format!("{import} --standalone --credential-data {}", bs58::encode(book).into_string());
     user.succeeds(&import).await;
     user.fails(&import, 9, "already").await;

@@ -52,8 +52,7 @@ impl SurbEncryptionKey {
     /// # Errors
     /// Other lengths than 16.
     pub fn try_from_bytes(bytes: &[u8]) -> Result<Self, PacketError> {
-        let wrong =
-            |_| PacketError::WrongLength { what: "the key of an answer", expected: ReplyKey::LEN, got: bytes.len() };
+        let wrong = |_| PacketError::WrongLength { what: "a reply key", expected: ReplyKey::LEN, got: bytes.len() };
         bytes.try_into().map(Self).map_err(wrong)
     }
 

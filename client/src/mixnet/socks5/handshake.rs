@@ -108,7 +108,7 @@ impl Socks {
 
     async fn unsupported<T>(self, socket: &mut TcpStream) -> Result<T> {
         self.reply(socket, UNSUPPORTED_COMMAND).await?;
-        Err(Error::other("exits do not take its command"))
+        Err(Error::other("its SOCKS command is not supported"))
     }
 
     async fn reply(self, socket: &mut TcpStream, code: u8) -> Result<()> {
@@ -132,13 +132,13 @@ async fn request_4(socket: &mut TcpStream) -> Result<(u8, String)> {
 async fn request_5(socket: &mut TcpStream) -> Result<(u8, String)> {
     if !counted(socket).await?.contains(&NO_AUTHENTICATION) {
         socket.write_all(&[5, NO_METHOD]).await?;
-        return Err(Error::other("it insists on authenticating: give it no name and password"));
+        return Err(Error::other("it requires authentication: configure it without a username and password"));
     }
     socket.write_all(&[5, NO_AUTHENTICATION]).await?;
     let [_version, command, _reserved] = array(socket).await?;
     let Some(target) = read_address(socket).await? else {
         Socks::Five.reply(socket, UNSUPPORTED_ADDRESS).await?;
-        return Err(Error::other("its kind of address is not known"));
+        return Err(Error::other("its address type is unknown"));
     };
     Ok((command, target))
 }
@@ -169,5 +169,5 @@ async fn terminated(socket: &mut TcpStream) -> Result<Vec<u8>> {
             byte => bytes.push(byte),
         }
     }
-    Err(Error::other("a name in its request has no end"))
+    Err(Error::other("its request has an unterminated name"))
 }

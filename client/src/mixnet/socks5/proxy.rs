@@ -61,7 +61,7 @@ impl Proxy {
                 accepted = listener.accept(), if connections.len() < MOST_CONNECTIONS => match accepted {
                     Ok((socket, _)) => drop(connections.spawn(self.clone().serve(socket))),
                     Err(error) => {
-                        tracing::warn!(%error, "the proxy cannot take a connection");
+                        tracing::warn!(%error, "the proxy cannot accept a connection");
                         sleep(ACCEPT_PAUSE).await;
                     }
                 },
@@ -80,7 +80,7 @@ impl Proxy {
     async fn serve(self: Arc<Self>, mut socket: TcpStream) {
         let (socks, target) = match timeout(HANDSHAKE_PATIENCE, handshake::target(&mut socket)).await {
             Ok(Ok(request)) => request,
-            Ok(Err(error)) => return tracing::info!(%error, "an application is turned away"),
+            Ok(Err(error)) => return tracing::info!(%error, "rejected an application's connection"),
             Err(_) => return,
         };
         let opened = self.open(&target).await;

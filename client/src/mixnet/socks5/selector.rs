@@ -42,7 +42,7 @@ impl NetworkRequesterSelector {
         let is_code = |code: &String| code.len() == 2 && code.bytes().all(|letter| letter.is_ascii_alphabetic());
         if codes.is_empty() || !codes.iter().all(is_code) {
             return Err(Error::new_unsupported(format!(
-                "{codes:?} are no countries: give two letters for each, like CH"
+                "{codes:?} are not country codes: use two letters for each, like CH"
             )));
         }
         Ok(Self::InCountries(codes))

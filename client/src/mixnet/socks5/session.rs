@@ -212,7 +212,7 @@ impl Session {
             }
             Socks5ResponseContent::ConnectionError(number, reason) => {
                 connections.get(&number)?.inbound.fail(Failure::Reset);
-                tracing::debug!(?reason, "the exit gives a connection up");
+                tracing::debug!(?reason, "the exit aborted a connection");
             }
             Socks5ResponseContent::Confirmed { number, run } => {
                 if number == self.number {
@@ -259,7 +259,7 @@ impl Session {
         let greeting = Greeting(self.number).into_bytes();
         let message = InputMessage::new_anonymous(self.exit, greeting, blocks, TransmissionLane::General, None);
         if let Err(error) = self.manners.sender.send(message.with_max_retransmissions(0)).await {
-            tracing::warn!(%error, "the exit cannot be greeted");
+            tracing::warn!(%error, "cannot send the initial request to the exit");
             self.end();
         }
     }
@@ -274,7 +274,7 @@ impl Session {
             Some(_) => InputMessage::new_regular(self.exit, data, self.lane(), None),
         };
         self.manners.sender.send(message).await.map_err(|error| {
-            tracing::warn!(%error, "the exit cannot be written to");
+            tracing::warn!(%error, "cannot send to the exit");
             self.end();
             Failure::Silent
         })

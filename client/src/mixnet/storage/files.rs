@@ -8,7 +8,7 @@ use nym_credential_storage::ReadyStorage;
 use nym_keyfiles::{FileLock, failed};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::{CommonClientPaths, GatewaysDetails, MixnetClientStorage, OnDiskKeys, ReplyStorage};
+use super::{CommonClientPaths, GatewaysDetails, MixnetClientStorage, OnDiskKeys, ReplyStorage, format};
 use crate::mixnet::NodeIdentity;
 use crate::{ClientCoreError, DebugConfig, Error, Result};
 
@@ -68,11 +68,22 @@ impl StoragePaths {
         Ok(CommonClientPaths::new_base(folder).into())
     }
 
+    /// Checks that this release can read the folders of these files. Writes nothing.
+    ///
+    /// # Errors
+    /// [`crate::ClientCoreError::File`], of the kind [`std::io::ErrorKind::Unsupported`] if a folder has a newer format.
+    pub fn check_format(&self) -> Result<()> {
+        self.on_disk_key_storage_spec().check_format()?;
+        let files = [&self.credential_database_path, &self.reply_surb_database_path, &self.gateway_registrations];
+        files.into_iter().try_for_each(|file| format::check(file))
+    }
+
     /// Opens the files for a client.
     ///
     /// # Errors
-    /// [`crate::ClientCoreError::StorageInUse`], folders that cannot be made.
+    /// [`crate::ClientCoreError::StorageInUse`], folders that cannot be made, and as [`Self::check_format`].
     pub async fn initialise_default_persistent_storage(&self) -> Result<OnDiskPersistent> {
+        self.check_format()?;
         let lock = Some(locked(&self.gateway_registrations)?);
         let storage = OnDiskPersistent::new(
             self.on_disk_key_storage_spec(),
@@ -222,6 +233,7 @@ pub(super) fn in_its_folder(file: &Path) -> Result<PathBuf> {
     if let Some(folder) = file.parent() {
         fs::create_dir_all(folder).map_err(failed("create", folder))?;
     }
+    format::check(file)?;
     Ok(file.to_owned())
 }
 

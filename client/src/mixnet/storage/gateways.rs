@@ -19,6 +19,7 @@ use time::OffsetDateTime;
 use zeroize::{Zeroize, Zeroizing};
 
 use super::files::{extended, in_its_folder};
+use super::format;
 use crate::mixnet::NodeIdentity;
 use crate::{ClientCoreError, Error, Result};
 
@@ -156,7 +157,7 @@ impl GatewaysDetails {
     /// from there keeps its address. That client's database is only read. It may be the file that is named; ours is beside it then.
     ///
     /// # Errors
-    /// The folder cannot be made, or such a database cannot be read.
+    /// The folder cannot be made or has a newer format, or such a database cannot be read.
     pub async fn init(file: impl AsRef<Path>) -> Result<Self> {
         let named = in_its_folder(file.as_ref())?;
         let beside = extended(&named, ".json");
@@ -174,6 +175,7 @@ impl GatewaysDetails {
                 Ok(())
             })?;
         }
+        format::record(&file);
         Ok(store)
     }
 
@@ -265,7 +267,7 @@ fn listeners(published: &GatewayPublishedData) -> (GatewayListeners, i64) {
 fn unusable(file: &Path, reason: &dyn std::error::Error) -> ClientCoreError {
     let file = file.display();
     let text = format!(
-        "{file} cannot be read ({reason}): remove it, and the client registers anew, maybe with another address"
+        "{file} cannot be read ({reason}): remove it, and the client registers again, possibly with another address"
     );
     ClientCoreError::GatewaysDetailsStoreError { source: text.into() }
 }

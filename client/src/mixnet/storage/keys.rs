@@ -11,7 +11,7 @@ use rand::rngs::OsRng;
 use rand::{CryptoRng, RngCore};
 use zeroize::Zeroizing;
 
-use super::ClientKeysPaths;
+use super::{ClientKeysPaths, format};
 use crate::mixnet::{ClientKeys, KeyStore, ed25519, x25519};
 use crate::{Error, Result};
 
@@ -93,8 +93,21 @@ impl OnDiskKeys {
         Ok(x25519::PrivateKey::from_secret(*X25519.read_private(&self.0.private_encryption_key_file)?).into())
     }
 
+    pub(super) fn check_format(&self) -> Result<()> {
+        let paths = &self.0;
+        let files = [
+            paths.private_identity_key(),
+            paths.public_identity_key(),
+            paths.private_encryption_key(),
+            paths.public_encryption_key(),
+            paths.ack_key(),
+        ];
+        files.into_iter().try_for_each(format::check)
+    }
+
     /// The keys that are there, with those of `fresh` for files that are missing.
     fn complete(&self, fresh: &ClientKeys) -> Result<ClientKeys> {
+        self.check_format()?;
         let paths = &self.0;
         // Each file is written whole or not at all: half a key, left by a full disk, would block the folder for good.
         let path = &paths.private_identity_key_file;

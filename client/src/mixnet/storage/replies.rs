@@ -68,7 +68,7 @@ impl ReplyStorage {
     /// In this file, with what the last run has left there, if anything.
     ///
     /// # Errors
-    /// Its folder cannot be made.
+    /// Its folder cannot be made or has a newer format.
     pub async fn try_load(file: impl AsRef<Path>) -> Result<Self> {
         in_its_folder(file.as_ref()).map(Self)
     }
@@ -76,7 +76,7 @@ impl ReplyStorage {
     /// The same: the file is made when there is something to keep.
     ///
     /// # Errors
-    /// Its folder cannot be made.
+    /// Its folder cannot be made or has a newer format.
     pub async fn init(file: impl AsRef<Path>) -> Result<Self> {
         Self::try_load(file).await
     }
@@ -156,7 +156,7 @@ impl Keeper {
             if let Some(saving) = saving
                 && let Err(error) = saving.await
             {
-                tracing::warn!(%error, "reply blocks are not kept for the next start");
+                tracing::warn!(%error, "cannot save the reply blocks");
             }
             drop(claim);
         })

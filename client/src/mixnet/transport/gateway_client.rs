@@ -260,7 +260,7 @@ impl<C, St> GatewayClient<C, St> {
             }
             attempts -= 1;
             if let Err(error) = self.try_reconnect().await {
-                tracing::info!(%error, attempts, "the gateway is not back");
+                tracing::info!(%error, attempts, "cannot reconnect to the gateway yet");
                 sleep(self.cfg.pause).await;
             }
         }

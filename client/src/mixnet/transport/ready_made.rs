@@ -28,10 +28,10 @@ pub struct LocalGateway {
 #[derive(Debug, thiserror::Error)]
 pub enum LocalGatewayError {
     /// It was before.
-    #[error("this transport has a client already: make one for each")]
+    #[error("this transport already has a client: create one per client")]
     PacketRouterAlreadySet,
     /// It does not listen.
-    #[error("the gateway does not wait for its client any more")]
+    #[error("the gateway is no longer waiting for its client")]
     FailedPacketRouterSetup,
 }
 
@@ -110,7 +110,7 @@ impl GatewayTransceiver for LocalGateway {
 impl GatewaySender for LocalGateway {
     async fn send_mix_packet(&mut self, packet: MixPacket) -> Result<(), ErasedGatewayError> {
         if self.packets.len() >= MOST_PACKETS {
-            return Err(ErasedGatewayError::new("the gateway does not take the packets out of its channel"));
+            return Err(ErasedGatewayError::new("the gateway is not reading packets from its channel"));
         }
         self.packets.forward_client_packet_without_delay(packet).map_err(ErasedGatewayError::new)
     }

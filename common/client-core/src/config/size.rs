@@ -87,7 +87,7 @@ impl TryFrom<u8> for PacketSize {
 
     fn try_from(value: u8) -> Result<Self, PacketError> {
         let numbered = Self::ALL.into_iter().find(|size| *size as u8 == value);
-        numbered.ok_or(PacketError::UnknownTag { what: "size of packets with messages", value })
+        numbered.ok_or(PacketError::UnknownTag { what: "packet size for messages", value })
     }
 }
 

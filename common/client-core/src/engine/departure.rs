@@ -61,7 +61,7 @@ impl<F: PacketFormat> Engine<F> {
                 }
                 Ok(None) => {}
                 Err(error) => {
-                    tracing::debug!(%error, "a packet cannot be made now; it is tried again as if it were lost");
+                    tracing::debug!(%error, "cannot build a packet now; it will be retransmitted");
                     self.unacknowledged.start_timer(part, now, self.patience(Duration::ZERO));
                 }
             }

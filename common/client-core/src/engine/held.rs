@@ -268,7 +268,7 @@ impl Held {
         for (tag, sender) in self.senders.iter_mut().filter(|(_, sender)| !sender.waiting.is_empty()) {
             let silence = now.saturating_sub(sender.progress);
             if silence >= settings.maximum_reply_surb_drop_waiting_period {
-                tracing::warn!(sender = %tag, "an answer is given up: its recipient sends no reply blocks for it");
+                tracing::warn!(sender = %tag, "dropped a reply: its recipient sent no reply blocks for it");
                 result.given_up.extend(sender.waiting.take_all());
             } else if silence >= settings.maximum_reply_surb_rerequest_waiting_period
                 && sender.repeated < settings.maximum_reply_surbs_rerequests

@@ -185,7 +185,7 @@ impl Unacknowledged {
                 return Some((part, parcel.terms));
             }
             if parcel.terms.retransmissions > 0 {
-                tracing::warn!(sent = parcel.sent, "a part of a message is given up: no ack has come for it");
+                tracing::warn!(sent = parcel.sent, "dropped a message fragment: it was never acknowledged");
             }
             self.give_up([part]);
         }

@@ -34,7 +34,7 @@ impl SharedSymmetricKey {
     /// # Errors
     /// Other lengths than 32.
     pub fn try_from_bytes(bytes: &[u8]) -> Result<Self, PacketError> {
-        let wrong = |_| PacketError::WrongLength { what: "key of a session", expected: 32, got: bytes.len() };
+        let wrong = |_| PacketError::WrongLength { what: "session key", expected: 32, got: bytes.len() };
         bytes.try_into().map(SessionKey::from_bytes).map(Self).map_err(wrong)
     }
 

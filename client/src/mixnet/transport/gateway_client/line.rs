@@ -108,7 +108,7 @@ impl Shared {
         let routers = self.routers.lock().clone();
         for router in routers {
             if let Err(error) = router.route_patiently(vec![delivered.clone()]).await {
-                tracing::debug!(%error, "a delivery is not taken");
+                tracing::debug!(%error, "cannot pass on a received packet");
             }
         }
     }
