@@ -7,7 +7,7 @@ use bip39::{Language, Mnemonic};
 use nyxd_client::{AccountId, AccountKey, QueryClient, SigningClient};
 use sha2::{Digest, Sha256};
 
-use crate::deploy::FILES;
+use crate::contracts::CONTRACTS;
 use crate::error::LocalnetError;
 
 /// Address prefix of the chain.
@@ -91,7 +91,7 @@ impl Accounts {
             (1..=count).map(|i| one(&format!("{role}-{i}"))).collect::<Result<Vec<_>, LocalnetError>>()
         };
         Ok(Self {
-            admins: FILES.iter().map(|(contract, _)| one(&admin_of(contract))).collect::<Result<_, _>>()?,
+            admins: CONTRACTS.iter().map(|contract| one(&admin_of(contract.name))).collect::<Result<_, _>>()?,
             rewarder: one("rewarder")?,
             signers: many("signer", signers)?,
             providers: many("provider", PROVIDERS)?,

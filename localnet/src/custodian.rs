@@ -52,7 +52,7 @@ pub async fn delegate(network: &Localnet) -> Result<((), Outcome), LocalnetError
         Outcome::held(format!("{} of {} to node {node_id}", nym(DELEGATED), nym(VESTING)))
     } else {
         Outcome::broken(format!(
-            "the vesting contract has delegated {staked:?}{DENOM}, and the mixnet contract knows {seen}"
+            "the vesting contract has delegated {staked:?}{DENOM}, and the mixnet contract has {seen} such delegations"
         ))
     };
     Ok(((), outcome))

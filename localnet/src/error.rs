@@ -2,6 +2,7 @@
 
 use std::io;
 use std::path::PathBuf;
+use std::process::ExitStatus;
 
 use nym_program::Exit;
 
@@ -13,7 +14,7 @@ pub enum LocalnetError {
     #[error("node {0} is not bonded, or does not run in this process: only such nodes can be made to lose packets")]
     NotHere(u32),
     /// A contract's wasm is missing.
-    #[error("{} is missing: run scripts/contracts first, or name the folder of the built contracts with --contracts", .file.display())]
+    #[error("{} is missing: pass the folder of the built contracts with --contracts (docs/install.md)", .file.display())]
     MissingContract {
         /// The file looked for.
         file: PathBuf,
@@ -56,11 +57,11 @@ pub enum LocalnetError {
     #[error(transparent)]
     Node(#[from] nym_node::NodeError),
     /// A client of the mixnet has failed.
-    #[error("a client of the mixnet: {0}")]
+    #[error("mixnet client: {0}")]
     Mixnet(#[from] nym_sdk::Error),
 
     /// A tunnel cannot be built.
-    #[error("a tunnel through the mixnet: {0}")]
+    #[error("mixnet tunnel: {0}")]
     Tunnel(#[from] smolmix::SmolmixError),
 
     /// The network's description names nobody who tells of its nodes.
@@ -70,7 +71,7 @@ pub enum LocalnetError {
     #[error(transparent)]
     Network(#[from] nym_network::NetworkError),
     /// A signer or the process of a node did not start.
-    #[error("{name} does not start: {reason}")]
+    #[error("{name} failed to start: {reason}")]
     Start {
         /// Which one.
         name: String,
@@ -78,7 +79,7 @@ pub enum LocalnetError {
         reason: String,
     },
     /// `localnet client` finds no network.
-    #[error("no localnet answers at {signer} ({reason}): start one, or name yours with --env-file or --signer")]
+    #[error("no localnet answers at {signer} ({reason}): start one, or select yours with --env-file or --signer")]
     NotRunning {
         /// Who was asked.
         signer: String,
@@ -86,7 +87,7 @@ pub enum LocalnetError {
         reason: String,
     },
     /// A program is missing or cannot be run.
-    #[error("cannot run {}: {source}; build it (cargo build --release --bins), or name the signers' program with --nym-api", .file.display())]
+    #[error("cannot run {}: {source}; install it next to localnet (docs/install.md); --nym-api sets the path of nym-api", .file.display())]
     Program {
         /// The program.
         file: PathBuf,
@@ -97,7 +98,7 @@ pub enum LocalnetError {
     #[error(transparent)]
     SignerApi(#[from] nym_api_requests::ClientError),
     /// There are not that many ports.
-    #[error("there are no {count} ports from {first} on: choose a lower --signer-port")]
+    #[error("{count} ports starting at {first} exceed the port range: choose a lower --signer-port")]
     Ports {
         /// The first.
         first: u16,
@@ -105,7 +106,7 @@ pub enum LocalnetError {
         count: usize,
     },
     /// Somebody else listens there.
-    #[error("port {0} is taken, and a signer was to have it: choose another --signer-port (0 picks free ones)")]
+    #[error("signer port {0} is already in use: choose another --signer-port (0 picks free ones)")]
     PortTaken(u16),
     /// No port is free.
     #[error("cannot find a free port for a signer")]
@@ -123,10 +124,10 @@ pub enum LocalnetError {
     #[error(transparent)]
     Keys(#[from] nym_api_requests::KeyGenerationError),
     /// The quorum is in a state that this localnet does not expect.
-    #[error("the quorum does not work: {0}")]
+    #[error("quorum failure: {0}")]
     Quorum(String),
     /// A step was done, and the chain shows something else than it should.
-    #[error("the step '{name}' did not hold: {detail}")]
+    #[error("step '{name}' failed: {detail}")]
     Step {
         /// Its name.
         name: String,
@@ -134,14 +135,45 @@ pub enum LocalnetError {
         detail: String,
     },
     /// Somebody stopped it before the walk was over.
-    #[error("stopped before every step was done")]
+    #[error("interrupted before all steps were complete")]
     Interrupted,
     /// An epoch cannot be turned or checked.
     #[error(transparent)]
     Transition(#[from] nym_epochs::EpochError),
     /// The epoch is in a state that this localnet does not expect.
-    #[error("the epoch cannot be turned: {0}")]
+    #[error("cannot advance the epoch: {0}")]
     Epoch(String),
+    /// There are neither contracts nor sources to build them from.
+    #[error(
+        "no contracts are installed, and the sources that this program was built from are gone: \
+         reinstall it (docs/install.md), or pass --contracts DIR"
+    )]
+    NoContracts,
+    /// The contracts could not be built.
+    #[error("building the contracts failed ({0}): fix the error above and retry, or pass --contracts DIR")]
+    Build(ExitStatus),
+    /// An installed or cached contract is damaged.
+    #[error("{} does not match checksums.txt: reinstall, or delete its folder if it is in the cache", .file.display())]
+    Checksum {
+        /// The wasm file.
+        file: PathBuf,
+    },
+    /// The home has a newer format, or its version file is unusable.
+    #[error(transparent)]
+    Home(nym_keyfiles::FileError),
+    /// A deployed contract is newer than this program.
+    #[error(
+        "this network's {name} contract has version {deployed}, and this release supports up to {supported}: \
+         install a newer release, or use another --home"
+    )]
+    NewerContract {
+        /// Which contract.
+        name: &'static str,
+        /// Its version.
+        deployed: String,
+        /// The version of this release.
+        supported: &'static str,
+    },
 }
 
 impl LocalnetError {
@@ -152,7 +184,15 @@ impl LocalnetError {
             Self::Network(_) => Exit::Network,
             Self::Mnemonic(_) => Exit::Secret,
             Self::NotRunning { .. } => Exit::Node,
-            Self::MissingContract { .. } | Self::Write { .. } | Self::Read { .. } | Self::Program { .. } => Exit::Input,
+            Self::MissingContract { .. }
+            | Self::Write { .. }
+            | Self::Read { .. }
+            | Self::Program { .. }
+            | Self::NoContracts
+            | Self::Build(_)
+            | Self::Checksum { .. }
+            | Self::Home(_)
+            | Self::NewerContract { .. } => Exit::Input,
             _ => Exit::Other,
         }
     }

@@ -71,7 +71,7 @@ pub async fn fund_pool(network: &Localnet) -> Result<((), Outcome), LocalnetErro
     let outcome = if held >= promised {
         Outcome::held(nym(promised))
     } else {
-        Outcome::broken(format!("the contract promises {promised}{DENOM} and holds {held}{DENOM}"))
+        Outcome::broken(format!("the reward pool is {promised}{DENOM}, but the contract holds {held}{DENOM}"))
     };
     Ok(((), outcome))
 }

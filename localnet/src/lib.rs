@@ -24,11 +24,16 @@
 //! ```
 
 mod accounts;
+mod artefacts;
 mod chain;
+mod contracts;
 mod custodian;
 mod deploy;
+mod deprecated;
 mod error;
 mod funds;
+mod home;
+mod migration;
 mod monitors;
 mod network;
 mod node;
@@ -38,6 +43,7 @@ mod process;
 mod program;
 mod prompt;
 mod provider;
+mod resume;
 mod setup;
 mod signer;
 mod steps;
@@ -45,6 +51,8 @@ mod user;
 mod words;
 
 pub use accounts::{Account, Accounts};
+#[allow(deprecated, reason = "kept for programs written against earlier releases")]
+pub use deprecated::{NodePerformance, Performance};
 pub use error::LocalnetError;
 pub use monitors::NodeLoss;
 pub use network::Localnet;

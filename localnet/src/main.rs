@@ -3,7 +3,7 @@
 use std::io::{IsTerminal, Write, stderr};
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{Args, Parser, Subcommand};
 use localnet::{LocalnetError, Options, Prompt};
 use nym_program::{Common, Exit, KeptLog};
 
@@ -15,14 +15,27 @@ const LOG: &str = "warn,nym_api::directory=error,nym_api::spending=error,nym_nod
 const LOG_ON_A_TERMINAL: &str = "off,nyxlet::nyxlet=warn,nym_api::service::roles=warn";
 
 #[derive(Parser)]
-#[command(name = "localnet", version, about, args_conflicts_with_subcommands = true)]
+#[command(name = "localnet", version = nym_program::VERSION, about, args_conflicts_with_subcommands = true)]
 struct Cli {
     #[command(flatten)]
     options: Options,
     #[command(flatten)]
     common: Common,
+    #[command(flatten)]
+    ignored: IgnoredFlags,
     #[command(subcommand)]
     command: Option<Command>,
+}
+
+// Flags of earlier releases.
+#[derive(Args, Default, PartialEq)]
+struct IgnoredFlags {
+    #[arg(long, hide = true)]
+    performance: Vec<String>,
+    #[arg(long, hide = true)]
+    default_performance: Option<String>,
+    #[arg(long, hide = true)]
+    seed: Option<u64>,
 }
 
 #[derive(Subcommand)]
@@ -32,7 +45,14 @@ enum Command {
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    let Cli { options, common, command } = nym_program::parse();
+    let Cli { options, common, ignored, command } = nym_program::parse();
+    if ignored != IgnoredFlags::default() {
+        let _closed = writeln!(
+            stderr(),
+            "warning: --performance, --default-performance and --seed are deprecated and have no effect; \
+             use --lose to lower a node's measured performance"
+        );
+    }
     let unseen = if stderr().is_terminal() && common.log_filter().is_none() {
         common.start_kept_log(LOG_ON_A_TERMINAL, &format!("{LOG},localnet::program=info"))
     } else {
@@ -63,7 +83,7 @@ fn leave(log: &[u8]) {
     }
     let file = std::env::temp_dir().join(format!("nym-localnet-{:016x}.log", rand::random::<u64>()));
     let _closed = match nym_keyfiles::create_private(&file, log) {
-        Ok(()) => writeln!(stderr(), "its log is in {}", file.display()),
+        Ok(()) => writeln!(stderr(), "the log is in {}", file.display()),
         Err(_) => stderr().write_all(log),
     };
 }

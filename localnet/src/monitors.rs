@@ -40,7 +40,7 @@ impl FromStr for NodeLoss {
                 percent: (0..=100).find(|percent| f64::from(*percent) / 100.0 >= share)?,
             })
         };
-        read().ok_or_else(|| format!("'{text}' is no node id with a share from 0 to 1, such as 3=0.3"))
+        read().ok_or_else(|| format!("'{text}' is not a node id and a fraction from 0 to 1, such as 3=0.3"))
     }
 }
 
@@ -82,7 +82,7 @@ impl Localnet {
         if until(deadline, async || Ok(self.has_reports(epoch).await.unwrap_or(false))).await? {
             return Ok(());
         }
-        Err(LocalnetError::Quorum(format!("not all signers have everybody's report of epoch {epoch}")))
+        Err(LocalnetError::Quorum(format!("some signers are missing monitoring reports for epoch {epoch}")))
     }
 
     async fn has_reports(&self, epoch: u32) -> Result<bool, ClientError> {

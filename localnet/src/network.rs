@@ -11,7 +11,7 @@ use futures::FutureExt as _;
 use futures::future::{LocalBoxFuture, join_all, try_join_all};
 use nym_network::{ApiUrl, NymContracts, NymNetworkDetails};
 use nyxd_client::dkg::Dkg;
-use nyxd_client::dkg::contract::types::KeyGeneration;
+use nyxd_client::dkg::contract::types::{EpochState, KeyGeneration};
 use nyxd_client::ecash::Ecash;
 use nyxd_client::group::Group;
 use nyxd_client::mixnet::Mixnet;
@@ -22,7 +22,7 @@ use tokio::time::Instant;
 
 use crate::accounts::{Account, Accounts};
 use crate::chain::Chain;
-use crate::deploy::{self, Contracts};
+use crate::contracts::{self, Codes, Contracts};
 use crate::error::LocalnetError;
 use crate::node::Node;
 use crate::provider::Provider;
@@ -30,7 +30,7 @@ use crate::setup::Setup;
 use crate::signer::{self, LocalSigner};
 use crate::steps::{Outcome, Step, Steps};
 use crate::user::User;
-use crate::{custodian, funds, nodes, words};
+use crate::{custodian, deploy, funds, home, nodes, resume, words};
 
 /// Where the first signer usually answers. Without one, the env file still has to name something, and nothing of another network.
 pub(crate) const USUAL_NYM_API: &str = "http://127.0.0.1:8000/";
@@ -54,6 +54,7 @@ pub struct Localnet {
     pub nodes: Vec<Node>,
     pub(crate) setup: Setup,
     pub(crate) contracts: Contracts,
+    pub(crate) codes: Codes,
     pub(crate) steps: Steps,
     folder: PathBuf,
     // Signers end before the chain.
@@ -95,23 +96,29 @@ impl Localnet {
 
     /// A chain without anything, and a place for everything that is to come.
     pub(crate) async fn prepare(setup: Setup, steps: Steps) -> Result<Self, LocalnetError> {
-        let folder = folder(&setup)?;
+        home::check(&setup).await?;
+        let folder = folder(&setup);
         let words = setup.mnemonic.as_deref().unwrap_or(nyxlet::mnemonic::PUBLIC_MNEMONIC);
         let master = Mnemonic::parse_in_normalized(Language::English, words)?;
         let accounts = Accounts::derive(master, setup.node_count(), setup.signer_count())?;
-        let contracts = deploy::locate(&setup, &accounts)?;
+        let codes = contracts::read(&setup, &accounts)?;
+        if setup.reset {
+            home::reset(&folder, setup.signer_count())?;
+        }
         let start = async {
             let chain = Chain::start(&setup, &accounts.master.mnemonic.to_string()).await?;
             let outcome = Outcome::held(format!("{} at {}", chain.id(), chain.rpc_url()));
             Ok((chain, outcome))
         };
         let chain = steps.run("chain", start).await?;
+        let contracts = contracts::locate(chain.queries(), &accounts, &codes).await?;
         if setup.home.is_none() {
             // Everybody writes among the temporary files: a folder that is there already is somebody else's.
             let made = fs::DirBuilder::new().mode(0o700).create(&folder);
             made.map_err(|source| LocalnetError::Write { file: folder.clone(), source })?;
         }
         // Now that the home is known to be this chain's, and in nobody else's use.
+        home::record(&folder)?;
         let signers = signer::prepare(&accounts.signers, &setup, &folder, &env_file(&setup, &folder))?;
         let ticketbooks = folder.join("ticketbooks");
         fs::create_dir_all(&ticketbooks)
@@ -119,23 +126,31 @@ impl Localnet {
         let nodes = Vec::new();
         let mixnet = Mixnet::new(chain.queries().clone(), contracts["mixnet"].clone());
         let quorum = quorum(&contracts, chain.queries().clone());
-        Ok(Self { accounts, mixnet, quorum, signers, nodes, setup, contracts, steps, folder, chain })
+        Ok(Self { accounts, mixnet, quorum, signers, nodes, setup, contracts, codes, steps, folder, chain })
     }
 
     /// All steps up to nodes that are bonded and delegated to.
     pub(crate) async fn fill(&mut self) -> Result<(), LocalnetError> {
         self.steps.run("fund accounts", funds::fund(self)).await?;
+        let resumes = contracts::deployed(self.queries(), self.mixnet.address()).await?.is_some();
         deploy::contracts(self).await?;
         self.description()?.write_env_file(&self.env_file())?;
         if !self.accounts.operators.is_empty() {
+            if resumes {
+                resume::finish_epoch(self).await?;
+            }
             self.nodes = self.steps.run("nodes", nodes::start(self)).await?;
             self.steps.run("reward pool", funds::fund_pool(self)).await?;
-            self.steps.run("bond", nodes::bond(self)).await?;
+            let ids = self.steps.run("bond", nodes::bond(self)).await?;
+            self.nodes.iter_mut().zip(ids).for_each(|(node, id)| node.id = Some(id));
             for lossy in &self.setup.lose {
                 self.loss(lossy.node_id).await?.set(lossy.percent, lossy.percent);
             }
             self.steps.run("delegate", nodes::delegate(self)).await?;
             self.steps.run("vesting account", custodian::delegate(self)).await?;
+            if resumes {
+                resume::skip_missed_epochs(self).await?;
+            }
         }
         Ok(())
     }
@@ -164,7 +179,7 @@ impl Localnet {
     /// As [`Localnet::await_keys`].
     pub async fn make_keys(&self) -> Result<KeyGeneration, LocalnetError> {
         let make = async {
-            if self.quorum.dkg.key_generations().await?.in_service.is_none() {
+            if self.quorum.dkg.current_epoch().await?.state == EpochState::WaitingInitialisation {
                 self.admit_signers().await?;
                 self.dkg_admin().initiate().await?;
             }
@@ -198,9 +213,9 @@ impl Localnet {
             if Instant::now() > deadline {
                 let running = generations.ceremony.map(|ceremony| format!("{:?}", ceremony.state));
                 return Err(LocalnetError::Quorum(format!(
-                    "no keys are in service after {} s; the ceremony stands at {}",
+                    "no keys are in service after {} s; DKG phase: {}",
                     CEREMONY_PATIENCE.as_secs(),
-                    running.unwrap_or_else(|| "nothing".into())
+                    running.unwrap_or_else(|| "none".into())
                 )));
             }
             self.steps.progress(&words::ceremony(&dkg.current_epoch().await?, self.signers.len()));
@@ -213,9 +228,17 @@ impl Localnet {
         }
         for signer in &self.signers {
             let has_share = verified.iter().any(|holder| holder.owner == signer.account.address.as_ref());
-            let settled = || async { Ok(!signer.is_running() || signer.serves_with(generation.epoch_id).await) };
+            let settled = || async {
+                // A ceremony that the last run began may replace these keys meanwhile.
+                let current = dkg.key_generations().await?.in_service.map_or(generation.epoch_id, |keys| keys.epoch_id);
+                Ok(!signer.is_running() || signer.serves_with(current).await)
+            };
             if has_share && !until(deadline, settled).await? {
-                wrong.push(format!("{} does not serve with the keys of epoch {}", signer.name(), generation.epoch_id));
+                wrong.push(format!(
+                    "{} is not signing with the keys of DKG epoch {}",
+                    signer.name(),
+                    generation.epoch_id
+                ));
             }
             wrong.extend(signer.ended().map(|how| format!("{} {how}", signer.name())));
         }
@@ -341,7 +364,7 @@ impl Localnet {
         Ok(details)
     }
 
-    fn description(&self) -> Result<nym_network::Network, LocalnetError> {
+    pub(crate) fn description(&self) -> Result<nym_network::Network, LocalnetError> {
         let address = |contract: &str| Some(self.contracts[contract].to_string());
         let of_nodes = |contract| if self.accounts.operators.is_empty() { None } else { address(contract) };
         let of_quorum = |contract| if self.setup.no_quorum { None } else { address(contract) };
@@ -395,18 +418,7 @@ fn env_file(setup: &Setup, folder: &Path) -> PathBuf {
 }
 
 /// The folder for keys and ticketbooks: the home, or one of this network's own.
-fn folder(setup: &Setup) -> Result<PathBuf, LocalnetError> {
+fn folder(setup: &Setup) -> PathBuf {
     let own = || format!("nym-localnet-{:016x}", rand::random::<u64>());
-    let folder = setup.home.clone().unwrap_or_else(|| env::temp_dir().join(own()));
-    if setup.reset && folder.exists() {
-        // Only what a localnet made: a wrong --home must not cost anybody a folder.
-        let signers = (1..=setup.signer_count()).map(|number| format!("signer-{number}"));
-        for made in ["chain", "epochs", "keys", "nodes", "ticketbooks"].map(String::from).into_iter().chain(signers) {
-            let path = folder.join(made);
-            if path.exists() {
-                fs::remove_dir_all(&path).map_err(|source| LocalnetError::Write { file: path.clone(), source })?;
-            }
-        }
-    }
-    Ok(folder)
+    setup.home.clone().unwrap_or_else(|| env::temp_dir().join(own()))
 }

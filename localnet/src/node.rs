@@ -39,6 +39,8 @@ const COUNTRIES: [&str; 8] = ["CH", "DE", "FR", "JP", "US", "NL", "SE", "CA"];
 /// Its operator's account is paid for tickets. Packets may go to any address of this machine, so that nodes need no list of
 /// one another: they run before any signer does.
 pub struct Node {
+    /// Its id on the chain, once it is bonded.
+    pub(crate) id: Option<u32>,
     name: String,
     identity: [u8; 32],
     addresses: Addresses,
@@ -82,7 +84,7 @@ impl Node {
         };
         let http = reqwest::Client::builder().no_proxy().timeout(ANSWER_PATIENCE).build();
         let http = http.expect("these settings need nothing of the system");
-        let mut node = Self { name, identity, addresses, exits, vpn: Default::default(), http, running };
+        let mut node = Self { id: None, name, identity, addresses, exits, vpn: Default::default(), http, running };
         let said = node.announcement().await?;
         node.vpn = said.vpn.unwrap_or_default();
         if node.process().is_some() {

@@ -7,7 +7,7 @@ use std::path::Path;
 use ed25519_dalek::{Signer, SigningKey};
 use futures::{StreamExt, TryStreamExt, stream};
 use nym_keyfiles::{ED25519, write_private};
-use nym_mixnet_contract::types::NodeConfigUpdate;
+use nym_mixnet_contract::types::{NodeConfigUpdate, NodeId, PendingEpochEventKind};
 use nyxd_client::mixnet::Bonding;
 use sha2::{Digest, Sha256};
 
@@ -31,25 +31,22 @@ pub async fn start(network: &Localnet) -> Result<(Vec<Node>, Outcome), LocalnetE
     Ok((nodes, Outcome::held(detail.unwrap_or_else(|| "none".into()))))
 }
 
-/// Bonds every operator's node, keys and all; those that are bonded already stay.
-pub async fn bond(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
+/// Bonds every operator's node, keys and all; those that are bonded already stay. Returns their ids.
+pub async fn bond(network: &Localnet) -> Result<(Vec<NodeId>, Outcome), LocalnetError> {
     let Localnet { accounts, mixnet, .. } = network;
     let keys = network.path("keys");
     fs::create_dir_all(&keys).map_err(|source| LocalnetError::Write { file: keys.clone(), source })?;
-    stream::iter(accounts.operators.iter().enumerate())
-        .map(|(index, operator)| bond_one(network, operator, index, &keys))
-        .buffered(AT_ONCE)
-        .try_collect::<Vec<()>>()
-        .await?;
-
-    let mut wrong = Vec::new();
+    let (mut ids, mut wrong) = (Vec::new(), Vec::new());
+    // One at a time: the contract numbers nodes in the order in which they bond.
     for (index, operator) in accounts.operators.iter().enumerate() {
+        bond_one(network, operator, index, &keys).await?;
         let key = identity_key(operator);
         let Some(node) = mixnet.owned_node(&operator.address).await? else {
             wrong.push(format!("{} owns no node", operator.role));
-            continue;
+            break;
         };
         let bond = node.bond_information;
+        ids.push(bond.node_id);
         if bond.node.identity_key != bs58::encode(key.verifying_key().as_bytes()).into_string() {
             wrong.push(format!("{} is bonded with another identity key", operator.role));
         }
@@ -57,7 +54,11 @@ pub async fn bond(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
             wrong.push(format!("{} pledged {}", operator.role, bond.original_pledge));
         }
     }
-    Ok(((), Outcome::of(&wrong, format!("{} nodes", accounts.operators.len()))))
+    let mut detail = format!("{} nodes", ids.len());
+    for (number, id) in (1..).zip(&ids).filter(|(number, id)| number != *id) {
+        detail += &format!(", node-{number} has id {id}");
+    }
+    Ok((ids, Outcome::of(&wrong, detail)))
 }
 
 async fn bond_one(network: &Localnet, operator: &Account, index: usize, keys: &Path) -> Result<(), LocalnetError> {
@@ -125,7 +126,7 @@ pub async fn delegate(network: &Localnet) -> Result<((), Outcome), LocalnetError
     let outcome = if seen >= expected {
         Outcome::held(format!("{expected} delegations, {pending} of them from the next epoch on"))
     } else {
-        Outcome::broken(format!("the chain knows {seen} of {expected} delegations"))
+        Outcome::broken(format!("the chain has {seen} of {expected} delegations"))
     };
     Ok(((), outcome))
 }
@@ -133,13 +134,18 @@ pub async fn delegate(network: &Localnet) -> Result<((), Outcome), LocalnetError
 async fn delegate_all(network: &Localnet, number: usize, delegator: &Account) -> Result<(), LocalnetError> {
     let Localnet { accounts, mixnet, setup, .. } = network;
     let transactions = network.mixnet_of(delegator);
+    let queued: Vec<_> = mixnet.pending_epoch_events().map_ok(|queued| queued.event.kind).try_collect().await?;
     for (index, operator) in accounts.operators.iter().enumerate() {
         if index % accounts.delegators.len() != number {
             continue;
         }
         let Some(node) = mixnet.owned_node(&operator.address).await? else { continue };
         let node_id = node.bond_information.node_id;
-        if mixnet.delegation(node_id, &delegator.address).await?.delegation.is_some() {
+        let is_queued = queued.iter().any(|kind| {
+            matches!(kind, PendingEpochEventKind::Delegate { owner, node_id: target, .. }
+                if *target == node_id && owner.as_str() == delegator.address.as_ref())
+        });
+        if is_queued || mixnet.delegation(node_id, &delegator.address).await?.delegation.is_some() {
             continue;
         }
         transactions.delegate(node_id, coin(parameters::delegation(setup.params, index))).await?;

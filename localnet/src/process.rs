@@ -123,7 +123,7 @@ impl Process {
         match tokio::time::timeout(STOP_PATIENCE, end).await {
             Ok(how) => how.is_ok_and(|how| matches!(&*how, Some(Ok(status)) if status.success())),
             Err(_) => {
-                tracing::warn!(pid = self.pid, log = %self.log.display(), "it does not end and is killed");
+                tracing::warn!(pid = self.pid, log = %self.log.display(), "the process did not stop in time; killing it");
                 false
             }
         }

@@ -23,6 +23,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
+pub(crate) use epochs::advance_without_signers;
 pub use epochs::{appoint_rewarders, next_epoch};
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
@@ -36,9 +37,9 @@ use traffic::Meter;
 
 use crate::error::LocalnetError;
 use crate::network::Localnet;
-use crate::parameters;
 use crate::setup::{Setup, parse_pause};
 use crate::steps::Steps;
+use crate::{artefacts, home, parameters};
 
 /// Epochs turned at once, so that there is something to see: the first assigns roles, the second rewards them.
 const FIRST_EPOCHS: u32 = 2;
@@ -47,25 +48,39 @@ const SHORTEST_ROTATION: u32 = 3;
 /// Enough to tell a node that loses 30 % from a good one. The usual number is a fifth of the walk's work.
 const FEW_TEST_PACKETS: NonZeroU8 = NonZeroU8::new(25).unwrap();
 
-/// A whole Nym network on this machine: a chain, its contracts, bonded nodes, turning epochs.
+/// Run a complete Nym network on this machine: chain, contracts, nodes and signers.
 #[derive(Clone, Debug, Parser)]
-#[command(name = "localnet", version, about)]
+#[command(name = "localnet", version = nym_program::VERSION, about)]
 pub struct Options {
     /// The network.
     #[command(flatten)]
     pub setup: Setup,
 
-    /// With `--warp`: the pause between two epochs, for instance 0, 100ms or 2s.
+    /// Pause between epochs with `--warp`, for example 0, 100ms or 2s.
     #[arg(long, value_name = "DURATION", value_parser = parse_pause, default_value = "1s", requires = "warp")]
     pub pace: Duration,
 
-    /// Do the whole walk once, print the summary, stop; exit status 0 only if every step held.
+    /// Run an end-to-end smoke test and exit, with status 0 only if all steps pass.
     #[arg(long)]
     pub once: bool,
 
-    /// Write endpoints, addresses, mnemonics and every step as JSON.
+    /// Write a JSON report with endpoints, addresses, mnemonics and step results.
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
+}
+
+impl Options {
+    /// The setup, with what `--once` implies.
+    pub(crate) fn effective_setup(&self) -> Setup {
+        let mut setup = self.setup.clone();
+        if self.once {
+            // A whole walk never waits for wall-clock time, unless the chain's clock is nobody's to move.
+            setup.warp |= setup.node.is_none();
+            setup.key_validity.get_or_insert(SHORTEST_ROTATION);
+            setup.test_packets.get_or_insert(FEW_TEST_PACKETS);
+        }
+        setup
+    }
 }
 
 /// Runs the localnet that the options describe. `Ok(true)` means that every step held.
@@ -77,17 +92,16 @@ pub struct Options {
 pub fn run<'a>(
     options: &'a Options,
     common: &'a Common,
-    stop: LocalBoxFuture<'a, ()>,
+    mut stop: LocalBoxFuture<'a, ()>,
 ) -> LocalBoxFuture<'a, Result<bool, LocalnetError>> {
     // Boxed: so it is compiled here, and not once more in every program and test that calls it.
     async move {
-        check(options)?;
-        let mut setup = options.setup.clone();
-        // A whole walk never waits for wall-clock time, unless the chain's clock is nobody's to move.
-        setup.warp |= options.once && setup.node.is_none();
-        if options.once {
-            setup.key_validity.get_or_insert(SHORTEST_ROTATION);
-            setup.test_packets.get_or_insert(FEW_TEST_PACKETS);
+        check(options).await?;
+        let setup = options.effective_setup();
+        tokio::select! {
+            biased;
+            built = artefacts::build_if_missing(&setup.contracts) => built?,
+            () = &mut stop => return Err(LocalnetError::Interrupted),
         }
         let screen = Screen::open(common);
         let told = screen.clone();
@@ -106,7 +120,7 @@ pub fn run<'a>(
         let has_failed = !matches!(result, Ok(()) | Err(LocalnetError::Interrupted)) || checked.is_err();
         let held = result.is_ok() && !has_failed;
         let farewell = end(network, has_failed).await?;
-        let verdict = if held { "every step held" } else { "NOT every step held" };
+        let verdict = if held { "all steps passed" } else { "some steps FAILED" };
         screen.say(&if options.once { format!("{farewell}\n{verdict}") } else { farewell }, &json!({ "ok": held }));
         result.map(|()| held)
     }
@@ -114,13 +128,14 @@ pub fn run<'a>(
 }
 
 /// What can be found out before anything starts.
-fn check(Options { setup, json, .. }: &Options) -> Result<(), LocalnetError> {
+async fn check(Options { setup, json, .. }: &Options) -> Result<(), LocalnetError> {
     parameters::rewarded_set(setup.params, setup.node_count())?;
     // A chain that has run before may have given any numbers.
     let highest = if setup.home.is_none() && setup.node.is_none() { setup.node_count() } else { u32::MAX };
     if let Some(lossy) = setup.lose.iter().find(|lossy| !(1..=highest).contains(&lossy.node_id)) {
         return Err(LocalnetError::NotHere(lossy.node_id));
     }
+    home::check(setup).await?;
     json.iter().chain(&setup.env_file).try_for_each(|file| report::check_writable(file))?;
     json.as_deref().map_or(Ok(()), report::remove)
 }
@@ -128,9 +143,9 @@ fn check(Options { setup, json, .. }: &Options) -> Result<(), LocalnetError> {
 /// Stops the network, and tells what is left of it. Where something went wrong, its files are worth keeping.
 async fn end(network: Localnet, has_failed: bool) -> Result<String, LocalnetError> {
     let left = match (&network.setup.home, network.setup.reset) {
-        (Some(_), false) => "the same command goes on from here".to_owned(),
-        (Some(_), true) => "without --reset, the same command goes on from here".to_owned(),
-        (None, _) if has_failed => format!("its files stay in {}", network.path("").display()),
+        (Some(_), false) => "run the same command to resume".to_owned(),
+        (Some(_), true) => "run the same command without --reset to resume".to_owned(),
+        (None, _) if has_failed => format!("files are kept in {}", network.path("").display()),
         (None, _) => return network.discard().await.map(|()| "stopped and removed; --home DIR keeps a network".into()),
     };
     network.stop().await;
@@ -197,7 +212,7 @@ async fn walk_then_turn(
     let explorer = network.explorer().map(|url| format!("open {url} or, ")).unwrap_or_default();
     let mut advice = vec![String::new(), format!("Next, {explorer}in another terminal:")];
     advice.extend(commands.iter().map(|command| format!("$ {command}")));
-    if let Some(url) = playground {
+    if let Some(Playground { url, is_built: true, .. }) = &served {
         advice[0] = format!("A client in the browser: {url}");
     }
     screen.say(

@@ -26,33 +26,33 @@ use crate::network::USUAL_NYM_API;
 use crate::program::client_of;
 
 const HELP: &str = "\
-send ADDRESS TEXT   a message that can be answered; also to a name, or `me`
-reply NUMBER TEXT   answers that message, without knowing its sender
-wait NUMBER         waits for the message with this number, a minute at most
-quit                or the end of the input";
+send ADDRESS TEXT   send a message to an address, a registered name or `me`
+reply NUMBER TEXT   reply to the anonymous sender of a received message
+wait NUMBER         wait up to a minute for that message
+quit                exit";
 /// How long a message, or the network's description, is waited for.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// How many of the latest messages can be answered.
 const ANSWERABLE: usize = 10_000;
 
-/// A client with a prompt, on a localnet that runs. It reads from a pipe, too.
+/// Send and receive messages on a running localnet, interactively or from a pipe.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = HELP)]
 pub struct Prompt {
-    /// A signer of the localnet, which is asked for the network's description [default without an env file: http://127.0.0.1:8000/].
+    /// URL of a signer to fetch the network details from [default without an env file: http://127.0.0.1:8000/].
     #[arg(long, value_name = "URL")]
     signer: Option<Url>,
 
-    /// The localnet's env file, unless a signer is named.
+    /// The localnet's env file. Ignored with `--signer`.
     #[arg(long, value_name = "FILE", env = "LOCALNET_ENV_FILE")]
     env_file: Option<PathBuf>,
 
-    /// Keep the client's keys here: it has the same address each time, which `nym-cli name register` can give a name.
+    /// Store the client's keys here, so that its address stays the same between runs.
     #[arg(long, value_name = "DIR")]
     folder: Option<PathBuf>,
 
-    /// Buy a ticketbook with the test account of these words, and pay the gateway: for `--enforce-zk-nyms`.
-    #[arg(long, value_name = "WORDS")]
+    /// Mnemonic of a test account that buys a ticketbook to pay the gateway. Needed with `--enforce-zk-nyms`.
+    #[arg(long, value_name = "MNEMONIC")]
     pay_with: Option<Secret>,
 }
 
@@ -155,14 +155,14 @@ impl Session {
                 self.client.send_plain_message(address, text).await?;
             }
             "reply" => {
-                let unknown = || format!("message {target} has not come, or came without reply blocks");
+                let unknown = || format!("message {target} has not arrived, or has no reply blocks (SURBs)");
                 let sender = *self.senders.get(&number()?).ok_or_else(unknown)?;
                 self.client
                     .try_send(InputMessage::new_reply(sender, text.into(), TransmissionLane::General, None))
                     .await?;
             }
             "wait" => self.wait_for(number()?).await?,
-            _ => return Err(format!("'{command}' is no command: there are send, reply, wait, help and quit").into()),
+            _ => return Err(format!("unknown command '{command}': use send, reply, wait, help or quit").into()),
         }
         Ok(())
     }
@@ -170,7 +170,7 @@ impl Session {
     async fn wait_for(&mut self, number: u64) -> Result<(), String> {
         while self.received < number {
             let message = timeout(PATIENCE, self.client.next()).await.ok().flatten();
-            self.show(&message.ok_or_else(|| format!("message {number} has not come"))?);
+            self.show(&message.ok_or_else(|| format!("message {number} did not arrive"))?);
         }
         Ok(())
     }

@@ -94,7 +94,7 @@ impl Provider {
         let today = EcashDay::containing(self.now().await?)?;
         self.generations = self.client.key_generations().await?;
         let signers = self.generations.first().map_or(&[][..], |generation| &generation.signers);
-        let failed = |error| LocalnetError::Quorum(format!("no signer tells which tickets are spent: {error}"));
+        let failed = |error| LocalnetError::Quorum(format!("cannot fetch the spent-ticket filter: {error}"));
         self.filter.refresh(&self.client, signers, today).await.map_err(failed)
     }
 
@@ -138,7 +138,7 @@ impl Provider {
         let serials = std::mem::take(&mut self.unpaid);
         let tickets = serials.len();
         let Payout::Asked(request) = self.client.request_payout(serials).await? else {
-            return Err(LocalnetError::Quorum("it has paid for these tickets before".into()));
+            return Err(LocalnetError::Quorum("these tickets were already redeemed".into()));
         };
         // Enough votes may pay while a slow signer still checks.
         let chain = self.client.quorum().ecash.ledger();
@@ -149,7 +149,7 @@ impl Provider {
         for answer in self.client.ask_for_votes(request, signers).await? {
             match answer {
                 Err(error @ ClientError::Server(_)) => return Err(error.into()),
-                Err(error) => tracing::warn!(%error, "no vote was promised"),
+                Err(error) => tracing::warn!(%error, "a signer did not answer the redemption request"),
                 Ok(()) => {}
             }
         }

@@ -15,19 +15,19 @@ use crate::program::Options;
 /// and without monitors.
 #[derive(Clone, Debug, Args)]
 pub struct Setup {
-    /// How many nodes to bond: 9, or 240 with `--params mainnet`. At least 5.
+    /// Number of nodes to bond, at least 5 [default: 9, or 240 with --params mainnet].
     #[arg(long, value_name = "COUNT")]
     pub nodes: Option<u32>,
 
-    /// Economic parameters and set sizes of the mixnet contract.
+    /// Reward parameters and rewarded set size of the mixnet contract.
     #[arg(long, value_enum, default_value_t = Parameters::Local)]
     pub params: Parameters,
 
-    /// Length of an epoch on the chain's clock, for instance 10s, 5m or 1h. 10s in real time; 1h with `--warp`.
+    /// Epoch length of a new network, for example 10s, 5m or 1h [default: 10s, or 1h with --warp].
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub epoch: Option<Duration>,
 
-    /// For how many epochs nodes keep a packet key [default: as many as take an hour, 3 with --once].
+    /// Epochs between Sphinx key rotations [default: about an hour of real time, or 3 with --once].
     #[arg(long, value_name = "EPOCHS", value_parser = clap::value_parser!(u32).range(3..))]
     pub key_validity: Option<u32>,
 
@@ -35,99 +35,97 @@ pub struct Setup {
     #[arg(long)]
     pub warp: bool,
 
-    /// How many signers make up the quorum.
+    /// Number of signers (nym-api instances) in the quorum.
     #[arg(long, value_name = "COUNT", default_value_t = 4, value_parser = clap::value_parser!(u16).range(1..=64))]
     pub signers: u16,
 
-    /// Leave the quorum out: no signers, no ticketbooks.
+    /// Run without signers and ticketbooks.
     #[arg(long, conflicts_with = "signers")]
     pub no_quorum: bool,
 
-    /// Let nobody measure the nodes: all of them count as perfect.
+    /// Disable network monitoring; all nodes get a perfect score.
     #[arg(long)]
     pub no_monitors: bool,
 
-    /// How long a signer rests after it has measured all nodes. With 0s every epoch has its reports, which can take a whole core.
+    /// Pause between monitoring rounds. 0s measures every epoch and can use a whole CPU core.
     #[arg(long, value_name = "DURATION", value_parser = parse_pause, default_value = "30s")]
     pub monitor_rest: Duration,
 
-    /// With how many packets a signer tests a node; four fifths as many loops pass each mixnode [default: 50, 25 with --once].
+    /// Test packets per node and monitoring round [default: 50, or 25 with --once].
     #[arg(long, value_name = "COUNT")]
     pub test_packets: Option<NonZeroU8>,
 
-    /// Make nodes lose a share of their packets, for instance 3=0.3,4=1, and see their scores in the explorer.
+    /// Make nodes drop a fraction of their packets, for example 3=0.3,4=1.
     #[arg(long, value_name = "NODE=SHARE", value_delimiter = ',')]
     pub lose: Vec<NodeLoss>,
 
-    /// Port of the first signer's API; the others follow it. Port 0 picks free ones.
+    /// API port of the first signer; the others use the following ports. 0 picks free ports.
     #[arg(long, value_name = "PORT", default_value_t = 8000)]
     pub signer_port: u16,
 
-    /// Run every signer and every node as a process of its own (`nym-api`, `nym-node`), which can be stopped, killed and
-    /// watched like on a machine of its own, instead of all in this process.
+    /// Run each signer and node as a separate nym-api or nym-node process.
     #[arg(long)]
     pub processes: bool,
 
-    /// With `--processes`: only the signers get processes. For hundreds of nodes.
+    /// With `--processes`, keep the nodes in this process. Useful for hundreds of nodes.
     #[arg(long, requires = "processes")]
     pub nodes_in_process: bool,
 
-    /// The program that `--processes` starts for signers [default: nym-api beside this program].
+    /// Path of nym-api for `--processes` [default: next to this program].
     #[arg(long, value_name = "FILE", requires = "processes")]
     pub nym_api: Option<PathBuf>,
 
-    /// How long a phase of a key generation waits at most for signers that do not act; it ends as soon as all have.
+    /// Timeout of each key generation (DKG) phase. A phase ends early once all signers have acted.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "5m")]
     pub phase: Duration,
 
-    /// Let the signers take tickets without the coin-index proof, as clients up to 1.21 make them. Whoever holds one
-    /// valid ticketbook can then make any number of tickets: for tests of such clients only.
+    /// Accept tickets without the coin-index proof, as upstream clients up to 1.21 send them.
+    /// Insecure: one valid ticketbook can then produce unlimited tickets.
     #[arg(long, conflicts_with = "no_quorum")]
     pub compat_payments_without_coin_index_proof: bool,
 
-    /// Let gateways give bandwidth for tickets only. Without this they take tickets and give it for nothing as well.
+    /// Make gateways require tickets. By default they also grant free bandwidth.
     #[arg(long, conflicts_with = "no_quorum")]
     pub enforce_zk_nyms: bool,
 
-    /// Bytes that gateways of the VPN give for a ticket, so that tickets run out soon [default: what it is worth, 500 MB]
+    /// Bytes of VPN traffic per ticket; lower it to test top-ups [default: 500 MB].
     #[arg(long, value_name = "BYTES", conflicts_with = "no_quorum", value_parser = clap::value_parser!(u64).range(1..1 << 40))]
     pub vpn_ticket_bytes: Option<u64>,
 
-    /// Address of the chain's RPC; port 0 picks a free one.
+    /// Listen address of the chain's RPC. Port 0 picks a free port.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:26657")]
     pub rpc: SocketAddr,
 
-    /// Id of the chain [default: nyx-local-1, or the one of the chain in `--home`].
+    /// Chain ID [default: nyx-local-1, or that of the chain in --home].
     #[arg(long, value_name = "ID")]
     pub chain_id: Option<String>,
 
-    /// Run on the node with this RPC instead of an own chain, in its time: the first account of the mnemonic holds all
-    /// of its unym. `scripts/localnet --chain nyxd` starts such a node, with four validators.
+    /// Use the chain at this RPC URL instead of the built-in one. The mnemonic's first account funds the network.
     #[arg(long, value_name = "URL", conflicts_with_all = ["warp", "rpc", "chain_id"])]
     pub node: Option<Url>,
 
-    /// Keep the chain and all files here and go on where the last run stopped. Without it the chain lives in memory.
+    /// Store the network here and resume it at the next start, migrating contracts whose code has changed.
+    /// By default the network is discarded on exit.
     #[arg(long, value_name = "DIR")]
     pub home: Option<PathBuf>,
 
-    /// Forget what `--home` holds and start anew.
+    /// Delete the network in `--home` and start a new one.
     #[arg(long, requires = "home")]
     pub reset: bool,
 
-    /// Folder of the built contracts.
-    #[arg(long, value_name = "DIR", default_value = "target/contracts")]
+    /// Folder of the contracts' wasm files [default: the installed ones, or target/contracts, or built at the first start].
+    #[arg(long, value_name = "DIR", default_value_os_t = crate::artefacts::default_folder(), hide_default_value = true)]
     pub contracts: PathBuf,
 
-    /// Where to write the env file for nym-cli and other programs [default: localnet.env in the home, or in ~/.nym while the localnet runs].
-    /// Beside it, FILE.sh sets up a shell.
+    /// Where to write the env file for other programs, and FILE.sh for shells [default: localnet.env in --home or ~/.nym].
     #[arg(long, value_name = "FILE")]
     pub env_file: Option<PathBuf>,
 
-    /// Words from which the chain's and all other accounts are derived [default: the public test mnemonic of nyxlet].
-    #[arg(long, env = "LOCALNET_MNEMONIC", hide_env_values = true, value_name = "WORDS")]
+    /// BIP-39 mnemonic from which all accounts are derived [default: nyxlet's public test mnemonic].
+    #[arg(long, env = "LOCALNET_MNEMONIC", hide_env_values = true, value_name = "MNEMONIC")]
     pub mnemonic: Option<String>,
 
-    /// unym sent to the mixnet contract to pay rewards from [default: the reward pool of the parameters].
+    /// Amount in unym sent to the mixnet contract for rewards [default: the reward pool of --params].
     #[arg(long, value_name = "AMOUNT")]
     pub pool_funding: Option<u128>,
 }
@@ -135,9 +133,9 @@ pub struct Setup {
 /// Sets of parameters for the mixnet contract.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Parameters {
-    /// A pool of 250 million NYM, set sizes that fit the number of nodes.
+    /// A reward pool of 250 million NYM and a rewarded set sized to the number of nodes.
     Local,
-    /// The live network's parameters: pool, supply, saturation, a set of 80 entry, 100 exit and 60 mix nodes.
+    /// Mainnet's reward pool, supply and saturation point, with 80 entry, 100 exit and 60 mix nodes.
     Mainnet,
 }
 
@@ -186,14 +184,14 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
         "m" => 60,
         "h" => 3600,
         "d" => 86_400,
-        other => return Err(format!("'{other}' is no unit of time: use s, m, h or d, for instance 10s")),
+        other => return Err(format!("'{other}' is not a time unit: use s, m, h or d, for example 10s")),
     };
     let seconds = digits
         .parse::<u64>()
         .ok()
         .and_then(|count| count.checked_mul(unit))
         .filter(|seconds| (1..=366 * 86_400).contains(seconds))
-        .ok_or_else(|| format!("'{text}' is no duration between 1s and 366d"))?;
+        .ok_or_else(|| format!("'{text}' is not a duration between 1s and 366d"))?;
     Ok(Duration::from_secs(seconds))
 }
 

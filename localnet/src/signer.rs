@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
-use nym_api::{Config, Handle, Secret, Service, identity};
+use nym_api::{Config, Handle, Secret, Service, identity, instance};
 use nym_api_requests::NymApiClient;
 use nym_api_requests::scores::{MonitorId, Report, ReportBody};
 use tokio::time::Instant;
@@ -80,6 +80,16 @@ pub fn prepare(
         })
     };
     accounts.iter().zip(ports(setup.signer_port, accounts.len())?).map(prepare_one).collect()
+}
+
+/// Fails if a newer release has written the files of a signer under `folder`. Writes nothing.
+pub async fn check_format(folder: &Path, name: &str) -> Result<(), LocalnetError> {
+    let home = folder.join(name);
+    let checked = async {
+        instance::check_config_format(&home.join(CONFIG))?;
+        instance::check_formats(&Config::in_folder(name, &home)).await
+    };
+    checked.await.map_err(|error| LocalnetError::Start { name: name.to_owned(), reason: error.to_string() })
 }
 
 impl LocalSigner {

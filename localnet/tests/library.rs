@@ -1,6 +1,9 @@
 //! The network as tests of other crates have it, in their own process.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+mod installed;
+mod released;
+
 use localnet::{Localnet, Setup};
 use nym_ecash::TicketType;
 
@@ -27,5 +30,5 @@ async fn a_network_sells_and_takes_tickets_while_a_signer_is_away() {
 async fn what_does_not_hold_is_an_error() {
     let setup = Setup { no_quorum: true, nodes: Some(5), pool_funding: Some(1), ..Setup::default() };
     let error = Localnet::start(setup).await.err().unwrap();
-    assert!(error.to_string().contains("'reward pool' did not hold"), "{error}");
+    assert!(error.to_string().contains("'reward pool' failed"), "{error}");
 }

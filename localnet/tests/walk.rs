@@ -113,6 +113,7 @@ fn the_walk_holds_from_the_chain_to_paid_providers() {
         assert!(address.as_str().unwrap().starts_with("n1"), "{name}");
     }
     assert_eq!(report["mnemonics"]["node-9"].as_str().unwrap().split(' ').count(), 24);
+    assert_eq!(numbers(&report["nodes"], "node_id"), Vec::from_iter(1..=9));
     assert!(text.contains("loses 30 % of its packets"), "{text}");
     // A pipe gets lines, one a step, and no control characters of a screen.
     assert!(!text.contains('\u{1b}'));
@@ -165,24 +166,24 @@ fn a_killed_signer_stops_nobody_and_is_named() {
     terminal.resize(40, 24);
     terminal.shows(" s  register…");
     terminal.resize(80, 24);
-    terminal.shows("FAILED  the step 'ceremony' did not hold");
+    terminal.shows("FAILED  step 'ceremony' failed");
     let report = read(&files.path().join("report.json")).unwrap();
     let lost: Vec<_> = steps(&report).into_iter().filter(|(_, ok)| !ok).map(|(name, _)| name).collect();
     assert_eq!(lost, ["ceremony", "rotate"], "{report}");
     let ceremony = report["steps"].as_array().unwrap().iter().find(|step| step["name"] == "ceremony").unwrap();
     assert!(ceremony["detail"].as_str().unwrap().contains("3 of 4 verification keys"), "{ceremony}");
 
-    terminal.shows("4 signers (1 silent)");
+    terminal.shows("4 signers (1 offline)");
     // After the ceremony as well.
     send("KILL", pids[1]);
-    terminal.shows("4 signers (2 silent)");
+    terminal.shows("4 signers (2 offline)");
     terminal.interrupt();
     // Its status says that not every step held.
     terminal.shows("\nstatus 1\n");
     let history = terminal.history();
-    let (_, log) = history.split_once("its log is in ").expect(&history);
-    assert!(history.contains("stopped; the same command goes on from here"), "{history}");
-    assert!(fs::read_to_string(log.lines().next().unwrap().trim()).unwrap().contains("'ceremony' did not hold"));
+    let (_, log) = history.split_once("the log is in ").expect(&history);
+    assert!(history.contains("stopped; run the same command to resume"), "{history}");
+    assert!(fs::read_to_string(log.lines().next().unwrap().trim()).unwrap().contains("'ceremony' failed"));
     assert!(![" …  ", "WARN", "ERROR"].iter().any(|stray| history.contains(stray)), "{history}");
     assert!(!pids.iter().any(|pid| is_running(*pid)), "signers outlive their localnet");
 }
@@ -286,7 +287,7 @@ fn a_person_sends_by_hand_kills_a_node_and_sees_the_drops() {
     let expected = "message 1 (can be answered): \"who is there?\"\nmessage 2: \"nobody\\u{1b}\"\n";
     assert!(held && said.contains(expected), "{said}");
     let (held, said) = prompt(&["--env-file", report["env_file"].as_str().unwrap()], "send nobody hello\n");
-    assert!(!held && said.contains("'nobody' is no address"), "{said}");
+    assert!(!held && said.contains("'nobody' is not a valid address"), "{said}");
     let (held, said) = prompt(&["--signer", "http://127.0.0.1:1/"], "");
     assert!(!held && said.contains("no localnet answers"), "{said}");
 
@@ -294,7 +295,7 @@ fn a_person_sends_by_hand_kills_a_node_and_sees_the_drops() {
     let victim = report["nodes"].as_array_mut().unwrap().pop().unwrap();
     send("KILL", victim["pid"].as_u64().unwrap());
     let shows_it = |line: &str| {
-        line.contains("packets/s (silent nodes: 1)") && !line.contains(" 0 packets/s") && line.contains(" unreachable")
+        line.contains("packets/s (offline nodes: 1)") && !line.contains(" 0 packets/s") && line.contains(" unreachable")
     };
     wait_for(&mut localnet.0, || fs::read_to_string(&output).unwrap().lines().any(shows_it).then_some(()));
     drop(localnet);

@@ -39,7 +39,7 @@ pub async fn pay(network: &Localnet, was_paid: bool) -> Result<((), Outcome), Lo
     }
     client.disconnect().await;
     if was_paid {
-        return Ok(((), Outcome::of(&wrong, "a ticket is spent, its payment waits for tomorrow")));
+        return Ok(((), Outcome::of(&wrong, "a ticket was spent; gateways redeem once a day")));
     }
 
     let worth = price / u128::from(TICKETBOOK_SIZE);

@@ -16,12 +16,12 @@ use crate::steps::Outcome;
 /// How long signers may take to notice an epoch and to ask the nodes.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Every running signer lists all nodes, with the roles that the chain has given them.
+/// Every running signer lists the localnet's nodes, with the roles that the chain has given them.
 pub async fn complete(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
     let deadline = Instant::now() + PATIENCE;
     loop {
-        let expected = roles(network).await?;
-        let wrong = differences(network, &expected).await;
+        let (expected, ignored) = roles(network).await?;
+        let wrong = differences(network, &expected, &ignored).await;
         if wrong.is_empty() || Instant::now() > deadline {
             return Ok((
                 (),
@@ -36,11 +36,9 @@ pub async fn complete(network: &Localnet) -> Result<((), Outcome), LocalnetError
 /// the first signer that answers knows it, or nobody.
 pub async fn offers(network: &Localnet) -> Result<Offers, LocalnetError> {
     let own = SupportedRoles { mixnode: true, entry: true, exit_nr: true, exit_ipr: true };
-    let operators: BTreeSet<&str> =
-        network.accounts.operators.iter().map(|operator| operator.address.as_ref()).collect();
     let bonds: Vec<_> = network.mixnet.nodes().try_collect().await?;
-    let is_own = |bond: &&NymNodeBond| operators.contains(bond.owner.as_str());
-    let mut offers: Offers = bonds.iter().filter(is_own).map(|bond| (bond.node_id, own)).collect();
+    let mut offers: Offers =
+        bonds.iter().filter(|bond| is_own(network, bond)).map(|bond| (bond.node_id, own)).collect();
     for signer in network.signers.iter().filter(|signer| signer.is_running()) {
         if let Ok(list) = signer.api().skimmed_nodes().await {
             offers.extend(list.nodes.data.iter().map(|node| (node.node_id, node.supported_roles)));
@@ -50,19 +48,31 @@ pub async fn offers(network: &Localnet) -> Result<Offers, LocalnetError> {
     Ok(offers)
 }
 
-async fn roles(network: &Localnet) -> Result<BTreeMap<NodeId, NodeRole>, LocalnetError> {
+/// The roles of the localnet's own nodes, and the ids of those that users have bonded, which may be offline.
+async fn roles(network: &Localnet) -> Result<(BTreeMap<NodeId, NodeRole>, BTreeSet<NodeId>), LocalnetError> {
     let assigned = network.mixnet.rewarded_set().await?.roles();
     let bonds: Vec<_> = network.mixnet.nodes().try_collect().await?;
+    let (own, others): (Vec<_>, Vec<_>) = bonds.iter().partition(|bond| is_own(network, bond));
     let role = |node_id: NodeId| assigned.get(&node_id).map_or(NodeRole::Inactive, |role| (*role).into());
-    Ok(bonds.iter().map(|bond| (bond.node_id, role(bond.node_id))).collect())
+    let roles = own.iter().map(|bond| (bond.node_id, role(bond.node_id))).collect();
+    Ok((roles, others.iter().map(|bond| bond.node_id).collect()))
 }
 
-async fn differences(network: &Localnet, expected: &BTreeMap<NodeId, NodeRole>) -> Vec<String> {
+fn is_own(network: &Localnet, bond: &NymNodeBond) -> bool {
+    network.accounts.operators.iter().any(|operator| operator.address.as_ref() == bond.owner.as_str())
+}
+
+async fn differences(
+    network: &Localnet,
+    expected: &BTreeMap<NodeId, NodeRole>,
+    ignored: &BTreeSet<NodeId>,
+) -> Vec<String> {
     let mut wrong = Vec::new();
     for signer in network.signers.iter().filter(|signer| signer.is_running()) {
         match signer.api().skimmed_nodes().await {
             Ok(list) => {
-                let listed: BTreeMap<_, _> = list.nodes.data.iter().map(|node| (node.node_id, node.role)).collect();
+                let nodes = list.nodes.data.iter().filter(|node| !ignored.contains(&node.node_id));
+                let listed: BTreeMap<_, _> = nodes.map(|node| (node.node_id, node.role)).collect();
                 if listed != *expected {
                     wrong.push(format!("{} lists {listed:?}, and the chain has {expected:?}", signer.name()));
                 }

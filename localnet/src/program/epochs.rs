@@ -63,12 +63,8 @@ pub async fn turned(network: &Localnet, epoch: EpochId) -> Result<(Transition, O
     let (transition, audit) = if network.mixnet.rewarders().await?.group.is_some() {
         (recorded(network, epoch, None).await?, network.published().await?.audit(epoch).await?)
     } else {
-        let own =
-            Arc::new(Own { offers: directory::offers(network).await?, archive: Archive::at(network.path("epochs")) });
-        let mixnet =
-            Mixnet::new(Arc::new(network.client(&network.accounts.rewarder)), network.mixnet.address().clone());
-        let driver = Driver::new(mixnet.clone(), Arc::new(network.queries().clone()), own.clone(), own.archive.clone());
-        let transition = recorded(network, epoch, Some(driver)).await?;
+        let (mut driver, mixnet, own) = own_driver(network).await?;
+        let transition = recorded(network, epoch, Some(&mut driver)).await?;
         let audit = audit(&transition, &mixnet, network.queries(), own.as_ref(), None).await?;
         (transition, audit)
     };
@@ -87,7 +83,7 @@ pub async fn turned(network: &Localnet, epoch: EpochId) -> Result<(Transition, O
         known.find(|known| known.address.as_ref() == account).map_or(account, |known| &known.role).clone()
     };
     let detail = format!(
-        "{} paid {} nodes {}, drew {} roles",
+        "{} paid {} nodes {}, assigned {} roles",
         audit.rewarders.iter().map(name).collect::<Vec<_>>().join(", then "),
         audit.rewards.len(),
         nym(rewards(&transition).values().sum::<Decimal>().to_uint_floor()),
@@ -101,18 +97,53 @@ pub fn rewards(transition: &Transition) -> BTreeMap<NodeId, Decimal> {
     transition.rewards().map(|reward| (reward.node_id, reward.total())).collect()
 }
 
-async fn recorded(network: &Localnet, epoch: EpochId, mut driver: Option<Driver>) -> Result<Transition, LocalnetError> {
+/// Ends the current epoch as the account `rewarder`, taking over a transition that has begun. Returns the epoch's number.
+pub async fn advance_without_signers(network: &Localnet) -> Result<EpochId, LocalnetError> {
+    let rewarders = network.mixnet.rewarders().await?;
+    appoint_rewarders(network, false).await?;
+    let facts = network.mixnet.epoch_transition().await?;
+    let allowed_from = facts.turns.first().map_or(facts.epoch_end, |turn| turn.from);
+    network.chain.warp_to(allowed_from.cast_signed()).await?;
+    let (mut driver, ..) = own_driver(network).await?;
+    advanced(network, facts.epoch, Some(&mut driver)).await?;
+    network.mixnet_of(network.accounts.admin("mixnet")).update_rewarders(rewarders).await?;
+    Ok(facts.epoch)
+}
+
+async fn own_driver(network: &Localnet) -> Result<(Driver, Mixnet, Arc<Own>), LocalnetError> {
+    let own = Arc::new(Own { offers: directory::offers(network).await?, archive: Archive::at(network.path("epochs")) });
+    let mixnet = Mixnet::new(Arc::new(network.client(&network.accounts.rewarder)), network.mixnet.address().clone());
+    let driver = Driver::new(mixnet.clone(), Arc::new(network.queries().clone()), own.clone(), own.archive.clone());
+    Ok((driver, mixnet, own))
+}
+
+async fn recorded(
+    network: &Localnet,
+    epoch: EpochId,
+    driver: Option<&mut Driver>,
+) -> Result<Transition, LocalnetError> {
+    let deadline = Instant::now() + PATIENCE;
+    advanced(network, epoch, driver).await?;
+    loop {
+        match Transition::read(network.queries(), network.mixnet.address(), epoch).await {
+            // A node's index lags behind its state.
+            Err(EpochError::NotRecorded(_)) if Instant::now() < deadline => tokio::time::sleep(LOOK).await,
+            read => return Ok(read?),
+        }
+    }
+}
+
+async fn advanced(network: &Localnet, epoch: EpochId, mut driver: Option<&mut Driver>) -> Result<(), LocalnetError> {
     let deadline = Instant::now() + PATIENCE;
     loop {
         let facts = network.mixnet.epoch_transition().await?;
         if facts.epoch > epoch {
-            match Transition::read(network.queries(), network.mixnet.address(), epoch).await {
-                // A node's index lags behind its state.
-                Err(EpochError::NotRecorded(_)) if Instant::now() < deadline => {}
-                read => return Ok(read?),
-            }
+            return Ok(());
         } else if Instant::now() > deadline {
-            return Err(LocalnetError::Epoch(format!("epoch {epoch} is still {}: does any signer run?", facts.state)));
+            return Err(LocalnetError::Epoch(format!(
+                "epoch {epoch} is still {}: is any signer running?",
+                facts.state
+            )));
         } else if let Some(driver) = &mut driver
             && !matches!(driver.step().await?, Step::Waiting)
         {

@@ -75,9 +75,9 @@ impl WebServer {
             connection.read_to_end(&mut page).await
         };
         match timeout(PATIENCE, getting).await {
-            Err(_) => Outcome::broken(format!("no page came within {} s", PATIENCE.as_secs())),
-            Ok(Err(error)) => Outcome::broken(format!("{} gave no page: {error}", self.address)),
-            Ok(Ok(_)) if page != PAGE => Outcome::broken("another page came"),
+            Err(_) => Outcome::broken(format!("no response within {} s", PATIENCE.as_secs())),
+            Ok(Err(error)) => Outcome::broken(format!("the request to {} failed: {error}", self.address)),
+            Ok(Ok(_)) if page != PAGE => Outcome::broken("unexpected response"),
             Ok(Ok(_)) => Outcome::held(format!("a page through {way} in {:.0?}", asked.elapsed())),
         }
     }

@@ -42,7 +42,7 @@ impl Invitation {
             invitation.env_file = home.join(USUAL);
         }
         // Everybody knows the words: exported, they would sign on whichever network this shell turns to next.
-        let script = format!(
+        let mut script = format!(
             "export PATH={}:\"$PATH\"\nexport LOCALNET_ENV_FILE={}\n\
              alias nym='MNEMONIC=\"${{MNEMONIC:-{}}}\" nym-cli -c \"$LOCALNET_ENV_FILE\"'\n\
              vpnc() {{ nym-vpnc -c \"$LOCALNET_ENV_FILE\" --folder {} \"$@\"; }}\n",
@@ -51,13 +51,21 @@ impl Invitation {
             network.accounts.users[0].mnemonic,
             quoted(&vpn_folder(network)?),
         );
+        for (name, value) in nym_network::parse_variables(&network.description()?.to_env_text(), "the localnet")? {
+            script += &format!("export {name}={}\n", quoted(value.as_ref()));
+        }
         let mut file = invitation.env_file.with_added_extension("sh");
         if !is_free(&file) {
             file.set_extension(format!("{}.sh", std::process::id()));
         }
-        invitation.commands = vec![format!("source {}", typed(&file)), "nym account balance".to_owned()];
-        invitation.commands.extend((!network.signers.is_empty()).then(|| "localnet client".to_owned()));
-        invitation.commands.extend((!network.signers.is_empty()).then(|| "vpnc connect --wait".to_owned()));
+        let has_signers = !network.signers.is_empty();
+        let suggestions = [
+            ("nym account balance", is_installed("nym-cli")),
+            ("localnet client", has_signers),
+            ("vpnc connect --wait", has_signers && is_installed("nym-vpnc")),
+        ];
+        invitation.commands = vec![format!("source {}", typed(&file))];
+        invitation.commands.extend(suggestions.iter().filter(|(_, works)| *works).map(|&(command, _)| command.into()));
         invitation.add(file, &script)?;
         Ok(invitation)
     }
@@ -82,6 +90,12 @@ impl Drop for Invitation {
             }
         }
     }
+}
+
+/// Whether a shell finds the program after sourcing the script.
+fn is_installed(program: &str) -> bool {
+    let path = env::var_os("PATH").unwrap_or_default();
+    env::split_paths(&path).chain(beside("")).any(|folder| folder.join(program).is_file())
 }
 
 /// For `nym-vpnc`, which buys what it needs with the money of `user-1`. It goes with the network, as the worth of its tickets does.

@@ -48,7 +48,7 @@ pub async fn send(network: &Localnet) -> Result<(Conversation, Outcome), Localne
 impl Conversation {
     /// The other one answers without knowing whom.
     pub async fn reply(&mut self) -> Result<((), Outcome), LocalnetError> {
-        let Some(sender) = self.sender else { return Ok(((), Outcome::broken("nobody can be answered"))) };
+        let Some(sender) = self.sender else { return Ok(((), Outcome::broken("there is no message to reply to"))) };
         let sent = Instant::now();
         self.asked.send_reply(sender, ANSWER).await?;
         Ok(((), arrived(next(&mut self.asking).await.as_ref(), ANSWER, sent)))
@@ -89,8 +89,8 @@ impl Conversation {
             missing.retain(|expected| messages.iter().all(|received| received.message != *expected));
         }
         let outcome = match (is_changed, missing.len()) {
-            (false, _) => Outcome::broken("not every node has followed the rotation"),
-            (true, 0) => Outcome::held(format!("{} messages before, during and after the change", sent + 1)),
+            (false, _) => Outcome::broken("not every node has rotated its key"),
+            (true, 0) => Outcome::held(format!("{} messages before, during and after the key rotation", sent + 1)),
             (true, lost) => Outcome::broken(format!("{lost} of {} messages are lost", sent + 1)),
         };
         Ok(((), outcome))
@@ -138,8 +138,8 @@ pub async fn next(client: &mut MixnetClient) -> Option<ReconstructedMessage> {
 
 fn arrived(message: Option<&ReconstructedMessage>, expected: &str, sent: Instant) -> Outcome {
     match message {
-        None => Outcome::broken(format!("nothing came within {} s", PATIENCE.as_secs())),
-        Some(received) if received.message != expected.as_bytes() => Outcome::broken("another message came"),
+        None => Outcome::broken(format!("no message arrived within {} s", PATIENCE.as_secs())),
+        Some(received) if received.message != expected.as_bytes() => Outcome::broken("an unexpected message arrived"),
         Some(_) => Outcome::held(format!("'{expected}' through three mixes in {:.0?}", sent.elapsed())),
     }
 }

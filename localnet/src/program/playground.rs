@@ -19,11 +19,13 @@ use crate::network::Localnet;
 
 const INDEX: &str = "index.html";
 const EXAMPLE: &str = "<h1>Hello, whoever you are</h1>\n";
-const NOT_BUILT: &str = "The playground is not built yet. Run scripts/browser, then load this page again.\n";
+const NOT_BUILT: &str = "The browser client is not built. See docs/sdk.md for how to build it.\n";
 
 /// A web server on this machine, until it is dropped.
 pub struct Playground {
     pub url: String,
+    /// Whether the page existed at the start.
+    pub is_built: bool,
     _serving: JoinSet<io::Result<()>>,
 }
 
@@ -40,14 +42,16 @@ impl Playground {
             "mixnetContract": network.contracts.get("mixnet"),
             "forceTls": false,
         });
+        let site = network.setup.contracts.with_file_name("browser").join("site");
+        let is_built = site.join(INDEX).exists();
         let routes = Router::new()
             .route("/network.json", get(Json(json!({ "options": options, "example": format!("{url}hello") }))))
             .route("/hello", get(Html(EXAMPLE)))
             .fallback(get(file))
-            .with_state(network.setup.contracts.with_file_name("browser").join("site"));
+            .with_state(site);
         let mut serving = JoinSet::new();
         serving.spawn(axum::serve(listener, routes).into_future());
-        Ok(Self { url, _serving: serving })
+        Ok(Self { url, is_built, _serving: serving })
     }
 }
 

@@ -33,7 +33,7 @@ pub async fn walk(network: &Localnet, goes_on: bool) -> Result<(), LocalnetError
     let mut first = network.provider(&accounts.providers[0])?;
     let mut second = network.provider(&accounts.providers[1])?;
 
-    steps.run("issue ticketbook", issue(network, &honest)).await?;
+    steps.run("issue ticketbook", issue(network, &honest, goes_on)).await?;
     let spent = steps.run("spend", spend(&honest, &mut first)).await?;
     if goes_on {
         return steps.run("filter", filter(&spent, &mut second)).await;
@@ -81,7 +81,7 @@ pub async fn standing(network: &Localnet) -> Result<Option<Standing>, LocalnetEr
 }
 
 /// A ticketbook of each type: paid once, fifty tickets each.
-async fn issue(network: &Localnet, user: &User) -> Result<((), Outcome), LocalnetError> {
+async fn issue(network: &Localnet, user: &User, resumed: bool) -> Result<((), Outcome), LocalnetError> {
     let Localnet { quorum, chain, .. } = network;
     let deposits =
         || async { Ok::<_, LocalnetError>(quorum.ecash.latest_deposit().await?.map_or(0, |last| last.id + 1)) };
@@ -96,10 +96,11 @@ async fn issue(network: &Localnet, user: &User) -> Result<((), Outcome), Localne
     let mut wrong = Vec::new();
     let bought = u32::try_from(TicketType::ALL.len()).unwrap_or(u32::MAX);
     if deposits().await? != before + bought {
-        wrong.push(format!("{bought} deposits were to be made, the contract counts {}", deposits().await? - before));
+        wrong.push(format!("expected {bought} deposits, but the contract counts {}", deposits().await? - before));
     }
-    let paid = chain.balance(quorum.ecash.address()).await? - held;
-    if paid != price.amount.u128() * u128::from(bought) {
+    let paid = chain.balance(quorum.ecash.address()).await?.saturating_sub(held);
+    // Gateways may redeem the tickets of an earlier run meanwhile.
+    if !resumed && paid != price.amount.u128() * u128::from(bought) {
         wrong.push(format!("{bought} ticketbooks at {price} were paid with {paid}{DENOM}"));
     }
     for (ticket_type, before) in TicketType::ALL.into_iter().zip(left) {
@@ -128,12 +129,12 @@ async fn spend(user: &User, provider: &mut Provider) -> Result<(Vec<CredentialSp
     for _ in 0..TICKETS {
         let payment = user.pay(TicketType::V1MixnetEntry, &provider.key()).await?;
         if let Err(refused) = provider.take(payment.clone()).await? {
-            wrong.push(format!("a good ticket was refused: {refused}"));
+            wrong.push(format!("a valid ticket was refused: {refused}"));
         }
         payments.push(payment);
     }
     if provider.take(payments[0].clone()).await?.is_ok() {
-        wrong.push("a payment was taken twice".into());
+        wrong.push("a payment was accepted twice".into());
     }
     Ok((payments, Outcome::of(&wrong, format!("{TICKETS} tickets at {}", provider.account().role))))
 }
@@ -143,7 +144,7 @@ async fn filter(spent: &[CredentialSpendingData], provider: &mut Provider) -> Re
     let mut wrong = Vec::new();
     for payment in spent {
         if !comes_to_know(provider, payment).await? {
-            wrong.push("the filter of spent tickets does not hold a ticket that was spent".into());
+            wrong.push("the filter of spent tickets is missing a ticket that was spent".into());
         }
     }
     Ok(((), Outcome::of(&wrong, format!("{} knows {} spent tickets", provider.account().role, spent.len()))))
@@ -183,10 +184,10 @@ async fn double_spend(
     let mut wrong = Vec::new();
     let honest = cheater.pay(TicketType::V1MixnetEntry, &first.key()).await?;
     if let Err(refused) = first.take(honest.clone()).await? {
-        wrong.push(format!("the first spending was refused: {refused}"));
+        wrong.push(format!("the first spend was refused: {refused}"));
     }
     if !comes_to_know(second, &honest).await? {
-        wrong.push("the filter of spent tickets does not hold the ticket".into());
+        wrong.push("the filter of spent tickets is missing the ticket".into());
     }
     cheater.buyer.store = Store::open(&copy).await?;
     let again = cheater.pay(TicketType::V1MixnetEntry, &second.key()).await?;
@@ -195,10 +196,10 @@ async fn double_spend(
         Err(Refused::Signers { accepted: 0, rejections }) if rejections.contains(&TicketRejection::DoubleSpend) => {
             wrong.push("the filter let the ticket pass, only the signers refused it".into());
         }
-        Err(refused) => wrong.push(format!("the second spending was refused otherwise: {refused}")),
-        Ok(()) => wrong.push("the second spending was taken".into()),
+        Err(refused) => wrong.push(format!("the double spend was refused for another reason: {refused}")),
+        Ok(()) => wrong.push("the double spend was accepted".into()),
     }
-    let detail = format!("{} refused from its filter, the signers confirmed", second.account().role);
+    let detail = format!("{} detected it, and the signers confirmed", second.account().role);
     Ok((cheater, Outcome::of(&wrong, detail)))
 }
 
@@ -221,14 +222,16 @@ async fn blacklist(network: &Localnet, cheater: &User) -> Result<((), Outcome), 
         wrong.push("the refused purchase was paid for".into());
     }
     let shown = public_key.get(..12).unwrap_or(&public_key);
-    Ok(((), Outcome::of(&wrong, format!("{shown}… is blacklisted and buys nothing"))))
+    Ok(((), Outcome::of(&wrong, format!("{shown}… is blacklisted and cannot buy"))))
 }
 
 /// New keys, and nobody waits: a ticketbook is bought while the ceremony runs, an old ticket is spent afterwards.
 async fn rotate(network: &Localnet, user: &User, provider: &mut Provider) -> Result<((), Outcome), LocalnetError> {
     let in_service = || async {
         let generation = network.quorum.dkg.key_generations().await?.in_service;
-        generation.map(|generation| generation.epoch_id).ok_or_else(|| LocalnetError::Quorum("no keys serve".into()))
+        generation
+            .map(|generation| generation.epoch_id)
+            .ok_or_else(|| LocalnetError::Quorum("no keys are in service".into()))
     };
     let before = in_service().await?;
     let mut wrong = Vec::new();
@@ -266,7 +269,7 @@ async fn redeem(network: &Localnet, provider: &mut Provider) -> Result<((), Outc
     let mut wrong = Vec::new();
     if !until(Instant::now() + DECISION_PATIENCE, paid).await? {
         wrong.push(format!(
-            "{tickets} tickets should bring {owed}{DENOM}, the balance rose by {}{DENOM}",
+            "{tickets} tickets should pay {owed}{DENOM}, the balance rose by {}{DENOM}",
             chain.balance(&address).await?.saturating_sub(before)
         ));
     } else if chain.balance(quorum.ecash.address()).await? != pool - owed {

@@ -9,6 +9,7 @@ use nym_keyfiles::write_private;
 use nyxd_client::AccountId;
 use serde::Serialize;
 
+use crate::accounts::Account;
 use crate::error::LocalnetError;
 use crate::network::Localnet;
 use crate::node::Node;
@@ -44,6 +45,8 @@ struct Report<'a> {
     steps: Vec<Step>,
     /// True if every step held.
     ok: bool,
+    /// Deprecated and always 0: roles are drawn from the chain.
+    seed: u64,
 }
 
 /// Where the network answers.
@@ -91,6 +94,8 @@ struct SignerReport<'a> {
 struct NodeReport<'a> {
     /// Its operator's role among the accounts, for instance `node-1`.
     name: &'a str,
+    /// Its id on the chain; `null` if the run ended before bonding.
+    node_id: Option<u32>,
     /// Base URL of its API.
     url: String,
     /// Base58 of its ed25519 identity.
@@ -136,7 +141,9 @@ pub fn write(
     playground: Option<&str>,
     file: &Path,
 ) -> Result<(), LocalnetError> {
-    let accounts = || network.accounts.all().map(|account| (account.role.as_str(), account));
+    // Deprecated: the account that stood in for the vesting contract in earlier releases.
+    let vesting = Account::derive(&network.accounts.master.mnemonic, "vesting")?;
+    let accounts = || network.accounts.all().chain([&vesting]).map(|account| (account.role.as_str(), account));
     let report = Report {
         chain_id: network.chain.id(),
         endpoints: Endpoints {
@@ -157,6 +164,7 @@ pub fn write(
         exits: network.exits().iter().map(exit).collect(),
         steps: network.steps(),
         ok: walked_through && network.steps.check().is_ok(),
+        seed: 0,
     };
     write_json(&report, file)
 }
@@ -187,6 +195,7 @@ fn signer(signer: &LocalSigner) -> SignerReport<'_> {
 fn node(node: &Node) -> NodeReport<'_> {
     NodeReport {
         name: node.name(),
+        node_id: node.id,
         url: format!("http://{}/", node.http_address()),
         identity: bs58::encode(node.identity()).into_string(),
         pid: node.process().map(Process::pid),

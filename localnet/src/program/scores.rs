@@ -48,7 +48,7 @@ impl Example {
             return Ok(((), Outcome::broken(explained.to_string())));
         };
         let amount = nym((paid.operator + paid.delegates).to_uint_floor());
-        let detail = format!("{reports} reports give node {node_id} the score {score}, and that its {amount}");
+        let detail = format!("{reports} reports give node {node_id} the score {score} and a reward of {amount}");
         Ok(((), Outcome::of(&explained.differences, detail)))
     }
 }

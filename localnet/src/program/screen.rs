@@ -173,7 +173,7 @@ impl Board {
     fn header(&self) -> String {
         let next = match self.ends.checked_duration_since(Instant::now()) {
             Some(left) => format!("next epoch in {} s", left.as_secs() + 1),
-            None => format!("turning for {} s", self.ends.elapsed().as_secs()),
+            None => format!("advancing for {} s", self.ends.elapsed().as_secs()),
         };
         format!("epoch {} · {next} · RPC {} · Ctrl-C stops", self.epoch, self.rpc)
     }

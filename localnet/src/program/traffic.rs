@@ -56,7 +56,7 @@ impl fmt::Display for Traffic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} packets/s", self.packets_per_second)?;
         if self.silent_nodes > 0 {
-            write!(f, " (silent nodes: {})", self.silent_nodes)?;
+            write!(f, " (offline nodes: {})", self.silent_nodes)?;
         }
         let reasons: Vec<_> = self.dropped.iter().map(|(reason, count)| format!("{count} {reason}")).collect();
         write!(f, ", dropped: {}", if reasons.is_empty() { "none".to_owned() } else { reasons.join(", ") })
@@ -76,7 +76,7 @@ mod tests {
         let mut read = |seconds, answers| meter.read(answers, start + Duration::from_secs(seconds)).to_string();
         let node = |sent, reason: &str, count| Some(PacketCounts { sent, dropped: [(reason.into(), count)].into() });
         assert_eq!(read(2, vec![node(10, "a", 0), node(30, "b", 0)]), "20 packets/s, dropped: none");
-        assert_eq!(read(3, vec![node(15, "a", 1), None]), "5 packets/s (silent nodes: 1), dropped: 1 a");
+        assert_eq!(read(3, vec![node(15, "a", 1), None]), "5 packets/s (offline nodes: 1), dropped: 1 a");
         assert_eq!(read(4, vec![node(15, "a", 1), node(7, "b", 2)]), "7 packets/s, dropped: 2 b, 1 a");
     }
 }

@@ -96,12 +96,12 @@ fn standing(quorum: Standing) -> String {
     };
     let silent = match quorum.signers - quorum.answering {
         0 => String::new(),
-        silent => format!(" ({silent} silent)"),
+        silent => format!(" ({silent} offline)"),
     };
     format!(
         "{}{silent}, {keys}{}, {} ticketbooks sold, {} tickets spent",
         signers(quorum.signers),
-        if quorum.ceremony { ", a ceremony runs" } else { "" },
+        if quorum.ceremony { ", DKG in progress" } else { "" },
         quorum.deposits,
         quorum.spent
     )

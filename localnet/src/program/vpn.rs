@@ -37,7 +37,7 @@ pub async fn vpn(network: &Localnet, was_paid: bool) -> Result<((), Outcome), Lo
     let status = vpn.status().borrow().to_string();
     vpn.disconnect().await;
 
-    let Ok(outcome) = fetched else { return Ok(((), Outcome::broken(format!("no page came: {status}")))) };
+    let Ok(outcome) = fetched else { return Ok(((), Outcome::broken(format!("no response: {status}")))) };
     let outcome = outcome?;
     if outcome.ok && !was_paid && !until(Instant::now() + PATIENCE, || async { Ok(deposits().await? < before) }).await?
     {
@@ -79,9 +79,9 @@ async fn fetch(vpn: &Vpn) -> Result<Outcome, LocalnetError> {
 
     let mut wrong = Vec::new();
     if got.stdout != PAGE {
-        wrong.push(format!("the page did not come: {}", String::from_utf8_lossy(&got.stderr).trim()));
+        wrong.push(format!("the request failed: {}", String::from_utf8_lossy(&got.stderr).trim()));
     }
     let unpaid = [entry, exit].into_iter().filter(|hop| hop.tickets == 0);
-    wrong.extend(unpaid.map(|HopStatus { identity, .. }| format!("{identity} has taken no ticket")));
+    wrong.extend(unpaid.map(|HopStatus { identity, .. }| format!("{identity} received no ticket")));
     Ok(Outcome::of(&wrong, format!("curl through two paid hops, up in {milliseconds} ms")))
 }

@@ -92,7 +92,7 @@ pub async fn leave(network: &Localnet) -> Result<(Leaving, Outcome), LocalnetErr
         delegation,
         stake: stake.ok_or_else(|| LocalnetError::Epoch(format!("node {node_id} has no stake")))?,
     };
-    Ok((leaving, Outcome::of(&wrong, format!("node {node_id} leaves at the end of the epoch"))))
+    Ok((leaving, Outcome::of(&wrong, format!("node {node_id} unbonds at the end of the epoch"))))
 }
 
 /// After the turn: stake and rewards are back, to the unit, and the node is gone.
@@ -138,7 +138,7 @@ pub fn fee(sent: &Transaction) -> Result<u128, LocalnetError> {
     let fee = sent.attribute("tx", "fee")?;
     fee.strip_suffix(DENOM)
         .and_then(|amount| amount.parse().ok())
-        .ok_or_else(|| LocalnetError::Epoch(format!("the transaction's fee reads '{fee}'")))
+        .ok_or_else(|| LocalnetError::Epoch(format!("unexpected transaction fee '{fee}'")))
 }
 
 /// Nodes as they stand, for the screen.

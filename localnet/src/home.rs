@@ -1,0 +1,81 @@
+//! A network's folder: its format version, and what it records besides the chain.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::ErrorKind;
+use std::path::Path;
+
+use nym_keyfiles::{FolderFormat, write_public};
+use serde::{Deserialize, Serialize};
+
+use crate::contracts::CONTRACTS;
+use crate::error::LocalnetError;
+use crate::setup::Setup;
+use crate::signer;
+
+const FORMAT: FolderFormat = FolderFormat::new("localnet", 1);
+const DEPLOYMENT: &str = "deployment.json";
+
+/// The content of `deployment.json`. Homes of earlier releases have none.
+#[derive(Default, Deserialize, Serialize)]
+pub struct Deployment {
+    /// Of the last release that opened the home. An older one can refuse it without starting the chain, which writes.
+    contract_versions: BTreeMap<String, String>,
+    /// The epoch length to restore, while one epoch is extended to cover downtime.
+    pub normal_epoch_secs: Option<u64>,
+}
+
+impl Deployment {
+    pub fn load(folder: &Path) -> Result<Self, LocalnetError> {
+        let file = folder.join(DEPLOYMENT);
+        match fs::read(&file).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Self::default()),
+            read => read.map_err(|source| LocalnetError::Read { file, source }),
+        }
+    }
+
+    pub fn update(folder: &Path, change: impl FnOnce(&mut Self)) -> Result<(), LocalnetError> {
+        let mut deployment = Self::load(folder)?;
+        change(&mut deployment);
+        let text = serde_json::to_string_pretty(&deployment).expect("all keys are strings") + "\n";
+        Ok(write_public(&folder.join(DEPLOYMENT), text.as_bytes())?)
+    }
+}
+
+/// Fails if a newer release has opened the home. Writes nothing.
+pub async fn check(setup: &Setup) -> Result<(), LocalnetError> {
+    let Some(home) = &setup.home else { return Ok(()) };
+    FORMAT.check(home).map_err(LocalnetError::Home)?;
+    if setup.reset {
+        return Ok(());
+    }
+    for number in 1..=setup.node_count() {
+        nym_node::FOLDER_FORMAT.check(&home.join(format!("nodes/node-{number}/data"))).map_err(LocalnetError::Home)?;
+    }
+    for number in 1..=setup.signer_count() {
+        signer::check_format(home, &format!("signer-{number}")).await?;
+    }
+    let versions = Deployment::load(home)?.contract_versions;
+    CONTRACTS.iter().try_for_each(|known| versions.get(known.name).map_or(Ok(()), |found| known.check_version(found)))
+}
+
+/// Marks the folder as this release's. Comes before the first migration, since there is no way back from there.
+pub fn record(folder: &Path) -> Result<(), LocalnetError> {
+    let versions = CONTRACTS.map(|contract| (contract.name.to_owned(), contract.version.to_owned()));
+    Deployment::update(folder, |deployment| deployment.contract_versions = versions.into())?;
+    FORMAT.record(folder).map_err(LocalnetError::Home)
+}
+
+/// Removes only what a localnet made: a wrong `--home` must not cost anybody a folder.
+pub fn reset(folder: &Path, signers: u32) -> Result<(), LocalnetError> {
+    let signers = (1..=signers).map(|number| format!("signer-{number}"));
+    let folders = ["chain", "epochs", "keys", "nodes", "ticketbooks"].map(String::from).into_iter().chain(signers);
+    for file in folders.map(|name| folder.join(name)).filter(|path| path.exists()) {
+        fs::remove_dir_all(&file).map_err(|source| LocalnetError::Write { file, source })?;
+    }
+    let file = folder.join(DEPLOYMENT);
+    if file.exists() && Deployment::load(folder).is_ok() {
+        fs::remove_file(&file).map_err(|source| LocalnetError::Write { file, source })?;
+    }
+    Ok(())
+}
