@@ -11,7 +11,7 @@ use crate::ClientError;
 /// [`ClientError::Address`] for bad bech32, another prefix, or a length that no address has.
 pub fn parse_address(value: &str, prefix: &str) -> Result<AccountId, ClientError> {
     let wrong = |reason: String| ClientError::Address { value: value.into(), reason };
-    let address: AccountId = value.parse().map_err(|_| wrong("it is no bech32 address, or mistyped".into()))?;
+    let address: AccountId = value.parse().map_err(|_| wrong("it is not valid bech32; check for typos".into()))?;
     if address.prefix() != prefix {
         return Err(wrong(format!("it starts with {:?}, not with {prefix:?}", address.prefix())));
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use cosmwasm_std::Coin;
+use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -66,7 +67,7 @@ where
 {
     /// Asks the contract in its own words, for what has no method here.
     pub async fn ask<Answer: DeserializeOwned>(&self, question: &Query) -> Result<Answer, ClientError> {
-        ledger::ask(&self.ledger, &self.address, question).await
+        ledger::query(&self.ledger, &self.address, serde_json::to_vec(question)).await?.decode()
     }
 
     /// Sends any message.
@@ -104,15 +105,9 @@ where
             let asked = Arc::clone(&asked);
             async move {
                 let (question, size) = &*asked;
-                loop {
-                    let limit = size.load(Ordering::Relaxed);
-                    match self.ask(&question(Some(limit), start_after.clone())).await {
-                        Err(error) if limit > 1 && error.chain_failure().is_some_and(ChainFailure::is_out_of_gas) => {
-                            size.store(limit / 2, Ordering::Relaxed);
-                        }
-                        answer => return answer.map(parts),
-                    }
-                }
+                let query = |limit: u32| serde_json::to_vec(&question(Some(limit), start_after.clone()));
+                let response = query_page(&self.ledger, &self.address, size, &query).await?;
+                response.decode().map(parts)
             }
         })
     }
@@ -139,6 +134,26 @@ where
         let read = serde_json::from_slice(&stored);
         read.map_err(|reason| ClientError::answer(format!("the offered admin of {}", self.address), reason))
     }
+}
+
+/// Queries a page of `size` entries, halving `size` while the query runs out of gas. Boxed like [`ledger::query`].
+fn query_page<'a>(
+    ledger: &'a dyn Ledger,
+    contract: &'a AccountId,
+    size: &'a AtomicU32,
+    query: &'a (dyn Fn(u32) -> serde_json::Result<Vec<u8>> + Sync),
+) -> BoxFuture<'a, Result<ledger::Response<'a>, ClientError>> {
+    Box::pin(async move {
+        loop {
+            let limit = size.load(Ordering::Relaxed);
+            match ledger::query(ledger, contract, query(limit)).await {
+                Err(error) if limit > 1 && error.chain_failure().is_some_and(ChainFailure::is_out_of_gas) => {
+                    size.store(limit / 2, Ordering::Relaxed);
+                }
+                response => return response,
+            }
+        }
+    })
 }
 
 /// A number among the attributes of the first `wasm` event.

@@ -17,7 +17,7 @@ pub enum ClientError {
         network: String,
     },
     /// The network description lacks a contract.
-    #[error("the network's description names no {name}: add it to its env file")]
+    #[error("{name} is not set: add it to the network's env file")]
     NoContract {
         /// Its variable there.
         name: &'static str,
@@ -32,7 +32,7 @@ pub enum ClientError {
     },
     /// The node belongs to another chain than the one that is meant.
     #[error(
-        "the node at {url} belongs to chain {found:?}, not to {expected:?}: nothing was signed; name a node of that chain, \
+        "the node at {url} belongs to chain {found:?}, not to {expected:?}: nothing was signed; use a node of that chain, \
          or correct NYXD_CHAIN_ID in the network's env file"
     )]
     OtherChain {
@@ -105,13 +105,13 @@ pub enum ClientError {
         reason: String,
     },
     /// Two nodes of the chain give different answers.
-    #[error("the two nodes of the chain that are asked disagree about {about}: one of them is broken or lies")]
+    #[error("the two RPC nodes disagree about {about}: one of them is faulty or dishonest")]
     Disagreement {
         /// The question.
         about: String,
     },
     /// One of two nodes does not follow the chain.
-    #[error("the {which} of the two nodes that are asked is {seconds} s behind the other: wait until it has caught up")]
+    #[error("the {which} of the two RPC nodes is {seconds} s behind the other: wait until it has caught up")]
     Behind {
         /// Which.
         which: &'static str,
@@ -150,7 +150,7 @@ pub enum ClientError {
     },
     /// A transaction was accepted but is in no block yet.
     #[error(
-        "transaction {hash} was accepted but is in no block after {} s{}: it may still be included, look for it with `tx get {hash}`",
+        "transaction {hash} was accepted but is not in a block after {} s{}: it may still be included, look for it with `tx get {hash}`",
         waited.as_secs_f32(), last.as_ref().map(|last| format!(" ({last})")).unwrap_or_default()
     )]
     NotIncluded {

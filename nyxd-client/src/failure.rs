@@ -67,23 +67,23 @@ impl ChainFailure {
             return "another program uses the same account: send again";
         }
         match (self.codespace.as_str(), self.code) {
-            ("sdk", 4) => "use an account that has the right, and check the chain id and the mnemonic",
+            ("sdk", 4) => "use an authorised account, and check the chain id and the mnemonic",
             ("sdk", 5) => "the account holds too little for the amount and the fee: fund it, or send less",
             ("sdk", 7) => "check the addresses in the message",
             ("sdk", 9) => "the account does not exist yet: send it some coins first",
             ("sdk", 10) => "check amounts and denoms",
-            ("sdk", 11) => "raise the gas margin, or give the gas limit by hand",
+            ("sdk", 11) => "raise the gas margin, or set an explicit gas limit",
             ("sdk", 12) => "shorten the memo",
             ("sdk", 13) => "raise the gas price to the node's minimum",
-            ("sdk", 19) => "the same transaction is already on its way: wait for it",
-            ("sdk", 20) => "the node's queue is full: wait a few blocks and send again",
+            ("sdk", 19) => "the same transaction is already in the mempool: wait for it",
+            ("sdk", 20) => "the node's mempool is full: wait a few blocks and send again",
             ("sdk", 21) => "the transaction is too large: split it",
             ("sdk", 22 | 38) | ("wasm", 8 | 22 | 28) => "check that the address, id or key exists on this network",
             ("sdk", 30) => "its timeout height has passed: send it again",
             ("wasm", 5) if self.stage == Stage::Delivery => {
-                "the contract refused it, and the fee is paid: its own words say why"
+                "the contract refused it, and the fee is paid: see its error message"
             }
-            ("wasm", 5) => "the contract refused it: its own words say why",
+            ("wasm", 5) => "the contract refused it: see its error message",
             ("wasm", 3 | 29) => "check that the code is a contract with the entry points that are called",
             _ if self.stage == Stage::Delivery => {
                 "it has no effect but its fee is paid: correct the cause before sending again"

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use cosmrs::AccountId;
 use cosmwasm_std::Coin;
+use futures::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -142,16 +143,37 @@ impl<L: Ledger + ?Sized> Ledger for Arc<L> {
     }
 }
 
-/// Asks a contract in types.
-pub(crate) async fn ask<Answer: DeserializeOwned>(
-    ledger: &(impl Ledger + ?Sized),
-    contract: &AccountId,
-    question: &impl Serialize,
-) -> Result<Answer, ClientError> {
-    let question = serde_json::to_vec(question).map_err(|reason| ClientError::message("a contract query", reason))?;
-    let answer = ledger.query(contract, question.clone()).await?;
-    serde_json::from_slice(&answer).map_err(|reason| {
-        let question = String::from_utf8_lossy(&question);
-        ClientError::answer(format!("the query {question} of contract {contract}"), reason)
+/// A contract's response, not yet decoded.
+pub(crate) struct Response<'a> {
+    contract: &'a AccountId,
+    query: Vec<u8>,
+    json: Vec<u8>,
+}
+
+impl Response<'_> {
+    pub(crate) fn decode<Answer: DeserializeOwned>(self) -> Result<Answer, ClientError> {
+        match serde_json::from_slice(&self.json) {
+            Ok(answer) => Ok(answer),
+            Err(reason) => Err(self.malformed(reason)),
+        }
+    }
+
+    fn malformed(&self, reason: serde_json::Error) -> ClientError {
+        let query = String::from_utf8_lossy(&self.query);
+        ClientError::answer(format!("the query {query} of contract {}", self.contract), reason)
+    }
+}
+
+/// Sends a serialised query. It is boxed and not generic so that it is compiled once, not for each type of response in
+/// each dependent crate.
+pub(crate) fn query<'a>(
+    ledger: &'a dyn Ledger,
+    contract: &'a AccountId,
+    query: serde_json::Result<Vec<u8>>,
+) -> BoxFuture<'a, Result<Response<'a>, ClientError>> {
+    Box::pin(async move {
+        let query = query.map_err(|reason| ClientError::message("a contract query", reason))?;
+        let json = ledger.query(contract, query.clone()).await?;
+        Ok(Response { contract, query, json })
     })
 }

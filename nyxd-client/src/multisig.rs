@@ -14,6 +14,8 @@ use nym_multisig_contract::msg::{ExecuteMsg, QueryMsg};
 use nym_multisig_contract::state::Config;
 
 use crate::contract::Sent;
+#[allow(deprecated, reason = "kept for programs written against earlier releases")]
+pub use crate::deprecated::{MultisigQueries, MultisigTransactions};
 use crate::paging::{CW_PAGE, cw_page, paged};
 use crate::{AccountId, ClientError, Contract, Ledger, QueryClient};
 

@@ -1,7 +1,8 @@
 //! Lists that come in pages, read as streams.
 
-use std::collections::VecDeque;
 use std::future::Future;
+use std::pin::Pin;
+use std::task::{Poll, ready};
 
 use cosmrs::proto::cosmos::base::query::v1beta1::{PageRequest, PageResponse};
 use futures::stream::{self, BoxStream, StreamExt};
@@ -29,24 +30,26 @@ where
     Fetch: Fn(Option<Key>) -> Page + Send + 'a,
     Page: Future<Output = Result<(Vec<Item>, Option<Key>), ClientError>> + Send + 'a,
 {
-    struct State<Item, Key> {
-        ready: VecDeque<Item>,
-        /// `None`: nothing left to fetch.
-        next: Option<Option<Key>>,
-    }
-    let start = (State { ready: VecDeque::new(), next: Some(None) }, fetch);
-    stream::try_unfold(start, |(mut state, fetch)| async move {
+    // Polled directly: this is compiled for every list, and `try_unfold` generates more code.
+    let mut buffered = Vec::<Item>::new().into_iter();
+    let mut next: Option<Option<Key>> = Some(None);
+    let mut request: Option<Pin<Box<Page>>> = None;
+    stream::poll_fn(move |context| -> Poll<Option<Result<Item, ClientError>>> {
         loop {
-            if let Some(item) = state.ready.pop_front() {
-                return Ok(Some((item, (state, fetch))));
+            if let Some(item) = buffered.next() {
+                return Poll::Ready(Some(Ok(item)));
             }
-            let Some(key) = state.next.take() else { return Ok(None) };
-            let (items, next) = fetch(key).await?;
-            if items.is_empty() {
-                return Ok(None);
+            if let Some(key) = next.take() {
+                request = Some(Box::pin(fetch(key)));
             }
-            state.ready = items.into();
-            state.next = next.map(Some);
+            let Some(pending) = &mut request else { return Poll::Ready(None) };
+            let page = ready!(pending.as_mut().poll(context));
+            request = None;
+            let (items, key) = page?;
+            if !items.is_empty() {
+                next = key.map(Some);
+            }
+            buffered = items.into_iter();
         }
     })
     .boxed()
@@ -98,5 +101,6 @@ mod tests {
         });
         assert_eq!(items.try_next().await.unwrap(), Some(7));
         assert!(items.try_next().await.is_err());
+        assert_eq!(items.try_next().await.unwrap(), None);
     }
 }

@@ -25,7 +25,7 @@ pub enum NetworkError {
     },
     /// Variables that have no safe default are not there.
     #[error(
-        "{source_name} is incomplete, it lacks {}: add the values (an empty value such as `{}=` says that there is none); \
+        "{source_name} is incomplete, it lacks {}: add the values (an empty value such as `{}=` means that the network has none); \
          nothing is filled in from another network",
         missing.join(", "), missing.first().copied().unwrap_or("NAME")
     )]
@@ -74,7 +74,7 @@ pub enum NetworkError {
         reason: std::io::Error,
     },
     /// A string that should be a URL is none.
-    #[error("{value:?} is not a URL: {reason}; one begins with http:// or https://")]
+    #[error("{value:?} is not a URL: {reason}; a URL begins with http:// or https://")]
     Url {
         /// The string.
         value: String,

@@ -83,7 +83,7 @@ pub fn warning_of_live_id(chain_id: &str) -> Option<String> {
     let known = KnownNetwork::of_chain(chain_id)?;
     Some(format!(
         "this chain is called {chain_id:?}, which is the id of the public network {known}: what is signed here can be \
-         valid there, and wallets send to that network instead; keep no real account's words here, or begin a new chain \
+         valid there, and wallets send to that network instead; do not use a real account's mnemonic here, or start a new chain \
          as {LOCAL_CHAIN_ID:?}, the default"
     ))
 }

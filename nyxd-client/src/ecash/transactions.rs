@@ -158,7 +158,7 @@ impl<L: Ledger> Ecash<L> {
         let sent = self.execute(message, vec![], memo).await?;
         let data = data_of(&sent, 0)?;
         let id = proposal_id_from_data(&data).ok_or_else(|| {
-            ClientError::answer(format!("transaction {}", sent.hash), "its data is no proposal number of 8 bytes")
+            ClientError::answer(format!("transaction {}", sent.hash), "its data is not an 8-byte proposal id")
         })?;
         Ok((id, sent))
     }
@@ -171,7 +171,7 @@ impl<L: Ledger> Ecash<L> {
 pub fn deposit_id_of(sent: &Transaction, index: usize) -> Result<DepositId, ClientError> {
     deposit_id_from_data(&data_of(sent, index)?).ok_or_else(|| {
         let what = format!("message {index} of transaction {}", sent.hash);
-        ClientError::answer(what, "its data is no deposit number of 4 bytes")
+        ClientError::answer(what, "its data is not a 4-byte deposit id")
     })
 }
 

@@ -91,12 +91,12 @@ pub fn check_host(host: &str) -> Result<(), ClientError> {
     };
     let advice = match port {
         Some(port) if is_host(bare) => {
-            format!("give {bare} alone, and the port of the node's HTTP interface apart (--http-api-port {port})")
+            format!("give {bare} alone, and the port of the node's HTTP API separately (--http-api-port {port})")
         }
         None if is_host(bare) => format!("give {bare} alone"),
-        _ => "give a name or an address".to_owned(),
+        _ => "give a host name or an IP address".to_owned(),
     };
-    Err(ClientError::message("a bonding", format!("nobody can connect to the host {host:?}: {advice}")))
+    Err(ClientError::message("a bonding", format!("invalid host {host:?}: {advice}")))
 }
 
 /// What an operator keeps.
@@ -191,13 +191,13 @@ mod tests {
         for (host, advice) in [
             (
                 "127.0.0.1:28080",
-                "give 127.0.0.1 alone, and the port of the node's HTTP interface apart (--http-api-port 28080)",
+                "give 127.0.0.1 alone, and the port of the node's HTTP API separately (--http-api-port 28080)",
             ),
             ("https://node.example.org:8080/", "give node.example.org alone, and the port"),
             ("https://node.example.org/", "give node.example.org alone"),
             ("[2001:db8::7]:8080", "give 2001:db8::7 alone"),
-            ("", "give a name or an address"),
-            ("not a host", "give a name or an address"),
+            ("", "give a host name or an IP address"),
+            ("not a host", "give a host name or an IP address"),
         ] {
             let error = check_host(host).map_err(|error| error.to_string()).err().unwrap_or_default();
             assert!(error.contains(advice), "{host}: {error}");

@@ -67,7 +67,7 @@ impl<L: Ledger> Mixnet<L> {
                 return Ok(set);
             }
         }
-        Err(ClientError::answer("the rewarded set", "the epoch is changing: ask again in a moment"))
+        Err(ClientError::answer("the rewarded set", "the epoch is changing: try again in a moment"))
     }
 
     /// One answer per role, all asked for at once; `None` when they belong to different epochs.

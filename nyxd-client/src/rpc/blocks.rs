@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use cosmrs::Any;
 use cosmrs::proto::cosmos::tx::v1beta1::Tx;
 use cosmrs::proto::traits::Message as _;
+use futures::future::BoxFuture;
 use sha2::{Digest as _, Sha256};
 use tendermint::block::Height;
 use tendermint::{Hash, Time};
@@ -19,10 +20,17 @@ impl QueryClient {
     /// # Errors
     /// [`ClientError::Refused`] for a height that the node does not have; when it does not answer.
     pub async fn block(&self, height: Option<u64>) -> Result<block::Response, ClientError> {
-        match height {
-            Some(height) => self.within("block", self.rpc().block(read_height(height)?)).await,
-            None => self.within("block", self.rpc().latest_block()).await,
-        }
+        self.block_boxed(height).await
+    }
+
+    /// Boxed so that the decoder of blocks is compiled here, not again in each dependent crate.
+    fn block_boxed(&self, height: Option<u64>) -> BoxFuture<'_, Result<block::Response, ClientError>> {
+        Box::pin(async move {
+            match height {
+                Some(height) => self.within("block", self.rpc().block(read_height(height)?)).await,
+                None => self.within("block", self.rpc().latest_block()).await,
+            }
+        })
     }
 
     /// The transaction with these messages and this memo that has taken effect in one of these blocks. It reads the blocks

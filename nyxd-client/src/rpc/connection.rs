@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use cosmrs::AccountId;
 use cosmrs::proto::traits::Message;
+use futures::future::BoxFuture;
 use tendermint::block::Height;
 use tendermint_rpc::client::Client;
 use tendermint_rpc::error::ErrorDetail;
@@ -146,21 +147,34 @@ impl QueryClient {
         path: &'static str,
         request: &impl Message,
     ) -> Result<Answer, ClientError> {
-        let sent = self.rpc().abci_query(Some(path.into()), request.encode_to_vec(), self.height, false);
-        let answer = self.within("abci_query", sent).await?;
-        if answer.code.is_err() {
-            return Err(ClientError::Chain(ChainFailure {
-                stage,
-                what: path.into(),
-                code: answer.code.value(),
-                codespace: answer.codespace,
-                log: answer.log,
-                hash: None,
-                height: None,
-                gas: None,
-            }));
-        }
-        Answer::decode(answer.value.as_slice()).map_err(|reason| ClientError::answer(path, reason))
+        let response = self.abci_query(stage, path, request.encode_to_vec()).await?;
+        Answer::decode(response.as_slice()).map_err(|reason| ClientError::answer(path, reason))
+    }
+
+    /// Boxed so that it is compiled once, not for each type of request.
+    fn abci_query(
+        &self,
+        stage: Stage,
+        path: &'static str,
+        request: Vec<u8>,
+    ) -> BoxFuture<'_, Result<Vec<u8>, ClientError>> {
+        Box::pin(async move {
+            let sent = self.rpc().abci_query(Some(path.into()), request, self.height, false);
+            let answer = self.within("abci_query", sent).await?;
+            if answer.code.is_err() {
+                return Err(ClientError::Chain(ChainFailure {
+                    stage,
+                    what: path.into(),
+                    code: answer.code.value(),
+                    codespace: answer.codespace,
+                    log: answer.log,
+                    hash: None,
+                    height: None,
+                    gas: None,
+                }));
+            }
+            Ok(answer.value)
+        })
     }
 }
 

@@ -154,14 +154,14 @@ impl Notification {
 /// Listens until nobody waits any more; an error says why nothing can be heard.
 async fn subscribed(inclusions: &Inclusions, url: &Url) -> Result<(), String> {
     let limit = inclusions.connect_timeout;
-    let connected = timeout(limit, connect_async(url.as_str())).await.map_err(|_| "it does not answer")?;
+    let connected = timeout(limit, connect_async(url.as_str())).await.map_err(|_| "the node does not respond")?;
     let (mut node, _) = connected.map_err(|error| error.to_string())?;
     node.send(Message::text(SUBSCRIPTION)).await.map_err(|error| error.to_string())?;
     loop {
         let is_subscribed = inclusions.state().connected;
         let Ok(message) = timeout(if is_subscribed { IDLE } else { limit }, node.next()).await else {
             if !is_subscribed {
-                return Err("it does not subscribe".into());
+                return Err("the node did not confirm the subscription".into());
             }
             if inclusions.stop_if_idle() {
                 // Closing tells the node; if that fails, the connection is gone already.

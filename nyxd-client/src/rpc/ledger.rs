@@ -112,6 +112,6 @@ impl QueryClient {
         contract: &AccountId,
         message: &(impl Serialize + Sync),
     ) -> Result<Answer, ClientError> {
-        ledger::ask(self, contract, message).await
+        ledger::query(self, contract, serde_json::to_vec(message)).await?.decode()
     }
 }

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tendermint::Hash;
 use tokio::time::Instant;
 
@@ -44,6 +45,15 @@ impl PendingTransaction {
     /// [`ClientError::Chain`] when it failed in its block, [`ClientError::NotIncluded`] when it is in none at the
     /// deadline.
     pub async fn included(self) -> Result<Transaction, ClientError> {
+        self.wait_boxed().await
+    }
+
+    /// Boxed so that the wait is compiled here, not again in each dependent crate.
+    fn wait_boxed(self) -> BoxFuture<'static, Result<Transaction, ClientError>> {
+        Box::pin(self.wait())
+    }
+
+    async fn wait(self) -> Result<Transaction, ClientError> {
         let queries = self.client.queries();
         let config = queries.config();
         let start = Instant::now();

@@ -11,6 +11,7 @@ use cosmrs::proto::traits::Message;
 use cosmrs::tx::{Body, Fee, SignDoc, SignerInfo};
 use cosmrs::{AccountId, Any};
 use cosmwasm_std::Coin;
+use futures::future::BoxFuture;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use tendermint::Hash;
@@ -99,14 +100,25 @@ impl SigningClient {
         memo: &str,
         terms: impl Into<Terms>,
     ) -> Result<PendingTransaction, ClientError> {
-        let Terms { gas, last_block } = terms.into();
-        let what = describe(&messages);
-        let body = match last_block {
-            Some(last_block) => Body::new(messages, memo, read_height(last_block)?),
-            None => Body::new(messages, memo, 0u32),
-        };
-        // Whoever bounds it sends it once.
-        self.submit_numbered(body, what, gas, last_block.is_some()).await
+        self.submit_boxed(messages, memo, terms.into()).await
+    }
+
+    /// Boxed so that signing and broadcasting are compiled here, not again in each dependent crate.
+    fn submit_boxed<'a>(
+        &'a self,
+        messages: Vec<Any>,
+        memo: &'a str,
+        Terms { gas, last_block }: Terms,
+    ) -> BoxFuture<'a, Result<PendingTransaction, ClientError>> {
+        Box::pin(async move {
+            let what = describe(&messages);
+            let body = match last_block {
+                Some(last_block) => Body::new(messages, memo, read_height(last_block)?),
+                None => Body::new(messages, memo, 0u32),
+            };
+            // Whoever bounds it sends it once.
+            self.submit_numbered(body, what, gas, last_block.is_some()).await
+        })
     }
 
     async fn submit_numbered(
@@ -307,7 +319,7 @@ impl SigningClient {
                 ClientError::Chain(failure) => ClientError::Chain(ChainFailure { what: what.into(), ..failure }),
                 other => other,
             })?;
-        let gas = answer.gas_info.ok_or_else(|| ClientError::answer(SIMULATE, "no gas in it"))?;
+        let gas = answer.gas_info.ok_or_else(|| ClientError::answer(SIMULATE, "it has no gas information"))?;
         Ok(gas.gas_used)
     }
 

@@ -1,0 +1,19 @@
+//! Env files that released versions of `localnet` wrote.
+#![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+use nym_network::Network;
+
+#[test]
+fn released_env_files_keep_every_value() {
+    for (commit, chain_id, mixnet) in [
+        ("ccd6d9b", None, "n1gk8lfspy58kcm6spt0gfcsmkvml2ms0kdazrypxxmzmcg4v3ykgske4uym"),
+        ("96829f30", Some("nyx-local-1"), "n10tf7wcu0a84d3a5fl6waqeuy6w959tj5a3udf76mvuvxau0qaqzs9wh5ms"),
+    ] {
+        let text = std::fs::read_to_string(format!("tests/released/{commit}/localnet.env")).unwrap();
+        let network = Network::from_env_text(&text).unwrap();
+        assert_eq!(network.chain_id.as_deref(), chain_id);
+        assert_eq!(network.details.contracts.mixnet_contract_address.as_deref(), Some(mixnet));
+        let written = network.to_env_text();
+        assert_eq!(text.lines().find(|line| !written.lines().any(|kept| kept == *line)), None, "{commit}");
+    }
+}
