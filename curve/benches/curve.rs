@@ -1,4 +1,4 @@
-//! The primitives that every count in the READMEs is made of.
+//! The primitives that the costs of `nym-ecash` and `nym-dkg` are made of (`docs/performance.md`).
 #![allow(clippy::unwrap_used, missing_docs, reason = "a bench may fail loudly and exports nothing")]
 
 use std::hint::black_box;

@@ -19,7 +19,9 @@ pub enum CurveError {
     #[error("the scalar is not below the group order: only the canonical encoding is accepted")]
     NotCanonicalScalar,
     /// Bytes that are no point of the prime-order subgroup in canonical compressed form.
-    #[error("the bytes are no {kind}: x must be canonical, the point on the curve and in the prime-order subgroup")]
+    #[error(
+        "the bytes are not a valid {kind}: x must be canonical, the point on the curve and in the prime-order subgroup"
+    )]
     NotAPoint {
         /// `G1 point` or `G2 point`.
         kind: &'static str,

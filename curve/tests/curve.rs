@@ -50,6 +50,10 @@ fn spec_vectors() {
 #[test]
 fn both_backends_give_the_same_bytes() {
     use sha2::{Digest, Sha256};
+    // blst takes over silently if any crate in the build enables it, so a run can name the backend that it means to test.
+    if let Ok(expected) = std::env::var("NYM_EXPECT_BACKEND") {
+        assert_eq!(nym_curve::BACKEND, expected);
+    }
     let mut rng = rng(7);
     let mut digest = Sha256::new();
     for round in 0u8..8 {

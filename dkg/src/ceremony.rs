@@ -58,6 +58,11 @@ impl Ceremony {
         &self.receivers
     }
 
+    /// How many signers must act together.
+    pub fn threshold(&self) -> usize {
+        self.threshold
+    }
+
     /// Registrations that cannot be used.
     pub fn refused(&self) -> &[Refused] {
         &self.refused

@@ -57,13 +57,13 @@ pub enum DkgError {
         what: &'static str,
     },
     /// Text that is not PEM, or PEM of something else.
-    #[error("the text is no PEM block tagged `{tag}`")]
+    #[error("the text is not a PEM block tagged `{tag}`")]
     NotPem {
         /// The tag that was expected.
         tag: &'static str,
     },
     /// A key file that does not start as ours do.
-    #[error("the bytes are no key file of this crate: they must start with `NYMDKGK1`")]
+    #[error("not a DKG key file, or one from a newer release: it must start with `NYMDKGK1`")]
     NotAKeyFile,
     /// Two halves of a key file that do not belong together.
     #[error(

@@ -231,8 +231,8 @@ impl DecryptionKey {
     /// As [`Self::from_bytes`] and [`Self::from_key_file`]; [`DkgError::NotPem`].
     pub fn from_pem(text: &str) -> Result<Self, DkgError> {
         match pem::decode(KEY_FILE_TAG, text) {
-            Ok(file) => Self::from_key_file(&Zeroizing::new(file)),
-            Err(_) => Self::from_bytes(&Zeroizing::new(pem::decode(DECRYPTION_KEY_TAG, text)?)),
+            Ok(file) => Self::from_key_file(&file),
+            Err(_) => Self::from_bytes(&pem::decode(DECRYPTION_KEY_TAG, text)?),
         }
     }
 

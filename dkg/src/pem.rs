@@ -1,7 +1,8 @@
 //! The textual form of key files: one block of base64 between tagged lines (RFC 7468).
+//!
+//! Secret keys pass through here, so the base64 is constant-time. `nym-keyfiles` is not used because this crate does no IO.
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
+use base64ct::{Base64, Encoding};
 use zeroize::Zeroizing;
 
 use crate::DkgError;
@@ -9,7 +10,7 @@ use crate::DkgError;
 const COLUMNS: usize = 64;
 
 pub(crate) fn encode(tag: &str, bytes: &[u8]) -> String {
-    let body = Zeroizing::new(STANDARD.encode(bytes));
+    let body = Zeroizing::new(Base64::encode_string(bytes));
     let lines = body.len().div_ceil(COLUMNS);
     // Reserved in full, so that no growth leaves copies of a secret behind.
     let mut out = String::with_capacity(body.len() + lines + 2 * tag.len() + 40);
@@ -29,7 +30,7 @@ pub(crate) fn encode(tag: &str, bytes: &[u8]) -> String {
     out
 }
 
-pub(crate) fn decode(tag: &'static str, text: &str) -> Result<Vec<u8>, DkgError> {
+pub(crate) fn decode(tag: &'static str, text: &str) -> Result<Zeroizing<Vec<u8>>, DkgError> {
     let refused = DkgError::NotPem { tag };
     let body = text
         .trim()
@@ -44,5 +45,8 @@ pub(crate) fn decode(tag: &'static str, text: &str) -> Result<Vec<u8>, DkgError>
     };
     let mut compact = Zeroizing::new(String::with_capacity(body.len()));
     compact.extend(body.split_ascii_whitespace());
-    STANDARD.decode(compact.as_bytes()).map_err(|_| refused)
+    let mut bytes = Zeroizing::new(vec![0; compact.len()]);
+    let length = Base64::decode(compact.as_bytes(), &mut bytes).map_err(|_| refused)?.len();
+    bytes.truncate(length);
+    Ok(bytes)
 }

@@ -9,7 +9,9 @@ mod common;
 use std::path::PathBuf;
 
 use common::{node, rng};
-use nym_dkg::{Binding, Dealing, KeyPair, PublicKeyWithProof, Registration, Session, keep_searching};
+use nym_dkg::{
+    Binding, Dealing, DecryptionKey, DkgError, KeyPair, PublicKeyWithProof, Registration, Session, keep_searching,
+};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -188,4 +190,56 @@ fn verify_from_bytes(stored: &Ceremony) {
         }
     }
     assert_eq!(recovered(&ceremony, &stored.dealers), stored.recovered);
+}
+
+#[test]
+#[allow(deprecated, reason = "this tests the deprecated API")]
+fn the_deprecated_functions_combine_the_same_keys() {
+    use nym_curve::{G2Affine, Scalar};
+    use nym_dkg::{RecoveredVerificationKeys, combine_shares};
+
+    let stored: Ceremony = serde_json::from_slice(&std::fs::read(path("ceremony.json")).unwrap()).unwrap();
+    let ceremony = begin(Session::FORMAT_1, stored.threshold, &stored.receivers);
+    let (threshold, receivers) = (ceremony.threshold(), ceremony.receivers());
+    let dealers = [&stored.dealers[0], &stored.dealers[1]];
+    let dealings = dealers.map(|dealer| (node(dealer.node), Dealing::from_bytes(&dealer.dealing.0).unwrap()));
+    let coefficients = dealings.each_ref().map(|(dealer, dealing)| (*dealer, dealing.coefficients()));
+    let mut keys = RecoveredVerificationKeys::recover(threshold, &coefficients, receivers).unwrap();
+    assert_eq!(keys.to_bytes(), stored.recovered.0);
+    assert_eq!(RecoveredVerificationKeys::from_bytes(&stored.recovered.0).unwrap(), keys);
+    keys.check(threshold, receivers).unwrap();
+    keys.partials[2] = keys.master;
+    assert_eq!(keys.check(threshold, receivers), Err(DkgError::ShapeMismatch { node: node(7) }));
+
+    let mut shares = dealers.map(|dealer| (node(dealer.node), Scalar::from_slice(&dealer.shares[0].0).unwrap().into()));
+    assert_eq!(G2Affine::generator() * *combine_shares(threshold, &shares).unwrap(), keys.partials[0].into());
+    assert_eq!(combine_shares(threshold, &shares[..1]).err(), Some(DkgError::NotEnoughDealers { threshold, got: 1 }));
+    shares[1].0 = node(2);
+    assert_eq!(combine_shares(threshold, &shares).err(), Some(DkgError::DuplicateNode(node(2))));
+}
+
+fn released(name: &str) -> String {
+    std::fs::read_to_string(format!("tests/released/{name}")).unwrap()
+}
+
+#[test]
+fn released_public_keys_verify_and_are_written_back_unchanged() {
+    let session = Session::new("nyx-local-1", "n1mjtfk2mtelwpcyfq4ew6tkcr56d2ec6rvkdl84aud6zfaw76d98qdr4vst", 1);
+    for (commit, session) in [("ccd6d9b", Session::FORMAT_1), ("96829f30", session)] {
+        let text = released(&format!("{commit}/encryption.pem"));
+        let key = PublicKeyWithProof::from_pem(&text).unwrap();
+        key.verify(&session.key_of("n1lv2wftjh2wm2fnwu60mwset35lt0jgr0w93wa9")).unwrap();
+        assert_eq!(key.to_pem(), text);
+        assert_eq!(PublicKeyWithProof::from_pem(&text.replace('\n', "\r\n")), Ok(key));
+    }
+}
+
+#[test]
+fn a_released_decryption_key_opens_and_a_newer_one_is_refused() {
+    let text = released("96829f30/decryption.pem");
+    let key = DecryptionKey::from_pem(&text).unwrap();
+    assert_eq!(*key.to_key_file_pem().unwrap(), text);
+    let mut newer = key.to_key_file().unwrap();
+    newer[..8].copy_from_slice(b"NYMDKGK2");
+    assert_eq!(DecryptionKey::from_key_file(&newer).err(), Some(DkgError::NotAKeyFile));
 }

@@ -28,7 +28,9 @@ pub enum EcashError {
         reason: String,
     },
     /// Serialised data of a revision this version does not read.
-    #[error("{object} of revision {revision} cannot be read: export it again with a current client")]
+    #[error(
+        "{object} of revision {revision} cannot be read: upgrade this program, or export it again with a current client"
+    )]
     UnknownRevision {
         /// What was unpacked.
         object: &'static str,

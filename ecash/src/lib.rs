@@ -33,7 +33,7 @@
 //!
 //! # Where the time goes
 //!
-//! Counted from the primitives (one core of an AMD EPYC, blst; the tables stand in the READMEs of this crate and of
+//! Counted from the primitives (one core of an AMD EPYC, blst; see `docs/performance.md` and the benchmark of
 //! `nym-curve`): a product with a public scalar takes 83 µs in G1 and 132 µs in G2, with a secret one 89 µs and 167 µs;
 //! by a table 15 and 35 µs (public), 33 and 95 µs (secret, every entry read); a Miller loop of one, two and four terms
 //! 0.28, 0.47 and 0.79 ms, a final exponentiation 0.39 ms.

@@ -403,5 +403,5 @@ fn small<T: TryFrom<u64>>(scalar: &Scalar, object: &'static str) -> Result<T> {
     Some(u64::from_le_bytes(*low))
         .filter(|_| high.iter().all(|byte| *byte == 0))
         .and_then(|value| T::try_from(value).ok())
-        .ok_or(EcashError::Malformed { object, reason: "the attribute is no small integer".into() })
+        .ok_or(EcashError::Malformed { object, reason: "the attribute is not a small integer".into() })
 }

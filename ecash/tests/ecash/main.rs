@@ -9,5 +9,6 @@ mod issuance;
 mod merkle;
 mod payments;
 mod provider;
+mod released;
 mod sets;
 mod vectors;
