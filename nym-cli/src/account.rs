@@ -183,7 +183,7 @@ pub fn read_transfers(path: &Path, chain: &ChainDetails) -> Result<Vec<(AccountI
         let recipient =
             nyxd_client::parse_address(&row[0], &chain.bech32_account_prefix).map_err(|error| error.to_string())?;
         if row[2].is_empty() {
-            return Err("it names no denom".into());
+            return Err("the denom is missing".into());
         }
         let amount = Amount::new(&row[1], &row[2]).coin(chain).map_err(|error| error.to_string())?;
         Ok((recipient, amount))
@@ -195,7 +195,7 @@ pub fn read_transfers(path: &Path, chain: &ChainDetails) -> Result<Vec<(AccountI
 /// # Errors
 /// [`CliError::File`] when it cannot be written; the transfers have happened all the same.
 pub async fn append_receipts(queries: &QueryClient, sent: &Sent, path: &Path) -> Result<(), CliError> {
-    let time = once_sent("the table lacks its time", queries.block_time(Some(sent.receipt.height)).await);
+    let time = once_sent("the CSV file lacks the block time", queries.block_time(Some(sent.receipt.height)).await);
     let time = time.map(|time| time.to_rfc3339()).unwrap_or_default();
     let rows: Vec<_> = sent
         .transfers

@@ -31,13 +31,13 @@ use crate::output::Output;
 use crate::{CliError, SecretSource, Session};
 
 const AFTER_HELP: &str = "\
-Exit codes: 0 done, 2 wrong arguments, 3 network unknown or incomplete, 4 mnemonic or key unusable, 5 node does not
-answer, 6 refused (nothing paid), 7 failed in its block (fee paid), 8 outcome unknown, 9 unusable input, 10 not found,
-11 does not recompute.";
+Exit codes: 0 success, 2 invalid arguments, 3 network unknown or incomplete, 4 bad mnemonic or key,
+5 node unreachable, 6 rejected (no fee paid), 7 transaction failed (fee paid), 8 outcome unknown,
+9 invalid input, 10 not found, 11 verification found a difference.";
 
-/// Accounts, nodes, delegations and contracts of a Nym network.
+/// Manage accounts, nodes, delegations and contracts of a Nym network.
 #[derive(Debug, Parser)]
-#[command(name = "nym-cli", version, after_help = AFTER_HELP, arg_required_else_help = true)]
+#[command(name = "nym-cli", version = nym_program::VERSION, after_help = AFTER_HELP, arg_required_else_help = true)]
 pub struct Cli {
     #[command(flatten)]
     global: Global,
@@ -47,31 +47,31 @@ pub struct Cli {
 
 #[derive(Args)]
 struct Global {
-    /// The account's words; MNEMONIC hides them from others
-    #[arg(long, global = true, value_name = "WORDS", conflicts_with = "mnemonic_file")]
+    /// Mnemonic, visible to other users; prefer $MNEMONIC
+    #[arg(long, global = true, value_name = "MNEMONIC", conflicts_with = "mnemonic_file")]
     mnemonic: Option<String>,
-    /// A file with them, mode 0600; `-` is standard input
+    /// File with the mnemonic (mode 0600), or `-` for stdin
     #[arg(long, global = true, value_name = "FILE")]
     mnemonic_file: Option<PathBuf>,
-    /// Which account of the mnemonic
+    /// Account index in the derivation path
     #[arg(long, global = true, value_name = "N", default_value_t = 0)]
     account_index: u32,
-    /// The network's env file; NYXD and the like win over it
+    /// Network env file; environment variables override it
     #[arg(short = 'c', long, global = true, value_name = "FILE", conflicts_with = "network")]
     config_env_file: Option<PathBuf>,
-    /// A known network: mainnet or sandbox
+    /// Built-in network: mainnet or sandbox
     #[arg(long, global = true, value_name = "NAME")]
     network: Option<String>,
-    /// Chain endpoint to use instead of the network's
+    /// Override the chain's RPC endpoint
     #[arg(long, global = true, value_name = "URL")]
     nyxd_url: Option<String>,
-    /// nym-api to use instead of the network's
+    /// Override the nym-api endpoint
     #[arg(long, global = true, value_name = "URL")]
     nym_api_url: Option<String>,
-    /// Mixnet contract to use instead of the network's
+    /// Override the mixnet contract address
     #[arg(long, global = true, value_name = "ADDRESS")]
     mixnet_contract_address: Option<String>,
-    /// Vesting contract to use instead of the network's
+    /// Override the vesting contract address
     #[arg(long, global = true, value_name = "ADDRESS")]
     vesting_contract_address: Option<String>,
     #[command(flatten)]
@@ -87,37 +87,37 @@ impl std::fmt::Debug for Global {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Make accounts, see what they hold, send from them
+    /// Create accounts, query balances and send tokens
     #[command(subcommand)]
     Account(account::Command),
-    /// Sign texts with an account, check signatures
+    /// Sign messages and verify signatures
     #[command(subcommand)]
     Signature(signature::Command),
-    /// Buy, import and spend ticketbooks
+    /// Buy, import and spend ticketbooks (bandwidth credentials)
     #[command(subcommand)]
     Ecash(ecash::Command),
-    /// What the members of the quorum decide by hand: proposals and votes
+    /// Create, vote on and execute proposals of the signers' multisig
     #[command(subcommand)]
     Quorum(quorum::Command),
-    /// Look at blocks
+    /// Query blocks
     #[command(subcommand)]
     Block(chain::BlockCommand),
-    /// Look at transactions
+    /// Query transactions
     #[command(subcommand)]
     Tx(chain::TxCommand),
-    /// Upload, make, execute and inspect contracts
+    /// Upload, instantiate, execute and query contracts
     #[command(subcommand)]
     Cosmwasm(cosmwasm::Command),
-    /// Accounts whose tokens become their owner's over time
+    /// Create and manage vesting accounts
     #[command(subcommand)]
     VestingSchedule(vesting::Command),
-    /// Names for the addresses of clients
+    /// Register and resolve names for Nym addresses
     #[command(subcommand)]
     Name(leases::NameCommand),
-    /// The directory of services that clients offer
+    /// Announce and list service providers
     #[command(subcommand)]
     Service(leases::ServiceCommand),
-    /// Nodes, delegations and the state of the mixnet
+    /// Bond nodes, delegate stake and query the mixnet
     #[command(subcommand)]
     Mixnet(Mixnet),
     /// Print completions for Fig
@@ -126,16 +126,16 @@ enum Command {
 
 #[derive(Debug, Subcommand)]
 enum Mixnet {
-    /// Ask about the network
+    /// Query nodes, epochs, rewards and delegations
     #[command(subcommand)]
     Query(query::Command),
-    /// Delegate to nodes
+    /// Manage delegations
     #[command(subcommand)]
     Delegators(delegators::Command),
-    /// Run nodes
+    /// Bond and manage nodes
     #[command(subcommand)]
     Operators(operators::Command),
-    /// What the mixnet contract's admin does
+    /// Administer the mixnet contract (contract admin only)
     #[command(subcommand)]
     Admin(admin::Command),
 }
@@ -239,7 +239,7 @@ impl Global {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = true)]
 struct NodeArgs {
-    /// The node's number
+    /// Node ID
     #[arg(long, alias = "node-id", value_name = "ID")]
     mix_id: Option<u32>,
     /// The node's identity key

@@ -62,7 +62,7 @@ pub async fn upload(client: &SigningClient, path: &Path, memo: &str) -> Result<U
     const GZIP: &[u8] = &[0x1f, 0x8b];
     let bytes = fs::read(path).map_err(failed("read", path))?;
     if !bytes.starts_with(WASM) && !bytes.starts_with(GZIP) {
-        return Err(CliError::value("the code", path.display(), "it is no wasm file"));
+        return Err(CliError::value("the code", path.display(), "it is not a wasm file"));
     }
     let (code_id, sent) = client.upload(&bytes, memo).await?;
     Ok(Uploaded { code_id, receipt: Receipt::from(&sent) })
@@ -133,7 +133,8 @@ pub async fn raw_state(queries: &QueryClient, contract: &AccountId) -> Result<Ve
 /// What the contract refuses.
 pub async fn query(queries: &QueryClient, contract: &AccountId, question: &Value) -> Result<Value, CliError> {
     let answer = Ledger::query(queries, contract, question.to_string().into_bytes()).await?;
-    nym_program::plain_value(&answer).ok_or_else(|| CliError::value("the answer", "", "it is no plain JSON"))
+    nym_program::plain_value(&answer)
+        .ok_or_else(|| CliError::value("the response", "", "it cannot be represented as plain JSON"))
 }
 
 /// Reads a message that was given as text.

@@ -35,11 +35,11 @@ pub(crate) fn read<Row>(
             Err(reason) => return Err(wrong(line, reason)),
         }
         if rows.len() > MOST_ROWS {
-            return Err(wrong(line, format!("the table has more than {MOST_ROWS} rows: split it")));
+            return Err(wrong(line, format!("the file has more than {MOST_ROWS} rows: split it")));
         }
     }
     if rows.is_empty() {
-        return Err(CliError::Row { path: path.into(), line: 1, reason: "the table has no rows".into() });
+        return Err(CliError::Row { path: path.into(), line: 1, reason: "the file has no rows".into() });
     }
     Ok(rows)
 }

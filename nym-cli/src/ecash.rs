@@ -284,7 +284,7 @@ pub async fn top_up_deposit(
 ) -> Result<Receipt, CliError> {
     // The question is about a user's key as well, which does not matter here.
     let missing = ecash.issuance_standing(deposit_id, "").await?.missing;
-    let missing = missing.ok_or_else(|| CliError::value("deposit", deposit_id, "nothing is missing from it"))?;
+    let missing = missing.ok_or_else(|| CliError::value("deposit", deposit_id, "it is already paid in full"))?;
     progress(&missing);
     Ok(Receipt::from(&ecash.top_up_deposit(deposit_id, missing).await?))
 }

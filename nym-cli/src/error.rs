@@ -27,7 +27,7 @@ pub enum CliError {
     #[error(transparent)]
     Epoch(#[from] EpochError),
     /// They were checked, and do not hold.
-    #[error("there is a difference:\n{0}")]
+    #[error("verification found a difference:\n{0}")]
     Difference(String),
     /// A contract's address is not known.
     #[error("the network {network:?} has no {contract} contract: set {variable} in its env file{}", flag.map(|flag| format!(" or pass {flag}")).unwrap_or_default())]
@@ -98,7 +98,7 @@ pub enum CliError {
     #[error("{0}")]
     Usage(&'static str),
     /// Something is not on the chain.
-    #[error("{what} is not there: {hint}")]
+    #[error("{what} was not found: {hint}")]
     NotFound {
         /// What was asked for.
         what: String,
@@ -110,7 +110,7 @@ pub enum CliError {
     NoProposal(u64),
     /// A node's signature does not belong to what is about to be sent.
     #[error(
-        "the signature is not one of key {identity} over these parameters with nonce {nonce}: make a new payload with \
+        "the signature was not made by key {identity} over these parameters with nonce {nonce}: make a new payload with \
          create-node-bonding-sign-payload, with exactly these arguments, and sign that"
     )]
     OtherParametersSigned {
@@ -123,7 +123,7 @@ pub enum CliError {
     #[error("{0}; nothing was sent")]
     Refused(String),
     /// A command that can be repeated without paying twice has failed after its first payment.
-    #[error("{done}, and the same command does the rest, which has failed: {cause}")]
+    #[error("{done}; run the same command again to finish the rest, which failed: {cause}")]
     Unfinished {
         /// What has taken effect.
         done: String,
@@ -131,7 +131,7 @@ pub enum CliError {
         cause: Box<CliError>,
     },
     /// Somebody said no.
-    #[error("not confirmed: nothing was sent (pass --yes to skip the question)")]
+    #[error("not confirmed: nothing was sent (pass --yes to skip the prompt)")]
     NotConfirmed,
 }
 
@@ -195,8 +195,8 @@ fn refusal(failure: &ChainFailure) -> String {
     };
     match (failure.stage, failure.hash) {
         (Stage::Query, _) => words.to_owned(),
-        (Stage::Delivery, Some(hash)) => format!("{words}; the fee of transaction {hash} is paid all the same"),
-        (Stage::Delivery, None) => format!("{words}; the fee is paid all the same"),
+        (Stage::Delivery, Some(hash)) => format!("{words}; the fee of transaction {hash} was still charged"),
+        (Stage::Delivery, None) => format!("{words}; the fee was still charged"),
         (Stage::Simulation | Stage::Check, _) => format!("{words}; nothing was paid"),
     }
 }

@@ -14,6 +14,8 @@ use serde::Serialize;
 use zeroize::Zeroizing;
 
 use crate::CliError;
+#[allow(deprecated, reason = "kept for programs written against earlier releases")]
+pub use crate::deprecated::{read_public_key, write_public_key};
 
 /// The documents that a node's key may sign (`docs/protocol/mixnet-contract.md §7`). The key also authenticates the node
 /// to others, so it must not sign whatever somebody hands it.
@@ -67,7 +69,7 @@ pub fn generate(private: &Path, public: Option<&Path>) -> Result<GeneratedKey, C
     if private.exists() {
         return Err(wrong(
             private,
-            "it exists already; choose another name, a lost identity key cannot be brought back",
+            "it exists already; choose another name, an overwritten identity key cannot be recovered",
         ));
     }
     let mut seed = Zeroizing::new([0u8; 32]);
@@ -100,10 +102,7 @@ pub fn write_private_key(path: &Path, key: &SigningKey) -> Result<(), CliError> 
 /// # Errors
 /// [`CliError::KeyFile`] for a file that is missing or no such key. Its contents are not repeated.
 pub fn read_private_key(path: &Path) -> Result<SigningKey, CliError> {
-    let seed = ED25519.read_private(path).map_err(|error| match error {
-        KeyFileError::File(error) => wrong(path, error.source),
-        KeyFileError::Content { reason, .. } => wrong(path, reason),
-    })?;
+    let seed = ED25519.read_private(path).map_err(|error| unreadable(path, error))?;
     warn_if_others_can_read(path);
     Ok(SigningKey::from_bytes(&seed))
 }
@@ -122,10 +121,13 @@ pub fn sign_contract_message(key: &SigningKey, message: &str) -> Result<SignedMe
     let refused = |reason: &str| CliError::value("the message", shortened(message), reason);
     let bytes = bs58::decode(message).into_vec().map_err(|_| refused("it is not base58"))?;
     let document: serde_json::Value =
-        serde_json::from_slice(&bytes).map_err(|_| refused("it holds no JSON document"))?;
+        serde_json::from_slice(&bytes).map_err(|_| refused("it does not contain JSON"))?;
     let kind = document.get("message_type").and_then(serde_json::Value::as_str);
     if !kind.is_some_and(|kind| MESSAGE_TYPES.contains(&kind)) {
-        return Err(refused(&format!("it is none of the documents that a node signs ({})", MESSAGE_TYPES.join(", "))));
+        return Err(refused(&format!(
+            "it is not a message type that an identity key may sign ({})",
+            MESSAGE_TYPES.join(", ")
+        )));
     }
     let signature = key.sign(&bytes);
     Ok(SignedMessage {
@@ -148,7 +150,14 @@ pub fn decode_node_key(base64: &str) -> Result<String, CliError> {
     Ok(bs58::encode(bytes).into_string())
 }
 
-fn wrong(path: &Path, reason: impl ToString) -> CliError {
+pub(crate) fn unreadable(path: &Path, error: KeyFileError) -> CliError {
+    match error {
+        KeyFileError::File(error) => wrong(path, error.source),
+        KeyFileError::Content { reason, .. } => wrong(path, reason),
+    }
+}
+
+pub(crate) fn wrong(path: &Path, reason: impl ToString) -> CliError {
     CliError::KeyFile { path: path.into(), reason: reason.to_string() }
 }
 

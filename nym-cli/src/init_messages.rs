@@ -57,7 +57,7 @@ pub fn mixnet(given: &MixnetParameters) -> Result<MixnetInstantiate, CliError> {
         return Err(CliError::value(
             "the rewarded set",
             shown,
-            "every kind must be there, and mixnodes are spread over three layers",
+            "each count must be above 0, and mixnodes a multiple of 3",
         ));
     }
     let profit_margin = Range {

@@ -32,11 +32,17 @@ impl Term {
         let expires_at = sent.parsed(&format!("wasm-{LEASE_BEGUN}"), "expires_at")?;
         Ok(Self { id, expires_at, receipt: sent.into() })
     }
+
+    /// The result as text; `title` says what was registered.
+    pub(crate) fn describe(&self, title: &str) -> String {
+        let Self { id, expires_at, receipt } = self;
+        format!("{title} is registered with ID {id} until {}; renew it before then\n{receipt}", date(*expires_at))
+    }
 }
 
 impl fmt::Display for Term {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "number {} is in force until {}: renew it before\n{}", self.id, date(self.expires_at), self.receipt)
+        f.write_str(&self.describe("the entry"))
     }
 }
 
@@ -77,7 +83,7 @@ pub async fn renew(leases: &Leases<impl Leased, impl Ledger>, id: LeaseId, depos
 pub async fn delete(leases: &Leases<impl Leased, impl Ledger>, id: LeaseId) -> Result<Done, CliError> {
     let sent = leases.delete(id).await?;
     let returned = for_people(&sent.parsed::<Coin>(&format!("wasm-{LEASE_SETTLED}"), "returned")?);
-    Ok(Done::new(format!("number {id} is deleted, and {returned} of its deposit are back"), &sent))
+    Ok(Done::new(format!("entry {id} is deleted, and {returned} of its deposit were refunded"), &sent))
 }
 
 /// Removes as many lapsed entries as one message may.
@@ -89,9 +95,12 @@ pub async fn sweep(leases: &Leases<impl Leased, impl Ledger>) -> Result<Done, Cl
     let lapsed = leases.all().try_filter(|one| ready(now >= one.lease.reserved_until()));
     let ids: Vec<_> = lapsed.map_ok(|one| one.lease.id).take(MOST_LEASES).try_collect().await?;
     if ids.is_empty() {
-        return Err(CliError::NotFound { what: "a lapsed entry".to_owned(), hint: "nothing was sent" });
+        return Err(CliError::NotFound {
+            what: "an entry past its renewal deadline".to_owned(),
+            hint: "nothing was sent",
+        });
     }
-    Ok(Done::new(format!("lapsed entries removed: {}", ids.len()), &leases.sweep(ids).await?))
+    Ok(Done::new(format!("expired entries removed: {}", ids.len()), &leases.sweep(ids).await?))
 }
 
 /// All entries, or those of an account.

@@ -30,6 +30,7 @@ mod args;
 pub mod block;
 pub mod cosmwasm;
 mod csv_rows;
+mod deprecated;
 pub mod ecash;
 mod error;
 pub mod identity_key;
@@ -46,6 +47,8 @@ pub mod vesting;
 pub use amount::Amount;
 pub use args::{Cli, run};
 pub use error::CliError;
+#[doc(hidden)]
+pub use nym_program::Exit as ExitCode;
 pub use nym_program::{Exit, Format};
 pub use output::{Done, Receipt};
 pub use secrets::SecretSource;

@@ -71,7 +71,9 @@ pub(crate) fn say(line: &str) {
 
 /// What follows a transaction never fails its command: whoever hears of a failure pays once more.
 pub(crate) fn once_sent<T>(lack: &str, result: Result<T, impl fmt::Display>) -> Option<T> {
-    result.inspect_err(|error| say(&format!("warning: done, do not repeat it; but {lack}: {error}"))).ok()
+    result
+        .inspect_err(|error| say(&format!("warning: the command succeeded, do not repeat it; but {lack}: {error}")))
+        .ok()
 }
 
 /// What a transaction brings about, and when.

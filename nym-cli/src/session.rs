@@ -76,7 +76,7 @@ impl Session {
         if !amount.has_unit() && !coin.amount.is_zero() {
             let (units, display) = (coin.amount.u128(), &mix_denom.display);
             let whole = display_number(units, mix_denom.display_exponent);
-            say(&format!("note: {coin} is {whole} {display}; for whole ones write {units}{display}"));
+            say(&format!("note: {coin} is {whole} {display}; for whole tokens write {units}{display}"));
         }
         Ok(coin)
     }

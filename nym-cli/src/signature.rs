@@ -81,11 +81,11 @@ pub async fn resolve_key(
 pub fn verify(key: &PublicKey, written: &str, message: &str) -> Result<Verified, CliError> {
     let refused = |reason: &str| CliError::value("the signature", written, reason);
     let signature = hex::decode(written.trim()).or_else(|_| BASE64.decode(written.trim()));
-    let signature = signature.map_err(|_| refused("it is not hex, nor base64"))?;
+    let signature = signature.map_err(|_| refused("it is neither hex nor base64"))?;
     if verify_signature(key, message.as_bytes(), &signature)? {
         return Ok(Verified { valid: true });
     }
-    Err(refused("it is not one of this key over this message"))
+    Err(refused("it does not match this key and message"))
 }
 
 #[cfg(test)]

@@ -120,7 +120,7 @@ pub(crate) fn date(seconds: u64) -> String {
 pub async fn standing(vesting: &Vesting, owner: &AccountId) -> Result<Standing, CliError> {
     let schedule = vesting.schedule(owner).await?.ok_or_else(|| CliError::NotFound {
         what: format!("a vesting account of {owner}"),
-        hint: "accounts are found by their owner's address, not by the one that stakes for it",
+        hint: "give the owner's address, not the staking address",
     })?;
     let exponent = vesting.ledger().config().chain.mix_denom.display_exponent;
     Ok(Standing { schedule, exponent })

@@ -4,6 +4,8 @@
 
 use std::process::Command;
 
+use nym_cli::identity_key;
+
 fn says(code: i32, arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_nym-cli")).args(arguments).env_clear().output().unwrap();
     assert_eq!(output.status.code(), Some(code), "{arguments:?}");
@@ -62,4 +64,47 @@ fn completions_reach_every_level() {
     assert_eq!(offered("mixnet operators nymnode cancel p"), "pledge");
     assert_eq!(offered("account balance --raw -o "), "text json");
     assert_eq!(offered("--mnemonic-file a"), "", "files are the shell's to offer");
+}
+
+#[test]
+fn the_version_names_the_commit() {
+    let expected = format!("nym-cli {} ({})\n", env!("CARGO_PKG_VERSION"), nym_program::COMMIT);
+    assert_eq!(says(0, &["--version"]), expected);
+}
+
+#[test]
+fn released_key_files_keep_their_identity() {
+    for (file, identity) in [
+        ("tests/released/ccd6d9b/node.pem", "B8aN7MJq7GSSHQ3HbfWmDyvYiGs5wiBeTKAKE8ubAJoC"),
+        ("tests/released/96829f30/client.pem", "62wNWps3FE3s4AMKcRN3hyBHYbB5Vm1Ao28ntbhsua99"),
+    ] {
+        assert_eq!(identity_key::public_text(&identity_key::read_private_key(file.as_ref()).unwrap()), identity);
+    }
+}
+
+#[test]
+#[allow(deprecated, reason = "this tests the deprecated API")]
+fn the_deprecated_library_functions_work() {
+    use clap::Parser;
+    use nym_cli::mixnet::operators::{Bonding, cost_params};
+
+    assert_eq!(nym_cli::Cli::parse_from(["nym-cli", "-o", "json", "generate-fig"]).format(), nym_cli::Format::Json);
+    assert_eq!(cost_params(101, 0, "unym").unwrap_err().exit_code(), nym_cli::ExitCode::Input);
+
+    let (file, key) = (tempfile::NamedTempFile::new().unwrap(), identity_key::from_seed([7; 32]));
+    assert_eq!(identity_key::read_public_key(file.path()).unwrap_err().exit_code(), nym_cli::ExitCode::Secret);
+    identity_key::write_public_key(file.path(), &key.verifying_key()).unwrap();
+    assert_eq!(identity_key::read_public_key(file.path()).unwrap(), key.verifying_key());
+
+    let bonding = Bonding {
+        host: "203.0.113.7".into(),
+        custom_http_port: None,
+        profit_margin_percent: 20,
+        interval_operating_cost: 40,
+        pledge: 100,
+    };
+    let owner = "n1qqqsyqcyq5rqwzqfpg9scrgwpugpzysn3jxcwu".parse().unwrap();
+    let payload = bonding.payload(&owner, 3, &identity_key::public_text(&key), "unym").unwrap();
+    let message = identity_key::sign_contract_message(&key, &payload).unwrap().message;
+    assert!(message.contains(r#""nonce":3"#) && message.contains("203.0.113.7"), "{message}");
 }

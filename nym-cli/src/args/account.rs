@@ -13,59 +13,59 @@ use crate::{Amount, CliError, Session, csv_rows};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Make a new account and print its words and address; keep the words
+    /// Create an account and print its address and mnemonic. The mnemonic is not saved: back it up
     Create {
-        /// Number of words: 12, 15, 18, 21 or 24
+        /// Mnemonic length: 12, 15, 18, 21 or 24 words
         #[arg(long, default_value_t = 24)]
         word_count: usize,
     },
-    /// What an account holds
+    /// Show an account's balance
     Balance {
-        /// The account; one's own if there is none
+        /// Account address [default: your account]
         address: Option<String>,
-        /// Only this denom, for instance nym
+        /// Show only this denom, for example nym
         #[arg(long)]
         denom: Option<String>,
-        /// The number alone
+        /// Print amounts without the denom
         #[arg(long, requires = "denom")]
         hide_denom: bool,
-        /// Base units
+        /// Print amounts in base units (unym)
         #[arg(long)]
         raw: bool,
     },
-    /// An account's public key
+    /// Show an account's public key
     PubKey {
-        /// The account; one's own if there is none
+        /// Account address [default: your account]
         address: Option<String>,
-        /// Derive it from the mnemonic instead of asking the chain
+        /// Derive the key from the mnemonic instead of querying the chain
         #[arg(long, conflicts_with = "address")]
         from_mnemonic: bool,
     },
     /// Send coins
     Send {
-        /// Who is paid
+        /// Recipient address
         recipient: String,
-        /// How much, for instance 1.5nym
+        /// Amount, for example 1.5nym
         amount: Amount,
-        /// The unit, where the amount names none [default: unym]
+        /// Denom of an amount given without a unit [default: unym]
         #[arg(long)]
         denom: Option<String>,
-        /// What the transaction says for itself
+        /// Transaction memo
         #[arg(long, default_value = DEFAULT_MEMO)]
         memo: String,
     },
     /// Send coins to many accounts in one transaction
     SendMultiple {
-        /// Lines like `n1…,1.5,nym` or `n1…,1500000,unym`
+        /// CSV file with lines like `n1…,1.5,nym` or `n1…,1500000,unym`
         #[arg(long, value_name = "CSV")]
         input: PathBuf,
-        /// Table to which address, amount, denom, time and hash are added; also --output CSV
+        /// Append address, amount, denom, time and transaction hash to this CSV file; also --output CSV
         #[arg(long, value_name = "CSV")]
         output_file: Option<PathBuf>,
-        /// What the transaction says for itself
+        /// Transaction memo
         #[arg(long, default_value = DEFAULT_MEMO)]
         memo: String,
-        /// Do not ask
+        /// Skip the confirmation prompt
         #[arg(short = 'y', long)]
         yes: bool,
     },
@@ -100,7 +100,7 @@ impl Command {
                     Err(CliError::Client(ClientError::NoAccount { .. } | ClientError::NoPublicKey { .. })) => {
                         Err(CliError::NotFound {
                             what: format!("the public key of {address}"),
-                            hint: "the chain learns it from the account's first transaction; --from-mnemonic derives your own",
+                            hint: "an account's first transaction publishes it; --from-mnemonic derives your own",
                         })
                     }
                     found => public_key(&found?),
@@ -121,7 +121,10 @@ impl Command {
                 csv_rows::prepare(output_file.as_deref())?;
                 let sent = account::send_many(&client, &transfers, &memo).await?;
                 if let Some(path) = output_file {
-                    once_sent("it is not in the table", account::append_receipts(client.queries(), &sent, &path).await);
+                    once_sent(
+                        "it was not written to the CSV file",
+                        account::append_receipts(client.queries(), &sent, &path).await,
+                    );
                 }
                 Output::of(&sent)
             }

@@ -8,16 +8,16 @@ use crate::output::{Done, Output};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Let a node leave at the end of the epoch; nobody loses stake
+    /// Force a node to unbond at the end of the epoch; no stake is slashed
     RemoveNode(NodeArgs),
-    /// Say whose members may vote nodes out
+    /// Set the multisig whose members may vote to remove nodes
     UpdateMultisig {
-        /// The multisig contract; nobody may any more if there is none given
+        /// Multisig contract address; omit to disable removal by vote
         address: Option<String>,
     },
-    /// Change how long packet keys are valid, from their next change on
+    /// Set how long Sphinx keys are valid, starting at the next key rotation
     UpdateKeyValidity {
-        /// Epochs, 3 to 720
+        /// Validity in epochs, 3 to 720
         epochs: u32,
     },
 }
@@ -28,15 +28,15 @@ impl Command {
         let (sent, outcome) = match self {
             Self::RemoveNode(node) => {
                 let node_id = node.name()?.resolve(&mixnet).await?;
-                (mixnet.remove_node(node_id).await?, format!("node {node_id} leaves at the end of the epoch"))
+                (mixnet.remove_node(node_id).await?, format!("node {node_id} unbonds at the end of the epoch"))
             }
             Self::UpdateMultisig { address } => {
                 let multisig = address.as_deref().map(|given| session.address_or_own(Some(given))).transpose()?;
-                let outcome = format!("{} votes on nodes", address.as_deref().unwrap_or("nobody"));
+                let outcome = format!("{} may vote to remove nodes", address.as_deref().unwrap_or("nobody"));
                 (mixnet.update_multisig(multisig.as_ref()).await?, outcome)
             }
             Self::UpdateKeyValidity { epochs } => {
-                let outcome = format!("packet keys are valid for {epochs} epochs from their next change on");
+                let outcome = format!("Sphinx keys are valid for {epochs} epochs, starting at the next rotation");
                 (mixnet.update_key_validity(epochs).await?, outcome)
             }
         };

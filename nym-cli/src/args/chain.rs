@@ -6,30 +6,30 @@ use crate::{Session, block, tx};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum BlockCommand {
-    /// The block of a height
+    /// Show the block at a height
     Get {
-        /// The height
+        /// Block height
         height: u64,
     },
-    /// When the block of a height was made
+    /// Show the time of the block at a height
     Time {
-        /// The height
+        /// Block height
         height: u64,
     },
-    /// Height of the latest block
+    /// Show the height of the latest block
     CurrentHeight,
 }
 
 #[derive(Debug, Subcommand)]
 pub(super) enum TxCommand {
-    /// The transaction with a hash
+    /// Show a transaction by its hash
     Get {
-        /// The hash, 64 hex digits
+        /// Transaction hash, 64 hex digits
         hash: String,
     },
-    /// All transactions that match a query, for instance "message.sender='n1…' AND tx.height>10"
+    /// Search transactions, for example "message.sender='n1…' AND tx.height>10"
     Query {
-        /// The query in CometBFT's language
+        /// CometBFT event query
         query: String,
     },
 }

@@ -18,25 +18,25 @@ use crate::{CliError, Done, Receipt, Session, identity_key};
 /// What operators put right.
 #[derive(Debug, Subcommand)]
 pub(super) enum Operating {
-    /// Take back a request that waits for the end of the epoch or interval
+    /// Cancel a request that is pending until the end of the epoch or interval
     Cancel {
-        /// Which one
+        /// Request to cancel
         #[arg(value_enum)]
         request: Request,
     },
     /// Offer the node, its pledge and its rewards to another account; nothing changes until it accepts
     Offer {
-        /// The account; nobody may accept any more if there is none given
+        /// Address of the new owner; omit to withdraw the offer
         #[arg(long, value_name = "ADDRESS")]
         to: Option<String>,
     },
-    /// Take over a node that was offered to this account
+    /// Accept ownership of a node that was offered to your account
     Accept {
-        /// The node's number
+        /// Node ID
         #[arg(long, alias = "mix-id", value_name = "ID")]
         node_id: u32,
     },
-    /// Give the node another identity key; start the node with it afterwards
+    /// Replace the node's identity key; restart the node with the new key afterwards
     UpdateIdentityKey {
         /// The new private key file
         #[arg(long, value_name = "PEM")]
@@ -47,27 +47,27 @@ pub(super) enum Operating {
 /// Requests of operators.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(super) enum Request {
-    /// The change of the pledge
+    /// A pending pledge change
     Pledge,
-    /// The change of what the operator keeps
+    /// A pending change of profit margin or operating cost
     CostParameters,
-    /// Leaving
+    /// A pending unbonding
     Unbond,
 }
 
 /// Requests of delegators.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(super) enum DelegatorRequest {
-    /// Tokens that are not delegated yet
+    /// A pending delegation
     Delegate,
-    /// The return of a delegation
+    /// A pending undelegation
     Undelegate,
 }
 
 /// A delegator's request that is taken back.
 #[derive(Debug, Args)]
 pub(super) struct Delegating {
-    /// Which one
+    /// Request to cancel
     #[arg(value_enum)]
     request: DelegatorRequest,
     #[command(flatten)]
@@ -106,7 +106,7 @@ impl Operating {
                         "{to} gets node {node_id} with its pledge and rewards once it runs: \
                          nym-cli mixnet operators nymnode accept --node-id {node_id}"
                     ),
-                    None => format!("node {node_id} is offered to nobody"),
+                    None => format!("the offer of node {node_id} is withdrawn"),
                 };
                 Done::new(outcome, &transactions.offer_node(to.as_ref()).await?)
             }

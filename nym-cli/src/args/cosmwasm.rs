@@ -13,59 +13,59 @@ use crate::{Amount, CliError, Session, cosmwasm};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Upload a code
+    /// Upload contract code
     Upload {
-        /// The wasm file; it is zipped on the way
+        /// Wasm file; it is compressed for the upload
         #[arg(long, value_name = "FILE")]
         wasm_path: PathBuf,
-        /// What the transaction says for itself
+        /// Transaction memo
         #[arg(long, default_value = "contract upload")]
         memo: String,
     },
-    /// Make a contract
+    /// Instantiate a contract
     Init(Init),
-    /// Move a contract to another code
+    /// Migrate a contract to new code
     Migrate {
-        /// The contract
+        /// Contract address
         contract_address: String,
-        /// The code
+        /// Code ID, as printed by `cosmwasm upload`
         #[arg(long)]
         code_id: u64,
-        /// The contract's message, JSON
+        /// Message to the contract, as JSON
         #[arg(long, alias = "migrate-message", default_value = "{}")]
         init_message: String,
-        /// What the transaction says for itself
+        /// Transaction memo
         #[arg(long, default_value = "contract migration")]
         memo: String,
     },
     /// Execute a contract
     Execute {
-        /// The contract
+        /// Contract address
         contract_address: String,
-        /// The contract's message, JSON
+        /// Message to the contract, as JSON
         json_args: String,
-        /// Coins that go to the contract, for instance 1.5nym
+        /// Funds to send to the contract, for example 1.5nym
         funds: Option<Amount>,
-        /// The unit, where the amount names none [default: unym]
+        /// Denom of an amount given without a unit [default: unym]
         #[arg(long)]
         funds_denom: Option<String>,
-        /// What the transaction says for itself
+        /// Transaction memo
         #[arg(long, default_value = "contract execution")]
         memo: String,
     },
-    /// Ask a contract
+    /// Query a contract
     Query {
-        /// The contract
+        /// Contract address
         contract_address: String,
-        /// The question, JSON, for instance '{"total_weight":{}}'
+        /// Query as JSON, for example '{"total_weight":{}}'
         json_args: String,
     },
-    /// All of a contract's storage: keys in hex, values in base64
+    /// Dump a contract's storage: keys in hex, values in base64
     RawContractState {
-        /// The contract
+        /// Contract address
         #[arg(long, value_name = "ADDRESS")]
         contract: String,
-        /// Write it to this file instead of standard output; also --output FILE
+        /// Write to this file instead of standard output; also --output FILE
         #[arg(long, value_name = "FILE")]
         output_file: Option<PathBuf>,
     },
@@ -76,65 +76,65 @@ pub(super) enum Command {
 
 #[derive(Debug, Args)]
 pub(super) struct Init {
-    /// The code
+    /// Code ID, as printed by `cosmwasm upload`
     code_id: u64,
-    /// The contract's message, JSON
+    /// Message to the contract, as JSON
     #[arg(long)]
     init_message: String,
-    /// The contract's name for people
+    /// Human-readable contract label
     #[arg(long, default_value = "Nym mixnet smart contract")]
     label: String,
-    /// Who may migrate it; one's own account if there is none
+    /// Account that may migrate the contract [default: your account]
     #[arg(long)]
     admin: Option<String>,
-    /// Coins that go to the contract, for instance 1.5nym
+    /// Funds to send to the contract, for example 1.5nym
     #[arg(long)]
     funds: Option<Amount>,
-    /// The unit, where the amount names none [default: unym]
+    /// Denom of an amount given without a unit [default: unym]
     #[arg(long, requires = "funds")]
     funds_denom: Option<String>,
-    /// What the transaction says for itself
+    /// Transaction memo
     #[arg(long, default_value = "contract instantiation")]
     memo: String,
 }
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Generate {
-    /// Of the mixnet contract
+    /// Instantiate message for the mixnet contract
     Mixnet(GenerateMixnet),
     #[command(flatten)]
     Quorum(super::init_messages::QuorumCommand),
-    /// Of the name service
+    /// Instantiate message for the name service
     Names(super::leases::Generate),
-    /// Of the directory of services
+    /// Instantiate message for the service provider directory
     Services(super::leases::Generate),
-    /// Of the vesting contract
+    /// Instantiate message for the vesting contract
     Vesting {
-        /// The coins that vest
+        /// Denom of the vesting tokens
         #[arg(long, default_value = "unym", value_name = "DENOM")]
         mix_denom: String,
     },
-    /// Of the multisig contract
+    /// Instantiate message for the multisig contract
     Multisig {
-        /// The group contract
+        /// Group contract address
         #[arg(long, value_name = "ADDRESS")]
         group_addr: Option<String>,
-        /// Share of the weight that passes a proposal, in percent; decimals are allowed
+        /// Percentage of the voting weight needed to pass a proposal; decimals are allowed
         #[arg(long, default_value = "67", value_name = "PERCENT")]
         threshold: Decimal,
-        /// How long a proposal is open, in seconds
+        /// Voting period in seconds
         #[arg(long, default_value_t = 3600, value_name = "SECONDS")]
         max_voting_period: u64,
-        /// The ecash contract
+        /// Ecash contract address
         #[arg(long, value_name = "ADDRESS")]
         ecash_contract_address: Option<String>,
-        /// The DKG contract
+        /// DKG contract address
         #[arg(long, value_name = "ADDRESS")]
         coconut_dkg_contract_address: Option<String>,
     },
-    /// Of the group contract
+    /// Instantiate message for the group contract
     Group {
-        /// Who may change the members
+        /// Account that may change the membership
         #[arg(long, value_name = "ADDRESS")]
         admin: Option<String>,
         /// A member and its weight (address or address:weight); may be repeated
@@ -152,55 +152,55 @@ pub(super) struct GenerateMixnet {
     /// Denom of pledges, delegations and rewards
     #[arg(long, default_value = "unym")]
     rewarding_denom: String,
-    /// Release of the node software
+    /// Current nym-node version
     #[arg(long, value_name = "SEMVER")]
     current_nym_node_version: String,
-    /// Epochs after which parameters and costs change
+    /// Epochs per interval; changes to reward and cost parameters apply when an interval ends
     #[arg(long, default_value_t = 720)]
     epochs_in_interval: u32,
-    /// Seconds of an epoch
+    /// Epoch duration in seconds
     #[arg(long, default_value_t = 3600)]
     epoch_duration: u64,
-    /// What all rewards are paid from, in base units
+    /// Initial reward pool, in base units
     #[arg(long, default_value_t = 244_817_525_850_285)]
     initial_reward_pool: u128,
-    /// What can be staked, in base units
+    /// Initial staking supply, in base units
     #[arg(long, default_value_t = 100_000_000_000_000)]
     initial_staking_supply: u128,
     /// Percent of paid rewards that add to the staking supply
     #[arg(long, default_value_t = 50)]
     staking_supply_scale_factor: u64,
-    /// How much an operator's own pledge counts, in percent
+    /// Weight of an operator's own pledge in the reward, in percent
     #[arg(long, default_value_t = 30)]
     sybil_resistance: u64,
     /// How many times more an active node earns than one on standby
     #[arg(long, default_value_t = 10)]
     active_set_work_factor: u64,
-    /// Percent of the pool that an interval may pay
+    /// Maximum percentage of the reward pool paid per interval
     #[arg(long, default_value_t = 2)]
     interval_pool_emission: u64,
-    /// Places for entry gateways
+    /// Number of active entry gateways
     #[arg(long, default_value_t = 50)]
     entry_gateways: u32,
-    /// Places for exit gateways
+    /// Number of active exit gateways
     #[arg(long, default_value_t = 70)]
     exit_gateways: u32,
-    /// Places in the three layers together
+    /// Number of active mixnodes in all three layers
     #[arg(long, default_value_t = 120)]
     mixnodes: u32,
-    /// Places on standby
+    /// Number of standby nodes
     #[arg(long, default_value_t = 0)]
     standby: u32,
-    /// Percent
+    /// Lowest profit margin that a node may set, in percent
     #[arg(long, default_value_t = 0)]
     minimum_profit_margin_percent: u64,
-    /// Percent
+    /// Highest profit margin that a node may set, in percent
     #[arg(long, default_value_t = 100)]
     maximum_profit_margin_percent: u64,
-    /// Base units
+    /// Lowest operating cost that a node may set, in base units
     #[arg(long, default_value_t = 0)]
     minimum_interval_operating_cost: u128,
-    /// Base units
+    /// Highest operating cost that a node may set, in base units
     #[arg(long, default_value_t = 1_000_000_000_000_000)]
     maximum_interval_operating_cost: u128,
 }
@@ -327,7 +327,7 @@ impl GenerateMixnet {
             vesting_contract_address: given_or(
                 vesting,
                 known_vesting,
-                "give --vesting-contract-address: any valid address serves where there is no such contract",
+                "give --vesting-contract-address; if the network has no vesting contract, use any valid address",
             )?,
             rewarding_denom: self.rewarding_denom,
             current_nym_node_version: self.current_nym_node_version,

@@ -9,45 +9,46 @@ use crate::{Amount, Session, csv_rows};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// One's delegations and what waits for the end of the epoch
+    /// List delegations and pending delegation requests
     List {
-        /// Another account
+        /// Delegator address [default: your account]
         address: Option<String>,
     },
-    /// Rewards of delegations
+    /// Claim delegation rewards
     #[command(subcommand)]
     Rewards(Rewards),
-    /// Delegate to a node, from the end of the epoch on
+    /// Delegate to a node; takes effect at the end of the epoch
     Delegate {
         #[command(flatten)]
         node: NodeArgs,
-        /// How much, for instance 500nym
+        /// Amount, for example 500nym
         #[arg(long)]
         amount: Amount,
     },
-    /// Bring delegations to the amounts of a table
+    /// Adjust delegations to the target amounts in a CSV file
     DelegateMulti {
-        /// Lines like `7,500nym` (a bare number is nym here); nodes that are not named stay as they are
+        /// CSV file with lines like `7,500nym` (node ID, amount; a bare number is in nym here). Other delegations are
+        /// unchanged
         #[arg(long, value_name = "CSV")]
         input: PathBuf,
-        /// Table to which node id, amount before, amount wanted and transactions are added; also --output CSV
+        /// Append node ID, previous amount, target amount and transaction hashes to this CSV file; also --output CSV
         #[arg(long, value_name = "CSV")]
         output_file: Option<PathBuf>,
-        /// What the transactions say for themselves
+        /// Memo of each transaction
         #[arg(long, default_value = "delegating to many nodes")]
         memo: String,
     },
-    /// Take back a request that waits for the end of the epoch
+    /// Cancel a request that is pending until the end of the epoch
     Cancel(changes::Delegating),
     #[command(flatten)]
     Vesting(vesting::Delegating),
-    /// Give all delegators of a node that has left their stake back; anybody can, and pays the fees
+    /// Refund all delegators of an unbonded node. Any account may run this, and pays the fees
     ReturnAll {
-        /// The node's number
+        /// Node ID
         #[arg(long, alias = "node-id", value_name = "ID")]
         mix_id: u32,
     },
-    /// Take back all of a delegation at the end of the epoch
+    /// Withdraw a whole delegation at the end of the epoch
     Undelegate {
         #[command(flatten)]
         node: NodeArgs,
@@ -56,12 +57,12 @@ pub(super) enum Command {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Rewards {
-    /// Pay the rewards of a delegation to the vesting account that made it
+    /// Claim the rewards of a vesting delegation into its vesting account
     VestingClaim {
         #[command(flatten)]
         node: NodeArgs,
     },
-    /// Pay out the rewards of a delegation
+    /// Claim the rewards of a delegation
     Claim {
         #[command(flatten)]
         node: NodeArgs,
@@ -91,7 +92,7 @@ impl Command {
                 csv_rows::prepare(output_file.as_deref())?;
                 let done = delegators::delegate_multi(&transactions, &wanted, &memo).await?;
                 if let Some(path) = output_file {
-                    once_sent("it is not in the table", delegators::append_changes(&done, &path));
+                    once_sent("it was not written to the CSV file", delegators::append_changes(&done, &path));
                 }
                 Output::of(&done)
             }

@@ -20,27 +20,28 @@ const ANSWER: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Buy a ticketbook into a client's store, or into a file for somebody else
+    /// Buy a ticketbook of 50 tickets and save it to a client's credential store or a file. Your account pays the price
+    /// set in the ecash contract (75 nym by default)
     IssueTicketBook(Issue),
-    /// Finish purchases that were interrupted; nothing is paid again
+    /// Resume interrupted purchases without paying again
     RecoverTicketBook(Recover),
-    /// Pay what is missing from a deposit because ticketbooks cost more since it was made
+    /// Pay the difference on a deposit that was made before a price increase
     TopUpDeposit {
-        /// The deposit, as the failed purchase names it
+        /// Deposit ID, as reported by the failed purchase
         #[arg(long, value_name = "NUMBER")]
         deposit_id: u32,
     },
-    /// Put a ticketbook from a file into a store
+    /// Import a ticketbook into a credential store
     ImportTicketBook(Import),
-    /// Spend tickets at a provider and print the payments
+    /// Spend tickets for a provider (gateway) and print the payments
     GenerateTicket(Generate),
-    /// Say which account a node's tickets are paid to, signed with the node's key; holds for tickets of before, too
+    /// Tell the signers which account is paid for a node's tickets, including tickets already submitted
     StatePayee(StatePayee),
-    /// Import the quorum's signatures on ticket numbers
+    /// Import coin index signatures, which are needed to spend tickets
     ImportCoinIndexSignatures(ImportSignatures),
-    /// Import the quorum's signatures on the days of an expiration date
+    /// Import expiration date signatures, which are needed to spend tickets
     ImportExpirationDateSignatures(ImportSignatures),
-    /// Import the quorum's master key of an epoch
+    /// Import the master verification key of a DKG epoch
     ImportMasterVerificationKey(ImportKey),
 }
 
@@ -54,42 +55,43 @@ pub(super) struct ClientArgs {
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("where").required(true).args(["client_config", "credentials_store"])))]
 pub(super) struct Recover {
-    /// The client whose purchases they are
+    /// Configuration file of the client that made the purchases
     #[arg(long, value_name = "TOML")]
     client_config: Option<PathBuf>,
-    /// The store that holds them: what issue-ticket-book left beside its --output-file, for instance
+    /// Credential store with the purchases, for example the FILE.purchase left by `issue-ticket-book --output-file
+    /// FILE`
     #[arg(long, alias = "credential-storage", value_name = "FILE")]
     credentials_store: Option<PathBuf>,
 }
 
 #[derive(Args)]
 pub(super) struct Issue {
-    /// What the tickets pay for: v1-mixnet-entry, v1-mixnet-exit, v1-wireguard-entry or v1-wireguard-exit
+    /// Ticket type: v1-mixnet-entry, v1-mixnet-exit, v1-wireguard-entry or v1-wireguard-exit
     #[arg(long, default_value = "v1-mixnet-entry", value_name = "TYPE", value_parser = ticket_type)]
     ticketbook_type: TicketType,
-    /// The client that the ticketbook is for
+    /// Configuration file of the client that receives the ticketbook
     #[arg(long, value_name = "TOML", conflicts_with = "output_file", required_unless_present = "output_file")]
     client_config: Option<PathBuf>,
-    /// Where to write the ticketbook; until it is there, the purchase is kept beside it
+    /// Write the ticketbook to this file. An unfinished purchase is saved in FILE.purchase
     #[arg(long, value_name = "FILE")]
     output_file: Option<PathBuf>,
     /// With --output-file: the private identity key file of the client that the ticketbook is for
     #[arg(long, value_name = "PEM", requires = "output_file", conflicts_with = "client_config")]
     client_key: Option<PathBuf>,
-    /// The same key as text: its 32 secret bytes in base58. Others on this machine can see arguments: prefer the file or the
-    /// variable
+    /// The client's 32-byte private identity key in base58. Other users can see arguments: prefer --client-key or the
+    /// environment variable
     #[arg(long, value_name = "BASE58", env = "NYM_CLIENT_SECRET", hide_env_values = true)]
     bs58_encoded_client_secret: Option<String>,
-    /// Write base58 instead of bytes
+    /// Write base58 instead of binary
     #[arg(long, requires = "output_file")]
     bs58_output: bool,
-    /// Add the signatures of the expiration date
+    /// Include the expiration date signatures
     #[arg(long, requires = "output_file")]
     include_expiration_date_signatures: bool,
-    /// Add the signatures of the ticket numbers
+    /// Include the coin index signatures
     #[arg(long, requires = "output_file")]
     include_coin_index_signatures: bool,
-    /// Add the master key
+    /// Include the master verification key
     #[arg(long, requires = "output_file")]
     include_master_verification_key: bool,
 }
@@ -105,28 +107,28 @@ impl std::fmt::Debug for Issue {
 #[command(group(ArgGroup::new("credential").required(true).args(["credential_data", "credential_path"])))]
 #[command(group(ArgGroup::new("form").required(true).args(["standalone", "full"])))]
 pub(super) struct Import {
-    /// The store
+    /// Credential store (SQLite database)
     #[arg(long, alias = "credential-storage", value_name = "FILE")]
     credentials_store: PathBuf,
-    /// The ticketbook
+    /// Ticketbook in base58
     #[arg(long, value_name = "BASE58")]
     credential_data: Option<String>,
-    /// File with the ticketbook, as bytes or base58
+    /// Ticketbook file, binary or base58
     #[arg(long, value_name = "FILE")]
     credential_path: Option<PathBuf>,
-    /// It is a bare ticketbook
+    /// The input is a ticketbook alone
     #[arg(long)]
     standalone: bool,
-    /// It is a ticketbook with what spending needs
+    /// The input is a bundle as written by issue-ticket-book: a ticketbook with any included signatures and key
     #[arg(long)]
     full: bool,
     /// Revision of the encoding
     #[arg(long, hide = true)]
     version: Option<u8>,
-    /// First ticket that is this store's, where the ticketbook is split
+    /// Index of the first ticket to import, when splitting a ticketbook between stores
     #[arg(long, value_name = "INDEX", default_value_t = 0)]
     first_ticket: u64,
-    /// Where this store's tickets end, the last not included
+    /// Import tickets up to, but not including, this index
     #[arg(long, value_name = "INDEX", default_value_t = TICKETBOOK_SIZE)]
     end_ticket: u64,
 }
@@ -135,25 +137,26 @@ pub(super) struct Import {
 #[command(group(ArgGroup::new("which").required(true).args(["ticket_index", "full", "next"])))]
 #[command(group(ArgGroup::new("from").required(true).args(["client_config", "credential_storage"])))]
 pub(super) struct Generate {
-    /// What the ticket pays for
+    /// Ticket type
     #[arg(long, default_value = "v1-mixnet-entry", value_name = "TYPE", value_parser = ticket_type)]
     ticketbook_type: TicketType,
-    /// The ticket with this index; unspent ones before it are given up. Again, it prints the same payment
+    /// Spend the ticket with this index, forfeiting unspent tickets before it. Repeating the command prints the same
+    /// payment
     #[arg(long, value_name = "INDEX")]
     ticket_index: Option<u64>,
-    /// All tickets that are left in the ticketbook
+    /// Spend all remaining tickets of the ticketbook
     #[arg(long)]
     full: bool,
-    /// The next ticket
+    /// Spend the next ticket
     #[arg(long)]
     next: bool,
     /// The provider's identity key
     #[arg(long, value_name = "BASE58")]
     provider: String,
-    /// The client whose ticketbook it is
+    /// Configuration file of the client that owns the ticketbook
     #[arg(long, value_name = "TOML")]
     client_config: Option<PathBuf>,
-    /// The store
+    /// Credential store (SQLite database)
     #[arg(long, alias = "credentials-store", value_name = "FILE")]
     credential_storage: Option<PathBuf>,
 }
@@ -163,10 +166,10 @@ pub(super) struct StatePayee {
     /// The node's private identity key file
     #[arg(long, value_name = "PEM")]
     private_key: PathBuf,
-    /// The account that is paid; one's own if there is none
+    /// Account that receives the payouts [default: your account]
     #[arg(long, value_name = "ADDRESS")]
     account: Option<String>,
-    /// Only print the statement, for a node that sends it along with its tickets
+    /// Print the signed statement instead of sending it, for a node that submits it with its tickets
     #[arg(long)]
     print_only: bool,
 }
@@ -176,10 +179,10 @@ pub(super) struct StatePayee {
 pub(super) struct ImportSignatures {
     #[command(flatten)]
     client: ClientArgs,
-    /// The signatures
+    /// Signatures in base58
     #[arg(long, value_name = "BASE58")]
     signatures_data: Option<String>,
-    /// File with the signatures, as bytes or base58
+    /// Signatures file, binary or base58
     #[arg(long, value_name = "FILE")]
     signatures_path: Option<PathBuf>,
     /// Revision of the encoding
@@ -192,10 +195,10 @@ pub(super) struct ImportSignatures {
 pub(super) struct ImportKey {
     #[command(flatten)]
     client: ClientArgs,
-    /// The key
+    /// Master verification key in base58
     #[arg(long, value_name = "BASE58")]
     key_data: Option<String>,
-    /// File with the key, as bytes or base58
+    /// Key file, binary or base58
     #[arg(long, value_name = "FILE")]
     key_path: Option<PathBuf>,
     /// Revision of the encoding
@@ -342,7 +345,7 @@ async fn existing_store(store: Option<PathBuf>, client_config: Option<PathBuf>) 
     let path = match (store, client_config) {
         (Some(path), _) => path,
         (None, Some(config)) => ClientFiles::read(&config)?.credentials_database,
-        (None, None) => return Err(CliError::Usage("give --client-config or the store")),
+        (None, None) => return Err(CliError::Usage("give --client-config or --credentials-store")),
     };
     if !path.exists() {
         return Err(CliError::value("the store", path.display(), "there is no such file"));
@@ -360,7 +363,12 @@ fn buyer(session: &Session, store: Store, pays: bool) -> Result<QuorumBuyer, Cli
 }
 
 /// A line on standard error for each step: buying takes a while, and results alone belong on standard output.
-fn show(step: Progress) {
+fn show(mut step: Progress) {
+    if let Progress::Depositing { price } = &mut step
+        && let Ok(coin) = price.parse::<Coin>()
+    {
+        *price = for_people(&coin);
+    }
     say(&step.to_string());
 }
 

@@ -12,32 +12,32 @@ use crate::{Amount, CliError, Session};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum QuorumCommand {
-    /// Of the key generation contract
+    /// Instantiate message for the distributed key generation (DKG) contract
     #[command(visible_alias = "dkg")]
     CoconutDkg {
         #[command(flatten)]
         voters: Voters,
         #[command(flatten)]
         times: Times,
-        /// The coins that pay [default: the network's, or unym]
+        /// Base denom [default: the network's, or unym]
         #[arg(long, value_name = "DENOM")]
         mix_denom: Option<String>,
     },
-    /// Of the ecash contract
+    /// Instantiate message for the ecash contract
     #[command(visible_alias = "ecash")]
     EcashBandwidth {
         #[command(flatten)]
         voters: Voters,
-        /// The account that published clients expect redeemed funds in
+        /// Account in which upstream clients expect redeemed funds
         #[arg(long, value_name = "ADDRESS")]
         holding_account: String,
         /// The price of a ticketbook
         #[arg(long, default_value = "75000000unym", value_name = "AMOUNT")]
         deposit_amount: Amount,
     },
-    /// Of the contract that lists monitors from outside the quorum
+    /// Instantiate message for the network monitors contract
     NetworkMonitors {
-        /// The first orchestrator
+        /// Address of the first orchestrator, an account that may authorise monitors
         #[arg(long, value_name = "ADDRESS")]
         orchestrator_address: String,
     },
@@ -45,10 +45,10 @@ pub(super) enum QuorumCommand {
 
 #[derive(Debug, Args)]
 pub(super) struct Voters {
-    /// The group contract [default: the network's]
+    /// Group contract address [default: the network's]
     #[arg(long, value_name = "ADDRESS")]
     group_addr: Option<String>,
-    /// The multisig contract [default: the network's]
+    /// Multisig contract address [default: the network's]
     #[arg(long, value_name = "ADDRESS")]
     multisig_addr: Option<String>,
 }
@@ -61,16 +61,16 @@ pub(super) struct Times {
     /// Seconds to exchange dealings
     #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().dealing_exchange_time_secs)]
     dealing_exchange_time_secs: u64,
-    /// Seconds to bring verification keys
+    /// Seconds to submit verification keys
     #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().verification_key_submission_time_secs)]
     verification_key_submission_time_secs: u64,
-    /// Seconds to vote on them
+    /// Seconds to vote on verification keys
     #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().verification_key_validation_time_secs)]
     verification_key_validation_time_secs: u64,
-    /// Seconds to execute the votes
+    /// Seconds to execute the passed proposals
     #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().verification_key_finalization_time_secs)]
     verification_key_finalization_time_secs: u64,
-    /// Seconds between ceremonies
+    /// Seconds between DKG ceremonies
     #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().in_progress_time_secs)]
     in_progress_time_secs: u64,
 }

@@ -18,16 +18,16 @@ use crate::{Amount, CliError, Done, Session, identity_key, leases};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum NameCommand {
-    /// Give a client's address a name for one term
+    /// Register a name for a Nym address, for one registration period
     Register {
-        /// a to z and digits, with a single - or _ between them
+        /// Name: a to z and digits, optionally separated by a single - or _
         name: String,
         #[command(flatten)]
         entry: Entry,
     },
-    /// Print the address that a name stands for
+    /// Print the Nym address registered for a name
     Resolve {
-        /// The name
+        /// Name to resolve
         name: String,
     },
     #[command(flatten)]
@@ -36,7 +36,7 @@ pub(super) enum NameCommand {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ServiceCommand {
-    /// List a network requester for one term
+    /// Add a network requester to the directory, for one registration period
     Announce(Entry),
     #[command(flatten)]
     Shared(Shared),
@@ -48,63 +48,63 @@ pub(super) struct Entry {
     /// The client's address, IDENTITY.ENCRYPTION@GATEWAY
     #[arg(long, value_name = "ADDRESS")]
     nym_address: String,
-    /// What a term costs, as `terms` says, for instance 100nym. It is used up day by day
+    /// Price of a registration period (see `terms`), for example 100nym. The deposit is consumed daily
     #[arg(long, value_name = "AMOUNT")]
     deposit: Amount,
     /// The client's private_identity.pem
     #[arg(long, value_name = "FILE", group = "signed")]
     private_key: Option<PathBuf>,
-    /// Send nothing, and print what `mixnet operators identity-key sign` signs where the key is
+    /// Print the payload to sign offline with `mixnet operators identity-key sign`, and send nothing
     #[arg(long, group = "signed")]
     print_payload: bool,
-    /// The signature that was made there
+    /// Signature over the payload from --print-payload
     #[arg(long, value_name = "BASE58", group = "signed")]
     signature: Option<MessageSignature>,
-    /// Delete this entry of the account in the same transaction: for a client whose address has changed
+    /// Delete your entry with this ID in the same transaction, for example after the client's address changed
     #[arg(long, value_name = "ID", value_parser = entry_number)]
     replace: Option<LeaseId>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Shared {
-    /// Show entries, their numbers and when they expire
+    /// List entries with their IDs and expiry dates
     List {
-        /// Only those of this account
+        /// List only the entries of this account
         #[arg(long, value_name = "ADDRESS")]
         owner: Option<String>,
     },
-    /// Show what a term costs and how long it lasts
+    /// Show the price and length of a registration period
     Terms,
-    /// Pay for a whole new term, and get back what is left of the old one
+    /// Start a new registration period; the unused part of the old deposit is refunded
     Renew {
-        /// The entry's number
+        /// Entry ID, as shown by `list`
         #[arg(value_parser = entry_number)]
         id: LeaseId,
-        /// What a term costs, as `terms` says
+        /// Price of a registration period (see `terms`)
         #[arg(long, value_name = "AMOUNT")]
         deposit: Amount,
     },
-    /// Give an entry up, and get back what is left of its deposit
+    /// Delete an entry; the unused part of its deposit is refunded
     Delete {
-        /// The entry's number
+        /// Entry ID, as shown by `list`
         #[arg(value_parser = entry_number)]
         id: LeaseId,
     },
-    /// Remove up to 100 entries of anybody that cannot be renewed any more
+    /// Remove up to 100 expired entries, of any owner, that can no longer be renewed
     Sweep,
-    /// Set what terms cost from now on; only the contract's admin can
+    /// Set the price of future registrations and renewals (contract admin only)
     UpdateDeposit {
-        /// For instance 100nym
+        /// New price, for example 100nym
         deposit: Amount,
     },
 }
 
 #[derive(Debug, Args)]
 pub(super) struct Generate {
-    /// What a term costs
+    /// Price of a registration period
     #[arg(long, value_name = "AMOUNT", default_value = "100nym")]
     deposit_required: Amount,
-    /// Days of a term: 365 if there are none given
+    /// Length of a registration period in days [default: 365]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     term_days: Option<u16>,
 }
@@ -115,9 +115,8 @@ impl NameCommand {
         match self {
             Self::Register { name, entry } => {
                 let details = NameDetails::new(&name, &entry.nym_address);
-                entry
-                    .run(session, contract, details.map_err(|reason| CliError::value("the entry", name, reason))?)
-                    .await
+                let details = details.map_err(|reason| CliError::value("the entry", &name, reason))?;
+                entry.run(session, contract, details, &format!("the name {name:?}")).await
             }
             Self::Resolve { name } => {
                 Ok(Output::value(leases::resolve(&Leases::new(session.queries()?, contract), &name).await?))
@@ -134,7 +133,7 @@ impl ServiceCommand {
             Self::Announce(entry) => {
                 let details = ServiceDetails::new(ServiceType::NetworkRequester, &entry.nym_address);
                 let details = details.map_err(|reason| CliError::value("the address", &entry.nym_address, reason))?;
-                entry.run(session, contract, details).await
+                entry.run(session, contract, details, "the network requester").await
             }
             Self::Shared(command) => command.run(session, contract, |_: &ServiceDetails| "network requester").await,
         }
@@ -142,21 +141,26 @@ impl ServiceCommand {
 }
 
 impl Entry {
-    async fn run<S: Leased + PartialEq>(self, session: &Session, contract: AccountId, subject: S) -> Ran {
+    async fn run<S: Leased + PartialEq>(self, session: &Session, contract: AccountId, subject: S, title: &str) -> Ran {
         let (contract, deposit) = (Leases::new(session.signing()?, contract), session.coin(&self.deposit)?);
         let document = contract.document(contract.contract.ledger().address(), &subject, &deposit).await?;
         let signature = match (self.private_key, self.signature) {
             (Some(file), _) => {
                 let key = identity_key::read_private_key(&file)?;
                 if identity_key::public_text(&key) != subject.identity_key() {
-                    return Err(CliError::value("the key", file.display(), "give that of the client at this address"));
+                    return Err(CliError::value(
+                        "the key",
+                        file.display(),
+                        "it is not the identity key of the client at --nym-address",
+                    ));
                 }
                 key.sign(&document).to_vec().into()
             }
             (None, Some(signature)) => signature,
             (None, None) => return Ok(Output::value(bs58::encode(document).into_string())),
         };
-        Output::of(&leases::enter(&contract, subject, deposit, signature, self.replace).await?)
+        let term = leases::enter(&contract, subject, deposit, signature, self.replace).await?;
+        Ok(Output::of(&term)?.with_text(term.describe(title)))
     }
 }
 
@@ -178,19 +182,19 @@ impl Shared {
                         lease.subject.address(),
                     ]
                 });
-                Output::list(&all, table(&["number", S::NOUN, "until", "owner", "address"], rows))
+                Output::list(&all, table(&["ID", S::NOUN, "until", "owner", "address"], rows))
             }
             Self::Terms => {
                 let (deposit, days) = (reading.deposit().await?, reading.term_days().await?);
                 let output = Output::json(&json!({"deposit_required": deposit, "term_days": days}))?;
-                Ok(output.with_text(format!("{} for {days} days, used up day by day", for_people(&deposit))))
+                Ok(output.with_text(format!("{} for {days} days, consumed daily", for_people(&deposit))))
             }
             Self::Renew { id, deposit } => Output::of(&leases::renew(&sending()?, id, session.coin(&deposit)?).await?),
             Self::Delete { id } => Output::of(&leases::delete(&sending()?, id).await?),
             Self::Sweep => Output::of(&leases::sweep(&sending()?).await?),
             Self::UpdateDeposit { deposit } => {
                 let deposit = session.coin(&deposit)?;
-                let outcome = format!("a term costs {} from now on", for_people(&deposit));
+                let outcome = format!("a registration period now costs {}", for_people(&deposit));
                 Output::of(&Done::new(outcome, &sending()?.update_deposit(deposit).await?))
             }
         }
@@ -198,7 +202,7 @@ impl Shared {
 }
 
 fn entry_number(text: &str) -> Result<LeaseId, &'static str> {
-    text.parse().map_err(|_| "give the entry's number, which `nym-cli name list` or `nym-cli service list` shows")
+    text.parse().map_err(|_| "give the entry's ID, which `nym-cli name list` or `nym-cli service list` shows")
 }
 
 impl Generate {

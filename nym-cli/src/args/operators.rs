@@ -19,41 +19,41 @@ const BOND_EXAMPLES: &str = "Examples:
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Bond and run a node
+    /// Bond and manage a node
     #[command(subcommand)]
     Nymnode(NymNode),
-    /// Nodes that were bonded with vesting tokens, in the words of published command lines
+    /// Manage a node bonded with vesting tokens, using upstream's mixnode commands
     #[command(subcommand)]
     Mixnode(vested_nodes::Mixnode),
-    /// The same for nodes that were bonded as gateways
+    /// Manage a node bonded with vesting tokens, using upstream's gateway commands
     #[command(subcommand)]
     Gateway(vested_nodes::Gateway),
-    /// A node's identity key
+    /// Generate identity keys and sign with them
     #[command(subcommand)]
     IdentityKey(IdentityKey),
 }
 
 #[derive(Debug, Subcommand)]
 pub(super) enum NymNode {
-    /// Bond a node: in one step with its key file, or with a signature that was made elsewhere
+    /// Bond a node, using its private key file or a signature made on the node
     #[command(after_help = BOND_EXAMPLES)]
     Bond {
         #[command(flatten)]
         bonding: BondingArgs,
-        /// The node's private key file: nonce, signature and transaction in one step
+        /// The node's private identity key file, to sign and bond in one step
         #[arg(long, value_name = "PEM", conflicts_with = "signature")]
         private_key: Option<PathBuf>,
         /// The node's identity key; needed with --signature
         #[arg(long, value_name = "BASE58")]
         identity_key: Option<String>,
-        /// The node's signature over the payload
+        /// The node's signature over the bonding payload
         #[arg(long, value_name = "BASE58", requires = "identity_key")]
         signature: Option<String>,
-        /// Pledge less than 1 token
+        /// Allow a pledge of less than 1 token
         #[arg(short = 'f', long)]
         force: bool,
     },
-    /// Bond a node with vesting tokens, in one of the same two ways
+    /// Bond a node with vesting tokens, using its private key file or a signature
     BondVesting {
         #[command(flatten)]
         bonding: BondingArgs,
@@ -65,60 +65,60 @@ pub(super) enum NymNode {
     },
     #[command(flatten)]
     Changes(changes::Operating),
-    /// Leave at the end of the epoch
+    /// Unbond the node at the end of the epoch
     Unbond,
-    /// Print what the node has to sign to be bonded with these arguments
+    /// Print the payload that the node must sign to be bonded with these arguments
     CreateNodeBondingSignPayload {
         #[command(flatten)]
         bonding: BondingArgs,
         /// The node's identity key
         #[arg(long, value_name = "BASE58")]
         identity_key: String,
-        /// The account that will bond the node; one's own if there is none
+        /// Account that will bond the node [default: your account]
         #[arg(long, value_name = "ADDRESS")]
         owner: Option<String>,
     },
-    /// How the node is reached and what its operator keeps
+    /// Change the node's host, port, profit margin or operating cost
     #[command(subcommand)]
     Settings(Settings),
-    /// What the operator has put in
+    /// Increase or decrease the pledge (the operator's own stake)
     #[command(subcommand)]
     Pledge(Pledge),
-    /// The operator's rewards
+    /// Claim operator rewards
     #[command(subcommand)]
     Rewards(Rewards),
-    /// Keys of nodes
+    /// Convert node keys
     #[command(subcommand)]
     Keys(Keys),
 }
 
 #[derive(Debug, Args)]
 pub(super) struct BondingArgs {
-    /// Host name or address, without https:// and port
+    /// Host name or IP address, without scheme or port
     #[arg(long)]
     host: String,
-    /// Port of the HTTP interface, where it is not 8080
+    /// Port of the node's HTTP API [default: 8080]
     #[arg(long, visible_alias = "custom-http-port", alias = "custom-http-api-port", value_name = "PORT")]
     http_api_port: Option<u16>,
-    /// Share of the rewards that the operator keeps, 0 to 100
+    /// Percentage of the rewards that the operator keeps, 0 to 100
     #[arg(long, default_value_t = 20, value_name = "PERCENT", value_parser = percent)]
     profit_margin_percent: u64,
-    /// What the operator keeps first, per interval [default: 40nym]
+    /// Operating cost per interval, paid to the operator before rewards are shared [default: 40nym]
     #[arg(long, value_name = "AMOUNT")]
     interval_operating_cost: Option<Amount>,
-    /// What is pledged, for instance 500nym
+    /// Amount to pledge, for example 500nym
     #[arg(long)]
     amount: Amount,
 }
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Settings {
-    /// Change how the node is reached, at once
+    /// Change the node's host or HTTP port; takes effect immediately
     UpdateConfig {
-        /// Host name or address, without https:// and port
+        /// Host name or IP address, without scheme or port
         #[arg(long)]
         host: Option<String>,
-        /// Port of the HTTP interface
+        /// Port of the node's HTTP API
         #[arg(
             long,
             visible_alias = "http-api-port",
@@ -126,16 +126,16 @@ pub(super) enum Settings {
             conflicts_with = "restore_default_http_port"
         )]
         custom_http_port: Option<u16>,
-        /// Go back to the usual port
+        /// Reset the HTTP port to 8080
         #[arg(long)]
         restore_default_http_port: bool,
     },
-    /// Change what the operator keeps, at the end of the interval; what is not given stays
+    /// Change the profit margin or operating cost at the end of the interval; omitted values are unchanged
     UpdateCostParameters {
-        /// Share of the rewards, 0 to 100
+        /// Percentage of the rewards that the operator keeps, 0 to 100
         #[arg(long, value_name = "PERCENT", value_parser = percent)]
         profit_margin_percent: Option<u64>,
-        /// Per interval, for instance 40nym
+        /// Operating cost per interval, for example 40nym
         #[arg(long, value_name = "AMOUNT")]
         interval_operating_cost: Option<Amount>,
     },
@@ -143,15 +143,15 @@ pub(super) enum Settings {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Pledge {
-    /// Add to the pledge at the end of the epoch
+    /// Increase the pledge at the end of the epoch
     Increase {
-        /// How much, for instance 100nym
+        /// Amount, for example 100nym
         #[arg(long)]
         amount: Amount,
     },
-    /// Take from the pledge at the end of the epoch
+    /// Decrease the pledge at the end of the epoch
     Decrease {
-        /// How much, for instance 100nym
+        /// Amount, for example 100nym
         #[arg(long, visible_alias = "amount", value_name = "AMOUNT")]
         decrease_by: Amount,
     },
@@ -159,15 +159,15 @@ pub(super) enum Pledge {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Rewards {
-    /// Pay out the operator's rewards
+    /// Claim the operator's rewards
     Claim,
 }
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Keys {
-    /// Turn a key in base64 into the base58 form that commands take
+    /// Convert a key from base64 to base58
     DecodeNodeKey {
-        /// The key
+        /// Key in base64
         #[arg(short = 'k', long, value_name = "BASE64")]
         key: String,
     },
@@ -175,7 +175,7 @@ pub(super) enum Keys {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum IdentityKey {
-    /// Sign a payload with a node's key; needs no network
+    /// Sign a payload with an identity key (works offline)
     Sign {
         /// The node's private key file
         #[arg(long, value_name = "PEM")]
@@ -184,12 +184,12 @@ pub(super) enum IdentityKey {
         #[arg(long, value_name = "BASE58")]
         base58_msg: String,
     },
-    /// Make a new key; needs no network
+    /// Generate an identity key (works offline)
     Generate {
-        /// Where the private key goes
+        /// File to write the private key to
         #[arg(long, value_name = "PEM")]
         private_key: PathBuf,
-        /// Where the public key goes
+        /// File to write the public key to
         #[arg(long, value_name = "PEM")]
         public_key: Option<PathBuf>,
     },
@@ -263,7 +263,7 @@ async fn bond(
 ) -> Ran {
     let bonding = bonding.read(session)?;
     if bonding.pledge < SMALLEST_USUAL_PLEDGE && !force {
-        let reason = "it is less than 1 token: write for instance 500nym, or pass --force if this is meant";
+        let reason = "it is less than 1 token: write for instance 500nym, or pass --force if this is intended";
         return Err(CliError::value("the pledge", bonding.pledge, reason));
     }
     match (private_key, signature, identity) {
@@ -297,5 +297,5 @@ impl BondingArgs {
 
 pub(super) fn percent(text: &str) -> Result<u64, String> {
     let percent = text.trim_end_matches([' ', '%']).parse().ok().filter(|percent| *percent <= 100);
-    percent.ok_or_else(|| "write a whole number from 0 to 100: 30 is three tenths".to_owned())
+    percent.ok_or_else(|| "write a whole number from 0 to 100, for example 30 for 30%".to_owned())
 }

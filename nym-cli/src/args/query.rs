@@ -11,76 +11,76 @@ use crate::{CliError, Session};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Bonded nodes, or the one with an identity
+    /// List bonded nodes, or show one by its identity key
     Nodes {
         /// The node's identity key
         identity_key: Option<String>,
     },
-    /// Nodes in the mixing layers of this epoch
+    /// List the mixnodes of the current epoch
     Mixnodes {
         /// The node's identity key
         identity_key: Option<String>,
     },
-    /// Entry and exit gateways of this epoch
+    /// List the entry and exit gateways of the current epoch
     Gateways {
         /// The node's identity key
         identity_key: Option<String>,
     },
-    /// One bonded node: host, role, stake, rewards, what is queued; one's own if none is named
+    /// Show a bonded node's host, role, stake, rewards and pending changes
     Node {
-        /// Its number, its identity key, or the account that has bonded it
+        /// Node ID, identity key or owner address [default: your node]
         node: Option<String>,
     },
-    /// How many nodes and delegations there are, and what is staked
+    /// Show the number of nodes and delegations, and the total stake
     Totals,
-    /// What a node would earn in this epoch, in the role that it has
+    /// Estimate a node's reward for this epoch in its current role
     EstimatedReward {
-        /// Its number, its identity key, or the account that has bonded it; one's own if none is named
+        /// Node ID, identity key or owner address [default: your node]
         node: Option<String>,
-        /// Its score, from 0 to 1
+        /// Performance score to assume, from 0 to 1
         #[arg(long, value_name = "SHARE", default_value = "1")]
         performance: Percent,
     },
-    /// How long packet keys are valid, and when they change next
+    /// Show how long Sphinx keys are valid and when they next rotate
     KeyValidity,
-    /// Parameters of rewarding
+    /// Show the reward parameters
     RewardingParams,
-    /// The current interval and epoch
+    /// Show the current interval and epoch
     Epoch {
-        /// Instead, repeat the rewards and the choice of roles at the end of this epoch
+        /// Verify a past epoch instead, by recomputing its rewards and the role assignment at its end
         #[arg(long, value_name = "NUMBER")]
         verify: Option<u32>,
     },
-    /// A node's score, recomputed from the monitors' signed reports
+    /// Recompute a node's performance score from the network monitors' signed reports
     Score {
-        /// Its number, its identity key, or the account that has bonded it; one's own if none is named
+        /// Node ID, identity key or owner address [default: your node]
         node: Option<String>,
-        /// An epoch that is over, with what was paid for it [default: now]
+        /// Show the score and reward of a past epoch [default: the current score]
         #[arg(long, value_name = "NUMBER")]
         epoch: Option<u32>,
     },
-    /// What each node was paid for an epoch, beside what its score gives
+    /// Compare the rewards paid for an epoch with those computed from the scores
     Rewards {
-        /// The epoch, counted since the network began
+        /// Absolute epoch number
         #[arg(long, value_name = "NUMBER")]
         epoch: u32,
-        /// Fail unless every reward follows from the signed reports
+        /// Fail unless every reward matches the signed reports
         #[arg(long)]
         recompute: bool,
     },
-    /// The nodes that have a role in this epoch
+    /// List the nodes that have a role in the current epoch
     RewardedSet,
-    /// Requests that wait for the end of the epoch or the interval
+    /// List requests that are pending until the end of the epoch or interval
     PendingEvents,
-    /// Delegations: all, to one node, or of one account
+    /// List delegations: all, to one node, or from one account
     Delegations {
-        /// The node's number
+        /// Node ID
         #[arg(long, alias = "mix-id", value_name = "ID", conflicts_with = "delegator")]
         node_id: Option<u32>,
         /// The node's identity key
         #[arg(long, value_name = "BASE58", conflicts_with = "delegator")]
         identity_key: Option<String>,
-        /// The account
+        /// Delegator address
         #[arg(long, value_name = "ADDRESS")]
         delegator: Option<String>,
     },
@@ -116,7 +116,7 @@ impl Command {
             }
             Self::Totals => {
                 let totals = mixnet.totals().await?;
-                let nodes = format!("{} nodes with {} of their operators", totals.nodes, shown(totals.operators));
+                let nodes = format!("{} nodes with {} of operator stake", totals.nodes, shown(totals.operators));
                 let text = format!("{nodes}, {} delegations with {}", totals.delegations, shown(totals.delegates));
                 Ok(Output::json(&totals)?.with_text(text))
             }
@@ -133,7 +133,7 @@ impl Command {
             Self::KeyValidity => {
                 let keys = mixnet.key_validity().await?;
                 let text =
-                    format!("keys change in epoch {}, then every {} epochs", keys.next_rotation_start, keys.epochs);
+                    format!("keys rotate in epoch {}, then every {} epochs", keys.next_rotation_start, keys.epochs);
                 Ok(Output::json(&keys)?.with_text(text))
             }
             Self::RewardingParams => {

@@ -14,61 +14,62 @@ use crate::{CliError, Done, Receipt, Session};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// The latest proposals
+    /// List the latest proposals
     Proposals {
-        /// How many
+        /// Maximum number of proposals
         #[arg(long, value_name = "N", default_value_t = 20)]
         limit: usize,
     },
-    /// Begin a vote; only a member can
+    /// Create a proposal (multisig members only)
     #[command(subcommand)]
     Propose(Matter),
     /// Vote on a proposal
     Vote {
-        /// Its number
+        /// Proposal ID
         proposal: u64,
-        /// The vote
+        /// Your vote
         #[arg(value_enum)]
         ballot: Ballot,
     },
-    /// Carry out a proposal that has passed
+    /// Execute a proposal that has passed
     Execute {
-        /// Its number
+        /// Proposal ID
         proposal: u64,
     },
-    /// The sweep of old deposits that runs, and what it would take
+    /// Show the pending sweep of unredeemed ticketbook deposits, and its amount
     Sweep,
-    /// Pay the recipient of a sweep that is due; anybody can
+    /// Pay out a sweep whose waiting period has ended. Any account may run this
     FinishSweep,
 }
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Matter {
-    /// To let a node leave; nobody loses stake
+    /// Propose to force a node to unbond; no stake is slashed
     RemoveNode {
         #[command(flatten)]
         node: NodeArgs,
-        /// What the other members read
+        /// Reason shown to the other members
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// To take a key off the blacklist
+    /// Propose to remove a key from the double-spending blacklist
     Pardon {
         /// The user's ecash key, in base58
         public_key: String,
     },
-    /// To give a withheld deposit back
+    /// Propose to release a withheld deposit
     ReleaseDeposit {
-        /// Its number
+        /// Deposit ID
         deposit_id: u32,
     },
-    /// To let all deposits so far lapse in 14 days, and give away what is left of them in 43
+    /// Propose a sweep: all existing ticketbook deposits expire after 14 days, and their unredeemed funds are paid to
+    /// an account after 43 days
     Sweep {
-        /// Who gets it
+        /// Recipient of the unredeemed funds
         #[arg(long, value_name = "ADDRESS")]
         to: String,
     },
-    /// To call off the sweep that runs or has passed: its deposits keep their worth
+    /// Propose to cancel a pending or approved sweep, so that its deposits stay valid
     NoSweep,
 }
 
@@ -84,7 +85,10 @@ impl Command {
         let sent = match self {
             Self::Proposals { limit } => {
                 let found: Vec<_> = reading()?.multisig.latest_proposals().take(limit).try_collect().await?;
-                return Output::list(&found, table(&["Proposal", "Status", "Title", "Matter"], found.iter().map(row)));
+                return Output::list(
+                    &found,
+                    table(&["Proposal", "Status", "Title", "Description"], found.iter().map(row)),
+                );
             }
             Self::Sweep => return Output::json(&reading()?.ecash.sweep().await?),
             Self::Propose(matter) => return matter.propose(session).await,

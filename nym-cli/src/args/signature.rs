@@ -6,23 +6,23 @@ use crate::{Session, signature};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Sign a text with the account's key
+    /// Sign a message with the account's key
     Sign {
-        /// The text
+        /// Message text
         message: String,
-        /// As wallets sign a text (Keplr's signArbitrary)
+        /// Use the ADR-36 format of wallets (Keplr's signArbitrary)
         #[arg(long)]
         adr36: bool,
     },
-    /// Check a signature; one that does not hold is a failure
+    /// Verify a signature; exits with an error if it is invalid
     Verify {
-        /// The key as JSON, or an address whose key the chain knows
+        /// Public key as JSON, or an address whose public key is on chain
         public_key_or_address: String,
         /// The signature, hex or base64
         signature: String,
-        /// The text
+        /// Message text
         message: String,
-        /// As wallets sign a text (Keplr's signArbitrary)
+        /// Use the ADR-36 format of wallets (Keplr's signArbitrary)
         #[arg(long)]
         adr36: bool,
     },

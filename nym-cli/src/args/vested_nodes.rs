@@ -36,35 +36,35 @@ pub(super) enum Mixnode {
         #[command(flatten)]
         signed: Signed,
     },
-    /// Print what the node has to sign to be bonded with these arguments
+    /// Print the payload that the node must sign to be bonded with these arguments
     CreateMixnodeBondingSignPayload {
         #[command(flatten)]
         node: MixnodeArgs,
-        /// The account that will bond the node; one's own if there is none
+        /// Account that will bond the node [default: your account]
         #[arg(long, value_name = "ADDRESS")]
         owner: Option<String>,
     },
-    /// Let the node leave at the end of the epoch
+    /// Unbond the node at the end of the epoch
     UnbondVesting,
     /// Add vesting tokens to the pledge at the end of the epoch
     PledgeMoreVesting {
-        /// How much, for instance 500nym; a bare number counts base units
+        /// Amount, for example 500nym; a bare number is in base units (unym)
         #[arg(long)]
         amount: Amount,
     },
-    /// Take from the pledge at the end of the epoch
+    /// Decrease the pledge at the end of the epoch
     DecreasePledgeVesting {
-        /// How much, for instance 500nym; a bare number counts base units
+        /// Amount, for example 500nym; a bare number is in base units (unym)
         #[arg(long, value_name = "AMOUNT")]
         decrease_by: Amount,
     },
-    /// How the node is reached and what its operator keeps
+    /// Change the node's host, port, profit margin or operating cost
     #[command(subcommand)]
     Settings(Settings),
-    /// The operator's rewards
+    /// Claim operator rewards
     #[command(subcommand)]
     Rewards(Rewards),
-    /// Make the node one's own, once nothing of its pledge is locked
+    /// Convert the vesting bond to a regular bond, once none of its pledge is locked
     MigrateVestedNode,
 }
 
@@ -77,38 +77,38 @@ pub(super) enum Gateway {
         #[command(flatten)]
         signed: Signed,
     },
-    /// Print what the node has to sign to be bonded with these arguments
+    /// Print the payload that the node must sign to be bonded with these arguments
     CreateGatewayBondingSignPayload {
         #[command(flatten)]
         node: GatewayArgs,
-        /// The account that will bond the node; one's own if there is none
+        /// Account that will bond the node [default: your account]
         #[arg(long, value_name = "ADDRESS")]
         owner: Option<String>,
     },
-    /// Let the node leave at the end of the epoch
+    /// Unbond the node at the end of the epoch
     VestingUnbond,
-    /// How the node is reached
+    /// Change the node's host
     #[command(subcommand)]
     Settings(GatewaySettings),
 }
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Settings {
-    /// Change how the node is reached, at once; what is not given stays
+    /// Change the node's host or HTTP port immediately; omitted values are unchanged
     VestingUpdateConfig {
-        /// Host name or address
+        /// Host name or IP address
         #[arg(long)]
         host: Option<String>,
-        /// Port of the HTTP interface
+        /// Port of the node's HTTP API
         #[arg(long, value_name = "PORT")]
         http_api_port: Option<u16>,
     },
-    /// Change what the operator keeps, at the end of the interval; what is not given stays
+    /// Change the profit margin or operating cost at the end of the interval; omitted values are unchanged
     VestingUpdateCostParameters {
-        /// Share of the rewards
+        /// Percentage of the rewards that the operator keeps
         #[arg(long, value_name = "PERCENT", value_parser = percent)]
         profit_margin_percent: Option<u64>,
-        /// Per interval, for instance 40nym
+        /// Operating cost per interval, for example 40nym
         #[arg(long, value_name = "AMOUNT")]
         interval_operating_cost: Option<Amount>,
     },
@@ -116,9 +116,9 @@ pub(super) enum Settings {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum GatewaySettings {
-    /// Change the node's host, at once
+    /// Change the node's host; takes effect immediately
     VestingUpdateConfig {
-        /// Host name or address
+        /// Host name or IP address
         #[arg(long)]
         host: String,
     },
@@ -126,7 +126,7 @@ pub(super) enum GatewaySettings {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Rewards {
-    /// Pay the operator's rewards to the vesting account
+    /// Claim the operator's rewards into the vesting account
     VestingClaim,
 }
 
@@ -137,69 +137,69 @@ pub(super) struct Signed {
     /// The node's private key file
     #[arg(long, value_name = "PEM")]
     pub(super) private_key: Option<PathBuf>,
-    /// The node's signature over the payload
+    /// The node's signature over the bonding payload
     #[arg(long, value_name = "BASE58")]
     signature: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct MixnodeArgs {
-    /// Host name or address
+    /// Host name or IP address
     #[arg(long)]
     host: String,
-    /// Stands in what is signed, and nowhere else
+    /// Part of the signed payload for upstream compatibility; otherwise unused
     #[arg(long, default_value_t = 1789, value_name = "PORT")]
     mix_port: u16,
-    /// Stands in what is signed, and nowhere else
+    /// Part of the signed payload for upstream compatibility; otherwise unused
     #[arg(long, default_value_t = 1790, value_name = "PORT")]
     verloc_port: u16,
-    /// Port of the HTTP interface
+    /// Port of the node's HTTP API
     #[arg(long, default_value_t = HTTP_API_PORT, value_name = "PORT")]
     http_api_port: u16,
-    /// Stands in what is signed, and nowhere else
+    /// Part of the signed payload for upstream compatibility; otherwise unused
     #[arg(long, default_value = "", value_name = "BASE58")]
     sphinx_key: String,
     /// The node's identity key
     #[arg(long, value_name = "BASE58")]
     identity_key: String,
-    /// Stands in what is signed, and nowhere else
+    /// Part of the signed payload for upstream compatibility; otherwise unused
     #[arg(long, default_value = "")]
     version: String,
-    /// Share of the rewards that the operator keeps
+    /// Percentage of the rewards that the operator keeps
     #[arg(long, default_value_t = 20, value_name = "PERCENT", value_parser = percent)]
     profit_margin_percent: u64,
-    /// What the operator keeps first, per interval [default: 40nym]
+    /// Operating cost per interval, paid to the operator before rewards are shared [default: 40nym]
     #[arg(long, value_name = "AMOUNT")]
     interval_operating_cost: Option<Amount>,
-    /// What is pledged, for instance 500nym; a bare number counts base units
+    /// Amount to pledge, for example 500nym; a bare number is in base units (unym)
     #[arg(long)]
     amount: Amount,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct GatewayArgs {
-    /// Host name or address
+    /// Host name or IP address
     #[arg(long)]
     host: String,
-    /// Stands in what is signed, and nowhere else
+    /// Part of the signed payload for upstream compatibility; otherwise unused
     #[arg(long, default_value_t = 1789, value_name = "PORT")]
     mix_port: u16,
-    /// Stands in what is signed, and nowhere else
+    /// Part of the signed payload for upstream compatibility; otherwise unused
     #[arg(long, default_value_t = 9000, value_name = "PORT")]
     clients_port: u16,
-    /// Stands in what is signed, and nowhere else
+    /// Part of the signed payload for upstream compatibility; otherwise unused
     #[arg(long, default_value = "")]
     location: String,
-    /// Stands in what is signed, and nowhere else
+    /// Part of the signed payload for upstream compatibility; otherwise unused
     #[arg(long, default_value = "", value_name = "BASE58")]
     sphinx_key: String,
     /// The node's identity key
     #[arg(long, value_name = "BASE58")]
     identity_key: String,
-    /// Stands in what is signed, and nowhere else
+    /// Part of the signed payload for upstream compatibility; otherwise unused
     #[arg(long, default_value = "")]
     version: String,
-    /// What is pledged, for instance 500nym; a bare number counts base units
+    /// Amount to pledge, for example 500nym; a bare number is in base units (unym)
     #[arg(long)]
     amount: Amount,
 }
@@ -324,7 +324,7 @@ impl Settings {
 
 async fn unbond(session: &Session) -> Ran {
     let vesting = session.vesting_transactions()?;
-    queued(session, "the node leaves", &send(|| vesting.unbond()).await?).await
+    queued(session, "the node unbonds", &send(|| vesting.unbond()).await?).await
 }
 
 impl Signed {

@@ -14,63 +14,63 @@ use crate::{Amount, CliError, Done, Receipt, Session, identity_key, vesting};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Make an account and give its owner one token for fees; only the contract's admin can
+    /// Create a vesting account and send its owner one token for fees (contract admin only)
     Create {
-        /// Who owns it
+        /// Owner address
         #[arg(long)]
         address: String,
-        /// How much, for instance 500nym; a bare number counts base units
+        /// Amount, for example 500nym; a bare number is in base units (unym)
         #[arg(long)]
         amount: Amount,
-        /// Seconds of a period: 90 days if there are none given
+        /// Length of a vesting period in seconds [default: 90 days]
         #[arg(long, value_name = "SECONDS")]
         periods_seconds: Option<u64>,
-        /// Number of periods: 8 if there is none given
+        /// Number of vesting periods [default: 8]
         #[arg(long, value_name = "N")]
         number_of_periods: Option<u64>,
-        /// When the first period starts, in seconds since 1970: now if there is none given
+        /// Start of the first period, in Unix seconds [default: now]
         #[arg(long, value_name = "SECONDS")]
         start_time: Option<u64>,
-        /// Who may delegate for the owner
+        /// Account that may delegate on the owner's behalf
         #[arg(long, value_name = "ADDRESS")]
         staking_address: Option<String>,
-        /// How much may be staked: a share like 0.25, or an amount like 500nym. A tenth if there is none given
+        /// Staking limit: a fraction like 0.25, or an amount like 500nym [default: 0.1]
         #[arg(long, value_name = "CAP")]
         pledge_cap: Option<String>,
     },
-    /// Show an account and its schedule
+    /// Show a vesting account and its schedule
     Query {
-        /// Its owner
+        /// Owner address [default: your account]
         address: Option<String>,
     },
-    /// How much can be withdrawn now
+    /// Show the amount that can be withdrawn now
     VestedBalance {
-        /// The account's owner
+        /// Address of the vesting account's owner
         address: Option<String>,
     },
     /// Withdraw tokens that are not locked
     WithdrawVested {
-        /// How much, for instance 500nym; a bare number counts base units
+        /// Amount, for example 500nym; a bare number is in base units (unym)
         amount: Amount,
     },
-    /// Give the account to somebody who has none; nothing may be staked
+    /// Transfer the vesting account. It must have no stake, and the new owner must not have a vesting account
     TransferOwnership {
-        /// The new owner
+        /// Address of the new owner
         #[arg(long, value_name = "ADDRESS")]
         to: String,
     },
-    /// Change who may delegate for the account
+    /// Set the account that may delegate on the owner's behalf
     UpdateStakingAddress {
-        /// The new address; nobody may any more if there is none given
+        /// New staking address; omit to remove it
         #[arg(long, value_name = "ADDRESS")]
         to: Option<String>,
     },
-    /// Change how much of an account may be staked; only the contract's admin can
+    /// Set a vesting account's staking limit (contract admin only)
     UpdatePledgeCap {
-        /// The account's owner
+        /// Address of the vesting account's owner
         #[arg(long)]
         address: String,
-        /// A share like 0.25, or an amount like 500nym
+        /// A fraction like 0.25, or an amount like 500nym
         #[arg(long)]
         cap: String,
     },
@@ -136,33 +136,35 @@ impl Command {
 fn read_cap(session: &Session, text: &str) -> Result<PledgeCap, CliError> {
     match text.parse::<Amount>() {
         Ok(amount) if amount.has_unit() => Ok(PledgeCap::Absolute(session.stake(&amount)?.into())),
-        _ => text.parse().map_err(|_| CliError::value("the cap", text, "write a share like 0.25, or 500nym")),
+        _ => text
+            .parse()
+            .map_err(|_| CliError::value("the cap", text, "write a fraction like 0.25, or an amount like 500nym")),
     }
 }
 
 /// What delegators do with vesting tokens.
 #[derive(Debug, Subcommand)]
 pub(super) enum Delegating {
-    /// Delegate vesting tokens, from the end of the epoch on
+    /// Delegate vesting tokens; takes effect at the end of the epoch
     DelegateVesting {
         #[command(flatten)]
         node: NodeArgs,
-        /// How much, for instance 500nym; a bare number counts base units
+        /// Amount, for example 500nym; a bare number is in base units (unym)
         #[arg(long)]
         amount: Amount,
-        /// The account's owner, where one stakes for it
+        /// Owner of the vesting account, if you sign as its staking address
         #[arg(long, value_name = "ADDRESS")]
         on_behalf_of: Option<String>,
     },
-    /// Take back a delegation of vesting tokens at the end of the epoch
+    /// Undelegate vesting tokens at the end of the epoch
     UndelegateVesting {
         #[command(flatten)]
         node: NodeArgs,
-        /// The account's owner, where one stakes for it
+        /// Owner of the vesting account, if you sign as its staking address
         #[arg(long, value_name = "ADDRESS")]
         on_behalf_of: Option<String>,
     },
-    /// Make a delegation of vesting tokens one's own, once nothing of it is locked
+    /// Convert a vesting delegation to a regular one, once none of it is locked
     MigrateVestedDelegation {
         #[command(flatten)]
         node: NodeArgs,
@@ -181,7 +183,8 @@ impl Delegating {
                 let sent = send(|| vesting.delegate(node_id, amount.clone(), owner.as_ref())).await;
                 let sent = match sent {
                     Err(ClientError::Chain(failure)) if owner.is_none() && lacks_account(&failure) => {
-                        let advice = "nothing vests for this account: to stake for another, give --on-behalf-of OWNER";
+                        let advice =
+                            "this address has no vesting account: to stake for another, give --on-behalf-of OWNER";
                         return Err(CliError::Refused(advice.to_owned()));
                     }
                     sent => sent?,
@@ -192,7 +195,7 @@ impl Delegating {
                 let (node_id, owner) = (node.name()?.resolve(&mixnet).await?, owner(on_behalf_of)?);
                 let vesting = session.vesting_transactions()?;
                 let sent = send(|| vesting.undelegate(node_id, owner.as_ref())).await?;
-                queued(session, &format!("the delegation to node {node_id} comes back"), &sent).await
+                queued(session, &format!("the delegation to node {node_id} is returned"), &sent).await
             }
             Self::MigrateVestedDelegation { node } => {
                 let (node_id, transactions) = (node.name()?.resolve(&mixnet).await?, session.mixnet_transactions()?);

@@ -41,8 +41,8 @@ impl fmt::Display for StatedPayee {
         write!(f, "tickets of {} are paid to {account}", bs58::encode(provider).into_string())?;
         for SignerAnswer { api, pays, refusal } in &self.signers {
             match (pays, refusal) {
-                (Some(pays), _) if pays == account => write!(f, "\n{api}: noted")?,
-                (Some(pays), _) => write!(f, "\n{api}: the provider has signed for {pays} later than this")?,
+                (Some(pays), _) if pays == account => write!(f, "\n{api}: recorded")?,
+                (Some(pays), _) => write!(f, "\n{api}: a newer statement of this provider names {pays}")?,
                 (None, refusal) => write!(f, "\n{api}: {}", refusal.as_deref().unwrap_or("no answer"))?,
             }
         }

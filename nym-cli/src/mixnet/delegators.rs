@@ -41,7 +41,7 @@ pub async fn undelegate(transactions: &Mixnet<SigningClient>, node_id: NodeId) -
     ensure_standing(transactions, node_id).await?;
     let sent = send(|| transactions.undelegate(node_id)).await?;
     let when = epoch_end(transactions).await;
-    Ok(Done::new(format!("your delegation to node {node_id} comes back {when}, with its rewards"), &sent))
+    Ok(Done::new(format!("your delegation to node {node_id} is returned {when}, with its rewards"), &sent))
 }
 
 /// Pays out the rewards of a delegation.
@@ -138,7 +138,7 @@ impl fmt::Display for Delegations {
         let pending = self.pending.iter().map(|request| {
             let (amount, what) = match &request.amount {
                 Some(amount) => (display_amount(amount, self.exponent), "added at the end of the epoch"),
-                None => ("all".into(), "taken back at the end of the epoch"),
+                None => ("all".into(), "undelegated at the end of the epoch"),
             };
             [request.node_id.to_string(), amount, "-".into(), String::new(), what.into()]
         });
@@ -194,7 +194,7 @@ async fn pending_requests(
 /// [`CliError::Row`] with the line that cannot be used.
 pub fn read_wanted(path: &Path, chain: &ChainDetails) -> Result<BTreeMap<NodeId, u128>, CliError> {
     let rows = csv_rows::read(path, 2, |row| {
-        let node_id: NodeId = row[0].parse().map_err(|_| format!("{:?} is no node number", &row[0]))?;
+        let node_id: NodeId = row[0].parse().map_err(|_| format!("{:?} is not a node ID", &row[0]))?;
         let denom = &chain.mix_denom;
         let amount = row[1].parse::<Amount>()?.or_unit(Some(denom.display.clone()));
         let stake = amount.coin(chain).map_err(|error| error.to_string())?;
@@ -206,7 +206,7 @@ pub fn read_wanted(path: &Path, chain: &ChainDetails) -> Result<BTreeMap<NodeId,
     let count = rows.len();
     let wanted: BTreeMap<_, _> = rows.into_iter().collect();
     if wanted.len() != count {
-        return Err(CliError::value("the table", path.display(), "it names a node twice"));
+        return Err(CliError::value("the CSV file", path.display(), "it names a node twice"));
     }
     Ok(wanted)
 }
@@ -239,7 +239,7 @@ pub struct MultiDelegation {
 impl fmt::Display for MultiDelegation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.changes.is_empty() {
-            return f.write_str("everything is as wanted: nothing was sent");
+            return f.write_str("all delegations already match their targets: nothing was sent");
         }
         for change in &self.changes {
             let [present, wanted] = [change.present, change.wanted]
@@ -273,7 +273,7 @@ pub async fn delegate_multi(
             Err(error) if receipts.is_empty() => return Err(error.into()),
             Err(error) => {
                 let paid: Vec<_> = receipts.iter().map(Receipt::to_string).collect();
-                let done = format!("a part is done ({})", paid.join("; "));
+                let done = format!("some transactions succeeded ({})", paid.join("; "));
                 return Err(CliError::Unfinished { done, cause: Box::new(error.into()) });
             }
         }

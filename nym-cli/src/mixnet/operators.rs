@@ -8,12 +8,16 @@ use ed25519_dalek::{Signature, Signer, VerifyingKey};
 use nym_contracts_common::{MessageSignature, Percent, decode_identity_key};
 use nym_mixnet_contract::events;
 use nym_mixnet_contract::types::{NodeConfigUpdate, NodeCostParams, NodeId, NymNode, NymNodeDetails};
-use nyxd_client::mixnet::{Bonding, Mixnet, UnsignedBonding, check_host};
+#[doc(hidden)]
+pub use nyxd_client::mixnet::Bonding;
+use nyxd_client::mixnet::{Mixnet, UnsignedBonding, check_host};
 use nyxd_client::{ClientError, SigningClient, Transaction};
 use serde::Serialize;
 
 use super::moments::{epoch_end, interval_end, send};
 use super::overview::{describe_costs, queued_costs};
+#[allow(deprecated, reason = "kept for programs written against earlier releases")]
+pub use crate::deprecated::{cost_params, payload_for};
 use crate::output::{display_amount, once_sent};
 use crate::{CliError, Done, Receipt, identity_key};
 
@@ -108,7 +112,7 @@ pub async fn unbond(transactions: &Mixnet<SigningClient>) -> Result<Done, CliErr
     let node_id = own.bond_information.node_id;
     let operator = own.rewarding_details.operator.to_uint_floor().u128();
     let (operator, when) = (in_display_units(transactions, operator), epoch_end(transactions).await);
-    Ok(Done::new(format!("node {node_id} leaves {when}; {operator} come back then, pledge and rewards"), &sent))
+    Ok(Done::new(format!("node {node_id} unbonds {when}; {operator} of pledge and rewards are returned then"), &sent))
 }
 
 /// Changes how the node is reached, at once.
@@ -129,7 +133,7 @@ pub async fn update_config(transactions: &Mixnet<SigningClient>, update: NodeCon
         return Ok(Done::new("the node's address is changed".to_owned(), &sent));
     };
     let NymNode { host, custom_http_port, .. } = changed.bond_information.node;
-    let port = custom_http_port.map_or_else(|| "the usual port".to_owned(), |port| format!("port {port}"));
+    let port = custom_http_port.map_or_else(|| "the default port".to_owned(), |port| format!("port {port}"));
     Ok(Done::new(format!("the network looks for the node at {host}, {port}, from now on"), &sent))
 }
 
@@ -191,7 +195,7 @@ pub async fn decrease_pledge(transactions: &Mixnet<SigningClient>, amount: u128)
     let coin = coin(amount, transactions.ledger().queries().mix_denom());
     let sent = send(|| transactions.decrease_pledge(coin.clone())).await?;
     let (amount, when) = (in_display_units(transactions, amount), epoch_end(transactions).await);
-    Ok(Done::new(format!("the pledge shrinks by {amount}, which come back, {when}"), &sent))
+    Ok(Done::new(format!("the pledge shrinks by {amount}, returned {when}"), &sent))
 }
 
 /// The account's node.
@@ -268,7 +272,7 @@ fn is_signed(document: &[u8], identity: &str, signature: &MessageSignature) -> R
         return Err(CliError::value("the signature", signature, "it must be 64 bytes in base58"));
     };
     let key = VerifyingKey::from_bytes(&key)
-        .map_err(|_| CliError::value("the identity key", identity, "it is no ed25519 key"))?;
+        .map_err(|_| CliError::value("the identity key", identity, "it is not an ed25519 key"))?;
     Ok(ed25519_dalek::Verifier::verify(&key, document, &signature).is_ok())
 }
 

@@ -37,7 +37,7 @@ impl fmt::Display for Overview {
         match self.node.role {
             Some(role) => writeln!(f, "role     {role} in this epoch")?,
             None => {
-                writeln!(f, "role     none in this epoch: roles are drawn anew for each, by stake and performance")?
+                writeln!(f, "role     none in this epoch: roles are assigned each epoch, by stake and performance")?
             }
         }
         let shown = |amount: cosmwasm_std::Decimal| {
@@ -85,7 +85,7 @@ pub async fn overview(
     let node_id = details.bond_information.node_id;
     let mut queued = Vec::new();
     if details.bond_information.is_unbonding {
-        queued.push(format!("it leaves {}", epoch_end(mixnet).await));
+        queued.push(format!("it unbonds {}", epoch_end(mixnet).await));
     }
     if let Some(event) = details.pending_changes.pledge_change
         && let Some(event) = mixnet.pending_epoch_event(event).await?

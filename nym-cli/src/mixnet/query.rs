@@ -114,11 +114,11 @@ impl fmt::Display for Epoch {
             interval.interval_id()
         )?;
         match interval.seconds_until_epoch_end(now) {
-            0 => writeln!(f, "the epoch is over and waits to be turned")?,
+            0 => writeln!(f, "the epoch has ended and is waiting to be advanced")?,
             left => writeln!(f, "{left} s of {} s are left", interval.epoch_length().as_secs())?,
         }
         let state = serde_json::to_string(&self.status.state).map_err(|_| fmt::Error)?;
-        write!(f, "state {state}, turned by {}", self.status.being_advanced_by)
+        write!(f, "state {state}, advanced by {}", self.status.being_advanced_by)
     }
 }
 
@@ -193,11 +193,7 @@ pub(crate) async fn pending_events_text(mixnet: &Mixnet<impl Ledger>, events: &P
             other => format!("  {}", named(other)),
         }));
     }
-    if lines.is_empty() {
-        "nothing waits for the end of the epoch or the interval".to_owned()
-    } else {
-        lines.join("\n")
-    }
+    if lines.is_empty() { "no requests are pending".to_owned() } else { lines.join("\n") }
 }
 
 fn epoch_request(kind: &PendingEpochEventKind, exponent: u32) -> String {
@@ -212,7 +208,7 @@ fn epoch_request(kind: &PendingEpochEventKind, exponent: u32) -> String {
         PendingEpochEventKind::NymNodeDecreasePledge { node_id, decrease_by } => {
             format!("the pledge of node {node_id} shrinks by {}", display_amount(decrease_by, exponent))
         }
-        PendingEpochEventKind::UnbondNymNode { node_id } => format!("node {node_id} leaves"),
+        PendingEpochEventKind::UnbondNymNode { node_id } => format!("node {node_id} unbonds"),
         other => named(other),
     }
 }

@@ -19,7 +19,7 @@ async fn a_delegator_is_told_what_happens_and_when() {
     node(bond, 2, "--private-key, or --identity-key and --signature");
     node(&format!("{bond} --private-key node.pem"), 0, "node 1 is bonded");
     node(&format!("{bond} --private-key node.pem"), 6, "owns node 1 already");
-    waits("nothing waits");
+    waits("no requests are pending");
 
     stake(&format!("delegate --mix-id 1 --identity-key {identity} --amount 2nym"), 0, "2 nym are delegated to node 1");
     stake("delegate --mix-id 1 --identity-key another --amount 2nym", 9, &format!("node 1 has {identity}"));
@@ -30,7 +30,7 @@ async fn a_delegator_is_told_what_happens_and_when() {
         stake("delegate-multi --input wanted.csv --output done.csv", code, words);
     }
     assert_eq!(fs::read_to_string(world.path("done.csv")).unwrap().lines().count(), 2);
-    node("pledge decrease --amount 10nym", 0, "shrinks by 10 nym, which come back, at the end of the epoch, in ");
+    node("pledge decrease --amount 10nym", 0, "shrinks by 10 nym, returned at the end of the epoch, in ");
     node("settings update-cost-parameters --profit-margin-percent 30", 0, "at the end of the interval, in ");
     world.types(1, "mixnet query node", 0, "queued   the pledge shrinks by 10 nym at the end of the epoch, in ");
     let waiting = waits(&format!("{} delegates 3.5 nym to node 1\n", world.account(2)));
@@ -44,12 +44,12 @@ async fn a_delegator_is_told_what_happens_and_when() {
     assert_eq!(notes.next().unwrap().unwrap(), "the next epoch is being prepared: waiting until it has begun");
     world.finish_turn(&contract, &[], &[]);
     assert!(unbond.wait().unwrap().success(), "{:?}", notes.next());
-    waits("node 1 leaves");
+    waits("node 1 unbonds");
 
     world.turn_epoch(&contract, &[], &[]).await;
     stake("list", 0, "node left: undelegate");
     stake("rewards claim --mix-id 1", 6, "`nym-cli mixnet delegators undelegate --mix-id 1` pays back");
-    stake("undelegate --mix-id 1", 0, "comes back at the end of the epoch, in ");
+    stake("undelegate --mix-id 1", 0, "is returned at the end of the epoch, in ");
     let before = world.balance(2);
     stake("undelegate --mix-id 1", 6, "for everything back already");
     assert_eq!(world.balance(2), before);

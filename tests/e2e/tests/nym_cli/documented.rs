@@ -22,7 +22,7 @@ fn output_is_a_file_unless_it_is_a_format() {
     world.types(0, &format!("{send} --output=B --output json"), 0, r#""transfers":"#);
     assert_eq!(fs::read_to_string(world.path("B")).unwrap().lines().count(), 2);
     if cfg!(target_os = "linux") {
-        let said = world.types(0, &format!("{send} --output /dev/full"), 0, "but it is not in the table");
+        let said = world.types(0, &format!("{send} --output /dev/full"), 0, "but it was not written to the CSV file");
         assert!(said.contains(" in block "), "{said}");
     }
     world.types(0, "account balance --output B", 2, "invalid value 'B'");

@@ -65,4 +65,6 @@ async fn names_and_services_are_entered_moved_renewed_and_removed() {
     assert!(text(&ok("name delete 2")["outcome"]).contains("299 nym"));
     ok("service sweep");
     assert_eq!(ok("service list"), json!([]));
+    let register = format!("name register cafe --deposit 365nym --nym-address {old} --private-key {key}");
+    world.types(0, &register, 0, r#"the name "cafe" is registered with ID 3 until "#);
 }

@@ -369,10 +369,10 @@ async fn what_people_type_is_understood_or_refused_with_advice() {
     for (host, advice) in [
         (
             "127.0.0.1:28080",
-            "give 127.0.0.1 alone, and the port of the node's HTTP interface apart (--http-api-port 28080)",
+            "give 127.0.0.1 alone, and the port of the node's HTTP API separately (--http-api-port 28080)",
         ),
         ("https://node.example.org/", "give node.example.org alone"),
-        ("", "give a name or an address"),
+        ("", "give a host name or an IP address"),
     ] {
         says(1, 9, advice, &bond(host, "100nym"));
     }
@@ -390,7 +390,7 @@ async fn what_people_type_is_understood_or_refused_with_advice() {
     let update = |argument: &'static str, value: &'static str| {
         [&node[..], &["settings", "update-config", argument, value]].concat()
     };
-    says(1, 9, "give a name or an address", &update("--host", "not a host"));
+    says(1, 9, "give a host name or an IP address", &update("--host", "not a host"));
     assert!(world.ok_as(1, &update("--http-api-port", "8082"))["outcome"].as_str().unwrap().contains("port 8082"));
 
     // A delegation is not lost because it has not begun.
@@ -400,7 +400,7 @@ async fn what_people_type_is_understood_or_refused_with_advice() {
     assert!(outcome.starts_with("2.5 nym are delegated to node 1 at the end of the epoch, in "), "{outcome}");
     let noted = world.run_as(3, &[&delegate[..], &["500000"]].concat());
     assert!(
-        text(&noted.stderr).contains("500000unym is 0.5 nym; for whole ones write 500000nym"),
+        text(&noted.stderr).contains("500000unym is 0.5 nym; for whole tokens write 500000nym"),
         "{}",
         text(&noted.stderr)
     );
@@ -594,7 +594,7 @@ async fn a_deposit_from_before_a_rise_of_the_price_is_topped_up() {
     let spent = before - world.balance(2);
     assert!((25_000_000..26_000_000).contains(&spent), "25 NYM and the fee, not {spent}");
     let again = world.fails_as(2, 9, &top_up);
-    assert!(again["error"].as_str().unwrap().contains("nothing is missing"), "{again}");
+    assert!(again["error"].as_str().unwrap().contains("already paid in full"), "{again}");
 }
 
 #[test]
@@ -638,7 +638,7 @@ fn every_failure_has_its_exit_code_and_says_what_to_do() {
     let mut too_much = as_alice(&["account", "send"]);
     too_much.extend([bob.clone(), "2000000000000000".into()]);
     run(6, "insufficient funds", too_much);
-    run(9, "no bech32 address", as_alice(&["account", "send", "n1nowhere", "1"]));
+    run(9, "not valid bech32", as_alice(&["account", "send", "n1nowhere", "1"]));
     run(9, "64 hex digits", as_alice(&["tx", "get", "zz"]));
     run(
         10,
