@@ -53,7 +53,8 @@ async fn the_published_client_drives_our_chain() -> Result<()> {
     bonding_and_delegating(&localnet, &user).await?;
     // Again with events of both kinds pending, and for a node and a delegation that are new.
     every_answer_keeps_its_json(&localnet, &user, &user.address(), &user.address()).await?;
-    transactions_are_found(&user).await
+    transactions_are_found(&user).await?;
+    queries_fail_once_the_chain_stops(localnet).await
 }
 
 async fn accounts_and_bank(localnet: &ChainProgram, user: &DirectSigningHttpRpcNyxdClient) -> Result<()> {
@@ -305,10 +306,12 @@ async fn transactions_are_found(user: &DirectSigningHttpRpcNyxdClient) -> Result
     Ok(())
 }
 
-#[tokio::test]
-async fn a_closed_port_is_an_error() -> Result<()> {
+/// A client without an account reads our chain, and gets an error instead of a hang once the chain has stopped.
+async fn queries_fail_once_the_chain_stops(localnet: ChainProgram) -> Result<()> {
     let config = Config::try_from_nym_network_details(&NymNetworkDetails::new_mainnet())?;
-    let client = QueryHttpRpcNyxdClient::connect(config, "http://127.0.0.1:1")?;
+    let client = QueryHttpRpcNyxdClient::connect(config, localnet.report.endpoints.rpc.as_str())?;
+    ensure!(client.get_chain_id().await?.as_str() == localnet.report.chain_id);
+    drop(localnet);
     ensure!(client.get_chain_id().await.is_err());
     Ok(())
 }
