@@ -19,7 +19,7 @@ use anyhow::{Context, bail};
 use clap::{Args, Parser, Subcommand};
 use exits::{Alone, Kind};
 use identity::{Sign, bonding_information, node_details};
-use nym_program::Common;
+use nym_program::{COMMIT, Common, VERSION};
 use run::Run;
 use serde_json::{Value, json};
 use settings::Settings;
@@ -27,22 +27,19 @@ use settings::Settings;
 /// What a command lacks; each has an exit code of its own.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Missing {
-    #[error("there is no node in {}: `nym-node run` makes one, --id or --folder name another", .0.display())]
+    #[error("there is no node in {}: create one with `nym-node run`, or select another with --id or --folder", .0.display())]
     Node(PathBuf),
-    #[error(
-        "packets could go nowhere: name the network with --config-env-file or its nym-apis with --nym-api-urls, or say \
-         --local for a test network"
-    )]
+    #[error("no network is configured: pass --config-env-file or --nym-api-urls, or --local for a test network")]
     Network,
     #[error("an exit needs a policy: give --exit-policy FILE, --upstream-exit-policy-url URL or --open-proxy")]
     ExitPolicy,
 }
 
-/// A node of the mixnet.
+/// Run a Nym mixnode, gateway or exit.
 #[derive(Debug, Parser)]
-#[command(name = "nym-node", version, arg_required_else_help = true)]
+#[command(name = "nym-node", version = VERSION, arg_required_else_help = true)]
 pub(crate) struct Cli {
-    /// The network's env file: it names the nym-apis that a new node asks
+    /// Env file with the network's endpoints and contract addresses
     #[arg(short, long, global = true, env = "NYMNODE_CONFIG_ENV_FILE_ARG", value_name = "FILE")]
     config_env_file: Option<PathBuf>,
     /// Kept for scripts; there is no banner
@@ -56,44 +53,44 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Serve until a signal; the first start makes keys and a configuration, and says how to bond the node
+    /// Run the node; the first start creates its keys and configuration and prints the bonding command
     Run(Box<Run>),
-    /// Be only an exit for SOCKS clients, at any gateway: no bond, no open port
+    /// Run a stand-alone exit for SOCKS clients; needs no bond or open port
     NetworkRequester(Box<Alone>),
-    /// Be only an exit for IP packets, at any gateway: no bond, no open port
+    /// Run a stand-alone exit for IP packets; needs no bond or open port
     IpPacketRouter(Box<Alone>),
-    /// What is needed to bond this node
+    /// Print the identity key and the command that bonds this node
     BondingInformation(Instance),
-    /// Keys, roles and the operator's words, as JSON
+    /// Print the node's public keys, modes and description as JSON
     NodeDetails(Instance),
-    /// Sign with the node's identity
+    /// Sign a text or a bonding payload with the node's identity key
     Sign(Sign),
-    /// Check clock, addresses, ports, bond, and whether the network lists this node
+    /// Check versions, clock, addresses, ports, bond, and whether the network lists this node
     Doctor(Instance),
-    /// Tell the monitors that this node will be away from now on, so that it costs no score; twice in seven days
+    /// Start a maintenance window, in which downtime does not lower the score (at most twice in seven days)
     Maintenance {
         #[command(flatten)]
         instance: Instance,
-        /// For how long
+        /// Length of the window in minutes
         #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u8).range(1..=30))]
         minutes: u8,
     },
-    /// The OpenAPI document of the HTTP interface
+    /// Print the OpenAPI document of the HTTP API
     Openapi,
-    /// What this program was built from
+    /// Print the version, commit and packet backend
     BuildInfo,
 }
 
 /// Which node.
 #[derive(Clone, Debug, Args)]
 struct Instance {
-    /// The node's name: its files are in ~/.nym/nym-nodes/NAME
+    /// Node name; its files are in ~/.nym/nym-nodes/NAME
     #[arg(long, env = "NYMNODE_ID", default_value = "default-nym-node", value_name = "NAME")]
     id: String,
-    /// The node's folder, instead of the one that its name gives
+    /// Node folder; overrides --id
     #[arg(long, env = "NYMNODE_FOLDER", value_name = "DIR", conflicts_with = "config_file")]
     folder: Option<PathBuf>,
-    /// Its configuration, `config/config.toml` in its folder
+    /// Path of `config/config.toml` in the node's folder
     #[arg(long, env = "NYMNODE_CONFIG", value_name = "FILE")]
     config_file: Option<PathBuf>,
 }
@@ -120,17 +117,32 @@ impl Cli {
             }
             Command::Openapi => print_document(serde_json::from_str(&nym_node::openapi_json())?),
             Command::BuildInfo => {
-                let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
-                let text = format!("{name} {version}, compatible with release {}", nym_node::COMPATIBLE_RELEASE);
-                output.print(text, &json!({ "binary_name": name, "build_version": version }));
+                let build = json!({
+                    "binary_name": env!("CARGO_PKG_NAME"),
+                    "build_version": env!("CARGO_PKG_VERSION"),
+                    "commit_sha": COMMIT,
+                    "packet_backend": nym_packets::BACKEND,
+                });
+                output.print(format!("{}\npacket backend: {}", own_version(), nym_packets::BACKEND), &build);
             }
         }
         Ok(ExitCode::SUCCESS)
     }
 }
 
+fn own_version() -> String {
+    format!("nym-node {VERSION}, compatible with release {}", nym_node::COMPATIBLE_RELEASE)
+}
+
 impl Instance {
+    /// Every command finds its files through this, so none touches a folder in a newer format.
     fn folder(&self) -> anyhow::Result<PathBuf> {
+        let folder = self.named_folder()?;
+        nym_node::FOLDER_FORMAT.check(&folder.join("data"))?;
+        Ok(folder)
+    }
+
+    fn named_folder(&self) -> anyhow::Result<PathBuf> {
         if let Some(folder) = &self.folder {
             return Ok(std::path::absolute(folder)?);
         }
@@ -139,11 +151,14 @@ impl Instance {
             return match file.parent().and_then(|config| config.parent()) {
                 Some(folder) if file.ends_with("config/config.toml") => Ok(folder.to_owned()),
                 _ => {
-                    bail!("a node's configuration is config/config.toml in its folder: name that folder with --folder")
+                    bail!(
+                        "the configuration must be config/config.toml in the node's folder: pass that folder with \
+                         --folder"
+                    )
                 }
             };
         }
-        let home = std::env::home_dir().context("there is no home folder: name the node's with --folder")?;
+        let home = std::env::home_dir().context("cannot find the home directory: pass --folder")?;
         Ok(home.join(".nym").join("nym-nodes").join(&self.id))
     }
 

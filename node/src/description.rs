@@ -178,5 +178,8 @@ impl Description {
 
 /// The build's own circumstances are not recorded: equal sources give equal programs.
 fn build_information() -> BuildInformation {
-    BuildInformation::new(env!("CARGO_PKG_NAME"), COMPATIBLE_RELEASE)
+    BuildInformation {
+        commit_sha: nym_program::COMMIT.to_owned(),
+        ..BuildInformation::new(env!("CARGO_PKG_NAME"), COMPATIBLE_RELEASE)
+    }
 }

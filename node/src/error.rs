@@ -20,12 +20,12 @@ pub enum NodeError {
         source: std::io::Error,
     },
     /// Nobody could reach it.
-    #[error("a node needs a public IP address that others reach it at")]
+    #[error("a node needs a public IP address")]
     NoPublicIp,
     /// Exits are clients of their node.
     #[error(
-        "exits run in a gateway: give --mode exit-gateway, or run one at somebody else's with `nym-node network-requester` or \
-         `nym-node ip-packet-router`"
+        "exits run in a gateway: pass --mode exit-gateway, or run a stand-alone exit with `nym-node \
+         network-requester` or `nym-node ip-packet-router`"
     )]
     ExitWithoutGateway,
     /// Its authenticator is a client of the node.
@@ -33,14 +33,15 @@ pub enum NodeError {
     VpnWithoutGateway,
     /// Nobody shall serve for nothing by mistake.
     #[error(
-        "the VPN is paid with tickets: name a network that has a quorum with --config-env-file, or give --wireguard-free"
+        "the VPN is paid with tickets: pass a network with an ecash contract in --config-env-file, or pass \
+         --wireguard-free"
     )]
     VpnWithoutTickets,
     /// No way to ask for the network's nodes.
     #[error(transparent)]
     Api(#[from] ClientError),
     /// The file of a gateway's clients.
-    #[error("{path} cannot be used for the gateway's clients: {reason}")]
+    #[error("cannot open the gateway's client database {path}: {reason}")]
     Clients {
         /// The file.
         path: PathBuf,
@@ -51,13 +52,13 @@ pub enum NodeError {
     #[error(transparent)]
     Topology(#[from] nym_topology::TopologyError),
     /// The system gives no thread.
-    #[error("there is no thread for packets that wait: {0}")]
+    #[error("cannot start the packet delay thread: {0}")]
     Thread(std::io::Error),
     /// A key file.
     #[error(transparent)]
     Key(#[from] KeyFileError),
     /// A key file with content that is no packet key.
-    #[error("{path} holds no packet key: {reason}; restore it from a backup, or remove it for a new one")]
+    #[error("{path} is not a valid Sphinx key: {reason}; restore it from a backup, or remove it to generate a new one")]
     PacketKey {
         /// The file.
         path: PathBuf,

@@ -82,13 +82,14 @@ pub(crate) fn link(
     let (keys, address) = derive(identity, name);
     let clients = &data_plane.router().clients;
     if !clients.register(client_of(address), SessionKey::from_bytes(rand::random()), crate::unix_time()) {
-        tracing::error!(name, "an exit gets no messages: the gateway has no room for another client");
+        tracing::error!(name, "an exit cannot receive messages: the gateway has reached its client limit");
     }
     let attachment = clients.attach(client_of(address));
     let inside = Inside { address, data_plane, attachment, delivering: JoinSet::new() };
     let connecting = inside.connect(keys, Exit::client_config(), topology);
-    let client = connecting
-        .map(move |client| client.inspect_err(|error| tracing::error!(name, %error, "an exit has no client")).ok());
+    let client = connecting.map(move |client| {
+        client.inspect_err(|error| tracing::error!(name, %error, "cannot start an exit's mixnet client")).ok()
+    });
     Link::through(client.boxed())
 }
 
@@ -126,7 +127,9 @@ impl GatewayTransceiver for Inside {
     }
 
     async fn send_client_request(&mut self, _: ClientRequest) -> Result<(), nym_sdk::GatewayClientError> {
-        Err(nym_sdk::GatewayClientError::GatewayError("an exit asks nothing of its own node".to_owned()))
+        Err(nym_sdk::GatewayClientError::GatewayError(
+            "an embedded exit cannot send control requests to its gateway".to_owned(),
+        ))
     }
 }
 

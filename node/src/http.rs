@@ -54,10 +54,7 @@ const OLD_ROUTES: [(&str, &str); 5] = [
 
 /// All but the routes.
 #[derive(OpenApi)]
-#[openapi(info(
-    title = "nym-node",
-    description = "A node of a Nym network: who and where it is, what it does and has counted."
-))]
+#[openapi(info(title = "nym-node", description = "Identity, addresses, roles and metrics of a Nym node."))]
 struct Document;
 
 /// What the routes tell.

@@ -57,8 +57,9 @@ impl NodeKeys {
     /// The keys of a folder; those that are missing are made.
     ///
     /// # Errors
-    /// Files that cannot be read or written, and files that hold something else.
+    /// Files that cannot be read or written, files that hold something else, and a folder in a newer format.
     pub fn load_or_create(folder: &Path, rng: &mut (impl RngCore + CryptoRng)) -> Result<Self, NodeError> {
+        crate::FOLDER_FORMAT.check(folder)?;
         fs::create_dir_all(folder).map_err(nym_keyfiles::failed("create", folder))?;
         let (identity_file, link_file) = (folder.join(IDENTITY_FILE), folder.join(LINK_FILE));
         let identity = SigningKey::from_bytes(&*secret(&identity_file, ED25519, rng)?);

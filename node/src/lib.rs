@@ -48,6 +48,10 @@ pub use keys::NodeKeys;
 pub use mixing::loss::Loss;
 pub use node::Node;
 
+/// The format of a node's files, recorded in its `data` folder: settings, keys, replay journals, topology and client database.
+/// An incompatible change to any of them raises it.
+pub const FOLDER_FORMAT: nym_keyfiles::FolderFormat = nym_keyfiles::FolderFormat::new("node", 1);
+
 /// Seconds since the start of 1970 by the machine's clock.
 pub fn unix_time() -> u64 {
     std::time::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_secs())

@@ -44,7 +44,7 @@ impl NetworkListener {
         match follower.rotation().await {
             Ok(rotation) => drop(self.keep_keys(&rotation)?),
             Err(error) if self.packet_keys.all().is_empty() => return Err(error.into()),
-            Err(error) => tracing::warn!(%error, "the packet keys of the last stop serve on"),
+            Err(error) => tracing::warn!(%error, "continuing with the stored Sphinx keys"),
         }
         Ok(async move {
             let next_hops = self.next_hops.clone();
@@ -67,7 +67,9 @@ impl NetworkListener {
         while let Some(agents) = &agents {
             match agents.read().await {
                 Ok(agents) => self.next_hops.replace_agents(&agents),
-                Err(error) => tracing::debug!(%error, "the agents of monitors stay as they were"),
+                Err(error) => {
+                    tracing::debug!(%error, "cannot refresh the network monitor agents; keeping the previous list")
+                }
             }
             tokio::time::sleep(pause).await;
         }
@@ -82,7 +84,7 @@ impl NetworkListener {
         let kept = self.keep_keys(&topology.rotation);
         self.topology.send_replace(Some(topology));
         kept.unwrap_or_else(|error| {
-            tracing::error!(%error, "the packet keys cannot follow the rotation");
+            tracing::error!(%error, "cannot rotate the Sphinx keys");
             false
         })
     }
@@ -99,7 +101,7 @@ impl NetworkListener {
     async fn announce(&self, apis: &[NymApiClient]) {
         let answers = join_all(apis.iter().map(|api| be_asked(api, &self.identity))).await;
         for reason in answers.into_iter().flatten().filter_map(Result::err) {
-            tracing::debug!(reason, "a nym-api does not ask for the new packet keys at once");
+            tracing::debug!(reason, "cannot ask a nym-api to fetch the new Sphinx keys");
         }
     }
 }

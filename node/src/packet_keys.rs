@@ -127,7 +127,7 @@ pub(crate) async fn write_down(keys: Arc<PacketKeys>) {
         let (keys, syncs) = (keys.all(), pauses.is_multiple_of(PAUSES_UNTIL_SYNC));
         let writing = move || keys.iter().try_for_each(|key| key.write_down(syncs));
         if let Ok(Err(error)) = tokio::task::spawn_blocking(writing).await {
-            tracing::warn!(%error, "a restart would forget which packets have come, so that they could come once more");
+            tracing::warn!(%error, "cannot write the replay journal: recent packets could be replayed after a restart");
             tokio::time::sleep(REST).await;
         }
     }
@@ -204,7 +204,7 @@ fn begins_with(path: &Path, start: &str) -> bool {
 impl Drop for PacketKey {
     fn drop(&mut self) {
         if let Err(error) = self.write_down(true) {
-            tracing::warn!(%error, "the last packets that have come are forgotten");
+            tracing::warn!(%error, "cannot flush the replay journal");
         }
     }
 }
@@ -292,6 +292,6 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("x25519_sphinx_primary"), "hello").unwrap();
         let error = PacketKeys::load(folder.path()).unwrap_err().to_string();
-        assert!(error.contains("x25519_sphinx_primary holds no packet key: it is no PEM file"), "{error}");
+        assert!(error.contains("x25519_sphinx_primary is not a valid Sphinx key: it is not a PEM file"), "{error}");
     }
 }

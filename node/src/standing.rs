@@ -98,7 +98,7 @@ impl fmt::Display for Standing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NotBonded { identity } => {
-                write!(f, "not bonded: no node has identity {identity}; nym-node bonding-information says what to do")
+                write!(f, "not bonded: no node has identity {identity}; run `nym-node bonding-information`")
             }
             Self::NotListed { node_id, reason } => {
                 write!(f, "node {node_id} is bonded and not listed")?;
@@ -106,13 +106,14 @@ impl fmt::Display for Standing {
             }
             Self::Listed { node_id, epoch, role: NodeRole::Inactive, stake, richer, nodes } => write!(
                 f,
-                "listed as node {node_id}, without a role in epoch {epoch}: roles are drawn anew for each epoch, by stake \
-                 and performance; it holds {stake} NYM, and {richer} of {nodes} nodes hold more"
+                "listed as node {node_id}, without a role in epoch {epoch}: roles are assigned each epoch, \
+                 weighted by stake and performance; it holds {stake} NYM, and {richer} of {nodes} nodes hold \
+                 more"
             ),
             Self::Listed { node_id, epoch, stake, richer, nodes, .. } => write!(
                 f,
-                "listed as node {node_id}, role in epoch {epoch}: {}; drawn with {stake} NYM, {richer} of {nodes} nodes \
-                 hold more",
+                "listed as node {node_id}, role in epoch {epoch}: {}; selected with {stake} NYM, {richer} of \
+                 {nodes} nodes hold more",
                 self.role()
             ),
         }
@@ -165,7 +166,7 @@ pub(crate) async fn follow(
             }
             Ok(None) => {}
             Err(error) => {
-                tracing::debug!(%error, "nobody says whether this node is listed");
+                tracing::debug!(%error, "cannot check whether this node is listed");
                 apis.rotate_left(1);
             }
         }

@@ -125,7 +125,7 @@ impl Ports {
             () = desk.peers.keep() => {}
             Some(()) = OptionFuture::from(desk.policy.clone().map(Policy::follow)) => {}
         }
-        tracing::error!("a part of the VPN has ended");
+        tracing::error!("a VPN task stopped unexpectedly");
     }
 }
 

@@ -52,11 +52,11 @@ pub enum Dropped {
     TooLong,
     #[error("the source of a packet must be an address that this client was given")]
     Spoofed,
-    #[error("the exit policy closes {0}")]
+    #[error("the exit policy rejects {0}")]
     Closed(SocketAddr, Refusal),
-    #[error("this client has as many flows as it may: close some")]
+    #[error("this client has reached its flow limit: close some")]
     TooMany,
-    #[error("this client begins flows too fast")]
+    #[error("this client opens flows too fast")]
     TooFast,
     #[error("the exit's machine cannot send this packet")]
     Unsendable,

@@ -124,7 +124,7 @@ impl Policy {
                 }
                 Err(error) => {
                     let rules = self.rules.read().0.rules.len();
-                    tracing::warn!(from = self.upstream(), %error, "the exit policy cannot be read; {rules} rules stay");
+                    tracing::warn!(from = self.upstream(), %error, "cannot fetch the exit policy; keeping the current {rules} rules");
                     RETRY
                 }
             };

@@ -13,47 +13,46 @@ use super::vpn::VpnArguments;
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// What it does with packets; may be given more than once [default: auto]
+    /// Node mode; may be repeated [default: auto]
     #[arg(long, visible_alias = "modes", env = "NYMNODE_MODE", value_enum, value_delimiter = ',')]
     mode: Vec<ModeName>,
-    /// The addresses that others reach it at, the one for packets first [default: this machine's, if it is a public one]
+    /// Public IP addresses; mixnet traffic uses the first [default: this machine's address, if public]
     #[arg(long, env = "NYMNODE_PUBLIC_IPS", value_delimiter = ',', value_name = "IP,…")]
     public_ips: Vec<IpAddr>,
-    /// Its name, for clients that want one
+    /// DNS name to announce to clients
     #[arg(long, env = "NYMNODE_HOSTNAME")]
     hostname: Option<String>,
-    /// Where it stands: two letters, for instance PL
+    /// Two-letter country code, for example PL
     #[arg(long, env = "NYMNODE_LOCATION", value_name = "COUNTRY")]
     location: Option<String>,
     /// Agree to the network's terms for operators
     #[arg(long, env = "NYMNODE_ACCEPT_OPERATOR_TERMS")]
     accept_operator_terms_and_conditions: bool,
-    /// Where to read which nodes there are [default: those of the network's env file]
+    /// nym-api endpoints that serve the node directory [default: from the env file]
     #[arg(long, env = "NYMNODE_NYM_APIS", value_delimiter = ',', value_name = "URL,…")]
     nym_api_urls: Vec<Url>,
-    /// Endpoints of the chain, which says which nodes there are; two have to agree [default: those of the network's env file]
+    /// Chain RPC endpoints for verifying the node list; two must agree if several are given [default: from the env file]
     #[arg(long, env = "NYMNODE_NYXD", value_delimiter = ',', value_name = "URL,…")]
     nyxd_urls: Vec<Url>,
-    /// It belongs to a test network: packets may go to any address that is not of the public internet
+    /// Test network mode: allow forwarding packets to any private or loopback address
     #[arg(long, env = "NYMNODE_LOCAL")]
     local: bool,
-    /// For packets of other nodes [default: [::]:1789]
+    /// Listen address for mixnet packets [default: [::]:1789]
     #[arg(long, env = "NYMNODE_MIXNET_BIND_ADDRESS", value_name = "IP:PORT")]
     mixnet_bind_address: Option<SocketAddr>,
-    /// The port for packets that others use, where a router maps it
+    /// Mixnet port to announce, if NAT changes it
     #[arg(long, env = "NYMNODE_MIXNET_ANNOUNCE_PORT", value_name = "PORT")]
     mixnet_announce_port: Option<u16>,
-    /// Neither encrypt links to other nodes nor let them: packets travel as they are
+    /// Disable Noise encryption on links between this node and others
     #[arg(long, env = "NYMNODE_UNSAFE_DISABLE_NOISE")]
     unsafe_disable_noise: bool,
-    /// How many packets the node sends to itself through others, so that its links are never silent and losses are noticed
-    /// [default: 60]
+    /// Loop packets per minute that the node sends to itself, as cover traffic and to detect loss [default: 60]
     #[arg(long, env = "NYMNODE_LOOPS_PER_MINUTE", value_name = "N")]
     loops_per_minute: Option<u32>,
-    /// For the node's description [default: [::]:8080]
+    /// Listen address for the HTTP API [default: [::]:8080]
     #[arg(long, env = "NYMNODE_HTTP_BIND_ADDRESS", value_name = "IP:PORT")]
     http_bind_address: Option<SocketAddr>,
-    /// Who has it may read the metrics. Others on this machine can see arguments: prefer the variable, or the file
+    /// Bearer token for Prometheus metrics. Prefer the variable or config.toml: other users can see arguments
     #[arg(
         long,
         alias = "http-bearer-token",
@@ -62,29 +61,29 @@ pub(super) struct Arguments {
         value_name = "TOKEN"
     )]
     http_access_token: Option<Secret>,
-    /// Whether everybody may know the machine's system
+    /// Publish the operating system and kernel version in the HTTP API
     #[arg(long, env = "NYMNODE_HTTP_EXPOSE_SYSTEM_INFO", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     expose_system_info: Option<bool>,
-    /// Whether everybody may know its processors and memory
+    /// Publish CPU and memory details in the HTTP API
     #[arg(long, env = "NYMNODE_HTTP_EXPOSE_SYSTEM_HARDWARE", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     expose_system_hardware: Option<bool>,
-    /// Whether everybody may know what its processors have for cryptography
+    /// Publish the CPU's cryptographic features in the HTTP API
     #[arg(long, env = "NYMNODE_HTTP_EXPOSE_CRYPTO_HARDWARE", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     expose_crypto_hardware: Option<bool>,
-    /// Whether clients have to pay with tickets. Otherwise they get bandwidth for nothing as well
+    /// Require clients to pay with tickets; otherwise they can also claim free bandwidth
     #[arg(long, env = "NYMNODE_ENFORCE_ZK_NYMS", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     enforce_zk_nyms: Option<bool>,
-    /// The words of the account that is paid for tickets [default: a new one]. Others on this machine can see arguments: prefer
-    /// the variable, or the file data/cosmos_mnemonic
-    #[arg(long, env = "NYMNODE_MNEMONIC", hide_env_values = true, value_name = "WORDS")]
+    /// BIP-39 mnemonic of the account that receives ticket payouts [default: generated]. Prefer the variable or the file
+    /// data/cosmos_mnemonic: other users can see arguments
+    #[arg(long, env = "NYMNODE_MNEMONIC", hide_env_values = true, value_name = "MNEMONIC")]
     pub(super) mnemonic: Option<Secret>,
-    /// For clients' websockets [default: [::]:9000]
+    /// Listen address for client WebSocket connections [default: [::]:9000]
     #[arg(long, env = "NYMNODE_ENTRY_BIND_ADDRESS", value_name = "IP:PORT")]
     entry_bind_address: Option<SocketAddr>,
-    /// The port for clients that they use, where a router maps it
+    /// WebSocket port to announce, if NAT changes it
     #[arg(long, env = "NYMNODE_ENTRY_ANNOUNCE_WS_PORT", value_name = "PORT")]
     announce_ws_port: Option<u16>,
-    /// The port for clients that come with TLS, where a proxy offers it
+    /// Secure WebSocket port to announce, if a reverse proxy provides TLS
     #[arg(long, env = "NYMNODE_ENTRY_ANNOUNCE_WSS_PORT", value_name = "PORT")]
     announce_wss_port: Option<u16>,
     /// The exits that run in this gateway [default: both with --mode exit-gateway, else none]
@@ -98,15 +97,15 @@ pub(super) struct Arguments {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum ModeName {
-    /// Takes a layer off packets and sends them on
+    /// Mix and forward packets
     #[value(alias = "mix")]
     Mixnode,
-    /// Has clients
+    /// Accept client connections
     #[value(alias = "entry", alias = "gateway")]
     EntryGateway,
-    /// Both: the network says in each epoch what it is used for
+    /// Mixnode and entry gateway; the network assigns the role each epoch
     Auto,
-    /// A gateway that also reaches the internet for anybody, as far as its policy allows
+    /// Entry gateway that also forwards traffic to the internet, subject to its exit policy
     #[value(alias = "exit")]
     ExitGateway,
     /// Refused with advice: directories list only the exits of gateways

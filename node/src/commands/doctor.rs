@@ -1,16 +1,19 @@
 //! `nym-node doctor`: why a node is not listed, or has no role.
 
+use std::cmp::Ordering;
 use std::net::{IpAddr, SocketAddr};
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
+use cosmwasm_std::{Coin, Decimal};
 use ed25519_dalek::SigningKey;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, PortPurpose};
+use nym_mixnet_contract::constants::CONTRACT_VERSION;
 use nym_node::standing::{Standing, be_asked};
 use nym_node::{COMPATIBLE_RELEASE, unix_time};
-use nym_program::{Exit, Format};
+use nym_program::{COMMIT, Exit, Format};
 use nym_topology::ChainSource;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{Config, QueryClient};
@@ -19,10 +22,10 @@ use serde_json::{Value, json};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
-use super::Instance;
 use super::identity::{data, identity};
 use super::run::{NO_TERMS, is_public};
 use super::settings::{Settings, USUAL_HTTP_PORT};
+use super::{Instance, own_version};
 
 /// Nodes' requests are refused when clocks differ by more.
 const CLOCK_TOLERANCE: i64 = 30;
@@ -69,7 +72,16 @@ pub(super) async fn check_up(instance: &Instance, output: Format) -> anyhow::Res
     let name = bs58::encode(key.verifying_key()).into_string();
     let mut checks = Checks { output, ..Checks::default() };
     if let Err(error) = check_version(&settings, &mut checks).await {
-        checks.doubtful("version", format!("{}; the network's is not known: {error}", own_version()));
+        checks.doubtful(
+            "version",
+            format!("{}; cannot read the version that the network expects: {error}", own_version()),
+        );
+    }
+    if let Ok(contract) = contract(&settings) {
+        match contract.contract_version().await {
+            Ok(deployed) => report_contract(&deployed.version, &mut checks),
+            Err(error) => checks.doubtful("contract", format!("cannot read the mixnet contract's version: {error}")),
+        }
     }
     check_addresses(&settings, &mut checks).await;
     let mut is_answered = false;
@@ -84,9 +96,11 @@ pub(super) async fn check_up(instance: &Instance, output: Format) -> anyhow::Res
         }
         is_answered = true;
         match be_asked(&api, &key).await {
-            Some(Ok(())) => checks.good("reachable", format!("{url} has just asked this node for its description")),
-            Some(Err(reason)) => checks.bad("reachable", format!("{url} could not ask this node: {reason}")),
-            None => checks.good("reachable", format!("{url} asked this node less than a minute ago")),
+            Some(Ok(())) => checks.good("reachable", format!("{url} fetched this node's description")),
+            Some(Err(reason)) => {
+                checks.bad("reachable", format!("{url} cannot fetch this node's description: {reason}"))
+            }
+            None => checks.good("reachable", format!("{url} queried this node less than a minute ago")),
         }
         if let Some(node_id) = check_bond(&api, &settings, &name, &mut checks).await {
             if let Err(error) = check_stake(&settings, node_id, &mut checks).await {
@@ -103,17 +117,19 @@ pub(super) async fn check_up(instance: &Instance, output: Format) -> anyhow::Res
         break;
     }
     if let Err(error) = check_ports_from_outside(&settings, &key, &mut checks).await {
-        checks.doubtful("ports", format!("not tried from outside: {error}"));
+        checks.doubtful("ports", format!("not tested from outside: {error}"));
         check_ports_from_here(&settings, &mut checks).await;
     }
     if settings.wireguard.enabled {
         check_vpn(&settings, &mut checks).await;
     }
     if !is_answered {
-        checks.bad("nym-api", "none answers, so nobody says whether this node is listed: see mixnet.nym_api_urls");
+        checks.bad("nym-api", "no nym-api answers, so this node's listing is unknown: check mixnet.nym_api_urls");
     }
     if output == Format::Json {
-        output.print("", &json!({ "ok": !checks.failed, "checks": checks.found }));
+        let version = env!("CARGO_PKG_VERSION");
+        output
+            .print("", &json!({ "ok": !checks.failed, "checks": checks.found, "version": version, "commit": COMMIT }));
     }
     Ok(if checks.failed { Exit::Other.into() } else { ExitCode::SUCCESS })
 }
@@ -131,10 +147,6 @@ async fn check_score(api: &NymApiClient, settings: &Settings, node_id: u32, chec
     }
 }
 
-fn own_version() -> String {
-    format!("nym-node {}, compatible with release {COMPATIBLE_RELEASE}", env!("CARGO_PKG_VERSION"))
-}
-
 /// The mixnet contract, at the first endpoint of the chain.
 fn contract(settings: &Settings) -> anyhow::Result<Mixnet> {
     let named = settings.mixnet.nyxd_urls.first().zip(settings.mixnet.mixnet_contract_address.as_ref());
@@ -144,25 +156,43 @@ fn contract(settings: &Settings) -> anyhow::Result<Mixnet> {
 }
 
 async fn check_version(settings: &Settings, checks: &mut Checks) -> anyhow::Result<()> {
-    let current = contract(settings)?.current_node_version().await?.context("the contract names none")?;
+    let current =
+        contract(settings)?.current_node_version().await?.context("the mixnet contract has no node version")?;
     let current = Version::parse(&current.version_information.semver)?;
     let found = format!("{}; the network asks for {current}", own_version());
     if Version::parse(COMPATIBLE_RELEASE)? < current {
-        checks.doubtful("version", format!("{found}: update, for a node that is behind loses score"));
+        checks.doubtful("version", format!("{found}: upgrade, because an outdated node loses score"));
     } else {
         checks.good("version", found);
     }
     Ok(())
 }
 
+/// Never a failure: a node's operator cannot migrate the contract.
+fn report_contract(deployed: &str, checks: &mut Checks) {
+    let current = Version::parse(CONTRACT_VERSION).expect("cargo accepts only semantic versions");
+    let problem = match Version::parse(deployed).map(|deployed| deployed.cmp(&current)) {
+        Ok(Ordering::Equal) => return checks.good("contract", format!("mixnet contract {deployed} is current")),
+        Ok(Ordering::Less) => {
+            format!("is older than this release's {current}: its admin needs to migrate it (docs/upgrade.md)")
+        }
+        Ok(Ordering::Greater) => format!("is newer than this release's {current}: upgrade nym-node"),
+        Err(error) => format!("has an invalid version: {error}"),
+    };
+    checks.doubtful("contract", format!("mixnet contract {} {problem}", deployed.escape_debug()));
+}
+
 async fn check_stake(settings: &Settings, node_id: u32, checks: &mut Checks) -> anyhow::Result<()> {
     let saturation = contract(settings)?.stake_saturation(node_id).await?.uncapped_saturation;
-    let percent = 100.0 * saturation.context("the node has just left")?.to_string().parse::<f64>()?;
+    let percent = 100.0 * saturation.context("the node is no longer bonded")?.to_string().parse::<f64>()?;
     let found = format!("{percent:.2} % of the saturation point");
     if percent < 1.0 {
-        checks.doubtful("stake", format!("{found}: roles are drawn by stake, so pledge more or find delegators"));
+        checks.doubtful(
+            "stake",
+            format!("{found}: role selection is weighted by stake, so pledge more or find delegators"),
+        );
     } else if percent > 100.0 {
-        checks.doubtful("stake", format!("{found}: what is beyond it earns nothing"));
+        checks.doubtful("stake", format!("{found}: stake above that point earns nothing"));
     } else {
         checks.good("stake", found);
     }
@@ -173,10 +203,10 @@ fn check_clock(url: &str, theirs: Option<i64>, checks: &mut Checks) {
     let ours = unix_time().cast_signed();
     match theirs.map(|theirs| ours - theirs) {
         Some(ahead) if ahead.abs() > CLOCK_TOLERANCE => {
-            checks.bad("clock", format!("{} s away from that of {url}: set up time synchronisation", ahead.abs()));
+            checks.bad("clock", format!("differs from {url} by {} s: set up time synchronisation", ahead.abs()));
         }
-        Some(ahead) => checks.good("clock", format!("within {} s of that of {url}", ahead.abs())),
-        None => checks.doubtful("clock", format!("{url} does not say what time it is")),
+        Some(ahead) => checks.good("clock", format!("within {} s of {url}", ahead.abs())),
+        None => checks.doubtful("clock", format!("{url} does not report its time")),
     }
 }
 
@@ -184,12 +214,10 @@ async fn check_addresses(settings: &Settings, checks: &mut Checks) {
     let ips = &settings.host.public_ips;
     let list = ips.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
     match ips.iter().find(|ip| !is_public(**ip)) {
-        None if ips.is_empty() => checks.bad("addresses", "there is none: set host.public_ips"),
+        None if ips.is_empty() => checks.bad("addresses", "no public IP address: set host.public_ips"),
         None => checks.good("addresses", &list),
         Some(_) if settings.debug.testnet => checks.good("addresses", format!("{list}, for a test network")),
-        Some(ip) => {
-            checks.bad("addresses", format!("{ip} is no address of the public internet: correct host.public_ips"))
-        }
+        Some(ip) => checks.bad("addresses", format!("{ip} is not a public IP address: correct host.public_ips")),
     }
     let Some(name) = &settings.host.hostname else { return };
     let found: Vec<IpAddr> = match lookup_host((name.as_str(), 0)).await {
@@ -197,15 +225,18 @@ async fn check_addresses(settings: &Settings, checks: &mut Checks) {
         Err(error) => return checks.bad("hostname", format!("{name} has no address: {error}")),
     };
     if found.iter().any(|ip| ips.contains(ip)) {
-        checks.good("hostname", format!("{name} is this node"));
+        checks.good("hostname", format!("{name} resolves to this node"));
     } else {
-        checks.bad("hostname", format!("{name} is {found:?}, and this node at {list}: correct the name's DNS entry"));
+        checks.bad(
+            "hostname",
+            format!("{name} resolves to {found:?}, but this node is at {list}: correct the DNS record"),
+        );
     }
 }
 
 /// Through the first nym-api that does it; published ones do not.
 async fn check_ports_from_outside(settings: &Settings, key: &SigningKey, checks: &mut Checks) -> anyhow::Result<()> {
-    let mut refusal = anyhow::anyhow!("no nym-api is named");
+    let mut refusal = anyhow::anyhow!("no nym-api is configured");
     for url in &settings.mixnet.nym_api_urls {
         let request = PortCheckRequest::sign(key, unix_time().cast_signed());
         match NymApiClient::new(url.clone())?.check_ports(&request).await {
@@ -225,8 +256,9 @@ fn report_port(url: &str, CheckedPort { purpose, address, failure }: CheckedPort
         PortPurpose::Clients => "clients",
     };
     let Some(failure) = failure else { return checks.good(name, format!("{url} reaches {address}")) };
-    let found =
-        format!("{url} does not reach {address}: {failure}; open it in firewall and router, and ask again in 30 s");
+    let found = format!(
+        "{url} does not reach {address}: {failure}; open the port in the firewall and router, and retry in 30 s"
+    );
     if address.is_ipv6() {
         checks.doubtful(name, format!("{found} (or the nym-api has no IPv6)"));
     } else {
@@ -237,10 +269,10 @@ fn report_port(url: &str, CheckedPort { purpose, address, failure }: CheckedPort
 async fn check_vpn(settings: &Settings, checks: &mut Checks) {
     let Settings { wireguard, lp, host, modes, .. } = settings;
     let role = if modes.exit { "entry and exit" } else { "entry" };
-    let price = if wireguard.free { "nothing" } else { "tickets" };
+    let price = if wireguard.free { "free" } else { "paid with tickets" };
     let port = announced(wireguard.announced_tunnel_port, wireguard.bind_address);
     // WireGuard answers no stranger.
-    let found = format!("{role}, for {price}; UDP port {port} cannot be tried, so see that firewalls let it through");
+    let found = format!("{role}, {price}; UDP port {port} cannot be tested, so check that the firewall allows it");
     match (settings.vpn(), &host.location) {
         (Err(error), _) => checks.bad("vpn", error),
         (Ok(_), None) => checks.doubtful("vpn", format!("{found}. Clients choose by country: set host.location")),
@@ -270,13 +302,17 @@ async fn try_from_here(settings: &Settings, ports: Vec<(&'static str, u16)>, che
             Ok(Ok(_)) => checks.good(
                 what,
                 format!(
-                    "{address} answers this machine; nobody tried it from outside, so see that firewalls let it through"
+                    "{address} is reachable from this machine; not tested from outside, so check that the \
+                     firewall allows it"
                 ),
             ),
             Ok(Err(error)) => {
-                checks.bad(what, format!("{address} does not answer this machine: {error}; does the node run?"))
+                checks.bad(what, format!("{address} is not reachable from this machine: {error}; is the node running?"))
             }
-            Err(_) => checks.doubtful(what, format!("{address} does not answer this machine, as behind some routers")),
+            Err(_) => checks.doubtful(
+                what,
+                format!("connecting to {address} from this machine timed out, which is normal behind some NAT routers"),
+            ),
         }
     }
 }
@@ -287,7 +323,7 @@ async fn check_bond(api: &NymApiClient, settings: &Settings, identity: &str, che
     let Some(bond) =
         nodes.into_iter().map(|node| node.bond_information).find(|bond| bond.node.identity_key == identity)
     else {
-        checks.bad("bond", format!("no node has identity {identity}: nym-node bonding-information says what to do"));
+        checks.bad("bond", format!("no node has identity {identity}: run `nym-node bonding-information`"));
         return None;
     };
     let port = bond.node.custom_http_port.unwrap_or(USUAL_HTTP_PORT);
@@ -297,17 +333,61 @@ async fn check_bond(api: &NymApiClient, settings: &Settings, identity: &str, che
         || host.parse().is_ok_and(|ip: IpAddr| settings.host.public_ips.contains(&ip));
     let node_id = bond.node_id;
     if is_own && port == own {
-        checks
-            .good("bond", format!("node {node_id} at {host}:{port}, with {} of {}", bond.original_pledge, bond.owner));
+        checks.good(
+            "bond",
+            format!(
+                "node {node_id} at {host}:{port}, with {} pledged by {}",
+                in_nym(&bond.original_pledge),
+                bond.owner
+            ),
+        );
     } else {
         checks.doubtful(
             "bond",
             format!(
-                "node {node_id} is bonded at {host}:{port}, and this one describes itself at port {own} of {}: if others do not \
-                 reach it there, correct it with `nym-cli mixnet operators nymnode settings update-config`",
+                "node {node_id} is bonded at {host}:{port}, but its HTTP API is on port {own} of {}: if the \
+                 bonded address does not reach it, correct the bond with `nym-cli mixnet operators nymnode \
+                 settings update-config`",
                 settings.bonded_host().unwrap_or_default()
             ),
         );
     }
     Some(node_id)
+}
+
+/// Other denominations stay in base units, because the node's settings do not have their exponent.
+fn in_nym(coin: &Coin) -> String {
+    match Decimal::from_atomics(coin.amount, 6) {
+        Ok(amount) if coin.denom == "unym" => format!("{amount} nym"),
+        _ => coin.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cosmwasm_std::coin;
+
+    use super::*;
+
+    #[test]
+    fn pledges_are_shown_in_nym() {
+        let shown =
+            [coin(500_000_000_000, "unym"), coin(1_500_001, "unym"), coin(7, "stake")].map(|coin| in_nym(&coin));
+        assert_eq!(shown, ["500000 nym", "1.500001 nym", "7stake"]);
+    }
+
+    #[test]
+    fn the_released_contract_needs_migrating() {
+        for (deployed, result, advice) in [
+            ("1.5.1", "doubtful", "needs to migrate"),
+            (CONTRACT_VERSION, "good", "is current"),
+            ("99.0.0", "doubtful", "upgrade nym-node"),
+            ("latest", "doubtful", "invalid version"),
+        ] {
+            let mut checks = Checks { output: Format::Json, ..Checks::default() };
+            report_contract(deployed, &mut checks);
+            let check = &checks.found[0];
+            assert!(check["result"] == result && check["detail"].to_string().contains(advice), "{check}");
+        }
+    }
 }

@@ -59,25 +59,25 @@ pub(super) enum Kind {
 
 #[derive(Debug, Args)]
 pub(super) struct ExitArguments {
-    /// Where exits may connect to: lines like `ExitPolicy accept *:443`. A private network opens only to a line that names it
+    /// Exit policy file, with lines like `ExitPolicy accept *:443`. Private networks need an explicit rule
     #[arg(long, env = "NYMNODE_EXIT_POLICY", value_name = "FILE")]
     exit_policy: Option<PathBuf>,
-    /// Exits connect to every public address and port
+    /// Allow exits to connect to any public address and port
     #[arg(long, env = "NYMNODE_OPEN_PROXY", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     open_proxy: Option<bool>,
-    /// Where exits read their policy every hour [default: EXIT_POLICY of the network's env file]
+    /// URL of the exit policy, fetched hourly [default: EXIT_POLICY from the env file]
     #[arg(long, env = "NYMNODE_UPSTREAM_EXIT_POLICY_URL", value_name = "URL")]
     upstream_exit_policy_url: Option<Url>,
-    /// The network requester treats this machine and private networks like any other destination
+    /// Let the network requester reach this machine and private networks
     #[arg(long, env = "NYMNODE_NR_ALLOW_LOCAL_IPS", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     nr_allow_local_ips: Option<bool>,
-    /// The same for the IP packet router
+    /// Let the IP packet router reach this machine and private networks
     #[arg(long, env = "NYMNODE_IPR_ALLOW_LOCAL_IPS", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     ipr_allow_local_ips: Option<bool>,
-    /// The network requester serves no client that names a return address, as published ones do by default
+    /// Make the network requester reject clients that reveal their address, which upstream clients do by default
     #[arg(long, env = "NYMNODE_NR_ANONYMOUS_ONLY", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     nr_anonymous_only: Option<bool>,
-    /// A TUN device that was made for the IP packet router [default: a network stack of its own, which needs no rights]
+    /// Existing TUN device for the IP packet router [default: a userspace network stack, which needs no privileges]
     #[arg(long, env = "NYMNODE_EXIT_TUN", value_name = "DEVICE")]
     exit_tun: Option<String>,
 }
@@ -89,16 +89,16 @@ pub(super) struct Alone {
     instance: Instance,
     #[command(flatten)]
     arguments: ExitArguments,
-    /// Its gateway, which is a part of its address [default: that of the last run, or any]
+    /// Gateway to connect to; it is part of the exit's address [default: the previous one, or any]
     #[arg(long, value_name = "IDENTITY")]
     gateway: Option<String>,
     /// Pay the gateway with the tickets in credentials_database.db of the exit's folder
     #[arg(long)]
     enabled_credentials_mode: bool,
-    /// This machine's public addresses beside those that it connects from: all are closed like private ones
+    /// Additional public IP addresses of this machine, which the exit blocks like private ones
     #[arg(long, env = "NYMNODE_PUBLIC_IPS", value_delimiter = ',', value_name = "IP,…")]
     public_ips: Vec<IpAddr>,
-    /// End when standard input does, as with a process that started this one
+    /// Exit when standard input is closed
     #[arg(long)]
     until_stdin_ends: bool,
 }
@@ -131,7 +131,7 @@ impl Alone {
             () = end_of_stdin(), if self.until_stdin_ends => {}
             served = exit.serve(client) => {
                 served.context("the exit has failed")?;
-                bail!("the exit's gateway has stayed away: start it again, or name another with --gateway");
+                bail!("lost the connection to the gateway: restart the exit, or choose another gateway with --gateway");
             }
         }
         let counted = counters.all();
@@ -188,7 +188,7 @@ impl Providers {
         if files.is_some_and(|files| service.keep_within(files)) {
             tracing::warn!(
                 files,
-                "the {} takes fewer connections for want of files: `ulimit -n 65536`",
+                "the open file limit restricts the {} to fewer connections: raise it with `ulimit -n 65536`",
                 service.name()
             );
         }
@@ -207,9 +207,9 @@ impl Providers {
                 std::fs::read_to_string(path).map_err(nym_keyfiles::failed("read", path))?.parse::<ExitPolicy>();
             let rules =
                 rules.map_err(|error| SettingsError::Syntax { path: path.clone(), reason: error.to_string() })?;
-            tracing::info!("the {name} has the exit policy of {}", path.display());
+            tracing::info!("the {name} uses the exit policy from {}", path.display());
             if self.open_proxy {
-                tracing::warn!("--open-proxy has no effect beside a policy file: leave one of them out");
+                tracing::warn!("--open-proxy is ignored when a policy file is set: remove one of them");
             }
             warn_of_mistakes(&rules);
             return Ok(Policy::new(rules));
@@ -221,7 +221,7 @@ impl Providers {
             }
             Some(url) => {
                 let policy = Policy::from_upstream(url.clone());
-                tracing::info!("the {name} has the exit policy of {}", policy.upstream());
+                tracing::info!("the {name} uses the exit policy from {}", policy.upstream());
                 Ok(policy)
             }
             None => bail!(super::Missing::ExitPolicy),
@@ -243,6 +243,6 @@ fn warn_of_mistakes(policy: &ExitPolicy) {
     }
     let decisive = policy.rules.iter().find(|rule| rule.accepts() || rule.matches_everything());
     if decisive.is_none_or(|rule| !rule.accepts()) {
-        tracing::warn!("the exit policy opens nothing: begin it with a rule like `ExitPolicy accept *:443`");
+        tracing::warn!("the exit policy accepts nothing: start it with a rule like `ExitPolicy accept *:443`");
     }
 }

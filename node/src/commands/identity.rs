@@ -21,7 +21,7 @@ const PLEDGE: &str = "100nym";
 pub(super) struct Sign {
     #[command(flatten)]
     instance: Instance,
-    /// A text, to show somebody that the node is yours
+    /// Text to sign, for example to prove that you operate the node
     #[arg(long)]
     text: Option<String>,
     /// The payload of `nym-cli mixnet operators nymnode create-node-bonding-sign-payload`
@@ -36,16 +36,19 @@ impl Sign {
         let (message, bytes) = match (self.text, self.contract_msg) {
             // The node's description is such a document: whoever gets a signature of one speaks for the node.
             (Some(text), _) if is_document(text.as_bytes()) => {
-                bail!("this text is a document that may bind the node: only --contract-msg signs documents")
+                bail!(
+                    "refusing to sign a JSON object, which could be used to impersonate the node: use \
+                     --contract-msg for a bonding payload"
+                )
             }
             (Some(text), _) => (text.clone(), text.into_bytes()),
             (None, message) => {
                 let message = message.unwrap_or_default().trim().to_owned();
                 let bytes = bs58::decode(&message).into_vec().context("the message is not base58")?;
-                let document: Value = serde_json::from_slice(&bytes).context("the message holds no JSON document")?;
+                let document: Value = serde_json::from_slice(&bytes).context("the message is not JSON")?;
                 let kind = document["message_type"].as_str().unwrap_or_default();
                 if !kind.ends_with("-bonding") {
-                    bail!("the message is no document about bonding a node, so the node does not sign it");
+                    bail!("the message is not a bonding payload, so the node does not sign it");
                 }
                 (message, bytes)
             }
@@ -81,8 +84,8 @@ pub(super) fn bonding_command(settings: &Settings, data: &Path, env_file: Option
         port => format!(" --http-api-port {port}"),
     };
     Ok(format!(
-        "its identity is {identity}\nto bond it, with the account that shall own it:\n\n  nym-cli {network}mixnet operators nymnode \
-         bond --host {host}{port} --private-key {} --amount {PLEDGE}\n",
+        "its identity is {identity}\nto bond it, run this with the owner's account:\n\n  nym-cli \
+         {network}mixnet operators nymnode bond --host {host}{port} --private-key {} --amount {PLEDGE}\n",
         quoted(&key)
     ))
 }

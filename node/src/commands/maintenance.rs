@@ -22,11 +22,10 @@ pub(super) async fn announce(
     output: Format,
 ) -> anyhow::Result<()> {
     let key = identity(&data(instance)?)?;
-    let network =
-        Network::read_env_file(env_file.context("the chain tells who measures: name it with --config-env-file")?)?;
+    let network = Network::read_env_file(env_file.context("pass --config-env-file to find the network's monitors")?)?;
     let dkg = QuorumContracts::of(&network, QueryClient::connect(Config::from_network(&network)?)?)?.dkg;
     let generation = KeyGeneration::in_service(&dkg).await?;
-    let members = generation.context("this network has no quorum yet, so nobody measures")?.signers;
+    let members = generation.context("this network has no quorum yet, so nodes are not monitored")?.signers;
 
     let maintenance = Maintenance { maintenance_of: key.verifying_key().to_bytes(), from: machine_time(), minutes };
     let signed = SignedMessage::sign(maintenance, &key);
@@ -34,8 +33,11 @@ pub(super) async fn announce(
     let answers = join_all(members.iter().map(|member| tell(member.api.clone()))).await;
     answers.iter().filter_map(|answer| answer.as_ref().err()).for_each(|error| tracing::warn!("{error}"));
     let (granted, all) = (answers.iter().flatten().count(), members.len());
-    ensure!(2 * granted >= all, "only {granted} of {all} members grant maintenance: being away now may cost score");
-    let text = format!("{granted} of {all} members do not measure this node for {minutes} minutes from now");
+    ensure!(
+        2 * granted >= all,
+        "only {granted} of {all} members accepted the maintenance window: downtime may lower the node's score"
+    );
+    let text = format!("{granted} of {all} members will not measure this node for the next {minutes} minutes");
     output.print(text, &json!({ "granted": granted, "members": all, "minutes": minutes }));
     Ok(())
 }

@@ -34,7 +34,8 @@ pub(super) fn tickets(
         Some(network) if settings.modes.entry => network,
         None if settings.modes.entry && enforce_zk_nyms => {
             bail!(
-                "tickets are paid by the quorum: name a network that has one with --config-env-file, or leave out --enforce-zk-nyms"
+                "tickets need a network with an ecash contract: pass one with --config-env-file, or remove \
+                 --enforce-zk-nyms"
             )
         }
         _ => return Ok(None),
@@ -45,8 +46,8 @@ pub(super) fn tickets(
     }
     let chain = QueryClient::connect(chain)?;
     let account = AccountKey::from_mnemonic(&words(data)?, 0, chain.prefix())
-        .with_context(|| format!("{} names no account", data.join(MNEMONIC_FILE).display()))?;
-    tracing::info!(account = %account.address(), "tickets are paid to this account; it needs some coins for fees");
+        .with_context(|| format!("{} does not hold a valid mnemonic", data.join(MNEMONIC_FILE).display()))?;
+    tracing::info!(account = %account.address(), "ticket payouts go to this account; fund it for transaction fees");
     let debug = settings.debug;
     if !debug.testnet && (debug.chain_time || debug.accept_payments_without_coin_index_proof) {
         bail!("debug.chain_time and debug.accept_payments_without_coin_index_proof are for test networks: remove them");
@@ -66,7 +67,7 @@ fn keep(words: &str, file: &Path) -> anyhow::Result<()> {
         Some(known) if known.trim_ascii() == words.as_bytes() => Ok(()),
         Some(_) => bail!("{} has another account than --mnemonic: move the file to a safe place first", file.display()),
         None => {
-            AccountKey::from_mnemonic(words, 0, "n").context("--mnemonic names no account")?;
+            AccountKey::from_mnemonic(words, 0, "n").context("--mnemonic is not a valid mnemonic")?;
             Ok(write_private(file, words.as_bytes())?)
         }
     }
@@ -76,7 +77,7 @@ fn keep(words: &str, file: &Path) -> anyhow::Result<()> {
 fn words(data: &Path) -> anyhow::Result<Zeroizing<String>> {
     let file = data.join(MNEMONIC_FILE);
     if let Some(words) = read(&file)? {
-        let words = std::str::from_utf8(&words).with_context(|| format!("{} is no text", file.display()))?;
+        let words = std::str::from_utf8(&words).with_context(|| format!("{} is not UTF-8 text", file.display()))?;
         return Ok(Zeroizing::new(words.trim().to_owned()));
     }
     let mut entropy = Zeroizing::new([0; 32]);
@@ -93,6 +94,15 @@ mod tests {
     use nym_network::NymContracts;
 
     use super::*;
+
+    #[test]
+    fn a_released_gateway_keeps_its_payout_account() {
+        let folder = tempfile::tempdir().unwrap();
+        let released = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/96829f30/node/data/cosmos_mnemonic");
+        std::fs::copy(released, folder.path().join("cosmos_mnemonic")).unwrap();
+        let account = AccountKey::from_mnemonic(&words(folder.path()).unwrap(), 0, "n").unwrap();
+        assert_eq!(account.address().to_string(), "n1s9wg6u5swwyejfxwac3c6gg025m3ke73r2kw7y");
+    }
 
     #[test]
     fn a_gateway_has_one_account_and_tickets_need_a_quorum() {

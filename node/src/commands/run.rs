@@ -22,8 +22,8 @@ use super::payment::tickets;
 use super::settings::Settings;
 
 /// What an operator is told who has not accepted the terms.
-pub(super) const NO_TERMS: &str = "this node's score is 0 and it earns nothing until it runs with \
-    --accept-operator-terms-and-conditions; --write-changes remembers that";
+pub(super) const NO_TERMS: &str = "this node's score is 0 and it earns nothing until it runs with --accept-operator-terms-and-conditions; add \
+     --write-changes to save the setting";
 
 #[derive(Debug, Args)]
 pub(super) struct Run {
@@ -31,19 +31,19 @@ pub(super) struct Run {
     instance: Instance,
     #[command(flatten)]
     arguments: Arguments,
-    /// Write keys and configuration, say how to bond the node, and end
+    /// Create the keys and configuration, print the bonding command and exit
     #[arg(long)]
     pub(super) init_only: bool,
-    /// Fail if there is no such node yet
+    /// Fail if the node has not been initialised
     #[arg(long, conflicts_with = "init_only")]
     deny_init: bool,
-    /// Keep what the arguments change for later starts
+    /// Save these options to config.toml
     #[arg(short, long)]
     write_changes: bool,
-    /// Write what is needed to bond the node there, as JSON
+    /// Write the bonding information to this file as JSON
     #[arg(long, value_name = "FILE")]
     bonding_information_output: Option<PathBuf>,
-    /// End when standard input does, as with a process that started this one
+    /// Exit when standard input is closed
     #[arg(long)]
     until_stdin_ends: bool,
     #[command(flatten)]
@@ -53,18 +53,19 @@ pub(super) struct Run {
 impl Run {
     pub(super) async fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<()> {
         for name in self.ignored.0 {
-            tracing::warn!("--{name} has no effect: this node does not have what it is for");
+            tracing::warn!("--{name} has no effect: this node does not implement that feature");
         }
         let (folder, file) = (self.instance.folder()?, self.instance.config_file()?);
         let is_new = !file.exists();
         ensure!(
             !(is_new && self.deny_init),
-            "there is no node in {}, and --deny-init forbids to make one",
+            "there is no node in {}, and --deny-init prevents creating one",
             folder.display()
         );
         let data = folder.join("data");
         create_dir_all(&data).with_context(|| format!("cannot create {}", data.display()))?;
         let _lock = lock(&data)?;
+        nym_node::FOLDER_FORMAT.record(&data)?;
 
         let mut settings = if is_new { Settings::default() } else { Settings::load(&file)? };
         let mnemonic = self.arguments.mnemonic.clone();
@@ -100,18 +101,18 @@ impl Run {
         // From here on a signal is a stop in good order.
         let stop = stop_signal()?;
         if let Err(error) = notify_systemd() {
-            tracing::warn!(%error, "systemd is not told that the node serves");
+            tracing::warn!(%error, "cannot notify systemd that the node is ready");
         }
         let identity = bs58::encode(node.identity()).into_string();
         // For whoever started it: ports may have been chosen by the system.
         output.print(
-            format!("node {identity} describes itself at http://{}/", node.http_address()),
+            format!("node {identity} serves its HTTP API at http://{}/", node.http_address()),
             &json!({ "identity": identity, "http": node.http_address(), "mixnet": node.mixnet_address() }),
         );
         tokio::select! {
             () = stop => {}
             () = end_of_stdin(), if self.until_stdin_ends => {}
-            () = node.ended() => bail!("a part of the node has ended; its log says why"),
+            () = node.ended() => bail!("a node task stopped unexpectedly: see the log"),
         }
         tracing::info!("stopping");
         node.stop().await;
@@ -122,10 +123,7 @@ impl Run {
 /// Two nodes with the same keys would take each other's packets.
 fn lock(data: &Path) -> anyhow::Result<FileLock> {
     FileLock::try_new(&data.join("lock"))?.with_context(|| {
-        format!(
-            "another nym-node runs with {}: stop it, or give this one a name or folder of its own (--id, --folder)",
-            data.display()
-        )
+        format!("another nym-node is using {}: stop it, or choose another --id or --folder", data.display())
     })
 }
 
@@ -150,11 +148,9 @@ fn complete(settings: &mut Settings, env_file: Option<&Path>) -> anyhow::Result<
         settings.host.public_ips.extend(source_addresses().filter(|ip| ip.is_ipv4() && is_public(*ip)));
     }
     let ips = &settings.host.public_ips;
-    ensure!(!ips.is_empty(), "others need an address that they reach this machine at: give --public-ips");
+    ensure!(!ips.is_empty(), "cannot detect a public IP address: pass --public-ips");
     if let Some(ip) = ips.iter().find(|ip| !is_local && !is_public(**ip)) {
-        bail!(
-            "{ip} is no address of the public internet: give --public-ips one that others reach, or --local on a test network"
-        );
+        bail!("{ip} is not a public IP address: pass one with --public-ips, or --local on a test network");
     }
     Ok(())
 }

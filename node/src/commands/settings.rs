@@ -203,7 +203,7 @@ impl Settings {
             Modes { mixnode: true, entry: true, .. } => Mode::Auto,
             Modes { mixnode: true, .. } => Mode::Mixnode,
             Modes { entry: true, .. } => Mode::EntryGateway,
-            _ => bail!("this node does nothing: set modes.mixnode or modes.entry, or give --mode"),
+            _ => bail!("no mode is enabled: set modes.mixnode or modes.entry, or pass --mode"),
         };
         let words = data.join("description.toml");
         let words = match nym_keyfiles::read(&words)? {

@@ -36,25 +36,25 @@ pub(super) struct Lp {
 
 #[derive(Debug, Args)]
 pub(super) struct VpnArguments {
-    /// Be an entry of the VPN, and with --mode exit-gateway an exit. It needs no privileges
+    /// Serve as a VPN entry, and with --mode exit-gateway as a VPN exit; needs no privileges
     #[arg(long, env = "NYMNODE_WG_ENABLED", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     wireguard_enabled: Option<bool>,
-    /// For WireGuard, UDP [default: [::]:51822]
+    /// UDP listen address for WireGuard [default: [::]:51822]
     #[arg(long, env = "NYMNODE_WG_BIND_ADDRESS", value_name = "IP:PORT")]
     wireguard_bind_address: Option<SocketAddr>,
-    /// The port for WireGuard that others use, where a router maps it
+    /// WireGuard port to announce, if NAT changes it
     #[arg(long, env = "NYMNODE_WG_ANNOUNCED_PORT", value_name = "PORT")]
     wireguard_tunnel_announced_port: Option<u16>,
-    /// The VPN takes no tickets and serves everybody for nothing
+    /// Serve VPN clients free of charge, without tickets
     #[arg(long, alias = "lp-use-mock-ecash", env = "NYMNODE_WG_FREE", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     wireguard_free: Option<bool>,
-    /// For registration with the VPN, TCP [default: [::]:41264]
+    /// TCP listen address for VPN registration (Lewes protocol) [default: [::]:41264]
     #[arg(long, env = "NYMNODE_LP_CONTROL_BIND_ADDRESS", value_name = "IP:PORT")]
     lp_control_bind_address: Option<SocketAddr>,
-    /// The port for registration that others use, where a router maps it
+    /// VPN registration port to announce, if NAT changes it
     #[arg(long, env = "NYMNODE_LP_CONTROL_ANNOUNCE_PORT", value_name = "PORT")]
     lp_control_announce_port: Option<u16>,
-    /// One name for all your gateways, so that no client of the VPN takes two of them
+    /// Operator name; use the same on all your gateways so that VPN clients do not pick two of them
     #[arg(long, env = "NYMNODE_OPERATOR", value_name = "NAME")]
     operator: Option<String>,
 }
@@ -95,10 +95,10 @@ impl Settings {
         let operator = wireguard.operator.clone();
         ensure!(
             operator.as_ref().is_none_or(|name| name.len() <= LONGEST_NAME),
-            "give --operator a name of {LONGEST_NAME} bytes at most"
+            "--operator must be at most {LONGEST_NAME} bytes long"
         );
         if wireguard.free {
-            tracing::warn!("the VPN serves everybody for nothing");
+            tracing::warn!("the VPN is free: it serves any client without tickets");
         }
         let policy = modes.exit.then(|| self.service_providers.policy("VPN")).transpose()?;
         Ok(Some(Vpn {

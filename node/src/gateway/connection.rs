@@ -63,14 +63,14 @@ async fn serve(stream: TcpStream, address: SocketAddr, gateway: Arc<Gateway>, da
         .max_frame_size(Some(LONGEST_MESSAGE));
     let Ok(Ok(socket)) = timeout(UPGRADE_PATIENCE, accept_hdr_async_with_config(stream, check, Some(config))).await
     else {
-        tracing::debug!(%address, "a connection became no websocket");
+        tracing::debug!(%address, "WebSocket handshake failed");
         return;
     };
     let session = Session::new(gateway.clone(), peer(address.ip()));
     let mut connection = Connection { socket, session, gateway, data_plane, payment: None };
     match connection.converse().await {
-        Ok(()) => tracing::debug!(%address, "a client's connection is closed"),
-        Err(error) => tracing::debug!(%address, %error, "a client's connection broke off"),
+        Ok(()) => tracing::debug!(%address, "client connection closed"),
+        Err(error) => tracing::debug!(%address, %error, "client connection failed"),
     }
 }
 

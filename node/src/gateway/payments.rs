@@ -220,7 +220,7 @@ impl Payments {
             if let (Some(current), Ok(today)) = (self.generations().first(), self.clock.today().await) {
                 let refreshed = self.spent.lock().await.refresh(&self.provider, &current.signers, today).await;
                 if let Err(error) = refreshed {
-                    tracing::warn!(%error, "no signer tells which tickets are spent");
+                    tracing::warn!(%error, "cannot fetch the spent tickets from any signer");
                 }
             }
             sleep(REST).await;
@@ -235,7 +235,7 @@ impl Payments {
             self.grow_old(&mut agreed).await;
             let is_confirmed = self.confirm().await;
             let is_paid = self.redeem().await.unwrap_or_else(|error| {
-                tracing::warn!(%error, "tickets are not paid yet");
+                tracing::warn!(%error, "tickets are not redeemed yet");
                 false
             });
             tokio::select! {
@@ -282,12 +282,12 @@ impl Payments {
         match self.tickets.note(serial, &signer.owner, is_accepted, needed, signers) {
             // No more than it gave: anybody who knows a peer's key can pay for it, and a cheat takes a new key anyway.
             Some(void) if void.is_of_peer => {
-                tracing::warn!("a ticket was spent elsewhere before: its peer loses the bandwidth");
+                tracing::warn!("double-spent ticket: revoking the VPN peer's bandwidth");
                 self.peers.iter().for_each(|peers| peers.take_back(void.client, void.bandwidth.unsigned_abs()));
             }
             Some(void) => {
                 let client = bs58::encode(void.client).into_string();
-                tracing::warn!(client, "a ticket was spent elsewhere before: its client loses bandwidth");
+                tracing::warn!(client, "double-spent ticket: revoking the client's bandwidth");
                 self.clients.take_back(void.client, void.bandwidth.saturating_mul(PENALTY));
                 items.push(Item::Client(void.client));
             }
@@ -309,7 +309,7 @@ impl Payments {
         self.store.write(items()).await;
         let request = match self.provider.request_payout(batch.iter().map(|serial| serial.to_vec()).collect()).await? {
             Payout::Paid(paid) => {
-                tracing::info!(tickets = batch.len(), amount = %paid.amount, "tickets are paid");
+                tracing::info!(tickets = batch.len(), amount = %paid.amount, "tickets redeemed");
                 self.tickets.paid(&batch, now);
                 self.store.write(items()).await;
                 return Ok(true);
@@ -319,7 +319,7 @@ impl Payments {
         let answers = self.provider.ask_for_votes(request, &current.signers).await?;
         for (signer, answer) in current.signers.iter().zip(answers) {
             let Err(error) = answer else { continue };
-            tracing::info!(%error, signer = signer.owner, "no vote for the payment of tickets");
+            tracing::info!(%error, signer = signer.owner, "a signer did not vote for the ticket redemption");
             let Some(refusal) = error.server() else { continue };
             if let Some(unknown) = refusal.message.split("; ").find(|flaw| flaw.starts_with(UNKNOWN_TICKETS)) {
                 let is_unknown = |serial: &SerialNumber| unknown.contains(&bs58::encode(serial).into_string());
@@ -344,7 +344,7 @@ impl Payments {
         if lost > 0 {
             tracing::error!(
                 lost,
-                "tickets are lost: too few signers have confirmed them, or voted for their payment, in time"
+                "tickets expired unpaid: too few signers confirmed them or voted for their redemption in time"
             );
         }
         if !changed.is_empty() {
@@ -366,7 +366,7 @@ impl Payments {
         *read = Some(Instant::now());
         match self.provider.key_generations().await {
             Ok(generations) => *self.keys.lock() = Arc::new(generations),
-            Err(error) => tracing::debug!(%error, "the quorum's keys are not known"),
+            Err(error) => tracing::debug!(%error, "cannot fetch the quorum's verification keys"),
         }
     }
 }

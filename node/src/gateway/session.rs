@@ -139,7 +139,7 @@ impl Session {
             Incoming::Binary(frame) => self.forward(frame, now),
             Incoming::Text(text) => match ClientMessage::from_json(text) {
                 Ok(message) => self.answer(message, now, rng),
-                Err(error) => Reaction::refusal(format!("this is no control message: {error}")),
+                Err(error) => Reaction::refusal(format!("invalid control message: {error}")),
             },
         }
     }
@@ -149,7 +149,7 @@ impl Session {
             ClientMessage::SupportedProtocol => GatewayMessage::SupportedProtocol { version: PROTOCOL }.into(),
             ClientMessage::HandshakePayload(payload) => self.register(&payload, now, rng),
             ClientMessage::HandshakeError { message } => {
-                tracing::debug!(message, "a client gives up its registration");
+                tracing::debug!(message, "a client aborted its registration");
                 Reaction { ends: true, ..Reaction::default() }
             }
             ClientMessage::AuthenticateV2(request) => self.authenticate(&request, now),
@@ -214,7 +214,9 @@ impl Session {
             return Reaction::refusal("this client has another key or none at this gateway: register".to_owned());
         };
         if !clients.authenticate(client, request.request_unix_timestamp) {
-            return Reaction::refusal("a request of the same time or later was here before: try again".to_owned());
+            return Reaction::refusal(
+                "the authentication timestamp is not newer than the previous one: try again".to_owned(),
+            );
         }
         let answer = GatewayMessage::Authenticate {
             protocol_version: request.protocol_version,
@@ -255,7 +257,7 @@ impl Session {
                         EncryptedResponse::ForgetMeAck {}
                     }
                     Ok(Some(EncryptedRequest::RememberMe { .. })) => EncryptedResponse::RememberMeAck {},
-                    Ok(None) => return Reaction::refusal("this request is not known here".to_owned()),
+                    Ok(None) => return Reaction::refusal("unsupported request".to_owned()),
                     Err(error) => return Reaction::refusal(error.to_string()),
                 };
                 let answer = GatewayMessage::EncryptedResponse(Sealed::new(&response, &member.key, rng));
@@ -268,7 +270,7 @@ impl Session {
                 Ok(payment) => Reaction { payment: Some((member.client, payment)), ..Reaction::default() },
                 Err(error) => Reaction::refusal(error.to_string()),
             },
-            _ => Reaction::refusal("this message is not known here, or not any more".to_owned()),
+            _ => Reaction::refusal("unknown or obsolete message".to_owned()),
         }
     }
 

@@ -1,6 +1,11 @@
 //! What a gateway knows after a restart: its clients' keys and bandwidth, when they last authenticated, the tickets that they
 //! have paid with, the messages that wait for them, and the peers of its VPN.
 
+mod format;
+mod overlay;
+#[cfg(test)]
+mod released;
+
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -87,11 +92,21 @@ impl Store {
         peers: Option<Arc<Peers>>,
     ) -> Result<(Self, Arc<Clients>, Arc<Tickets>), NodeError> {
         let failed = |reason: String| NodeError::Clients { path: path.to_owned(), reason };
-        let database = open(path).map_err(|error| match error {
-            DatabaseError::DatabaseAlreadyOpen => failed("another node uses it".to_owned()),
+        let unusable = |error| match error {
+            redb::Error::DatabaseAlreadyOpen => failed("another node uses it".to_owned()),
             error => failed(error.to_string()),
-        })?;
-        let memory = Memory::read(&database, peers).map_err(|error| failed(error.to_string()))?;
+        };
+        let found = format::stored_version(path).map_err(unusable)?;
+        if found > format::VERSION {
+            return Err(failed(format!(
+                "it has format version {found}, and this release reads up to version {}: install a newer release, or \
+                 restore a backup from before the upgrade",
+                format::VERSION
+            )));
+        }
+        let database = open(path).map_err(|error| unusable(error.into()))?;
+        format::migrate(&database).map_err(unusable)?;
+        let memory = Memory::read(&database, peers, unix_time()).map_err(unusable)?;
         let (clients, tickets) = (memory.clients.clone(), memory.tickets.clone());
         let (changes, receiver) = mpsc::channel(BATCH);
         let writer = Writer {
@@ -169,8 +184,8 @@ impl Writer {
             tracing::error!(
                 %error,
                 path = %self.path.display(),
-                "the gateway cannot write: is the disk full? Until there is room it takes no clients or tickets, and \
-                 acknowledges no messages for clients that are away"
+                "the gateway cannot write its database: is the disk full? Until a write succeeds it accepts \
+                 no new clients or tickets, and acknowledges no messages for offline clients"
             );
             // Opening reads the whole file, and acks wait meanwhile: that shall take a tenth of the time at most.
             let is_retry = !self.unwritten.is_empty();
@@ -197,15 +212,7 @@ impl Writer {
 }
 
 impl Memory {
-    fn read(database: &Database, peers: Option<Arc<Peers>>) -> Result<Self, redb::Error> {
-        let transaction = database.begin_write()?;
-        // There shall be tables to read from the first time, too.
-        transaction.open_table(CLIENTS)?;
-        transaction.open_table(BANDWIDTH)?;
-        transaction.open_table(TICKETS)?;
-        transaction.open_table(MESSAGES)?;
-        transaction.open_table(PEERS)?;
-        transaction.commit()?;
+    fn read(database: &Database, peers: Option<Arc<Peers>>, unix_now: u64) -> Result<Self, redb::Error> {
         let transaction = database.begin_read()?;
         let bandwidth = transaction.open_table(BANDWIDTH)?;
         let clients = transaction.open_table(CLIENTS)?;
@@ -222,7 +229,7 @@ impl Memory {
             Ok((*serial.value(), ticket.map_err(|error| redb::Error::Corrupted(format!("a ticket: {error}")))?))
         });
         let clients = Clients::restore(clients.collect::<Result<_, redb::Error>>()?);
-        let (now, unix_now) = (Instant::now(), unix_time());
+        let now = Instant::now();
         for entry in transaction.open_table(MESSAGES)?.iter()? {
             let (number, message) = entry?;
             let (client, expires, content) = message.value();

@@ -10,7 +10,7 @@ use super::State;
 use super::answer::{Output, OutputQuery};
 use crate::standing::Standing;
 
-/// Whether the node runs, and for how long.
+/// Status and uptime.
 #[utoipa::path(get, path = "/health", tag = "node", params(OutputQuery), responses((status = 200, body = Health)))]
 pub(super) async fn health(told: State, output: Output) -> Response {
     output.write(&Health { status: "up".to_owned(), uptime: told.started.elapsed().as_secs() })
@@ -23,34 +23,34 @@ pub(super) async fn host_information(told: State, output: Output) -> Response {
     output.write(&told.description.host.information())
 }
 
-/// All that others need to reach it, signed as one thing.
+/// Signed announcement of addresses, keys, ports and roles.
 #[utoipa::path(get, path = "/announcement", tag = "node", params(OutputQuery),
     responses((status = 200, body = Signed<Announcement>)))]
 pub(super) async fn announcement(told: State, output: Output) -> Response {
     output.write(&told.description.host.announcement())
 }
 
-/// Its software.
+/// Build information.
 #[utoipa::path(get, path = "/build-information", tag = "node", params(OutputQuery),
     responses((status = 200, body = BuildInformation)))]
 pub(super) async fn build_information(told: State, output: Output) -> Response {
     output.write(&told.description.build)
 }
 
-/// What it is able to do.
+/// Enabled roles.
 #[utoipa::path(get, path = "/roles", tag = "node", params(OutputQuery), responses((status = 200, body = Roles)))]
 pub(super) async fn roles(told: State, output: Output) -> Response {
     output.write(&told.description.roles)
 }
 
-/// Where it stands, and its ports.
+/// Location and announced ports.
 #[utoipa::path(get, path = "/auxiliary-details", tag = "node", params(OutputQuery),
     responses((status = 200, body = AuxiliaryDetails)))]
 pub(super) async fn auxiliary_details(told: State, output: Output) -> Response {
     output.write(&told.description.details)
 }
 
-/// What the network makes of it: whether clients and nodes find it, its role in this epoch, and why.
+/// Whether the node is listed, its role in this epoch, and the reason.
 #[utoipa::path(get, path = "/standing", tag = "node", params(OutputQuery), responses((status = 200, body = Value)))]
 pub(super) async fn standing(told: State, output: Output) -> Response {
     let standing = told.standing.borrow().clone();
@@ -61,7 +61,7 @@ pub(super) async fn standing(told: State, output: Output) -> Response {
     }))
 }
 
-/// What its operator says.
+/// Description provided by the operator.
 #[utoipa::path(get, path = "/description", tag = "node", params(OutputQuery),
     responses((status = 200, body = NodeDescription)))]
 pub(super) async fn description(told: State, output: Output) -> Response {

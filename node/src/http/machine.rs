@@ -10,20 +10,20 @@ use nym_node_requests::{Cpu, CryptoHardware, Hardware, LoadLevel, NodeLoad, Syst
 use super::State;
 use super::answer::{Output, OutputQuery, Reason, refuse};
 
-/// How busy the machine is.
+/// Machine and network load.
 #[utoipa::path(get, path = "/load", tag = "node", params(OutputQuery), responses((status = 200, body = NodeLoad)))]
 pub(super) async fn load(output: Output) -> Response {
     let machine = busy_share().map_or(LoadLevel::Unknown, LoadLevel::of);
     output.write(&NodeLoad { total: machine, machine, network: LoadLevel::Unknown })
 }
 
-/// What the machine is, if its operator says so.
+/// System information, if the operator has enabled it.
 #[utoipa::path(get, path = "/system-info", tag = "node", params(OutputQuery), responses(
-    (status = 200, body = SystemInfo), (status = 403, description = "The operator does not say", body = Reason)))]
+    (status = 200, body = SystemInfo), (status = 403, description = "Disabled by the operator", body = Reason)))]
 pub(super) async fn system_info(told: State, output: Output) -> Response {
     let shown = told.description.shown;
     if !shown.system {
-        return refuse(StatusCode::FORBIDDEN, "the operator of this node does not say what it runs on");
+        return refuse(StatusCode::FORBIDDEN, "the operator has disabled system information");
     }
     output.write(&read(shown.hardware, shown.crypto))
 }

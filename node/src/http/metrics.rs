@@ -1,13 +1,14 @@
 //! What the node has counted since it started.
 
-use std::fmt::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use nym_exits::Counted;
 use nym_node_requests::{EgressStats, IngressStats, MixingStats, PacketStats, VerlocStats, WireguardStats};
 use parking_lot::Mutex;
+use prometheus::{IntCounter, IntGauge, Opts, Registry, TEXT_FORMAT, TextEncoder};
 use time::OffsetDateTime;
 
 use super::answer::{Missing, Output, OutputQuery, Reason, missing, refuse};
@@ -51,21 +52,21 @@ impl MixingClock {
     }
 }
 
-/// Packets, by what became of them.
+/// Received, sent and dropped packets.
 #[utoipa::path(get, path = "/metrics/packets-stats", tag = "metrics", params(OutputQuery),
     responses((status = 200, body = PacketStats)))]
 pub(super) async fn packets_stats(told: State, output: Output) -> Response {
     output.write(&packets(&told.counters))
 }
 
-/// The same for old readers.
+/// Packet statistics in the legacy format.
 #[utoipa::path(get, path = "/metrics/mixing", tag = "metrics", params(OutputQuery),
     responses((status = 200, body = MixingStats)))]
 pub(super) async fn mixing(told: State, output: Output) -> Response {
     output.write(&told.mixing.look(OffsetDateTime::now_utc(), &packets(&told.counters)))
 }
 
-/// Bytes of the VPN.
+/// WireGuard traffic in bytes.
 #[utoipa::path(get, path = "/metrics/wireguard-stats", tag = "metrics", params(OutputQuery),
     responses((status = 200, body = WireguardStats)))]
 pub(super) async fn wireguard_stats(told: State, output: Output) -> Response {
@@ -73,31 +74,34 @@ pub(super) async fn wireguard_stats(told: State, output: Output) -> Response {
     output.write(&WireguardStats { bytes_tx: bytes("bytes_to_clients"), bytes_rx: bytes("bytes_from_clients") })
 }
 
-/// How many clients there were.
+/// Client session statistics (not recorded).
 #[utoipa::path(get, path = "/metrics/sessions", tag = "metrics", responses(Missing))]
 pub(super) async fn sessions() -> Response {
     missing("this node keeps no record of its clients' sessions")
 }
 
-/// How far other nodes are: this node does not measure it.
+/// Latency to other nodes (not measured).
 #[utoipa::path(get, path = "/metrics/verloc", tag = "metrics", params(OutputQuery),
     responses((status = 200, body = VerlocStats)))]
 pub(super) async fn verloc(output: Output) -> Response {
     output.write(&VerlocStats::default())
 }
 
-/// Everything that is counted, for Prometheus and whoever has the access token.
+/// All metrics in the Prometheus text format. Needs the access token.
 #[utoipa::path(get, path = "/metrics/prometheus", tag = "metrics", responses(
     (status = 200, body = String), (status = 401, description = "The token is missing or wrong", body = Reason), Missing))]
 pub(super) async fn prometheus(told: State, headers: HeaderMap) -> Response {
     let Some(expected) = &told.access_token else {
-        return missing("this node shows its metrics to nobody: set http.access_token, or --http-access-token");
+        return missing("Prometheus metrics are disabled: set http.access_token or --http-access-token");
     };
     let given = headers.get(header::AUTHORIZATION).and_then(|given| given.to_str().ok()?.strip_prefix("Bearer "));
     if !given.is_some_and(|given| is_same(given.as_bytes(), expected.expose().as_bytes())) {
         return refuse(StatusCode::UNAUTHORIZED, "send the access token: Authorization: Bearer TOKEN");
     }
-    ([(header::CONTENT_TYPE, "text/plain; version=0.0.4")], render(&told)).into_response()
+    match render(&told) {
+        Ok(text) => ([(header::CONTENT_TYPE, TEXT_FORMAT)], text).into_response(),
+        Err(error) => refuse(StatusCode::INTERNAL_SERVER_ERROR, &format!("cannot encode the metrics: {error}")),
+    }
 }
 
 fn packets(counters: &Counters) -> PacketStats {
@@ -131,14 +135,10 @@ fn packets(counters: &Counters) -> PacketStats {
 }
 
 /// The published names where there are some.
-fn render(told: &Told) -> String {
+fn render(told: &Told) -> prometheus::Result<String> {
     let PacketStats { ingress_mixing: ingress, egress_mixing: egress } = packets(&told.counters);
     let loops = told.counters.loops();
-    let mut text = String::new();
-    let mut line = |kind: &str, name: &str, labels: &str, value: u64| {
-        // Writing to a text does not fail.
-        let _ = writeln!(text, "# TYPE nym_node_{name} {kind}\nnym_node_{name}{labels} {value}");
-    };
+    let scrape = Scrape::default();
     for (name, value) in [
         ("mixnet_ingress_forward_packets_received", ingress.forward_hop_packets_received),
         ("mixnet_ingress_final_hop_packets_received", ingress.final_hop_packets_received),
@@ -155,34 +155,62 @@ fn render(told: &Told) -> String {
         ("loops_lost", loops.lost),
         ("loops_lost_unexplained", loops.unexplained),
     ] {
-        line("counter", name, "", value);
+        scrape.counter(Opts::new(name, "Packets since the node started"), value)?;
     }
-    line("gauge", "process_uptime_seconds", "", told.started.elapsed().as_secs());
+    scrape
+        .gauge(Opts::new("process_uptime_seconds", "Time since the node started"), told.started.elapsed().as_secs())?;
     let standing = told.standing.borrow().clone();
-    line("gauge", "network_listed", "", standing.as_ref().is_some_and(Standing::is_listed).into());
+    let is_listed = standing.as_ref().is_some_and(Standing::is_listed);
+    scrape.gauge(Opts::new("network_listed", "1 if the directory lists this node"), is_listed.into())?;
     let role = standing.map_or_else(|| "unknown".to_owned(), |standing| standing.role());
-    line("gauge", "network_role", &format!("{{role=\"{role}\"}}"), 1);
-    text.push_str("# TYPE nym_node_packets_dropped counter\n");
+    scrape.gauge(Opts::new("network_role", "Role in the current epoch").const_label("role", role), 1)?;
     for reason in DropReason::ALL {
-        let count = told.counters.dropped(reason);
-        let _ = writeln!(text, "nym_node_packets_dropped{{reason=\"{}\"}} {count}", reason.name());
+        let options = Opts::new("packets_dropped", "Dropped packets, by reason").const_label("reason", reason.name());
+        scrape.counter(options, told.counters.dropped(reason))?;
     }
-    told.description.exits().for_each(|exit| render_service(exit.service.name(), &exit.counters, &mut text));
-    let vpn = told.description.vpn.as_ref().map(|vpn| vpn.counters.clone());
-    render_service("wireguard", &vpn.unwrap_or_default(), &mut text);
-    text
+    // The encoder has no form for a metric without samples, so each service starts with one at zero.
+    for exit in told.description.exits() {
+        let mut counted = exit.counters.all();
+        counted.levels.entry("clients").or_default();
+        scrape.service(exit.service.name(), counted)?;
+    }
+    let mut counted = told.description.vpn.as_ref().map(|vpn| vpn.counters.all()).unwrap_or_default();
+    counted.dropped.entry("not_stored").or_default();
+    scrape.service("wireguard", counted)?;
+    TextEncoder::new().encode_to_string(&scrape.0.gather())
 }
 
-fn render_service(name: &str, counters: &nym_exits::Counters, text: &mut String) {
-    let (prefix, counted) = (format!("nym_node_{name}"), counters.all());
-    for (kind, values) in [("counter", counted.totals), ("gauge", counted.levels)] {
-        for (name, value) in values {
-            let _ = writeln!(text, "# TYPE {prefix}_{name} {kind}\n{prefix}_{name} {value}");
-        }
+/// A copy of the node's counters for one request.
+#[derive(Default)]
+struct Scrape(Registry);
+
+impl Scrape {
+    const NAMESPACE: &str = "nym_node";
+
+    fn counter(&self, options: Opts, value: u64) -> prometheus::Result<()> {
+        let counter = IntCounter::with_opts(options.namespace(Self::NAMESPACE))?;
+        counter.inc_by(value);
+        self.0.register(Box::new(counter))
     }
-    let _ = writeln!(text, "# TYPE {prefix}_dropped counter");
-    for (reason, count) in counted.dropped {
-        let _ = writeln!(text, "{prefix}_dropped{{reason=\"{reason}\"}} {count}");
+
+    fn gauge(&self, options: Opts, value: u64) -> prometheus::Result<()> {
+        let gauge = IntGauge::with_opts(options.namespace(Self::NAMESPACE))?;
+        gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
+        self.0.register(Box::new(gauge))
+    }
+
+    fn service(&self, service: &str, counted: Counted) -> prometheus::Result<()> {
+        for (name, value) in counted.totals {
+            self.counter(Opts::new(name, "Total since the node started").subsystem(service), value)?;
+        }
+        for (name, value) in counted.levels {
+            self.gauge(Opts::new(name, "Current number").subsystem(service), value)?;
+        }
+        for (reason, count) in counted.dropped {
+            let options = Opts::new("dropped", "Dropped messages, packets and connections, by reason");
+            self.counter(options.subsystem(service).const_label("reason", reason), count)?;
+        }
+        Ok(())
     }
 }
 
@@ -203,6 +231,31 @@ mod tests {
             (seen.sent_since_startup, seen.sent_since_last_update)
         });
         assert_eq!(looks, [(5, 5), (5, 5), (9, 4)]);
+    }
+
+    #[test]
+    fn a_service_exports_whole_numbers_under_its_name() -> prometheus::Result<()> {
+        let (scrape, counted) = (
+            Scrape::default(),
+            Counted {
+                totals: [("bytes_to_clients", 1 << 50)].into(),
+                levels: [("tunnels", 3)].into(),
+                dropped: [("no_room", 1), ("not_stored", 2)].into(),
+            },
+        );
+        scrape.service("wireguard", counted)?;
+        let text = TextEncoder::new().encode_to_string(&scrape.0.gather())?;
+        let expected = [
+            "# TYPE nym_node_wireguard_bytes_to_clients counter",
+            "nym_node_wireguard_bytes_to_clients 1125899906842624",
+            "# TYPE nym_node_wireguard_dropped counter",
+            r#"nym_node_wireguard_dropped{reason="no_room"} 1"#,
+            r#"nym_node_wireguard_dropped{reason="not_stored"} 2"#,
+            "# TYPE nym_node_wireguard_tunnels gauge",
+            "nym_node_wireguard_tunnels 3",
+        ];
+        assert_eq!(text.lines().filter(|line| !line.starts_with("# HELP")).collect::<Vec<_>>(), expected);
+        Ok(())
     }
 
     #[test]

@@ -14,15 +14,15 @@ use super::State;
 use super::answer::{Missing, Output, OutputQuery, missing};
 
 const NO_EXIT: &str = "this node runs no such exit";
-const NO_VPN: &str = "this node is no VPN";
+const NO_VPN: &str = "this node is not a VPN gateway";
 
-/// Nothing is said of mixing.
+/// Mixnode details (empty).
 #[utoipa::path(get, path = "/mixnode", tag = "services", params(OutputQuery), responses((status = 200, body = Value)))]
 pub(super) async fn mixnode(output: Output) -> Response {
     output.write(&json!({}))
 }
 
-/// How clients use it as a gateway.
+/// Gateway details.
 #[utoipa::path(get, path = "/gateway", tag = "services", params(OutputQuery),
     responses((status = 200, body = Gateway)))]
 pub(super) async fn gateway(told: State, output: Output) -> Response {
@@ -30,14 +30,14 @@ pub(super) async fn gateway(told: State, output: Output) -> Response {
     output.write(&Gateway { enforces_zk_nyms, client_interfaces: interfaces(&told) })
 }
 
-/// Where clients connect.
+/// Client interfaces.
 #[utoipa::path(get, path = "/gateway/client-interfaces", tag = "services", params(OutputQuery),
     responses((status = 200, body = ClientInterfaces)))]
 pub(super) async fn client_interfaces(told: State, output: Output) -> Response {
     output.write(&interfaces(&told))
 }
 
-/// Where clients of the mixnet connect.
+/// WebSocket ports for mixnet clients.
 #[utoipa::path(get, path = "/gateway/client-interfaces/mixnet-websockets", tag = "services", params(OutputQuery),
     responses((status = 200, body = Websockets)))]
 pub(super) async fn mixnet_websockets(told: State, output: Output) -> Response {
@@ -45,21 +45,21 @@ pub(super) async fn mixnet_websockets(told: State, output: Output) -> Response {
     output.write(&told.description.websockets)
 }
 
-/// Where clients of a VPN connect.
+/// WireGuard ports and public key.
 #[utoipa::path(get, path = "/gateway/client-interfaces/wireguard", tag = "services", params(OutputQuery),
     responses((status = 200, body = Wireguard), Missing))]
 pub(super) async fn wireguard(told: State, output: Output) -> Response {
     interfaces(&told).wireguard.map_or_else(|| missing(NO_VPN), |wireguard| output.write(&wireguard))
 }
 
-/// Who opens connections for others.
+/// Address of the network requester.
 #[utoipa::path(get, path = "/network-requester", tag = "services", params(OutputQuery),
     responses((status = 200, body = ServiceProvider), Missing))]
 pub(super) async fn network_requester(told: State, output: Output) -> Response {
     provider(told.description.network_requester.as_ref(), output)
 }
 
-/// Where those connections may lead.
+/// Exit policy.
 #[utoipa::path(get, path = "/network-requester/exit-policy", tag = "services", params(OutputQuery),
     responses((status = 200, body = UsedExitPolicy)))]
 pub(super) async fn exit_policy(told: State, output: Output) -> Response {
@@ -75,34 +75,34 @@ pub(super) async fn exit_policy(told: State, output: Output) -> Response {
     })
 }
 
-/// Who routes IP packets for others.
+/// Address of the IP packet router.
 #[utoipa::path(get, path = "/ip-packet-router", tag = "services", params(OutputQuery),
     responses((status = 200, body = ServiceProvider), Missing))]
 pub(super) async fn ip_packet_router(told: State, output: Output) -> Response {
     provider(told.description.ip_packet_router.as_ref(), output)
 }
 
-/// Who lets clients into the VPN.
+/// Address of the VPN authenticator.
 #[utoipa::path(get, path = "/authenticator", tag = "services", params(OutputQuery),
     responses((status = 200, body = ServiceProvider), Missing))]
 pub(super) async fn authenticator(told: State, output: Output) -> Response {
     told.description.vpn.as_ref().map_or_else(|| missing(NO_VPN), |vpn| output.write(&described(&vpn.authenticator)))
 }
 
-/// How clients register for the VPN.
+/// Ports and keys for VPN registration.
 #[utoipa::path(get, path = "/lewes-protocol", tag = "services", params(OutputQuery),
     responses((status = 200, body = Signed<LewesDetails>), Missing))]
 pub(super) async fn lewes_protocol(told: State, output: Output) -> Response {
     told.description.vpn.as_ref().map_or_else(|| missing(NO_VPN), |vpn| output.write(&vpn.lewes))
 }
 
-/// Whether tickets are suspended.
+/// Upgrade mode status (not supported).
 #[utoipa::path(get, path = "/network/upgrade-mode-status", tag = "services", responses(Missing))]
 pub(super) async fn upgrade_mode_status() -> Response {
-    missing("this node asks nobody whether tickets are suspended")
+    missing("this node does not support upgrade mode")
 }
 
-/// Parameters of bridges in front of it.
+/// Bridge parameters (not supported).
 #[utoipa::path(get, path = "/bridges/client-params", tag = "services", responses(Missing))]
 pub(super) async fn bridges() -> Response {
     missing("there are no bridges in front of this node")

@@ -85,7 +85,7 @@ impl Ingress {
         }
         let is_plain = Frame::split_from(&first).is_ok();
         let (opener, caller) = if is_plain {
-            let refusal = LinkError::Unexpected("every node of this address encrypts, and this caller does not");
+            let refusal = LinkError::Unexpected("unencrypted connection from an address whose nodes all use Noise");
             self.next_hops.knows_plain_caller(address.ip()).ok_or(refusal)?;
             (None, None)
         } else {
@@ -96,7 +96,7 @@ impl Ingress {
             Some(key) => self.next_hops.knows_caller(key),
             None => self.next_hops.knows_plain_caller(address.ip()) == Some(true),
         };
-        let crowded = |_| LinkError::Unexpected("there are too many callers that are no listed nodes");
+        let crowded = |_| LinkError::Unexpected("too many connections from peers that are not listed nodes");
         let mut place = (!is_known()).then(|| self.strangers.try_acquire().map_err(crowded)).transpose()?;
         // A node may have read the network a moment before this one, and keeps its link for as long as it has packets. The
         // network is read again once for a link, not for as long as a stranger keeps it.

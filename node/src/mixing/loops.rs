@@ -119,8 +119,9 @@ impl State {
         if unexplained > 0 {
             let lost = self.lost;
             tracing::warn!(
-                "{lost} of {JUDGED} packets that this node sent to itself did not come back, and its own links explain \
-                 {explained}: other nodes lose packets, or somebody holds them back to see whose they are"
+                "{lost} of {JUDGED} loop packets did not come back, and this node's own link failures explain \
+                 {explained}: other nodes are dropping packets, or an attacker is delaying traffic to trace \
+                 it"
             );
             add(&counters.loops_unexplained, usize::try_from(unexplained).unwrap_or(usize::MAX));
         }
@@ -139,7 +140,7 @@ pub(crate) async fn send(data_plane: Arc<DataPlane>, average: Duration) {
         match loops.send(&next_hops.ring(), next) {
             Ok(Some(packet)) => data_plane.delay([(next, packet)]),
             Ok(None) => {}
-            Err(error) => tracing::warn!(%error, "no packet could be made for this node itself"),
+            Err(error) => tracing::warn!(%error, "cannot build a loop packet"),
         }
     }
 }

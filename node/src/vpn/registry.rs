@@ -100,7 +100,7 @@ pub enum Unserved {
     Unknown,
     #[error("the gateway has no room for another peer: try another")]
     Full,
-    #[error("the gateway is no exit: try another")]
+    #[error("the gateway is not an exit: try another")]
     NoExit,
     #[error("the gateway knows no exit to relay to: try again in a minute, or another")]
     NoRelay,

@@ -6,6 +6,7 @@ mod faults;
 mod links;
 mod operator;
 mod process;
+mod released;
 mod vpn;
 
 use std::net::SocketAddr;

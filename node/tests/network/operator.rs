@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::process::Process;
 
-fn nym_node(folder: &Path, arguments: &[&str]) -> Output {
+pub fn nym_node(folder: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_nym-node"));
     command.args(arguments).arg("--folder").arg(folder).output().unwrap()
 }
@@ -20,7 +20,7 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8(bytes.to_vec()).unwrap()
 }
 
-fn ok(folder: &Path, arguments: &[&str]) -> String {
+pub fn ok(folder: &Path, arguments: &[&str]) -> String {
     let output = nym_node(folder, arguments);
     assert!(output.status.success(), "{arguments:?}: {}", text(&output.stderr));
     text(&output.stdout)
@@ -38,7 +38,7 @@ const NEW: [&str; 7] = ["run", "--init-only", "--local", "--public-ips", "127.0.
 fn a_new_node_says_how_to_bond_it() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path().join("it's mine");
-    assert!(refused(&folder, &["bonding-information"]).contains("`nym-node run` makes one"));
+    assert!(refused(&folder, &["bonding-information"]).contains("create one with `nym-node run`"));
     let said = ok(&folder, &[&NEW[..], &["--http-bind-address", "127.0.0.1:8081", "--wireguard-userspace"]].concat());
     let key = folder.join("data/ed25519_identity").display().to_string().replace('\'', r"'\''");
     let command = format!(
@@ -64,13 +64,30 @@ fn a_new_node_says_how_to_bond_it() {
 }
 
 #[test]
+fn the_program_reports_its_version_commit_and_packet_backend() {
+    let run = |arguments: &[&str]| {
+        text(&Command::new(env!("CARGO_BIN_EXE_nym-node")).args(arguments).output().unwrap().stdout)
+    };
+    assert_eq!(run(&["--version"]), format!("nym-node {}\n", nym_program::VERSION));
+    let backend = if cfg!(feature = "sphinx-packet") { "sphinx-packet" } else { "builtin" };
+    assert!(run(&["build-info"]).contains(&format!("packet backend: {backend}")));
+    assert_eq!(
+        serde_json::from_str::<Value>(&run(&["build-info", "-o", "json"])).unwrap(),
+        json!({
+            "binary_name": "nym-node", "build_version": env!("CARGO_PKG_VERSION"),
+            "commit_sha": nym_program::COMMIT, "packet_backend": backend,
+        })
+    );
+}
+
+#[test]
 fn mistakes_are_named() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     let run = ["run", "--init-only"];
     assert!(refused(folder, &[&run[..], &["--public-ips", "192.0.2.1"]].concat()).contains("--config-env-file"));
     let api = ["--nym-api-urls", "http://127.0.0.1:1/", "--public-ips", "10.0.0.1"];
-    assert!(refused(folder, &[&run[..], &api].concat()).contains("10.0.0.1 is no address of the public internet"));
+    assert!(refused(folder, &[&run[..], &api].concat()).contains("10.0.0.1 is not a public IP address"));
     assert!(refused(folder, &["run", "--deny-init"]).contains("--deny-init"));
     assert!(refused(folder, &[&NEW[..], &["--location", "Poland"]].concat()).contains("two letters"));
 
@@ -111,7 +128,7 @@ async fn one_folder_is_one_node() {
     for mode in [Mode::Mixnode, Mode::EntryGateway] {
         let node = Process::start(folder.path(), mode).await;
         let error = refused(folder.path(), &["run"]);
-        assert!(error.contains("another nym-node runs with"), "{error}");
+        assert!(error.contains("another nym-node is using"), "{error}");
         node.kill().await;
     }
 }
@@ -216,8 +233,8 @@ async fn an_exit_gateway_declares_the_exits_that_it_runs() {
         assert_eq!(ask("network-requester/exit-policy").await["policy"]["rules"][0]["action"], "accept");
         let metrics = reqwest::Client::new().get(format!("http://{}/api/v1/metrics/prometheus", node.http_address));
         let metrics = metrics.bearer_auth("test").send().await.unwrap().text().await.unwrap();
-        assert!(metrics.contains("# TYPE nym_node_network_requester_dropped counter"), "{metrics}");
-        assert_eq!(metrics.contains("# TYPE nym_node_ip_packet_router_dropped counter"), has_router, "{metrics}");
+        assert!(metrics.contains("# TYPE nym_node_network_requester_clients gauge"), "{metrics}");
+        assert_eq!(metrics.contains("# TYPE nym_node_ip_packet_router_clients gauge"), has_router, "{metrics}");
     }
 }
 

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 /// A node that is killed when this is dropped.
 pub struct Process {
     pub http_address: SocketAddr,
+    pub mixnet_address: SocketAddr,
     folder: PathBuf,
     mode: &'static str,
     child: Child,
@@ -69,8 +70,9 @@ impl Process {
             panic!("the node has not started: {}", *log.borrow());
         };
         let addresses: Value = serde_json::from_str(&line).unwrap();
-        let http_address = addresses["http"].as_str().unwrap().parse().unwrap();
-        Self { http_address, folder: folder.to_owned(), mode, child, log }
+        let [http_address, mixnet_address] =
+            ["http", "mixnet"].map(|name| addresses[name].as_str().unwrap().parse().unwrap());
+        Self { http_address, mixnet_address, folder: folder.to_owned(), mode, child, log }
     }
 
     /// Kills it at once.
@@ -104,11 +106,15 @@ impl Process {
         self.log.wait_for(|log| log.contains(words)).await.unwrap();
     }
 
+    /// What Prometheus would read.
+    pub async fn metrics(&self) -> String {
+        let request = reqwest::Client::new().get(format!("http://{}/api/v1/metrics/prometheus", self.http_address));
+        request.bearer_auth("test").send().await.unwrap().text().await.unwrap()
+    }
+
     /// The value of a metric, named with its labels.
     pub async fn metric(&self, name: &str) -> u64 {
-        let request = reqwest::Client::new().get(format!("http://{}/api/v1/metrics/prometheus", self.http_address));
-        let text = request.bearer_auth("test").send().await.unwrap().text().await.unwrap();
-        text.lines().find_map(|line| line.strip_prefix(name)).unwrap().trim().parse().unwrap()
+        self.metrics().await.lines().find_map(|line| line.strip_prefix(name)).unwrap().trim().parse().unwrap()
     }
 
     /// The most memory that it has had, in millions of bytes.

@@ -77,7 +77,7 @@ impl Journal {
         for path in [&before(path), path] {
             match fs::remove_file(path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    tracing::warn!(path = %path.display(), %error, "a list of packets that is not needed any more stays");
+                    tracing::warn!(path = %path.display(), %error, "cannot remove an obsolete replay journal");
                 }
                 _ => {}
             }

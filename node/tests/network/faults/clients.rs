@@ -126,7 +126,7 @@ async fn mixes_whose_clocks_are_ten_minutes_off_go_on_and_such_a_gateway_says_wh
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "a load test that needs 6000 file descriptors: scripts/test --all"]
-#[allow(clippy::print_stdout, reason = "the figure is for docs/proof.md")]
+#[allow(clippy::print_stdout, reason = "the test reports the measured memory")]
 async fn five_thousand_idle_clients_take_less_than_300_megabytes() {
     let mixnet = Mixnet::start(3, 1).await;
     let connect = async |_| Client::register(&mixnet.directory.nodes).await.connect().await;

@@ -96,7 +96,7 @@ async fn a_gateway_that_cannot_serve_takes_no_ticket() {
         let vpn = gateways.configs[0].vpn.as_mut().unwrap();
         (vpn.most_peers, vpn.policy) = (1, None);
         gateways.restart(0).await;
-        assert!(refusal(gateway.exit_peer().register().await).to_string().contains("no exit"));
+        assert!(refusal(gateway.exit_peer().register().await).to_string().contains("not an exit"));
 
         // Who has not paid holds no place, so they race for the one that there is.
         let rivals = [(); 4].map(|()| (gateway.entry_peer(), MINT.pay(ENTRY, &gateway.identity)));

@@ -1,0 +1,147 @@
+//! The client database of a localnet gateway of 96829f30. `clients.txt` lists its rows.
+#![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+use std::fs;
+use std::os::unix::fs::FileExt;
+
+use ed25519_dalek::SigningKey;
+use flate2::read::GzDecoder;
+use sha2::{Digest, Sha256};
+use tempfile::NamedTempFile;
+
+use super::format::{FORMAT, VERSION, migrate, stored_version};
+use super::overlay::{Edit, Overlay};
+use super::*;
+use crate::gateway::tickets::Ticket;
+use crate::mixing::next_hops::NextHops;
+use crate::{Config, Mode, Vpn, vpn};
+
+const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/96829f30");
+/// A Unix time at which none of its messages had expired.
+const RECORDED_AT: u64 = 1_798_414_600;
+
+fn fixture() -> NamedTempFile {
+    let mut file = NamedTempFile::new().unwrap();
+    let compressed = fs::File::open(format!("{FIXTURES}/clients.redb.gz")).unwrap();
+    std::io::copy(&mut GzDecoder::new(compressed), &mut file).unwrap();
+    file
+}
+
+/// Loads the database as a gateway does, and compares what is then in memory.
+async fn assert_whole(path: &Path) -> Memory {
+    let config = Config { vpn: Some(Vpn { is_free: true, ..Vpn::local() }), ..Config::local(Mode::EntryGateway) };
+    let identity = SigningKey::from_bytes(&[1; 32]);
+    let ports = vpn::Ports::open(&config, &identity, Arc::new(NextHops::new(true))).await.unwrap().unwrap();
+    assert_eq!(stored_version(path).unwrap(), 1);
+    let database = open(path).unwrap();
+    migrate(&database).unwrap();
+    let memory = Memory::read(&database, Some(ports.peers.clone()), RECORDED_AT).unwrap();
+
+    let (mut lines, mut messages) = (Vec::new(), Vec::new());
+    for item in items(&database) {
+        match item {
+            Item::Client(client) => {
+                let Record { key, authenticated, bandwidth } = memory.clients.record(client).unwrap();
+                let (client, key, (bytes, day)) =
+                    (hex::encode(client), hex::encode(key), <(i64, u64)>::from(bandwidth));
+                lines.push(format!(
+                    "client {client} key {key} authenticated {authenticated} bytes {bytes} until day {day}"
+                ));
+            }
+            Item::Ticket(serial) => {
+                let Ticket { client, payment, bandwidth, epoch, spent, accepted, refused, stage, is_of_peer } =
+                    memory.tickets.record(&serial).unwrap();
+                let (client, payment) = (hex::encode(client), hex::encode(Sha256::digest(payment)));
+                lines.push(format!("ticket {} of {client} payment {payment}", hex::encode(serial)));
+                lines.push(format!("  bytes {bandwidth} epoch {epoch} spent {spent} {stage:?} vpn {is_of_peer}"));
+                lines.push(format!("  accepted {accepted:?} refused {refused:?}"));
+            }
+            Item::Peer(key) => {
+                let (psk, proven, exit, address, bytes, absence) = ports.peers.record(&key).unwrap();
+                lines.push(format!("peer {} psk {}", hex::encode(key), hex::encode(psk.unwrap())));
+                lines.push(format!("  proven {proven} exit {exit} address {address} bytes {bytes} absence {absence}"));
+            }
+            Item::Message(id) => {
+                let (_, content) = memory.clients.message_to_store(id, Instant::now()).unwrap();
+                messages.push([id.client.as_slice(), &content].concat());
+            }
+        }
+    }
+    lines.push(format!("messages {} sha256 {}", messages.len(), hex::encode(Sha256::digest(messages.concat()))));
+    assert_eq!(lines, fs::read_to_string(format!("{FIXTURES}/clients.txt")).unwrap().lines().collect::<Vec<_>>());
+    memory
+}
+
+fn items(database: &Database) -> Vec<Item> {
+    let (read, mut items) = (database.begin_read().unwrap(), Vec::new());
+    items.extend(read.open_table(CLIENTS).unwrap().iter().unwrap().map(|row| Item::Client(*row.unwrap().0.value())));
+    items.extend(read.open_table(TICKETS).unwrap().iter().unwrap().map(|row| Item::Ticket(*row.unwrap().0.value())));
+    items.extend(read.open_table(PEERS).unwrap().iter().unwrap().map(|row| Item::Peer(*row.unwrap().0.value())));
+    for row in read.open_table(MESSAGES).unwrap().iter().unwrap() {
+        let (number, message) = row.unwrap();
+        items.push(Item::Message(MessageId { client: *message.value().0, number: number.value() }));
+    }
+    items
+}
+
+#[tokio::test]
+async fn tickets_bandwidth_peers_and_messages_are_read() {
+    let file = fixture();
+    let memory = assert_whole(file.path()).await;
+    let database = open(file.path()).unwrap();
+    let read = database.begin_read().unwrap();
+    assert_eq!(read.open_table(FORMAT).unwrap().get(()).unwrap().unwrap().value(), VERSION);
+    // Tickets are still written as the release reads them.
+    for row in read.open_table(TICKETS).unwrap().iter().unwrap() {
+        let (serial, stored) = row.unwrap();
+        assert_eq!(bincode::serialize(&memory.tickets.record(serial.value()).unwrap()).unwrap(), stored.value());
+    }
+}
+
+#[tokio::test]
+async fn a_migration_that_is_killed_after_any_write_loses_nothing() {
+    let file = fixture();
+    let overlay = Overlay::open(file.path()).unwrap();
+    let edits = overlay.edits.clone();
+    migrate(&Database::builder().create_with_backend(overlay).unwrap()).unwrap();
+    let edits = std::mem::take(&mut *edits.lock());
+    assert!(edits.len() > 2);
+    for edit in edits {
+        match edit {
+            Edit::Write { at, data } => file.as_file().write_all_at(&data, at).unwrap(),
+            Edit::SetLen(len) => file.as_file().set_len(len).unwrap(),
+        }
+        let killed = NamedTempFile::new().unwrap();
+        fs::copy(&file, &killed).unwrap();
+        assert_whole(killed.path()).await;
+    }
+}
+
+#[test]
+fn a_newer_database_is_refused_unchanged_even_after_a_crash() {
+    let (closed, crashed) = (fixture(), NamedTempFile::new().unwrap());
+    let database = open(closed.path()).unwrap();
+    let transaction = database.begin_write().unwrap();
+    transaction.open_table(FORMAT).unwrap().insert((), VERSION + 1).unwrap();
+    transaction.commit().unwrap();
+    fs::copy(&closed, &crashed).unwrap();
+    drop(database);
+    assert!(matches!(redb::ReadOnlyDatabase::open(&crashed), Err(DatabaseError::RepairAborted)));
+    for file in [closed, crashed] {
+        let before = fs::read(&file).unwrap();
+        let error = Store::open(file.path(), None).unwrap_err().to_string();
+        assert!(error.contains(&format!("it has format version {}", VERSION + 1)), "{error}");
+        assert!(fs::read(&file).unwrap() == before);
+    }
+}
+
+#[test]
+fn an_empty_file_is_initialised_and_a_foreign_or_open_one_refused() {
+    let file = NamedTempFile::new().unwrap();
+    fs::write(&file, [7; 5000]).unwrap();
+    assert!(Store::open(file.path(), None).is_err());
+    assert_eq!(fs::read(&file).unwrap(), [7; 5000]);
+    fs::write(&file, []).unwrap();
+    let _open = Store::open(file.path(), None).unwrap();
+    assert!(Store::open(file.path(), None).unwrap_err().to_string().contains("another node uses it"));
+}
