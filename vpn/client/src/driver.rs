@@ -110,7 +110,7 @@ impl Vpn {
     pub async fn disconnect(self) {
         drop((self.proxy, self.settings));
         if let Err(error) = self.driver.await {
-            tracing::error!(%error, "the client has not ended in order");
+            tracing::error!(%error, "the client did not shut down cleanly");
         }
         self.status.send_replace(Status::default());
     }
@@ -256,7 +256,7 @@ impl Client {
         for (kind, hop) in [(Kind::Entry, entry), (Kind::Exit, exit)] {
             let may_buy = self.settings.borrow().auto_buy && hop.is_some_and(|hop| hop.balance.is_some());
             if may_buy && let Err(error) = self.account.restock(kind, least).await {
-                tracing::warn!(%error, %kind, "no tickets are bought");
+                tracing::warn!(%error, %kind, "cannot buy tickets");
             }
         }
     }

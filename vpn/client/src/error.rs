@@ -29,21 +29,22 @@ pub enum Error {
     Related(&'static str),
     #[error("there is no ticket for the {0}: buy some with `nym-vpnc account obtain-ticketbooks`")]
     NoTickets(Kind),
-    #[error("there is no account to pay with: give its words to `nym-vpnc account set`")]
+    #[error("there is no account to pay with: store a mnemonic with `nym-vpnc account set`")]
     NoAccount,
     #[error(
-        "an account is stored already: another takes another --folder; `nym-vpnc account forget` removes this one with its tickets"
+        "an account is stored already: use another --folder, or remove this account and its tickets with \
+         `nym-vpnc account forget`"
     )]
     HasAccount,
     #[error("tickets or unfinished purchases would be lost: see `nym-vpnc account summary`, or add --yes")]
     Valuable,
-    #[error("a client runs in {}: end it first, with `nym-vpnc disconnect`", .0.display())]
+    #[error("a client is running in {}: stop it first with `nym-vpnc disconnect`", .0.display())]
     InUse(PathBuf),
     #[error("cannot listen on {address}: {reason}; choose another with `nym-vpnc socks5 enable --listen ADDRESS`")]
     Listen { address: SocketAddr, reason: io::Error },
     #[error("{what} cannot be used: {reason}")]
     Value { what: String, reason: String },
-    #[error("no network is named: give its env file with -c, or --network mainnet")]
+    #[error("no network is configured: pass its env file with -c, or --network mainnet")]
     NoNetwork,
     /// What the running client has said of its own failure.
     #[error("{reason}")]

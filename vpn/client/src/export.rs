@@ -40,7 +40,7 @@ pub async fn export(
         if hop.ipv4.octets()[..2] != GATEWAY_IPV4.octets()[..2]
             || hop.ipv6.octets()[..14] != GATEWAY_IPV6.octets()[..14]
         {
-            return Err(keeper.tab.fault("hands out addresses outside 10.1.0.0/16 and fc01::/112"));
+            return Err(keeper.tab.fault("assigned addresses outside 10.1.0.0/16 and fc01::/112"));
         }
         let worth = keeper.tab.worth();
         keeper.fill(worth.saturating_mul(tickets.into()).saturating_sub(worth / 2)).await?;

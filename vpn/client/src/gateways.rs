@@ -32,7 +32,7 @@ pub struct Gateway {
 
 /// Which gateways a person wants.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(default)]
 pub struct Choice {
     /// It knows who the client is.
     pub entry: Wish,
@@ -151,7 +151,7 @@ impl Wish {
                 return Ok(ranked.into_iter().map(|(.., gateway)| gateway).collect());
             }
             (None, Self::Random) => format!("no node of this network is an {kind} for WireGuard"),
-            (None, Self::Id(identity)) => format!("{identity} is no {kind}: see `nym-vpnc gateway list`"),
+            (None, Self::Id(identity)) => format!("{identity} is not an {kind}: see `nym-vpnc gateway list`"),
             (None, Self::Country(country)) => {
                 let others = Vec::from_iter(able.filter_map(Gateway::country).collect::<BTreeSet<_>>());
                 let others = if others.is_empty() { "no known country".to_owned() } else { others.join(", ") };
@@ -212,10 +212,10 @@ impl Gateway {
     fn relation(&self, other: &Self) -> Option<&'static str> {
         let operators = self.vpn.operator.as_ref().zip(other.vpn.operator.as_ref());
         if operators.is_some_and(|(own, other)| own.eq_ignore_ascii_case(other)) {
-            return Some("have one operator");
+            return Some("have the same operator");
         }
         let is_near = |own: &IpAddr| other.addresses.iter().any(|other| share_subnet(*own, *other));
-        self.addresses.iter().any(is_near).then_some("are in one subnet")
+        self.addresses.iter().any(is_near).then_some("are in the same subnet")
     }
 }
 

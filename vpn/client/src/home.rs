@@ -5,13 +5,16 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::{FileLock, failed, write_private};
+use nym_keyfiles::settings::{self, SettingsError};
+use nym_keyfiles::{FileLock, FolderFormat, failed, write_private};
 use serde::{Deserialize, Serialize};
 
 use crate::gateways::Choice;
 use crate::{Error, Result};
 
 const SETTINGS: &str = "config.toml";
+/// Covers the settings, mnemonic, key, sessions and node list. The ticket store also has a version of its own.
+const FORMAT: FolderFormat = FolderFormat::new("vpnc", 1);
 
 /// Where a client keeps settings, words, tickets and sessions. Only its owner can read them.
 #[derive(Clone, Debug)]
@@ -19,7 +22,7 @@ pub struct Home(PathBuf);
 
 /// What a person has chosen.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(default)]
 pub struct Settings {
     /// The network's env file.
     pub env_file: Option<PathBuf>,
@@ -40,7 +43,7 @@ pub struct Settings {
 
 /// The port for SOCKS and HTTP.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(default)]
 pub struct ProxySettings {
     /// Whether it is open.
     pub enabled: bool,
@@ -54,18 +57,35 @@ impl Default for ProxySettings {
     }
 }
 
+/// [`settings::load`] takes the known keys from the default value, so this one sets the optional keys too.
+#[derive(Serialize, Deserialize)]
+#[serde(transparent)]
+struct SettingsFile(Settings);
+
+impl Default for SettingsFile {
+    fn default() -> Self {
+        Self(Settings {
+            env_file: Some(PathBuf::new()),
+            network: Some(String::new()),
+            ticket_bytes: Some(0),
+            ..Settings::default()
+        })
+    }
+}
+
 impl Home {
     /// Makes the folder if it is not there.
     ///
     /// # Errors
-    /// It cannot be made, or others may write to it.
+    /// It cannot be made, others may write to it, or it has a newer format.
     pub fn open(folder: &Path) -> Result<Self> {
         let folder = std::path::absolute(folder).map_err(failed("find", folder))?;
         fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(failed("make", &folder))?;
         let mode = folder.metadata().map_err(failed("read", &folder))?.permissions().mode();
         if mode & 0o002 != 0 {
-            return Err(Error::value(folder.display(), "everybody may write there; name a folder of your own"));
+            return Err(Error::value(folder.display(), "it is world-writable; use a private folder"));
         }
+        FORMAT.record(&folder)?;
         Ok(Self(folder))
     }
 
@@ -74,13 +94,23 @@ impl Home {
         self.0.join(name)
     }
 
-    /// What was stored, or the defaults.
+    /// What was stored, or the defaults. Unknown keys, such as a later release writes, are ignored with a warning.
     ///
     /// # Errors
-    /// The file cannot be read or understood.
+    /// The file cannot be read or understood, or a key is misspelt.
     pub fn settings(&self) -> Result<Settings> {
         let file = self.path(SETTINGS);
-        Ok(if file.exists() { nym_keyfiles::settings::load(&file, &[])?.values } else { Settings::default() })
+        if !file.exists() {
+            return Ok(Settings::default());
+        }
+        let loaded = settings::load::<SettingsFile>(&file, &[])?;
+        if let Some(misspelt) = loaded.unknown.iter().find(|key| key.meant.is_some()) {
+            return Err(SettingsError::Syntax { path: file, reason: misspelt.to_string() }.into());
+        }
+        for key in &loaded.unknown {
+            tracing::warn!("{}: {key}", file.display());
+        }
+        Ok(loaded.values.0)
     }
 
     /// Replaces them.

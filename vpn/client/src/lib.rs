@@ -1,5 +1,5 @@
 //! The client of the VPN: two hops of WireGuard, paid with tickets, behind a proxy for SOCKS and HTTP. It needs no privileges
-//! (`README.md`; `docs/protocol/clients-and-exit.md` 5).
+//! (`docs/vpn.md`; `docs/protocol/clients-and-exit.md` 5).
 //!
 //! [`gateways`], [`machine`] and [`meter`] decide, without sockets or a clock. [`Vpn`] runs them: `registration` tells a key to
 //! each gateway, `upkeep` keeps both paid, `tab` hands the tickets out and has [`sessions`] remember them, and `proxy` serves

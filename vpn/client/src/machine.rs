@@ -127,7 +127,7 @@ impl Machine {
             self.failed.insert(identity.clone(), (now, reason.clone()));
             self.failed_exits.extend((*kind == Kind::Exit).then(|| identity.clone()));
             if self.failed_exits.len() >= MOST_EXITS {
-                self.failed.entry(self.entry.clone()).or_insert((now, "reaches no exit".to_owned())).0 = now;
+                self.failed.entry(self.entry.clone()).or_insert((now, "cannot reach any exit".to_owned())).0 = now;
             }
         }
         self.state = match (error.exit(), sentence(error)) {

@@ -81,7 +81,7 @@ async fn accept(listener: TcpListener, tunnel: Tunnel) {
             accepted = listener.accept(), if connections.len() < MOST_CONNECTIONS => match accepted {
                 Ok((socket, _)) => drop(connections.spawn(serve(socket, tunnel.clone()))),
                 Err(error) => {
-                    tracing::warn!(%error, "the proxy cannot take a connection");
+                    tracing::warn!(%error, "the proxy cannot accept a connection");
                     sleep(ACCEPT_PAUSE).await;
                 }
             },

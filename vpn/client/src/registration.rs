@@ -22,15 +22,16 @@ pub(crate) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<
             return Box::pin(mixnet::register(entry, exit)).await;
         }
         Err(error) => {
-            let advice = "if it runs and a firewall blocks that, `nym-vpnc tunnel set --legacy on` goes around, with weaker keys";
+            let advice = "if a firewall blocks that port, `nym-vpnc tunnel set --legacy on` registers through the mixnet, \
+                 with weaker keys";
             return Err(entry
-                .fault(format_args!("is not reached at port {} ({error}); {advice}", entry.gateway.vpn.control_port)));
+                .fault(format_args!("is unreachable on port {} ({error}); {advice}", entry.gateway.vpn.control_port)));
         }
     };
     let exit = {
         let inner =
             soon(outer.nested(exit.gateway.at(exit.gateway.vpn.control_port), &keys(exit), &secret(exit))).await;
-        let mut inner = inner.map_err(|error| exit.fault(format_args!("is not reached through the entry: {error}")))?;
+        let mut inner = inner.map_err(|error| exit.fault(format_args!("is unreachable through the entry: {error}")))?;
         enrol(&mut inner, exit).await?
     };
     Ok([enrol(&mut outer, entry).await?, exit])
@@ -45,7 +46,7 @@ async fn dial(entry: &Tab<'_>) -> Answer<Client<TcpStream>> {
 async fn enrol(gateway: &mut Client<impl Carrier>, tab: &mut Tab<'_>) -> Result<Hop> {
     let psk = tab.session.keys.psk;
     let known =
-        soon(gateway.begin(psk)).await.map_err(|error| tab.fault(format_args!("does not register: {error}")))?;
+        soon(gateway.begin(psk)).await.map_err(|error| tab.fault(format_args!("failed the registration: {error}")))?;
     let registered = match known {
         Some(registered) => registered,
         None => {
@@ -61,11 +62,11 @@ async fn enrol(gateway: &mut Client<impl Carrier>, tab: &mut Tab<'_>) -> Result<
 fn hop(tab: &Tab<'_>, Registered { gateway, port, addresses }: Registered, psk: Option<[u8; 32]>) -> Result<Hop> {
     // With a port or a key for this client alone, it could be told from all others.
     if (gateway.to_bytes(), port) != (tab.gateway.vpn.wireguard_key, tab.gateway.vpn.tunnel_port) {
-        return Err(tab.fault("names another key or port than it has announced"));
+        return Err(tab.fault("returned a key or port that differs from its announcement"));
     }
     let Addresses { ipv4, ipv6 } = addresses;
     if !ipv4.is_private() || !ipv6.is_unique_local() {
-        return Err(tab.fault("hands out addresses that are not private"));
+        return Err(tab.fault("assigned addresses that are not private"));
     }
     Ok(Hop { secret: secret(tab), gateway, psk, endpoint: tab.gateway.at(port), ipv4, ipv6 })
 }

@@ -65,7 +65,8 @@ impl Sessions {
     pub fn load(home: &Home) -> Result<Self> {
         let file = home.path(Self::FILE);
         let Some(text) = read(&file)? else { return Ok(Self::default()) };
-        let damaged = |_| Error::value(file.display(), "it is damaged; without it, what is left at gateways is lost");
+        let damaged =
+            |_| Error::value(file.display(), "it is damaged; removing it loses the bandwidth left at gateways");
         serde_json::from_slice(&text).map_err(damaged)
     }
 
@@ -103,7 +104,9 @@ impl Sessions {
         let paid = self.living(kind, now).filter(|session| session.tickets > 0);
         let in_vain = paid.filter(|session| !session.has_served || self.cheats.contains_key(&session.gateway)).count();
         if gateway.vpn.demands_tickets && in_vain >= MOST_IN_VAIN {
-            return Standing::Barred(format!("is not tried, since {in_vain} others took tickets for nothing today"));
+            return Standing::Barred(format!(
+                "is skipped, because {in_vain} other gateways took tickets without providing service today"
+            ));
         }
         Standing::New
     }

@@ -49,7 +49,7 @@ impl Display for Status {
                 let step = match step {
                     Step::Choosing => "choosing gateways",
                     Step::Registering => "registering",
-                    Step::Handshaking => "shaking hands",
+                    Step::Handshaking => "WireGuard handshake",
                 };
                 write!(formatter, "connecting, attempt {attempt}: {step}")
             }

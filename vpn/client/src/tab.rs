@@ -64,12 +64,12 @@ impl<'a> Tab<'a> {
     pub(crate) async fn payment(&mut self) -> Result<CredentialSpendingData> {
         let (account, kind, key) = (&self.client.account, self.kind, self.gateway.key);
         if !self.gateway.vpn.demands_tickets {
-            return Err(self.fault("wants a ticket, and has announced that it takes none"));
+            return Err(self.fault("demands a ticket although it announces free service"));
         }
         if self.session.unanswered.is_none() {
             if !self.client.may_pay(kind, self.worth()) {
                 let advice =
-                    "tickets go to tunnels or traffic that no application uses: disconnect, and choose other gateways";
+                    "tickets are being spent without application traffic: disconnect, and choose other gateways";
                 return Err(Error::NoGateway(advice.into()));
             }
             let mut payment = account.payment(kind, key).await;
@@ -110,7 +110,7 @@ impl<'a> Tab<'a> {
             self.session.meter.believe(balance);
         }
         let Some(missing) = self.session.meter.missing(balance, self.worth()) else { return Ok(()) };
-        let reason = format!("has kept back {} that were paid for", megabytes(missing));
+        let reason = format!("withheld {} of paid bandwidth", megabytes(missing));
         self.accuse(reason.clone())?;
         Err(Error::Cheated { kind: self.kind, identity: self.gateway.identity(), reason })
     }
@@ -124,7 +124,7 @@ impl<'a> Tab<'a> {
     /// It has failed in a way that may be nobody's fault.
     pub(crate) fn fault(&self, reason: impl Display) -> Error {
         let is_in_vain = self.session.tickets > 0 && !self.session.has_served;
-        let debt = if is_in_vain { "has given nothing for a ticket, and " } else { "" };
+        let debt = if is_in_vain { "took a ticket without providing service, and " } else { "" };
         self.gateway.fault(self.kind, format_args!("{debt}{reason}"))
     }
 

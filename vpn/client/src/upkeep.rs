@@ -94,14 +94,14 @@ impl<'a> Tunnel<'a> {
         if matches!(error, Error::Cheated { kind: Kind::Entry, .. }) {
             // An honest entry also counts what an exit sends faster than the client's line takes it. If that cost the exit nothing,
             // it could have entries barred until its accomplice is chosen.
-            self.keepers[1].tab.accuse("may have flooded an entry that has counted too much".to_owned())?;
+            self.keepers[1].tab.accuse("may have flooded the entry, which overcharged".to_owned())?;
         }
         Err(error)
     }
 
     fn silence(&self, kind: Kind) -> Error {
         let tab = &self.keepers[usize::from(kind == Kind::Exit)].tab;
-        tab.fault(format_args!("is silent at UDP port {}", tab.gateway.vpn.tunnel_port))
+        tab.fault(format_args!("does not respond on UDP port {}", tab.gateway.vpn.tunnel_port))
     }
 }
 
@@ -112,7 +112,7 @@ impl Drop for Tunnel<'_> {
             keeper.count();
             keeper.tab.is_carrying = false;
             if let Err(error) = keeper.tab.store() {
-                tracing::warn!(%error, "the next tunnel has to take the gateway's word for its balance");
+                tracing::warn!(%error, "cannot save the traffic count: the next tunnel will trust the balance that the gateway reports");
             }
         }
     }
@@ -153,7 +153,7 @@ impl<'a> Keeper<'a> {
 
     async fn look(&mut self) -> Result<()> {
         let answer = soon(async { metadata::available(self.connect().await?).await }).await;
-        self.take(answer.map_err(|error| self.tab.fault(format_args!("does not tell its balance: {error}")))?)
+        self.take(answer.map_err(|error| self.tab.fault(format_args!("does not report its balance: {error}")))?)
     }
 
     /// Pays what is due, and says whether that went well. A failure is only a warning for as long as something is left.

@@ -63,7 +63,7 @@ async fn connect(entry: &Tab<'_>) -> Result<MixnetClient> {
     if is_first && account.left(TicketType::V1MixnetEntry).await? == before {
         let _never_made = std::fs::remove_dir_all(&folder);
     }
-    Err(entry.fault(format_args!("is not reached, neither as a way into the mixnet: {reason}")))
+    Err(entry.fault(format_args!("is also unreachable as a mixnet gateway: {reason}")))
 }
 
 async fn enrol(client: &mut MixnetClient, tab: &mut Tab<'_>) -> Result<Hop> {
@@ -76,7 +76,7 @@ async fn enrol(client: &mut MixnetClient, tab: &mut Tab<'_>) -> Result<Hop> {
             Proof::new(&own, &gateway, proof.addresses, nonce)
         }
         Ok(_) => return Err(tab.fault("does not prove that it has its key")),
-        Err(error) => return Err(tab.fault(format_args!("does not register through the mixnet: {error}"))),
+        Err(error) => return Err(tab.fault(format_args!("failed the registration through the mixnet: {error}"))),
     };
     // A key that was paid for by the Lewes protocol is taken over with its balance.
     let is_due = tab.gateway.vpn.demands_tickets && (tab.session.tickets == 0 || tab.session.unanswered.is_some());
@@ -85,11 +85,13 @@ async fn enrol(client: &mut MixnetClient, tab: &mut Tab<'_>) -> Result<Hop> {
     let answer =
         soon(ask(client, address, Question::Finish { proof, ticket, kind })).await.and_then(|answer| match answer {
             Answer::Registered(registered) => Ok(registered),
-            _ => Err(Malformed("it answers another question".to_owned())),
+            _ => Err(Malformed("the response does not match the request".to_owned())),
         });
     let registered = match date {
         Some(date) => tab.outcome(date, answer).await?,
-        None => answer.map_err(|error| tab.fault(format_args!("does not register through the mixnet: {error}")))?,
+        None => {
+            answer.map_err(|error| tab.fault(format_args!("failed the registration through the mixnet: {error}")))?
+        }
     };
     hop(tab, registered, None)
 }

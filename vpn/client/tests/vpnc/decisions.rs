@@ -26,9 +26,9 @@ fn fault(kind: Kind, identity: &str) -> Error {
 fn related_gateways_are_no_pair() {
     let rng = &mut StdRng::seed_from_u64(1);
     for (entry, exit, operator, refusal) in [
-        ("203.0.113.1", "198.51.100.1", Some("ACME"), Some("have one operator")),
-        ("203.0.113.1", "203.0.7.9", None, Some("are in one subnet")),
-        ("2001:db8:1::1", "2001:db8:2::1", None, Some("are in one subnet")),
+        ("203.0.113.1", "198.51.100.1", Some("ACME"), Some("have the same operator")),
+        ("203.0.113.1", "203.0.7.9", None, Some("are in the same subnet")),
+        ("2001:db8:1::1", "2001:db8:2::1", None, Some("are in the same subnet")),
         ("203.0.113.1", "203.1.113.1", Some("other"), None),
         ("127.0.0.1", "127.0.0.1", None, None),
     ] {

@@ -6,6 +6,7 @@ mod kills;
 mod payments;
 mod person;
 mod proxies;
+mod released;
 mod tap;
 
 use std::sync::LazyLock;

@@ -44,9 +44,7 @@ async fn who_gives_too_little_for_a_ticket_is_named_and_gets_no_second() {
     let (gateways, person) = world([&[paid("CH", None)], &stingy[..], &[paid("SE", None)]].concat(), None).await;
     give(&person, [50, 50]).await;
     for _ in 0..2 {
-        person
-            .fails("connect --wait", 10, &format!("the exit {} has kept back 499.9 MB", identity(&gateways, EXIT)))
-            .await;
+        person.fails("connect --wait", 10, &format!("the exit {} withheld 499.9 MB", identity(&gateways, EXIT))).await;
         assert_eq!(person.left().await, [49, 49]);
     }
     person.types("gateway set --exit-country SE").await;
@@ -77,7 +75,10 @@ async fn an_exit_that_takes_a_ticket_and_stays_silent_is_named_and_replaced() {
     // The one that is paid still comes first.
     person.types("gateway set --exit-random").await;
     let status = person.gets_through(server().await).await;
-    assert!(status.avoided[&identity(&gateways, EXIT)].starts_with("has given nothing for a ticket"), "{status}");
+    assert!(
+        status.avoided[&identity(&gateways, EXIT)].starts_with("took a ticket without providing service"),
+        "{status}"
+    );
     assert_eq!(person.left().await, [49, 48]);
 }
 
@@ -86,7 +87,7 @@ async fn datagrams_that_nobody_has_asked_for_empty_no_book() {
     let (_gateways, person) = world(vec![gateway("CH"), paid("JP", Some(TICKET))], Some(TICKET)).await;
     give(&person, [0, 50]).await;
     let status = flood(&person, |status| matches!(status.state, State::Error { .. })).await;
-    assert!(status.to_string().contains("that no application uses"), "{status}");
+    assert!(status.to_string().contains("without application traffic"), "{status}");
     assert_eq!(person.left().await, [0, 45]);
 }
 

@@ -16,35 +16,35 @@ const LONGEST_MNEMONIC: u64 = 1024;
 
 #[derive(Subcommand)]
 pub enum Command {
-    /// Stores the words of a wallet, which are typed or come from standard input
+    /// Store a wallet's mnemonic, read from a prompt or standard input
     Set {
-        /// `-`, or the words themselves, which other users of this machine can then read
+        /// The mnemonic, or `-` for standard input. Other users can see arguments
         #[arg(hide = true)]
         words: Option<String>,
         /// Kept for scripts; there are no other accounts
         #[arg(long, alias = "mode", hide = true, value_parser = ["blockchain", "decentralised"])]
         location: Option<String>,
     },
-    /// Its address
+    /// Show the account's address
     Get,
-    /// Its coins
+    /// Show the account's balance
     Balance,
-    /// The tickets that are left, and which gateway has got how many
+    /// Show the remaining tickets and those spent at each gateway
     Summary,
-    /// Buys 50 tickets of 500 MB for entries, and as many for exits, valid for a week; or finishes such a purchase
+    /// Buy an entry and an exit ticketbook (each 50 tickets of 500 MB, valid for a week), or resume a purchase
     ObtainTicketbooks {
-        /// So many times
+        /// Number of ticketbooks of each type
         #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=20))]
         amount: u8,
         /// Kept for scripts; there is no other
         #[arg(long, hide = true, value_parser = ["smartcontract"])]
         source: Option<String>,
     },
-    /// Whether ticketbooks are bought without asking before tickets run out
+    /// Buy ticketbooks automatically before tickets run out
     AutoBuy { switch: Switch },
-    /// Removes the words, the keys and all tickets
+    /// Delete the mnemonic, keys and all tickets
     Forget {
-        /// Also if tickets are left
+        /// Delete even if tickets remain
         #[arg(long)]
         yes: bool,
     },
@@ -80,7 +80,7 @@ impl Command {
                 // The next wallet has not agreed to it.
                 context.settings.auto_buy = false;
                 context.apply().await?;
-                ("words, keys and tickets are removed".to_owned(), json!({"address": null}))
+                ("removed the mnemonic, keys and tickets".to_owned(), json!({"address": null}))
             }
         };
         context.output.print(text, &object);
@@ -119,7 +119,7 @@ async fn summary(context: &Context, account: &Account) -> Result<(String, Value)
     lines.extend(unfinished.iter().map(|kind| format!("{kind}: `obtain-ticketbooks` has a purchase to finish")));
     for session in Sessions::load(&context.home)?.list().iter().filter(|session| session.tickets > 0) {
         let (kind, gateway, tickets) = (session.ticket_type, &session.gateway, session.tickets);
-        let doubt = session.unanswered.as_ref().map(|_| ", the last without an answer");
+        let doubt = session.unanswered.as_ref().map(|_| ", the last one unconfirmed");
         lines.push(format!("{kind}: {tickets} to {gateway}{}", doubt.unwrap_or_default()));
         spent.push(json!({"type": kind, "gateway": gateway, "tickets": tickets, "unanswered": doubt.is_some()}));
     }
@@ -129,7 +129,7 @@ async fn summary(context: &Context, account: &Account) -> Result<(String, Value)
 fn read_words(given: Option<String>) -> io::Result<Zeroizing<String>> {
     let words = match given.filter(|words| words != "-") {
         Some(words) => {
-            tracing::warn!("words in a command stay in the shell's history: without them, it asks");
+            tracing::warn!("a mnemonic passed as an argument stays in the shell history: omit it to be prompted");
             words
         }
         None if io::stdin().is_terminal() => rpassword::prompt_password("mnemonic (not shown): ")?,
@@ -139,7 +139,7 @@ fn read_words(given: Option<String>) -> io::Result<Zeroizing<String>> {
 }
 
 fn buying(auto_buy: bool) -> &'static str {
-    if auto_buy { "ticketbooks are bought before tickets run out" } else { "ticketbooks are bought only by hand" }
+    if auto_buy { "ticketbooks are bought before tickets run out" } else { "ticketbooks are not bought automatically" }
 }
 
 fn denom(context: &Context) -> Result<DenomDetails> {

@@ -19,13 +19,13 @@ const LOOK: Duration = Duration::from_millis(10);
 
 #[derive(Args)]
 pub struct Connect {
-    /// Returns when the tunnel stands, or says why it does not
+    /// Wait until the tunnel is up or has failed
     #[arg(short, long)]
     wait: bool,
-    /// How long --wait waits
+    /// Timeout for --wait
     #[arg(long, value_name = "SECONDS", default_value_t = 60, requires = "wait")]
     timeout: u32,
-    /// Stays, and prints every change, until Ctrl-C
+    /// Run in the foreground and print every change until Ctrl-C
     #[arg(long, conflicts_with = "wait")]
     foreground: bool,
 }
@@ -34,8 +34,10 @@ impl Connect {
     pub async fn run(self, context: Context, common: &Common) -> Result<()> {
         context.network()?;
         if context.settings.auto_buy {
-            context
-                .note("missing tickets are bought with the wallet's money; `nym-vpnc account auto-buy off` ends that");
+            context.note(
+                "auto-buy is on: tickets are bought from the wallet as needed; disable it with `nym-vpnc \
+                     account auto-buy off`",
+            );
         }
         if self.foreground {
             return service::run(context).await;
@@ -55,7 +57,7 @@ impl Connect {
         }
         show(&context, Some(&running));
         if !matches!(running.status.state, State::Connected { .. }) {
-            context.note("there is no tunnel yet: `nym-vpnc status` says when there is, or what is missing");
+            context.note("there is no tunnel yet: check progress with `nym-vpnc status`");
         }
         Ok(())
     }
@@ -66,7 +68,9 @@ impl Connect {
             match running.status.state.clone() {
                 State::Connected { .. } => return Ok(()),
                 State::Error { reason, exit_code } => return Err(Error::Reported { reason, exit_code }),
-                State::Disconnected => return Err(std::io::Error::other("it was disconnected meanwhile").into()),
+                State::Disconnected => {
+                    return Err(std::io::Error::other("disconnected while waiting for the tunnel").into());
+                }
                 State::Waiting { reason } => {
                     tracing::warn!("trying again: {reason}");
                     last = Some(reason);
@@ -77,7 +81,7 @@ impl Connect {
                 reason: format!(
                     "no tunnel within {} s: {}",
                     self.timeout,
-                    last.as_deref().unwrap_or("give it a longer --timeout")
+                    last.as_deref().unwrap_or("try a longer --timeout")
                 ),
                 exit_code: Exit::Node.number(),
             })??;
@@ -136,5 +140,5 @@ async fn start(home: &Home, common: &Common) -> Result<Running> {
         })
     });
     Err(failure
-        .unwrap_or_else(|| std::io::Error::other(format!("the client does not start: see {}", log.display())).into()))
+        .unwrap_or_else(|| std::io::Error::other(format!("the client failed to start: see {}", log.display())).into()))
 }

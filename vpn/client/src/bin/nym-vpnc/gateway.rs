@@ -10,18 +10,18 @@ use crate::{Context, Switch};
 
 #[derive(Subcommand)]
 pub enum Command {
-    /// All gateways; countries are what their operators say
+    /// List gateways; countries are reported by their operators
     List {
         /// Kept for scripts; there is one kind
         #[arg(value_parser = ["wg"], hide = true)]
         kind: Option<String>,
     },
-    /// What was chosen
+    /// Show the entry and exit selection
     Get,
-    /// Chooses entry, exit or both; a tunnel that stands is made anew
+    /// Select the entry, the exit or both; an active tunnel reconnects
     #[command(arg_required_else_help = true)]
     Set(Set),
-    /// Trusts those again that have taken tickets for nothing
+    /// Stop avoiding gateways that took tickets without providing service
     Pardon,
 }
 
@@ -45,7 +45,7 @@ pub struct Set {
     /// Any exit
     #[arg(long, group = "exit")]
     exit_random: bool,
-    /// Both may be of one operator or subnet, who then knows everything: for test networks
+    /// Allow entry and exit to share an operator or subnet, which lets one party link you to your traffic; for test networks
     #[arg(long, value_name = "SWITCH", num_args = 0..=1, default_missing_value = "on")]
     allow_related: Option<Switch>,
 }
@@ -56,7 +56,7 @@ impl Command {
             Self::List { .. } => return list(&context).await,
             Self::Pardon => {
                 Sessions::pardon(&context.home)?;
-                context.output.print("every gateway may be paid again", &json!({"avoided": {}}));
+                context.output.print("cleared the list of avoided gateways", &json!({"avoided": {}}));
                 return Ok(());
             }
             Self::Get => {}
@@ -70,12 +70,15 @@ impl Command {
                     &mut rand::thread_rng(),
                 )?;
                 if context.apply().await? && context.settings.gateways != before {
-                    context.note("the tunnel is made anew. A new gateway takes a ticket; what is left at the old one serves for a day");
+                    context.note(
+                        "reconnecting. A new gateway costs a ticket; unused bandwidth at the old one stays \
+                         available for a day",
+                    );
                 }
             }
         }
         let choice @ Choice { entry, exit, allow_related } = &context.settings.gateways;
-        let related = if *allow_related { "\nboth may be of one operator or subnet" } else { "" };
+        let related = if *allow_related { "\nentry and exit may share an operator or subnet" } else { "" };
         context.output.print(format_args!("entry    {entry}\nexit     {exit}{related}"), &json!(choice));
         Ok(())
     }
@@ -128,5 +131,5 @@ fn country(text: &str) -> Result<Wish, &'static str> {
 
 fn identity(text: &str) -> Result<Wish, &'static str> {
     let is_key = bs58::decode(text).into_vec().is_ok_and(|key| key.len() == 32);
-    is_key.then(|| Wish::Id(text.to_owned())).ok_or("take an identity of `nym-vpnc gateway list`")
+    is_key.then(|| Wish::Id(text.to_owned())).ok_or("expected an identity key from `nym-vpnc gateway list`")
 }

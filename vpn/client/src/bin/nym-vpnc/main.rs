@@ -1,4 +1,4 @@
-//! `nym-vpnc`: the VPN for a person without privileges (`README.md`).
+//! `nym-vpnc`: the VPN for a person without privileges (`docs/vpn.md`).
 
 mod account;
 mod connection;
@@ -24,12 +24,12 @@ To begin: nym-vpnc -c NETWORK.env account set
           nym-vpnc connect --wait
           curl --proxy socks5h://127.0.0.1:1080 URL
 
-Only applications that use the proxy are protected. Whoever watches both gateways
-can link you to where you go, by sizes and times; against that, take nym-client.";
+Only applications that use the proxy are protected. An observer of both gateways can
+correlate your traffic by packet size and timing; use nym-client to resist that.";
 
-/// Two hops of WireGuard as a proxy: the entry does not learn where you go, nor the exit who you are.
+/// Two-hop WireGuard VPN behind a local proxy: the entry does not learn where you go, nor the exit who you are.
 #[derive(Parser)]
-#[command(name = "nym-vpnc", version, after_help = AFTER_HELP)]
+#[command(name = "nym-vpnc", version = nym_program::VERSION, after_help = AFTER_HELP)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -39,13 +39,13 @@ struct Cli {
 
 #[derive(Args)]
 struct Global {
-    /// The network's env file; it is remembered
+    /// Env file of the network; saved for later commands
     #[arg(short, long, global = true, value_name = "FILE")]
     config_env_file: Option<PathBuf>,
     /// A known network: mainnet or sandbox
     #[arg(long, global = true, value_name = "NAME")]
     network: Option<String>,
-    /// For settings, words and tickets [default: ~/.nym/vpnc]
+    /// Folder for the settings, mnemonic and tickets [default: ~/.nym/vpnc]
     #[arg(long, global = true, value_name = "DIR", env = "NYM_VPNC_FOLDER")]
     folder: Option<PathBuf>,
     #[command(flatten)]
@@ -54,31 +54,31 @@ struct Global {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Makes a tunnel, and keeps it up in the background
+    /// Connect, and keep the tunnel up in the background
     #[command(alias = "connect-v2")]
     Connect(connection::Connect),
-    /// Says whether there is a tunnel, through whom, and what is left there
+    /// Show the tunnel's state, gateways and remaining bandwidth
     Status {
-        /// Goes on with every change, until it is disconnected
+        /// Print every change until the tunnel is disconnected
         #[arg(long)]
         listen: bool,
     },
-    /// Ends the tunnel; what is left at its gateways serves the next one
+    /// Disconnect; unused bandwidth is kept for the next connection
     Disconnect {
         /// Kept for scripts; it always waits
         #[arg(long, hide = true)]
         wait: bool,
     },
-    /// Which gateways there are, and which are taken
+    /// List and select gateways
     #[command(subcommand)]
     Gateway(gateway::Command),
-    /// The proxy; it speaks HTTP on the same port
+    /// Configure the SOCKS5 and HTTP proxy
     #[command(subcommand)]
     Socks5(tunnel::Socks5),
-    /// How tunnels are made, and files for any other WireGuard
+    /// Configure tunnels, or export WireGuard configuration files
     #[command(subcommand)]
     Tunnel(tunnel::Command),
-    /// The wallet, and the tickets that gateways are paid with
+    /// Manage the wallet and the tickets that pay gateways
     #[command(subcommand)]
     Account(account::Command),
 }
@@ -120,7 +120,8 @@ async fn run(command: Command, global: &Global) -> Result<()> {
 impl Context {
     async fn open(global: &Global) -> Result<Self> {
         let folder = global.folder.clone().or_else(|| Some(std::env::home_dir()?.join(".nym/vpnc")));
-        let home = Home::open(&folder.ok_or_else(|| Error::value("the home folder", "there is none; give --folder"))?)?;
+        let home =
+            Home::open(&folder.ok_or_else(|| Error::value("the home folder", "it was not found; pass --folder"))?)?;
         let mut context = Self { settings: home.settings()?, home, output: global.common.output };
         let named = (global.config_env_file.as_ref().map(std::path::absolute).transpose()?, global.network.clone());
         if named != (None, None) && named != (context.settings.env_file.clone(), context.settings.network.clone()) {

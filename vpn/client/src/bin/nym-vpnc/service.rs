@@ -26,7 +26,7 @@ const LOOK: Duration = Duration::from_secs(1);
 /// Until it is told to end, or its folder is removed, after which nobody could tell it.
 pub async fn run(context: Context) -> Result<()> {
     let socket = context.home.path(SOCKET);
-    let too_long = |_| Error::value(socket.display(), "it is too long for a socket; name a shorter --folder");
+    let too_long = |_| Error::value(socket.display(), "the path is too long for a Unix socket; use a shorter --folder");
     SocketAddr::from_pathname(&socket).map_err(too_long)?;
     let (mut stop, mut hangup) = (Box::pin(stop_signal()?), Box::pin(hangup()?));
     let mut vpn = Vpn::start(context.account().await?, context.settings).await?;

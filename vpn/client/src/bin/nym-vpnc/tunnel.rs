@@ -13,37 +13,37 @@ use crate::{Context, Switch};
 
 #[derive(Subcommand)]
 pub enum Socks5 {
-    /// Has the port open whenever the client runs, as it is by default
+    /// Enable the proxy (the default)
     Enable {
-        /// Port 0 picks a free one [default: as before, at first 127.0.0.1:1080]
+        /// Listen address; port 0 picks a free port [default: the saved address, initially 127.0.0.1:1080]
         #[arg(long, alias = "socks5-address", value_name = "ADDRESS", value_parser = address)]
         listen: Option<SocketAddr>,
-        /// Other machines may use it, and your tickets, without a password or encryption
+        /// Let other machines use the proxy, and your tickets, without authentication or encryption
         #[arg(long, requires = "listen")]
         allow_remote: bool,
     },
-    /// Closes it, and its connections; the tunnel stays
+    /// Disable the proxy and close its connections; the tunnel stays up
     Disable,
-    /// Says where it listens
+    /// Show the proxy's listen address
     Status,
 }
 
 #[derive(Subcommand)]
 pub enum Command {
-    /// How tunnels are made
+    /// Show the tunnel settings
     Get,
-    /// Changes that, from the next one on
+    /// Change the settings for future tunnels
     Set {
-        /// Registers through the mixnet where the entry's port for that is blocked; such tunnels do not resist quantum computers
+        /// Register through the mixnet if the entry's registration port is blocked; such tunnels are not post-quantum secure
         #[arg(long, value_name = "SWITCH")]
         legacy: Switch,
     },
-    /// While disconnected: pays, and writes two files for wg-quick. Within a day, the same again tops the same keys up
+    /// Prepay both gateways and write two wg-quick files (disconnect first). Repeat within a day to top up the same keys
     Export {
-        /// Where to write them
+        /// Output directory
         #[arg(value_name = "DIR")]
         directory: PathBuf,
-        /// How many tickets of 500 MB shall lie at each gateway: wg-quick cannot pay
+        /// Tickets (500 MB each) to prepay per gateway; wg-quick cannot top up
         #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=50))]
         tickets: u8,
     },
@@ -56,7 +56,7 @@ impl Socks5 {
             Self::Enable { listen: Some(listen), allow_remote: false } if !listen.ip().is_loopback() => {
                 return Err(Error::value(
                     listen,
-                    "whoever reaches it would spend your tickets; add --allow-remote if they may",
+                    "anyone who can reach it could spend your tickets; add --allow-remote to allow that",
                 ));
             }
             Self::Enable { listen, .. } => ProxySettings { enabled: true, listen: listen.unwrap_or(before.listen) },
@@ -95,7 +95,8 @@ impl Command {
                     format_args!("entry    {entry}\nexit     {exit}\nAs root, in this order:\n{commands}"),
                     &json!({"entry": entry, "exit": exit, "files": [outer.to_string_lossy(), inner.to_string_lossy()]}),
                 );
-                context.note("They are for one device: for a day, every export from this folder has the same keys.");
+                context
+                    .note("Use these files on one device only: exports from this folder share their keys for a day.");
                 return Ok(());
             }
         }
