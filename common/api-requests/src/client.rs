@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use nym_ecash::{BlindedSignature, EcashDay, VerificationKeyAuth};
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use serde::Serialize;
@@ -374,10 +375,13 @@ impl NymApiClient {
         decode(url, &bytes)
     }
 
-    pub(crate) async fn send(&self, request: RequestBuilder, limit: usize) -> Result<(String, Vec<u8>)> {
-        let (url, response) = self.respond(request).await?;
-        let bytes = read(response, limit, &url).await?;
-        Ok((url, bytes))
+    /// Boxed, so that it is not compiled again in each crate that sends a request.
+    pub(crate) fn send(&self, request: RequestBuilder, limit: usize) -> BoxFuture<'_, Result<(String, Vec<u8>)>> {
+        Box::pin(async move {
+            let (url, response) = self.respond(request).await?;
+            let bytes = read(response, limit, &url).await?;
+            Ok((url, bytes))
+        })
     }
 
     /// An answer that is no refusal.

@@ -48,7 +48,7 @@ impl<T: DeserializeOwned> SignedMessage<T> {
         let received: Received<'_> = serde_json::from_slice(json).map_err(|error| error.to_string())?;
         key.verify_strict(received.body.get().as_bytes(), &received.signature)
             .map_err(|_| "the signature does not verify".to_owned())?;
-        let body = serde_json::from_str(received.body.get()).map_err(|error| error.to_string())?;
+        let body = serde_json::from_slice(received.body.get().as_bytes()).map_err(|error| error.to_string())?;
         Ok(Self { body, signature: received.signature })
     }
 }

@@ -4,6 +4,7 @@ mod result;
 
 use async_trait::async_trait;
 use cosmwasm_std::Decimal;
+use futures::future::BoxFuture;
 use nym_api_requests::scores::Scores;
 use nym_mixnet_contract::rewards::{ArithmeticError, RewardDistribution};
 use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Performance};
@@ -44,33 +45,46 @@ pub async fn audit(
     evidence: &dyn Evidence,
     own: Option<&dyn Observer>,
 ) -> Result<Audit, EpochError> {
-    let epoch = transition.epoch;
-    let mut audit = Audit { epoch, ..Audit::default() };
-    for term in &transition.terms {
-        audit.rewarders.push(term.holder.rewarder.to_string());
-        audit.sheets.push(term.holder.sheet.clone());
-        if term.rewards.is_empty() && term.roles.is_empty() {
-            continue;
+    audit_boxed(transition, mixnet, history, evidence, own).await
+}
+
+/// Boxed, so that it is not compiled again in each crate that awaits it.
+fn audit_boxed<'a>(
+    transition: &'a Transition,
+    mixnet: &'a Mixnet,
+    history: &'a dyn History,
+    evidence: &'a dyn Evidence,
+    own: Option<&'a dyn Observer>,
+) -> BoxFuture<'a, Result<Audit, EpochError>> {
+    Box::pin(async move {
+        let epoch = transition.epoch;
+        let mut audit = Audit { epoch, ..Audit::default() };
+        for term in &transition.terms {
+            audit.rewarders.push(term.holder.rewarder.to_string());
+            audit.sheets.push(term.holder.sheet.clone());
+            if term.rewards.is_empty() && term.roles.is_empty() {
+                continue;
+            }
+            let mut check = Check { term, audit: &mut audit };
+            let sheet = evidence.sheet(epoch, &term.holder).await;
+            let scores = match &sheet {
+                Some(sheet) => evidence.recompute(epoch, sheet).await,
+                None => Err(format!("no nym-api serves its reward inputs {}", term.holder.sheet)),
+            };
+            let scores = scores.map_err(|reason| check.find(Verdict::Unproven, [reason])).ok();
+            check.rewards(sheet.as_ref(), scores.as_ref())?;
+            let Some(sheet) = &sheet else { continue };
+            if let Some(scores) = &scores {
+                check.scores(sheet, scores);
+            }
+            check.stakes(sheet, mixnet, history).await?;
+            check.roles(sheet, mixnet, history).await?;
+            if let Some(own) = own {
+                check.omissions(sheet, own);
+            }
         }
-        let mut check = Check { term, audit: &mut audit };
-        let sheet = evidence.sheet(epoch, &term.holder).await;
-        let scores = match &sheet {
-            Some(sheet) => evidence.recompute(epoch, sheet).await,
-            None => Err(format!("no nym-api serves its reward inputs {}", term.holder.sheet)),
-        };
-        let scores = scores.map_err(|reason| check.find(Verdict::Unproven, [reason])).ok();
-        check.rewards(sheet.as_ref(), scores.as_ref())?;
-        let Some(sheet) = &sheet else { continue };
-        if let Some(scores) = &scores {
-            check.scores(sheet, scores);
-        }
-        check.stakes(sheet, mixnet, history).await?;
-        check.roles(sheet, mixnet, history).await?;
-        if let Some(own) = own {
-            check.omissions(sheet, own);
-        }
-    }
-    Ok(audit)
+        Ok(audit)
+    })
 }
 
 /// Checks what one node got in a term, and nothing else.

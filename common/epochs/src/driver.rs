@@ -4,6 +4,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use nym_api_requests::directory::SupportedRoles;
 use nym_api_requests::scores::Scores;
 use nym_mixnet_contract::msg::ExecuteMsg;
@@ -76,39 +77,47 @@ impl Driver {
     /// # Errors
     /// When the chain does not answer or refuses, or the sheet cannot be written. The next call tries again.
     pub async fn step(&mut self) -> Result<Step, EpochError> {
-        let facts = self.mixnet.epoch_transition().await?;
-        let account = self.mixnet.ledger().sender().map(ToString::to_string).unwrap_or_default();
-        let holder = facts.holder.as_ref().filter(|holder| holder.rewarder.as_str() == account);
-        let held = holder.and_then(|holder| Some((holder, self.archive.sheet(facts.epoch, &holder.sheet)?)));
-        let offers = self.observer.offers();
-        let own = Own { account: &account, holds: held.is_some(), sees_nodes: !offers.is_empty() };
-        let Some(action) = next_action(&facts, own) else { return Ok(Step::Waiting) };
+        self.step_boxed().await
+    }
 
-        let (hash, messages) = match (action, &held) {
-            (Action::Reward { after }, Some((holder, sheet))) => {
-                (holder.sheet.clone(), self.rewards(sheet, after).await?)
-            }
-            (Action::Reconcile, Some((holder, _))) => {
-                (holder.sheet.clone(), vec![ExecuteMsg::ReconcileEpochEvents { limit: Some(self.requests_at_once) }])
-            }
-            (Action::Assign, Some((holder, sheet))) => (holder.sheet.clone(), self.roles(sheet, holder).await?),
-            (Action::Take, _) | (_, None) => {
-                let sheet = self.write_sheet(&facts, offers).await?;
-                (sheet.clone(), vec![ExecuteMsg::TakeEpochTransition { epoch: facts.epoch, sheet }])
-            }
-        };
-        let messages: Vec<_> = messages.into_iter().map(|message| (message, Vec::new())).collect();
-        match self.mixnet.execute_many(&messages, &format!("epoch {} by sheet {hash}", facts.epoch)).await {
-            Ok(sent) => {
-                tracing::info!(epoch = facts.epoch, ?action, height = sent.height, "advancing the epoch");
-                if action == Action::Assign {
-                    (self.rewards_at_once, self.requests_at_once) = (REWARDS_AT_ONCE, REQUESTS_AT_ONCE);
+    /// Boxed, so that it is not compiled again in each crate that awaits it.
+    fn step_boxed(&mut self) -> BoxFuture<'_, Result<Step, EpochError>> {
+        Box::pin(async move {
+            let facts = self.mixnet.epoch_transition().await?;
+            let account = self.mixnet.ledger().sender().map(ToString::to_string).unwrap_or_default();
+            let holder = facts.holder.as_ref().filter(|holder| holder.rewarder.as_str() == account);
+            let held = holder.and_then(|holder| Some((holder, self.archive.sheet(facts.epoch, &holder.sheet)?)));
+            let offers = self.observer.offers();
+            let own = Own { account: &account, holds: held.is_some(), sees_nodes: !offers.is_empty() };
+            let Some(action) = next_action(&facts, own) else { return Ok(Step::Waiting) };
+
+            let (hash, messages) = match (action, &held) {
+                (Action::Reward { after }, Some((holder, sheet))) => {
+                    (holder.sheet.clone(), self.rewards(sheet, after).await?)
                 }
-                Ok(Step::Sent(Box::new(sent)))
+                (Action::Reconcile, Some((holder, _))) => (
+                    holder.sheet.clone(),
+                    vec![ExecuteMsg::ReconcileEpochEvents { limit: Some(self.requests_at_once) }],
+                ),
+                (Action::Assign, Some((holder, sheet))) => (holder.sheet.clone(), self.roles(sheet, holder).await?),
+                (Action::Take, _) | (_, None) => {
+                    let sheet = self.write_sheet(&facts, offers).await?;
+                    (sheet.clone(), vec![ExecuteMsg::TakeEpochTransition { epoch: facts.epoch, sheet }])
+                }
+            };
+            let messages: Vec<_> = messages.into_iter().map(|message| (message, Vec::new())).collect();
+            match self.mixnet.execute_many(&messages, &format!("epoch {} by sheet {hash}", facts.epoch)).await {
+                Ok(sent) => {
+                    tracing::info!(epoch = facts.epoch, ?action, height = sent.height, "advancing the epoch");
+                    if action == Action::Assign {
+                        (self.rewards_at_once, self.requests_at_once) = (REWARDS_AT_ONCE, REQUESTS_AT_ONCE);
+                    }
+                    Ok(Step::Sent(Box::new(sent)))
+                }
+                Err(error) if self.shrink(action, &error) || self.has_moved_on(&facts).await => Ok(Step::Again),
+                Err(error) => Err(error.into()),
             }
-            Err(error) if self.shrink(action, &error) || self.has_moved_on(&facts).await => Ok(Step::Again),
-            Err(error) => Err(error.into()),
-        }
+        })
     }
 
     /// Puts a sheet on disk and returns its hash. A successor writes its own: that of a predecessor that failed deserves no trust.

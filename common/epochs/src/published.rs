@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::StreamExt as _;
-use futures::future::join_all;
+use futures::future::{BoxFuture, join_all};
 use futures::stream::{self, BoxStream, FuturesUnordered};
 use nym_api_requests::client::http_client;
 use nym_api_requests::scores::{Explanation, Monitors, Scores};
@@ -52,15 +52,22 @@ impl Published {
     /// # Errors
     /// When the network has no nodes or no quorum, or the chain does not answer.
     pub async fn find(network: &Network, chain: QueryClient) -> Result<Self, EpochError> {
-        let mixnet = mixnet_of(network, Arc::new(chain.clone()))?;
-        let dkg = QuorumContracts::of(network, chain)?.dkg;
-        let mut urls: BTreeSet<_> = network.details.nym_apis().cloned().collect();
-        let generations = KeyGeneration::accepted(&dkg).await?;
-        let in_service = generations.iter().filter(|generation| generation.usable_until.is_none());
-        urls.extend(in_service.flat_map(|generation| &generation.signers).map(|signer| signer.api.clone()));
-        let http = http_client(PATIENCE)?;
-        let apis = urls.into_iter().map(|url| NymApiClient::over(http.clone(), url)).collect();
-        Ok(Self { monitors: Monitors::of(&generations, mixnet.address().as_ref()), mixnet, dkg, apis })
+        Self::find_boxed(network, chain).await
+    }
+
+    /// Boxed, so that it is not compiled again in each crate that awaits it.
+    fn find_boxed(network: &Network, chain: QueryClient) -> BoxFuture<'_, Result<Self, EpochError>> {
+        Box::pin(async move {
+            let mixnet = mixnet_of(network, Arc::new(chain.clone()))?;
+            let dkg = QuorumContracts::of(network, chain)?.dkg;
+            let mut urls: BTreeSet<_> = network.details.nym_apis().cloned().collect();
+            let generations = KeyGeneration::accepted(&dkg).await?;
+            let in_service = generations.iter().filter(|generation| generation.usable_until.is_none());
+            urls.extend(in_service.flat_map(|generation| &generation.signers).map(|signer| signer.api.clone()));
+            let http = http_client(PATIENCE)?;
+            let apis = urls.into_iter().map(|url| NymApiClient::over(http.clone(), url)).collect();
+            Ok(Self { monitors: Monitors::of(&generations, mixnet.address().as_ref()), mixnet, dkg, apis })
+        })
     }
 
     /// Checks the end of an epoch.
@@ -77,22 +84,31 @@ impl Published {
     /// # Errors
     /// [`EpochError::UnknownNode`], [`EpochError::Unpublished`], and as [`Self::audit`].
     pub async fn explain(&self, node_id: NodeId, epoch: Option<EpochId>) -> Result<Explained, EpochError> {
-        if self.mixnet.node(node_id).await?.is_none() && self.mixnet.unbonded_node(node_id).await?.is_none() {
-            return Err(EpochError::UnknownNode(node_id));
-        }
-        let current = self.mixnet.current_interval().await?.interval.current_epoch_absolute_id();
-        match epoch.filter(|epoch| *epoch != current) {
-            Some(epoch) => self.explain_paid(node_id, epoch).await,
-            None => self.explain_listed(node_id, current).await,
-        }
+        self.explain_boxed(node_id, epoch).await
     }
 
-    async fn transition(&self, epoch: EpochId) -> Result<Transition, EpochError> {
-        let current = self.mixnet.current_interval().await?.interval.current_epoch_absolute_id();
-        if epoch >= current {
-            return Err(EpochError::NotOver { epoch, current });
-        }
-        Transition::read(self.dkg.ledger(), self.mixnet.address(), epoch).await
+    /// Boxed, so that it is not compiled again in each crate that awaits it.
+    fn explain_boxed(&self, node_id: NodeId, epoch: Option<EpochId>) -> BoxFuture<'_, Result<Explained, EpochError>> {
+        Box::pin(async move {
+            if self.mixnet.node(node_id).await?.is_none() && self.mixnet.unbonded_node(node_id).await?.is_none() {
+                return Err(EpochError::UnknownNode(node_id));
+            }
+            let current = self.mixnet.current_interval().await?.interval.current_epoch_absolute_id();
+            match epoch.filter(|epoch| *epoch != current) {
+                Some(epoch) => self.explain_paid(node_id, epoch).await,
+                None => self.explain_listed(node_id, current).await,
+            }
+        })
+    }
+
+    fn transition(&self, epoch: EpochId) -> BoxFuture<'_, Result<Transition, EpochError>> {
+        Box::pin(async move {
+            let current = self.mixnet.current_interval().await?.interval.current_epoch_absolute_id();
+            if epoch >= current {
+                return Err(EpochError::NotOver { epoch, current });
+            }
+            Transition::read(self.dkg.ledger(), self.mixnet.address(), epoch).await
+        })
     }
 
     async fn explain_paid(&self, node_id: NodeId, epoch: EpochId) -> Result<Explained, EpochError> {
