@@ -17,12 +17,12 @@ use clap::{Args, Parser, Subcommand};
 use failure::Missing;
 pub(crate) use failure::exit_of;
 use nym_api::config::{Config, ConfigError, Secret, default_folder};
-use nym_api::dkg::doctor::{CheckResult, Checkup, check_up};
+use nym_api::dkg::doctor::{CheckResult, Checkup, check_contract_versions, check_up};
 use nym_api::dkg::{Reader, Store, status};
 use nym_api::{Service, identity, instance, node, openapi_json};
 use nym_api_requests::scores::MonitorId;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
-use nym_program::{Common, Exit, Format, end_of_stdin, stop_signal};
+use nym_program::{COMMIT, Common, Exit, Format, VERSION, end_of_stdin, stop_signal};
 use nyxd_client::AccountKey;
 use serde_json::json;
 use settings::Settings;
@@ -36,7 +36,7 @@ const METRICS_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHO
 
 /// The quorum service of a Nym network.
 #[derive(Debug, Parser)]
-#[command(name = "nym-api", version, arg_required_else_help = true)]
+#[command(name = "nym-api", version = VERSION, arg_required_else_help = true)]
 pub(crate) struct Cli {
     /// Network env file; `init` saves its path in the configuration
     #[arg(short, long, global = true, env = "NYMAPI_CONFIG_ENV_FILE_ARG", value_name = "FILE")]
@@ -151,12 +151,13 @@ impl Instance {
     }
 
     /// The configuration with the account's words, wherever those come from.
-    fn load(&self) -> anyhow::Result<Config> {
+    async fn load(&self) -> anyhow::Result<Config> {
         let file = self.file();
         if file.try_exists().is_ok_and(|exists| !exists) {
             return Err(Missing::Configuration(file).into());
         }
         let mut config = Config::load(&file)?;
+        instance::check_formats(&config).await?;
         config.base.mnemonic = std::env::var(MNEMONIC).ok().map(Secret::new).or(config.base.mnemonic.take());
         Ok(config)
     }
@@ -196,10 +197,10 @@ impl Cli {
         }
         let (env_file, output) = (self.config_env_file, self.common.output);
         match self.command {
-            Command::Init(init) => init.run(env_file, output),
+            Command::Init(init) => init.run(env_file, output).await,
             Command::Run(run) => run.run(env_file).await,
-            Command::Config { command: ConfigCommand::Show(instance) } => show(&instance, output),
-            Command::Config { command: ConfigCommand::Check(instance) } => check(&instance, output),
+            Command::Config { command: ConfigCommand::Show(instance) } => show(&instance, output).await,
+            Command::Config { command: ConfigCommand::Check(instance) } => check(&instance, output).await,
             Command::Doctor(instance) => doctor(&instance, env_file, output).await,
             Command::Dkg { command: DkgCommand::Status { instance, watch, json } } => {
                 dkg_status(&instance, env_file, watch, json || output == Format::Json).await
@@ -218,7 +219,8 @@ impl Cli {
             }
             Command::BuildInfo => {
                 let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
-                output.print(format!("{name} {version}"), &json!({ "binary_name": name, "build_version": version }));
+                let json = json!({ "binary_name": name, "build_version": version, "commit_sha": COMMIT });
+                output.print(format!("{name} {VERSION}"), &json);
                 Ok(ExitCode::SUCCESS)
             }
         }
@@ -226,8 +228,9 @@ impl Cli {
 }
 
 impl Init {
-    fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
+    async fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
         let path = self.instance.file();
+        instance::check_config_format(&path)?;
         if path.exists() {
             return Err(ConfigError::Exists { path }.into());
         }
@@ -242,6 +245,7 @@ impl Init {
             Network::read_env_file(&file)?;
             config.base.network_env_file = std::path::absolute(file)?;
         }
+        instance::check_formats(&config).await?;
         let identity = identity::load_or_create(&config.base.storage_paths)?;
         config.store(&path)?;
         let (path, identity) = (path.to_string_lossy(), upkeep::words(&identity));
@@ -252,7 +256,7 @@ impl Init {
 
 impl Run {
     async fn run(self, env_file: Option<PathBuf>) -> anyhow::Result<ExitCode> {
-        let mut config = self.instance.load()?;
+        let mut config = self.instance.load().await?;
         self.settings.apply(&mut config);
         if let Some(enabled) = self.enable_zk_nym {
             config.ecash_signer.enabled = enabled;
@@ -274,16 +278,16 @@ impl Run {
     }
 }
 
-fn show(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> {
-    let mut config = instance.load()?;
+async fn show(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> {
+    let mut config = instance.load().await?;
     config.base.mnemonic = config.base.mnemonic.map(|_| Secret::new("…"));
     config.base.utility_routes_bearer = config.base.utility_routes_bearer.map(|_| Secret::new("…"));
     output.print(toml::to_string(&config)?.trim_end(), &serde_json::to_value(&config)?);
     Ok(ExitCode::SUCCESS)
 }
 
-fn check(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> {
-    let config = instance.load()?;
+async fn check(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> {
+    let config = instance.load().await?;
     config.check()?;
     check_words(&config)?;
     output.print("the configuration is complete", &json!({ "ok": true }));
@@ -298,7 +302,7 @@ fn check_words(config: &Config) -> anyhow::Result<()> {
 }
 
 async fn doctor(instance: &Instance, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
-    let config = instance.load()?;
+    let config = instance.load().await?;
     config.check()?;
     let network = network(env_file, &config)?;
     let config = node::settle(config, &network, Duration::ZERO).await;
@@ -328,9 +332,16 @@ async fn doctor(instance: &Instance, env_file: Option<PathBuf>, output: Format) 
     if config.validator_rewarder.enabled {
         checks.push(nym_api::validator_rewarder::check(&config, &queries, &account).await);
     }
+    // `check_up` knows the DKG contract only.
+    let versions = check_contract_versions(&queries, &network).await;
+    match checks.iter_mut().find(|check| check.name == versions.name) {
+        Some(check) => *check = versions,
+        None => checks.push(versions),
+    }
     let ok = checks.iter().all(|check| check.result != CheckResult::Bad);
     let lines: Vec<_> = checks.iter().map(ToString::to_string).collect();
-    output.print(lines.join("\n"), &json!({ "ok": ok, "checks": checks }));
+    let json = json!({ "ok": ok, "checks": checks, "version": env!("CARGO_PKG_VERSION"), "commit": COMMIT });
+    output.print(lines.join("\n"), &json);
     Ok(if ok { ExitCode::SUCCESS } else { Exit::Other.into() })
 }
 
@@ -342,7 +353,7 @@ async fn dkg_status(
 ) -> anyhow::Result<ExitCode> {
     // Anybody may look, also who is no signer.
     let config =
-        if instance.folder.is_some() || instance.file().exists() { instance.load()? } else { Config::default() };
+        if instance.folder.is_some() || instance.file().exists() { instance.load().await? } else { Config::default() };
     let network = network(env_file, &config)?;
     let config = node::settle(config, &network, Duration::ZERO).await;
     let ledger = Arc::new(node::connect(&config, &network)?);

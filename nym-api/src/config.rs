@@ -26,6 +26,8 @@ use url::Url;
 pub use validator_rewarder::ValidatorRewarding;
 use zeroize::Zeroizing;
 
+use crate::format::{self, folder_of};
+
 /// Names of earlier releases, with those that replaced them.
 const EARLIER: [(&str, &str); 3] =
     [("coconut_signer", "ecash_signer"), ("coconut_key_path", "ecash_key_path"), ("topology_cacher", "describe_cache")];
@@ -229,8 +231,9 @@ impl Config {
     /// Reads a file.
     ///
     /// # Errors
-    /// [`ConfigError::File`], [`ConfigError::Syntax`].
+    /// [`ConfigError::File`], also if it has a newer format; [`ConfigError::Syntax`].
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
+        format::check_config_format(path)?;
         let settings::Settings { values: mut config, written, unknown } = settings::load::<Self>(path, &EARLIER)?;
         // Files of other releases have more keys than this one reads. A misspelt one is a mistake.
         if let Some(misspelt) = unknown.iter().find(|unknown| unknown.meant.is_some()) {
@@ -248,6 +251,7 @@ impl Config {
     /// # Errors
     /// [`ConfigError::File`].
     pub fn store(&self, path: &Path) -> Result<(), ConfigError> {
+        format::check_config_format(path)?;
         let invalid = |error: toml::ser::Error| ConfigError::Invalid(error.to_string());
         let mut written = toml::Table::try_from(self).map_err(invalid)?;
         if self.base.local_validator_is_presumed {
@@ -259,7 +263,8 @@ impl Config {
         }
         let text = toml::to_string(&written).map_err(invalid)?;
         written.iter_mut().for_each(|(_, value)| wipe(value));
-        Ok(write_private(path, Zeroizing::new(text).as_bytes())?)
+        write_private(path, Zeroizing::new(text).as_bytes())?;
+        Ok(format::CONFIG.record(folder_of(path))?)
     }
 
     /// Where sheets and audits of epochs are kept: beside the database.

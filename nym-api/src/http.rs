@@ -5,6 +5,7 @@ mod decoded;
 mod directory;
 mod ecash;
 mod epochs;
+mod handler;
 mod limits;
 mod lists;
 mod memory;
@@ -26,11 +27,11 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::Redirect;
 use axum::routing::get;
 use axum::{Extension, Router, middleware};
+use handler::route;
 pub(crate) use server::{Access, listen, serve};
 use tower_http::cors::{Any, CorsLayer};
 use utoipa::OpenApi;
 use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouterExt};
-use utoipa_axum::routes;
 use utoipa_swagger_ui::SwaggerUi;
 
 use crate::metrics::Metrics;
@@ -77,56 +78,56 @@ pub(crate) fn router(
 /// What the OpenAPI document describes.
 fn api() -> OpenApiRouter<Arc<Roles>> {
     let ecash = OpenApiRouter::default()
-        .routes(routes!(ecash::master_verification_key))
-        .routes(routes!(ecash::aggregated_expiration_date_signatures))
-        .routes(routes!(ecash::aggregated_coin_indices_signatures))
-        .routes(routes!(ecash::partial_expiration_date_signatures))
-        .routes(routes!(ecash::partial_coin_indices_signatures))
-        .routes(routes!(ecash::blind_sign).layer(middleware::from_fn(limits::say_consumed)))
-        .routes(routes!(ecash::verify_ecash_ticket).layer(middleware::from_fn(limits::say_consumed)))
-        .routes(routes!(ecash::batch_redeem_ecash_tickets).layer(DefaultBodyLimit::max(MAX_BATCH_BODY)))
-        .routes(routes!(ecash::payee_statement))
-        .routes(routes!(ecash::double_spending_filter_v1))
-        .routes(routes!(ecash::issued_ticketbooks_count))
-        .routes(routes!(ecash::issued_ticketbooks_for_count))
-        .routes(routes!(ecash::issued_ticketbooks_on_count))
-        .routes(routes!(ecash::issued_ticketbooks_for))
-        .routes(routes!(ecash::issued_ticketbooks_challenge_commitment))
-        .routes(routes!(ecash::issued_ticketbooks_data))
-        .routes(routes!(ecash::signer_status))
-        .routes(routes!(ecash::spent_tickets))
-        .routes(routes!(ecash::spent_tickets_shard))
-        .routes(routes!(ecash::spent_tickets_aggregate))
-        .routes(routes!(memory::status))
-        .routes(routes!(memory::deposits))
-        .routes(routes!(memory::ticket));
+        .routes(route!(ecash::master_verification_key))
+        .routes(route!(ecash::aggregated_expiration_date_signatures))
+        .routes(route!(ecash::aggregated_coin_indices_signatures))
+        .routes(route!(ecash::partial_expiration_date_signatures))
+        .routes(route!(ecash::partial_coin_indices_signatures))
+        .routes(route!(ecash::blind_sign).layer(middleware::from_fn(limits::say_consumed)))
+        .routes(route!(ecash::verify_ecash_ticket).layer(middleware::from_fn(limits::say_consumed)))
+        .routes(route!(ecash::batch_redeem_ecash_tickets).layer(DefaultBodyLimit::max(MAX_BATCH_BODY)))
+        .routes(route!(ecash::payee_statement))
+        .routes(route!(ecash::double_spending_filter_v1))
+        .routes(route!(ecash::issued_ticketbooks_count))
+        .routes(route!(ecash::issued_ticketbooks_for_count))
+        .routes(route!(ecash::issued_ticketbooks_on_count))
+        .routes(route!(ecash::issued_ticketbooks_for))
+        .routes(route!(ecash::issued_ticketbooks_challenge_commitment))
+        .routes(route!(ecash::issued_ticketbooks_data))
+        .routes(route!(ecash::signer_status))
+        .routes(route!(ecash::spent_tickets))
+        .routes(route!(ecash::spent_tickets_shard))
+        .routes(route!(ecash::spent_tickets_aggregate))
+        .routes(route!(memory::status))
+        .routes(route!(memory::deposits))
+        .routes(route!(memory::ticket));
     let epoch = OpenApiRouter::default()
-        .routes(routes!(directory::epoch))
-        .routes(routes!(directory::reward_params))
-        .routes(routes!(directory::key_rotation_info));
+        .routes(route!(directory::epoch))
+        .routes(route!(directory::reward_params))
+        .routes(route!(directory::key_rotation_info));
     let nodes = OpenApiRouter::default()
-        .routes(routes!(directory::bonded))
-        .routes(routes!(directory::described_v1))
-        .routes(routes!(directory::announced))
-        .routes(routes!(directory::noise))
-        .routes(routes!(directory::stake_saturation))
-        .routes(routes!(directory::rewarded_set))
-        .routes(routes!(directory::annotation))
-        .routes(routes!(directory::performance))
-        .routes(routes!(directory::check_ports))
-        .routes(routes!(directory::refresh_described));
+        .routes(route!(directory::bonded))
+        .routes(route!(directory::described_v1))
+        .routes(route!(directory::announced))
+        .routes(route!(directory::noise))
+        .routes(route!(directory::stake_saturation))
+        .routes(route!(directory::rewarded_set))
+        .routes(route!(directory::annotation))
+        .routes(route!(directory::performance))
+        .routes(route!(directory::check_ports))
+        .routes(route!(directory::refresh_described));
     let nodes_v2 =
-        OpenApiRouter::default().routes(routes!(directory::described)).routes(routes!(directory::annotation_v2));
+        OpenApiRouter::default().routes(route!(directory::described)).routes(route!(directory::annotation_v2));
     OpenApiRouter::with_openapi(openapi::ApiDocument::openapi())
         .merge(scores::routes())
         .nest("/v1/ecash", ecash)
         .nest("/v1/epoch", epoch)
-        .routes(routes!(epochs::validator_rewards))
-        .nest("/v1/epochs", OpenApiRouter::default().routes(routes!(epochs::audit)).routes(routes!(epochs::sheet)))
-        .nest("/v1/network", OpenApiRouter::default().routes(routes!(directory::network_details)))
+        .routes(route!(epochs::validator_rewards))
+        .nest("/v1/epochs", OpenApiRouter::default().routes(route!(epochs::audit)).routes(route!(epochs::sheet)))
+        .nest("/v1/network", OpenApiRouter::default().routes(route!(directory::network_details)))
         .nest("/v1/nym-nodes", nodes)
         .nest("/v2/nym-nodes", nodes_v2)
-        .nest("/v1/unstable/nym-nodes", OpenApiRouter::default().routes(routes!(directory::by_addresses)))
+        .nest("/v1/unstable/nym-nodes", OpenApiRouter::default().routes(route!(directory::by_addresses)))
         .merge(lists::routes())
         .merge(status::routes())
 }

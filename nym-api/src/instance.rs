@@ -8,9 +8,12 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use futures::future::BoxFuture;
 use nym_keyfiles::{FileError, failed, read, write_private, write_public};
 
 use crate::config::{Config, ConfigError};
+use crate::format;
+pub use crate::format::{check_config_format, check_formats};
 use crate::storage::{self, StorageError};
 
 /// Why there is no copy.
@@ -49,6 +52,7 @@ pub async fn copy(config: &Config, folder: &Path) -> Result<Config> {
     if !entries(folder)?.is_empty() {
         return Err(CopyError::Taken(folder.to_owned()));
     }
+    check_formats(config).await?;
     let copied = fill(config, in_folder(config, folder), folder).await;
     if copied.is_err() {
         // It holds secrets.
@@ -93,26 +97,29 @@ fn paths(config: &mut Config) -> [&mut PathBuf; 8] {
     ]
 }
 
-async fn fill(config: &Config, to: Config, folder: &Path) -> Result<Config> {
-    for part in PARTS {
-        make_folder(&folder.join(part))?;
-    }
-    let database = &config.node_status_api.storage_paths.database_path;
-    if database.exists() {
-        storage::copy(database, &to.node_status_api.storage_paths.database_path).await?;
-    }
-    let (from_base, to_base) = (&config.base.storage_paths, &to.base.storage_paths);
-    copy_secret(&from_base.private_identity_key_file, &to_base.private_identity_key_file)?;
-    if let Some(text) = read(&from_base.public_identity_key_file)? {
-        let path = &to_base.public_identity_key_file;
-        write_public(path, &text)?;
-    }
-    let (from_signer, to_signer) = (&config.ecash_signer.storage_paths, &to.ecash_signer.storage_paths);
-    copy_shares(&from_signer.ecash_key_path, &to_signer.ecash_key_path)?;
-    copy_folder(&config.dkg_folder(), &to.dkg_folder())?;
-    copy_folder(&from_base.persistent_cache_directory, &to_base.persistent_cache_directory)?;
-    to.store(&config_file(folder))?;
-    Ok(to)
+fn fill<'a>(config: &'a Config, to: Config, folder: &'a Path) -> BoxFuture<'a, Result<Config>> {
+    Box::pin(async move {
+        for part in PARTS {
+            make_folder(&folder.join(part))?;
+        }
+        let database = &config.node_status_api.storage_paths.database_path;
+        if database.exists() {
+            storage::copy(database, &to.node_status_api.storage_paths.database_path).await?;
+        }
+        let (from_base, to_base) = (&config.base.storage_paths, &to.base.storage_paths);
+        copy_secret(&from_base.private_identity_key_file, &to_base.private_identity_key_file)?;
+        if let Some(text) = read(&from_base.public_identity_key_file)? {
+            let path = &to_base.public_identity_key_file;
+            write_public(path, &text)?;
+        }
+        let (from_signer, to_signer) = (&config.ecash_signer.storage_paths, &to.ecash_signer.storage_paths);
+        copy_shares(&from_signer.ecash_key_path, &to_signer.ecash_key_path)?;
+        copy_folder(&config.dkg_folder(), &to.dkg_folder())?;
+        copy_folder(&from_base.persistent_cache_directory, &to_base.persistent_cache_directory)?;
+        format::record(&to)?;
+        to.store(&config_file(folder))?;
+        Ok(to)
+    })
 }
 
 /// The share in service and the archived ones beside it, whose names hold its name.

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | [`service`], [`config`] | starting and stopping; what is set |
 //! | [`instance`], [`identity`] | what an operator keeps: copies of all files, the key that others know |
+//! | `format` | versions of what is stored |
 //! | `issuance` | signing ticketbooks, and publishing which |
 //! | [`spending`] | verifying tickets, and the lists of those that are spent |
 //! | `signatures` | the sets of signatures that every ticketbook needs |
@@ -45,10 +46,12 @@
 pub mod chain;
 pub mod config;
 mod context;
+mod deprecated;
 mod directory;
 pub mod dkg;
 pub mod epochs;
 mod error;
+mod format;
 mod heap;
 mod http;
 pub mod identity;
@@ -69,15 +72,24 @@ mod signatures;
 pub mod spending;
 mod status;
 pub mod storage;
+mod tasks;
 pub mod validator_rewarder;
 mod vitals;
 mod workers;
 
 pub use config::{Config, Secret};
+#[doc(hidden)]
+pub use deprecated::{clock, ecash};
 pub use error::{ApiError, ApiResult};
 pub use http::openapi_json;
 pub use nym_api_requests::Clock;
 pub use service::{Handle, Service, ServiceError};
+
+/// The path of a fixture that commit `96829f30` wrote.
+#[cfg(test)]
+pub(crate) fn released(fixture: &str) -> std::path::PathBuf {
+    std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/96829f30").join(fixture)
+}
 
 /// A ticket of nobody, for tests of what is written.
 #[cfg(test)]

@@ -274,7 +274,7 @@ impl Memory {
         let heard = self.storage.heard(&self.context.known_signers()).await?;
         Ok(MemoryStatus {
             own: SignedMessage::sign(mark, &self.context.identity),
-            heard: heard.iter().filter_map(|message| serde_json::from_str(message).ok()).collect(),
+            heard: heard.iter().filter_map(|message| serde_json::from_slice(message.as_bytes()).ok()).collect(),
             is_confirmed: self.state.unconfirmed.lock().is_none(),
         })
     }

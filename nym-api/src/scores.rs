@@ -263,3 +263,19 @@ impl Scoreboard {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
+
+    use super::*;
+
+    #[test]
+    fn released_history_maintenance_and_stress_tests_open() {
+        let days = Kept::<Days>::open(crate::released("signer/data/scores/days.json")).get();
+        assert_eq!(days["2026-12-27"][&6].map(Hundredths::get), [100, 100]);
+        let maintenance = Kept::<BTreeMap<u32, Vec<Maintenance>>>::open(crate::released("scores/maintenance.json"));
+        assert!(maintenance.get().values().flatten().map(|announced| announced.minutes).eq([7]));
+        assert_eq!(StressTests::open(&crate::released("scores")).of(1).map(Hundredths::get), Some(75));
+    }
+}

@@ -20,6 +20,9 @@ use tokio::task::JoinHandle;
 use crate::chain::QuorumChain;
 use crate::config::{Config, ConfigError};
 use crate::context::Context;
+#[doc(hidden)]
+#[allow(deprecated, reason = "its old path")]
+pub use crate::deprecated::connect;
 use crate::directory::Directory;
 use crate::dkg::CeremonyError;
 use crate::epochs::Rewarder;
@@ -35,7 +38,7 @@ use crate::status::Status;
 use crate::storage::{Storage, StorageError};
 use crate::validator_rewarder::{RewarderError, ValidatorRewarder};
 use crate::vitals::Vitals;
-use crate::{Clock, node};
+use crate::{Clock, format, node, tasks};
 
 /// Rounds of looking at the chain after which the signers' addresses are read again.
 const ADDRESSES_EVERY: u32 = 6;
@@ -136,12 +139,12 @@ impl Service {
             if let Some(address) = &network.details.contracts.network_monitors_contract_address {
                 let contract = NetworkMonitors::new(ledger.clone(), parse_address(address, ledger.prefix())?);
                 let (stress, pause) = (handle.roles.stress.clone(), config.network_monitor.debug.exchange_rate);
-                handle.tasks.push(tokio::spawn(stress.run(contract, pause, handle.shutdown.clone())));
+                handle.tasks.push(tasks::spawn(stress.run(contract, pause, handle.shutdown.clone())));
             }
             if config.validator_rewarder.enabled {
                 let rewarder =
                     ValidatorRewarder::open(&config, network, handle.roles.context.clone(), &handle.metrics)?;
-                handle.tasks.push(tokio::spawn(rewarder.run(handle.shutdown.clone())));
+                handle.tasks.push(tasks::spawn(rewarder.run(handle.shutdown.clone())));
             }
             if config.rewarding.enabled {
                 let history = node::connect(&config, network)?;
@@ -153,7 +156,7 @@ impl Service {
                     metrics: handle.metrics.epochs.clone(),
                     look: config.rewarding.debug.epoch_polling_rate,
                 });
-                handle.tasks.push(tokio::spawn(rewarder.run(handle.shutdown.clone())));
+                handle.tasks.push(tasks::spawn(rewarder.run(handle.shutdown.clone())));
             }
             if config.ecash_signer.enabled && ledger.sender().is_some() {
                 let ceremonies = ceremonies::start(&config, network, ledger, &handle, chain_id)?;
@@ -178,78 +181,84 @@ impl Service {
         Self::open(config, contracts, clock, Metrics::new(), None).await
     }
 
-    async fn open(
+    fn open(
         config: Config,
         contracts: QuorumContracts<Arc<dyn Ledger>>,
         clock: Clock,
         metrics: Metrics,
         network: Option<&Network>,
-    ) -> Result<Handle, ServiceError> {
-        let ledger = contracts.dkg.ledger().clone();
-        let chain = QuorumChain::new(contracts, ADDRESSES_EVERY * config.ecash_signer.debug.quorum_polling_rate);
-        let generations =
-            Generations::open(&config.ecash_signer.storage_paths.ecash_key_path, &config.generations_file())?;
-        let database = &config.node_status_api.storage_paths.database_path;
-        // Before the database is made.
-        let identity = identity::open(&config.base.storage_paths, database)?;
-        let storage = Storage::open(database).await?;
-        let shutdown = Shutdown::new();
-        if let Err(error) = generations.end_outdated(clock.now().await) {
-            tracing::warn!(%error, "expired keys are disabled, but could not be removed from the cache file");
-        }
-        let settings = &config.ecash_signer.debug;
-        if settings.believe_fewer_former_signers {
-            tracing::warn!(
-                "believe_fewer_former_signers is set: if one former signer lies about which deposits are used, a \
-                 deposit can buy two ticketbooks"
-            );
-        }
-        let context = Arc::new(Context::new(identity, generations, clock, config.ecash_signer.enabled)?);
-        let allow_illegal_ips = config.describe_cache.debug.allow_illegal_ips;
-        let directory = Directory::new(
-            context.clone(),
-            metrics.clone(),
-            network,
-            ledger,
-            allow_illegal_ips,
-            config.directory_file(),
-        )?;
-        let roles = Roles::open(&context, &chain, &storage, &metrics, &config, directory).await?;
-        let base = &config.base;
-        let access =
-            Access { proxies: base.reverse_proxies.clone(), metrics: metrics.clone(), shutdown: shutdown.clone() };
-        let (listener, address) = listen("base.bind_address", base.bind_address)?;
-        let own = base.metrics_address.map(|address| listen("base.metrics_address", address)).transpose()?;
-        let chain_node = network.map(|network| node::connect(&config, network).map(|node| (network.clone(), node)));
-        let status = Status::new(context.clone(), roles.directory.clone(), chain_node.transpose()?);
-        let router = http::router(roles.clone(), status, metrics.clone(), own.is_none(), base.explorer);
-        // Routes are made together with their descriptions.
-        crate::heap::trim();
-        let mut servers = vec![tokio::spawn(http::serve(listener, router, access.clone()))];
-        let mut metrics_address = address;
-        if let Some((listener, address)) = own {
-            servers.push(tokio::spawn(http::serve(listener, http::metrics_router(metrics.clone()), access)));
-            metrics_address = address;
-        }
-        let mut tasks = roles.spawn(&storage, settings, &shutdown);
-        if let Some(network) = network {
-            let (look, monitor) = (settings.quorum_polling_rate, &config.network_monitor);
-            tasks.push(tokio::spawn(roles.scores.clone().run(look, monitor.debug.exchange_rate, shutdown.clone())));
-            if monitor.enabled {
-                tasks.push(tokio::spawn(Monitor::new(&roles, &metrics, monitor, network).run(look, shutdown.clone())));
+    ) -> BoxFuture<'_, Result<Handle, ServiceError>> {
+        Box::pin(async move {
+            format::check_formats(&config).await?;
+            let ledger = contracts.dkg.ledger().clone();
+            let chain = QuorumChain::new(contracts, ADDRESSES_EVERY * config.ecash_signer.debug.quorum_polling_rate);
+            let generations =
+                Generations::open(&config.ecash_signer.storage_paths.ecash_key_path, &config.generations_file())?;
+            let database = &config.node_status_api.storage_paths.database_path;
+            // Before the database is made.
+            let identity = identity::open(&config.base.storage_paths, database)?;
+            let storage = Storage::open(database).await?;
+            format::record(&config).map_err(ConfigError::File)?;
+            let shutdown = Shutdown::new();
+            if let Err(error) = generations.end_outdated(clock.now().await) {
+                tracing::warn!(%error, "expired keys are disabled, but could not be removed from the cache file");
             }
-        }
-        let vitals = Vitals {
-            chain,
-            storage: storage.clone(),
-            database: database.clone(),
-            metrics: metrics.clone(),
-            minimum_balance: config.ecash_signer.enabled.then_some(settings.minimum_balance),
-        };
-        let rate = VITALS_EVERY * settings.quorum_polling_rate;
-        tasks.push(tokio::spawn(vitals.watch(rate, shutdown.clone())));
-        tracing::info!(%address, "nym-api serves");
-        Ok(Handle { address, metrics_address, roles, metrics, storage, shutdown, servers, tasks })
+            let settings = &config.ecash_signer.debug;
+            if settings.believe_fewer_former_signers {
+                tracing::warn!(
+                    "believe_fewer_former_signers is set: if one former signer lies about which deposits are used, a \
+                 deposit can buy two ticketbooks"
+                );
+            }
+            let context = Arc::new(Context::new(identity, generations, clock, config.ecash_signer.enabled)?);
+            let allow_illegal_ips = config.describe_cache.debug.allow_illegal_ips;
+            let directory = Directory::new(
+                context.clone(),
+                metrics.clone(),
+                network,
+                ledger,
+                allow_illegal_ips,
+                config.directory_file(),
+            )?;
+            let roles = Roles::open(&context, &chain, &storage, &metrics, &config, directory).await?;
+            let base = &config.base;
+            let access =
+                Access { proxies: base.reverse_proxies.clone(), metrics: metrics.clone(), shutdown: shutdown.clone() };
+            let (listener, address) = listen("base.bind_address", base.bind_address)?;
+            let own = base.metrics_address.map(|address| listen("base.metrics_address", address)).transpose()?;
+            let chain_node = network.map(|network| node::connect(&config, network).map(|node| (network.clone(), node)));
+            let status = Status::new(context.clone(), roles.directory.clone(), chain_node.transpose()?);
+            let router = http::router(roles.clone(), status, metrics.clone(), own.is_none(), base.explorer);
+            // Routes are made together with their descriptions.
+            crate::heap::trim();
+            let mut servers = vec![tasks::spawn(http::serve(listener, router, access.clone()))];
+            let mut metrics_address = address;
+            if let Some((listener, address)) = own {
+                servers.push(tasks::spawn(http::serve(listener, http::metrics_router(metrics.clone()), access)));
+                metrics_address = address;
+            }
+            let mut tasks = roles.spawn(&storage, settings, &shutdown);
+            if let Some(network) = network {
+                let (look, monitor) = (settings.quorum_polling_rate, &config.network_monitor);
+                tasks.push(tasks::spawn(roles.scores.clone().run(look, monitor.debug.exchange_rate, shutdown.clone())));
+                if monitor.enabled {
+                    tasks.push(tasks::spawn(
+                        Monitor::new(&roles, &metrics, monitor, network).run(look, shutdown.clone()),
+                    ));
+                }
+            }
+            let vitals = Vitals {
+                chain,
+                storage: storage.clone(),
+                database: database.clone(),
+                metrics: metrics.clone(),
+                minimum_balance: config.ecash_signer.enabled.then_some(settings.minimum_balance),
+            };
+            let rate = VITALS_EVERY * settings.quorum_polling_rate;
+            tasks.push(tasks::spawn(vitals.watch(rate, shutdown.clone())));
+            tracing::info!(%address, "nym-api serves");
+            Ok(Handle { address, metrics_address, roles, metrics, storage, shutdown, servers, tasks })
+        })
     }
 }
 

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use cached::Cached;
+pub(crate) use contracts::VERSION_KEY;
 use contracts::{Contracts, Releases};
 use cosmwasm_std::Coin;
 use nym_api_requests::status::{

@@ -11,6 +11,7 @@ mod deposits;
 mod globals;
 mod marks;
 mod memory;
+mod migration;
 mod obstacles;
 mod payees;
 mod quorum;
@@ -20,7 +21,6 @@ mod tickets;
 mod upkeep;
 mod writer;
 
-use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -29,12 +29,12 @@ pub use counts::IssuedCount;
 pub use deposits::{IssueOutcome, IssuedRecord, RequestIdentity, StoredRequest};
 pub use globals::GlobalKind;
 pub use memory::{GenerationMemory, Inheritance, Recollection};
+pub(crate) use migration::check_version;
 pub use obstacles::{Flaw, Obstacle};
 pub use payees::{Payee, Stated};
 pub use quorum::{DoubleSpendRecord, ForfeitRecord, PAGE};
 pub use redemptions::{Batch, Promise};
 use sqlx::SqlitePool;
-use sqlx::migrate::{Migration, MigrationType, Migrator};
 use sqlx::sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
 pub use tickets::{SpendOutcome, Spending, TicketRecord};
 pub use upkeep::{Backlog, copy};
@@ -44,7 +44,7 @@ use writer::Writer;
 #[derive(Debug, thiserror::Error)]
 pub enum StorageError {
     /// The file cannot be opened or migrated.
-    #[error("cannot open the database {path}: {reason}; check the disk and that no newer release has written it")]
+    #[error("cannot open the database {path}: {reason}")]
     Open {
         /// The file.
         path: PathBuf,
@@ -86,15 +86,6 @@ pub struct Storage {
 /// The log beside the database is cut to this many bytes when it has grown beyond.
 const LOG_LIMIT: &str = "67108864";
 
-/// Changes of the schema, in the order in which they are made.
-const SCHEMA: [(i64, &str, &str); 5] = [
-    (1, "first", include_str!("storage/schema.sql")),
-    (2, "evidence", include_str!("storage/evidence.sql")),
-    (3, "tickets", include_str!("storage/tickets.sql")),
-    (4, "deposits", include_str!("storage/deposits.sql")),
-    (5, "payments", include_str!("storage/payments.sql")),
-];
-
 impl Storage {
     /// Opens or creates the file, with mode 0600 and its folder, and migrates it.
     ///
@@ -102,6 +93,7 @@ impl Storage {
     /// [`StorageError::Open`].
     pub async fn open(path: &Path) -> Result<Self> {
         let failed = |reason: String| StorageError::Open { path: path.to_owned(), reason };
+        check_version(path).await.map_err(|error| failed(error.source.to_string()))?;
         create_private(path).map_err(|error| failed(error.to_string()))?;
         let options = SqliteConnectOptions::new()
             .filename(path)
@@ -120,9 +112,8 @@ impl Storage {
             .await
             .map_err(|error| failed(error.to_string()))?;
         upkeep::make_shrinkable(&pool).await.map_err(|error| failed(error.to_string()))?;
-        migrator(&SCHEMA).run(&pool).await.map_err(|error| failed(error.to_string()))?;
         let mut connection = pool.acquire().await.map_err(|error| failed(error.to_string()))?;
-        deposits::hash_former_requests(&mut connection).await?;
+        migration::run(&mut connection).await.map_err(|error| failed(error.to_string()))?;
         let writer = Writer::spawn(connection.detach());
         Ok(Self { pool, writer })
     }
@@ -136,13 +127,6 @@ impl Storage {
         }
         self.pool.close().await;
     }
-}
-
-fn migrator(schema: &[(i64, &'static str, &'static str)]) -> Migrator {
-    let migration = |(version, name, statements): &(i64, &'static str, &'static str)| {
-        Migration::new(*version, Cow::Borrowed(*name), MigrationType::Simple, Cow::Borrowed(*statements), false)
-    };
-    Migrator { migrations: schema.iter().map(migration).collect(), ..Migrator::DEFAULT }
 }
 
 fn create_private(path: &Path) -> std::io::Result<()> {
@@ -160,6 +144,7 @@ fn damaged(what: &'static str) -> impl Fn(String) -> StorageError {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
+    use super::migration::{SCHEMA, migrator};
     use super::*;
 
     #[tokio::test]

@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 
+use crate::tasks;
+
 /// Jobs that may wait per worker; beyond it callers are told to come back.
 const WAITING_PER_WORKER: usize = 256;
 
@@ -54,6 +56,10 @@ impl Workers {
     /// # Errors
     /// [`Busy`] if too many wait already, or the computation panicked (which is logged).
     pub async fn run<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> Result<T, Busy> {
+        self.run_erased(tasks::erase(job)).await.map(tasks::downcast)
+    }
+
+    async fn run_erased(&self, job: tasks::Job) -> Result<tasks::Output, Busy> {
         // A worker goes to the first who waits, polled or not. A caller that puts this future aside and computes something else
         // would wait for itself for ever, so the waiting has a task of its own, which ends when the caller gives up.
         let (workers, mut task) = (self.clone(), JoinSet::new());
@@ -68,7 +74,7 @@ impl Worker {
     /// # Errors
     /// [`Busy`] if the computation panicked (which is logged).
     pub async fn run<T: Send + 'static>(self, job: impl FnOnce() -> T + Send + 'static) -> Result<T, Busy> {
-        let done = tokio::task::spawn_blocking(move || {
+        let done = tasks::blocking(move || {
             let value = job();
             drop(self);
             value

@@ -54,7 +54,7 @@ pub(super) async fn transfer(
     to: &str,
     output: Format,
 ) -> anyhow::Result<ExitCode> {
-    let config = instance.load()?;
+    let config = instance.load().await?;
     let dkg = dkg(&config, &network(env_file, &config)?)?;
     let to = dkg.ledger().queries().address(to)?;
     let from = dkg.ledger().address().clone();
@@ -76,7 +76,7 @@ pub(super) async fn transfer(
 impl IdentityCommand {
     pub(super) async fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
         let (Self::Show(instance) | Self::Register(instance) | Self::Replace(instance)) = &self;
-        let config = instance.load()?;
+        let config = instance.load().await?;
         let paths = &config.base.storage_paths;
         let text = match self {
             Self::Show(_) => words(&identity::load(paths)?),

@@ -11,6 +11,7 @@ use super::Snapshot;
 use super::asking::Description;
 use super::records::{KEPT, Records};
 use super::registry::Registry;
+use crate::tasks;
 
 /// What a snapshot was made of. It can be deleted at any time.
 #[derive(Serialize, Deserialize)]
@@ -44,7 +45,7 @@ impl Saved {
     pub(super) async fn write(self, file: PathBuf) {
         let write =
             move || nym_keyfiles::write_public(&file, &serde_json::to_vec(&self).expect("it is a plain structure"));
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(write).await {
+        if let Ok(Err(error)) = tasks::blocking(write).await {
             tracing::warn!(%error, "cannot save the node directory: after a restart it is unavailable until all nodes have been queried");
         }
     }
@@ -68,5 +69,21 @@ impl Saved {
             humantime::format_duration(age)
         );
         Some((saved.registry, records, saved.refreshed_at))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
+
+    use super::*;
+
+    #[test]
+    fn a_released_directory_lists_its_nodes() {
+        let file = std::fs::File::open(crate::released("signer/data/.cache/directory.json.gz")).unwrap();
+        let json = std::io::read_to_string(flate2::read::GzDecoder::new(file)).unwrap();
+        let saved: Saved = serde_json::from_slice(json.as_bytes()).unwrap();
+        assert_eq!((saved.refreshed_at, saved.registry.bonds().count()), (1_798_414_548, 6));
+        assert!(saved.described.iter().map(|(node_id, ..)| *node_id).eq(1..=6));
     }
 }

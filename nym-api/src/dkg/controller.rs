@@ -1,7 +1,7 @@
 //! One signer's part in key generations, step by step: reads the facts, does the most urgent thing, and says when to come
 //! again. Everything that must survive a crash is on disk before the transaction that depends on it.
 
-mod keys;
+pub(crate) mod keys;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,6 +22,7 @@ use super::record::Record;
 use super::step::{Step, StepKind};
 use super::store::{ChainIdentity, Store};
 use crate::keys::Generations;
+use crate::tasks;
 
 /// Who this signer is, and how it takes part.
 #[derive(Clone, Debug)]
@@ -286,5 +287,5 @@ impl Controller {
 
 /// Runs long arithmetic where it keeps no connection waiting.
 async fn compute<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, CeremonyError> {
-    Ok(tokio::task::spawn_blocking(work).await?)
+    Ok(tasks::blocking(work).await?)
 }

@@ -1,6 +1,8 @@
 //! What to check before a ceremony, so that nobody finds out in the middle of one: clock, balance, membership, versions,
 //! and whether others can reach this signer.
 
+pub(crate) mod versions;
+
 use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -10,14 +12,13 @@ use cw_utils::{Duration as VotingPeriod, ThresholdResponse};
 use ed25519_dalek::VerifyingKey;
 use nym_api_requests::issued::SignerStatusBody;
 use nym_api_requests::signed::SignedMessage;
-use nym_dkg_contract::constants::CONTRACT_VERSION;
-use nym_dkg_contract::msg::QueryMsg;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::group::Group;
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{AccountId, Ledger, QueryClient};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use url::Url;
+pub use versions::check_contract_versions;
 
 use super::reader::Reader;
 
@@ -29,13 +30,6 @@ const STALLED: u64 = 5 * 60;
 const REACH_DEADLINE: Duration = Duration::from_secs(10);
 /// Bytes of its answer that are read.
 const MOST_ANSWER: usize = 64 * 1024;
-
-/// Name and version of a contract.
-#[derive(Deserialize)]
-struct ContractVersion {
-    contract: String,
-    version: String,
-}
 
 /// Whose setup is checked.
 #[derive(Clone, Debug)]
@@ -114,7 +108,8 @@ pub async fn check_chain(ledger: Arc<dyn Ledger>, checkup: &Checkup) -> Vec<Chec
     let mut reader = Reader::new(ledger, checkup.dkg_contract.clone(), false);
     match (reader.group().await, reader.multisig().await) {
         (Ok(group), Ok(multisig)) => checks.extend([
-            check_version(reader.dkg()).await,
+            versions::check(reader.dkg().ledger().as_ref(), &[(versions::DKG, Some(checkup.dkg_contract.as_ref()))])
+                .await,
             check_membership(&group, &checkup.account).await,
             check_voting(&multisig, reader.dkg()).await,
         ]),
@@ -159,27 +154,6 @@ async fn check_balance(queries: &QueryClient, checkup: &Checkup) -> Check {
         }
         Err(error) => bad(name, error.to_string()),
     }
-}
-
-async fn check_version(dkg: &Dkg<Arc<dyn Ledger>>) -> Check {
-    let name = "versions";
-    match dkg.ask::<ContractVersion>(&QueryMsg::GetCW2ContractVersion {}).await {
-        Ok(version) if release(&version.version) == release(CONTRACT_VERSION) => {
-            good(name, format!("{} {}, as this nym-api knows it", version.contract, version.version))
-        }
-        Ok(version) => {
-            let found = format!("{} {}", version.contract, version.version);
-            doubtful(name, format!("{found}, this nym-api knows {CONTRACT_VERSION}: update the older of the two"))
-        }
-        Err(error) => bad(name, error.to_string()),
-    }
-}
-
-/// The part of a version within which interfaces stay.
-fn release(version: &str) -> Vec<&str> {
-    let parts: Vec<&str> = version.split('.').collect();
-    let kept = if parts.first() == Some(&"0") { 2 } else { 1 };
-    parts.into_iter().take(kept).collect()
 }
 
 async fn check_membership(group: &Group<Arc<dyn Ledger>>, account: &AccountId) -> Check {
@@ -341,13 +315,5 @@ mod tests {
         let nobody = "http://127.0.0.1:1/".parse().unwrap();
         assert_eq!(check_address(&http, &checkup(Some(nobody))).await.result, CheckResult::Bad);
         assert_eq!(check_address(&http, &checkup(None)).await.result, CheckResult::Bad);
-    }
-
-    #[test]
-    fn versions_agree_within_a_release() {
-        assert_eq!(release("0.1.0"), release("0.1.9"));
-        assert_ne!(release("0.1.0"), release("0.2.0"));
-        assert_eq!(release("1.2.0"), release("1.3.1"));
-        assert_ne!(release("1.2.0"), release("2.0.0"));
     }
 }

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use nym_dkg::{Registration, Session};
-use nyxd_client::Block;
+#[doc(hidden)]
+pub use nyxd_client::Block;
 
 /// A picture of the contracts, as far as the phase of the key generation needs it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

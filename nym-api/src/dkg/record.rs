@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use nym_dkg::{Ceremony, Contribution, CopiedDealing, Decrypted, DkgError, PublicKeys};
+#[doc(hidden)]
+pub use nym_dkg::PublicKeys;
+use nym_dkg::{Ceremony, Contribution, CopiedDealing, Decrypted, DkgError};
 use serde::{Deserialize, Serialize};
 
 /// The steps of one DKG epoch that cannot be read off the chain. Written before the transaction that makes it public.

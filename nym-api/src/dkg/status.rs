@@ -5,7 +5,8 @@ use std::fmt;
 use std::io::Write;
 use std::time::Duration;
 
-use nym_dkg::Receivers;
+use futures::future::BoxFuture;
+use nym_dkg::{DkgError, Receivers};
 use nym_keyfiles::failed;
 use serde::Serialize;
 
@@ -113,8 +114,18 @@ impl Status {
     /// # Errors
     /// [`CeremonyError`].
     pub async fn read(reader: &mut Reader, records: Option<&Store>) -> Result<Self, CeremonyError> {
-        let facts = reader.facts().await?;
-        Ok(Self::new(&facts, records))
+        Self::read_boxed(reader, records).await
+    }
+
+    /// Boxed, so that it is not compiled again in each crate that awaits it.
+    fn read_boxed<'a>(
+        reader: &'a mut Reader,
+        records: Option<&'a Store>,
+    ) -> BoxFuture<'a, Result<Self, CeremonyError>> {
+        Box::pin(async move {
+            let facts = reader.facts().await?;
+            Ok(Self::new(&facts, records))
+        })
     }
 
     fn new(facts: &Facts, records: Option<&Store>) -> Self {
@@ -187,7 +198,7 @@ fn left_out(facts: &Facts, records: Option<&Store>) -> Vec<(u64, String)> {
     let verified: BTreeSet<u64> =
         facts.shares.values().filter(|share| share.verified).map(|share| share.node).collect();
     let refused = refused.into_iter().filter(|refused| !verified.contains(&refused.node));
-    let mut out: Vec<(u64, String)> = refused.map(|refused| (refused.node, refused.reason.to_string())).collect();
+    let mut out: Vec<(u64, String)> = refused.map(|refused| (refused.node, explain_refusal(&refused.reason))).collect();
     if let Some(store) = records {
         // Records that cannot be read are the signer's own concern, which its log tells.
         let rejected = store.record(facts.epoch).ok().and_then(|record| record.outcome).map(|outcome| outcome.rejected);
@@ -199,6 +210,17 @@ fn left_out(facts: &Facts, records: Option<&Store>) -> Vec<(u64, String)> {
         }
     }
     out
+}
+
+/// Why a registration is refused, with the remedy if the cause may be a signer that uses the other DKG format.
+pub(super) fn explain_refusal(reason: &DkgError) -> String {
+    match reason {
+        DkgError::KeyProof => format!(
+            "{reason}. All signers need the same value of ecash_signer.debug.dkg_format_1. If one is too old to have that \
+             setting, upgrade it, or set it to true on all others (docs/upgrade.md)"
+        ),
+        _ => reason.to_string(),
+    }
 }
 
 fn words(phase: Phase) -> &'static str {
@@ -215,11 +237,14 @@ fn words(phase: Phase) -> &'static str {
 
 impl fmt::Display for Status {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "DKG epoch {}: {}", self.epoch, self.phase)?;
+        // The contract calls the time between key generations "in progress".
+        let is_running = self.phase != words(Phase::InProgress);
+        let phase = if is_running { &self.phase } else { "no key generation is running" };
+        write!(f, "DKG epoch {}: {phase}", self.epoch)?;
         if self.resharing {
             write!(f, " (resharing)")?;
         }
-        match self.seconds_left {
+        match self.seconds_left.filter(|_| is_running) {
             Some(0) => write!(f, ", deadline passed")?,
             Some(left) => write!(f, ", {left} s left")?,
             None => {}
@@ -236,7 +261,7 @@ impl fmt::Display for Status {
             let Retry { failed_epoch, reason, seconds_left } = retry;
             writeln!(f, "DKG epoch {failed_epoch} failed ({reason}), the next attempt begins in {seconds_left} s")?;
         }
-        if let Some(threshold) = self.threshold.filter(|_| self.phase != words(Phase::InProgress)) {
+        if let Some(threshold) = self.threshold.filter(|_| is_running) {
             writeln!(f, "threshold of the new key: {threshold}")?;
         }
         let width = self.signers.iter().map(|signer| signer.address.len()).max().unwrap_or(6).max(6);

@@ -6,6 +6,7 @@ use nym_epochs::{EpochError, History as _, Transition, mixnet_of};
 use nym_network::Network;
 use nyxd_client::{AccountId, QueryClient};
 
+use crate::dkg::doctor::versions;
 use crate::dkg::{Check, CheckResult};
 
 /// Seconds after its end at which an epoch is late, as the alert has it.
@@ -15,10 +16,13 @@ const LATE: u64 = 600;
 /// chain knows the past. `None` in a network without nodes.
 pub async fn check(chain: &QueryClient, network: &Network, account: &AccountId, is_enabled: bool) -> Option<Check> {
     network.details.contracts.mixnet_contract_address.as_ref()?;
-    let failed = if is_enabled { CheckResult::Bad } else { CheckResult::Doubtful };
     let found = examine(chain, network, account, is_enabled).await;
-    let (result, detail) = found.unwrap_or_else(|error| (failed, error.to_string()));
+    let (result, detail) = found.unwrap_or_else(|error| (failure(is_enabled), error.to_string()));
     Some(Check { name: "epochs", result, detail })
+}
+
+fn failure(is_enabled: bool) -> CheckResult {
+    if is_enabled { CheckResult::Bad } else { CheckResult::Doubtful }
 }
 
 async fn examine(
@@ -28,7 +32,18 @@ async fn examine(
     is_enabled: bool,
 ) -> Result<(CheckResult, String), EpochError> {
     let mixnet = mixnet_of(network, Arc::new(chain.clone()))?;
-    let facts = mixnet.epoch_transition().await?;
+    let facts = match mixnet.epoch_transition().await {
+        Ok(facts) => facts,
+        Err(error)
+            if error.chain_failure().is_some()
+                && versions::MIXNET.is_outdated(chain, mixnet.address().as_ref()).await =>
+        {
+            let advice =
+                "the mixnet contract is outdated and rejects the epoch query: migrate the contracts (docs/upgrade.md)";
+            return Ok((failure(is_enabled), advice.into()));
+        }
+        Err(error) => return Err(error.into()),
+    };
     let doubt = |detail: String| Ok((CheckResult::Doubtful, detail));
     match (facts.turns.iter().any(|turn| turn.rewarder.as_str() == account.as_ref()), is_enabled) {
         (false, false) => return Ok((CheckResult::Good, "advanced by other rewarders".into())),

@@ -29,6 +29,7 @@ use super::openapi::{BodyRefusal, Refusal};
 use super::output::Output;
 use crate::error::{ApiError, ApiResult};
 use crate::service::Roles;
+use crate::tasks;
 
 /// Only the form of the answer.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -246,7 +247,7 @@ pub(super) async fn batch_redeem_ecash_tickets(
 /// The filter of earlier releases: gone. See `spent-tickets`.
 #[utoipa::path(get, path = "/double-spending-filter-v1", tag = "ecash",
     responses((status = 410, body = String)))]
-pub(super) async fn double_spending_filter_v1() -> ApiError {
+pub(super) async fn double_spending_filter_v1(_: State<Arc<Roles>>) -> ApiError {
     ApiError::refused(
         ErrorCode::Gone,
         "this filter no longer exists: build one from the deltas of /v1/ecash/spent-tickets",
@@ -387,7 +388,7 @@ fn mark(response: &mut Response, consumed: Consumed) {
 fn to_the_end<T: Send + 'static>(
     work: impl Future<Output = ApiResult<T>> + Send + 'static,
 ) -> impl Future<Output = ApiResult<T>> {
-    tokio::spawn(work).unwrap_or_else(|error| {
+    tasks::run(Box::pin(work)).unwrap_or_else(|error| {
         tracing::error!(%error, "a request failed");
         Err(ApiError::refused(ErrorCode::StorageFailed, "internal error: retry the request")
             .with_consumed(Consumed::Unknown))

@@ -11,6 +11,7 @@ use nym_epochs::{Archive, Audit, Sheet};
 use super::openapi::Refusal;
 use crate::error::{ApiError, ApiResult};
 use crate::service::Roles;
+use crate::tasks;
 use crate::validator_rewarder::Journal;
 
 /// Who advanced an epoch, each node's reward, and the result of this API's verification.
@@ -39,7 +40,7 @@ pub(super) async fn validator_rewards(State(roles): State<Arc<Roles>>) -> ApiRes
 }
 
 async fn file(read: impl FnOnce() -> Option<Vec<u8>> + Send + 'static) -> ApiResult<Response> {
-    let bytes = tokio::task::spawn_blocking(read).await.ok().flatten().ok_or_else(|| {
+    let bytes = tasks::blocking(read).await.ok().flatten().ok_or_else(|| {
         let advice = format!("rewarders keep the last {} finished epochs; try another nym-api", Archive::EPOCHS);
         ApiError::refused(ErrorCode::NotArchived, format!("not in this API's archive: {advice}"))
     })?;

@@ -12,9 +12,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::IntoParams;
 use utoipa::openapi::path::{HttpMethod, PathItem, PathsBuilder};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::ecash::OutputQuery;
+use super::handler::route;
 use super::openapi::Refusal;
 use super::wanted::Wanted;
 use crate::directory::Ability::{Any, Entry, Exit, Mix};
@@ -69,13 +69,13 @@ struct LegacyBonds {
 
 pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
     let router = OpenApiRouter::default()
-        .routes(routes!(skimmed))
-        .routes(routes!(skimmed_v1))
-        .routes(routes!(unpaged))
-        .routes(routes!(semi_skimmed))
-        .routes(routes!(semi_skimmed_v3))
-        .routes(routes!(legacy_mixnodes))
-        .routes(routes!(legacy_gateways));
+        .routes(route!(skimmed))
+        .routes(route!(skimmed_v1))
+        .routes(route!(unpaged))
+        .routes(route!(semi_skimmed))
+        .routes(route!(semi_skimmed_v3))
+        .routes(route!(legacy_mixnodes))
+        .routes(route!(legacy_gateways));
     SELECTIONS.into_iter().fold(router, with_selection)
 }
 

@@ -17,9 +17,9 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use utoipa::IntoParams;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::ecash::OutputQuery;
+use super::handler::route;
 use super::openapi::{BodyRefusal, Refusal};
 use crate::error::{ApiError, ApiResult};
 use crate::service::Roles;
@@ -36,17 +36,17 @@ struct DateQuery {
 
 pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
     OpenApiRouter::default()
-        .routes(routes!(scores))
-        .routes(routes!(score))
-        .routes(routes!(report_index))
-        .routes(routes!(report))
-        .routes(routes!(findings))
-        .routes(routes!(maintenance))
-        .routes(routes!(known_monitor))
-        .routes(routes!(batch_submit))
-        .routes(routes!(performance_history))
-        .routes(routes!(uptime_history))
-        .routes(routes!(historical_performance))
+        .routes(route!(scores))
+        .routes(route!(score))
+        .routes(route!(report_index))
+        .routes(route!(report))
+        .routes(route!(findings))
+        .routes(route!(maintenance))
+        .routes(route!(known_monitor))
+        .routes(route!(batch_submit))
+        .routes(route!(performance_history))
+        .routes(route!(uptime_history))
+        .routes(route!(historical_performance))
 }
 
 /// The scores of all nodes that are measured.

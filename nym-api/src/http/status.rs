@@ -12,9 +12,9 @@ use nym_api_requests::status::{
     Supply,
 };
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::ecash::OutputQuery;
+use super::handler::route;
 use super::openapi::Refusal;
 use super::wanted::Wanted;
 use crate::error::ApiResult;
@@ -23,22 +23,22 @@ use crate::status::{COMPATIBLE_RELEASE, Status};
 
 pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
     OpenApiRouter::default()
-        .routes(routes!(health))
+        .routes(route!(health))
         // Where probes look unless they are told otherwise.
         .route("/health", axum::routing::get(health))
-        .routes(routes!(build_information))
-        .routes(routes!(signer_information))
-        .routes(routes!(chain_status))
-        .routes(routes!(blocks_status))
-        .routes(routes!(signers))
-        .routes(routes!(signers_detailed))
-        .routes(routes!(contracts))
-        .routes(routes!(contracts_detailed))
-        .routes(routes!(config_score_details))
-        .routes(routes!(supply))
-        .routes(routes!(circulating_supply))
-        .routes(routes!(total_supply))
-        .routes(routes!(account))
+        .routes(route!(build_information))
+        .routes(route!(signer_information))
+        .routes(route!(chain_status))
+        .routes(route!(blocks_status))
+        .routes(route!(signers))
+        .routes(route!(signers_detailed))
+        .routes(route!(contracts))
+        .routes(route!(contracts_detailed))
+        .routes(route!(config_score_details))
+        .routes(route!(supply))
+        .routes(route!(circulating_supply))
+        .routes(route!(total_supply))
+        .routes(route!(account))
 }
 
 /// Whether this API and its node of the chain work. Also at `/health`.

@@ -10,8 +10,8 @@ use tokio::task::JoinHandle;
 use super::{Handle, ServiceError};
 use crate::config::{Config, ConfigError};
 use crate::dkg::{Controller, Pace, Settings, driver};
-use crate::node;
 use crate::shutdown::Shutdown;
+use crate::{node, tasks};
 
 /// Takes part until the end. Without the `chain_id` it begins once the chain tells it.
 pub(super) fn start(
@@ -31,9 +31,9 @@ pub(super) fn start(
         Controller::new(ledger, settings, generations, Arc::new(move || started.elapsed()))
     };
     if let Some(chain_id) = chain_id {
-        return Ok(tokio::spawn(driver::run(begin(chain_id)?, pace, shutdown)));
+        return Ok(tasks::spawn(driver::run(begin(chain_id)?, pace, shutdown)));
     }
-    Ok(tokio::spawn(async move {
+    Ok(tasks::spawn(async move {
         let Some(chain_id) = first_answer(chain.as_ref(), rate, &shutdown).await else { return };
         match begin(chain_id) {
             Ok(controller) => driver::run(controller, pace, shutdown).await,

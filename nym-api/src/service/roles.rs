@@ -24,6 +24,7 @@ use crate::shutdown::Shutdown;
 use crate::signatures::{self, Signatures};
 use crate::spending::{Batches, Limits, Payees, Spending, SpentTickets};
 use crate::storage::{Result, Storage};
+use crate::tasks;
 use crate::workers::Workers;
 
 /// The roles of a service. Clones share them.
@@ -171,15 +172,15 @@ impl Roles {
             settings: settings.clone(),
         };
         let mut tasks = vec![
-            tokio::spawn(self.keys.clone().run(chain_rate, shutdown.clone())),
-            tokio::spawn(self.signatures.clone().run(chain_rate, shutdown.clone())),
-            tokio::spawn(self.memory.clone().run(signers_rate, shutdown.clone())),
-            tokio::spawn(self.spent_tickets.clone().run(shutdown.clone())),
-            tokio::spawn(self.directory.clone().run(chain_rate, shutdown.clone())),
-            tokio::spawn(cleaner.run(shutdown.clone())),
+            tasks::spawn(self.keys.clone().run(chain_rate, shutdown.clone())),
+            tasks::spawn(self.signatures.clone().run(chain_rate, shutdown.clone())),
+            tasks::spawn(self.memory.clone().run(signers_rate, shutdown.clone())),
+            tasks::spawn(self.spent_tickets.clone().run(shutdown.clone())),
+            tasks::spawn(self.directory.clone().run(chain_rate, shutdown.clone())),
+            tasks::spawn(cleaner.run(shutdown.clone())),
         ];
         if self.context.is_enabled {
-            tasks.push(tokio::spawn(self.proposals.clone().run(chain_rate, shutdown.clone())));
+            tasks.push(tasks::spawn(self.proposals.clone().run(chain_rate, shutdown.clone())));
         }
         tasks
     }

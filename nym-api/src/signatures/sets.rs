@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use super::Signatures;
 use crate::error::{ApiError, ApiResult};
 use crate::storage::{GlobalKind, Storage, StorageError};
+use crate::tasks;
 
 /// Sets kept in memory; a set is below 10 KiB.
 const REMEMBERED: usize = 256;
@@ -166,13 +167,13 @@ impl Signatures {
         }
         let signatures = self.clone();
         // A task of its own: whoever hangs up does not send the next one back to the start.
-        let made = tokio::spawn(async move {
+        let made = tasks::run(Box::pin(async move {
             let made = signatures.load_or_make(key, make).await;
             let too_few = made.as_ref().err().filter(|error| error.code == ErrorCode::NotEnoughSigners);
             *making.failure.lock() = too_few.map(|error| Failure { error: error.clone(), at: Instant::now(), keys });
             drop(turn);
             made
-        });
+        }));
         made.await.unwrap_or_else(|error| {
             tracing::error!(%error, "cannot create a set of signatures");
             Err(ApiError::refused(ErrorCode::StorageFailed, "internal error: retry the request"))

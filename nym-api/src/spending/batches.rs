@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use nym_ecash::CoinIndexProof;
 use nym_ecash::verifier::{Admitted, Rejection, verify_admitted};
 use rand::rngs::OsRng;
@@ -9,6 +10,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::keys::Generations;
 use crate::metrics::Metrics;
+use crate::tasks;
 use crate::workers::{Busy, Workers};
 
 /// Tickets that may wait for a batch; beyond it providers are told to come back.
@@ -39,7 +41,7 @@ pub(crate) struct Batches {
 impl Batches {
     pub(crate) fn spawn(workers: Workers, generations: Generations, limits: Limits, metrics: Metrics) -> Self {
         let (queue, items) = mpsc::channel(QUEUE);
-        tokio::spawn(serve(items, workers, generations, limits, metrics));
+        tasks::spawn(serve(items, workers, generations, limits, metrics));
         Self { queue }
     }
 
@@ -75,7 +77,7 @@ async fn serve(
         }
         metrics.batch_size.observe(f64::from(u32::try_from(batch.len()).unwrap_or(u32::MAX)));
         let keys = generations.master_keys();
-        tokio::spawn(worker.run(move || {
+        let verifying = worker.run(move || {
             let (admitted, answers): (Vec<_>, Vec<_>) =
                 batch.into_iter().map(|item| (item.admitted, item.answer)).unzip();
             let verified = verify_admitted(&admitted, &keys, limits.policy, &mut OsRng);
@@ -83,6 +85,7 @@ async fn serve(
                 // Whoever asked may have hung up.
                 let _ = answer.send((admitted, verified));
             }
-        }));
+        });
+        tasks::spawn(verifying.map(drop));
     }
 }

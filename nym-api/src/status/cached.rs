@@ -8,6 +8,7 @@ use futures::future::{BoxFuture, Shared};
 use parking_lot::Mutex;
 
 use crate::error::ApiResult;
+use crate::tasks;
 use crate::workers::Busy;
 
 /// For how long a failure is repeated instead of trying again.
@@ -42,11 +43,12 @@ impl<T: Send + Sync + 'static> Cached<T> {
     /// In a task of its own: whoever hangs up neither ends the reading nor has it begun again.
     fn begin(&self, read: BoxFuture<'static, ApiResult<T>>) -> Reading<T> {
         let validity = self.validity;
-        let task = tokio::spawn(read.map(move |outcome| {
+        let task = tasks::run(Box::pin(async move {
+            let outcome = read.await;
             let until = Instant::now() + if outcome.is_ok() { validity } else { FAILURE_VALIDITY };
             (outcome.map(Arc::new), until)
         }));
-        task.map(|ended| ended.unwrap_or_else(|_| (Err(Busy.into()), Instant::now()))).boxed().shared()
+        async move { task.await.unwrap_or_else(|_| (Err(Busy.into()), Instant::now())) }.boxed().shared()
     }
 }
 

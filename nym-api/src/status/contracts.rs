@@ -18,7 +18,7 @@ use serde::de::DeserializeOwned;
 use crate::error::ApiResult;
 
 /// Where cw2 keeps a contract's name and version.
-const VERSION_KEY: &[u8] = b"contract_info";
+pub(crate) const VERSION_KEY: &[u8] = b"contract_info";
 
 /// The network's contracts, by their published names.
 #[derive(Default)]

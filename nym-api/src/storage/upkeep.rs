@@ -106,6 +106,7 @@ pub async fn copy(database: &Path, to: &Path) -> Result<()> {
         let path = path.to_owned();
         move |reason: String| StorageError::Open { path, reason }
     };
+    super::check_version(database).await.map_err(|error| failed(database)(error.source.to_string()))?;
     let text = to.to_str().ok_or_else(|| failed(to)("the path is not valid UTF-8".into()))?;
     // What is written into an empty file keeps its mode.
     create_private(to).map_err(|error| failed(to)(error.to_string()))?;

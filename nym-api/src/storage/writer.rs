@@ -7,36 +7,30 @@ use sqlx::{Connection, SqliteConnection};
 use tokio::sync::{Mutex, mpsc, oneshot};
 
 use super::{Result, StorageError};
+use crate::tasks::{self, Output};
 
 /// Writes that may wait; beyond it callers wait for a place.
 const QUEUE: usize = 1024;
 /// Writes in one transaction.
 const GROUP: usize = 256;
 
-type Work<T> = Box<dyn for<'c> FnOnce(&'c mut SqliteConnection) -> BoxFuture<'c, Result<T>> + Send>;
+type Work = Box<dyn for<'c> FnOnce(&'c mut SqliteConnection) -> BoxFuture<'c, Result<Output>> + Send>;
 
 /// One write: runs inside the group's transaction, and is told what became of that.
-trait Job: Send {
+struct Job {
+    work: Option<Work>,
+    outcome: Option<Result<Output>>,
+    answer: oneshot::Sender<Result<Output>>,
+}
+
+impl Job {
     /// Whether it worked.
-    fn run<'c>(&'c mut self, connection: &'c mut SqliteConnection) -> BoxFuture<'c, bool>;
-    fn finish(self: Box<Self>, committed: &sqlx::Result<()>);
-}
-
-struct Pending<T> {
-    work: Option<Work<T>>,
-    outcome: Option<Result<T>>,
-    answer: oneshot::Sender<Result<T>>,
-}
-
-impl<T: Send> Job for Pending<T> {
-    fn run<'c>(&'c mut self, connection: &'c mut SqliteConnection) -> BoxFuture<'c, bool> {
-        Box::pin(async move {
-            let Some(work) = self.work.take() else { return false };
-            self.outcome.insert(work(connection).await).is_ok()
-        })
+    async fn run(&mut self, connection: &mut SqliteConnection) -> bool {
+        let Some(work) = self.work.take() else { return false };
+        self.outcome.insert(work(connection).await).is_ok()
     }
 
-    fn finish(self: Box<Self>, committed: &sqlx::Result<()>) {
+    fn finish(self, committed: &sqlx::Result<()>) {
         let answer = match (self.outcome, committed) {
             (Some(Err(own)), _) => Err(own),
             (_, Err(error)) => Err(StorageError::Statement(error.to_string())),
@@ -48,7 +42,7 @@ impl<T: Send> Job for Pending<T> {
 }
 
 /// The way to the task that writes; gone once the store closes.
-type Jobs = mpsc::Sender<Box<dyn Job>>;
+type Jobs = mpsc::Sender<Job>;
 
 #[derive(Clone)]
 pub(super) struct Writer {
@@ -65,7 +59,7 @@ impl std::fmt::Debug for Writer {
 impl Writer {
     pub(super) fn spawn(connection: SqliteConnection) -> Self {
         let (sender, receiver) = mpsc::channel(QUEUE);
-        let task = tokio::spawn(serve(connection, receiver));
+        let task = tasks::spawn(serve(connection, receiver));
         Self { jobs: Arc::new(Mutex::new(Some(sender))), task: Arc::new(Mutex::new(Some(task))) }
     }
 
@@ -74,9 +68,14 @@ impl Writer {
         &self,
         work: impl for<'c> FnOnce(&'c mut SqliteConnection) -> BoxFuture<'c, Result<T>> + Send + 'static,
     ) -> Result<T> {
+        self.write_erased(Box::new(|connection| erase(work(connection)))).await.map(tasks::downcast)
+    }
+
+    /// Not generic, so that it is compiled once for all writes.
+    async fn write_erased(&self, work: Work) -> Result<Output> {
         let (answer, outcome) = oneshot::channel();
         let sender = self.jobs.lock().await.clone().ok_or(StorageError::Stopping)?;
-        let job = Box::new(Pending { work: Some(Box::new(work)), outcome: None, answer });
+        let job = Job { work: Some(work), outcome: None, answer };
         sender.send(job).await.map_err(|_| StorageError::Stopping)?;
         drop(sender);
         outcome.await.map_err(|_| StorageError::Stopping)?
@@ -92,7 +91,11 @@ impl Writer {
     }
 }
 
-async fn serve(mut connection: SqliteConnection, mut jobs: mpsc::Receiver<Box<dyn Job>>) {
+fn erase<T: Send + 'static>(write: BoxFuture<'_, Result<T>>) -> BoxFuture<'_, Result<Output>> {
+    Box::pin(async move { Ok(Box::new(write.await?) as Output) })
+}
+
+async fn serve(mut connection: SqliteConnection, mut jobs: mpsc::Receiver<Job>) {
     let mut group = Vec::new();
     while jobs.recv_many(&mut group, GROUP).await > 0 {
         let committed = transact(&mut connection, &mut group).await;
@@ -110,7 +113,7 @@ async fn serve(mut connection: SqliteConnection, mut jobs: mpsc::Receiver<Box<dy
 
 /// All in one transaction, each behind a savepoint, so that none suffers for another's failure. But after some failures, such
 /// as a full disk, SQLite undoes the whole transaction: then the savepoint is gone, and no further write may run without it.
-async fn transact(connection: &mut SqliteConnection, group: &mut [Box<dyn Job>]) -> sqlx::Result<()> {
+async fn transact(connection: &mut SqliteConnection, group: &mut [Job]) -> sqlx::Result<()> {
     execute(connection, "BEGIN IMMEDIATE; SAVEPOINT one").await?;
     let mut left = group.len();
     for job in group {

@@ -64,6 +64,7 @@ async fn the_status_of_a_key_generation_that_is_over_counts_nothing() {
         text.contains("in service: the key of DKG epoch 0; 3 of its 4 signers are needed for a signature"),
         "{text}"
     );
+    assert!(text.starts_with("DKG epoch 0: no key generation is running\n"), "{text}");
     assert!(!text.contains("threshold of the new key"), "{text}");
     let rows: Vec<Vec<&str>> = text
         .lines()
@@ -82,6 +83,18 @@ async fn the_status_of_a_key_generation_that_is_over_counts_nothing() {
     network.until(|state| matches!(state, EpochState::DealingExchange { .. })).await;
     let running = status(&network, None).await;
     assert!(running.signers.iter().all(|signer| signer.dealings.is_some()), "{running:?}");
+}
+
+#[tokio::test]
+async fn the_status_names_the_setting_when_signers_use_different_formats() {
+    let mut network = Participants::new(2, 508).await;
+    network.signers[1].format_1 = true;
+    network.signers[1].restart();
+    network.world.as_admin(&ExecuteMsg::InitiateDkg {}).await;
+    network.until(|state| matches!(state, EpochState::DealingExchange { .. })).await;
+    let text = status(&network, None).await.to_string();
+    let advised: Vec<_> = text.lines().filter(|line| line.contains("ecash_signer.debug.dkg_format_1")).collect();
+    assert!(matches!(advised[..], [line] if line.contains(&network.signers[1].account)), "{text}");
 }
 
 #[tokio::test]

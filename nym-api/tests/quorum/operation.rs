@@ -26,7 +26,7 @@ fn assert_private(folder: &Path) {
         if path.is_dir() {
             assert_eq!(mode, 0o700, "{}", path.display());
             assert_private(&path);
-        } else if !path.ends_with("public_identity.pem") {
+        } else if !path.ends_with("public_identity.pem") && path.extension() != Some("version".as_ref()) {
             assert_eq!(mode, 0o600, "{}", path.display());
         }
     }

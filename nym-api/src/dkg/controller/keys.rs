@@ -5,12 +5,14 @@ use std::sync::Arc;
 use nym_dkg::{Base, Ceremony, DecryptionKey, DkgError, NodeIndex, PublicKeys, PublishedKey};
 use nym_ecash::{SecretKeyAuth, VerificationKeyAuth};
 use rand::rngs::OsRng;
+use rand::{CryptoRng, RngCore};
 use tokio::task::JoinSet;
 use zeroize::Zeroizing;
 
 use super::{Controller, compute};
 use crate::dkg::facts::{Facts, InService};
 use crate::dkg::messages::Piece;
+use crate::dkg::status::explain_refusal;
 use crate::dkg::{Ballot, CeremonyError, Outcome, Record, Verdict};
 
 impl Controller {
@@ -138,7 +140,7 @@ impl Controller {
     /// A derived key always agrees with the public keys; should it not, the others' votes will say so.
     fn confirm_own(&self, facts: &Facts, outcome: &Outcome, key: &VerificationKeyAuth) {
         let (Some((node, _)), Ok(keys)) = (facts.dealer(&self.account), &outcome.keys) else { return };
-        if let Err(reason) = examine(keys, node, &key.to_base58()) {
+        if let Err(reason) = examine(keys, node, &key.to_base58(), &mut OsRng) {
             tracing::error!(epoch = facts.epoch, reason, "this signer's own key share contradicts the dealings");
         }
     }
@@ -160,7 +162,7 @@ impl Controller {
         let ballots = compute(move || {
             let judge = |(owner, proposal, node, key): (String, u64, u64, String)| {
                 let objection = match &outcome.keys {
-                    Ok(keys) => examine(keys, node, &key).err(),
+                    Ok(keys) => examine(keys, node, &key, &mut OsRng).err(),
                     Err(reason) => Some(reason.clone()),
                 };
                 (proposal, Ballot { owner, objection })
@@ -188,7 +190,8 @@ impl Controller {
         match &ceremony {
             Ok(ceremony) => {
                 for refused in ceremony.refused() {
-                    tracing::warn!(epoch = facts.epoch, node = refused.node, reason = %refused.reason, "excluding a dealer's registration");
+                    let reason = explain_refusal(&refused.reason);
+                    tracing::warn!(epoch = facts.epoch, node = refused.node, %reason, "excluding a dealer's registration");
                 }
             }
             Err(error) => {
@@ -238,13 +241,19 @@ fn base_of(in_service: &InService) -> Base {
 }
 
 /// Checks a key share that a signer publishes against what the dealings gave; an error says why it must not be confirmed.
-fn examine(keys: &PublicKeys, owner: u64, share: &str) -> Result<(), String> {
+#[doc(hidden)]
+pub fn examine<R: RngCore + CryptoRng + ?Sized>(
+    keys: &PublicKeys,
+    owner: u64,
+    share: &str,
+    rng: &mut R,
+) -> Result<(), String> {
     let Some(derived) = keys.partials.get(&owner) else {
         return Err(format!("node {owner} receives no share in this key generation"));
     };
     let key = VerificationKeyAuth::from_base58(share).map_err(|error| error.to_string())?;
     let published = PublishedKey { alpha: &key.alpha, beta_g1: &key.beta_g1, beta_g2: &key.beta_g2 };
-    published.check(derived, &mut OsRng).map_err(|error| error.to_string())
+    published.check(derived, rng).map_err(|error| error.to_string())
 }
 
 fn signing_key(epoch: u64, components: &[nym_curve::Scalar]) -> Result<SecretKeyAuth, CeremonyError> {
