@@ -78,8 +78,8 @@ async fn what_is_invented_left_out_or_hidden_is_named() {
     let friends = truth.offers.clone().into_iter().take(5).collect();
     for (view, verdict, words) in [
         (View::of(&[100; 8]), Verdict::Unproven, "no such report"),
-        (View { reports: Vec::new(), ..truth.clone() }, Verdict::Doubtful, "node 8 has another score"),
-        (View { offers: friends, ..truth.clone() }, Verdict::Doubtful, "node 6 offers other roles"),
+        (View { reports: Vec::new(), ..truth.clone() }, Verdict::Doubtful, "the score of node 8 changes"),
+        (View { offers: friends, ..truth.clone() }, Verdict::Doubtful, "node 6 offers different roles"),
     ] {
         let mut world = World::usual().await;
         world.restart_as(1, view, |_| {});
