@@ -1,5 +1,5 @@
-//! Contracts of the previous release migrate to this one. `contracts/previous-release.json` has what their wasm stored and
-//! answered in a network at work. `NYM_RECORD_RELEASE=FOLDER` writes it anew, with the wasm in that folder.
+//! Contracts of each release migrate to this one. `tests/released/COMMIT/contracts.json` has what their wasm stored and answered
+//! in a network at work. `NYM_RECORD_RELEASE=FOLDER` writes it anew, with the wasm in `FOLDER/COMMIT`.
 
 use std::fs;
 use std::path::Path;
@@ -7,10 +7,11 @@ use std::path::Path;
 use cosmwasm_std::{Addr, HexBinary};
 use engines::engine::OnChain;
 use engines::local::Local;
+use nym_contract_scenarios::leases::{DEPOSIT, Leases};
 use nym_contract_scenarios::mixnet::{Mixnet, NodeIdentity, nym, usual_costs};
 use nym_contract_scenarios::quorum::{PRICE, QuorumDeployment, proposal_in};
 use nym_contract_scenarios::vesting::Vesting;
-use nym_contract_scenarios::{Contract, Engine, samples};
+use nym_contract_scenarios::{Contract, Engine, Refusal, samples};
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use nyxd_client::mixnet::contract::msg::ExecuteMsg;
 use nyxd_client::vesting::contract::msg::ExecuteMsg as VestingMsg;
@@ -19,8 +20,9 @@ use serde_json::{Map, Value, json};
 use crate::on_nyxlet;
 use crate::planting::{blank, plant, stored};
 
-/// Folders of schemas and artefacts, in the order of deployment, which decides the addresses.
-const CONTRACTS: [(&str, &str); 7] = [
+/// Folders of schemas and artefacts, in the order of deployment, which decides the addresses. The first release ends
+/// with the mixnet contract.
+const CONTRACTS: [(&str, &str); 9] = [
     ("group", "cw4_group"),
     ("multisig", "cw3_flex_multisig"),
     ("dkg", "nym_coconut_dkg"),
@@ -28,22 +30,111 @@ const CONTRACTS: [(&str, &str); 7] = [
     ("mixnet", "mixnet_contract"),
     ("vesting", "vesting_contract"),
     ("network-monitors", "network_monitors"),
+    ("names", "nym_name_service"),
+    ("services", "nym_service_provider_directory"),
 ];
 /// Questions whose answers name the build or the block.
 const CHANGING: [&str; 2] = ["contract_version", "get_epoch_transition"];
 const STAKE: u128 = 100_000_000_000;
 
 #[test]
-fn the_previous_release_migrates_answers_the_same_and_goes_on() {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../contracts/previous-release.json");
-    if let Some(folder) = std::env::var_os("NYM_RECORD_RELEASE") {
-        fs::write(&file, format!("{:#}\n", record(Path::new(&folder)))).unwrap();
+fn contracts_released_as_ccd6d9b_migrate_and_pay_out() {
+    let release = load("ccd6d9b");
+    let mut engine = migrated(&release);
+    assert_the_quorum_works(&mut engine, &release);
+
+    let [user, operator] = ["signer 1", "operator 1"].map(|name| engine.account(name, &[]));
+    let mut mixnet = mixnet_of(&mut engine, &release);
+    assert_eq!(mixnet.checked_totals().delegations, 1);
+    let earned = mixnet.delegator_reward(&user, 1).amount_earned.unwrap().amount.u128();
+    let own_stake = mixnet.rewarding(1).operator.to_uint_floor().u128();
+    assert!(earned > 0 && own_stake > STAKE);
+    mixnet.takes(&operator, &ExecuteMsg::UnbondNymNode {}, &[]);
+    mixnet.turn(&[]);
+    assert_eq!((mixnet.balance(&user), mixnet.balance(&operator)), (STAKE + earned, own_stake));
+    assert_eq!(mixnet.checked_totals().nodes, 0);
+}
+
+#[test]
+fn contracts_released_as_96829f30_migrate_and_pay_out() {
+    let release = load("96829f30");
+    let mut engine = migrated(&release);
+    assert_the_quorum_works(&mut engine, &release);
+
+    let [user, admin] = ["signer 1", "admin"].map(|name| engine.account(name, &[]));
+    let mut vesting = Vesting { mixnet: mixnet_of(&mut engine, &release), contract: address_of(&release, "vesting") };
+    assert_eq!(vesting.mixnet.checked_totals().delegations, 2);
+    let earned = vesting.mixnet.delegator_reward(&user, 1).amount_earned.unwrap().amount.u128();
+    vesting.takes(&user, &VestingMsg::UndelegateFromMixnode { mix_id: 1, on_behalf_of: None });
+    vesting.takes(&user, &VestingMsg::UnbondMixnode {});
+    vesting.mixnet.turn(&[]);
+    assert_eq!((vesting.mixnet.balance(&user), vesting.standing(&user)[2]), (STAKE + earned, 0));
+    assert_eq!(vesting.mixnet.checked_totals().nodes, 0);
+
+    for (name, noun) in [("names", "name"), ("services", "service")] {
+        let leases = Leases { contract: address_of(&release, name), admin: admin.clone(), noun, deposit: DEPOSIT };
+        let before = engine.balance(&user, "unym");
+        leases.delete(&mut engine, &user, 1).unwrap();
+        // The first of four days has begun, and is not refunded.
+        assert_eq!(engine.balance(&user, "unym"), before + DEPOSIT * 3 / 4, "{name}");
     }
-    let release: Value = serde_json::from_slice(&fs::read(file).unwrap()).unwrap();
+}
+
+#[test]
+fn no_contract_migrates_back_from_a_version_released_later() {
+    let release = load("96829f30");
+    let mut engine = migrated(&release);
+    let admin = engine.account("admin", &[]);
+    for (name, artefact) in CONTRACTS {
+        let address = address_of(&release, name);
+        let mut info = cw2_of(&mut engine, &address);
+        let (rest, patch) = info["version"].as_str().unwrap().rsplit_once('.').unwrap();
+        let later = format!("{rest}.{}", patch.parse::<u32>().unwrap() + 1);
+        info["version"] = later.as_str().into();
+        plant(&mut engine, &admin, &address, &[(bytes("contract_info"), bytes(&info.to_string()))].into());
+        let before = stored(&engine, &address);
+        let refusal = migrate(&mut engine, &release, name, artefact).unwrap_err();
+        assert!(refusal.contains(&format!("the stored version {later} is newer")), "{name}: {refusal}");
+        assert_eq!(stored(&engine, &address), before, "{name}");
+    }
+}
+
+fn load(commit: &str) -> Value {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(commit);
+    let wasm = std::env::var_os("NYM_RECORD_RELEASE").map(|releases| Path::new(&releases).join(commit));
+    let Some(wasm) = wasm.filter(|wasm| wasm.exists()) else { return read_json(&folder.join("contracts.json")) };
+    let release = record(&wasm);
+    fs::create_dir_all(&folder).unwrap();
+    fs::write(folder.join("contracts.json"), format!("{release:#}\n")).unwrap();
+    release
+}
+
+fn read_json(file: &Path) -> Value {
+    serde_json::from_slice(&fs::read(file).unwrap()).unwrap()
+}
+
+fn address_of(release: &Value, name: &str) -> Addr {
+    Addr::unchecked(release["contracts"][name]["address"].as_str().unwrap())
+}
+
+fn cw2_of(engine: &mut OnChain<Local>, contract: &Addr) -> Value {
+    serde_json::from_slice(&engine.query_raw(contract, b"contract_info").unwrap()).unwrap()
+}
+
+fn migrate(engine: &mut OnChain<Local>, release: &Value, name: &str, artefact: &str) -> Result<(), Refusal> {
+    let [contract, ecash, dkg] = [name, "ecash", "dkg"].map(|name| address_of(release, name));
+    let wiring = json!({"coconut_bandwidth_address": ecash, "coconut_dkg_address": dkg}).to_string();
+    let (code, message) = (engine.store_artefact(artefact), if name == "multisig" { &wiring } else { "{}" });
+    let admin = engine.account("admin", &[]);
+    engine.migrate(&admin, &contract, code, message.as_bytes())
+}
+
+/// A chain with the release's state under the current code. Each contract has the current version and answers as before.
+fn migrated(release: &Value) -> OnChain<Local> {
     let mut engine = on_nyxlet();
     let admin = engine.account("admin", &[nym(10_000 * STAKE)]);
-    let addresses = CONTRACTS.map(|_| blank(&mut engine, &admin));
-    let [group, multisig, dkg, ecash, mixnet, vesting, _] = addresses.clone();
+    let addresses: Vec<_> =
+        release["contracts"].as_object().unwrap().iter().map(|_| blank(&mut engine, &admin)).collect();
     engine.advance_to(release["time"].as_u64().unwrap());
     // The group remembers by height who was a member.
     while engine.block_height() < release["height"].as_u64().unwrap() {
@@ -62,43 +153,53 @@ fn the_previous_release_migrates_answers_the_same_and_goes_on() {
         if let Some(balance @ 1..) = recorded["balance"].as_u64() {
             engine.send(&admin, address, &[nym(balance.into())]);
         }
-        let wiring = json!({"coconut_bandwidth_address": ecash, "coconut_dkg_address": dkg}).to_string();
-        let (code, message) = (engine.store_artefact(artefact), if name == "multisig" { &wiring } else { "{}" });
-        engine.migrate(&admin, address, code, message.as_bytes()).unwrap();
+        migrate(&mut engine, release, name, artefact).unwrap();
+        // An upgrade that was interrupted may be started again.
+        let once = stored(&engine, address);
+        migrate(&mut engine, release, name, artefact).unwrap();
+        assert_eq!(stored(&engine, address), once, "{name}");
+
+        let schema = read_json(&Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../schema/{name}/api.json")));
+        assert_eq!(cw2_of(&mut engine, address)["version"], schema["contract_version"], "{name}");
         for (question, before) in recorded["answers"].as_object().unwrap() {
-            assert_eq!(*before, text(&engine.query(address, question.as_bytes()).unwrap()), "{name}: {question}");
+            let before: Value = before.as_str().unwrap().parse().unwrap();
+            let now: Value = serde_json::from_slice(&engine.query(address, question.as_bytes()).unwrap()).unwrap();
+            assert!(extends(&now, &before), "{name}: {question}\nbefore: {before}\nnow:    {now}");
         }
     }
+    engine
+}
 
+/// Whether two answers are equal, apart from keys that were added.
+fn extends(now: &Value, before: &Value) -> bool {
+    match (now, before) {
+        (Value::Object(now), Value::Object(before)) => {
+            before.iter().all(|(key, before)| now.get(key).is_some_and(|now| extends(now, before)))
+        }
+        (Value::Array(now), Value::Array(before)) => {
+            now.len() == before.len() && now.iter().zip(before).all(|(now, before)| extends(now, before))
+        }
+        _ => now == before,
+    }
+}
+
+/// The open payout is paid, and the keys are reshared.
+fn assert_the_quorum_works(engine: &mut OnChain<Local>, release: &Value) {
     let signers = ["signer 1", "signer 2"].map(|name| engine.account(name, &[])).to_vec();
-    let [gateway, validator] = ["gateway", "validator"].map(|name| engine.account(name, &[]));
-    let [dkg_code, ecash_code, code] = [Contract::Dkg, Contract::Ecash, Contract::Mixnet].map(|one| engine.store(one));
-    let user = signers[0].clone();
-    let mut quorum = QuorumDeployment {
-        engine: &mut engine,
-        admin: admin.clone(),
-        signers,
-        group,
-        multisig,
-        dkg,
-        dkg_code,
-        ecash,
-        ecash_code,
-    };
+    let [admin, gateway] = ["admin", "gateway"].map(|name| engine.account(name, &[]));
+    let [dkg_code, ecash_code] = [Contract::Dkg, Contract::Ecash].map(|one| engine.store(one));
+    let [group, multisig, dkg, ecash] = ["group", "multisig", "dkg", "ecash"].map(|name| address_of(release, name));
+    let mut quorum = QuorumDeployment { engine, admin, signers, group, multisig, dkg, dkg_code, ecash, ecash_code };
     quorum.pass(release["payout"].as_u64().unwrap());
     assert_eq!(quorum.engine.balance(&gateway, "unym"), PRICE);
     quorum.trigger(true);
     quorum.ceremony(true);
+}
 
-    let mixnet = Mixnet { engine: &mut engine, contract: mixnet, code, treasury: admin.clone(), admin, validator };
-    let mut vesting = Vesting { mixnet, contract: vesting };
-    assert_eq!(vesting.mixnet.checked_totals().delegations, 2);
-    let earned = vesting.mixnet.delegator_reward(&user, 1).amount_earned.unwrap().amount.u128();
-    vesting.takes(&user, &VestingMsg::UndelegateFromMixnode { mix_id: 1, on_behalf_of: None });
-    vesting.takes(&user, &VestingMsg::UnbondMixnode {});
-    vesting.mixnet.turn(&[]);
-    assert_eq!((vesting.mixnet.balance(&user), vesting.standing(&user)[2]), (STAKE + earned, 0));
-    assert_eq!(vesting.mixnet.checked_totals().nodes, 0);
+fn mixnet_of<'e>(engine: &'e mut OnChain<Local>, release: &Value) -> Mixnet<'e, OnChain<Local>> {
+    let [admin, validator] = ["admin", "validator"].map(|name| engine.account(name, &[]));
+    let (contract, code) = (address_of(release, "mixnet"), engine.store(Contract::Mixnet));
+    Mixnet { engine, contract, code, treasury: admin.clone(), admin, validator }
 }
 
 /// A network with keys, deposits, an open vote, stakes, rewards and a queue. One account has a part in all of it.
@@ -118,11 +219,20 @@ fn record(wasm: &Path) -> Value {
     let payout = proposal_in(&quorum.ecash_takes(&gateway, &request, &[]));
     let mut addresses = vec![quorum.group, quorum.multisig, quorum.dkg, quorum.ecash];
 
-    let mut vesting = Vesting::deploy(&mut engine);
-    vesting.create("signer 1", 3 * STAKE);
-    vesting.takes(&user, &vesting.bond_message(&user, 1, STAKE));
-    vesting.takes(&user, &VestingMsg::DelegateToMixnode { mix_id: 1, amount: nym(STAKE), on_behalf_of: None });
-    let Vesting { mut mixnet, contract } = vesting;
+    let has_all_contracts = wasm.join("vesting_contract.wasm").exists();
+    let mut mixnet = if has_all_contracts {
+        let mut vesting = Vesting::deploy(&mut engine);
+        vesting.create("signer 1", 3 * STAKE);
+        vesting.takes(&user, &vesting.bond_message(&user, 1, STAKE));
+        vesting.takes(&user, &VestingMsg::DelegateToMixnode { mix_id: 1, amount: nym(STAKE), on_behalf_of: None });
+        addresses.extend([vesting.mixnet.contract.clone(), vesting.contract]);
+        vesting.mixnet
+    } else {
+        let mut mixnet = Mixnet::deploy(&mut engine);
+        mixnet.bond(1, STAKE, usual_costs());
+        addresses.push(mixnet.contract.clone());
+        mixnet
+    };
     mixnet.delegate("signer 1", 1, STAKE);
     let (leaver, _) = mixnet.bond(2, STAKE, usual_costs());
     mixnet.takes(&leaver, &ExecuteMsg::UnbondNymNode {}, &[]);
@@ -131,13 +241,15 @@ fn record(wasm: &Path) -> Value {
     mixnet.reward(1, "1", "0.01");
     mixnet.finish(&[1]);
     mixnet.takes(&user, &ExecuteMsg::Undelegate { node_id: 1 }, &[]);
-    addresses.extend([mixnet.contract, contract]);
-
-    let (code, message) = (engine.store_artefact("network_monitors"), json!({"orchestrator_address": user}));
-    let monitors = engine.instantiate(&user, code, message.to_string().as_bytes(), &[], None).unwrap();
-    let agent = json!({"mixnet_address": "203.0.113.9:1789", "bs58_x25519_noise": NodeIdentity::number(9).to_base58(), "noise_version": 1});
-    engine.execute(&user, &monitors, json!({"authorise_network_monitor": agent}).to_string().as_bytes(), &[]).unwrap();
-    addresses.push(monitors);
+    if has_all_contracts {
+        addresses.push(monitors_with_an_agent(&mut engine, &user));
+        for kind in [Contract::Names, Contract::Services] {
+            let leases = Leases::deploy(&mut engine, kind);
+            engine.account("signer 1", &[nym(DEPOSIT)]);
+            leases.enter(&mut engine, &user, "shop", 1).unwrap();
+            addresses.push(leases.contract);
+        }
+    }
 
     let contracts: Value = CONTRACTS
         .into_iter()
@@ -145,6 +257,14 @@ fn record(wasm: &Path) -> Value {
         .map(|((name, _), address)| (name, snapshot(&mut engine, name, address, &user)))
         .collect();
     json!({"time": engine.block_time(), "height": engine.block_height(), "payout": payout, "contracts": contracts})
+}
+
+fn monitors_with_an_agent(engine: &mut OnChain<Local>, user: &Addr) -> Addr {
+    let (code, message) = (engine.store_artefact("network_monitors"), json!({"orchestrator_address": user}));
+    let monitors = engine.instantiate(user, code, message.to_string().as_bytes(), &[], None).unwrap();
+    let agent = json!({"mixnet_address": "203.0.113.9:1789", "bs58_x25519_noise": NodeIdentity::number(9).to_base58(), "noise_version": 1});
+    engine.execute(user, &monitors, json!({"authorise_network_monitor": agent}).to_string().as_bytes(), &[]).unwrap();
+    monitors
 }
 
 fn snapshot(engine: &mut OnChain<Local>, name: &str, address: &Addr, user: &Addr) -> Value {

@@ -99,7 +99,7 @@ pub(super) fn undelegating_what_was_added_since<E: Engine>(engine: &mut E) {
     mixnet.takes(&alice, &undelegate, &[]);
     // It was no delegation yet.
     assert_eq!(mixnet.balance(&alice), 7);
-    mixnet.refuses(&alice, &undelegate, &[], "already (epoch event 2)");
+    mixnet.refuses(&alice, &undelegate, &[], "already undelegating from node 1 (epoch event 2)");
     mixnet.turn(&[]);
     assert_eq!(mixnet.balance(&alice), 1007);
     mixnet.refuses(&alice, &undelegate, &[], "has delegated nothing");
