@@ -80,6 +80,8 @@ async fn a_home_without_version_files_survives_a_killed_migration() {
     for name in ["localnet.version", "deployment.json"] {
         fs::remove_file(network.path(name)).unwrap();
     }
+    let cached_nodes = network.signers[0].home.join("data/.cache/directory.json");
+    nym_keyfiles::write_public(&cached_nodes, b"{}").unwrap();
     network.stop().await;
 
     files(&setup.contracts).iter().for_each(|file| change_code(file));
@@ -97,6 +99,7 @@ async fn a_home_without_version_files_survives_a_killed_migration() {
 
     let network = Localnet::deploy(setup).await.unwrap();
     assert_eq!(holdings(&network).await, before);
+    assert!(!cached_nodes.exists(), "offline nodes would get roles");
     assert_eq!(network.queries().codes().count().await, 18);
     for contract in [network.mixnet.address(), network.quorum.multisig.address(), network.quorum.dkg.address()] {
         assert_eq!(network.queries().contract_history(contract).count().await, 2);
