@@ -51,7 +51,7 @@ async fn a_delegator_is_told_what_happens_and_when() {
     stake("rewards claim --mix-id 1", 6, "`nym-cli mixnet delegators undelegate --mix-id 1` pays back");
     stake("undelegate --mix-id 1", 0, "is returned at the end of the epoch, in ");
     let before = world.balance(2);
-    stake("undelegate --mix-id 1", 6, "for everything back already");
+    stake("undelegate --mix-id 1", 6, "is already undelegating");
     assert_eq!(world.balance(2), before);
 }
 

@@ -45,7 +45,9 @@ async fn the_doctor_names_a_closed_port_an_old_version_and_little_stake() {
     for (verdict, detail) in [
         ("FAILED   packets", format!("does not reach {packets}: connection refused").as_str()),
         ("ok       clients", &format!("reaches {clients}")),
-        ("warning  version", "the network asks for 9.0.0: update"),
+        ("warning  version", "the network asks for 9.0.0: upgrade"),
+        ("ok       bond", "with 100 nym pledged by"),
+        ("ok       contract", "is current"),
         ("FAILED   score", "--accept-operator-terms-and-conditions"),
         ("warning  stake", "pledge more"),
     ] {

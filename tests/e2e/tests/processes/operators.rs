@@ -66,7 +66,7 @@ fn a_signer_is_set_up_and_its_secrets_stay_hidden() {
     assert!(!broken.status.success() && !words(&broken).contains("secret words"), "{}", words(&broken));
 }
 
-/// As `deploy/config/nym-api.md` has it, and with the slips that people make.
+/// As `docs/nym-api.md` has it, and with the slips that people make.
 #[test]
 fn a_signer_is_installed_without_its_words_and_every_slip_is_named() {
     let folder = tempfile::tempdir().unwrap();
@@ -78,8 +78,8 @@ fn a_signer_is_installed_without_its_words_and_every_slip_is_named() {
         assert!(output.status.code() == Some(code) && said.contains(expected), "{line}: {}: {said}", output.status);
         said
     };
-    types("run --folder one", 9, "error: there is no one/config/config.toml: run `nym-api init` first");
-    types("epoch --verify 1", 3, "error: no network was named: pass its env file with --config-env-file");
+    types("run --folder one", 9, "error: one/config/config.toml does not exist: run `nym-api init` first");
+    types("epoch --verify 1", 3, "error: no network specified: pass its env file with --config-env-file");
     types("epoch --verify 1 -o json", 3, r#""exit_code":3"#);
     types("config --help", 0, "Show or check");
     for named in ["/health", "/metrics", "RUST_LOG"] {

@@ -294,7 +294,7 @@ impl Client {
         let mut buying = self.command(&["issue-ticket-book", "--client-config", &self.config()]);
         let mut buying = buying.stderr(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
         let mut steps = BufReader::new(buying.stderr.take().unwrap()).lines().map(Result::unwrap);
-        assert!(steps.any(|step| step.starts_with("depositing ")));
+        assert!(steps.any(|step| step.starts_with("depositing 75 nym")));
         network.signers.iter().filter_map(LocalSigner::process).for_each(Process::pause);
         let made = steps.find(|step| step.ends_with(" is made")).unwrap();
         buying.kill().unwrap();
