@@ -34,7 +34,7 @@ const MNEMONIC: &str = "NYMAPI_MNEMONIC_ARG";
 /// Where `init` puts `/metrics` unless told otherwise: not where everybody can read them.
 const METRICS_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8001);
 
-/// The quorum service of a Nym network.
+/// Serve a Nym network's node directory and, as a signer, issue and verify tickets.
 #[derive(Debug, Parser)]
 #[command(name = "nym-api", version = VERSION, arg_required_else_help = true)]
 pub(crate) struct Cli {

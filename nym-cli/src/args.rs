@@ -31,8 +31,9 @@ use crate::output::Output;
 use crate::{CliError, SecretSource, Session};
 
 const AFTER_HELP: &str = "\
-Exit codes: 0 success, 2 invalid arguments, 3 network unknown or incomplete, 4 bad mnemonic or key,
-5 node unreachable, 6 rejected (no fee paid), 7 transaction failed (fee paid), 8 outcome unknown,
+Exit codes: 0 success, 1 other error, 2 invalid arguments, 3 network unknown or incomplete,
+4 bad mnemonic or key, 5 endpoint unreachable, 6 rejected (no fee paid),
+7 transaction failed (fee paid), 8 outcome unknown,
 9 invalid input, 10 not found, 11 verification found a difference.";
 
 /// Manage accounts, nodes, delegations and contracts of a Nym network.

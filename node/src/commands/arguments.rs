@@ -25,7 +25,7 @@ pub(super) struct Arguments {
     /// Two-letter country code, for example PL
     #[arg(long, env = "NYMNODE_LOCATION", value_name = "COUNTRY")]
     location: Option<String>,
-    /// Agree to the network's terms for operators
+    /// Agree to the network's terms for operators; without this the node's score is 0
     #[arg(long, env = "NYMNODE_ACCEPT_OPERATOR_TERMS")]
     accept_operator_terms_and_conditions: bool,
     /// nym-api endpoints that serve the node directory [default: from the env file]

@@ -48,7 +48,7 @@ pub(super) struct VpnArguments {
     /// Serve VPN clients free of charge, without tickets
     #[arg(long, alias = "lp-use-mock-ecash", env = "NYMNODE_WG_FREE", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     wireguard_free: Option<bool>,
-    /// TCP listen address for VPN registration (Lewes protocol) [default: [::]:41264]
+    /// TCP listen address for VPN registration [default: [::]:41264]
     #[arg(long, env = "NYMNODE_LP_CONTROL_BIND_ADDRESS", value_name = "IP:PORT")]
     lp_control_bind_address: Option<SocketAddr>,
     /// VPN registration port to announce, if NAT changes it

@@ -11,7 +11,7 @@ use nyxd_client::QueryClient;
 
 #[derive(Debug, Args)]
 pub(super) struct Rewards {
-    /// Absolute epoch number
+    /// Epoch number, counted from the network's start
     #[arg(long, value_name = "NUMBER")]
     epoch: u32,
     /// Verify every reward against the signed reports; exit status 11 on a mismatch

@@ -28,7 +28,7 @@ pub(super) enum QuorumCommand {
     EcashBandwidth {
         #[command(flatten)]
         voters: Voters,
-        /// Account in which upstream clients expect redeemed funds
+        /// Account stored for upstream compatibility; otherwise unused
         #[arg(long, value_name = "ADDRESS")]
         holding_account: String,
         /// The price of a ticketbook
@@ -55,10 +55,10 @@ pub(super) struct Voters {
 
 #[derive(Debug, Args)]
 pub(super) struct Times {
-    /// Seconds for dealers to register
+    /// Seconds for signers to register for a DKG
     #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().public_key_submission_time_secs)]
     public_key_submission_time_secs: u64,
-    /// Seconds to exchange dealings
+    /// Seconds to exchange dealings (encrypted key shares)
     #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().dealing_exchange_time_secs)]
     dealing_exchange_time_secs: u64,
     /// Seconds to submit verification keys
@@ -70,7 +70,7 @@ pub(super) struct Times {
     /// Seconds to execute the passed proposals
     #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().verification_key_finalization_time_secs)]
     verification_key_finalization_time_secs: u64,
-    /// Seconds between DKG ceremonies
+    /// Seconds until a completed DKG epoch is extended, with the same keys
     #[arg(long, value_name = "N", default_value_t = TimeConfiguration::default().in_progress_time_secs)]
     in_progress_time_secs: u64,
 }

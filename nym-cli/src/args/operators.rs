@@ -100,7 +100,7 @@ pub(super) struct BondingArgs {
     /// Port of the node's HTTP API [default: 8080]
     #[arg(long, visible_alias = "custom-http-port", alias = "custom-http-api-port", value_name = "PORT")]
     http_api_port: Option<u16>,
-    /// Percentage of the rewards that the operator keeps, 0 to 100
+    /// Percentage of the rewards that the operator keeps after the operating cost, 0 to 100
     #[arg(long, default_value_t = 20, value_name = "PERCENT", value_parser = percent)]
     profit_margin_percent: u64,
     /// Operating cost per interval, paid to the operator before rewards are shared [default: 40nym]
@@ -132,7 +132,7 @@ pub(super) enum Settings {
     },
     /// Change the profit margin or operating cost at the end of the interval; omitted values are unchanged
     UpdateCostParameters {
-        /// Percentage of the rewards that the operator keeps, 0 to 100
+        /// Percentage of the rewards that the operator keeps after the operating cost, 0 to 100
         #[arg(long, value_name = "PERCENT", value_parser = percent)]
         profit_margin_percent: Option<u64>,
         /// Operating cost per interval, for example 40nym

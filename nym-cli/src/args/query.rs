@@ -61,7 +61,7 @@ pub(super) enum Command {
     },
     /// Compare the rewards paid for an epoch with those computed from the scores
     Rewards {
-        /// Absolute epoch number
+        /// Epoch number, counted from the network's start
         #[arg(long, value_name = "NUMBER")]
         epoch: u32,
         /// Fail unless every reward matches the signed reports

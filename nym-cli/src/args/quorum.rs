@@ -57,7 +57,7 @@ pub(super) enum Matter {
         /// The user's ecash key, in base58
         public_key: String,
     },
-    /// Propose to release a withheld deposit
+    /// Propose to release a ticketbook deposit that was withheld because a blacklisted key used it
     ReleaseDeposit {
         /// Deposit ID
         deposit_id: u32,

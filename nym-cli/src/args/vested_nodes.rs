@@ -105,7 +105,7 @@ pub(super) enum Settings {
     },
     /// Change the profit margin or operating cost at the end of the interval; omitted values are unchanged
     VestingUpdateCostParameters {
-        /// Percentage of the rewards that the operator keeps
+        /// Percentage of the rewards that the operator keeps after the operating cost
         #[arg(long, value_name = "PERCENT", value_parser = percent)]
         profit_margin_percent: Option<u64>,
         /// Operating cost per interval, for example 40nym
@@ -165,7 +165,7 @@ pub(super) struct MixnodeArgs {
     /// Part of the signed payload for upstream compatibility; otherwise unused
     #[arg(long, default_value = "")]
     version: String,
-    /// Percentage of the rewards that the operator keeps
+    /// Percentage of the rewards that the operator keeps after the operating cost
     #[arg(long, default_value_t = 20, value_name = "PERCENT", value_parser = percent)]
     profit_margin_percent: u64,
     /// Operating cost per interval, paid to the operator before rewards are shared [default: 40nym]

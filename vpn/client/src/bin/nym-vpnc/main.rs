@@ -42,7 +42,7 @@ struct Global {
     /// Env file of the network; saved for later commands
     #[arg(short, long, global = true, value_name = "FILE")]
     config_env_file: Option<PathBuf>,
-    /// A known network: mainnet or sandbox
+    /// Built-in network: mainnet or sandbox
     #[arg(long, global = true, value_name = "NAME")]
     network: Option<String>,
     /// Folder for the settings, mnemonic and tickets [default: ~/.nym/vpnc]
