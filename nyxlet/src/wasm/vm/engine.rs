@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use cosmwasm_vm::{
     Backend, Cache, CacheOptions, Instance, InstanceOptions, Size, VmError, call_execute_raw, call_instantiate_raw,
@@ -50,6 +50,13 @@ type ContractInstance = Instance<ChainApi, ContractStorage, ChainQuerier>;
 
 /// The machine with its caches. One per chain; calls may run on several threads at once.
 pub struct Engine {
+    codes: Arc<Codes>,
+}
+
+/// Code by its checksum. Which code a chain has is in its state, so chains can share this.
+struct Codes {
+    /// What this process has checked, compiled and stored.
+    compiled: Mutex<HashSet<Checksum>>,
     cache: Cache<ChainApi, ContractStorage, ChainQuerier>,
     /// What is known of each code; the machine itself would read and parse the file again.
     analyses: Mutex<HashMap<Checksum, Arc<Analysis>>>,
@@ -99,13 +106,21 @@ impl Engine {
         Self::with_folder(folder, None)
     }
 
-    /// Opens the machine with files in a fresh folder that is removed with it.
+    /// Opens the machine with files in a temporary folder. The in-memory chains of a process share it, so that tests compile
+    /// each contract once. It is removed with the last of them.
     ///
     /// # Errors
     /// The system's folder for temporary files cannot be written.
     pub fn in_memory() -> Result<Self, VmError> {
+        static SHARED: Mutex<Weak<Codes>> = Mutex::new(Weak::new());
+        let mut shared = SHARED.lock();
+        if let Some(codes) = shared.upgrade() {
+            return Ok(Self { codes });
+        }
         let folder = scratch_folder();
-        Self::with_folder(&folder, Some(folder.clone()))
+        let engine = Self::with_folder(&folder, Some(folder.clone()))?;
+        *shared = Arc::downgrade(&engine.codes);
+        Ok(engine)
     }
 
     fn with_folder(folder: &Path, scratch: Option<PathBuf>) -> Result<Self, VmError> {
@@ -115,7 +130,7 @@ impl Engine {
             reason = "cosmwasm-vm trusts the modules in its folder; the folder is this process's own and holds only what it compiled"
         )]
         let cache = unsafe { Cache::new(options) }?;
-        Ok(Self { cache, analyses: Mutex::default(), scratch })
+        Ok(Self { codes: Arc::new(Codes { compiled: Mutex::default(), cache, analyses: Mutex::default(), scratch }) })
     }
 
     /// Checks and compiles code and, with `persist`, stores it. The price is due whether or not the code is good.
@@ -124,7 +139,14 @@ impl Engine {
         if gas_limit < gas_used {
             return Outcome { result: Err(OUT_OF_GAS.to_owned()), gas_used };
         }
-        let result = guarded(|| self.cache.store_code(wasm, true, persist));
+        let checksum = Checksum::generate(wasm);
+        if self.codes.compiled.lock().contains(&checksum) {
+            return Outcome { result: Ok(checksum), gas_used };
+        }
+        let result = guarded(|| self.codes.cache.store_code(wasm, true, persist));
+        if persist && result.is_ok() {
+            self.codes.compiled.lock().insert(checksum);
+        }
         #[allow(unsafe_code, reason = "a plain C call without pointers, which any thread may make at any time")]
         // SAFETY: see the allow. Compiling takes tens of megabytes, and the allocator of our programs gives freed memory back
         // only when it is used again: an idle chain would keep them.
@@ -139,7 +161,7 @@ impl Engine {
     /// # Errors
     /// The file is missing or does not have this checksum.
     pub fn code(&self, checksum: &Checksum) -> Result<Vec<u8>, String> {
-        guarded(|| self.cache.load_wasm(checksum))
+        guarded(|| self.codes.cache.load_wasm(checksum))
     }
 
     /// What the code exports and requires.
@@ -147,15 +169,15 @@ impl Engine {
     /// # Errors
     /// The file is missing or does not have this checksum.
     pub fn analyze(&self, checksum: &Checksum) -> Result<Arc<Analysis>, String> {
-        if let Some(known) = self.analyses.lock().get(checksum) {
+        if let Some(known) = self.codes.analyses.lock().get(checksum) {
             return Ok(known.clone());
         }
-        let report = guarded(|| self.cache.analyze(checksum))?;
+        let report = guarded(|| self.codes.cache.analyze(checksum))?;
         let analysis = Arc::new(Analysis {
             has_ibc_entry_points: report.has_ibc_entry_points,
             migrate_version: report.contract_migrate_version,
         });
-        self.analyses.lock().insert(*checksum, analysis.clone());
+        self.codes.analyses.lock().insert(*checksum, analysis.clone());
         Ok(analysis)
     }
 
@@ -223,7 +245,7 @@ impl Engine {
         // As in a Go node, a machine that panics or cannot even load the code reports no gas.
         let mut gas_used = 0;
         let result = guarded(|| {
-            let mut instance = self.cache.get_instance(checksum, backend, InstanceOptions { gas_limit })?;
+            let mut instance = self.codes.cache.get_instance(checksum, backend, InstanceOptions { gas_limit })?;
             let result = enter(&mut instance, env, call);
             gas_used = instance.create_gas_report().used_internally;
             result
@@ -232,7 +254,7 @@ impl Engine {
     }
 }
 
-impl Drop for Engine {
+impl Drop for Codes {
     fn drop(&mut self) {
         if let Some(folder) = &self.scratch
             && let Err(error) = fs::remove_dir_all(folder)
@@ -301,4 +323,20 @@ fn scratch_folder() -> PathBuf {
         std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).map_or(0, |since| since.as_nanos());
     let number = COUNTER.fetch_add(1, Ordering::Relaxed);
     std::env::temp_dir().join(format!("nyxlet-wasm-{}-{number}-{started}", std::process::id()))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+    use super::*;
+
+    #[test]
+    fn the_shared_folder_outlives_the_chain_that_made_it() {
+        let (first, second) = (Engine::in_memory().unwrap(), Engine::in_memory().unwrap());
+        let folder = first.codes.scratch.clone().unwrap();
+        drop(first);
+        assert!(folder.exists());
+        assert_eq!(second.codes.scratch, Some(folder));
+    }
 }
