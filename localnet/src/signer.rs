@@ -265,9 +265,10 @@ fn config(account: &Account, address: SocketAddr, url: &Url, home: &Path, setup:
     let debug = &mut config.ecash_signer.debug;
     // A ceremony waits for a look twice in each of its five phases.
     debug.dkg_contract_polling_rate = SIGNERS_LOOK / 2;
-    debug.quorum_polling_rate = SIGNERS_LOOK;
+    debug.quorum_polling_rate = SIGNERS_LOOK * 2;
     debug.dkg_stagger = SIGNERS_LOOK;
-    debug.spent_tickets_polling_rate = SIGNERS_LOOK;
+    // Every signer asks every other one, and checks signatures on the answers.
+    debug.spent_tickets_polling_rate = SIGNERS_LOOK * 3;
     debug.accept_payments_without_coin_index_proof = setup.compat_payments_without_coin_index_proof;
     config
 }

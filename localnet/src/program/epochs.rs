@@ -25,7 +25,7 @@ const TERM: u64 = 15;
 /// How long an epoch may take to turn.
 const PATIENCE: Duration = Duration::from_secs(120);
 /// The pause between two looks whether it has.
-const LOOK: Duration = Duration::from_millis(50);
+const LOOK: Duration = Duration::from_millis(150);
 
 /// Who has which role.
 pub type Roles = BTreeMap<NodeId, Role>;
