@@ -31,9 +31,10 @@ pub struct Wasm {
 
 /// The default of `--contracts`.
 pub fn default_folder() -> PathBuf {
-    let mut built = [BUILT.into(), Path::new(SOURCE).join(BUILT)].into_iter();
+    // A migration cannot be undone, so the current folder, which may hold any release, counts only if our source is gone.
+    let built = if Path::new(SOURCE).exists() { Path::new(SOURCE).join(BUILT) } else { BUILT.into() };
     installed()
-        .or_else(|| built.find(|folder| folder.join(CONTRACTS[0].file).exists()))
+        .or_else(|| built.join(CONTRACTS[0].file).exists().then_some(built))
         .or_else(cached)
         .unwrap_or_else(|| BUILT.into())
 }

@@ -14,9 +14,9 @@ use crate::setup::Setup;
 use crate::signer;
 
 const FORMAT: FolderFormat = FolderFormat::new("localnet", 1);
-const DEPLOYMENT: &str = "deployment.json";
+const DEPLOYMENT: &str = "localnet-deployment.json";
 
-/// The content of `deployment.json`. Homes of earlier releases have none.
+/// The content of `localnet-deployment.json`. Homes of earlier releases have none.
 #[derive(Default, Deserialize, Serialize)]
 pub struct Deployment {
     /// Of the last release that opened the home. An older one can refuse it without starting the chain, which writes.
@@ -74,8 +74,24 @@ pub fn reset(folder: &Path, signers: u32) -> Result<(), LocalnetError> {
         fs::remove_dir_all(&file).map_err(|source| LocalnetError::Write { file, source })?;
     }
     let file = folder.join(DEPLOYMENT);
-    if file.exists() && Deployment::load(folder).is_ok() {
+    if file.exists() {
         fs::remove_file(&file).map_err(|source| LocalnetError::Write { file, source })?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+    use super::*;
+
+    #[test]
+    fn a_reset_removes_a_damaged_record() {
+        let home = tempfile::tempdir().unwrap();
+        fs::write(home.path().join(DEPLOYMENT), "{").unwrap();
+        assert!(record(home.path()).is_err());
+        reset(home.path(), 1).unwrap();
+        assert!(record(home.path()).is_ok());
+    }
 }

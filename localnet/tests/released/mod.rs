@@ -77,7 +77,7 @@ async fn a_home_without_version_files_survives_a_killed_migration() {
         assert_eq!(network.place_of(node_id).await.unwrap(), place);
     }
     let before = holdings(&network).await;
-    for name in ["localnet.version", "deployment.json"] {
+    for name in ["localnet.version", "localnet-deployment.json"] {
         fs::remove_file(network.path(name)).unwrap();
     }
     let cached_nodes = network.signers[0].home.join("data/.cache/directory.json");
@@ -153,7 +153,8 @@ async fn downtime_becomes_one_epoch_wherever_the_last_run_stopped() {
     assert!(resumed.epoch_start_unix() >= later);
 
     // Stopped before the epoch length was restored.
-    fs::write(network.path("deployment.json"), r#"{"contract_versions": {}, "normal_epoch_secs": 3600}"#).unwrap();
+    fs::write(network.path("localnet-deployment.json"), r#"{"contract_versions": {}, "normal_epoch_secs": 3600}"#)
+        .unwrap();
     network.mixnet_of(network.accounts.admin("mixnet")).update_interval_config(720, 864_000, true).await.unwrap();
     let network = restart(network).await;
     assert_eq!(interval(&network).await.epoch_length(), HOUR);
@@ -185,8 +186,8 @@ async fn a_newer_home_or_newer_contracts_are_refused() {
 
     fs::write(home.join("report.json"), "{}").unwrap();
     for (file, content, expected) in [
-        ("deployment.json", r#"{"contract_versions": {"dkg": "99.0.0"}}"#, "dkg contract has version 99.0.0"),
-        ("deployment.json", "{", "cannot read home/deployment.json"),
+        ("localnet-deployment.json", r#"{"contract_versions": {"dkg": "99.0.0"}}"#, "dkg contract has version 99.0.0"),
+        ("localnet-deployment.json", "{", "cannot read home/localnet-deployment.json"),
         ("localnet.version", "99", "format version 99"),
     ] {
         fs::write(home.join(file), content).unwrap();
