@@ -99,7 +99,8 @@ pub fn create_private(path: &Path, content: &[u8]) -> Result<(), FileError> {
     created.map_err(failed("write", path))
 }
 
-fn folder_of(path: &Path) -> &Path {
+/// The folder that holds a file: `.` for a bare name.
+pub fn folder_of(path: &Path) -> &Path {
     path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 

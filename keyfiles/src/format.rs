@@ -2,6 +2,8 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
+#[cfg(unix)]
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use crate::{FileError, failed, write_public};
@@ -50,6 +52,9 @@ impl FolderFormat {
         let written = self
             .recorded(folder)
             .and_then(|_| write_public(&self.file(folder), format!("{}\n", self.version).as_bytes()));
+        // Whatever the umask: if root writes the file, the service must still read it. Some file systems have no modes.
+        #[cfg(unix)]
+        let _unsupported = fs::set_permissions(self.file(folder), PermissionsExt::from_mode(0o644));
         // A child process that another thread is starting would keep the lock beyond our closing the file.
         directory.unlock().map_err(failed("unlock", folder))?;
         written

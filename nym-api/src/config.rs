@@ -19,14 +19,14 @@ pub use ecash::{EcashDebug, EcashPaths, EcashSigner};
 pub use monitor::{MonitorDebug, NetworkMonitor};
 pub use nym_keyfiles::Secret;
 use nym_keyfiles::settings::{self, SettingsError, wipe};
-use nym_keyfiles::{FileError, empty_is_none, write_private};
+use nym_keyfiles::{FileError, empty_is_none, folder_of, write_private};
 pub use rewarding::{Rewarding, RewardingDebug};
 use serde::{Deserialize, Serialize};
 use url::Url;
 pub use validator_rewarder::ValidatorRewarding;
 use zeroize::Zeroizing;
 
-use crate::format::{self, folder_of};
+use crate::format;
 
 /// Names of earlier releases, with those that replaced them.
 const EARLIER: [(&str, &str); 3] =

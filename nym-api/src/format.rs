@@ -11,7 +11,7 @@
 use std::path::Path;
 
 use futures::future::BoxFuture;
-use nym_keyfiles::{FileError, FolderFormat};
+use nym_keyfiles::{FileError, FolderFormat, folder_of};
 
 use crate::config::{Config, ConfigError};
 use crate::storage;
@@ -53,8 +53,4 @@ pub fn check_formats(config: &Config) -> BoxFuture<'_, Result<(), ConfigError>> 
 /// Records the version beside the database only: keys may be on a read-only file system.
 pub(crate) fn record(config: &Config) -> Result<(), FileError> {
     DATA.record(folder_of(&config.node_status_api.storage_paths.database_path))
-}
-
-pub(crate) fn folder_of(file: &Path) -> &Path {
-    file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }

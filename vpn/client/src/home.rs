@@ -85,7 +85,7 @@ impl Home {
         if mode & 0o002 != 0 {
             return Err(Error::value(folder.display(), "it is world-writable; use a private folder"));
         }
-        FORMAT.record(&folder)?;
+        FORMAT.check(&folder)?;
         Ok(Self(folder))
     }
 
@@ -119,6 +119,7 @@ impl Home {
     /// The file is as it was.
     pub fn store(&self, settings: &Settings) -> Result<()> {
         let text = toml::to_string(settings).map_err(|error| Error::value("the settings", error))?;
+        FORMAT.record(&self.0)?;
         Ok(write_private(&self.path(SETTINGS), text.as_bytes())?)
     }
 

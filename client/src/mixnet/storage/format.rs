@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use nym_keyfiles::FolderFormat;
+use nym_keyfiles::{FolderFormat, folder_of};
 
 use crate::Result;
 
@@ -21,8 +21,4 @@ pub(super) fn record(file: &Path) {
     if let Err(error) = FORMAT.record(folder_of(file)) {
         tracing::warn!(%error, "cannot record the format version of the client's folder");
     }
-}
-
-fn folder_of(file: &Path) -> &Path {
-    file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }

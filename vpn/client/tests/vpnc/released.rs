@@ -49,6 +49,7 @@ async fn settings_sessions_tickets_and_account_are_read_also_after_an_interrupte
     fs::write(folder.path().join("vpnc.version.new"), "").unwrap();
     let home = Home::open(folder.path()).unwrap();
     assert_eq!(home.settings().unwrap(), recorded_settings());
+    assert!(!home.path("vpnc.version").exists(), "reading must work on a read-only folder");
     home.store(&recorded_settings()).unwrap();
     expected.insert(home.path("vpnc.version"), b"1\n".to_vec());
     assert!(files(&folder) == expected);
