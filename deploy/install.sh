@@ -4,6 +4,13 @@
 # program_version PROGRAM
 program_version() { "$1" --version | cut -d' ' -f2; }
 
+# install_program FILE DESTINATION. target/release may hold links to unoptimised builds, which only tests package.
+install_program() {
+    [[ $(realpath "$1") != */debug/"${1##*/}" || $NYM_PROFILE = dev ]] ||
+        fail "$1 is an unoptimised build: run 'cargo build --release -p ${1##*/}'"
+    install -D "$1" "$2"
+}
+
 # install_help PROGRAM NAME SHARE: writes its completions and man pages below the folder SHARE.
 install_help() {
     local program=$1 name=$2 share=$3
