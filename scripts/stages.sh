@@ -111,12 +111,13 @@ use_profile() {
 use_profile "${NYM_PROFILE:-dev}"
 cargo_build() { [ -n "${NYM_SKIP_BUILD:-}" ] || workspace_cargo build --profile "$profile" --locked "$@"; }
 cargo_test() { workspace_cargo test --profile "$profile" --locked --workspace "$@"; }
+loopback_only="--config=target.'cfg(unix)'.runner = ['$repo/tests/loopback-only']"
 
 # One test more runs than there are cores, because many of them wait.
 nextest() {
     PATH=$PATH:/usr/sbin:/sbin need ip iproute2
     NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} workspace_cargo nextest run --cargo-profile "$profile" \
-        --locked --workspace --config "target.'cfg(unix)'.runner = ['$repo/tests/loopback-only']" "$@"
+        --locked --workspace "$loopback_only" "$@"
 }
 
 # `workspace-hack` asks for the features that the tests want too, so that they share all dependencies (scripts/features).
@@ -140,6 +141,8 @@ link_programs() {
     local program link
     for program in "$@"; do
         link=$repo/target/release/${program##*/}
-        [ "$link" -ef "$built/$program" ] || ln -sfr "$built/$program" "$link"
+        [ ! "$link" -ef "$built/$program" ] || continue
+        [ ! -f "$link" ] || [ -L "$link" ] || echo "warning: the build in $built replaces $link" >&2
+        ln -sfr "$built/$program" "$link"
     done
 }

@@ -33,7 +33,7 @@ struct Step {
 async fn the_commands_of_the_manual_run_as_printed() {
     let shared = tempfile::tempdir().unwrap();
     let (localnet, report) = start_localnet(shared.path()).await;
-    assert_eq!(report["ok"], true, "{:?}", localnet.last_lines(20));
+    assert_eq!(report["ok"], true, "{:#}", report["steps"]);
     for page in PAGES {
         let folder = tempfile::tempdir().unwrap();
         for file in ["localnet.env", "localnet.env.sh", "localnet.json"] {
