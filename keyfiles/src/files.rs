@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind, Write};
 #[cfg(unix)]
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use zeroize::Zeroizing;
 
@@ -70,6 +71,7 @@ pub fn write_public(path: &Path, content: &[u8]) -> Result<(), FileError> {
 fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     let folder = folder_of(path);
     fs::create_dir_all(folder)?;
+    let folder = LockedFolder::open(folder)?;
     let mut name = path.file_name().unwrap_or_default().to_owned();
     name.push(".new");
     let beside = path.with_file_name(name);
@@ -83,7 +85,28 @@ fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     file.sync_all()?;
     fs::rename(&beside, path)?;
     // The rename itself is durable once the folder is.
-    File::open(folder)?.sync_all()
+    folder.0.sync_all()
+}
+
+/// Keeps two writers of a file from using its temporary file at the same time.
+struct LockedFolder(File);
+
+impl LockedFolder {
+    /// Goes on without the lock if the file system has none, or if some other program keeps the folder locked.
+    fn open(path: &Path) -> io::Result<Self> {
+        let (folder, deadline) = (File::open(path)?, Instant::now() + Duration::from_secs(10));
+        while matches!(folder.try_lock(), Err(fs::TryLockError::WouldBlock)) && Instant::now() < deadline {
+            std::thread::sleep(Duration::from_millis(1));
+        }
+        Ok(Self(folder))
+    }
+}
+
+impl Drop for LockedFolder {
+    fn drop(&mut self) {
+        // A child process that another thread is starting would keep the lock after we close the folder.
+        let _not_locked = self.0.unlock();
+    }
 }
 
 /// Writes a file that only its owner may read and that was not there before. When this returns, it is on disk.
@@ -135,6 +158,21 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
     use super::*;
+
+    #[test]
+    fn concurrent_writers_all_succeed_and_leave_a_whole_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = &folder.path().join("key.pub");
+        std::thread::scope(|threads| {
+            for byte in 0..8 {
+                threads.spawn(move || {
+                    write_public(path, &[byte; 4096]).unwrap();
+                    let content = fs::read(path).unwrap();
+                    assert_eq!(content, [content[0]; 4096]);
+                });
+            }
+        });
+    }
 
     fn mode(path: &Path) -> u32 {
         fs::metadata(path).unwrap().permissions().mode() & 0o777

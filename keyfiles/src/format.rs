@@ -45,19 +45,11 @@ impl FolderFormat {
         if self.recorded(folder)? == Some(self.version) {
             return Ok(());
         }
-        // Programs that start at the same time would share the temporary file.
-        fs::create_dir_all(folder).map_err(failed("create", folder))?;
-        let directory = File::open(folder).map_err(failed("open", folder))?;
-        directory.lock().map_err(failed("lock", folder))?;
-        let written = self
-            .recorded(folder)
-            .and_then(|_| write_public(&self.file(folder), format!("{}\n", self.version).as_bytes()));
+        write_public(&self.file(folder), format!("{}\n", self.version).as_bytes())?;
         // Whatever the umask: if root writes the file, the service must still read it. Some file systems have no modes.
         #[cfg(unix)]
         let _unsupported = fs::set_permissions(self.file(folder), PermissionsExt::from_mode(0o644));
-        // A child process that another thread is starting would keep the lock beyond our closing the file.
-        directory.unlock().map_err(failed("unlock", folder))?;
-        written
+        Ok(())
     }
 
     fn file(&self, folder: &Path) -> PathBuf {
