@@ -37,7 +37,7 @@ export function flagFacts(programs, command) {
   return [...pageFacts(command, page), ...below];
 }
 
-/** `ask(command, ...flags)` runs --help. It finds the deprecated commands and flags that the pages hide. */
+/** `ask(command, ...flags)` runs --help. It finds the commands, flags and values that the pages hide. */
 export function flagBreaks(released, current, ask) {
   const [before, now] = [new Set(released), new Set(current)];
   const stillWorks = (fact) => {
@@ -45,6 +45,7 @@ export function flagBreaks(released, current, ask) {
     const page = ask(command);
     if (page.status !== 0) return false;
     if (pageFacts(command, page.stdout).includes(fact)) return true;
+    if (what.includes(" takes ")) return ask(command, what.replace(" takes ", "=")).status === 0;
     return /^--\S+$/.test(what) && !/unexpected (argument|value)|value is required/.test(ask(command, what).stderr);
   };
   const isDemand = (fact) => fact.includes(": requires ");
