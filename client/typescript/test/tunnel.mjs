@@ -165,7 +165,7 @@ export function tunnel() {
     const faults = [
       [secure, /UnknownIssuer/],
       [closed, /refuse/],
-      ["http://0.0.0.0", /exit policy/],
+      ["http://100.64.0.1", /exit policy/],
       [`${plain}/never`, /took more than 30000 ms/],
       [`${plain}/forever`, /maxResponseBytes/],
       [`${plain}/gzip?length=1000000`, /maxResponseBytes/],
