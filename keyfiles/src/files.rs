@@ -5,9 +5,11 @@ use std::io::{self, ErrorKind, Write};
 #[cfg(unix)]
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
+use nym_input::Kind;
 use zeroize::Zeroizing;
+
+use crate::FileLock;
 
 /// The system refuses something with a file.
 #[derive(Debug, thiserror::Error)]
@@ -40,14 +42,26 @@ fn with_mode(mode: u32) -> OpenOptions {
     options
 }
 
-/// The content, `None` if there is no such file.
+/// The content of a file that a program wrote, `None` if there is no such file.
 ///
 /// # Errors
 /// Any other failure.
 pub fn read(path: &Path) -> Result<Option<Zeroizing<Vec<u8>>>, FileError> {
-    match fs::read(path) {
+    if_found(fs::read(path).map(Zeroizing::new), path)
+}
+
+/// The text of a file that people may edit, `None` if there is no such file.
+///
+/// # Errors
+/// Any other failure of [`Kind::read_text`].
+pub fn read_text(path: &Path, kind: Kind) -> Result<Option<Zeroizing<String>>, FileError> {
+    if_found(kind.read_text(path), path)
+}
+
+fn if_found<T>(content: io::Result<T>, path: &Path) -> Result<Option<T>, FileError> {
+    match content {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        content => content.map(|content| Some(Zeroizing::new(content))).map_err(failed("read", path)),
+        content => content.map(Some).map_err(failed("read", path)),
     }
 }
 
@@ -71,7 +85,8 @@ pub fn write_public(path: &Path, content: &[u8]) -> Result<(), FileError> {
 fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     let folder = folder_of(path);
     fs::create_dir_all(folder)?;
-    let folder = LockedFolder::open(folder)?;
+    // Two writers must not use the temporary file at the same time.
+    let _lock = FileLock::wait_for_folder(folder)?;
     let mut name = path.file_name().unwrap_or_default().to_owned();
     name.push(".new");
     let beside = path.with_file_name(name);
@@ -85,28 +100,7 @@ fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     file.sync_all()?;
     fs::rename(&beside, path)?;
     // The rename itself is durable once the folder is.
-    folder.0.sync_all()
-}
-
-/// Keeps two writers of a file from using its temporary file at the same time.
-struct LockedFolder(File);
-
-impl LockedFolder {
-    /// Goes on without the lock if the file system has none, or if some other program keeps the folder locked.
-    fn open(path: &Path) -> io::Result<Self> {
-        let (folder, deadline) = (File::open(path)?, Instant::now() + Duration::from_secs(10));
-        while matches!(folder.try_lock(), Err(fs::TryLockError::WouldBlock)) && Instant::now() < deadline {
-            std::thread::sleep(Duration::from_millis(1));
-        }
-        Ok(Self(folder))
-    }
-}
-
-impl Drop for LockedFolder {
-    fn drop(&mut self) {
-        // A child process that another thread is starting would keep the lock after we close the folder.
-        let _not_locked = self.0.unlock();
-    }
+    File::open(folder)?.sync_all()
 }
 
 /// Writes a file that only its owner may read and that was not there before. When this returns, it is on disk.

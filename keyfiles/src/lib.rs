@@ -20,8 +20,8 @@ mod secret;
 pub mod settings;
 
 pub use files::{
-    FileError, create_private, failed, folder_of, owner_only, read, warn_if_others_can_read, wipe, write_private,
-    write_public,
+    FileError, create_private, failed, folder_of, owner_only, read, read_text, warn_if_others_can_read, wipe,
+    write_private, write_public,
 };
 pub use format::FolderFormat;
 pub use lock::FileLock;

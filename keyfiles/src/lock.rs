@@ -1,7 +1,9 @@
 //! One user of a folder at a time.
 
 use std::fs::{File, TryLockError};
+use std::io;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use crate::{FileError, failed, owner_only};
 
@@ -22,6 +24,15 @@ impl FileLock {
             Err(TryLockError::WouldBlock) => Ok(None),
             Err(TryLockError::Error(error)) => Err(failed("lock", path)(error)),
         }
+    }
+
+    /// Goes on without the lock if the file system has none, or if some other program keeps the folder locked.
+    pub(crate) fn wait_for_folder(path: &Path) -> io::Result<Self> {
+        let (folder, deadline) = (File::open(path)?, Instant::now() + Duration::from_secs(10));
+        while matches!(folder.try_lock(), Err(TryLockError::WouldBlock)) && Instant::now() < deadline {
+            std::thread::sleep(Duration::from_millis(1));
+        }
+        Ok(Self(folder))
     }
 }
 

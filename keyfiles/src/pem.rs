@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use base64ct::{Base64, Encoding};
+use nym_input::Kind;
 use zeroize::Zeroizing;
 
 use crate::{FileError, failed};
@@ -77,7 +78,7 @@ impl KeyKind {
     }
 
     fn read(self, path: &Path, tag: &str) -> Result<Zeroizing<[u8; 32]>, KeyFileError> {
-        let text = Zeroizing::new(std::fs::read(path).map_err(failed("read", path))?);
+        let text = Kind::Key.read_bytes(path).map_err(failed("read", path))?;
         let key = decode(tag, &text).and_then(|bytes| {
             let key = <[u8; 32]>::try_from(bytes.as_slice()).map(Zeroizing::new);
             key.map_err(|_| format!("it holds {} bytes, a key has 32", bytes.len()))
@@ -103,17 +104,18 @@ pub fn encode(tag: &str, bytes: &[u8]) -> Zeroizing<String> {
 /// # Errors
 /// What is wrong with the text, which is not repeated.
 pub fn decode(tag: &str, text: &[u8]) -> Result<Zeroizing<Vec<u8>>, String> {
-    let (found, bytes) = only_block(text).ok_or_else(|| format!("it is not a PEM file with the tag {tag}"))?;
+    let text = Kind::Key.text_from(text).map_err(|error| format!("it is not a PEM file ({error})"))?;
+    let (found, bytes) = only_block(&text).ok_or_else(|| format!("it is not a PEM file with the tag {tag}"))?;
     if found == tag { Ok(bytes) } else { Err(format!("its tag is {found:.80}, not {tag}")) }
 }
 
-fn only_block(text: &[u8]) -> Option<(&str, Zeroizing<Vec<u8>>)> {
-    let (_, rest) = std::str::from_utf8(text).ok()?.split_once(BEGIN).filter(|(_, rest)| !rest.contains(BEGIN))?;
+fn only_block(text: &str) -> Option<(&str, Zeroizing<Vec<u8>>)> {
+    let (_, rest) = text.split_once(BEGIN).filter(|(_, rest)| !rest.contains(BEGIN))?;
     // A broken first line must not make the key a part of the tag, which errors show.
-    let tag = rest.split(['\r', '\n']).next()?.trim_end().strip_suffix(DASHES).filter(|tag| !tag.contains(DASHES))?;
+    let tag = rest.lines().next()?.trim_end().strip_suffix(DASHES).filter(|tag| !tag.contains(DASHES))?;
     let (body, _) = rest[tag.len() + DASHES.len()..].split_once(&[END, tag, DASHES].concat())?;
     let mut letters = Zeroizing::new(String::with_capacity(body.len()));
-    letters.extend(body.split_ascii_whitespace());
+    letters.extend(body.split_whitespace());
     Some((tag, Zeroizing::new(Base64::decode_vec(&letters).ok()?)))
 }
 

@@ -6,15 +6,20 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use nym_input::{Kind, line_at, shorten};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use toml::{Table, Value};
-use zeroize::{Zeroize, Zeroizing};
+use zeroize::Zeroize;
 
 use crate::{FileError, failed};
 
 /// Letters that may be wrong, missing or too many.
 const SLIPS: usize = 2;
+/// Unknown keys whose line is looked up. Each takes a pass over the file.
+const MOST_LOCATED: usize = 100;
+/// Characters of a key, or of a parser's message that may quote a value.
+const LONGEST_SHOWN: usize = 300;
 
 /// Why a file of settings cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -59,9 +64,10 @@ impl fmt::Display for Unknown {
         if let Some(line) = self.line {
             write!(f, "line {line}: ")?;
         }
+        let name = shorten(&self.name, LONGEST_SHOWN);
         match &self.meant {
-            Some(meant) => write!(f, "there is no key {}: write {meant}, or remove it", self.name),
-            None => write!(f, "{} has no effect: this release has no such key", self.name),
+            Some(meant) => write!(f, "there is no key {name}: write {meant}, or remove it"),
+            None => write!(f, "{name} has no effect: this release has no such key"),
         }
     }
 }
@@ -74,24 +80,26 @@ pub fn load<T>(path: &Path, earlier: &[(&str, &str)]) -> Result<Settings<T>, Set
 where
     T: Default + Serialize + DeserializeOwned,
 {
-    let text = Zeroizing::new(std::fs::read_to_string(path).map_err(failed("read", path))?);
-    // The parser's message quotes the line: only the place is passed on.
-    let place = |error: toml::de::Error| {
-        let line = error.span().map(|span| text.get(..span.start).unwrap_or("").lines().count().max(1));
-        let place = line.map(|line| format!(" (line {line})")).unwrap_or_default();
-        SettingsError::Syntax { path: path.to_owned(), reason: format!("{}{place}", error.message()) }
-    };
-    let values = toml::from_str(&text).map_err(place)?;
-    let mut written: Table = toml::from_str(&text).map_err(place)?;
+    let text = Kind::Settings.read_text(path).map_err(failed("read", path))?;
+    let values = parse(&text, path)?;
+    let mut written: Table = parse(&text, path)?;
     written.iter_mut().for_each(|(_, value)| wipe(value));
     let known = Table::try_from(T::default()).unwrap_or_default();
     let mut unknown = Vec::new();
     look(&written, &known, earlier, "", &mut unknown);
-    for setting in &mut unknown {
+    for setting in unknown.iter_mut().take(MOST_LOCATED) {
         setting.line = line(&text, &setting.name);
     }
     unknown.sort_by_key(|setting| setting.line);
     Ok(Settings { values, written, unknown })
+}
+
+/// Reads some settings from another program's file, and ignores the rest.
+///
+/// # Errors
+/// [`SettingsError`].
+pub fn read<T: DeserializeOwned>(path: &Path) -> Result<T, SettingsError> {
+    parse(&Kind::Settings.read_text(path).map_err(failed("read", path))?, path)
 }
 
 /// Wipes the texts of settings that are needed no more.
@@ -101,6 +109,22 @@ pub fn wipe(value: &mut Value) {
         Value::Table(table) => table.iter_mut().for_each(|(_, value)| wipe(value)),
         _ => {}
     }
+}
+
+fn parse<T: DeserializeOwned>(text: &str, path: &Path) -> Result<T, SettingsError> {
+    toml::from_str(text).map_err(|error| {
+        // The parser's full message quotes the line, which may hold a secret.
+        let mut reason = shorten(error.message(), LONGEST_SHOWN).replace('\n', ": ");
+        if let Some(span) = error.span() {
+            // Word processors and web pages substitute characters that look right.
+            let found = text.get(span.start..).and_then(|rest| rest.chars().next());
+            if let Some(character) = found.filter(|character| !character.is_ascii()) {
+                reason += &format!("; replace U+{:04X} with a plain quote, space or letter", u32::from(character));
+            }
+            reason += &format!(" (line {})", line_at(text.trim_ascii_end(), span.start));
+        }
+        SettingsError::Syntax { path: path.to_owned(), reason }
+    })
 }
 
 fn look(written: &Table, known: &Table, earlier: &[(&str, &str)], path: &str, unknown: &mut Vec<Unknown>) {

@@ -7,11 +7,15 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use clap::ValueEnum;
+use nym_input::{escape, escape_json, escape_lines, shell_word, shorten};
 use serde_json::{Value, json};
 
 use crate::Exit;
 
-/// How results and errors are printed.
+/// Characters of an error or a log entry, which may quote a peer.
+pub(crate) const LONGEST_MESSAGE: usize = 4000;
+
+/// How results and errors are printed. Characters that could control a terminal are escaped in both.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Format {
     /// For people.
@@ -25,8 +29,8 @@ impl Format {
     /// Prints a result in one of its two forms. A reader that has gone away, as in `… | head -1`, is no failure.
     pub fn print(self, text: impl Display, json: &Value) {
         let _closed = match self {
-            Self::Text => writeln!(std::io::stdout().lock(), "{text}"),
-            Self::Json => writeln!(std::io::stdout().lock(), "{json}"),
+            Self::Text => writeln!(std::io::stdout().lock(), "{}", escape_lines(&text.to_string())),
+            Self::Json => writeln!(std::io::stdout().lock(), "{}", escape_json(&json.to_string())),
         };
     }
 
@@ -38,9 +42,15 @@ impl Format {
 
     /// An error as it is printed. `chain` is a chain's own account of a refusal, which only programs get.
     pub fn report(self, sentence: &str, exit: Exit, chain: Option<Value>) -> String {
+        // A difference comes with a table. Every other error is one line.
+        let is_table = exit == Exit::Difference;
+        let sentence = if is_table { sentence.into() } else { shorten(sentence.trim_end(), LONGEST_MESSAGE) };
         match self {
-            Self::Text => format!("error: {sentence}"),
-            Self::Json => json!({"error": sentence, "exit_code": exit.number(), "chain": chain}).to_string(),
+            Self::Text => format!("error: {}", if is_table { escape_lines(&sentence) } else { escape(&sentence) }),
+            Self::Json => {
+                let json = json!({"error": sentence, "exit_code": exit.number(), "chain": chain});
+                escape_json(&json.to_string()).into_owned()
+            }
         }
     }
 }
@@ -55,7 +65,5 @@ pub fn sentence(error: &dyn Error) -> String {
 
 /// A path as a shell takes it, for commands that are printed.
 pub fn quoted(path: &Path) -> String {
-    let path = path.display().to_string();
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-".contains(letter);
-    if path.chars().all(is_plain) { path } else { format!("'{}'", path.replace('\'', r"'\''")) }
+    shell_word(&path.to_string_lossy()).into_owned()
 }

@@ -4,13 +4,17 @@ use std::collections::VecDeque;
 use std::io::{self, IsTerminal, Write, stderr};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use nym_input::{escape, escape_json, shorten};
+use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::fmt::format::{DefaultFields, FormatFields, Writer};
 use tracing_subscriber::fmt::layer;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer};
 
 use crate::Common;
+use crate::format::LONGEST_MESSAGE;
 
 /// Entries of a [`KeptLog`].
 const MOST_KEPT: usize = 10_000;
@@ -20,7 +24,7 @@ impl Common {
     pub fn start_log(&self, default: &str) {
         let log = tracing_subscriber::fmt().with_env_filter(self.filter_or(default)).with_writer(stderr);
         // To report that the terminal has gone would be a panic.
-        let _has_one = log.with_ansi(has_colours()).log_internal_errors(false).try_init();
+        let _has_one = log.fmt_fields(EscapedFields).with_ansi(has_colours()).log_internal_errors(false).try_init();
         first_line();
     }
 
@@ -29,7 +33,7 @@ impl Common {
         if stderr().is_terminal() {
             return self.start_log(default);
         }
-        let log = tracing_subscriber::fmt().with_env_filter(self.filter_or(default)).with_writer(stderr);
+        let log = tracing_subscriber::fmt().with_env_filter(self.filter_or(default)).with_writer(|| EscapedJson);
         let _has_one = log.json().try_init();
         first_line();
     }
@@ -39,8 +43,16 @@ impl Common {
     pub fn start_kept_log(&self, shown: &str, kept: &str) -> KeptLog {
         let log = KeptLog::default();
         let writer = log.clone();
-        let kept = layer().with_ansi(false).with_writer(move || writer.clone()).with_filter(self.filter_or(kept));
-        let shown = layer().with_ansi(has_colours()).with_writer(stderr).with_filter(self.filter_or(shown));
+        let kept = layer()
+            .fmt_fields(EscapedFields)
+            .with_ansi(false)
+            .with_writer(move || writer.clone())
+            .with_filter(self.filter_or(kept));
+        let shown = layer()
+            .fmt_fields(EscapedFields)
+            .with_ansi(has_colours())
+            .with_writer(stderr)
+            .with_filter(self.filter_or(shown));
         let _has_one = tracing_subscriber::registry().with(kept).with(shown).try_init();
         first_line();
         log
@@ -79,6 +91,31 @@ impl Write for KeptLog {
 
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
+    }
+}
+
+/// Keeps an entry of a text log on one line, whatever its message and fields quote.
+struct EscapedFields;
+
+impl<'writer> FormatFields<'writer> for EscapedFields {
+    fn format_fields<R: RecordFields>(&self, mut writer: Writer<'writer>, fields: R) -> std::fmt::Result {
+        let mut text = String::new();
+        DefaultFields::new().format_fields(Writer::new(&mut text), fields)?;
+        writer.write_str(&escape(&shorten(&text, LONGEST_MESSAGE)))
+    }
+}
+
+/// Standard error for a JSON log, which writes one whole entry at a time.
+struct EscapedJson;
+
+impl Write for EscapedJson {
+    fn write(&mut self, entry: &[u8]) -> io::Result<usize> {
+        stderr().write_all(escape_json(&String::from_utf8_lossy(entry)).as_bytes())?;
+        Ok(entry.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        stderr().flush()
     }
 }
 

@@ -63,6 +63,19 @@ impl ChainDetails {
             stake_denom: DenomDetails::new("unyx", "nyx", 6),
         }
     }
+
+    /// The base denom of a unit as people write it, and the power of ten between the two. The chain's own units may be in
+    /// any case; any other is taken for a base denom.
+    pub fn unit<'a>(&'a self, unit: &'a str) -> (&'a str, u32) {
+        for denom in [&self.mix_denom, &self.stake_denom] {
+            for (name, exponent) in [(&denom.base, 0), (&denom.display, denom.display_exponent)] {
+                if name.eq_ignore_ascii_case(unit) {
+                    return (&denom.base, exponent);
+                }
+            }
+        }
+        (unit, 0)
+    }
 }
 
 #[cfg(test)]

@@ -49,31 +49,36 @@ pub mod variable {
 /// Reads the lines of an env file: `NAME=value`, `export NAME=value`, comments, quoted values.
 ///
 /// Of a variable that stands twice the first value counts, as in the programs that load the file into their
-/// environment. Inside double quotes `\"`, `\\`, `\n` and `\$` are escapes; single quotes keep everything.
+/// environment; a later, different value causes a warning.
+/// Inside double quotes `\"`, `\\`, `\n` and `\$` are escapes; single quotes keep everything.
 /// Nothing is expanded.
 ///
 /// # Errors
 /// [`NetworkError::Line`] with the number of the first line that is none of these.
 pub fn parse_variables(text: &str, source_name: &str) -> Result<BTreeMap<String, String>, NetworkError> {
     let mut variables = BTreeMap::new();
-    for (index, raw) in text.lines().enumerate() {
+    for (number, raw) in nym_input::lines(text) {
         let line = raw.trim();
         if line.is_empty() || line.starts_with('#') {
             continue;
         }
         let parsed = line
-            .strip_prefix("export ")
+            .strip_prefix("export")
+            .filter(|rest| rest.starts_with(char::is_whitespace))
             .unwrap_or(line)
             .split_once('=')
-            .map(|(name, value)| (name.trim(), value.trim()))
+            .map(|(name, value)| (name.trim(), value))
             .filter(|(name, _)| is_name(name))
             .and_then(|(name, value)| Some((name, unquote(value)?)));
         let Some((name, value)) = parsed else {
-            return Err(NetworkError::Line { source_name: source_name.into(), line: index + 1 });
+            return Err(NetworkError::Line { source_name: source_name.into(), line: number });
         };
-        variables.entry(name.to_owned()).or_insert(value);
+        let (first, known) = variables.entry(name).or_insert_with(|| (number, value.clone()));
+        if *known != value {
+            tracing::warn!("{source_name}: line {number} is ignored: line {first} already gives {name} another value");
+        }
     }
-    Ok(variables)
+    Ok(variables.into_iter().map(|(name, (_, value))| (name.to_owned(), value)).collect())
 }
 
 /// One line of an env file. Values with JSON in them stay unquoted where that is safe, which is what other programs write.
@@ -87,14 +92,20 @@ fn is_name(name: &str) -> bool {
         && characters.all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
-fn unquote(value: &str) -> Option<String> {
+fn unquote(raw: &str) -> Option<String> {
+    let value = raw.trim();
+    // Word processors substitute typographic quotes.
+    if let Some(rest) = value.strip_prefix(['“', '‘']) {
+        let (inner, trailer) = rest.rsplit_once(['”', '’'])?;
+        return is_trailer(trailer).then(|| inner.to_owned());
+    }
     if let Some(rest) = value.strip_prefix('\'') {
         let end = rest.find('\'')?;
         return is_trailer(&rest[end + 1..]).then(|| rest[..end].to_owned());
     }
     let Some(rest) = value.strip_prefix('"') else {
-        let end = value.find(" #").unwrap_or(value.len());
-        return Some(value[..end].trim_end().to_owned());
+        let mut before_hashes = raw.match_indices('#').map(|(at, _)| &raw[..at]);
+        return Some(before_hashes.find(|text| text.ends_with(char::is_whitespace)).unwrap_or(raw).trim().to_owned());
     };
     let mut unquoted = String::new();
     let mut characters = rest.char_indices();
@@ -153,6 +164,12 @@ mod tests {
             (value("A"), value("B"), value("C"), value("D"), value("E")),
             ("1", "two words", "x # y", "a\"b\\c", "")
         );
+    }
+
+    #[test]
+    fn what_editors_add_is_no_part_of_a_value() {
+        let read = parse_variables("\u{feff}A=1\t# note\rexport\tB= # none\r\nC=x#y\nD=“a b”", "test").unwrap();
+        assert_eq!(["A", "B", "C", "D"].map(|name| read[name].as_str()), ["1", "", "x#y", "a b"]);
     }
 
     #[test]

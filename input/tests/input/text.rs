@@ -1,0 +1,77 @@
+//! Files in, text out.
+
+use std::io::{self, ErrorKind};
+
+use nym_input::{Kind, escape, escape_json, escape_lines, line_at, quote, shell_word, shorten};
+use proptest::prelude::*;
+
+#[test]
+fn every_encoding_and_line_end_gives_the_same_text() {
+    let clean = "A=1\n\n# Zürich 🏔\nB=2\n";
+    for end in ["\n", "\r\n", "\r"] {
+        for mark in ["", "\u{feff}"] {
+            let text = format!("{mark}{}", clean.replace('\n', end));
+            assert_eq!(line_at(&text, text.find('B').unwrap()), 4);
+            let utf16 = |order: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(order).collect();
+            for bytes in [text.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+                assert_eq!(*Kind::Settings.text_from(&bytes[..]).unwrap(), clean, "{bytes:?}");
+            }
+        }
+    }
+    assert_eq!(*Kind::Table.text_from(&b"1,Z\xfc,2\r\n"[..]).unwrap(), "1,Z\u{fffd},2\n");
+}
+
+#[test]
+fn other_content_is_refused_with_its_cause_and_line() {
+    for (bytes, cause) in [
+        (&b"a\r\nb\r\n\xfc"[..], "line 3 is not valid UTF-8"),
+        (b"A=1\nB\0=\0", "line 2 has binary data or another encoding"),
+        (b"\xff\xfea\0\n\0b", "line 2 is not valid UTF-16"),
+        (b"PK\x03\x04", "it is a workbook, document or archive"),
+    ] {
+        let error = Kind::Settings.text_from(bytes).unwrap_err();
+        assert_eq!(error.to_string(), format!("{cause}; save it as plain text in UTF-8"));
+    }
+}
+
+#[test]
+fn large_files_and_endless_streams_are_refused() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    file.as_file().set_len(16 << 10).unwrap();
+    assert_eq!(Kind::Mnemonic.read_bytes(file.path()).unwrap().len(), 16 << 10);
+    file.as_file().set_len(1 << 30).unwrap();
+    let error = Kind::Table.read_text(file.path()).unwrap_err();
+    assert_eq!(error.to_string(), "it is too large, the limit is 32 MiB; split the table");
+    assert_eq!(Kind::Mnemonic.text_from(io::repeat(b'a')).unwrap_err().kind(), ErrorKind::FileTooLarge);
+}
+
+#[test]
+fn untrusted_text_is_escaped_and_shortened() {
+    let text = "\x1b[31mé\n\u{202e}\u{9b}\r";
+    assert_eq!(escape(text), r"\u{1b}[31mé\n\u{202e}\u{9b}\r");
+    assert_eq!(escape_lines(text), "\\u{1b}[31mé\n\\u{202e}\\u{9b}\\r");
+    assert_eq!(quote(text), format!("\"{}\"", escape(text)));
+    assert_eq!(escape_json("\"\u{202e}\u{e0041}\""), r#""\u202e\udb40\udc41""#);
+    assert_eq!([5, 6].map(|most| shorten("äbcdeö", most)), ["äb…eö", "äbcdeö"]);
+    assert_eq!(quote(&"x".repeat(5 << 20)).chars().count(), 82);
+}
+
+#[test]
+fn a_shell_reads_a_quoted_word_back() {
+    for word in ["", "::1", "my node; echo hi", "it's $(true) `true` \\ *", "~"] {
+        let script = format!("printf '[%s]' {} end", shell_word(word));
+        let printed = std::process::Command::new("sh").args(["-c", &script]).output().unwrap().stdout;
+        assert_eq!(String::from_utf8(printed).unwrap(), format!("[{word}][end]"));
+    }
+}
+
+proptest! {
+    #[test]
+    fn escaping_is_idempotent_and_keeps_json_values(characters: Vec<char>) {
+        let text = String::from_iter(characters);
+        let once = escape(&text);
+        prop_assert!(!once.contains(char::is_control) && escape(&once) == once);
+        let json = serde_json::to_string(&text).unwrap();
+        prop_assert_eq!(&serde_json::from_str::<String>(&escape_json(&json)).unwrap(), &text);
+    }
+}
