@@ -14,7 +14,7 @@ pub const TICKETBOOK_SIZE: u64 = 50;
 pub const PRICE_NOTICE_SECS: u64 = 600;
 /// Seconds for which a deposit from before a rise of the price buys a ticketbook without a top-up.
 pub const EXCHANGE_SECS: u64 = 14 * 86_400;
-/// Days after a ticket was spent in which signers vote for its payment. They must forget it then: what tickets are worth
+/// Days after a ticket was spent in which signers vote for its payment. They must refuse later: what tickets are worth
 /// depends on it.
 pub const REDEEMABLE_DAYS: u32 = 14;
 /// Seconds after a ticketbook was signed in which a payment for its tickets can be asked for: it is spent for seven days.

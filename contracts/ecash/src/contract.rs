@@ -9,7 +9,7 @@ use nym_contracts_common::{administration, check_and_bump_contract_version, stor
 
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, PACKAGE_NAME, TICKETBOOK_SIZE};
 use crate::error::ContractError;
-use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
+use crate::msg::{AnyExecuteMsg, ExecuteMsg, InstantiateMsg, MigrateMsg, PayeeMsg, QueryMsg};
 use crate::prices::{ensure_possible, ensure_reduced};
 use crate::proposals::PROPOSAL_REPLY;
 use crate::state::{
@@ -65,7 +65,38 @@ pub fn instantiate(
 ///
 /// # Errors
 /// When the message is refused; each reason is a [`ContractError`].
-#[cfg_attr(feature = "entry-points", entry_point)]
+pub fn execute_any(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
+    let msg = match msg {
+        AnyExecuteMsg::Base(msg) => return execute(deps, env, info, msg),
+        AnyExecuteMsg::Payee(msg) => msg,
+    };
+    ensure_no_coins(&info)?;
+    match msg {
+        PayeeMsg::RequestPayoutTo { commitment_bs58, number_of_tickets, payee } => {
+            payouts::request_payout(deps, &env, &info, commitment_bs58, number_of_tickets, Some(&payee))
+        }
+        PayeeMsg::PayForTicketsTo { n, gw, commitment_bs58, payee } => {
+            payouts::pay_for_tickets(deps, &env, &info, n, &gw, &commitment_bs58, Some(&payee))
+        }
+    }
+}
+
+/// Exports [`execute_any`] under the name that chains call.
+#[cfg(all(feature = "entry-points", target_arch = "wasm32"))]
+mod export {
+    use super::{AnyExecuteMsg, ContractError, DepsMut, Env, MessageInfo, Response};
+
+    #[cosmwasm_std::entry_point]
+    fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
+        super::execute_any(deps, env, info, msg)
+    }
+}
+
+/// As [`execute_any`], for an [`ExecuteMsg`].
+///
+/// # Errors
+/// When the message is refused.
+#[inline(never)]
 pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> Result<Response, ContractError> {
     // The handlers are `#[inline(never)]`: merged into this function they need more local variables than the 100 that
     // a chain allows.
@@ -82,10 +113,10 @@ pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> R
         }
         ExecuteMsg::RedeemTickets { n, gw: _ } => payouts::redeem_tickets(deps, &info, n),
         ExecuteMsg::RequestPayout { commitment_bs58, number_of_tickets } => {
-            payouts::request_payout(deps, env, &info, commitment_bs58, number_of_tickets)
+            payouts::request_payout(deps, env, &info, commitment_bs58, number_of_tickets, None)
         }
         ExecuteMsg::PayForTickets { n, gw, commitment_bs58 } => {
-            payouts::pay_for_tickets(deps, env, &info, n, &gw, &commitment_bs58)
+            payouts::pay_for_tickets(deps, env, &info, n, &gw, &commitment_bs58, None)
         }
         ExecuteMsg::ProposeSweep { recipient } => sweeps::propose_sweep(deps, env, &info, recipient),
         ExecuteMsg::BeginSweep { recipient, changes, until } => {

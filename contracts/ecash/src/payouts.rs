@@ -7,7 +7,7 @@ use nym_contracts_common::quorum::{Proposed, is_alive, is_undecided, to_itself};
 use crate::constants::{COMMITMENT_LENGTH, PAYOUT_PROPOSAL_TITLE, REDEMPTION_PROPOSAL_TITLE, events};
 use crate::deposits::sum;
 use crate::error::ContractError;
-use crate::msg::ExecuteMsg;
+use crate::msg::{ExecuteMsg, PayeeMsg};
 use crate::proposals::{made_before, send, status};
 use crate::state::{
     LAST_PAYOUT_OF, LAST_REDEMPTION_OF, MULTISIG, PAID_COMMITMENTS, PAYOUTS, POOL_COUNTERS, PendingProposal,
@@ -66,7 +66,7 @@ pub(crate) fn redeem_tickets(deps: DepsMut, info: &MessageInfo, n: u16) -> Resul
     Ok(Response::new().add_event(event))
 }
 
-/// Proposes to pay the sender for tickets.
+/// Proposes to pay the sender, or its payee, for tickets.
 #[inline(never)]
 pub(crate) fn request_payout(
     deps: DepsMut,
@@ -74,6 +74,7 @@ pub(crate) fn request_payout(
     info: &MessageInfo,
     commitment_bs58: String,
     number_of_tickets: u16,
+    payee: Option<&str>,
 ) -> Result<Response, ContractError> {
     let gateway = info.sender.clone();
     let commitment = decode_commitment(&commitment_bs58)?;
@@ -96,13 +97,15 @@ pub(crate) fn request_payout(
     {
         return Err(ContractError::PayoutPending { gateway, proposal_id: last });
     }
-    let pay = ExecuteMsg::PayForTickets {
-        n: number_of_tickets,
-        gw: gateway.to_string(),
-        commitment_bs58: commitment_bs58.clone(),
+    let (n, gw, description) = (number_of_tickets, gateway.to_string(), commitment_bs58.clone());
+    let message = match payee {
+        None => to_itself(env, &ExecuteMsg::PayForTickets { n, gw, commitment_bs58 })?,
+        Some(payee) => {
+            let payee = deps.api.addr_validate(payee)?.into_string();
+            to_itself(env, &PayeeMsg::PayForTicketsTo { n, gw, commitment_bs58, payee })?
+        }
     };
-    let message = to_itself(env, &pay)?;
-    let proposed = Proposed { title: PAYOUT_PROPOSAL_TITLE, description: commitment_bs58, message, latest: None };
+    let proposed = Proposed { title: PAYOUT_PROPOSAL_TITLE, description, message, latest: None };
     send(deps, proposed, &PendingProposal::Payout { gateway, commitment, number_of_tickets })
 }
 
@@ -130,6 +133,7 @@ pub(crate) fn pay_for_tickets(
     n: u16,
     gw: &str,
     commitment_bs58: &str,
+    payee: Option<&str>,
 ) -> Result<Response, ContractError> {
     MULTISIG.assert_admin(deps.as_ref(), &info.sender)?;
     let gateway = deps.api.addr_validate(gw)?;
@@ -147,14 +151,17 @@ pub(crate) fn pay_for_tickets(
         counters.total_redeemed = sum(&counters.total_redeemed, &amount)?;
         Ok(counters)
     })?;
-    PAID_COMMITMENTS.save(deps.storage, &commitment, &gateway)?;
+    if let Some(payee) = payee {
+        payout.gateway = deps.api.addr_validate(payee)?;
+    }
+    PAID_COMMITMENTS.save(deps.storage, &commitment, &payout.gateway)?;
     payout.paid = Some(Payment { amount: amount.clone(), height: env.block.height });
     PAYOUTS.save(deps.storage, (&gateway, &commitment), &payout)?;
     let event = Event::new(events::TICKET_PAYOUT)
-        .add_attribute(events::GATEWAY, &gateway)
+        .add_attribute(events::GATEWAY, &payout.gateway)
         .add_attribute(events::TICKETS, n.to_string())
         .add_attribute(events::AMOUNT, amount.to_string());
-    let payment = BankMsg::Send { to_address: gateway.into_string(), amount: vec![amount] };
+    let payment = BankMsg::Send { to_address: payout.gateway.into_string(), amount: vec![amount] };
     Ok(Response::new().add_message(payment).add_event(event))
 }
 

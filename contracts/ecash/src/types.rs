@@ -199,7 +199,7 @@ pub struct ForfeitedDeposit {
 pub struct Payout {
     /// The proposal's number in the multisig.
     pub proposal_id: ProposalId,
-    /// Who is paid.
+    /// Who asked; after the payment, who was paid.
     pub gateway: Addr,
     /// How many tickets.
     pub number_of_tickets: u16,

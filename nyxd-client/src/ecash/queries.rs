@@ -1,6 +1,6 @@
 //! Questions to the contract.
 
-use cosmwasm_std::Coin;
+use cosmwasm_std::{Addr, Coin};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt, stream};
 use nym_ecash_contract::msg::{
@@ -10,6 +10,7 @@ use nym_ecash_contract::msg::{
     PagedOpenProposalsResponse, PayoutResponse, PoolResponse, QueryMsg, SubsidyResponse, SweepResponse,
     WhitelistedAccountsResponse,
 };
+use nym_ecash_contract::state::LAST_PAYOUT_OF;
 use nym_ecash_contract::types::{
     BlacklistProposal, Blacklisting, Deposit, DepositId, ForfeitProposal, ForfeitedDeposit, OpenProposal, Payout,
     ProposalId, ProposalKind, WhitelistedAccount,
@@ -148,6 +149,24 @@ impl<L: Ledger> Ecash<L> {
     pub async fn payout(&self, gateway: &AccountId, commitment_bs58: &str) -> Result<Option<Payout>, ClientError> {
         let question = QueryMsg::GetPayout { gateway: gateway.to_string(), commitment_bs58: commitment_bs58.into() };
         Ok(self.ask::<PayoutResponse>(&question).await?.payout)
+    }
+
+    /// The commitment of an account's latest request to be paid.
+    pub async fn last_payout_commitment(&self, gateway: &AccountId) -> Result<Option<Vec<u8>>, ClientError> {
+        let key = LAST_PAYOUT_OF.key(&Addr::unchecked(gateway.to_string())).to_vec();
+        let stored = self.ledger().stored(self.address(), &key).await?;
+        if stored.is_empty() {
+            return Ok(None);
+        }
+        serde_json::from_slice(&stored).map_err(|reason| ClientError::answer("the last payout request", reason))
+    }
+
+    /// Whether the contract has [`Ecash::request_payout_to`], which version 0.1.0 lacks.
+    pub async fn supports_payees(&self) -> Result<bool, ClientError> {
+        let stored = self.ledger().stored(self.address(), b"contract_info").await?;
+        let info: serde_json::Value = serde_json::from_slice(&stored)
+            .map_err(|reason| ClientError::answer("the version of the ecash contract", reason))?;
+        Ok(info["version"] != "0.1.0")
     }
 
     /// All sums, and what can still be paid out.

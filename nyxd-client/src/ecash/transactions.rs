@@ -2,12 +2,13 @@
 
 use cosmrs::proto::cosmwasm::wasm::v1::MsgExecuteContractResponse;
 use cosmwasm_std::Coin;
-use nym_ecash_contract::msg::{AdminAction, ExecuteMsg, Pardon, deposit_id_from_data, proposal_id_from_data};
+use nym_ecash_contract::msg::{AdminAction, ExecuteMsg, Pardon, PayeeMsg, deposit_id_from_data, proposal_id_from_data};
 use nym_ecash_contract::types::{DepositId, DoubleSpendEvidence, ForfeitEvidence, ProposalId};
+use serde::Serialize;
 
 use super::Ecash;
 use crate::contract::Sent;
-use crate::{AccountId, ClientError, Ledger, Terms, Transaction};
+use crate::{AccountId, ClientError, Execution, Ledger, Terms, Transaction};
 
 const DEPOSIT_MEMO: &str = "ticketbook deposit";
 
@@ -71,6 +72,18 @@ impl<L: Ledger> Ecash<L> {
     /// Asks to be paid for spent tickets.
     pub async fn request_payout(&self, commitment_bs58: &str, number_of_tickets: u16) -> Proposed {
         let message = ExecuteMsg::RequestPayout { commitment_bs58: commitment_bs58.into(), number_of_tickets };
+        self.propose(&message, "requesting payment for tickets").await
+    }
+
+    /// Asks for another account to be paid for spent tickets. See [`Ecash::supports_payees`].
+    pub async fn request_payout_to(
+        &self,
+        commitment_bs58: &str,
+        number_of_tickets: u16,
+        payee: &AccountId,
+    ) -> Proposed {
+        let (commitment_bs58, payee) = (commitment_bs58.into(), payee.to_string());
+        let message = PayeeMsg::RequestPayoutTo { commitment_bs58, number_of_tickets, payee };
         self.propose(&message, "requesting payment for tickets").await
     }
 
@@ -154,8 +167,9 @@ impl<L: Ledger> Ecash<L> {
         self.execute(&message, vec![], "removing a reduced deposit price").await
     }
 
-    async fn propose(&self, message: &ExecuteMsg, memo: &str) -> Proposed {
-        let sent = self.execute(message, vec![], memo).await?;
+    async fn propose(&self, message: &(impl Serialize + Sync), memo: &str) -> Proposed {
+        let message = Execution::new(self.address(), message, vec![])?;
+        let sent = self.ledger().execute(vec![message], memo, Terms::default()).await?;
         let data = data_of(&sent, 0)?;
         let id = proposal_id_from_data(&data).ok_or_else(|| {
             ClientError::answer(format!("transaction {}", sent.hash), "its data is not an 8-byte proposal id")

@@ -72,8 +72,8 @@ impl Engine for MultiTest {
                 Box::new(ContractWrapper::new(execute, instantiate, query).with_migrate(migrate).with_reply(reply))
             }
             Contract::Ecash => {
-                use nym_ecash_contract::contract::{execute, instantiate, migrate, query, reply};
-                Box::new(ContractWrapper::new(execute, instantiate, query).with_migrate(migrate).with_reply(reply))
+                use nym_ecash_contract::contract::{execute_any, instantiate, migrate, query, reply};
+                Box::new(ContractWrapper::new(execute_any, instantiate, query).with_migrate(migrate).with_reply(reply))
             }
         };
         self.chain.store_code(code)

@@ -81,6 +81,7 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         blacklist::deposits_of_proxies_are_not_withheld,
         payouts::redemption_of_the_old_kind,
         payouts::paying_for_tickets,
+        payouts::paying_a_payee,
         payouts::no_more_than_deposits,
         payouts::reduced_prices_take_nothing_from_others,
         payouts::old_tickets_are_worth_what_they_cost,

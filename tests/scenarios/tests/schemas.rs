@@ -40,6 +40,11 @@ fn interfaces() -> Vec<(&'static str, String)> {
 
 fn render(version: &str, mut api: Api) -> String {
     api.contract_version = version.to_owned();
+    if api.contract_name == "nym-ecash-contract" {
+        // Its entry point takes the messages of two enums.
+        let more = schema_for!(nym_ecash_contract::msg::PayeeMsg).schema.subschemas.unwrap().one_of.unwrap();
+        api.execute.as_mut().unwrap().schema.subschemas().one_of.as_mut().unwrap().extend(more);
+    }
     let answers = api.responses.as_mut().unwrap();
     if api.contract_name == "nym-multisig-contract" {
         // The queries are the stock contract's, but this answer has two members more.

@@ -187,12 +187,25 @@ impl<'e, E: Engine> QuorumDeployment<'e, E> {
         self.engine.execute(sender, contract, &json(message), funds)
     }
 
-    fn takes(&mut self, sender: &Addr, contract: &Addr, message: &impl Serialize, funds: &[Coin]) -> Executed {
+    pub(super) fn takes(
+        &mut self,
+        sender: &Addr,
+        contract: &Addr,
+        message: &impl Serialize,
+        funds: &[Coin],
+    ) -> Executed {
         self.send(sender, contract, message, funds)
             .unwrap_or_else(|refusal| panic!("{} is refused: {refusal}", to_json_string(message).unwrap_or_default()))
     }
 
-    fn refuses(&mut self, sender: &Addr, contract: &Addr, message: &impl Serialize, funds: &[Coin], words: &str) {
+    pub(super) fn refuses(
+        &mut self,
+        sender: &Addr,
+        contract: &Addr,
+        message: &impl Serialize,
+        funds: &[Coin],
+        words: &str,
+    ) {
         let text = to_json_string(message).unwrap_or_default();
         match self.send(sender, contract, message, funds) {
             Ok(_) => panic!("{text} is taken, although: {words}"),

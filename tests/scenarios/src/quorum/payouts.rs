@@ -3,7 +3,7 @@
 use cosmwasm_std::Addr;
 use cw3::Vote;
 use nym_ecash_contract::msg::{
-    ExecuteMsg as EcashMsg, PagedOpenProposalsResponse, PayoutResponse, PoolResponse, QueryMsg as EcashQuery,
+    ExecuteMsg as EcashMsg, PagedOpenProposalsResponse, PayeeMsg, PayoutResponse, PoolResponse, QueryMsg as EcashQuery,
 };
 use nym_ecash_contract::types::{DoubleSpendEvidence, ProposalKind};
 
@@ -58,6 +58,35 @@ pub(super) fn redemption_of_the_old_kind<E: Engine>(engine: &mut E) {
         let message = EcashMsg::RequestRedemption { commitment_bs58: wrong, number_of_tickets: 1 };
         quorum.ecash_refuses(&gateway, &message, &[], "is not a commitment to tickets");
     }
+}
+
+pub(super) fn paying_a_payee<E: Engine>(engine: &mut E) {
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
+    buy(&mut quorum, 2);
+    let [gateway, cold, stranger] = ["gateway", "cold", "stranger"].map(|name| quorum.engine.account(name, &[nym(1)]));
+    let ecash = quorum.ecash.clone();
+    let request_to = |payee: &str, number_of_tickets| PayeeMsg::RequestPayoutTo {
+        commitment_bs58: commitment(1),
+        number_of_tickets,
+        payee: payee.into(),
+    };
+    let message = request_to(cold.as_str(), 33);
+    quorum.refuses(&gateway, &ecash, &request_to("nobody", 33), &[], "");
+    quorum.refuses(&gateway, &ecash, &message, &[nym(1)], "coins");
+    // A stranger's request for the same payee and tickets is in nobody's way.
+    quorum.takes(&stranger, &ecash, &request_to(cold.as_str(), 1), &[]);
+    let proposal_id = proposal_in(&quorum.takes(&gateway, &ecash, &message, &[]));
+    // Asking again does not change who is paid.
+    assert_eq!(proposal_in(&quorum.ecash_takes(&gateway, &request(1, 33), &[])), proposal_id);
+    let (gw, payee) = (gateway.to_string(), stranger.to_string());
+    let pay = PayeeMsg::PayForTicketsTo { n: 33, gw, commitment_bs58: commitment(1), payee };
+    quorum.refuses(&stranger, &ecash, &pay, &[], "not admin");
+
+    quorum.pass(proposal_id);
+    assert_eq!([&gateway, &cold].map(|account| quorum.engine.balance(account, "unym")), [1, 49_500_001]);
+    assert!(payout(&mut quorum, &gateway, 1).payout.is_some_and(|one| one.paid.is_some() && one.gateway == cold));
+    quorum.refuses(&gateway, &ecash, &message, &[], "were paid for already");
+    quorum.ecash_refuses(&cold, &request(1, 33), &[], "were paid for already");
 }
 
 pub(super) fn paying_for_tickets<E: Engine>(engine: &mut E) {
