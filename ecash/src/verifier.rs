@@ -23,7 +23,7 @@ use crate::{EcashDay, EcashError, PreparedKey, PublicKeyUser, TicketType};
 
 /// Seconds by which a payment's time may differ from a gateway's clock.
 pub const PAY_INFO_WINDOW: i64 = 30;
-/// A signer accepts yesterday's date until this many seconds after midnight.
+/// [`Rules::yesterday_at_night`] ends this many seconds after midnight.
 const YESTERDAY_UNTIL: i64 = 3600;
 
 /// What a provider demands beyond a valid proof.
@@ -148,12 +148,19 @@ pub struct Accepted {
 #[derive(Clone, Debug)]
 pub struct PaymentVerifier {
     rules: Rules,
+    late_days: u32,
 }
 
 impl PaymentVerifier {
     /// With the rules of a provider.
     pub fn new(rules: Rules) -> Self {
-        Self { rules }
+        Self { rules, late_days: 0 }
+    }
+
+    /// Also admits payments dated up to `days` before today. Spent tickets must then be kept that much longer.
+    #[must_use]
+    pub fn accepting_late(self, days: u32) -> Self {
+        Self { late_days: days, ..self }
     }
 
     /// The rules in force.
@@ -218,7 +225,8 @@ impl PaymentVerifier {
         let yesterday = today.minus_days(1).map_err(Rejection::InvalidTicket)?;
         let night = self.rules.yesterday_at_night
             && unix_seconds.saturating_sub(i64::from(today.timestamp())) < YESTERDAY_UNTIL;
-        if spend_date == today || (night && spend_date == yesterday) {
+        let earliest = today.minus_days(self.late_days).unwrap_or(today);
+        if (earliest..=today).contains(&spend_date) || (night && spend_date == yesterday) {
             Ok(())
         } else {
             Err(Rejection::InvalidSpentDate { today, yesterday, received: spend_date })
@@ -304,7 +312,7 @@ impl SpentTicketsInMemory {
         None
     }
 
-    /// Forgets tickets spent before a day; signers keep them for eight days.
+    /// Forgets tickets spent before a day.
     pub fn forget_before(&mut self, day: EcashDay) {
         self.by_serial.retain(|_, data| data.spend_date >= day);
     }

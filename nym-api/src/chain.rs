@@ -41,6 +41,14 @@ pub struct Outlook {
     pub in_service: Option<u64>,
 }
 
+/// A generation that was replaced.
+#[derive(Debug)]
+pub(crate) struct Retired {
+    pub(crate) generation: KeyGeneration,
+    /// When, in unix seconds.
+    pub(crate) at: i64,
+}
+
 #[derive(Clone, Debug)]
 struct Read {
     verified_keys: u32,
@@ -130,6 +138,29 @@ impl QuorumChain {
             addresses.entry(signer.owner).or_insert(signer.api);
         }
         Ok(Some(at_latest_addresses(self.generation(&before).await?, &mut addresses)))
+    }
+
+    /// The generations before `in_service` that were replaced since a time; `None` if the node does not know `in_service` yet.
+    pub(crate) async fn retired_since(
+        &self,
+        since: i64,
+        in_service: &KeyGeneration,
+    ) -> Result<Option<Vec<Retired>>, KeyGenerationError> {
+        let history: Vec<Listed> = self.contracts.dkg.key_generations_history().try_collect().await?;
+        let Some(end) = history.iter().position(|listed| listed.epoch_id == in_service.epoch_id) else {
+            return Ok(None);
+        };
+        let mut addresses =
+            in_service.signers.iter().map(|signer| (signer.owner.clone(), signer.api.clone())).collect();
+        let mut retired = Vec::new();
+        for listed in history[..end].iter().rev() {
+            if let Some(at) = listed.retired_at.map(|at| at.seconds().cast_signed()).filter(|at| *at >= since)
+                && let Some(generation) = if_usable(self.generation(listed).await)?
+            {
+                retired.push(Retired { generation: at_latest_addresses(generation, &mut addresses), at });
+            }
+        }
+        Ok(Some(retired))
     }
 
     /// Whether this account may vote.

@@ -329,6 +329,7 @@ async fn doctor(instance: &Instance, env_file: Option<PathBuf>, output: Format) 
         checks.push(score::check(&config, &queries, &network, MonitorId(key.to_bytes())).await);
     }
     checks.extend(nym_api::epochs::check(&queries, &network, &account, config.rewarding.enabled).await);
+    checks.extend(nym_api::solvency::check(&queries, &network).await);
     if config.validator_rewarder.enabled {
         checks.push(nym_api::validator_rewarder::check(&config, &queries, &account).await);
     }

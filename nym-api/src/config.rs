@@ -9,6 +9,7 @@ mod ecash;
 mod monitor;
 mod rewarding;
 mod validator_rewarder;
+mod validators;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -105,8 +106,8 @@ pub struct Base {
     #[serde(skip)]
     pub local_validator_is_presumed: bool,
     /// CometBFT RPC of a node that somebody else runs. Deposits, keys in service and proposals count only where both nodes
-    /// say the same.
-    #[serde(with = "empty_is_none")]
+    /// say the same. For a list with fallbacks, use [`Self::second_validators`].
+    #[serde(with = "validators")]
     pub second_validator: Option<Url>,
     /// Where HTTP is served.
     pub bind_address: SocketAddr,

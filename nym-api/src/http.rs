@@ -12,6 +12,7 @@ mod memory;
 mod openapi;
 mod output;
 mod pages;
+mod payouts;
 mod progress;
 mod refusals;
 mod scores;
@@ -100,7 +101,10 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(ecash::spent_tickets_aggregate))
         .routes(route!(memory::status))
         .routes(route!(memory::deposits))
-        .routes(route!(memory::ticket));
+        .routes(route!(memory::ticket))
+        .routes(route!(memory::tickets))
+        .routes(route!(payouts::payout_verdicts))
+        .routes(route!(payouts::unpaid_tickets));
     let epoch = OpenApiRouter::default()
         .routes(route!(directory::epoch))
         .routes(route!(directory::reward_params))

@@ -69,6 +69,7 @@ mod scores;
 pub mod service;
 pub mod shutdown;
 mod signatures;
+pub mod solvency;
 pub mod spending;
 mod status;
 pub mod storage;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use nym_api_requests::filter;
+use nym_api_requests::payouts::{PAYABLE_DAYS, RETENTION_DAYS};
 use nym_ecash::VALIDITY_DAYS;
-use nyxd_client::ecash::contract::constants::REDEEMABLE_DAYS;
 
 use crate::config::EcashDebug;
 use crate::context::Context;
@@ -52,17 +52,17 @@ impl Cleaner {
             self.storage.remove_issued_before(first).await?;
             self.issuance.commitments.forget_before(first);
         }
-        // Older tickets may be worth more than what was paid for them (`docs/protocol/quorum-contracts.md` §15.1).
-        let kept = debug.verified_tickets_retention_period_days.clamp(u32::from(VALIDITY_DAYS), REDEEMABLE_DAYS);
+        // With less, a late second payment could pass for the first (`docs/protocol/signer-memory.md` §6).
+        let kept = debug.verified_tickets_retention_period_days.max(RETENTION_DAYS);
         if let Ok(first) = today.minus_days(kept) {
             let removed = self.spent_tickets.remove_before(first).await?;
             if removed > 0 {
                 tracing::info!(removed, "removed tickets that can no longer be spent");
             }
         }
-        // A ticket of the last day may be presented until an hour after it.
-        if let Ok(yesterday) = today.minus_days(1) {
-            self.storage.forget_buyers_before(yesterday).await?;
+        // A buyer can be accused for as long as its tickets can be presented.
+        if let Ok(first) = today.minus_days(PAYABLE_DAYS) {
+            self.storage.forget_buyers_before(first).await?;
         }
         let now = self.context.now().await;
         let days_ago = |days: i64| now.saturating_sub(days.saturating_mul(86_400));

@@ -6,7 +6,9 @@
 mod handover;
 mod inheritance;
 mod inquiry;
+mod peers;
 mod testimony;
+mod votes;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,11 +19,14 @@ use futures::stream::FuturesUnordered;
 use inheritance::{Witnesses, always_meets};
 use inquiry::Inquiries;
 use nym_api_requests::memory::{DEPOSITS_PER_PAGE, MemoryMark, MemoryStatus};
+use nym_api_requests::payouts::RETENTION_DAYS;
 use nym_api_requests::quorum::KeyGeneration;
 use nym_api_requests::{Consumed, ErrorCode, SignedMessage};
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
 use parking_lot::Mutex;
+use peers::{FORMER_RETENTION_DAYS, History};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+pub(crate) use votes::EarlierVotes;
 
 use crate::chain::{Outlook, QuorumChain};
 use crate::config::EcashDebug;
@@ -32,7 +37,7 @@ use crate::metrics::Metrics;
 use crate::storage::{GenerationMemory, Recollection, Result, Storage};
 use crate::workers::{Busy, Workers};
 
-/// Seconds after which no request and no ticket of before can be presented any more: a ticketbook's week, and a day.
+/// Seconds after which no earlier request can be signed, and no earlier ticketbook spent: a ticketbook's week, and a day.
 const FORGETTABLE: i64 = (VALIDITY_DAYS as i64 + 1) * 86_400;
 /// Pages of which an attempt is remembered.
 const ATTEMPTS: usize = 4096;
@@ -135,17 +140,28 @@ impl Memory {
                 let first_deposit = if former.is_some() { outlook.next_deposit } else { 0 };
                 // Others have voted in its place if it did not sign just before, and it may have on record what they voted for.
                 let was_signer = |epoch_id| memories.iter().any(|memory| memory.epoch_id == epoch_id);
-                let votes_after = match former {
-                    Some(former) if !was_signer(former.epoch_id) || !always_meets(&generation.public, &former) => {
-                        Some(self.last_foreign_day().await?)
-                    }
-                    _ => None,
+                let has_shrunk = |earlier: &KeyGeneration| !always_meets(&generation.public, earlier);
+                let must_ask = match former {
+                    Some(former) if !was_signer(former.epoch_id) || has_shrunk(&former) => true,
+                    Some(_) => self.retired().await?.iter().any(|retired| has_shrunk(&retired.generation)),
+                    None => false,
                 };
+                let votes_after = if must_ask { Some(self.last_foreign_day().await?) } else { None };
                 self.storage.begin_memory(epoch_id, first_deposit, votes_after).await?
             }
         };
+        self.begin_voting().await;
         *self.state.current.lock() = Some(memory);
         Ok(memory)
+    }
+
+    /// The first spend date for which this signer has all the tickets and votes that it ever recorded.
+    async fn complete_from(&self) -> ApiResult<EcashDay> {
+        let today = self.context.today().await?;
+        let lost_at = *self.state.lost_at.lock();
+        let after_loss = lost_at.and_then(|lost_at| EcashDay::containing(lost_at.saturating_add(86_400)).ok());
+        let after_upgrade = self.state.kept_from.min(today.minus_days(FORMER_RETENTION_DAYS).ok());
+        Ok(today.minus_days(RETENTION_DAYS).ok().max(after_loss).max(after_upgrade).unwrap_or(today))
     }
 
     /// Others may have voted for tickets that were spent up to this day, if they voted in this signer's place until now.
@@ -254,6 +270,7 @@ impl Memory {
         let epoch_id = outlook.in_service.unwrap_or(generation.epoch_id());
         let memory = GenerationMemory { epoch_id, first_deposit: outlook.next_deposit, lost_at: Some(now) };
         let identity = self.context.identity.verifying_key().to_bytes();
+        self.begin_voting().await;
         self.storage.lose_memory(memory, records, self.context.today().await?, identity).await?;
         *self.state.current.lock() = Some(memory);
         *self.state.unconfirmed.lock() = None;
@@ -261,9 +278,9 @@ impl Memory {
             records,
             first_deposit = memory.first_deposit,
             "this database is older than the state last reported to other signers, or belongs to another identity: it \
-             was restored from a backup, or the disk was lost. For eight days tickets are checked with the other \
-             signers. Earlier deposits are served again after that, or after the next key generation. Redemption of \
-             earlier tickets is left to the other signers"
+             was restored from a backup, or the disk was lost. Tickets and payouts that it may have forgotten are \
+             checked with the other signers. Earlier deposits are served again after eight days, or after the next \
+             key generation"
         );
         Ok(())
     }
@@ -296,6 +313,11 @@ pub(crate) struct State {
     /// Of the generation in service.
     current: Mutex<Option<GenerationMemory>>,
     lost_at: Mutex<Option<i64>>,
+    /// An earlier release may have removed tickets spent before this day.
+    kept_from: Option<EcashDay>,
+    history: tokio::sync::Mutex<Option<History>>,
+    /// The latest proposal when this signer started, got new keys or noticed a loss.
+    last_earlier_proposal: tokio::sync::Mutex<Option<u64>>,
     attempts: Mutex<HashMap<(u64, u32), Turn>>,
     inquiries: Inquiries,
     waiting: Arc<Semaphore>,
@@ -303,7 +325,15 @@ pub(crate) struct State {
 }
 
 impl State {
-    pub(crate) async fn restore(storage: &Storage, identity: [u8; 32]) -> Result<Self> {
+    pub(crate) async fn restore(storage: &Storage, context: &Context) -> Result<Self> {
+        let identity = context.identity.verifying_key().to_bytes();
+        if storage.kept_from().await?.is_some()
+            && let Ok(today) = context.today().await
+            && let Ok(day) = today.minus_days(FORMER_RETENTION_DAYS)
+        {
+            storage.kept_from_at_latest(day).await?;
+        }
+        let kept_from = storage.kept_from().await?;
         let at_start =
             AtStart { records: storage.records().await?, is_of_another: !storage.is_kept_under(identity).await? };
         let lost_at = storage.memories().await?.iter().filter_map(|memory| memory.lost_at).max();
@@ -313,6 +343,9 @@ impl State {
             unconfirmed: Mutex::new(Some(at_start)),
             current: Mutex::default(),
             lost_at: Mutex::new(lost_at),
+            kept_from,
+            history: tokio::sync::Mutex::default(),
+            last_earlier_proposal: tokio::sync::Mutex::default(),
             attempts: Mutex::default(),
             inquiries: Inquiries::default(),
             waiting: Arc::new(Semaphore::new(WAITING)),

@@ -53,6 +53,7 @@ pub struct Metrics {
     pub refused_connections: IntCounter,
     /// Answers in which the two nodes of the chain differ.
     pub node_disagreements: IntCounter,
+    pub(crate) solvency: crate::solvency::Gauges,
     /// What is looked at once in a while.
     pub vitals: Vitals,
 }
@@ -250,6 +251,7 @@ impl Metrics {
             connections: register(&registry, IntGauge::new("nym_api_connections", "open connections")),
             refused_connections: counter("connections_refused_total", "refusals due to per-address limits"),
             node_disagreements: counter("node_disagreements_total", "responses in which the two RPC nodes differ"),
+            solvency: crate::solvency::Gauges::new(&registry),
             vitals: Vitals::new(&registry),
             registry,
         }
@@ -271,7 +273,7 @@ impl Default for Metrics {
     }
 }
 
-fn register<C: prometheus::core::Collector + Clone + 'static>(
+pub(crate) fn register<C: prometheus::core::Collector + Clone + 'static>(
     registry: &Registry,
     collector: prometheus::Result<C>,
 ) -> C {

@@ -25,23 +25,25 @@ const LOOK: Duration = Duration::from_secs(1);
 /// For a connection to a node, or the address of its name.
 const CONNECT_PATIENCE: Duration = Duration::from_secs(5);
 
-/// A client of the signer's own node, or of the network's if it has none.
+/// A client of the signer's own node, or of the network's nodes if it has none.
 ///
 /// # Errors
 /// [`ClientError`] if no node is named anywhere, or its address is none.
 pub fn connect(config: &Config, network: &Network) -> Result<QueryClient, ClientError> {
-    match &config.base.local_validator {
-        Some(url) => client(url, network),
-        None => QueryClient::connect(nyxd_client::Config::from_network(network)?),
+    if config.base.local_validator.is_none() && config.base.second_validator.is_none() {
+        return QueryClient::from_network(network);
     }
+    let (first, _) = endpoints(config, network);
+    client(first, network).unwrap_or_else(|| QueryClient::from_network(network))
 }
 
-/// A client of the second node, where one is named.
+/// A client of the second node and its fallbacks, where any are named.
 ///
 /// # Errors
 /// [`ClientError`] if its address is none.
 pub fn connect_second(config: &Config, network: &Network) -> Result<Option<QueryClient>, ClientError> {
-    config.base.second_validator.as_ref().map(|url| client(url, network)).transpose()
+    let (_, second) = endpoints(config, network);
+    client(second, network).transpose()
 }
 
 /// What this signer knows of the chain, in the name of its account if it has one. With a second node, an answer counts only
@@ -79,10 +81,26 @@ pub fn dkg_contract(network: &Network) -> Result<AccountId, ClientError> {
     )
 }
 
-fn client(url: &Url, network: &Network) -> Result<QueryClient, ClientError> {
-    let chain = network.details.chain_details.clone();
-    let chain_id = network.chain_id.clone();
-    QueryClient::connect(nyxd_client::Config { chain, chain_id, ..nyxd_client::Config::new(url.clone()) })
+/// The nodes that are asked, and those that confirm them. No failover makes a node confirm itself.
+fn endpoints(config: &Config, network: &Network) -> (Vec<Url>, Vec<Url>) {
+    let mut first = match &config.base.local_validator {
+        Some(url) => vec![url.clone()],
+        None => network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone()).collect(),
+    };
+    let mut second = config.base.second_validators();
+    if first.iter().any(|url| !second.contains(url)) {
+        first.retain(|url| !second.contains(url));
+    } else if second.len() > 1 {
+        first.truncate(1);
+        second.retain(|url| !first.contains(url));
+    }
+    (first, second)
+}
+
+fn client(urls: Vec<Url>, network: &Network) -> Option<Result<QueryClient, ClientError>> {
+    let (chain, chain_id) = (network.details.chain_details.clone(), network.chain_id.clone());
+    let config = nyxd_client::Config { chain, chain_id, ..nyxd_client::Config::new(urls.first()?.clone()) };
+    Some(QueryClient::connect_with_fallbacks(config, urls))
 }
 
 /// Finds out what a file of an earlier release means by `http://localhost:26657`: the node that runs here, or none. Then
@@ -173,6 +191,26 @@ mod tests {
 
     fn asked(config: &Config) -> String {
         connect(config, &network()).unwrap().config().rpc_url.to_string()
+    }
+
+    #[test]
+    fn a_list_of_second_nodes_is_stored_and_shares_no_node_with_the_first() {
+        let [a, b, c] =
+            ["a", "b?key=1&x=%2F", "c"].map(|path| Url::parse(&format!("http://127.0.0.1/{path}")).unwrap());
+        let mut network = network();
+        let endpoint = |url: &Url| ValidatorDetails { nyxd_url: url.clone(), websocket_url: None, api_url: None };
+        network.details.endpoints = vec![endpoint(&a), endpoint(&b)];
+        for (written, first, second) in [
+            ("''".to_owned(), vec![&a, &b], vec![]),
+            (format!("'{a}'"), vec![&b], vec![&a]),
+            (format!("['{c}', '{b}']"), vec![&a], vec![&c, &b]),
+            (format!("['{a}', '{b}', '{c}']"), vec![&a], vec![&b, &c]),
+        ] {
+            let config: Config = toml::from_str(&format!("[base]\nsecond_validator = {written}")).unwrap();
+            assert_eq!(toml::from_str::<Config>(&toml::to_string(&config).unwrap()).unwrap(), config);
+            let found = endpoints(&config, &network);
+            assert!(found.0.iter().eq(first) && found.1.iter().eq(second), "{written}: {found:?}");
+        }
     }
 
     #[tokio::test]

@@ -6,6 +6,7 @@
 mod blacklisting;
 mod evidence;
 mod redemption;
+mod verdicts;
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt::Display;
@@ -54,6 +55,9 @@ impl Proposals {
                 Ok(false) => {
                     if let Err(error) = self.memory.note_absence().await {
                         tracing::warn!(%error, "cannot record that this signer is not a voting member");
+                    }
+                    if let Err(error) = self.record_outcomes(&mut agenda).await {
+                        tracing::warn!(%error, "cannot follow earlier payouts; retrying");
                     }
                     continue;
                 }

@@ -141,6 +141,11 @@ impl Service {
                 let (stress, pause) = (handle.roles.stress.clone(), config.network_monitor.debug.exchange_rate);
                 handle.tasks.push(tasks::spawn(stress.run(contract, pause, handle.shutdown.clone())));
             }
+            if let Ok(mixnet) = mixnet_of(network, ledger.clone()) {
+                let every = VITALS_EVERY * config.ecash_signer.debug.quorum_polling_rate;
+                let gauges = handle.metrics.solvency.clone();
+                handle.tasks.push(tasks::spawn(gauges.watch(mixnet, every, handle.shutdown.clone())));
+            }
             if config.validator_rewarder.enabled {
                 let rewarder =
                     ValidatorRewarder::open(&config, network, handle.roles.context.clone(), &handle.metrics)?;

@@ -56,7 +56,9 @@ impl Spending {
     /// # Errors
     /// When nothing can be said about the ticket; the error tells whether it may have been recorded.
     pub(crate) async fn verify_ticket(&self, body: VerifyEcashTicketBody) -> ApiResult<Verdict> {
-        let VerifyEcashTicketBody { credential, gateway_cosmos_addr: asker, payee_statement } = body;
+        let VerifyEcashTicketBody { mut credential, gateway_cosmos_addr: asker, payee_statement } = body;
+        // Boxed: it is large and rarely waits.
+        credential.epoch_id = Box::pin(self.memory.verifying_epoch(credential.epoch_id, credential.spend_date)).await?;
         self.context.require_signer_of(credential.epoch_id)?;
         if asker.is_empty() || asker.len() > 128 {
             return Err(ApiError::refused(ErrorCode::Malformed, "gateway_cosmos_addr must be the provider's account")
@@ -98,7 +100,7 @@ impl Spending {
         let (admitted, verified) =
             self.batches.verify(admitted).await.map_err(|busy| ApiError::from(busy).with_consumed(Consumed::No))?;
         let is_new = verified.is_ok() && known.is_none();
-        let elsewhere = if is_new { self.memory.accepted_elsewhere(&presented).await? } else { Ok(None) };
+        let elsewhere = if is_new { Box::pin(self.memory.accepted_elsewhere(&presented)).await? } else { Ok(None) };
         // Held until the ticket is on record.
         let _inquiry = match elsewhere {
             Ok(inquiry) => inquiry,

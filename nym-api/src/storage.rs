@@ -14,6 +14,7 @@ mod memory;
 mod migration;
 mod obstacles;
 mod payees;
+mod payouts;
 mod quorum;
 mod redemptions;
 mod shards;
@@ -32,6 +33,7 @@ pub use memory::{GenerationMemory, Inheritance, Recollection};
 pub(crate) use migration::check_version;
 pub use obstacles::{Flaw, Obstacle};
 pub use payees::{Payee, Stated};
+pub(crate) use payouts::Terms;
 pub use quorum::{DoubleSpendRecord, ForfeitRecord, PAGE};
 pub use redemptions::{Batch, Promise};
 use sqlx::SqlitePool;
@@ -223,15 +225,14 @@ mod tests {
         assert!(storage.promises(Promise::Given, 0).await.unwrap().is_empty());
         assert_eq!(storage.promises(Promise::Kept, 0).await.unwrap(), [5]);
         let batch = Batch { proposal_id: 6, account: "n1paid".into(), serials: vec![serial] };
-        assert_eq!(storage.obstacle(&batch, 0).await.unwrap(), Some(Obstacle::Tickets(vec![(serial, Flaw::NoPayee)])));
+        let obstacle = |flaw| Some(Obstacle::Tickets(vec![(serial, flaw)]));
+        assert_eq!(storage.obstacle(&batch, 0).await.unwrap(), obstacle(Flaw::Claimed(5)));
+        assert!(storage.release(5).await.unwrap());
+        assert_eq!(storage.obstacle(&batch, 0).await.unwrap(), obstacle(Flaw::NoPayee));
         let key = ed25519_dalek::SigningKey::from_bytes(&[5; 32]);
         let statement = nym_api_requests::PayeeStatement::sign(&key, "nyx", "n1paid", 7);
         storage.state_payee(nym_api_requests::PayeeStatement { provider, ..statement }).await.unwrap();
-        assert_eq!(
-            storage.obstacle(&batch, 0).await.unwrap(),
-            Some(Obstacle::Tickets(vec![(serial, Flaw::Claimed(5))]))
-        );
-        assert!(storage.release(5).await.unwrap());
+        assert_eq!(storage.kept_from().await.unwrap(), Some(ticket.spend_date));
         assert_eq!(storage.obstacle(&batch, 0).await.unwrap(), None);
         storage.close().await;
     }

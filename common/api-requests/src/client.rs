@@ -84,6 +84,11 @@ impl ClientError {
         StatusCode::from_u16(self.server()?.status).ok()
     }
 
+    /// Whether the server does not have the route, as with an earlier release.
+    pub fn is_unknown_route(&self) -> bool {
+        self.server().is_some_and(|error| error.status == 404 && error.code.is_none())
+    }
+
     /// Whether the answer has not come in time.
     pub fn is_timeout(&self) -> bool {
         matches!(self, Self::Transport { is_timeout: true, .. })
@@ -370,7 +375,7 @@ impl NymApiClient {
         Ok(self.http.request(method, url))
     }
 
-    async fn json<T: DeserializeOwned>(&self, request: RequestBuilder) -> Result<T> {
+    pub(crate) async fn json<T: DeserializeOwned>(&self, request: RequestBuilder) -> Result<T> {
         let (url, bytes) = self.send(request, MAX_ANSWER).await?;
         decode(url, &bytes)
     }

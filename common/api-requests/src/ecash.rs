@@ -147,7 +147,7 @@ pub enum TicketRejection {
     InvalidTicket,
     /// More than one ticket in a payment.
     MultipleTickets,
-    /// The stated day is neither today nor, in the first hour, yesterday.
+    /// The stated day is in the future, or more than 14 days ago.
     InvalidSpentDate {
         /// The signer's day.
         #[serde(with = "encoding::date")]
@@ -197,7 +197,7 @@ pub struct BatchRedeemTicketsBody {
     pub included_serial_numbers: Vec<Vec<u8>>,
     /// The provider's proposal in the multisig.
     pub proposal_id: u64,
-    /// The account that made the proposal and is paid.
+    /// The account that made the proposal. It is paid unless the proposal names a payee.
     pub gateway_cosmos_addr: String,
     /// The word of a provider whose tickets are included, where signers may not have it yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -27,9 +27,11 @@ pub mod filter;
 pub mod issued;
 pub mod memory;
 pub mod payee;
+pub mod payouts;
 pub mod provider;
 pub mod quorum;
 pub mod scores;
+mod serials;
 pub mod signed;
 pub mod status;
 

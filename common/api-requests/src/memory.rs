@@ -1,11 +1,14 @@
 //! What signers tell one another, and nobody else, of used deposits and spent tickets, so that neither is forgotten when
 //! signers change or lose their disks (`docs/protocol/signer-memory.md`).
 
+mod tickets;
+
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use nym_ecash::{EcashDay, PayInfo, SerialNumber, TicketType};
 use reqwest::Method;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+pub use tickets::{TicketEntry, TicketsMemory, TicketsQuestion};
 
 use crate::client::{ClientError, NymApiClient};
 use crate::signed::SignedMessage;
@@ -236,7 +239,7 @@ pub struct TicketMemory {
 }
 
 /// Base58 takes quadratic time: only what can be `N` bytes is decoded.
-fn base58<const N: usize>(text: &str) -> Option<[u8; N]> {
+pub(crate) fn base58<const N: usize>(text: &str) -> Option<[u8; N]> {
     let mut bytes = [0; N];
     let decoded = if text.len() > 2 * N { None } else { bs58::decode(text).onto(&mut bytes).ok() };
     (decoded == Some(N)).then_some(bytes)

@@ -1,26 +1,29 @@
 //! What a provider of bandwidth asks of the quorum: the keys that its tickets may be signed with, the signers' word on each
 //! of them, and their votes for its payment (`docs/protocol/nym-api.md` §7.4, §7.5, §13.8).
 
+pub(crate) mod batches;
+pub(crate) mod payee;
+mod released;
+
 use std::time::Duration;
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use futures::future::join_all;
-use nym_contracts_common::quorum::is_alive;
 use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
 use nyxd_client::ecash::contract::types::Payment;
-use nyxd_client::{Ledger, QuorumContracts, SigningClient, chain_time, machine_time};
+use nyxd_client::{QuorumContracts, SigningClient};
 use parking_lot::Mutex;
 
+use self::batches::BatchStatus;
+use self::payee::Payee;
 use crate::client::http_client;
 use crate::ecash::{BatchRedeemTicketsBody, PresentedTicket, VerifyEcashTicketBody};
 use crate::filter::{FollowError, SpentTicketsFollower};
 use crate::quorum::Signer;
-use crate::{ClientError, KeyGeneration, KeyGenerationError, NymApiClient, PayeeStatement};
+use crate::{ClientError, KeyGeneration, KeyGenerationError, NymApiClient};
 
 /// Deadline of a question to a signer.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Seconds after which a provider says anew who is paid: signers that hear it for the first time take no word of a month ago.
-const STATEMENT_AGE: i64 = 7 * 86_400;
 
 /// Why the quorum does not do what a provider asks for.
 #[derive(Debug, thiserror::Error)]
@@ -48,16 +51,17 @@ pub struct ProviderClient {
     identity: SigningKey,
     quorum: QuorumContracts<SigningClient>,
     http: reqwest::Client,
-    payee: Mutex<Option<PayeeStatement>>,
+    payee: Mutex<Payee>,
 }
 
 impl ProviderClient {
-    /// `identity` is what payments to the provider name; the account that `quorum` sends from is paid.
+    /// `identity` is what payments to the provider name; the account that `quorum` sends from pays the fees, and is paid
+    /// unless [`Self::refresh_payee`] finds another payee.
     ///
     /// # Errors
     /// [`ClientError::Build`].
     pub fn new(identity: SigningKey, quorum: QuorumContracts<SigningClient>) -> Result<Self, ClientError> {
-        Ok(Self { identity, quorum, http: http_client(PATIENCE)?, payee: Mutex::default() })
+        Ok(Self { identity, quorum, http: http_client(PATIENCE)?, payee: Mutex::new(Payee::Own(None)) })
     }
 
     /// The key that payments to the provider name.
@@ -65,7 +69,7 @@ impl ProviderClient {
         self.identity.verifying_key().to_bytes()
     }
 
-    /// The contracts, in the name of the account that is paid.
+    /// The contracts, in the name of the account that pays the fees.
     pub fn quorum(&self) -> &QuorumContracts<SigningClient> {
         &self.quorum
     }
@@ -90,10 +94,11 @@ impl ProviderClient {
         let body = VerifyEcashTicketBody {
             credential,
             gateway_cosmos_addr: self.account(),
-            payee_statement: Some(self.payee().await?),
+            payee_statement: self.statement().await?,
         };
         let presented = self.api(signer).present_ecash_ticket(&body).await?;
         if let Some(payable) = presented.payable
+            && body.payee_statement.is_some()
             && payable != crate::Payable::Yes
         {
             tracing::warn!(signer = signer.owner, %payable, "a ticket cannot be redeemed");
@@ -101,26 +106,21 @@ impl ProviderClient {
         Ok(presented)
     }
 
-    /// Asks the contract for the payment of tickets, unless that was done and can still have an effect.
+    /// Asks the contract for the payment of tickets, unless that was done and can still have an effect. It names no payee:
+    /// see [`Self::propose_batch`].
     ///
     /// # Errors
     /// When the chain refuses, for instance because it has not decided on another request of this account yet.
     pub async fn request_payout(&self, serials: Vec<Vec<u8>>) -> Result<Payout, nyxd_client::ClientError> {
-        let QuorumContracts { ecash, multisig, .. } = &self.quorum;
         let tickets = u16::try_from(serials.len()).unwrap_or(u16::MAX);
         let mut request = BatchRedeemTicketsBody::new(serials, 0, self.account());
         let commitment = request.commitment();
-        let known = ecash.payout(ecash.ledger().address(), &commitment).await?;
-        if let Some(paid) = known.as_ref().and_then(|known| known.paid.clone()) {
-            return Ok(Payout::Paid(paid));
-        }
-        let can_still_pay = match &known {
-            Some(known) => is_alive(multisig.proposal(known.proposal_id).await?.status),
-            None => false,
-        };
-        request.proposal_id = match known {
-            Some(known) if can_still_pay => known.proposal_id,
-            _ => ecash.request_payout(&commitment, tickets).await?.0,
+        request.proposal_id = match self.status_of(&commitment).await? {
+            BatchStatus::Paid(paid) => return Ok(Payout::Paid(paid)),
+            BatchStatus::Open(id) | BatchStatus::Passed(id) => id,
+            BatchStatus::NotRequested | BatchStatus::Rejected(_) => {
+                self.quorum.ecash.request_payout(&commitment, tickets).await?.0
+            }
         };
         Ok(Payout::Asked(request))
     }
@@ -135,7 +135,7 @@ impl ProviderClient {
         mut request: BatchRedeemTicketsBody,
         signers: &[Signer],
     ) -> Result<Vec<Result<(), ClientError>>, nyxd_client::ClientError> {
-        request.payee_statement = Some(self.payee().await?);
+        request.payee_statement = self.statement().await?;
         let request = &request;
         let ask = |signer| {
             let api = self.api(signer);
@@ -150,19 +150,6 @@ impl ProviderClient {
 
     fn api(&self, signer: &Signer) -> NymApiClient {
         NymApiClient::over(self.http.clone(), signer.api.clone())
-    }
-
-    /// The signed word that this account is paid.
-    async fn payee(&self) -> Result<PayeeStatement, nyxd_client::ClientError> {
-        let (chain, now) = (self.quorum.ecash.ledger(), machine_time());
-        let known = self.payee.lock().clone();
-        if let Some(known) = known.filter(|known| known.issued_at > now - STATEMENT_AGE) {
-            return Ok(known);
-        }
-        let chain_id = Ledger::chain_id(chain).await?;
-        let issued_at = chain_time(chain).await?;
-        let payee = PayeeStatement::sign(&self.identity, &chain_id, self.account(), issued_at);
-        Ok(self.payee.lock().insert(payee).clone())
     }
 }
 

@@ -1,6 +1,8 @@
 //! A key generation of the quorum, read from the chain and checked once, for everybody who deals with its signers
 //! (`docs/protocol/quorum-contracts.md` §4.6, `docs/protocol/crypto.md` §2.1).
 
+mod stored;
+
 use std::sync::Arc;
 
 use futures::TryStreamExt;

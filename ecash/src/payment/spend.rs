@@ -34,6 +34,15 @@ pub struct Spend<'a> {
 }
 
 impl Wallet {
+    /// The serial number that a payment with the ticket at `index` shows. Keep it secret until then: it identifies the payment.
+    ///
+    /// # Errors
+    /// [`EcashError::UnusableIndex`] for a ticket that cannot be spent.
+    pub fn serial_number(&self, index: u64) -> Result<super::types::SerialNumber> {
+        let mu = (self.signatures.v + Scalar::from(index) + Scalar::ONE).invert();
+        Ok(generators().delta.mul(&mu.ok_or(EcashError::UnusableIndex(index))?).to_affine().to_bytes())
+    }
+
     /// Spends the next tickets and counts them as spent. The coin-index proof is always included.
     ///
     /// Persist the raised count before the payment leaves: a ticket spent twice reveals the payer.

@@ -1,14 +1,14 @@
 //! Proposals of the ecash contract: where they are found, and what they are about.
 
 use cosmwasm_std::{CosmosMsg, Empty, Timestamp, WasmMsg};
-use cw_utils::Expiration;
+use cw_utils::{Expiration, ThresholdResponse};
 use cw3::Status;
-use futures::StreamExt;
+use futures::{StreamExt, TryStreamExt};
 use nyxd_client::ClientError;
 use nyxd_client::ecash::contract::constants::{
     BLACKLIST_PROPOSAL_TITLE, FORFEIT_PROPOSAL_TITLE, PAYOUT_PROPOSAL_TITLE, REDEMPTION_PROPOSAL_TITLE,
 };
-use nyxd_client::ecash::contract::msg::ExecuteMsg;
+use nyxd_client::ecash::contract::msg::{AnyExecuteMsg, ExecuteMsg, PayeeMsg};
 use nyxd_client::ecash::contract::types::ProposalKind;
 use nyxd_client::multisig::Proposal as MultisigProposal;
 
@@ -44,7 +44,7 @@ pub enum Matter {
         commitment: String,
         /// Number of tickets.
         tickets: u16,
-        /// Who is paid.
+        /// The account that asked. It is paid unless the proposal names a payee.
         provider: String,
     },
 }
@@ -79,11 +79,45 @@ impl QuorumChain {
     /// # Errors
     /// [`ClientError`], as below.
     pub async fn proposal(&self, id: u64) -> Result<Option<Proposal>, ClientError> {
-        match self.contracts.multisig.proposal(id).await {
-            Ok(proposal) => self.read(proposal).await,
-            Err(ClientError::Chain(_)) => Ok(None),
-            Err(error) => Err(error),
+        Ok(self.proposal_and_payee(id).await?.map(|(proposal, _)| proposal))
+    }
+
+    /// The same, with the payee if the proposal names one.
+    pub(crate) async fn proposal_and_payee(&self, id: u64) -> Result<Option<(Proposal, Option<String>)>, ClientError> {
+        let proposal = match self.contracts.multisig.proposal(id).await {
+            Err(ClientError::Chain(_)) => return Ok(None),
+            other => other?,
+        };
+        let payee = match self.only_message(&proposal.msgs) {
+            Some(AnyExecuteMsg::Payee(PayeeMsg::PayForTicketsTo { payee, .. })) => Some(payee),
+            _ => None,
+        };
+        Ok(self.read(proposal).await?.map(|proposal| (proposal, payee)))
+    }
+
+    /// The total weight of the members who can vote on a proposal.
+    pub(crate) async fn voting_weight(&self, id: u64) -> Result<usize, ClientError> {
+        let (ThresholdResponse::AbsoluteCount { total_weight, .. }
+        | ThresholdResponse::AbsolutePercentage { total_weight, .. }
+        | ThresholdResponse::ThresholdQuorum { total_weight, .. }) =
+            self.contracts.multisig.proposal(id).await?.threshold;
+        Ok(usize::try_from(total_weight).unwrap_or(usize::MAX))
+    }
+
+    /// The highest proposal id; 0 before the first.
+    pub(crate) async fn latest_proposal(&self) -> Result<u64, ClientError> {
+        Ok(self.contracts.multisig.latest_proposals().try_next().await?.map_or(0, |proposal| proposal.id))
+    }
+
+    /// Whether a payout proposal up to the id `last`, other than `except`, is undecided.
+    pub(crate) async fn has_open_payout(&self, last: u64, except: Option<u64>) -> Result<bool, ClientError> {
+        let mut listed = self.contracts.ecash.open_proposals(&[ProposalKind::Payout]);
+        while let Some(proposal) = listed.try_next().await?.filter(|proposal| proposal.proposal_id <= last) {
+            if !proposal.passed && Some(proposal.proposal_id) != except {
+                return Ok(true);
+            }
         }
+        Ok(false)
     }
 
     /// Undecided or unexecuted blacklistings and forfeits, by their numbers. Payments are left out: everybody can ask for some, and signers
@@ -181,7 +215,13 @@ impl QuorumChain {
         if proposal.proposer.as_str() != self.contracts.ecash.address().as_ref() {
             return Ok(None);
         }
-        let Some(message) = self.only_message(&proposal.msgs) else { return Ok(None) };
+        let message = match self.only_message(&proposal.msgs) {
+            Some(AnyExecuteMsg::Base(message)) => message,
+            Some(AnyExecuteMsg::Payee(PayeeMsg::PayForTicketsTo { n, gw, commitment_bs58, .. })) => {
+                ExecuteMsg::PayForTickets { n, gw, commitment_bs58 }
+            }
+            _ => return Ok(None),
+        };
         Ok(match (proposal.title.as_str(), message) {
             (BLACKLIST_PROPOSAL_TITLE, ExecuteMsg::AddToBlacklist { public_key }) => {
                 let stored = self.contracts.ecash.blacklist_proposal(proposal.id).await?;
@@ -213,7 +253,7 @@ impl QuorumChain {
         })
     }
 
-    fn only_message(&self, messages: &[CosmosMsg<Empty>]) -> Option<ExecuteMsg> {
+    fn only_message(&self, messages: &[CosmosMsg<Empty>]) -> Option<AnyExecuteMsg> {
         match messages {
             [CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, funds })]
                 if funds.is_empty() && contract_addr == self.contracts.ecash.address().as_ref() =>

@@ -45,7 +45,7 @@ impl Epoch {
 
 pub(super) async fn published(env_file: Option<PathBuf>) -> anyhow::Result<Published> {
     let network = super::network(env_file, &Config::default())?;
-    let chain = QueryClient::connect(nyxd_client::Config::from_network(&network)?)?;
+    let chain = QueryClient::from_network(&network)?;
     Ok(Published::find(&network, chain).await?)
 }
 

@@ -56,11 +56,9 @@ fn of_chain(error: &ClientError) -> Exit {
         ClientError::Address { .. } => Exit::Input,
         ClientError::Chain(failure) if failure.stage == Stage::Delivery => Exit::Failed,
         ClientError::Chain(_) | ClientError::NoAccount { .. } => Exit::Refused,
-        // A node that only says that the sequence was taken still holds what was signed.
-        ClientError::NotIncluded { .. }
-        | ClientError::Uncertain { .. }
-        | ClientError::SequenceContended { .. }
-        | ClientError::MissingEvent { .. } => Exit::Unknown,
+        ClientError::NotIncluded { .. } | ClientError::Uncertain { .. } | ClientError::MissingEvent { .. } => {
+            Exit::Unknown
+        }
         _ => Exit::Node,
     }
 }

@@ -13,9 +13,9 @@ pub(super) struct Settings {
     /// CometBFT RPC URL of your own chain node [default: the network's node, trusted without verification]
     #[arg(long, env = "NYMAPI_NYXD_VALIDATOR_ARG", value_name = "URL", value_parser = http_url)]
     nyxd_validator: Option<Url>,
-    /// CometBFT RPC URL of another operator's node, used to cross-check responses
-    #[arg(long, env = "NYMAPI_SECOND_VALIDATOR_ARG", value_name = "URL", value_parser = http_url)]
-    second_validator: Option<Url>,
+    /// CometBFT RPC URL of another operator's node, used to cross-check responses; repeat it or use commas to add fallbacks
+    #[arg(long, env = "NYMAPI_SECOND_VALIDATOR_ARG", value_name = "URL", value_parser = http_url, value_delimiter = ',')]
+    second_validator: Vec<Url>,
     /// BIP-39 mnemonic. Prefer the environment variable or config.toml: other users can see arguments
     #[arg(long, env = super::MNEMONIC, hide_env_values = true, value_name = "MNEMONIC")]
     mnemonic: Option<Secret>,
@@ -52,7 +52,9 @@ impl Settings {
         if let Some(url) = self.nyxd_validator {
             (base.local_validator, base.local_validator_is_presumed) = (Some(url), false);
         }
-        base.second_validator = self.second_validator.or(base.second_validator.take());
+        if !self.second_validator.is_empty() {
+            base.set_second_validators(&self.second_validator);
+        }
         base.metrics_address = self.metrics_address.or(base.metrics_address);
         if let Some(address) = self.bind_address {
             base.bind_address = address;

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use nym_api_requests::encoding::duration;
+use nym_api_requests::payouts::RETENTION_DAYS;
 use nym_keyfiles::empty_is_none;
 use serde::{Deserialize, Serialize};
 use url::Url;
@@ -56,7 +57,7 @@ pub struct EcashDebug {
     pub stale_data_cleaner_interval: Duration,
     /// Days that issued ticketbooks are kept after their expiration.
     pub issued_ticketbooks_retention_period_days: u32,
-    /// Days that verified tickets are kept after they were spent.
+    /// Days that verified tickets are kept after they were spent; at least 21, whatever is set.
     pub verified_tickets_retention_period_days: u32,
     /// Days that evidence against double spenders is kept after it was found, once the quorum has decided. The chain keeps
     /// what was voted on for ever; the copy here is for whoever disputes a decision.
@@ -95,7 +96,7 @@ impl Default for EcashDebug {
             dkg_format_1: false,
             stale_data_cleaner_interval: Duration::from_secs(2 * 3600),
             issued_ticketbooks_retention_period_days: 2,
-            verified_tickets_retention_period_days: 8,
+            verified_tickets_retention_period_days: RETENTION_DAYS,
             evidence_retention_period_days: 30,
             maximum_size_of_data_request: 100,
             quorum_polling_rate: Duration::from_secs(10),

@@ -334,6 +334,7 @@ pub async fn show(
                 };
                 if last.as_ref().map(&timeless) != Some(timeless(&status)) {
                     let text = if as_json { serde_json::to_string(&status)? + "\n" } else { format!("{status}\n") };
+                    let text = if as_json { nym_input::escape_json(&text) } else { nym_input::escape_lines(&text) };
                     let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
                     written.map_err(failed("write to", "the output".as_ref()))?;
                 }

@@ -19,6 +19,7 @@ use nym_api_requests::issued::{
     IssuedTicketbooksDataResponseBody, IssuedTicketbooksForCountResponse, IssuedTicketbooksForResponseBody,
     IssuedTicketbooksOnCountResponse, IssuedTicketbooksRequestBody, SignerStatusBody,
 };
+use nym_api_requests::payouts::Approval;
 use nym_api_requests::{Consumed, ErrorCode, PayeeStatement, SignedMessage};
 use nym_ecash::EcashDay;
 use serde::Deserialize;
@@ -46,6 +47,17 @@ pub(super) struct SigningQuery {
     /// Whether the client keeps its request and can come again with the same one, so that it may be signed while new keys
     /// are made. Without it nothing is signed then, as clients of earlier releases expect.
     keeps_request: Option<bool>,
+    /// Response format.
+    output: Option<Output>,
+}
+
+/// Options of a request for a vote.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct VoteQuery {
+    /// The provider's signature on the proposal, base58. Required if the proposal names a payee.
+    #[param(value_type = Option<String>)]
+    approval: Option<Approval>,
     /// Response format.
     output: Option<Output>,
 }
@@ -232,15 +244,15 @@ pub(super) async fn payee_statement(
 }
 
 /// Promises a vote for the payment of verified tickets.
-#[utoipa::path(post, path = "/batch-redeem-ecash-tickets", tag = "ecash", params(OutputQuery),
+#[utoipa::path(post, path = "/batch-redeem-ecash-tickets", tag = "ecash", params(VoteQuery),
     request_body = BatchRedeemTicketsBody,
     responses((status = 200, body = BatchRedeemTicketsResponse), Refusal, BodyRefusal))]
 pub(super) async fn batch_redeem_ecash_tickets(
     State(roles): State<Arc<Roles>>,
-    Query(query): Query<OutputQuery>,
+    Query(query): Query<VoteQuery>,
     Decoded(body): Decoded<BatchRedeemTicketsBody>,
 ) -> ApiResult<Response> {
-    to_the_end(async move { roles.proposals.redeem(body).await }).await?;
+    to_the_end(async move { roles.proposals.redeem(body, query.approval).await }).await?;
     Ok(query.output.unwrap_or_default().write(&BatchRedeemTicketsResponse { proposal_accepted: true }))
 }
 
@@ -385,7 +397,7 @@ fn mark(response: &mut Response, consumed: Consumed) {
 }
 
 /// Has work done even if the client hangs up. No `async fn`: its future, and so every request's, would keep room for the work.
-fn to_the_end<T: Send + 'static>(
+pub(super) fn to_the_end<T: Send + 'static>(
     work: impl Future<Output = ApiResult<T>> + Send + 'static,
 ) -> impl Future<Output = ApiResult<T>> {
     tasks::run(Box::pin(work)).unwrap_or_else(|error| {

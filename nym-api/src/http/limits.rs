@@ -73,7 +73,7 @@ impl Limits {
 
     /// Whoever asks for one thing keeps nobody from another.
     fn places(&self, route: &str) -> &Places {
-        if route.ends_with("-ecash-ticket") || route.ends_with("-ecash-tickets") {
+        if route.ends_with("-ecash-ticket") || route.ends_with("-ecash-tickets") || route.contains("/payouts/") {
             &self.tickets
         } else if route.ends_with("/blind-sign") {
             &self.signing

@@ -6,7 +6,9 @@ use axum::extract::{Query, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use nym_api_requests::SignedMessage;
-use nym_api_requests::memory::{DepositsQuestion, MemoryStatus, TicketMemory, TicketQuestion};
+use nym_api_requests::memory::{
+    DepositsQuestion, MemoryStatus, TicketMemory, TicketQuestion, TicketsMemory, TicketsQuestion,
+};
 
 use super::decoded::Decoded;
 use super::ecash::OutputQuery;
@@ -43,4 +45,16 @@ pub(super) async fn ticket(
     Decoded(question): Decoded<SignedMessage<TicketQuestion>>,
 ) -> ApiResult<Response> {
     Ok(query.output.unwrap_or_default().write(&roles.memory.ticket_memory(question).await?))
+}
+
+/// The payments and promised votes on record for several tickets. For signers only.
+#[utoipa::path(post, path = "/memory/tickets", tag = "among signers", params(OutputQuery),
+    request_body = SignedMessage<TicketsQuestion>,
+    responses((status = 200, body = SignedMessage<TicketsMemory>), Refusal, BodyRefusal))]
+pub(super) async fn tickets(
+    State(roles): State<Arc<Roles>>,
+    Query(query): Query<OutputQuery>,
+    Decoded(question): Decoded<SignedMessage<TicketsQuestion>>,
+) -> ApiResult<Response> {
+    Ok(query.output.unwrap_or_default().write(&roles.memory.tickets_memory(question).await?))
 }

@@ -90,7 +90,7 @@ fn archive_of(key_file: &Path, epoch_id: u64) -> PathBuf {
 
 fn read(path: &Path) -> Result<(u64, SecretKeyAuth), KeyError> {
     let damaged = |reason: String| KeyError::Damaged { path: path.to_owned(), reason };
-    let text = Zeroizing::new(std::fs::read(path).map_err(failed("read", path))?);
+    let text = nym_input::Kind::Key.read_bytes(path).map_err(failed("read", path))?;
     let bytes = pem::decode(LABEL, &text).map_err(damaged)?;
     let (epoch, key) = bytes.split_first_chunk::<8>().ok_or_else(|| damaged("the file is truncated".into()))?;
     let key = SecretKeyAuth::from_bytes(key).map_err(|error| damaged(error.to_string()))?;

@@ -1,25 +1,21 @@
 //! What this signer asks others before it takes a ticket that they may know and it does not
 //! (`docs/protocol/signer-memory.md` §6).
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ed25519_dalek::VerifyingKey;
-use futures::StreamExt;
-use futures::stream::FuturesUnordered;
 use nym_api_requests::ecash::TicketRejection;
-use nym_api_requests::memory::{TicketMemory, TicketQuestion, payment_digest};
-use nym_api_requests::{Consumed, SignedMessage};
-use nym_ecash::{CredentialSpendingData, SerialNumber};
+use nym_api_requests::memory::{TicketEntry, payment_digest};
+use nym_api_requests::{Consumed, KeyGeneration};
+use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use url::Url;
 
-use super::inheritance::{Witnesses, always_meets};
-use super::{Memory, incomplete};
+use super::inheritance::always_meets;
+use super::peers::{Answer, Conflict, Peers};
+use super::{Memory, incomplete, keys_changing};
 use crate::error::{ApiError, ApiResult};
-use crate::keys::Generation;
 use crate::workers::Busy;
 
 /// Tickets that others are asked about at the same time.
@@ -104,42 +100,6 @@ impl Drop for Inquiry {
     }
 }
 
-/// What the signers of a generation have said of a payment so far.
-struct Hearing {
-    generation: Arc<Generation>,
-    witnesses: Witnesses,
-    accepting: usize,
-    spent_otherwise: usize,
-    claimed: usize,
-}
-
-impl Hearing {
-    fn hear(&mut self, identity: &[u8; 32], memory: &TicketMemory, own: &str) {
-        if !self.generation.public.signers.iter().any(|signer| signer.identity.as_ref() == Some(identity)) {
-            return;
-        }
-        match memory {
-            TicketMemory { payment: Some(payment), .. } if payment != own => self.spent_otherwise += 1,
-            // Who votes for its payment here as well would have the provider paid twice.
-            TicketMemory { is_claimed: true, .. } => self.claimed += 1,
-            _ => self.accepting += 1,
-        }
-    }
-
-    fn is_accepted(&self) -> bool {
-        self.accepting >= self.witnesses.needed
-    }
-
-    /// Why it cannot be accepted any more, whatever the others say.
-    fn rejection(&self) -> Option<TicketRejection> {
-        if self.spent_otherwise + self.claimed + self.witnesses.needed <= self.witnesses.signers {
-            return None;
-        }
-        let is_replay = self.claimed > self.spent_otherwise;
-        Some(if is_replay { TicketRejection::ReplayedTicket } else { TicketRejection::DoubleSpend })
-    }
-}
-
 impl Memory {
     /// Whether enough of those who may know better accept a payment that is new here, or why not. Nobody is asked where this
     /// signer's own record is enough; else what is returned has to be held until the ticket is on record.
@@ -150,92 +110,90 @@ impl Memory {
         let Some(serial) = credential.payment.serial_numbers().first().copied() else { return Ok(Ok(None)) };
         // Whether the database is an old copy is known once others were heard, some seconds after a start. Until then it counts:
         // a quorum that starts together goes on serving. Votes wait.
-        let now = self.context.now().await;
-        let mut hearings = self.hearings(credential.epoch_id, self.state.is_lost(now));
-        if hearings.is_empty() {
+        let complete_from = self.complete_from().await?;
+        // The earliest date of another payment with this ticket.
+        let earliest = credential.spend_date.first_spending_day().unwrap_or(credential.spend_date);
+        let peers = self.peers_to_ask(credential, complete_from <= earliest).await?;
+        if peers.is_empty() {
             return Ok(Ok(None));
         }
         let payment = payment_digest(&credential.pay_info);
         let mut inquiry = self.state.inquiries.begin(serial, payment)?;
-        let question = TicketQuestion {
-            identity: self.context.identity_text(),
-            serial_number: bs58::encode(serial).into_string(),
-            time: now,
+        let payment = bs58::encode(payment).into_string();
+        let is_other = |answer: &Answer| answer.tickets[0].payment.as_ref().is_some_and(|known| *known != payment);
+        let conflict = |answer: &Answer| match &answer.tickets[0] {
+            // A claimed ticket is not recorded: its payer could have given the same payment info a later date.
+            ticket if is_other(answer) || ticket.proposal.is_some() => Conflict::Found,
+            ticket if ticket.payment.is_some() || answer.complete_from <= earliest => Conflict::Denied,
+            _ => Conflict::Unsure,
         };
-        let question = &SignedMessage::sign(question, &self.context.identity);
-        let own = bs58::encode(payment).into_string();
-        // Who has signed with several keys is asked once. Identities are not proven on the chain: whoever registers another's is
-        // asked as well, and does not take its place.
-        let mut places = BTreeSet::new();
-        for signer in hearings.iter().flat_map(|hearing| &hearing.generation.public.signers) {
-            if let Some(identity) = signer.identity.filter(|_| !self.context.is_this(signer)) {
-                places.insert((identity, signer.api.clone()));
-            }
-        }
-        let (mut asked, mut heard) = (FuturesUnordered::new(), BTreeSet::new());
-        for (identity, address) in &places {
-            asked.push(async move { (identity, self.payment_at(identity, address, question).await) });
-        }
-        loop {
-            if let Some(rejection) = hearings.iter().find_map(Hearing::rejection) {
-                return Ok(Err(rejection));
-            }
-            if hearings.iter().all(Hearing::is_accepted) {
-                return Ok(Ok(Some(inquiry)));
-            }
-            match asked.next().await {
-                Some((identity, Ok(memory))) => {
-                    if heard.insert(identity) {
-                        hearings.iter_mut().for_each(|hearing| hearing.hear(identity, &memory, &own));
-                    }
+        let judge = |answers: &[Answer], is_final: bool| {
+            for peers in &peers {
+                let found = peers.answers(answers).filter(|answer| conflict(answer) == Conflict::Found).count();
+                if found + peers.needed > peers.generation.signers.len() {
+                    let is_replay = 2 * peers.answers(answers).filter(|answer| is_other(answer)).count() < found;
+                    return Some(Err(if is_replay {
+                        TicketRejection::ReplayedTicket
+                    } else {
+                        TicketRejection::DoubleSpend
+                    }));
                 }
-                Some((_, Err(reason))) => {
-                    tracing::debug!(reason, "cannot check with a signer whether a ticket was spent");
-                }
-                None => break,
             }
+            peers.iter().all(|peers| peers.rule_out(answers, is_final, conflict)).then_some(Ok(()))
+        };
+        let own = Answer { identity: None, complete_from, tickets: vec![TicketEntry::default()] };
+        let answers = self.ask_peers(&peers, vec![serial], own, &|answers| judge(answers, false).is_some()).await;
+        let verdict = judge(&answers, true);
+        inquiry.is_undecided = verdict.is_none();
+        Ok(verdict.ok_or_else(undecided)?.map(|()| Some(inquiry)))
+    }
+
+    /// The epoch to verify a payment under. If its own has expired since the spend date, that is the latest accepted one with
+    /// the same master key, which the payer could have named as well.
+    pub(crate) async fn verifying_epoch(&self, epoch_id: u64, spent: EcashDay) -> ApiResult<u64> {
+        let generations = &self.context.generations;
+        if generations.in_service().is_some_and(|in_service| in_service.epoch_id() < epoch_id) {
+            self.keys.learn_signers().await;
         }
-        inquiry.is_undecided = true;
-        Err(undecided())
+        if !generations.has_ended(epoch_id) {
+            return Ok(epoch_id);
+        }
+        let expired = self.expired_since(spent).await?;
+        let Some(stated) = expired.iter().find(|generation| generation.epoch_id == epoch_id) else {
+            return Ok(epoch_id);
+        };
+        let same_key =
+            generations.all().into_iter().rfind(|other| other.public.master().key() == stated.master().key());
+        Ok(same_key.map_or(epoch_id, |generation| generation.epoch_id()))
+    }
+
+    /// Generations that were accepted throughout a day and no longer are.
+    async fn expired_since(&self, day: EcashDay) -> ApiResult<Vec<KeyGeneration>> {
+        let end = i64::from(day.timestamp()) + 86_399;
+        if end >= self.context.now().await {
+            return Ok(Vec::new());
+        }
+        let retired = self.retired().await.map_err(|error| error.with_consumed(Consumed::No))?;
+        let usable =
+            retired.iter().map(|retired| &retired.generation).filter(|generation| generation.is_usable_at(end));
+        Ok(usable.filter(|generation| self.context.generations.has_ended(generation.epoch_id)).cloned().collect())
     }
 
     /// Whom to ask about a ticket: the signers of all keys under which it verifies. Its payer says which ones it is of, and a
     /// resharing keeps the common key. Left out are generations of which this signer's own record is enough.
-    fn hearings(&self, epoch_id: u64, has_forgotten: bool) -> Vec<Hearing> {
-        let Some(stated) = self.context.generations.generation(epoch_id) else { return Vec::new() };
-        let is_remembered = |generation: &Generation| {
-            let is_stated = generation.epoch_id() == epoch_id;
-            generation.own.is_some() && (is_stated || always_meets(&stated.public, &generation.public))
+    async fn peers_to_ask(&self, credential: &CredentialSpendingData, has_records: bool) -> ApiResult<Vec<Peers>> {
+        let stated = self.context.generations.generation(credential.epoch_id).ok_or_else(keys_changing)?;
+        let (stated, accepted) = (&stated.public, self.context.generations.all());
+        // Keys outlive their ticketbooks by a day, so tickets of today and yesterday need no query to the chain.
+        let is_late = self.context.now().await - i64::from(credential.spend_date.timestamp()) >= 2 * 86_400;
+        let expired = if is_late { self.expired_since(credential.spend_date).await? } else { Vec::new() };
+        let generations = accepted.iter().map(|generation| &generation.public).chain(&expired);
+        let same_key = generations.filter(|generation| generation.master().key() == stated.master().key());
+        let is_remembered = |peers: &Peers| {
+            let meets = peers.generation.epoch_id == stated.epoch_id || always_meets(stated, &peers.generation);
+            has_records && peers.is_member && meets
         };
-        let mut all = self.context.generations.all();
-        all.retain(|generation| {
-            generation.public.master().key() == stated.public.master().key()
-                && (has_forgotten || !is_remembered(generation))
-        });
-        all.into_iter()
-            .map(|generation| Hearing {
-                witnesses: self.witnesses(&generation.public),
-                // This signer has the ticket not on record, either.
-                accepting: usize::from(generation.own.is_some() && !has_forgotten),
-                generation,
-                spent_otherwise: 0,
-                claimed: 0,
-            })
-            .collect()
-    }
-
-    async fn payment_at(
-        &self,
-        identity: &[u8; 32],
-        address: &Url,
-        question: &SignedMessage<TicketQuestion>,
-    ) -> Result<TicketMemory, String> {
-        let identity = VerifyingKey::from_bytes(identity).map_err(|_| "it registered no ed25519 identity")?;
-        let answer = self.context.peer(address).ticket_memory(question).await.map_err(|error| error.to_string())?;
-        if answer.body.question != question.signature || !answer.is_signed_by(&identity) {
-            return Err(format!("the response of {address} does not match the request or its identity key"));
-        }
-        Ok(answer.body)
+        Ok(same_key.map(|generation| self.peers(generation)).filter(|peers| !is_remembered(peers)).collect())
     }
 }
 

@@ -2,9 +2,13 @@
 //! was spent. Only signers are answered.
 
 use ed25519_dalek::VerifyingKey;
-use nym_api_requests::memory::{DepositPage, DepositsQuestion, TicketMemory, TicketQuestion, payment_digest};
+use nym_api_requests::memory::{
+    DepositPage, DepositsQuestion, TicketEntry, TicketMemory, TicketQuestion, TicketsMemory, TicketsQuestion,
+    payment_digest,
+};
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{ErrorCode, SignedMessage};
+use nym_ecash::SerialNumber;
 use serde::Serialize;
 
 use super::{Memory, PAGE, incomplete, keys_changing};
@@ -47,7 +51,7 @@ impl Memory {
         Ok(self.workers.run(move || page.sign(&key)).await?)
     }
 
-    /// Which payment of a ticket is on record here.
+    /// Which payment of a ticket is on record here. Signers of earlier releases ask this.
     pub(crate) async fn ticket_memory(
         &self,
         question: SignedMessage<TicketQuestion>,
@@ -58,18 +62,39 @@ impl Memory {
             .body
             .serial()
             .ok_or_else(|| ApiError::refused(ErrorCode::Malformed, "serialNumber must be the base58 of 48 bytes"))?;
-        self.confirm(&*self.context.in_service()?).await?;
-        // In this order: what others are asked about goes on record before it is forgotten here.
-        let asked_about = self.state.inquiries.payment(&serial);
-        let spending = self.storage.spending(&serial).await?;
-        let payment = spending.map(|spending| payment_digest(&spending.data.pay_info)).or(asked_about);
+        let TicketEntry { payment, proposal, .. } = self.entries(&[serial]).await?.pop().unwrap_or_default();
         if payment.is_none() && self.state.is_lost(self.context.now().await) {
             return Err(incomplete("this signer has lost records: use the other signers".into()));
         }
-        let payment = payment.map(|payment| bs58::encode(payment).into_string());
-        let is_claimed = self.storage.is_claimed(&serial).await?;
-        let memory = TicketMemory { question: question.signature, payment, is_claimed };
+        let memory = TicketMemory { question: question.signature, payment, is_claimed: proposal.is_some() };
         Ok(SignedMessage::sign(memory, &self.context.identity))
+    }
+
+    /// The payments and promised votes on record for several tickets.
+    pub(crate) async fn tickets_memory(
+        &self,
+        question: SignedMessage<TicketsQuestion>,
+    ) -> ApiResult<SignedMessage<TicketsMemory>> {
+        let TicketsQuestion { identity, serial_numbers, time, .. } = &question.body;
+        let asker = self.require_signers_question(&question, identity, *time).await?;
+        let _question = self.state.question_of(asker, if serial_numbers.len() > 1 { PAGE } else { 1 })?;
+        let tickets = self.entries(serial_numbers).await?;
+        let memory = TicketsMemory::new(question.signature, self.complete_from().await?, tickets);
+        Ok(SignedMessage::sign(memory, &self.context.identity))
+    }
+
+    async fn entries(&self, serials: &[SerialNumber]) -> ApiResult<Vec<TicketEntry>> {
+        self.confirm(&*self.context.in_service()?).await?;
+        // In this order: what others are asked about goes on record before it is forgotten here.
+        let asked_about: Vec<_> = serials.iter().map(|serial| self.state.inquiries.payment(serial)).collect();
+        let records = self.storage.recorded(serials).await?;
+        let entries = serials.iter().zip(asked_about).map(|(serial, asked_about)| {
+            let ticket = records.get(serial);
+            let payment = ticket.map(|ticket| payment_digest(&ticket.pay_info)).or(asked_about);
+            let payment = payment.map(|payment| bs58::encode(payment).into_string());
+            TicketEntry::new(payment, ticket.and_then(|ticket| ticket.proposal))
+        });
+        Ok(entries.collect())
     }
 
     /// Refuses questions that are not a signer's own, of now; returns its identity key.

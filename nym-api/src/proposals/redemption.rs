@@ -7,16 +7,15 @@ use std::collections::{BTreeSet, HashSet};
 
 use nym_api_requests::ErrorCode;
 use nym_api_requests::ecash::BatchRedeemTicketsBody;
+use nym_api_requests::payouts::{Approval, MAX_BATCH};
 
 use super::{Agenda, Patience, Proposals};
 use crate::chain::{Matter, Proposal};
 use crate::error::{ApiError, ApiResult};
-use crate::storage::{Batch, Obstacle, PAGE, Promise};
+use crate::storage::{Batch, Obstacle, PAGE, Promise, Terms};
 
-/// Seconds between two batches of one provider.
-const BETWEEN_BATCHES: i64 = 24 * 3600;
-/// Most tickets in a batch; a body of more does not fit the limit of requests.
-const MAX_TICKETS: usize = 10_000;
+/// Seconds in which an account's small batches are counted.
+pub(super) const BATCH_WINDOW: i64 = 24 * 3600;
 /// Earlier proposals that are looked at while a provider waits. The usual case is one: the same batch, whose hour passed
 /// before enough signers had voted.
 const EARLIER_PROPOSALS: usize = 8;
@@ -27,14 +26,16 @@ impl Proposals {
     ///
     /// # Errors
     /// [`ApiError`] saying which condition failed; nothing is then claimed.
-    pub(crate) async fn redeem(&self, body: BatchRedeemTicketsBody) -> ApiResult<()> {
+    pub(crate) async fn redeem(&self, body: BatchRedeemTicketsBody, approval: Option<Approval>) -> ApiResult<()> {
         let generation = self.context.require_signer()?;
         let refused = |reason: String| ApiError::refused(ErrorCode::Redemption, reason);
         let (account, proposal_id) = (body.gateway_cosmos_addr.clone(), body.proposal_id);
+        let provider = approval.and_then(|approval| approval.provider(&body));
         if let Some(statement) = body.payee_statement.clone() {
             self.payees.state(statement).await?;
         }
-        if !self.storage.is_payee(&account).await? {
+        // An approval comes with a statement, so its provider has tickets and a payee here.
+        if provider.is_none() && !self.storage.is_payee(&account).await? {
             return Err(ApiError::refused(
                 ErrorCode::NoPayeeStatement,
                 format!(
@@ -52,33 +53,45 @@ impl Proposals {
         if body.digest != digest {
             return Err(refused("the digest does not match the included serial numbers".into()));
         }
-        let proposal = self
+        let (proposal, payee) = self
             .chain
-            .proposal(proposal_id)
+            .proposal_and_payee(proposal_id)
             .await?
             .ok_or_else(|| refused(format!("proposal {proposal_id} was not created by the ecash contract")))?;
         check_proposal(&proposal, &body, &digest)?;
+        if payee.is_some() && provider.is_none() {
+            return Err(refused("a proposal that names a payee needs the provider's approval".into()));
+        }
+        // Up to n − t signers never hear of a payout. They must not be enough to pass a second one.
+        let votes = self.chain.voting_weight(proposal_id).await?.saturating_mul(2).div_ceil(3);
+        if votes + generation.public.threshold <= generation.public.signers.len() {
+            let reason = "too many members were removed: payouts resume after the next key generation";
+            return Err(ApiError::refused(ErrorCode::KeysChanging, reason));
+        }
         // A promise that was forgotten, or that others gave before this signer's time, must not be given again.
         self.memory.confirm(&generation).await?;
         self.memory.memory_of(&generation).await?;
-        self.claim(Batch { proposal_id, account, serials }).await?;
+        let (payee, today) = (payee.unwrap_or_else(|| account.clone()), Some(self.context.today().await?));
+        let mut terms = Terms { payee, provider, proposal: Some(proposal_id), today, ..Terms::default() };
+        self.confirm_unpaid(&serials, &mut terms).await?;
+        self.claim(Batch { proposal_id, account, serials }, terms).await?;
         self.metrics.redemptions.inc();
         Ok(())
     }
 
-    async fn claim(&self, batch: Batch) -> ApiResult<()> {
+    async fn claim(&self, batch: Batch, terms: Terms) -> ApiResult<()> {
         let (storage, now) = (&self.storage, self.context.now().await);
-        let since = now.saturating_sub(BETWEEN_BATCHES);
+        let since = now.saturating_sub(BATCH_WINDOW);
         let (mut obstacle, mut can_still_pay) = (None, BTreeSet::new());
         for _ in 0..=EARLIER_PROPOSALS {
             // Looked at before anything is written: while a batch is claimed no ticket can be recorded.
-            obstacle = match storage.obstacle(&batch, since).await? {
-                None => storage.claim(batch.clone(), since, now).await?,
+            obstacle = match storage.obstacle_on(&batch, &terms, since).await? {
+                None => storage.claim_on(batch.clone(), terms.clone(), since, now).await?,
                 found => found,
             };
             let in_the_way = obstacle.as_ref().map(Obstacle::proposals).unwrap_or_default();
             let Some(earlier) = in_the_way.difference(&can_still_pay).next().copied() else { break };
-            if !self.release_if_rejected(earlier).await? {
+            if !self.record_outcome(earlier).await?.is_some_and(|proposal| proposal.is_rejected()) {
                 can_still_pay.insert(earlier);
             }
         }
@@ -88,18 +101,31 @@ impl Proposals {
         }
     }
 
-    /// Gives the tickets of a proposal back if it can never pay any more. One that has passed can be executed at any time,
-    /// and of one that the chain does not tell about nothing is known.
-    async fn release_if_rejected(&self, proposal_id: u64) -> ApiResult<bool> {
-        let is_over = self.chain.proposal(proposal_id).await?.is_some_and(|proposal| proposal.is_rejected());
-        let is_released = is_over && self.storage.release(proposal_id).await?;
-        if is_released {
+    /// Reads a proposal, and marks its tickets as paid or frees them if it has ended. One that has passed can be executed at
+    /// any time, and of one that the chain does not tell about nothing is known.
+    pub(super) async fn record_outcome(&self, proposal_id: u64) -> ApiResult<Option<Proposal>> {
+        let Some(proposal) = self.chain.proposal(proposal_id).await? else { return Ok(None) };
+        if proposal.executed {
+            self.storage.note_promise(proposal_id, Promise::Paid).await?;
+        } else if proposal.is_rejected() && self.storage.release(proposal_id).await? {
             tracing::info!(
                 proposal = proposal_id,
                 "a redemption was not approved in time: its tickets can be redeemed again"
             );
         }
-        Ok(is_released)
+        Ok(Some(proposal))
+    }
+
+    /// Keeps a former member's claims up to date, since its successors ask for them.
+    pub(super) async fn record_outcomes(&self, agenda: &mut Agenda) -> ApiResult<()> {
+        for (promise, after) in [(Promise::Given, &mut agenda.promised), (Promise::Kept, &mut agenda.kept)] {
+            let page = self.storage.promises(promise, *after).await?;
+            *after = next_page(&page);
+            for id in page {
+                self.record_outcome(id).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Casts votes that were promised to providers, and follows those that were cast.
@@ -133,16 +159,11 @@ impl Proposals {
     }
 
     async fn follow(&self, proposal_id: u64) -> ApiResult<()> {
-        let Some(proposal) = self.chain.proposal(proposal_id).await? else { return Ok(()) };
-        if proposal.executed {
-            self.storage.note_promise(proposal_id, Promise::Paid).await?;
-        } else if proposal.passed {
-            if let Err(error) = self.chain.contracts.multisig.execute_proposal(proposal_id).await {
-                // Another signer may have been faster, or the deposits do not cover it now.
-                tracing::debug!(proposal = proposal_id, %error, "a passed payment was not executed");
-            }
-        } else if proposal.is_rejected() {
-            self.release_if_rejected(proposal_id).await?;
+        if self.record_outcome(proposal_id).await?.is_some_and(|proposal| proposal.passed)
+            && let Err(error) = self.chain.contracts.multisig.execute_proposal(proposal_id).await
+        {
+            // Another signer may have been faster, or the deposits do not cover it now.
+            tracing::debug!(proposal = proposal_id, %error, "a passed payment was not executed");
         }
         Ok(())
     }
@@ -155,7 +176,7 @@ fn next_page(page: &[u64]) -> u64 {
 
 fn distinct_serials(body: &BatchRedeemTicketsBody) -> ApiResult<Vec<[u8; 48]>> {
     let malformed = |reason: &str| ApiError::refused(ErrorCode::Malformed, reason);
-    if body.included_serial_numbers.is_empty() || body.included_serial_numbers.len() > MAX_TICKETS {
+    if body.included_serial_numbers.is_empty() || body.included_serial_numbers.len() > MAX_BATCH {
         return Err(malformed("a batch holds 1 to 10000 tickets"));
     }
     let mut seen = HashSet::with_capacity(body.included_serial_numbers.len());

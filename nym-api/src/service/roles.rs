@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use nym_api_requests::payouts::PAYABLE_DAYS;
 use nym_ecash::CoinIndexProof;
 use nym_ecash::verifier::{PaymentVerifier, Rules};
 use nym_epochs::Archive;
@@ -87,7 +88,7 @@ impl Roles {
             workers: workers.clone(),
             metrics: metrics.clone(),
             settings: settings.clone(),
-            state: memory::State::restore(storage, context.identity.verifying_key().to_bytes()).await?,
+            state: memory::State::restore(storage, context).await?,
         });
         let signatures = Arc::new(Signatures {
             context: context.clone(),
@@ -127,7 +128,7 @@ impl Roles {
             spent_tickets: spent_tickets.clone(),
             storage: storage.clone(),
             batches: Batches::spawn(workers.clone(), context.generations.clone(), limits, metrics.clone()),
-            verifier: PaymentVerifier::new(Rules { coin_index_proof, ..Rules::signer() }),
+            verifier: PaymentVerifier::new(Rules { coin_index_proof, ..Rules::signer() }).accepting_late(PAYABLE_DAYS),
             metrics: metrics.clone(),
         });
         let proposals = Arc::new(Proposals {

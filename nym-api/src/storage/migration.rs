@@ -13,12 +13,13 @@ use super::{Result, deposits};
 
 /// Changes of the schema, in the order in which they are made.
 /// Databases hold a checksum of each, so a released file must not change, not even in its comments.
-pub(super) const SCHEMA: [(i64, &str, &str); 5] = [
+pub(super) const SCHEMA: [(i64, &str, &str); 6] = [
     (1, "first", include_str!("schema.sql")),
     (2, "evidence", include_str!("evidence.sql")),
     (3, "tickets", include_str!("tickets.sql")),
     (4, "deposits", include_str!("deposits.sql")),
     (5, "payments", include_str!("payments.sql")),
+    (6, "payouts", include_str!("payouts.sql")),
 ];
 
 const VERSION: i64 = SCHEMA[SCHEMA.len() - 1].0;

@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use nym_api_requests::ecash::UNKNOWN_TICKETS;
+use nym_api_requests::payouts::{Delay, LARGE_BATCH, SMALL_BATCHES_PER_DAY, TicketVerdict, Unpayable};
 use nym_ecash::SerialNumber;
-use sqlx::sqlite::SqliteRow;
-use sqlx::{Row, SqliteConnection};
+use sqlx::SqliteConnection;
 
-use super::redemptions::{Batch, SERIALS};
-use super::{Result, deposits};
+use super::Result;
+use super::payouts::{Terms, last_allowed_batch, recorded};
+use super::redemptions::Batch;
 
 /// Tickets that are named to whoever asks for a vote.
 const NAMED: usize = 100;
@@ -19,14 +20,14 @@ const NAMED: usize = 100;
 pub enum Obstacle {
     /// Tickets that this signer does not vote for; a hundred at most.
     Tickets(Vec<(SerialNumber, Flaw)>),
-    /// An earlier batch of the account that is too recent.
+    /// The account has had its small batches for the day; this is the latest.
     TooSoon(u64),
 }
 
 /// Why a signer does not vote for a ticket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Flaw {
-    /// It is not on record.
+    /// It is not on record, or is paid or expired. Released gateways leave only such tickets out of their next batch.
     Unknown,
     /// It has no coin-index proof.
     Unproven,
@@ -62,8 +63,8 @@ impl fmt::Display for Obstacle {
             Self::TooSoon(proposal_id) => {
                 return write!(
                     f,
-                    "less than 24 hours have passed since the last batch, which proposal {proposal_id} is to pay: try again \
-                     later"
+                    "this account has had {SMALL_BATCHES_PER_DAY} small batches in 24 hours, last in proposal {proposal_id}: \
+                     try again later, or with at least {LARGE_BATCH} tickets"
                 );
             }
         };
@@ -82,10 +83,12 @@ impl fmt::Display for Obstacle {
 impl fmt::Display for Flaw {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unknown => f.write_str(UNKNOWN_TICKETS),
+            Self::Unknown => write!(f, "{UNKNOWN_TICKETS}, unless they are already paid or expired"),
             Self::Unproven => f.write_str("without a coin-index proof, so never paid"),
             Self::Ended => f.write_str("issued under revoked keys, so never paid"),
-            Self::Forgotten => f.write_str("spent before this signer's voting records begin, so ask the other signers"),
+            Self::Forgotten => {
+                f.write_str("spent before this signer's voting records begin, and not confirmed as unpaid")
+            }
             Self::NoPayee => f.write_str("from a provider with no payee, so send its payee statement"),
             Self::OtherPayee => f.write_str("from a provider whose payee is another account"),
             Self::Claimed(proposal_id) => write!(f, "claimed by proposal {proposal_id}, which can still pay for them"),
@@ -93,59 +96,33 @@ impl fmt::Display for Flaw {
     }
 }
 
-/// Finds what is in the way of a batch, whose serial numbers come as one string of bytes; another batch of the account since
-/// `since` is.
+/// Finds what is in the way of a batch. Small batches of the account count from `since` on.
 pub(super) async fn obstacle(
     connection: &mut SqliteConnection,
     batch: &Batch,
-    serials: &[u8],
+    terms: &Terms,
     since: i64,
 ) -> Result<Option<Obstacle>> {
-    let last: Option<i64> = sqlx::query_scalar(
-        "SELECT proposal_id FROM redemption WHERE account = ? AND claimed_at > ? AND proposal_id <> ? LIMIT 1",
-    )
-    .bind(&batch.account)
-    .bind(since)
-    .bind(deposits::signed(batch.proposal_id))
-    .fetch_optional(&mut *connection)
-    .await?;
-    if let Some(proposal_id) = last {
-        return Ok(Some(Obstacle::TooSoon(u64::try_from(proposal_id).unwrap_or_default())));
+    if batch.serials.len() < LARGE_BATCH
+        && let Some(last) = last_allowed_batch(connection, &batch.account, since, batch.proposal_id).await?
+    {
+        return Ok(Some(Obstacle::TooSoon(last)));
     }
-    // The data of tickets are read only where keys were ever ended early, which is rare.
-    let rows = sqlx::query(&format!(
-        "{SERIALS} SELECT serial, t.coin_index_proof, p.account, t.redemption,
-            COALESCE(t.spending_date <= (SELECT votes_after FROM own_memory), 0) AS is_forgotten,
-            EXISTS (SELECT 1 FROM ended_generation)
-                AND COALESCE(substr(t.ticket_data, -8) IN (SELECT epoch FROM ended_generation), 0) AS has_ended
-         FROM asked LEFT JOIN verified_tickets t ON t.serial_number = serial LEFT JOIN provider p ON p.id = t.provider_id
-         WHERE t.id IS NULL OR t.coin_index_proof = 0 OR p.account IS NOT ?2
-            OR (t.redemption IS NOT NULL AND t.redemption <> ?3) OR is_forgotten OR has_ended LIMIT {NAMED}"
-    ))
-    .bind(serials)
-    .bind(&batch.account)
-    .bind(deposits::signed(batch.proposal_id))
-    .fetch_all(connection)
-    .await?;
-    let mut tickets = Vec::with_capacity(rows.len());
-    for row in &rows {
-        tickets.push((deposits::array(row, 0, "serial number")?, flaw(row, &batch.account)?));
-    }
+    let records = recorded(connection, &batch.serials).await?;
+    let flawed = batch.serials.iter().filter_map(|serial| Some((*serial, flaw(terms.verdict(serial, &records))?)));
+    let tickets: Vec<_> = flawed.take(NAMED).collect();
     Ok(if tickets.is_empty() { None } else { Some(Obstacle::Tickets(tickets)) })
 }
 
-/// What can never be mended comes first.
-fn flaw(row: &SqliteRow, payee: &str) -> Result<Flaw> {
-    let (is_proven, account, claimed): (Option<bool>, Option<String>, Option<i64>) =
-        (row.try_get(1)?, row.try_get(2)?, row.try_get(3)?);
-    let (is_forgotten, has_ended): (bool, bool) = (row.try_get(4)?, row.try_get(5)?);
-    Ok(match (is_proven, account) {
-        (None, _) => Flaw::Unknown,
-        (Some(false), _) => Flaw::Unproven,
-        _ if has_ended => Flaw::Ended,
-        _ if is_forgotten => Flaw::Forgotten,
-        (_, None) => Flaw::NoPayee,
-        (_, Some(account)) if account != payee => Flaw::OtherPayee,
-        _ => Flaw::Claimed(u64::try_from(claimed.unwrap_or_default()).unwrap_or_default()),
+fn flaw(verdict: TicketVerdict) -> Option<Flaw> {
+    Some(match verdict {
+        TicketVerdict::Payable => return None,
+        TicketVerdict::Claimed(proposal_id) => Flaw::Claimed(proposal_id),
+        TicketVerdict::Never(Unpayable::NoCoinIndexProof) => Flaw::Unproven,
+        TicketVerdict::Never(Unpayable::RevokedKey) => Flaw::Ended,
+        TicketVerdict::NotYet(Delay::NoPayee) => Flaw::NoPayee,
+        TicketVerdict::NotYet(Delay::OtherPayee) | TicketVerdict::Never(Unpayable::OtherProvider) => Flaw::OtherPayee,
+        TicketVerdict::NotYet(_) => Flaw::Forgotten,
+        TicketVerdict::Unknown | TicketVerdict::Paid(_) | TicketVerdict::Never(_) => Flaw::Unknown,
     })
 }

@@ -7,14 +7,14 @@ use nym_ecash::{EcashDay, SerialNumber};
 use sqlx::SqliteConnection;
 
 use super::obstacles::{Obstacle, obstacle};
-use super::{PAGE, Result, Storage, deposits};
+use super::{PAGE, Result, Storage, Terms, deposits};
 
 /// What a provider wants to be paid for.
 #[derive(Clone, Debug)]
 pub struct Batch {
     /// The provider's proposal.
     pub proposal_id: u64,
-    /// Who is paid.
+    /// The account that made the proposal.
     pub account: String,
     /// The tickets, each once.
     pub serials: Vec<SerialNumber>,
@@ -37,13 +37,17 @@ pub(super) const SERIALS: &str = "WITH RECURSIVE place (n) AS (
     ), asked (serial) AS (SELECT substr(?1, n * 48 + 1, 48) FROM place)";
 
 impl Storage {
-    /// What keeps a batch from being claimed, if anything does; another batch of the account since `since` is one.
+    /// What keeps a batch from being claimed, if anything does. Small batches of the account count from `since` on.
     ///
     /// # Errors
     /// Of the database.
     pub async fn obstacle(&self, batch: &Batch, since: i64) -> Result<Option<Obstacle>> {
+        self.obstacle_on(batch, &Terms::of(batch), since).await
+    }
+
+    pub(crate) async fn obstacle_on(&self, batch: &Batch, terms: &Terms, since: i64) -> Result<Option<Obstacle>> {
         let mut connection = self.pool.acquire().await?;
-        obstacle(&mut connection, batch, &batch.serials.concat(), since).await
+        obstacle(&mut connection, batch, terms, since).await
     }
 
     /// Claims the tickets of a batch and promises the vote, unless an [`Obstacle`] is found; all or nothing.
@@ -51,12 +55,17 @@ impl Storage {
     /// # Errors
     /// Of the database.
     pub async fn claim(&self, batch: Batch, since: i64, now: i64) -> Result<Option<Obstacle>> {
+        let terms = Terms::of(&batch);
+        self.claim_on(batch, terms, since, now).await
+    }
+
+    pub(crate) async fn claim_on(&self, batch: Batch, terms: Terms, since: i64, now: i64) -> Result<Option<Obstacle>> {
         self.writer
             .write(move |connection| {
                 Box::pin(async move {
                     let serials = batch.serials.concat();
                     // Looked at again: another request may have been faster.
-                    if let Some(obstacle) = obstacle(connection, &batch, &serials, since).await? {
+                    if let Some(obstacle) = obstacle(connection, &batch, &terms, since).await? {
                         return Ok(Some(obstacle));
                     }
                     let proposal_id = deposits::signed(batch.proposal_id);
@@ -109,7 +118,7 @@ impl Storage {
         rows.iter().map(|row| deposits::unsigned(row, 0)).collect()
     }
 
-    /// Notes how far a promise has come.
+    /// Notes how far a promise has come. It never goes back.
     ///
     /// # Errors
     /// Of the database.
@@ -117,7 +126,7 @@ impl Storage {
         self.writer
             .write(move |connection| {
                 Box::pin(async move {
-                    sqlx::query("UPDATE redemption SET state = ? WHERE proposal_id = ?")
+                    sqlx::query("UPDATE redemption SET state = MAX(state, ?) WHERE proposal_id = ?")
                         .bind(promise as i64)
                         .bind(deposits::signed(proposal_id))
                         .execute(connection)
@@ -221,7 +230,7 @@ impl Storage {
     }
 }
 
-/// Has this signer vote only for tickets that were spent after a day.
+/// Has this signer ask the others before it votes for tickets that were spent up to a day.
 pub(super) async fn vote_after(connection: &mut SqliteConnection, day: EcashDay) -> Result<()> {
     sqlx::query("UPDATE own_memory SET votes_after = ?1 WHERE votes_after IS NULL OR votes_after < ?1")
         .bind(day.to_string())

@@ -7,11 +7,11 @@ use nym_api_requests::ecash::TicketRejection;
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 
-use crate::network::{DealtQuorum, GATEWAY, ticket};
-use crate::payment::{asked, payout, present, serials, spent};
+use crate::network::{DealtQuorum, GATEWAY, eventually, ticket};
+use crate::payment::{asked, payout, present, redemption, serials, spent};
 
 /// Puts the same key in service with some of the signers.
-async fn reshare(network: &mut DealtQuorum, signers: RangeInclusive<usize>) {
+pub async fn reshare(network: &mut DealtQuorum, signers: RangeInclusive<usize>) {
     network.gather().await;
     let dealers = network.dealers[signers.start() - 1..*signers.end()].to_vec();
     network.lead_ceremony(dealers, false).await;
@@ -50,18 +50,24 @@ async fn a_ticket_is_spent_once_whichever_keys_its_payer_names() {
 
 /// Meanwhile somebody else voted in its place, perhaps for the very tickets that it has on record, too.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_signer_that_comes_back_does_not_vote_for_tickets_of_the_time_without_it() {
+async fn a_signer_that_comes_back_does_not_vote_for_tickets_paid_without_it() {
     let mut network = DealtQuorum::start(3).await;
     let spent = spent(&network, 2).await;
     present(&network, &spent).await;
     // Whether it runs meanwhile or not.
     network.stop_signer(3).await;
     reshare(&mut network, 1..=2).await;
+    let first = payout(&network, &serials(&spent[..1]), GATEWAY).await;
+    for index in [1, 2] {
+        assert_eq!(asked(&network, index, &first).await, Ok(true));
+    }
+    eventually("the payment", async || network.chain.paid(GATEWAY).await == 1).await;
     network.start_signer(3).await;
     reshare(&mut network, 1..=3).await;
     let body = payout(&network, &serials(&spent), GATEWAY).await;
     assert_eq!(asked(&network, 3, &body).await, Err(ErrorCode::Redemption));
-    assert_eq!(asked(&network, 2, &body).await, Ok(true));
+    let unpaid = redemption(&network, &serials(&spent[1..]), GATEWAY).await;
+    assert_eq!(asked(&network, 3, &unpaid).await, Ok(true));
 }
 
 /// The chain takes any key for an identity. A hostile signer that takes another's must not be asked instead of it.

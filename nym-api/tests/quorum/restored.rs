@@ -13,14 +13,14 @@ use crate::payment::{asked, payout, present, serials, spent};
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 
 /// Stops a signer, has its database changed, and starts it again where the others find it.
-async fn with_database(network: &mut DealtQuorum, index: usize, change: impl FnOnce(&Path)) {
+pub async fn with_database(network: &mut DealtQuorum, index: usize, change: impl FnOnce(&Path)) {
     network.stop_signer(index).await;
     change(&network.database(index));
     network.start_signer(index).await;
     network.announce().await;
 }
 
-fn replace(from: &Path, to: &Path) {
+pub fn replace(from: &Path, to: &Path) {
     std::fs::copy(from, to).unwrap();
 }
 

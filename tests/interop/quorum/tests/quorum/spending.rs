@@ -88,7 +88,7 @@ pub async fn tickets_are_rejected(network: &LocalnetProgram, nyxd: &Nyxd, book: 
     let two = controller.prepare_ecash_ticket(TYPE, provider().to_bytes(), 2).await?.data;
     let good = controller.prepare_ecash_ticket(TYPE, provider().to_bytes(), 1).await?.data;
     let mut old = good.clone();
-    for _ in 0..3 {
+    for _ in 0..15 {
         old.spend_date = old.spend_date.previous_day().context("the first day of all")?;
     }
     let mut tampered = good.clone();

@@ -1,0 +1,34 @@
+//! Serde for the serial numbers of a query: at most [`MAX_QUERY`], each in base58.
+
+use nym_ecash::{SerialNumber, at_most};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::payouts::MAX_QUERY;
+
+#[derive(Serialize, Deserialize)]
+#[serde(transparent)]
+struct Serial(#[serde(with = "one")] SerialNumber);
+
+pub(crate) fn serialize<S: Serializer>(serials: &[SerialNumber], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(serials.iter().copied().map(Serial))
+}
+
+pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<SerialNumber>, D::Error> {
+    let serials: Vec<Serial> = at_most::<MAX_QUERY, _, _>(deserializer)?;
+    Ok(serials.into_iter().map(|serial| serial.0).collect())
+}
+
+pub(crate) mod one {
+    use nym_ecash::SerialNumber;
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    pub(crate) fn serialize<S: Serializer>(serial: &SerialNumber, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&bs58::encode(serial).into_string())
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<SerialNumber, D::Error> {
+        crate::memory::base58(&String::deserialize(deserializer)?)
+            .ok_or_else(|| D::Error::custom("a serial number must be the base58 of 48 bytes"))
+    }
+}
