@@ -3,6 +3,7 @@
 
 mod arguments;
 mod doctor;
+mod earnings;
 mod exits;
 mod identity;
 mod ignored;
@@ -61,12 +62,14 @@ enum Command {
     IpPacketRouter(Box<Alone>),
     /// Print the identity key and the command that bonds this node
     BondingInformation(Instance),
-    /// Print the node's public keys, modes and description as JSON
+    /// Print the node's public keys, accounts, modes and description as JSON
     NodeDetails(Instance),
     /// Sign a text or a bonding payload with the node's identity key
     Sign(Sign),
-    /// Check versions, clock, addresses, ports, bond, and whether the network lists this node
+    /// Check versions, clock, addresses, ports, bond, payouts, and whether the network lists this node
     Doctor(Instance),
+    /// Show the tickets taken, waiting, paid and lost, and the balance for fees; the node may be running or stopped
+    Earnings(Instance),
     /// Start a maintenance window, in which downtime does not lower the score (at most twice in seven days)
     Maintenance {
         #[command(flatten)]
@@ -109,7 +112,11 @@ impl Cli {
             Command::NetworkRequester(exit) => exit.run(Kind::NetworkRequester, env_file.as_deref(), output).await?,
             Command::IpPacketRouter(exit) => exit.run(Kind::IpPacketRouter, env_file.as_deref(), output).await?,
             Command::BondingInformation(instance) => bonding_information(&instance, env_file.as_deref(), output)?,
-            Command::NodeDetails(instance) => print_document(node_details(&instance)?),
+            Command::NodeDetails(instance) => {
+                let accounts = payment::Accounts::of(&instance.settings()?, &identity::data(&instance)?, None)?;
+                print_document(accounts.added_to(node_details(&instance)?));
+            }
+            Command::Earnings(instance) => earnings::show(&instance, output).await?,
             Command::Sign(sign) => print_document(sign.run()?),
             Command::Doctor(instance) => return doctor::check_up(&instance, output).await,
             Command::Maintenance { instance, minutes } => {

@@ -109,7 +109,8 @@ pub struct Shown {
 /// How a gateway is paid for bandwidth.
 #[derive(Clone, Debug)]
 pub struct Tickets {
-    /// The quorum's contracts, in the name of the account that is paid.
+    /// The quorum's contracts, with the account that requests payouts. It also receives them, unless there is a
+    /// [payee](crate::Node::start_with_payee).
     pub quorum: QuorumContracts<SigningClient>,
     /// Bandwidth is given for tickets only, never for nothing.
     pub enforce_zk_nyms: bool,
@@ -118,7 +119,7 @@ pub struct Tickets {
     /// Take payments without the coin-index proof, as clients up to 1.21 make them. They are never paid, and whoever holds one
     /// valid ticketbook can make any number of them: for tests of such clients.
     pub accept_payments_without_coin_index_proof: bool,
-    /// The quorum's keys until the chain has told them.
+    /// The quorum's keys until the chain has told them. If empty, those stored in [`Config::clients_file`] are used.
     pub known_keys: Vec<KeyGeneration>,
 }
 

@@ -3,8 +3,8 @@
 pub(crate) mod acks;
 pub(crate) mod clients;
 pub(crate) mod connection;
+pub(crate) mod ledger;
 pub(crate) mod payer;
 pub(crate) mod payments;
 pub(crate) mod session;
 pub(crate) mod store;
-pub(crate) mod tickets;

@@ -33,6 +33,7 @@ use utoipa_swagger_ui::SwaggerUi;
 use crate::accept::accept;
 use crate::counters::Counters;
 use crate::description::Description;
+use crate::gateway::ledger::SharedLedger;
 use crate::standing::Standing;
 
 /// Connections at a time.
@@ -61,6 +62,7 @@ struct Document;
 pub(crate) struct Told {
     pub(crate) description: Description,
     pub(crate) counters: Arc<Counters>,
+    pub(crate) ledger: SharedLedger,
     /// What the network thinks of the node, once it has said so.
     pub(crate) standing: watch::Receiver<Option<Standing>>,
     /// Who has it may read the metrics.

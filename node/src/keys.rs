@@ -63,12 +63,9 @@ impl NodeKeys {
         fs::create_dir_all(folder).map_err(nym_keyfiles::failed("create", folder))?;
         let (identity_file, link_file) = (folder.join(IDENTITY_FILE), folder.join(LINK_FILE));
         let identity = SigningKey::from_bytes(&*secret(&identity_file, ED25519, rng)?);
-        write_public(
-            &identity_file.with_extension("pub"),
-            ED25519.public_pem(identity.verifying_key().as_bytes()).as_bytes(),
-        )?;
+        publish(&identity_file, &ED25519.public_pem(identity.verifying_key().as_bytes()))?;
         let link = SecretKey::from_bytes(*secret(&link_file, X25519, rng)?);
-        write_public(&link_file.with_extension("pub"), X25519.public_pem(&link.public_key().to_bytes()).as_bytes())?;
+        publish(&link_file, &X25519.public_pem(&link.public_key().to_bytes()))?;
         Ok(Self { identity, link, packet_keys: PacketKeys::load(folder)? })
     }
 
@@ -90,6 +87,15 @@ pub(crate) fn derive(identity: &SigningKey, purpose: &str) -> Zeroizing<[u8; 32]
 pub(crate) fn is_same(given: &[u8], expected: &[u8]) -> bool {
     let difference = given.iter().zip(expected).fold(0, |difference, (one, other)| difference | (one ^ other));
     given.len() == expected.len() && difference == 0
+}
+
+/// Writes the public key beside a private one, unless it is there already.
+fn publish(private_file: &Path, pem: &str) -> Result<(), NodeError> {
+    let file = private_file.with_extension("pub");
+    if !matches!(nym_keyfiles::read(&file), Ok(Some(known)) if known.as_slice() == pem.as_bytes()) {
+        write_public(&file, pem.as_bytes())?;
+    }
+    Ok(())
 }
 
 /// The secret of a file, which is made if there is none. Any 32 bytes are a secret of both kinds.
@@ -115,6 +121,13 @@ mod tests {
             let keys = NodeKeys::load_or_create(folder.path(), &mut OsRng).unwrap();
             (keys.identity, keys.link.public_key())
         };
-        assert_eq!(load(), load());
+        let first = load();
+        let [kept, damaged] = [IDENTITY_FILE, LINK_FILE].map(|name| folder.path().join(name).with_extension("pub"));
+        let pem = fs::read(&damaged).unwrap();
+        fs::write(&damaged, "").unwrap();
+        fs::File::open(&kept).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+        assert_eq!(load(), first);
+        assert_eq!(fs::metadata(kept).unwrap().modified().unwrap(), std::time::UNIX_EPOCH);
+        assert_eq!(fs::read(damaged).unwrap(), pem);
     }
 }

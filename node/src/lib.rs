@@ -7,7 +7,8 @@
 //! A packet's way through a mixnode: `mixing/ingress` reads it from a connection, `mixing/processor` unwraps it,
 //! `router` decides, `mixing/delay` keeps it, `mixing/egress` sends it, and `data_plane` carries it between them. At a gateway `gateway/clients` keeps the message
 //! for its client, `gateway/session` says what a client may do, and `gateway/connection` carries both.
-//! `gateway/acks` holds its ack back until it is safe. `gateway/payments` takes their tickets and has the quorum pay for them.
+//! `gateway/acks` holds its ack back until it is safe. `gateway/payments` takes their tickets and has the quorum pay for them;
+//! `gateway/ledger` holds the state of each ticket.
 //!
 //! ```no_run
 //! use nym_node::{Config, Mode, Node, NodeKeys};
@@ -25,6 +26,7 @@ mod config;
 mod counters;
 mod data_plane;
 mod description;
+mod earnings;
 mod error;
 mod exits;
 mod gateway;
@@ -41,6 +43,7 @@ mod vpn;
 pub use config::{About, Config, Mode, Shown, Tickets, Vpn};
 pub use counters::{Counters, DropReason, LoopCounts};
 pub use description::COMPATIBLE_RELEASE;
+pub use earnings::Earnings;
 pub use error::NodeError;
 pub use exits::ExitAddresses;
 pub use http::openapi_json;
@@ -50,7 +53,7 @@ pub use node::Node;
 
 /// The format of a node's files, recorded in its `data` folder: settings, keys, replay journals, topology and client database.
 /// An incompatible change to any of them raises it.
-pub const FOLDER_FORMAT: nym_keyfiles::FolderFormat = nym_keyfiles::FolderFormat::new("node", 1);
+pub const FOLDER_FORMAT: nym_keyfiles::FolderFormat = nym_keyfiles::FolderFormat::new("node", 2);
 
 /// Seconds since the start of 1970 by the machine's clock.
 pub fn unix_time() -> u64 {

@@ -24,6 +24,7 @@ fn exit_of(error: &anyhow::Error) -> Exit {
             Exit::Secret
         }
         (Some(ClientError::NoEndpoint { .. } | ClientError::NoContract { .. }), _) => Exit::Network,
+        (Some(ClientError::Address { .. }), _) | (_, Some(NodeError::Clients { .. })) => Exit::Input,
         (Some(_), _) => Exit::Node,
         _ if error.is::<KeyFileError>() => Exit::Secret,
         _ if error.is::<NetworkError>() => Exit::Network,

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use nym_api_requests::{NymApiClient, ProviderClient};
 use nym_topology::Topology;
+use nyxd_client::AccountId;
 use rand::rngs::OsRng;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
@@ -20,6 +21,7 @@ use crate::counters::Counters;
 use crate::data_plane::DataPlane;
 use crate::description::Description;
 use crate::gateway::clients::Clients;
+use crate::gateway::ledger::SharedLedger;
 use crate::gateway::payments::Payments;
 use crate::gateway::session::Gateway;
 use crate::gateway::store::{Item, Store};
@@ -32,7 +34,7 @@ use crate::mixing::next_hops::NextHops;
 use crate::network::NetworkListener;
 use crate::packet_keys::{self, EVERY_ROTATION};
 use crate::router::Router;
-use crate::{NodeError, NodeKeys, exits, http, standing, vpn};
+use crate::{Earnings, NodeError, NodeKeys, exits, http, standing, vpn};
 
 /// Between looks for messages that nobody has fetched.
 const SWEEP: Duration = Duration::from_secs(3600);
@@ -58,6 +60,8 @@ pub struct Node {
     counters: Arc<Counters>,
     data_plane: Arc<DataPlane>,
     store: Store,
+    /// `None` if it takes no tickets.
+    ledger: Option<SharedLedger>,
     peers: Option<Arc<vpn::peers::Peers>>,
     is_stopping: watch::Sender<bool>,
     /// Takes packets of other nodes.
@@ -80,11 +84,23 @@ impl Node {
     /// [`NodeError::Listen`], [`NodeError::NoPublicIp`], [`NodeError::Clients`], [`NodeError::PacketKey`], [`NodeError::Thread`];
     /// [`NodeError::Topology`] if nobody tells which packet key to make.
     pub fn start(config: Config, keys: NodeKeys) -> BoxFuture<'static, Result<Self, NodeError>> {
-        // Boxed: so all of a node is compiled here, optimised, and not once more in every program and test that starts one.
-        Box::pin(Self::set_up(config, keys))
+        Self::start_with_payee(config, keys, None)
     }
 
-    async fn set_up(config: Config, keys: NodeKeys) -> Result<Self, NodeError> {
+    /// Starts a node whose ticket payouts go to `payee`. The account in [`Config::tickets`] then only pays the fees.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_with_payee(
+        config: Config,
+        keys: NodeKeys,
+        payee: Option<AccountId>,
+    ) -> BoxFuture<'static, Result<Self, NodeError>> {
+        // Boxed: so all of a node is compiled here, optimised, and not once more in every program and test that starts one.
+        Box::pin(Self::set_up(config, keys, payee))
+    }
+
+    async fn set_up(config: Config, keys: NodeKeys, payee: Option<AccountId>) -> Result<Self, NodeError> {
         if config.public_ips.is_empty() {
             return Err(NodeError::NoPublicIp);
         }
@@ -124,7 +140,7 @@ impl Node {
         );
 
         let clients_file = config.clients_file.as_deref().filter(|_| config.mode.has_clients());
-        let (store, clients, tickets) = match clients_file {
+        let (store, clients, ledger) = match clients_file {
             Some(path) => Store::open(path, peers.clone())?,
             None => Default::default(),
         };
@@ -167,20 +183,20 @@ impl Node {
         let port = Ingress::new(keys.link, next_hops.clone(), data_plane.clone(), is_stopping.subscribe());
         let loss = port.loss.clone();
         ingress.spawn(port.listen(packets));
+        let takes_tickets = config.tickets.is_some() && config.mode.has_clients();
         if let Some((listener, _)) = clients_listener {
             tasks.spawn(sweep(clients.clone(), store.clone()));
             let enforces_tickets = config.tickets.as_ref().is_some_and(|tickets| tickets.enforce_zk_nyms);
             let payments = match config.tickets {
                 Some(settings) => {
                     let provider = ProviderClient::new(keys.identity.clone(), settings.quorum.clone())?;
-                    let state = (store.clone(), clients.clone(), tickets);
-                    Some(Arc::new(Payments::new(provider, &settings, state, peers.clone())))
+                    let state = (store.clone(), clients.clone(), ledger.clone());
+                    Some(Arc::new(Payments::new(provider, settings, payee, state, peers.clone()).await))
                 }
                 None => None,
             };
             if let Some(payments) = &payments {
-                tasks.spawn(payments.clone().follow());
-                tasks.spawn(payments.clone().collect());
+                payments.spawn(&mut tasks);
             }
             if let Some(vpn) = vpn {
                 let link = exits::link(exits::AUTHENTICATOR, &keys.identity, data_plane.clone(), topology.clone());
@@ -199,6 +215,7 @@ impl Node {
         let told = http::Told {
             description,
             counters: counters.clone(),
+            ledger: ledger.clone(),
             standing: seen,
             access_token: config.about.access_token,
             started: Instant::now(),
@@ -215,6 +232,7 @@ impl Node {
             counters,
             data_plane,
             store,
+            ledger: takes_tickets.then_some(ledger),
             peers,
             is_stopping,
             ingress,
@@ -256,6 +274,11 @@ impl Node {
     /// What it has counted.
     pub fn counters(&self) -> &Counters {
         &self.counters
+    }
+
+    /// What has become of its tickets; `None` if it takes none.
+    pub fn earnings(&self) -> Option<Earnings> {
+        self.ledger.as_ref().map(|ledger| ledger.lock().earnings())
     }
 
     /// Returns only if a part of the node ends, which none should.

@@ -166,6 +166,24 @@ pub enum EncryptedResponse {
     RememberMeAck {},
 }
 
+/// Starts the message of a postponement (6.4). A new `typedError` would be unreadable for existing clients.
+const POSTPONED: &str = "try again later: ";
+
+impl GatewayMessage {
+    /// Refuses a payment for a reason that lies with the gateway. The same payment may succeed there later.
+    pub fn postponed(reason: impl std::fmt::Display) -> Self {
+        Self::Error { message: format!("{POSTPONED}{reason}") }
+    }
+
+    /// The reason, if this message was made by [`Self::postponed`].
+    pub fn postponement(&self) -> Option<&str> {
+        match self {
+            Self::Error { message } => message.strip_prefix(POSTPONED),
+            _ => None,
+        }
+    }
+}
+
 impl Sealed {
     /// Encrypts a request or a response.
     pub fn new(content: &impl Serialize, key: &SessionKey, rng: &mut (impl RngCore + CryptoRng)) -> Self {

@@ -1,4 +1,6 @@
-//! `nym-node doctor`: why a node is not listed, or has no role.
+//! `nym-node doctor`: why a node is not listed, has no role, or is not paid.
+
+mod payouts;
 
 use std::cmp::Ordering;
 use std::net::{IpAddr, SocketAddr};
@@ -6,7 +8,6 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
-use cosmwasm_std::{Coin, Decimal};
 use ed25519_dalek::SigningKey;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, PortPurpose};
@@ -22,6 +23,7 @@ use serde_json::{Value, json};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
+use super::earnings::{self, in_nym};
 use super::identity::{data, identity};
 use super::run::{NO_TERMS, is_public};
 use super::settings::{Settings, USUAL_HTTP_PORT};
@@ -60,7 +62,7 @@ impl Checks {
     fn note(&mut self, mark: &str, result: &str, name: &str, detail: &str) {
         let check = json!({ "name": name, "result": result, "detail": detail });
         match self.output {
-            Format::Text => self.output.print(format!("{mark:<8} {name:<10} {detail}"), &check),
+            Format::Text => self.output.print(format!("{mark:<8} {name:<10} {}", nym_input::escape(detail)), &check),
             Format::Json => self.found.push(check),
         }
     }
@@ -82,6 +84,9 @@ pub(super) async fn check_up(instance: &Instance, output: Format) -> anyhow::Res
             Ok(deployed) => report_contract(&deployed.version, &mut checks),
             Err(error) => checks.doubtful("contract", format!("cannot read the mixnet contract's version: {error}")),
         }
+    }
+    for mistake in settings.host.mistakes() {
+        checks.doubtful("settings", mistake);
     }
     check_addresses(&settings, &mut checks).await;
     let mut is_answered = false;
@@ -123,6 +128,10 @@ pub(super) async fn check_up(instance: &Instance, output: Format) -> anyhow::Res
     if settings.wireguard.enabled {
         check_vpn(&settings, &mut checks).await;
     }
+    match earnings::read(instance, &settings).await {
+        Ok(earnings) => payouts::report(&earnings, &mut checks),
+        Err(error) => checks.bad("tickets", format!("{error:#}")),
+    }
     if !is_answered {
         checks.bad("nym-api", "no nym-api answers, so this node's listing is unknown: check mixnet.nym_api_urls");
     }
@@ -147,12 +156,15 @@ async fn check_score(api: &NymApiClient, settings: &Settings, node_id: u32, chec
     }
 }
 
-/// The mixnet contract, at the first endpoint of the chain.
+/// The mixnet contract, at the first endpoint of the chain that answers.
 fn contract(settings: &Settings) -> anyhow::Result<Mixnet> {
     let named = settings.mixnet.nyxd_urls.first().zip(settings.mixnet.mixnet_contract_address.as_ref());
     let (url, address) = named.context("set mixnet.nyxd_urls and mixnet.mixnet_contract_address")?;
     let address = ChainSource::new(Vec::new(), address, None)?.contract;
-    Ok(Mixnet::new(QueryClient::connect(Config::new(url.clone()))?, address))
+    Ok(Mixnet::new(
+        QueryClient::connect_with_fallbacks(Config::new(url.clone()), settings.mixnet.nyxd_urls.clone())?,
+        address,
+    ))
 }
 
 async fn check_version(settings: &Settings, checks: &mut Checks) -> anyhow::Result<()> {
@@ -179,7 +191,7 @@ fn report_contract(deployed: &str, checks: &mut Checks) {
         Ok(Ordering::Greater) => format!("is newer than this release's {current}: upgrade nym-node"),
         Err(error) => format!("has an invalid version: {error}"),
     };
-    checks.doubtful("contract", format!("mixnet contract {} {problem}", deployed.escape_debug()));
+    checks.doubtful("contract", format!("mixnet contract {deployed} {problem}"));
 }
 
 async fn check_stake(settings: &Settings, node_id: u32, checks: &mut Checks) -> anyhow::Result<()> {
@@ -353,14 +365,6 @@ async fn check_bond(api: &NymApiClient, settings: &Settings, identity: &str, che
         );
     }
     Some(node_id)
-}
-
-/// Other denominations stay in base units, because the node's settings do not have their exponent.
-fn in_nym(coin: &Coin) -> String {
-    match Decimal::from_atomics(coin.amount, 6) {
-        Ok(amount) if coin.denom == "unym" => format!("{amount} nym"),
-        _ => coin.to_string(),
-    }
 }
 
 #[cfg(test)]

@@ -203,8 +203,8 @@ impl Providers {
     pub(super) fn policy(&self, name: &str) -> anyhow::Result<Policy> {
         let path = &self.exit_policy_file;
         if !path.as_os_str().is_empty() {
-            let rules =
-                std::fs::read_to_string(path).map_err(nym_keyfiles::failed("read", path))?.parse::<ExitPolicy>();
+            let text = nym_input::Kind::ExitPolicy.read_text(path).map_err(nym_keyfiles::failed("read", path))?;
+            let rules = text.parse::<ExitPolicy>();
             let rules =
                 rules.map_err(|error| SettingsError::Syntax { path: path.clone(), reason: error.to_string() })?;
             tracing::info!("the {name} uses the exit policy from {}", path.display());
@@ -235,6 +235,10 @@ pub(super) fn share_of_files() -> Option<usize> {
 }
 
 fn warn_of_mistakes(policy: &ExitPolicy) {
+    for rule in policy.rules.iter().filter(|rule| rule.mixes_families()) {
+        let effect = if rule.accepts() { "accepts nothing" } else { "rejects it" };
+        tracing::warn!("`{rule}` is an IPv6 rule with an IPv4 address, and {effect}: remove the 6");
+    }
     let mut rest = policy.rules.iter().skip_while(|rule| !rule.matches_everything());
     if let (Some(all), Some(next)) = (rest.next(), rest.next()) {
         // `accept *:*` leaves local addresses to later rules.

@@ -8,7 +8,7 @@ use nym_api_requests::scores::Maintenance;
 use nym_api_requests::{KeyGeneration, NymApiClient, SignedMessage};
 use nym_network::Network;
 use nym_program::Format;
-use nyxd_client::{Config, QueryClient, QuorumContracts, machine_time};
+use nyxd_client::{QueryClient, QuorumContracts, machine_time};
 use serde_json::json;
 
 use super::Instance;
@@ -23,7 +23,7 @@ pub(super) async fn announce(
 ) -> anyhow::Result<()> {
     let key = identity(&data(instance)?)?;
     let network = Network::read_env_file(env_file.context("pass --config-env-file to find the network's monitors")?)?;
-    let dkg = QuorumContracts::of(&network, QueryClient::connect(Config::from_network(&network)?)?)?.dkg;
+    let dkg = QuorumContracts::of(&network, QueryClient::from_network(&network)?)?.dkg;
     let generation = KeyGeneration::in_service(&dkg).await?;
     let members = generation.context("this network has no quorum yet, so nodes are not monitored")?.signers;
 

@@ -1,15 +1,17 @@
-//! How a gateway is paid (6.4): by the quorum of its network, to an account of its own.
+//! How a gateway is paid (`docs/protocol/payouts.md`): its quorum and its accounts.
 
 use std::path::Path;
 
 use anyhow::{Context, bail};
 use bip39::{Language, Mnemonic};
-use nym_keyfiles::{Secret, read, write_private};
+use nym_input::Kind;
+use nym_keyfiles::{Secret, read_text, write_private};
 use nym_network::Network;
 use nym_node::Tickets;
-use nyxd_client::{AccountKey, Config, QueryClient, QuorumContracts, SigningClient};
+use nyxd_client::{AccountId, AccountKey, Config, QueryClient, QuorumContracts, SigningClient, parse_address};
 use rand::RngCore;
 use rand::rngs::OsRng;
+use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
 use super::settings::Settings;
@@ -17,7 +19,50 @@ use super::settings::Settings;
 /// The words of the account; the published node has the same file.
 const MNEMONIC_FILE: &str = "cosmos_mnemonic";
 
-/// What the node is told of tickets; nothing on a network without a quorum. `given` are the words of the account that is paid.
+/// A gateway's accounts.
+pub(super) struct Accounts {
+    /// It requests payouts and pays their fees. `None` until the node is set up for tickets.
+    pub(super) own: Option<AccountId>,
+    /// The configured recipient of payouts.
+    pub(super) payee: Option<AccountId>,
+}
+
+impl Accounts {
+    /// Writes nothing. Without `tickets` the network is not known, and addresses have the payee's prefix or the usual one.
+    pub(super) fn of(settings: &Settings, data: &Path, tickets: Option<&Tickets>) -> anyhow::Result<Self> {
+        let own = tickets.map(|tickets| tickets.quorum.ecash.ledger().address().clone());
+        let payee = settings.gateway_tasks.payee.as_deref().map(str::trim);
+        let example = own.clone().or_else(|| payee?.parse().ok());
+        let prefix = example.as_ref().map_or("n", AccountId::prefix);
+        let payee = payee.map(|payee| parse_address(payee, prefix)).transpose();
+        let payee = payee.context("correct --payee or gateway_tasks.payee")?;
+        let stored = || {
+            let words = (settings.modes.entry && data.join(MNEMONIC_FILE).exists()).then(|| words(data))?.ok()?;
+            Some(AccountKey::from_mnemonic(&words, 0, prefix).ok()?.address().clone())
+        };
+        Ok(Self { own: own.or_else(stored), payee })
+    }
+
+    /// Lines to append to what `run` prints.
+    pub(super) fn advice(&self) -> String {
+        let Some(own) = &self.own else { return String::new() };
+        let payee =
+            self.payee.as_ref().map_or_else(|| "that account unless you set a payee".to_owned(), ToString::to_string);
+        format!("\nits account is {own}: keep a few NYM there for the fees of ticket payouts\npayouts go to {payee}")
+    }
+
+    /// Adds those that exist to a JSON object.
+    pub(super) fn added_to(&self, mut object: Value) -> Value {
+        for (key, account) in [("account", &self.own), ("payee", &self.payee)] {
+            if let Some(account) = account {
+                object[key] = json!(account.to_string());
+            }
+        }
+        object
+    }
+}
+
+/// What the node is told of tickets; nothing on a network without a quorum. `given` are the words of its own account.
 pub(super) fn tickets(
     settings: &Settings,
     env_file: Option<&Path>,
@@ -40,14 +85,15 @@ pub(super) fn tickets(
         }
         _ => return Ok(None),
     };
-    let mut chain = Config::from_network(&network)?;
-    if let Some(url) = settings.mixnet.nyxd_urls.first() {
-        (chain.rpc_url, chain.websocket_url) = (url.clone(), None);
-    }
-    let chain = QueryClient::connect(chain)?;
+    let chain = match settings.mixnet.nyxd_urls.split_first() {
+        Some((first, others)) => {
+            let config = Config { rpc_url: first.clone(), websocket_url: None, ..Config::from_network(&network)? };
+            QueryClient::connect_with_fallbacks(config, others.iter().cloned())?
+        }
+        None => QueryClient::from_network(&network)?,
+    };
     let account = AccountKey::from_mnemonic(&words(data)?, 0, chain.prefix())
         .with_context(|| format!("{} does not hold a valid mnemonic", data.join(MNEMONIC_FILE).display()))?;
-    tracing::info!(account = %account.address(), "ticket payouts go to this account; fund it for transaction fees");
     let debug = settings.debug;
     if !debug.testnet && (debug.chain_time || debug.accept_payments_without_coin_index_proof) {
         bail!("debug.chain_time and debug.accept_payments_without_coin_index_proof are for test networks: remove them");
@@ -63,22 +109,28 @@ pub(super) fn tickets(
 
 /// Nobody may have another copy of the words that are there.
 fn keep(words: &str, file: &Path) -> anyhow::Result<()> {
-    match read(file)? {
-        Some(known) if known.trim_ascii() == words.as_bytes() => Ok(()),
-        Some(_) => bail!("{} has another account than --mnemonic: move the file to a safe place first", file.display()),
-        None => {
-            AccountKey::from_mnemonic(words, 0, "n").context("--mnemonic is not a valid mnemonic")?;
-            Ok(write_private(file, words.as_bytes())?)
+    let given = nym_input::mnemonic(words).ok();
+    AccountKey::from_mnemonic(words, 0, "n").context("--mnemonic is not a valid mnemonic")?;
+    let earlier = file.with_extension("replaced");
+    match read_text(file, Kind::Mnemonic)? {
+        Some(known) if nym_input::mnemonic(&known).ok() == given => return Ok(()),
+        // `--init-only` generates an account, and the first start may still name another.
+        Some(_) if !file.with_file_name("clients.redb").exists() && !earlier.exists() => {
+            std::fs::rename(file, &earlier).map_err(nym_keyfiles::failed("rename", file))?;
+            tracing::warn!("--mnemonic replaces the node's account; its earlier mnemonic is in {}", earlier.display());
         }
+        Some(_) => bail!("{} has another account than --mnemonic: move the file to a safe place first", file.display()),
+        None => {}
     }
+    let plain = Zeroizing::new(given.map_or_else(|| words.to_owned(), |given| given.to_string()));
+    Ok(write_private(file, plain.as_bytes())?)
 }
 
 /// The account's words; a node that has none makes some.
 fn words(data: &Path) -> anyhow::Result<Zeroizing<String>> {
     let file = data.join(MNEMONIC_FILE);
-    if let Some(words) = read(&file)? {
-        let words = std::str::from_utf8(&words).with_context(|| format!("{} is not UTF-8 text", file.display()))?;
-        return Ok(Zeroizing::new(words.trim().to_owned()));
+    if let Some(words) = read_text(&file, Kind::Mnemonic)? {
+        return Ok(words);
     }
     let mut entropy = Zeroizing::new([0; 32]);
     OsRng.fill_bytes(&mut *entropy);
@@ -133,7 +185,15 @@ mod tests {
         };
         assert_eq!(account(), account());
         let other = Secret::new(format!("{}about", "abandon ".repeat(11)));
+        std::fs::write(folder.path().join("clients.redb"), []).unwrap();
         let refused = tickets(&settings, Some(&file), Some(&other), folder.path()).unwrap_err();
         assert!(refused.to_string().contains("another account"), "{refused}");
+
+        // Before the first start it can be replaced, and its words are kept.
+        std::fs::remove_file(folder.path().join("clients.redb")).unwrap();
+        let generated = words(folder.path()).unwrap();
+        tickets(&settings, Some(&file), Some(&other), folder.path()).unwrap();
+        assert_eq!(account(), somebody.address().to_string());
+        assert_eq!(std::fs::read_to_string(folder.path().join("cosmos_mnemonic.replaced")).unwrap(), *generated);
     }
 }

@@ -161,8 +161,7 @@ impl Connection {
         }
         if let (Some((client, payment)), Some(payments)) = (payment, self.gateway.payments.clone()) {
             if self.payment.is_some() {
-                let message = "the ticket before this one is not verified yet: wait for the answer".to_owned();
-                (answers, ends) = (vec![GatewayMessage::Error { message }], true);
+                (answers, ends) = (vec![GatewayMessage::postponed("the previous ticket is not verified yet")], true);
             } else {
                 self.payment = Some(tokio::spawn(async move { payments.accept(client, payment).await }));
             }
@@ -190,5 +189,5 @@ async fn paid(payment: &mut Option<JoinHandle<Reaction>>) -> Reaction {
     let Some(verification) = payment else { return std::future::pending().await };
     let reaction = verification.await;
     *payment = None;
-    reaction.unwrap_or_else(|_| Reaction::refusal("the ticket could not be verified: try again".to_owned()))
+    reaction.unwrap_or_else(|_| super::payments::Refusal::Busy.into())
 }

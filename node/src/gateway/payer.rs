@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use nym_ecash::{SerialNumber, TicketType};
+use nym_ecash::verifier::Rejection;
+use nym_ecash::{CredentialSpendingData, PayInfo, SerialNumber};
 use nym_packets::Identity;
 
 use super::clients::Clients;
+use super::ledger::{Receipt, Sale, SharedLedger};
 use super::payments::Refusal;
 use super::store::{Item, Store};
-use super::tickets::{Presented, Ticket, Tickets};
 use crate::vpn::peers::Peers;
 use crate::vpn::registry::{Applicant, Unserved};
 
@@ -21,55 +22,81 @@ pub(crate) enum Payer {
     Peer(Arc<Peers>, Applicant),
 }
 
+/// A payment that is valid, or that repeats one on record.
+pub(super) struct Payment {
+    pub(super) data: CredentialSpendingData,
+    pub(super) bytes: Vec<u8>,
+    pub(super) serial: SerialNumber,
+    pub(super) receipt: Receipt,
+    /// If so, it was not verified again.
+    pub(super) is_repeated: bool,
+}
+
 impl Payer {
-    pub(super) fn key(&self) -> [u8; 32] {
+    fn key(&self) -> [u8; 32] {
         match self {
             Self::Client(_, client) => client.to_bytes(),
             Self::Peer(_, applicant) => applicant.key,
         }
     }
 
-    /// Bytes that it gets for a ticket.
-    pub(super) fn worth(&self, ticket_type: TicketType) -> Result<i64, Unserved> {
+    fn is_peer(&self) -> bool {
+        matches!(self, Self::Peer(..))
+    }
+
+    pub(super) fn receipt(&self, pay_info: &PayInfo) -> Receipt {
+        Receipt::new(&self.key(), self.is_peer(), pay_info)
+    }
+
+    /// What it gets for a payment.
+    pub(super) fn sale(&self, data: &CredentialSpendingData) -> Result<Sale, Refusal> {
+        let ticket_type = data.payment.ticket_type().map_err(Rejection::InvalidTicket)?;
         let bytes = match self {
             Self::Client(..) => ticket_type.bandwidth(),
             Self::Peer(peers, applicant) if applicant.ticket_type() == ticket_type => {
                 peers.bytes_for(ticket_type.bandwidth())
             }
-            Self::Peer(_, applicant) => return Err(Unserved::TicketType(applicant.ticket_type())),
+            Self::Peer(_, applicant) => return Err(Unserved::TicketType(applicant.ticket_type()).into()),
         };
-        Ok(i64::try_from(bytes).unwrap_or(i64::MAX))
+        let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);
+        Ok(Sale { client: self.key(), is_peer: self.is_peer(), bytes, epoch: data.epoch_id })
     }
 
     /// Takes a verified ticket and gives its bandwidth, or does neither. The same payment once more gives nothing, and is no error.
     pub(super) async fn exchange(
         self,
-        serial: SerialNumber,
-        ticket: Ticket,
-        is_repeated: bool,
-        tickets: Arc<Tickets>,
+        payment: Payment,
+        sale: Sale,
+        ledger: SharedLedger,
         store: &Store,
     ) -> Result<(), Refusal> {
-        let account = if ticket.is_of_peer { Item::Peer } else { Item::Client };
-        let (items, bytes) = (vec![account(ticket.client), Item::Ticket(serial)], ticket.bandwidth);
-        let (payer, taken) = (self.clone(), tickets.clone());
-        let take = move || match taken.take(serial, ticket) {
-            // Its record has grown too old meanwhile. Nobody has looked at its date.
-            Presented::New if is_repeated => {
-                taken.give_back(&serial);
-                Err(Refusal::Spent)
+        let Payment { data: CredentialSpendingData { spend_date, .. }, bytes, serial, receipt, is_repeated } = payment;
+        let items = vec![if sale.is_peer { Item::Peer(sale.client) } else { Item::Client(sale.client) }];
+        let (payer, shared) = (self.clone(), ledger.clone());
+        let take = move || {
+            let mut ledger = shared.lock();
+            match ledger.ticket(&serial).and_then(|ticket| ticket.receipt) {
+                Some(known) if known == receipt => payer.grant(0).map(|_| None),
+                Some(_) => Err(Refusal::Spent),
+                // Its record was removed meanwhile. The next attempt is verified.
+                None if is_repeated => Err(Refusal::Busy),
+                None => {
+                    let is_newcomer = payer.grant(sale.bytes)?;
+                    Ok(Some((is_newcomer, ledger.take(serial, spend_date, receipt, sale, bytes))))
+                }
             }
-            Presented::New => payer.grant(bytes).map(Some).inspect_err(|_| taken.give_back(&serial)),
-            Presented::Again => payer.grant(0).map(|_| None),
-            Presented::Spent => Err(Refusal::Spent),
         };
         let (granted, is_stored) = store.change(items.clone(), take).await.ok_or(Refusal::Storage)?;
-        if let (Some(is_newcomer), false) = (granted?, is_stored) {
-            let undo = move || {
-                tickets.give_back(&serial);
-                self.take_back(bytes, is_newcomer);
-            };
-            store.change(items, undo).await;
+        match granted? {
+            Some(_) if is_stored => ledger.lock().enqueue(&serial),
+            Some((is_newcomer, is_new_ticket)) => {
+                let undo = move || {
+                    ledger.lock().give_back(serial, is_new_ticket);
+                    self.take_back(sale.bytes, is_newcomer);
+                };
+                store.change(items, undo).await;
+            }
+            None => {}
         }
         if is_stored { Ok(()) } else { Err(Refusal::Storage) }
     }

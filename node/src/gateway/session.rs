@@ -194,6 +194,9 @@ impl Session {
     fn admit(&self, client: Identity, key: &SessionKey, now: u64) -> Result<(), String> {
         let Gateway { clients, registrations, .. } = &*self.gateway;
         if clients.key(client).is_none() {
+            if let Some(payments) = self.gateway.payments.as_ref().filter(|_| self.gateway.enforces_tickets) {
+                payments.check_ready().map_err(|refusal| format!("{refusal}: try another"))?;
+            }
             registrations.take(self.peer, now).map_err(|wait| {
                 format!("too many new clients have come from this address: wait {wait} s, or try another gateway")
             })?;
@@ -344,6 +347,21 @@ mod tests {
             enforces_tickets: false,
             registrations: Gateway::registration_limit(),
         })
+    }
+
+    #[test]
+    fn only_refusals_that_the_gateway_causes_are_postponements() {
+        use nym_ecash::verifier::Rejection;
+
+        use crate::gateway::payments::Refusal;
+
+        let is_postponed = |refusal: Refusal| {
+            let sent = Reaction::from(refusal).answers[0].to_json();
+            GatewayMessage::from_json(&sent).unwrap().postponement().is_some()
+        };
+        let temporary = [Refusal::Busy, Refusal::Storage, Refusal::Unsettled, Rejection::UnknownEpoch(0).into()];
+        assert_eq!(temporary.map(is_postponed), [true; 4]);
+        assert_eq!([Refusal::Spent, Rejection::WrongProvider.into()].map(is_postponed), [false; 2]);
     }
 
     fn say(session: &mut Session, message: &ClientMessage) -> Reaction {

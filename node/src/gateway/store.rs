@@ -5,19 +5,26 @@ mod format;
 mod overlay;
 #[cfg(test)]
 mod released;
+mod summary;
+mod tickets;
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use nym_api_requests::KeyGeneration;
 use nym_ecash::SerialNumber;
+use parking_lot::{Mutex, RwLock};
 use redb::backends::FileBackend;
-use redb::{Database, DatabaseError, ReadableDatabase, ReadableTable, TableDefinition};
+use redb::{Database, DatabaseError, ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition};
 use tokio::sync::{mpsc, oneshot};
 
+use self::summary::Summary;
+pub(crate) use self::summary::earnings;
+use self::tickets::{KEYS, PAYMENTS};
 use super::clients::{Bandwidth, Clients, MessageId};
-use super::tickets::Tickets;
+use super::ledger::{Changes, SharedLedger};
 use crate::vpn::peers::{self, Peers};
 use crate::{NodeError, unix_time};
 
@@ -25,8 +32,6 @@ use crate::{NodeError, unix_time};
 const CLIENTS: TableDefinition<'_, &[u8; 32], &[u8; Record::LEN]> = TableDefinition::new("clients");
 /// By identity: the bytes that a client may send, and the last day since the start of 1970 on which it may.
 const BANDWIDTH: TableDefinition<'_, &[u8; 32], (i64, u64)> = TableDefinition::new("bandwidth");
-/// By serial number: the ticket in bincode.
-const TICKETS: TableDefinition<'_, &SerialNumber, &[u8]> = TableDefinition::new("tickets");
 /// By number: the client, when the message expires in seconds since the start of 1970, and its content.
 const MESSAGES: TableDefinition<'_, u64, (&[u8; 32], u64, &[u8])> = TableDefinition::new("messages");
 /// By WireGuard key. It is left as it is while the VPN is off.
@@ -39,6 +44,8 @@ const MOST_UNWRITTEN: usize = 1 << 18;
 const CACHE: usize = 16 << 20;
 /// Changes that are written together.
 const BATCH: usize = 1024;
+/// How long a node that starts waits for `nym-node earnings` to close the file.
+const READER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// What is stored of a client.
 #[derive(Clone, Copy)]
@@ -49,18 +56,26 @@ pub(crate) struct Record {
     pub(crate) bandwidth: Bandwidth,
 }
 
-/// Something that is stored as it stands at that moment, or removed if it is not there any more.
+/// Something that is stored as it stands at that moment, or removed if it is not there any more. The ledger's changes are part of
+/// every write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Item {
     Client([u8; 32]),
     Peer([u8; 32]),
-    Ticket(SerialNumber),
     Message(MessageId),
+    Keys,
 }
 
 /// A file that changes go into, one flush for all that come at the same time. The default keeps nothing.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Store(Option<mpsc::Sender<Change>>);
+pub(crate) struct Store {
+    changes: Option<mpsc::Sender<Change>>,
+    database: SharedDatabase,
+    keys: Arc<Mutex<Vec<u8>>>,
+}
+
+/// `None` after a failure: redb takes no more writes until its file is opened again.
+type SharedDatabase = Arc<RwLock<Option<Database>>>;
 
 struct Change {
     begin: Box<dyn FnOnce() + Send>,
@@ -72,8 +87,8 @@ struct Change {
 struct Writer {
     memory: Memory,
     path: PathBuf,
-    /// `None` after a failure: redb takes no more writes until its file is opened again.
-    database: Option<Database>,
+    database: SharedDatabase,
+    summary: Summary,
     retry_at: Instant,
     unwritten: HashSet<Item>,
 }
@@ -81,7 +96,9 @@ struct Writer {
 /// Where items are looked up.
 struct Memory {
     clients: Arc<Clients>,
-    tickets: Arc<Tickets>,
+    ledger: SharedLedger,
+    /// The quorum's keys as JSON, once they have been set.
+    keys: Arc<Mutex<Vec<u8>>>,
     peers: Option<Arc<Peers>>,
 }
 
@@ -90,35 +107,65 @@ impl Store {
     pub(crate) fn open(
         path: &Path,
         peers: Option<Arc<Peers>>,
-    ) -> Result<(Self, Arc<Clients>, Arc<Tickets>), NodeError> {
-        let failed = |reason: String| NodeError::Clients { path: path.to_owned(), reason };
-        let unusable = |error| match error {
-            redb::Error::DatabaseAlreadyOpen => failed("another node uses it".to_owned()),
-            error => failed(error.to_string()),
+    ) -> Result<(Self, Arc<Clients>, SharedLedger), NodeError> {
+        // This fails at once if a node has the file. Whoever else has it only reads.
+        format::inspect(path, |_| Ok(())).map_err(unusable(path))?;
+        let deadline = Instant::now() + READER_TIMEOUT;
+        let database = loop {
+            match open(path) {
+                Err(DatabaseError::DatabaseAlreadyOpen) if Instant::now() < deadline => std::thread::sleep(REST / 10),
+                opened => break opened.map_err(redb::Error::from).map_err(unusable(path))?,
+            }
         };
-        let found = format::stored_version(path).map_err(unusable)?;
-        if found > format::VERSION {
-            return Err(failed(format!(
-                "it has format version {found}, and this release reads up to version {}: install a newer release, or \
-                 restore a backup from before the upgrade",
-                format::VERSION
-            )));
-        }
-        let database = open(path).map_err(|error| unusable(error.into()))?;
-        format::migrate(&database).map_err(unusable)?;
-        let memory = Memory::read(&database, peers, unix_time()).map_err(unusable)?;
-        let (clients, tickets) = (memory.clients.clone(), memory.tickets.clone());
+        format::migrate(&database).map_err(unusable(path))?;
+        let memory = Memory::read(&database, peers, unix_time()).map_err(unusable(path))?;
+        let (clients, ledger, keys) = (memory.clients.clone(), memory.ledger.clone(), memory.keys.clone());
         let (changes, receiver) = mpsc::channel(BATCH);
+        let database = Arc::new(RwLock::new(Some(database)));
         let writer = Writer {
             memory,
             path: path.to_owned(),
-            database: Some(database),
+            database: database.clone(),
+            summary: Summary::new(path, &ledger),
             retry_at: Instant::now(),
             unwritten: HashSet::new(),
         };
         // Not a task: it waits for the disk. It ends when the last sender is dropped.
         std::thread::spawn(move || writer.run(receiver));
-        Ok((Self(Some(changes)), clients, tickets))
+        Ok((Self { changes: Some(changes), database, keys }, clients, ledger))
+    }
+
+    /// The payment of a waiting ticket.
+    pub(crate) async fn payment(&self, serial: SerialNumber) -> Option<Vec<u8>> {
+        self.read(move |transaction| {
+            Ok(transaction.open_table(PAYMENTS)?.get(&serial)?.map(|row| row.value().to_vec()))
+        })
+        .await
+    }
+
+    /// The quorum's keys. None if they are unreadable: the chain has them too.
+    pub(crate) async fn keys(&self) -> Vec<KeyGeneration> {
+        let keys = self.read(|transaction| {
+            Ok(transaction.open_table(KEYS)?.get(())?.and_then(|row| serde_json::from_slice(row.value()).ok()))
+        });
+        keys.await.unwrap_or_default()
+    }
+
+    pub(crate) async fn set_keys(&self, keys: &[KeyGeneration]) {
+        *self.keys.lock() = serde_json::to_vec(keys).expect("keys are plain data");
+        self.write(vec![Item::Keys]).await;
+    }
+
+    async fn read<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&ReadTransaction) -> Result<Option<T>, redb::Error> + Send + 'static,
+    ) -> Option<T> {
+        let database = self.database.clone();
+        let reading = tokio::task::spawn_blocking(move || match &*database.read() {
+            Some(database) => read(&database.begin_read()?),
+            None => Ok(None),
+        });
+        reading.await.ok()?.inspect_err(|error| tracing::warn!(%error, "the gateway cannot read its database")).ok()?
     }
 
     /// Stores what has changed. False if that has failed.
@@ -138,11 +185,22 @@ impl Store {
         items: Vec<Item>,
         begin: impl FnOnce() -> T + Send + 'static,
     ) -> Option<(T, bool)> {
-        let Some(changes) = &self.0 else { return Some((begin(), true)) };
+        let Some(changes) = &self.changes else { return Some((begin(), true)) };
         let ((written, done), (returned, outcome)) = (oneshot::channel(), oneshot::channel());
         let begin = Box::new(move || drop(returned.send(begin())));
         changes.send(Change { begin, items, written }).await.ok()?;
         Some((outcome.await.ok()?, done.await.is_ok()))
+    }
+}
+
+fn unusable(path: &Path) -> impl Fn(redb::Error) -> NodeError {
+    move |error| {
+        let reason = match error {
+            redb::Error::DatabaseAlreadyOpen => "another node uses it".to_owned(),
+            redb::Error::Io(error) => error.to_string(),
+            error => error.to_string(),
+        };
+        NodeError::Clients { path: path.to_owned(), reason }
     }
 }
 
@@ -169,6 +227,7 @@ impl Writer {
                     let _ = written.send(());
                 }
             }
+            self.summary.update(&self.memory.ledger);
         }
     }
 
@@ -177,6 +236,7 @@ impl Writer {
         let began = Instant::now();
         if began >= self.retry_at {
             let all: HashSet<_> = self.unwritten.iter().chain(&items).copied().collect();
+            let is_retry = self.database.read().is_none();
             let Err(error) = self.commit(&all) else {
                 self.unwritten = HashSet::new();
                 return true;
@@ -188,7 +248,6 @@ impl Writer {
                  no new clients or tickets, and acknowledges no messages for offline clients"
             );
             // Opening reads the whole file, and acks wait meanwhile: that shall take a tenth of the time at most.
-            let is_retry = !self.unwritten.is_empty();
             self.retry_at = Instant::now() + if is_retry { REST.max(10 * began.elapsed()) } else { REST };
         }
         let room = MOST_UNWRITTEN.saturating_sub(self.unwritten.len());
@@ -196,14 +255,23 @@ impl Writer {
         false
     }
 
-    fn commit(&mut self, items: &HashSet<Item>) -> Result<(), redb::Error> {
-        if items.is_empty() {
+    fn commit(&self, items: &HashSet<Item>) -> Result<(), redb::Error> {
+        let has_failed = self.database.read().is_none();
+        if has_failed {
+            *self.database.write() = Some(open(&self.path)?);
+        }
+        let changes = self.memory.ledger.lock().begin_write();
+        if items.is_empty() && changes.is_none() {
             return Ok(());
         }
-        let has_failed = self.database.is_none();
-        let database = self.database.take().map_or_else(|| open(&self.path), Ok)?;
-        self.memory.write(&database, items)?;
-        self.database = Some(database);
+        let written = match &*self.database.read() {
+            Some(database) => self.memory.write(database, items, changes.as_ref()),
+            None => Err(redb::Error::DatabaseClosed),
+        };
+        if let Some(changes) = changes {
+            self.memory.ledger.lock().end_write(changes, written.is_ok());
+        }
+        written.inspect_err(|_| *self.database.write() = None)?;
         if has_failed {
             tracing::info!(path = %self.path.display(), "the gateway can write again");
         }
@@ -220,13 +288,6 @@ impl Memory {
             let (client, record) = entry?;
             let bandwidth = bandwidth.get(client.value())?.map(|bandwidth| bandwidth.value());
             Ok((*client.value(), Record::from_bytes(record.value(), bandwidth.unwrap_or_default().into())))
-        });
-        let tickets = transaction.open_table(TICKETS)?;
-        let tickets = tickets.iter()?.map(|entry| {
-            let (serial, ticket) = entry?;
-            // The zero is the last member of those that were written without it.
-            let ticket = bincode::deserialize(&[ticket.value(), &[0]].concat());
-            Ok((*serial.value(), ticket.map_err(|error| redb::Error::Corrupted(format!("a ticket: {error}")))?))
         });
         let clients = Clients::restore(clients.collect::<Result<_, redb::Error>>()?);
         let now = Instant::now();
@@ -245,17 +306,21 @@ impl Memory {
         Ok(Self {
             peers,
             clients: Arc::new(clients),
-            tickets: Arc::new(Tickets::restore(tickets.collect::<Result<_, redb::Error>>()?)),
+            ledger: Arc::new(Mutex::new(tickets::read(&transaction)?)),
+            keys: Arc::default(),
         })
     }
 
-    fn write(&self, database: &Database, items: &HashSet<Item>) -> Result<(), redb::Error> {
+    fn write(&self, database: &Database, items: &HashSet<Item>, changes: Option<&Changes>) -> Result<(), redb::Error> {
         let (now, unix_now) = (Instant::now(), unix_time());
         let transaction = database.begin_write()?;
+        if let Some(changes) = changes {
+            tickets::write(&transaction, changes)?;
+        }
         {
             let mut clients = transaction.open_table(CLIENTS)?;
             let mut bandwidth = transaction.open_table(BANDWIDTH)?;
-            let mut tickets = transaction.open_table(TICKETS)?;
+            let mut keys = transaction.open_table(KEYS)?;
             let mut messages = transaction.open_table(MESSAGES)?;
             let mut peers = transaction.open_table(PEERS)?;
             for item in items {
@@ -280,13 +345,7 @@ impl Memory {
                             bandwidth.remove(client)?;
                         }
                     },
-                    Item::Ticket(serial) => match self.tickets.record(serial) {
-                        Some(ticket) => {
-                            let ticket = bincode::serialize(&ticket).expect("a ticket is a plain structure");
-                            tickets.insert(serial, ticket.as_slice())?;
-                        }
-                        None => drop(tickets.remove(serial)?),
-                    },
+                    Item::Keys => drop(keys.insert((), self.keys.lock().as_slice())?),
                 }
             }
         }

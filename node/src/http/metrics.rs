@@ -13,6 +13,7 @@ use time::OffsetDateTime;
 
 use super::answer::{Missing, Output, OutputQuery, Reason, missing, refuse};
 use super::{State, Told};
+use crate::Earnings;
 use crate::counters::{Counters, DropReason};
 use crate::keys::is_same;
 use crate::standing::Standing;
@@ -168,6 +169,8 @@ fn render(told: &Told) -> prometheus::Result<String> {
         let options = Opts::new("packets_dropped", "Dropped packets, by reason").const_label("reason", reason.name());
         scrape.counter(options, told.counters.dropped(reason))?;
     }
+    let earnings = told.ledger.lock().earnings();
+    scrape.earnings(earnings)?;
     // The encoder has no form for a metric without samples, so each service starts with one at zero.
     for exit in told.description.exits() {
         let mut counted = exit.counters.all();
@@ -197,6 +200,35 @@ impl Scrape {
         let gauge = IntGauge::with_opts(options.namespace(Self::NAMESPACE))?;
         gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
         self.0.register(Box::new(gauge))
+    }
+
+    fn earnings(&self, earnings: Earnings) -> prometheus::Result<()> {
+        let capped = |amount: u128| u64::try_from(amount).unwrap_or(u64::MAX);
+        for (name, help, value) in [
+            ("tickets_taken", "Tickets taken", earnings.taken),
+            ("tickets_paid", "Tickets paid out", earnings.paid),
+            ("tickets_recovered", "Tickets that only the signers had on record", earnings.recovered),
+            ("tickets_income", "Sum of the payouts in base units", capped(earnings.income)),
+        ] {
+            self.counter(Opts::new(name, help), value)?;
+        }
+        for (reason, count) in earnings.lost_by_reason {
+            self.counter(
+                Opts::new("tickets_lost", "Tickets that are never paid").const_label("reason", reason),
+                count,
+            )?;
+        }
+        let balance = earnings.fee_balance.map_or(0, |balance| capped(balance.amount.u128()));
+        for (name, help, value) in [
+            ("tickets_waiting", "Tickets that can still be paid", earnings.waiting),
+            ("tickets_unconfirmed", "Waiting tickets that too few signers have accepted", earnings.unconfirmed),
+            ("tickets_oldest_waiting_days", "Age of the oldest waiting ticket", earnings.oldest_waiting_days.into()),
+            ("payouts_delayed", "1 if something holds up payouts", earnings.problem.is_some().into()),
+            ("fee_balance", "Last known balance of the account that requests payouts, in base units", balance),
+        ] {
+            self.gauge(Opts::new(name, help), value)?;
+        }
+        Ok(())
     }
 
     fn service(&self, service: &str, counted: Counted) -> prometheus::Result<()> {

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use nym_admission::{Peer as Source, Places};
 use nym_ecash::CredentialSpendingData;
-use nym_ecash::verifier::Rejection;
 use nym_exits::Policy;
 use nym_tunnels::Kind;
 use nym_vpn_requests::Registered;
@@ -36,8 +35,10 @@ impl Desk {
     /// Admits an applicant that needs no ticket; `None` if it does.
     pub(super) async fn register(&self, applicant: Applicant) -> Result<Option<Registered>, Refusal> {
         let registering = async {
-            if !self.is_known(&applicant).await? && self.payments.is_some() {
-                return Ok(None);
+            if !self.is_known(&applicant).await?
+                && let Some(payments) = &self.payments
+            {
+                return payments.check_ready().map(|()| None);
             }
             let peers = self.peers.clone();
             let admitting = self.store.change(vec![Item::Peer(applicant.key)], move || peers.admit(&applicant, 0));
@@ -106,7 +107,7 @@ impl Desk {
             Refusal::Unserved(Unserved::KeyTaken | Unserved::OtherKind | Unserved::Unknown) => "bad_key",
             Refusal::Unserved(Unserved::NoExit | Unserved::NoRelay) => "no_way_on",
             Refusal::Unserved(Unserved::Full) => "no_room",
-            Refusal::Unsettled | Refusal::Busy => "payment_postponed",
+            Refusal::Unsettled | Refusal::NoKeys | Refusal::Busy => "payment_postponed",
             Refusal::Storage => "not_stored",
         });
     }
@@ -119,13 +120,9 @@ impl From<Refusal> for nym_vpn_requests::Refusal {
         match refusal {
             Refusal::Spent => Self::Spent,
             Refusal::Unserved(Unserved::KeyTaken | Unserved::OtherKind) => Self::KeyTaken,
-            Refusal::Unsettled
-            | Refusal::Busy
-            | Refusal::Storage
-            | Refusal::Rejected(Rejection::UnknownEpoch(_))
-            | Refusal::Unserved(Unserved::Full | Unserved::NoRelay) => Self::Later(reason),
+            _ if refusal.is_temporary() => Self::Later(reason),
             Refusal::Rejected(_) | Refusal::Unserved(Unserved::TicketType(_)) => Self::Ticket(reason),
-            Refusal::Unserved(Unserved::Unknown | Unserved::NoExit) => Self::Other(reason),
+            _ => Self::Other(reason),
         }
     }
 }

@@ -3,6 +3,7 @@
 
 mod client;
 mod faults;
+mod input;
 mod links;
 mod operator;
 mod process;

@@ -89,7 +89,6 @@ fn mistakes_are_named() {
     let api = ["--nym-api-urls", "http://127.0.0.1:1/", "--public-ips", "10.0.0.1"];
     assert!(refused(folder, &[&run[..], &api].concat()).contains("10.0.0.1 is not a public IP address"));
     assert!(refused(folder, &["run", "--deny-init"]).contains("--deny-init"));
-    assert!(refused(folder, &[&NEW[..], &["--location", "Poland"]].concat()).contains("two letters"));
 
     ok(folder, &NEW);
     assert!(

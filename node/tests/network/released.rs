@@ -49,7 +49,10 @@ fn a_node_keeps_its_keys_and_settings_also_after_an_interrupted_upgrade() {
     fs::write(folder.join("data/node.version.new"), "").unwrap();
     // The settings are parsed and written again, so each one that is equal afterwards was understood.
     ok(folder, &["run", "--init-only", "--write-changes"]);
-    expected.extend([("data/lock".into(), Vec::new()), ("data/node.version".into(), b"1\n".to_vec())]);
+    expected.extend([("data/lock".into(), Vec::new()), ("data/node.version".into(), b"2\n".to_vec())]);
+    let settings = expected.get_mut(Path::new("config/config.toml")).unwrap();
+    let last = "announce_wss_port = 9001\n";
+    *settings = String::from_utf8_lossy(settings).replace(last, &format!("{last}payee = \"\"\n")).into_bytes();
     assert_eq!(files(folder), expected);
 
     let details: Value = serde_json::from_str(&ok(folder, &["node-details"])).unwrap();
@@ -86,7 +89,7 @@ fn every_command_refuses_a_newer_folder_and_leaves_it_unchanged() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     install("node", folder);
-    fs::write(folder.join("data/node.version"), "2\n").unwrap();
+    fs::write(folder.join("data/node.version"), "99\n").unwrap();
     let before = files(folder);
     for line in [
         "run --init-only -w --location DE",
@@ -94,14 +97,58 @@ fn every_command_refuses_a_newer_folder_and_leaves_it_unchanged() {
         "bonding-information",
         "sign --text a",
         "doctor",
+        "earnings",
         "maintenance",
     ] {
         let output = nym_node(folder, &line.split(' ').collect::<Vec<_>>());
         let error = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.code() == Some(9) && error.contains("format version 2"), "{line}: {output:?}");
+        assert!(output.status.code() == Some(9) && error.contains("format version 99"), "{line}: {output:?}");
     }
     assert!(NodeKeys::load_or_create(&folder.join("data"), &mut rand::rngs::OsRng).is_err());
     assert_eq!(files(folder), before);
+}
+
+#[tokio::test]
+async fn earnings_are_shown_before_the_upgrade_while_the_node_runs_and_after_a_crash() {
+    const ACCOUNT: &str = "n1s9wg6u5swwyejfxwac3c6gg025m3ke73r2kw7y";
+    const PAYEE: &str = "n1cvzu90jh0wjmwxj7r54rdyk775way9effkhk3j";
+    let folder = tempfile::tempdir().unwrap();
+    let (folder, database) = (folder.path(), folder.path().join("data/clients.redb"));
+    ok(folder, &["run", "--init-only", "--local", "--public-ips", "127.0.0.1"]);
+    assert!(ok(folder, &["earnings"]).contains("takes no tickets"));
+    fs::copy(fixture("node/data/cosmos_mnemonic"), folder.join("data/cosmos_mnemonic")).unwrap();
+    let mut released = flate2::read::GzDecoder::new(fs::File::open(fixture("clients.redb.gz")).unwrap());
+    std::io::copy(&mut released, &mut fs::File::create(&database).unwrap()).unwrap();
+    for said in [ok(folder, &["run", "--init-only", "-w", "--payee", PAYEE]), ok(folder, &["node-details"])] {
+        assert!(said.contains(ACCOUNT) && said.contains(PAYEE), "{said}");
+    }
+    let assert_shown = || {
+        let shown: nym_node::Earnings = serde_json::from_str(&ok(folder, &["earnings", "-o", "json"])).unwrap();
+        assert_eq!((shown.taken, shown.waiting, shown.paid, shown.lost), (4, 3, 1, 0));
+        assert_eq!([shown.account, shown.payee], [ACCOUNT, PAYEE]);
+    };
+    let before = files(folder);
+    let mistyped = nym_node(folder, &["run", "--init-only", "-w", "--payee", &PAYEE.replace('7', "8")]);
+    assert_eq!(mistyped.status.code(), Some(9), "{mistyped:?}");
+    assert_shown();
+    assert!(files(folder) == before);
+    let node = Process::start(folder, Mode::EntryGateway).await;
+    assert_shown();
+    assert_eq!(node.metric("nym_node_tickets_waiting").await, 3);
+    node.kill().await;
+    assert_shown();
+
+    let newer = redb::Database::open(&database).unwrap();
+    let transaction = newer.begin_write().unwrap();
+    transaction.open_table(redb::TableDefinition::<(), u32>::new("format_version")).unwrap().insert((), 99).unwrap();
+    transaction.commit().unwrap();
+    drop(newer);
+    let ports = ["mixnet", "http", "entry"].map(|name| format!("--{name}-bind-address=127.0.0.1:0")).join(" ");
+    for line in ["earnings", &format!("run --until-stdin-ends {ports}")] {
+        let output = nym_node(folder, &line.split(' ').collect::<Vec<_>>());
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.code() == Some(9) && error.contains("format version 99"), "{line}: {output:?}");
+    }
 }
 
 /// An exit's folder is that of an SDK client.

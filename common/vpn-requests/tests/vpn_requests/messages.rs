@@ -88,7 +88,7 @@ fn refusals_keep_their_kind_and_cannot_steer_a_terminal() {
     for refusal in with_reasons.into_iter().chain([Refusal::Spent, Refusal::KeyTaken]) {
         assert_eq!(Refusal::from(refusal.to_string().as_str()), refusal);
     }
-    assert_eq!(Refusal::from("\x1b[2J\n"), Refusal::Other("?[2J?".into()));
+    assert_eq!(Refusal::from("\x1b[2J\n"), Refusal::Other(r"\u{1b}[2J\n".into()));
 }
 
 proptest! {

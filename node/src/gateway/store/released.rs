@@ -6,13 +6,15 @@ use std::os::unix::fs::FileExt;
 
 use ed25519_dalek::SigningKey;
 use flate2::read::GzDecoder;
+use nym_ecash::CredentialSpendingData;
 use sha2::{Digest, Sha256};
 use tempfile::NamedTempFile;
 
-use super::format::{FORMAT, VERSION, migrate, stored_version};
+use super::format::{FORMAT, VERSION, migrate};
 use super::overlay::{Edit, Overlay};
+use super::tickets::{StageV1, TICKETS_V1, TicketV1};
 use super::*;
-use crate::gateway::tickets::Ticket;
+use crate::gateway::ledger::{Opinion, Receipt, Sale, SignerId, Stage};
 use crate::mixing::next_hops::NextHops;
 use crate::{Config, Mode, Vpn, vpn};
 
@@ -28,11 +30,12 @@ fn fixture() -> NamedTempFile {
 }
 
 /// Loads the database as a gateway does, and compares what is then in memory.
-async fn assert_whole(path: &Path) -> Memory {
+async fn assert_whole(path: &Path) {
     let config = Config { vpn: Some(Vpn { is_free: true, ..Vpn::local() }), ..Config::local(Mode::EntryGateway) };
     let identity = SigningKey::from_bytes(&[1; 32]);
     let ports = vpn::Ports::open(&config, &identity, Arc::new(NextHops::new(true))).await.unwrap().unwrap();
-    assert_eq!(stored_version(path).unwrap(), 1);
+    let earned = earnings(path).unwrap();
+    assert_eq!((earned.taken, earned.waiting, earned.unconfirmed, earned.paid), (4, 3, 0, 1));
     let database = open(path).unwrap();
     migrate(&database).unwrap();
     let memory = Memory::read(&database, Some(ports.peers.clone()), RECORDED_AT).unwrap();
@@ -48,14 +51,7 @@ async fn assert_whole(path: &Path) -> Memory {
                     "client {client} key {key} authenticated {authenticated} bytes {bytes} until day {day}"
                 ));
             }
-            Item::Ticket(serial) => {
-                let Ticket { client, payment, bandwidth, epoch, spent, accepted, refused, stage, is_of_peer } =
-                    memory.tickets.record(&serial).unwrap();
-                let (client, payment) = (hex::encode(client), hex::encode(Sha256::digest(payment)));
-                lines.push(format!("ticket {} of {client} payment {payment}", hex::encode(serial)));
-                lines.push(format!("  bytes {bandwidth} epoch {epoch} spent {spent} {stage:?} vpn {is_of_peer}"));
-                lines.push(format!("  accepted {accepted:?} refused {refused:?}"));
-            }
+            Item::Keys => {}
             Item::Peer(key) => {
                 let (psk, proven, exit, address, bytes, absence) = ports.peers.record(&key).unwrap();
                 lines.push(format!("peer {} psk {}", hex::encode(key), hex::encode(psk.unwrap())));
@@ -68,14 +64,40 @@ async fn assert_whole(path: &Path) -> Memory {
         }
     }
     lines.push(format!("messages {} sha256 {}", messages.len(), hex::encode(Sha256::digest(messages.concat()))));
-    assert_eq!(lines, fs::read_to_string(format!("{FIXTURES}/clients.txt")).unwrap().lines().collect::<Vec<_>>());
-    memory
+    let recorded = fs::read_to_string(format!("{FIXTURES}/clients.txt")).unwrap();
+    let (tickets, others): (Vec<_>, Vec<_>) = recorded
+        .lines()
+        .partition(|line| ["ticket", "  bytes", "  accepted"].iter().any(|start| line.starts_with(start)));
+    assert_eq!(lines, others);
+    assert_eq!(memory.ledger.lock().earnings(), earned);
+    tickets.chunks(3).for_each(|recorded| assert_ticket(&memory, &database, recorded));
+}
+
+/// Compares a ticket with its three lines in `clients.txt`.
+fn assert_ticket(memory: &Memory, database: &Database, recorded: &[&str]) {
+    let serial: SerialNumber = hex::decode(recorded[0].split(' ').nth(1).unwrap()).unwrap().try_into().unwrap();
+    let ticket = memory.ledger.lock().ticket(&serial).unwrap().clone();
+    let Some(waiting) = ticket.waiting() else {
+        return assert!(ticket.stage == Stage::Paid && recorded[1].contains(&format!("spent {} Paid", ticket.spent)));
+    };
+    let Sale { client, is_peer, bytes, epoch } = waiting.sale.unwrap();
+    let payments = database.begin_read().unwrap().open_table(PAYMENTS).unwrap();
+    let payment = payments.get(&serial).unwrap().unwrap().value().to_vec();
+    assert!(recorded[0].ends_with(&format!(
+        "of {} payment {}",
+        hex::encode(client),
+        hex::encode(Sha256::digest(&payment))
+    )));
+    assert_eq!(recorded[1], format!("  bytes {bytes} epoch {epoch} spent {} Confirmed vpn {is_peer}", ticket.spent));
+    let accepted = recorded[2].split('"').skip(1).step_by(2).map(|signer| (SignerId::of(signer), Opinion::Accepted));
+    assert_eq!(waiting.opinions, accepted.collect::<Vec<_>>());
+    let pay_info = CredentialSpendingData::from_bytes(&payment).unwrap().pay_info;
+    assert_eq!(ticket.receipt, Some(Receipt::new(&client, is_peer, &pay_info)));
 }
 
 fn items(database: &Database) -> Vec<Item> {
     let (read, mut items) = (database.begin_read().unwrap(), Vec::new());
     items.extend(read.open_table(CLIENTS).unwrap().iter().unwrap().map(|row| Item::Client(*row.unwrap().0.value())));
-    items.extend(read.open_table(TICKETS).unwrap().iter().unwrap().map(|row| Item::Ticket(*row.unwrap().0.value())));
     items.extend(read.open_table(PEERS).unwrap().iter().unwrap().map(|row| Item::Peer(*row.unwrap().0.value())));
     for row in read.open_table(MESSAGES).unwrap().iter().unwrap() {
         let (number, message) = row.unwrap();
@@ -87,14 +109,36 @@ fn items(database: &Database) -> Vec<Item> {
 #[tokio::test]
 async fn tickets_bandwidth_peers_and_messages_are_read() {
     let file = fixture();
-    let memory = assert_whole(file.path()).await;
+    assert_whole(file.path()).await;
     let database = open(file.path()).unwrap();
     let read = database.begin_read().unwrap();
     assert_eq!(read.open_table(FORMAT).unwrap().get(()).unwrap().unwrap().value(), VERSION);
-    // Tickets are still written as the release reads them.
-    for row in read.open_table(TICKETS).unwrap().iter().unwrap() {
-        let (serial, stored) = row.unwrap();
-        assert_eq!(bincode::serialize(&memory.tickets.record(serial.value()).unwrap()).unwrap(), stored.value());
+    assert!(read.open_table(TICKETS_V1).is_err());
+}
+
+#[test]
+fn a_requested_payout_keeps_its_commitment_and_unconfirmed_tickets_wait_again() {
+    let file = fixture();
+    let database = open(file.path()).unwrap();
+    let before = database.begin_read().unwrap().open_table(TICKETS_V1).unwrap();
+    let rows: Vec<_> = before.iter().unwrap().map(Result::unwrap).collect();
+    // The second time, a rollback has brought the old table back.
+    for _ in 0..2 {
+        let transaction = database.begin_write().unwrap();
+        for ((serial, row), stage) in
+            rows.iter().zip([StageV1::Asked(9), StageV1::Void, StageV1::Taken, StageV1::Asked(9)])
+        {
+            let mut ticket: TicketV1 = bincode::deserialize(row.value()).unwrap();
+            ticket.stage = stage;
+            let row = bincode::serialize(&ticket).unwrap();
+            transaction.open_table(TICKETS_V1).unwrap().insert(serial.value(), row.as_slice()).unwrap();
+        }
+        transaction.commit().unwrap();
+        migrate(&database).unwrap();
+        let ledger = tickets::read(&database.begin_read().unwrap()).unwrap();
+        let (batch, earned) = (ledger.batch().unwrap(), ledger.earnings());
+        assert_eq!((batch.formed_at, batch.serials.to_vec()), (9, vec![*rows[0].0.value(), *rows[3].0.value()]));
+        assert_eq!((earned.taken, earned.waiting, earned.unconfirmed), (4, 4, 2));
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use mixnet_rig::vpn::Mint;
+use mixnet_rig::vpn::{Gateways, Mint, paid_gateway};
 use nym_ecash::{CredentialSpendingData, TicketType};
 use nym_vpn_requests::{Error, Refusal, metadata};
 use nym_wireguard::{Entry, Exit, Path, Side};
@@ -47,11 +47,26 @@ async fn a_gateway_dies_at_any_moment_of_a_payment() {
             gateways.restart(0).await;
             peer.pay(ticket).await.unwrap();
         }
-        // It starts while the chain is away, and can verify nothing.
+        // It starts while the chain is away, and verifies with the keys that it has stored.
         gateways.configs[0].tickets.as_mut().unwrap().known_keys.clear();
         gateways.restart(0).await;
         peer.pay(&tickets[0].1).await.unwrap();
-        assert_eq!(peer.megabytes().await, 6 * WORTH);
+        peer.pay(&MINT.pay(EXIT, &peer.gateway.identity)).await.unwrap();
+        assert_eq!(peer.megabytes().await, 7 * WORTH);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_gateway_without_keys_says_so_before_it_sees_a_ticket() {
+    in_time(async {
+        let without_keys = nym_node::Tickets { known_keys: Vec::new(), ..MINT.tickets() };
+        let gateways = Gateways::start(vec![paid_gateway("CH", without_keys, None)]).await;
+        let peer = gateways.described[0].exit_peer();
+        while peer.register().await.is_ok() {
+            pause().await;
+        }
+        assert!(matches!(refusal(peer.register().await), Refusal::Later(reason) if reason.contains("keys")));
     })
     .await;
 }

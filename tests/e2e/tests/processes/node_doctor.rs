@@ -23,7 +23,9 @@ async fn the_doctor_names_a_closed_port_an_old_version_and_little_stake() {
         clients.port()
     );
     let run: Vec<_> = ["-c", &env, "run", "--folder", &folder].into_iter().chain(options.split(' ')).collect();
-    assert!(command("nym-node").unwrap().args(&run).arg("--init-only").status().unwrap().success());
+    let created = command("nym-node").unwrap().args(&run).args(["--init-only", "-o", "json"]).output().unwrap();
+    let created: serde_json::Value = serde_json::from_slice(&created.stdout).unwrap();
+    let account = created["account"].as_str().unwrap();
     let node = Process::start(&beside("nym-node").unwrap(), &run, &network.path("patient.log")).unwrap();
     eventually("the node's port", async || std::net::TcpStream::connect(("127.0.0.1", http)).is_ok()).await;
     let bonded = command("nym-cli")
@@ -50,6 +52,8 @@ async fn the_doctor_names_a_closed_port_an_old_version_and_little_stake() {
         ("ok       contract", "is current"),
         ("FAILED   score", "--accept-operator-terms-and-conditions"),
         ("warning  stake", "pledge more"),
+        ("ok       tickets", "0 taken, 0 waiting, 0 paid, 0 lost"),
+        ("warning  fees", &format!("{account} has 0 nym")),
     ] {
         assert!(said.lines().any(|line| line.starts_with(verdict) && line.contains(detail)), "{said}");
     }

@@ -1,0 +1,91 @@
+//! `nym-node earnings`: what has become of the gateway's tickets.
+
+use std::time::Duration;
+
+use cosmwasm_std::{Coin, Decimal};
+use nym_node::Earnings;
+use nym_program::Format;
+use nyxd_client::{Config, Ledger, QueryClient};
+use tokio::time::timeout;
+
+use super::Instance;
+use super::identity::data;
+use super::payment::Accounts;
+use super::settings::Settings;
+
+/// For the chain to tell the balance; after that the last known one is shown.
+const BALANCE_TIMEOUT: Duration = Duration::from_secs(3);
+
+pub(super) async fn show(instance: &Instance, output: Format) -> anyhow::Result<()> {
+    let earnings = read(instance, &instance.settings()?).await?;
+    output.print(table(&earnings), &serde_json::to_value(&earnings)?);
+    Ok(())
+}
+
+/// With the current fee balance if the chain answers.
+pub(super) async fn read(instance: &Instance, settings: &Settings) -> anyhow::Result<Earnings> {
+    let data = data(instance)?;
+    let mut earnings = Earnings::read(&data.join("clients.redb"))?;
+    if earnings.account.is_empty()
+        && let Accounts { own: Some(own), payee } = Accounts::of(settings, &data, None)?
+    {
+        earnings.account = own.to_string();
+        earnings.payee = payee.unwrap_or(own).to_string();
+    }
+    match timeout(BALANCE_TIMEOUT, balance(settings, &earnings)).await {
+        Ok(Some(balance)) => earnings.fee_balance = Some(balance),
+        _ if earnings.fee_balance.is_some() => tracing::warn!("the chain does not answer: the fee balance may be old"),
+        _ => {}
+    }
+    Ok(earnings)
+}
+
+async fn balance(settings: &Settings, earnings: &Earnings) -> Option<Coin> {
+    let (account, urls) = (earnings.account.parse().ok()?, &settings.mixnet.nyxd_urls);
+    let chain = QueryClient::connect_with_fallbacks(Config::new(urls.first()?.clone()), urls.clone()).ok()?;
+    Ledger::balance(&chain, &account, denom(earnings)).await.ok()
+}
+
+fn denom(earnings: &Earnings) -> &str {
+    earnings.fee_balance.as_ref().map_or("unym", |balance| &balance.denom)
+}
+
+fn table(earnings: &Earnings) -> String {
+    let Earnings { taken, waiting, unconfirmed, requested, paid, lost, recovered, account, payee, .. } = earnings;
+    if account.is_empty() && *taken == 0 {
+        return "this node takes no tickets: that needs a gateway mode and --config-env-file".to_owned();
+    }
+    let counted = |total: &u64, parts: Vec<(&u64, String)>| {
+        let parts: Vec<_> =
+            parts.iter().filter(|(count, _)| **count > 0).map(|(count, name)| format!("{count} {name}")).collect();
+        if parts.is_empty() { total.to_string() } else { format!("{total} ({})", parts.join(", ")) }
+    };
+    let losses = earnings.lost_by_reason.iter().map(|(reason, count)| (count, reason.replace('_', "-"))).collect();
+    let mut rows = vec![
+        ("taken", counted(taken, vec![(recovered, "recovered from the signers".into())])),
+        ("waiting", counted(waiting, vec![(unconfirmed, "unconfirmed".into()), (requested, "requested".into())])),
+        ("paid", paid.to_string()),
+        ("lost", counted(lost, losses)),
+        ("income", in_nym(&Coin::new(earnings.income, denom(earnings)))),
+        ("payee", payee.clone()),
+        ("fee account", account.clone()),
+        ("fee balance", earnings.fee_balance.as_ref().map_or_else(|| "unknown".to_owned(), in_nym)),
+    ];
+    let warnings = [delay(earnings), earnings.problem.clone(), earnings.payee_warning.clone()];
+    rows.extend(warnings.into_iter().flatten().map(|warning| ("warning", nym_input::escape(&warning).into_owned())));
+    rows.iter().map(|(name, value)| format!("{name:<12} {value}")).collect::<Vec<_>>().join("\n")
+}
+
+/// Says so if a ticket has missed its daily payout.
+pub(super) fn delay(earnings: &Earnings) -> Option<String> {
+    let (days, limit) = (earnings.oldest_waiting_days, nym_api_requests::payouts::PAYABLE_DAYS);
+    (days > 2).then(|| format!("the oldest ticket has waited {days} days and is lost after {limit}"))
+}
+
+/// Other denominations stay in base units, because the node's settings do not have their exponent.
+pub(super) fn in_nym(coin: &Coin) -> String {
+    match Decimal::from_atomics(coin.amount, 6) {
+        Ok(amount) if coin.denom == "unym" => format!("{amount} nym"),
+        _ => coin.to_string(),
+    }
+}

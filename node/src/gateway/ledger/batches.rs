@@ -1,0 +1,178 @@
+//! When a payout is due, which tickets it holds, and how it ends.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use nym_api_requests::payouts::{BatchStatus, LARGE_BATCH, MAX_BATCH};
+use nym_ecash::SerialNumber;
+
+use super::{Ledger, Opinion, SignerId, Stage, Ticket};
+
+const HOUR: i64 = 3600;
+/// From a payout until all waiting tickets are due. Less than a day, so that no day is skipped.
+const PAYOUT_INTERVAL: i64 = 23 * HOUR;
+/// A batch that has no live proposal after this long is formed anew, because its verdicts are stale.
+const PROPOSE_WITHIN: i64 = HOUR;
+/// Signers without the verdict route vote once in 24 hours,
+const OLD_SIGNER_INTERVAL: i64 = 24 * HOUR + 600;
+/// and keep tickets for so many days.
+const OLD_SIGNER_DAYS: u32 = 8;
+
+/// The tickets of one payout. The contract allows an account one undecided proposal, so there is one batch at a time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Batch {
+    /// In the order of the commitment, which is their hash.
+    pub(crate) serials: Arc<[SerialNumber]>,
+    /// In Unix seconds.
+    pub(crate) formed_at: i64,
+    /// Not stored: the chain knows it by the commitment.
+    pub(super) proposal: Option<u64>,
+}
+
+/// Tickets that a threshold of the signers in service has recorded, oldest first.
+pub(crate) struct Candidates {
+    pub(crate) serials: Vec<SerialNumber>,
+    /// So many of the first ones are due.
+    due: usize,
+    /// The number at which the next candidates start.
+    pub(crate) next: u64,
+}
+
+/// What one signer would vote for.
+pub(crate) struct Offer {
+    /// For each candidate.
+    pub(crate) payable: Vec<bool>,
+    pub(crate) takes_small_batch: bool,
+}
+
+impl Ledger {
+    pub(crate) fn batch(&self) -> Option<&Batch> {
+        self.batch.as_ref()
+    }
+
+    /// Makes the waiting tickets due if it is time, and returns whether a batch should be formed.
+    pub(crate) fn schedule(&mut self, now: i64) -> bool {
+        if self.has_passed(PAYOUT_INTERVAL, now) {
+            self.totals.due_below = self.totals.next_number;
+        }
+        self.waiting.len() >= MAX_BATCH || self.waiting.range(..self.totals.due_below).next().is_some()
+    }
+
+    /// The candidates among the next [`MAX_BATCH`] waiting tickets. `None` if those are fewer and none is due.
+    pub(crate) fn candidates(&self, from: u64) -> Option<Candidates> {
+        let (committee, due_below) = (self.signers.in_service()?, self.totals.due_below);
+        let mut page: Vec<_> = self.waiting.range(from..).take(MAX_BATCH).collect();
+        let (first, last) = (*page.first()?.0, *page.last()?.0);
+        if first >= due_below && page.len() < MAX_BATCH {
+            return None;
+        }
+        page.retain(|(_, serial)| {
+            self.ticket(serial).and_then(Ticket::waiting).is_some_and(|waiting| committee.has_recorded(waiting))
+        });
+        let due = page.partition_point(|(number, _)| **number < due_below);
+        if due == 0 && page.len() < LARGE_BATCH {
+            page.clear();
+        }
+        Some(Candidates { serials: page.into_iter().map(|(_, serial)| *serial).collect(), due, next: last + 1 })
+    }
+
+    /// The offer to expect from a signer that has no verdict route.
+    pub(crate) fn presumed_offer(&self, serials: &[SerialNumber], signer: SignerId, now: i64) -> Offer {
+        let votes = self.has_passed(OLD_SIGNER_INTERVAL, now);
+        let is_payable = |ticket: &Ticket| {
+            ticket.waiting().is_some_and(|waiting| waiting.opinion(signer) == Some(Opinion::Accepted))
+                && self.totals.today.is_none_or(|today| ticket.age(today) <= OLD_SIGNER_DAYS)
+        };
+        let payable = serials.iter().map(|serial| votes && self.ticket(serial).is_some_and(is_payable)).collect();
+        Offer { payable, takes_small_batch: true }
+    }
+
+    /// Forms the batch from those of the tickets that still wait, unless there is one.
+    pub(crate) fn begin_batch(&mut self, mut serials: Vec<SerialNumber>, now: i64) {
+        serials.retain(|serial| self.ticket(serial).and_then(Ticket::waiting).is_some());
+        if self.batch.is_none() && !serials.is_empty() {
+            serials.iter().for_each(|serial| self.set_in_batch(*serial, true));
+            self.set_batch(Some(Batch { serials: serials.into(), formed_at: now, proposal: None }));
+        }
+    }
+
+    /// Applies what the chain says about the batch at its time `now`. Nothing else ends a batch. Returns whether it has ended.
+    pub(crate) fn note_status(&mut self, status: &BatchStatus, now: i64) -> bool {
+        let Some(batch) = &mut self.batch else { return true };
+        let (serials, formed_at) = (batch.serials.clone(), batch.formed_at);
+        let is_fresh = now < formed_at + PROPOSE_WITHIN;
+        match status {
+            BatchStatus::Open(proposal) | BatchStatus::Passed(proposal) => {
+                batch.proposal = Some(*proposal);
+                return false;
+            }
+            BatchStatus::NotRequested if is_fresh => return false,
+            // An earlier batch had the same tickets.
+            BatchStatus::Rejected(proposal) if is_fresh && batch.proposal != Some(*proposal) => return false,
+            BatchStatus::NotRequested | BatchStatus::Rejected(_) => {
+                for serial in serials.iter() {
+                    self.set_in_batch(*serial, false);
+                    self.review(*serial);
+                }
+            }
+            BatchStatus::Paid(payment) => {
+                serials.iter().for_each(|serial| self.finish(*serial, Stage::Paid));
+                self.totals.income = self.totals.income.saturating_add(payment.amount.amount.u128());
+                self.note_payout_time(formed_at);
+            }
+        }
+        self.set_batch(None);
+        true
+    }
+
+    /// The chain refuses to execute the batch's proposal, so after a while it makes way for other tickets. Signers report its
+    /// own as claimed, and as paid if it is executed later.
+    pub(crate) fn note_failed_execution(&mut self, now: i64) {
+        self.note_status(&BatchStatus::NotRequested, now);
+    }
+
+    pub(crate) fn note_payout_time(&mut self, time: i64) {
+        self.totals.last_payout = Some(time);
+    }
+
+    /// Since the last payout. A time far in the future came from a wrong clock and must not stop payouts.
+    fn has_passed(&self, interval: i64, now: i64) -> bool {
+        self.totals.last_payout.is_none_or(|last| (now - last).abs() >= interval)
+    }
+
+    fn set_in_batch(&mut self, serial: SerialNumber, is_in_batch: bool) {
+        if let Some(waiting) = self.waiting_mut(&serial) {
+            waiting.is_in_batch = is_in_batch;
+            self.touch(serial);
+        }
+    }
+}
+
+/// The candidates to propose; none if no batch is possible or worth its fee.
+///
+/// A signer votes for all of a batch or for none of it, so the same `threshold` signers must offer every ticket. They are chosen
+/// from those that offer the oldest one. `after_rejection` asks for as many signers as possible, since one has not kept its offer.
+pub(crate) fn choose(
+    candidates: &Candidates,
+    offers: &[Offer],
+    threshold: usize,
+    after_rejection: bool,
+) -> Vec<SerialNumber> {
+    let common = |voters: &[&Offer]| -> Vec<usize> {
+        let is_offered = |index: &usize| voters.len() >= threshold && voters.iter().all(|offer| offer.payable[*index]);
+        (0..candidates.serials.len()).filter(is_offered).collect()
+    };
+    let mut ranked: Vec<&Offer> = offers.iter().collect();
+    ranked.sort_by_cached_key(|offer| Reverse(offer.payable.iter().filter(|is_payable| **is_payable).count()));
+    let wanted = if after_rejection { offers.len() } else { threshold };
+    let voters = |index: usize| {
+        ranked.iter().copied().filter(move |offer| offer.takes_small_batch && offer.payable[index]).take(wanted)
+    };
+    let oldest = (0..candidates.due).min_by_key(|index| Reverse(voters(*index).count()));
+    let with_oldest = oldest.map(|index| common(&voters(index).collect::<Vec<_>>())).filter(|batch| !batch.is_empty());
+    let large = || {
+        let mut batches = (threshold..=wanted.min(ranked.len())).rev().map(|voters| common(&ranked[..voters]));
+        batches.find(|batch| batch.len() >= LARGE_BATCH)
+    };
+    with_oldest.or_else(large).into_iter().flatten().map(|index| candidates.serials[index]).collect()
+}

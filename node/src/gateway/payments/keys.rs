@@ -1,0 +1,107 @@
+//! The quorum's verification keys and signers. They are stored, so a gateway that starts without the chain still takes tickets.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use cosmwasm_std::Timestamp;
+use nym_api_requests::{KeyGeneration, KeyGenerationError};
+use nyxd_client::SigningClient;
+use nyxd_client::dkg::Dkg;
+use tokio::sync::{Mutex, Notify, watch};
+use tokio::time::{sleep, timeout};
+
+use crate::gateway::store::Store;
+
+/// Between two full reads while the list of generations stays the same: a signer may have a new address.
+const REREAD_INTERVAL: Duration = Duration::from_secs(600);
+/// The shortest time between two refreshes that payments ask for.
+const REQUEST_INTERVAL: Duration = Duration::from_secs(1);
+
+/// That in service first.
+type Generations = Arc<Vec<KeyGeneration>>;
+/// The epoch and end of each generation.
+type Listing = Vec<(u64, Option<Timestamp>)>;
+
+pub(super) struct Keys {
+    dkg: Dkg<SigningClient>,
+    store: Store,
+    accepted: watch::Sender<Generations>,
+    /// The last full read. Locked during a refresh.
+    read: Mutex<Option<(Instant, Listing)>>,
+    requested: Notify,
+    /// When the last refresh of [`Self::follow`] began, and whether it failed.
+    followed: watch::Sender<(Instant, bool)>,
+}
+
+impl Keys {
+    /// Starts with the `known` keys or, if there are none, with the stored ones.
+    pub(super) async fn new(dkg: Dkg<SigningClient>, store: Store, mut known: Vec<KeyGeneration>) -> Self {
+        if known.is_empty() {
+            known = store.keys().await;
+        } else {
+            store.set_keys(&known).await;
+        }
+        let (accepted, followed) = (watch::Sender::new(Arc::new(known)), watch::Sender::new((Instant::now(), false)));
+        Self { dkg, store, accepted, read: Mutex::default(), requested: Notify::new(), followed }
+    }
+
+    pub(super) fn accepted(&self) -> Generations {
+        self.accepted.borrow().clone()
+    }
+
+    pub(super) fn in_service(&self) -> Option<KeyGeneration> {
+        self.accepted().iter().find(|generation| generation.usable_until.is_none()).cloned()
+    }
+
+    pub(super) fn subscribe(&self) -> watch::Receiver<Generations> {
+        self.accepted.subscribe()
+    }
+
+    /// Whether there are none and the chain cannot be asked.
+    pub(super) fn are_unavailable(&self) -> bool {
+        self.accepted.borrow().is_empty() && self.followed.borrow().1
+    }
+
+    pub(super) async fn follow(&self, interval: Duration) {
+        loop {
+            let began = Instant::now();
+            let refreshed = self.refresh().await;
+            let (_, had_failed) = self.followed.send_replace((began, refreshed.is_err()));
+            if let (Err(error), false) = (refreshed, had_failed) {
+                tracing::warn!(%error, "cannot fetch the quorum's verification keys");
+            }
+            sleep(REQUEST_INTERVAL).await;
+            if !self.are_unavailable() {
+                let _not_requested = timeout(interval, self.requested.notified()).await;
+            }
+        }
+    }
+
+    /// Returns after a refresh that began after the call. Concurrent callers share it.
+    pub(super) async fn request_refresh(&self) {
+        let (asked, mut followed) = (Instant::now(), self.followed.subscribe());
+        self.requested.notify_one();
+        drop(followed.wait_for(|(began, _)| *began >= asked).await);
+    }
+
+    /// Costs one query if nothing has changed.
+    pub(super) async fn refresh(&self) -> Result<(), KeyGenerationError> {
+        let mut read = self.read.lock().await;
+        let listed = self.dkg.key_generations().await?;
+        let listing: Listing =
+            listed.in_service.iter().chain(&listed.outgoing).map(|keys| (keys.epoch_id, keys.usable_until)).collect();
+        if read.as_ref().is_some_and(|(at, known)| *known == listing && at.elapsed() < REREAD_INTERVAL) {
+            return Ok(());
+        }
+        let generations = KeyGeneration::accepted(&self.dkg).await?;
+        // The second query may have reached a node that lags.
+        if generations.first().map(|first| first.epoch_id) == listing.first().map(|(epoch, _)| *epoch) {
+            *read = Some((Instant::now(), listing));
+        }
+        if generations != *self.accepted() {
+            self.store.set_keys(&generations).await;
+            self.accepted.send_replace(Arc::new(generations));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,352 @@
+//! The payout task: it asks the signers for verdicts, proposes a batch, collects votes, and tells the ledger what the chain says.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
+use nym_api_requests::payouts::{BatchStatus, LARGE_BATCH, TicketVerdict, VoteAnswer};
+use nym_api_requests::{KeyGeneration, KeyGenerationError};
+use nym_ecash::{EcashDay, SerialNumber};
+use nyxd_client::{ClientError, Ledger as Chain};
+use tokio::time::{sleep, timeout};
+
+use super::Payments;
+use crate::gateway::ledger::{Candidates, Offer, SignerId, Ticket, choose};
+
+/// Steps without progress, about a minute in all, that confirmations and votes may take before the operator is told.
+const USUAL_STEPS: u32 = 8;
+/// Steps for which a small batch waits for the other tickets, because signers take few small batches in a day.
+const HELD_STEPS: u32 = 3;
+const TOO_SOON: &str = "this account has had its payouts for the day";
+
+/// Why a step has made no progress.
+#[derive(Debug, thiserror::Error)]
+enum Obstacle {
+    #[error("cannot query the chain: {0}")]
+    Chain(#[from] ClientError),
+    #[error("cannot read the quorum's keys: {0}")]
+    Keys(#[from] KeyGenerationError),
+    #[error("cannot check the payee: {0}")]
+    Payee(ClientError),
+    #[error("the network has no signers in service")]
+    NoQuorum,
+    #[error("the account {0} is empty: send it a few NYM for transaction fees")]
+    NoFunds(String),
+    #[error("the payout request failed: {0}")]
+    Request(ClientError),
+    #[error("the client database cannot be written: is the disk full?")]
+    Storage,
+    #[error("too few signers have confirmed the tickets that are due")]
+    Unconfirmed,
+    #[error("too few signers can vote for the tickets that are due{}", listed(.0))]
+    NoVoters(Vec<String>),
+    #[error("proposal {0} of this account has to pass or expire first")]
+    EarlierProposal(u64),
+    #[error("proposal {proposal} is waiting for votes{}", listed(.reasons))]
+    Voting { proposal: u64, reasons: Vec<String> },
+    #[error("proposal {0} has passed and is not executed yet")]
+    NotExecuted(u64),
+    #[error("the last payout request was not approved in time and will be made again")]
+    Rejected,
+}
+
+fn listed(reasons: &[String]) -> String {
+    reasons.iter().flat_map(|reason| ["; ", reason]).collect()
+}
+
+enum Step {
+    Progress,
+    NothingDue,
+}
+
+struct Task {
+    payments: Arc<Payments>,
+    /// Steps since the last progress.
+    stalled: u32,
+    /// Of [`HELD_STEPS`].
+    held: u32,
+    is_payee_checked: bool,
+    was_rejected: bool,
+    last_proposal: Option<u64>,
+    /// The votes that signers have promised, by proposal.
+    promised: BTreeSet<(u64, SignerId)>,
+    reported_losses: u64,
+}
+
+pub(super) async fn run(payments: Arc<Payments>) {
+    let (pace, mut news) = (payments.pace, payments.news.subscribe());
+    let reported_losses = payments.ledger.lock().earnings().lost;
+    let promised = BTreeSet::new();
+    let mut task = Task {
+        payments,
+        stalled: 0,
+        held: 0,
+        is_payee_checked: false,
+        was_rejected: false,
+        last_proposal: None,
+        promised,
+        reported_losses,
+    };
+    loop {
+        news.mark_unchanged();
+        let step = task.step().await;
+        task.report(step.as_ref().err());
+        task.stalled = if step.is_ok() { 0 } else { task.stalled.saturating_add(1) };
+        let is_idle = task.payments.ledger.lock().is_idle();
+        match step {
+            Ok(Step::Progress) => {}
+            Ok(Step::NothingDue) if is_idle => _ = timeout(pace.idle, news.changed()).await,
+            Ok(Step::NothingDue) => sleep(pace.schedule).await,
+            Err(_) => sleep(pace.backoff(task.stalled - 1)).await,
+        }
+    }
+}
+
+impl Task {
+    async fn step(&mut self) -> Result<Step, Obstacle> {
+        let payments = self.payments.clone();
+        let Payments { provider, ledger, clock, keys, .. } = &*payments;
+        let chain = provider.quorum().ecash.ledger();
+        // One clock that jumps ahead, the machine's or an endpoint's, must not expire tickets.
+        let block = Chain::latest_block(chain).await?;
+        let now = clock.now().await.min(i64::try_from(block.time).unwrap_or(i64::MAX));
+        if let Ok(today) = EcashDay::containing(now) {
+            ledger.lock().advance_to(today);
+        }
+        let balance = Chain::balance(chain, chain.address(), Chain::mix_denom(chain)).await?;
+        ledger.lock().account.balance = Some(balance);
+        if !self.is_payee_checked {
+            keys.refresh().await?;
+            if let Some(generation) = keys.in_service() {
+                self.refresh_payee(&generation).await?;
+            }
+        }
+        let batch = ledger.lock().batch().cloned();
+        if let Some(batch) = batch {
+            return self.follow_batch(&batch.serials, now).await;
+        }
+        if !ledger.lock().schedule(now) {
+            return Ok(Step::NothingDue);
+        }
+        self.form_batch(now).await
+    }
+
+    async fn form_batch(&mut self, now: i64) -> Result<Step, Obstacle> {
+        let payments = self.payments.clone();
+        let Payments { provider, ledger, keys, .. } = &*payments;
+        keys.refresh().await?;
+        let generation = keys.in_service().ok_or(Obstacle::NoQuorum)?;
+        self.refresh_payee(&generation).await?;
+        let (mut from, mut obstacle) = (0, Obstacle::Unconfirmed);
+        // Tickets that cannot be paid now are passed over, however many they are.
+        loop {
+            let Some(candidates) = ledger.lock().candidates(from) else { return Err(obstacle) };
+            from = candidates.next;
+            if candidates.serials.is_empty() {
+                continue;
+            }
+            match self.select(&candidates, &generation, now).await {
+                Ok(serials) => {
+                    let waiting = ledger.lock().earnings().waiting;
+                    let is_partial = (1..LARGE_BATCH).contains(&serials.len()) && (serials.len() as u64) < waiting;
+                    if is_partial && self.held < HELD_STEPS {
+                        self.held += 1;
+                        return Err(Obstacle::Unconfirmed);
+                    }
+                    if let Some(proposal) = provider.pending_proposal().await? {
+                        return Err(Obstacle::EarlierProposal(proposal));
+                    }
+                    ledger.lock().begin_batch(serials, now);
+                    self.held = 0;
+                    return Ok(Step::Progress);
+                }
+                Err(found) => obstacle = found,
+            }
+        }
+    }
+
+    /// Asks the signers for verdicts, until the answers cover all candidates or everyone has answered.
+    async fn select(
+        &self,
+        candidates: &Candidates,
+        generation: &KeyGeneration,
+        now: i64,
+    ) -> Result<Vec<SerialNumber>, Obstacle> {
+        let (Payments { provider, ledger, .. }, serials) = (&*self.payments, &candidates.serials);
+        let mut answers = FuturesUnordered::new();
+        for signer in &generation.signers {
+            answers.push(provider.verdicts(serials, signer).map(move |answer| (&signer.owner, answer)));
+        }
+        let (mut offers, mut reasons, mut chosen) = (Vec::new(), Vec::new(), Vec::new());
+        while let Some((owner, answer)) = answers.next().await {
+            let (id, mut ledger) = (SignerId::of(owner), ledger.lock());
+            match answer {
+                Ok(Some(verdicts)) => {
+                    for (serial, verdict) in serials.iter().zip(&verdicts.tickets) {
+                        ledger.note_verdict(*serial, id, *verdict);
+                    }
+                    let objection = verdicts.tickets.iter().copied().find_map(objection);
+                    let objection = objection.or_else(|| (!verdicts.takes_small_batch).then(|| TOO_SOON.to_owned()));
+                    reasons.extend(objection.map(|objection| format!("{owner}: {objection}")));
+                    let payable = verdicts.tickets.iter().map(|verdict| *verdict == TicketVerdict::Payable).collect();
+                    offers.push(Offer { payable, takes_small_batch: verdicts.takes_small_batch });
+                }
+                Ok(None) => {
+                    reasons.push(format!("{owner}: its release votes once a day, for recent tickets"));
+                    offers.push(ledger.presumed_offer(serials, id, now));
+                }
+                Err(error) => reasons.push(format!("{owner}: {error}")),
+            }
+            let is_waiting = |serial: &SerialNumber| ledger.ticket(serial).and_then(Ticket::waiting).is_some();
+            chosen = choose(candidates, &offers, generation.threshold, self.was_rejected);
+            chosen.retain(is_waiting);
+            if !self.was_rejected && chosen.len() == serials.iter().filter(|serial| is_waiting(serial)).count() {
+                return Ok(chosen);
+            }
+        }
+        reasons.sort();
+        if chosen.is_empty() { Err(Obstacle::NoVoters(reasons)) } else { Ok(chosen) }
+    }
+
+    async fn follow_batch(&mut self, serials: &[SerialNumber], now: i64) -> Result<Step, Obstacle> {
+        let payments = self.payments.clone();
+        let Payments { provider, ledger, .. } = &*payments;
+        let status = provider.batch_status(serials).await?;
+        let has_ended = ledger.lock().note_status(&status, now);
+        if has_ended || self.stalled >= USUAL_STEPS {
+            // A signer that was restored has forgotten its promise.
+            self.promised.clear();
+        }
+        match status {
+            BatchStatus::Paid(payment) => {
+                tracing::info!(tickets = serials.len(), amount = %payment.amount, "tickets redeemed");
+                self.was_rejected = false;
+                Ok(Step::Progress)
+            }
+            BatchStatus::NotRequested if has_ended => Ok(Step::Progress),
+            BatchStatus::Rejected(_) if has_ended => {
+                self.was_rejected = true;
+                Err(Obstacle::Rejected)
+            }
+            BatchStatus::NotRequested | BatchStatus::Rejected(_) => {
+                let proposal = self.propose(serials).await?;
+                ledger.lock().note_status(&BatchStatus::Open(proposal), now);
+                Err(self.collect_votes(serials, proposal).await)
+            }
+            BatchStatus::Open(proposal) => Err(self.collect_votes(serials, proposal).await),
+            BatchStatus::Passed(proposal) => {
+                // The signers execute it, unless they are down or out of funds.
+                if self.stalled >= USUAL_STEPS
+                    && let Err(error) = provider.quorum().multisig.execute_proposal(proposal).await
+                {
+                    if matches!(error, ClientError::Chain { .. }) {
+                        ledger.lock().note_failed_execution(now);
+                    }
+                    return Err(Obstacle::Request(error));
+                }
+                Err(Obstacle::NotExecuted(proposal))
+            }
+        }
+    }
+
+    /// Safe to repeat after an unknown outcome: the contract makes one proposal for a commitment.
+    async fn propose(&mut self, serials: &[SerialNumber]) -> Result<u64, Obstacle> {
+        let Payments { provider, ledger, store, .. } = &*self.payments;
+        if !store.write(Vec::new()).await {
+            return Err(Obstacle::Storage);
+        }
+        let proposal = provider.propose_batch(serials).await.map_err(|error| {
+            let account = &ledger.lock().account;
+            match &account.balance {
+                Some(balance) if balance.amount.is_zero() => Obstacle::NoFunds(account.address.clone()),
+                _ => Obstacle::Request(error),
+            }
+        })?;
+        // Not again for the same proposal, or an endpoint that lags would cost a fee every few seconds.
+        if self.last_proposal.replace(proposal) != Some(proposal) {
+            self.stalled = 0;
+        }
+        Ok(proposal)
+    }
+
+    /// Asks the signers that have not promised their vote. Waits for a slow one only while the proposal is open.
+    async fn collect_votes(&mut self, serials: &[SerialNumber], proposal: u64) -> Obstacle {
+        let Payments { provider, ledger, keys, pace, .. } = &*self.payments;
+        let Some(generation) = keys.in_service() else { return Obstacle::NoQuorum };
+        let (mut answers, mut reasons) = (FuturesUnordered::new(), Vec::new());
+        for signer in &generation.signers {
+            if !self.promised.contains(&(proposal, SignerId::of(&signer.owner))) {
+                answers
+                    .push(provider.ask_for_vote(serials, proposal, signer).map(move |answer| (&signer.owner, answer)));
+            }
+        }
+        let decided = async {
+            loop {
+                sleep(pace.backoff(2)).await;
+                if let Ok(BatchStatus::Passed(_) | BatchStatus::Paid(_)) = provider.batch_status(serials).await {
+                    break;
+                }
+            }
+        };
+        let mut answers = std::pin::pin!(answers.by_ref().take_until(decided));
+        while let Some((owner, answer)) = answers.next().await {
+            let id = SignerId::of(owner);
+            let reason = match answer {
+                Ok(VoteAnswer::Promised) => {
+                    self.promised.insert((proposal, id));
+                    continue;
+                }
+                Ok(VoteAnswer::Refused(tickets)) => {
+                    tickets.iter().for_each(|(serial, verdict)| ledger.lock().note_verdict(*serial, id, *verdict));
+                    tickets.iter().find_map(|(_, verdict)| objection(*verdict)).unwrap_or_else(|| "refused".to_owned())
+                }
+                Ok(VoteAnswer::TooSoon) => TOO_SOON.to_owned(),
+                Err(error) => error.to_string(),
+            };
+            reasons.push(format!("{owner}: {reason}"));
+        }
+        reasons.sort();
+        Obstacle::Voting { proposal, reasons }
+    }
+
+    async fn refresh_payee(&mut self, generation: &KeyGeneration) -> Result<(), Obstacle> {
+        let Payments { provider, ledger, payee, .. } = &*self.payments;
+        let record = provider.refresh_payee(payee.as_ref(), generation).await.map_err(Obstacle::Payee)?;
+        ledger.lock().account.payee = Some(record);
+        self.is_payee_checked = true;
+        Ok(())
+    }
+
+    /// Tells the operator about new losses, and about an obstacle that is more than the usual wait.
+    fn report(&mut self, obstacle: Option<&Obstacle>) {
+        let is_problem = |obstacle: &&Obstacle| {
+            self.stalled >= USUAL_STEPS
+                || matches!(
+                    obstacle,
+                    Obstacle::NoFunds(_) | Obstacle::Request(_) | Obstacle::Storage | Obstacle::Rejected
+                )
+        };
+        let (problem, mut ledger) = (obstacle.filter(is_problem).map(ToString::to_string), self.payments.ledger.lock());
+        if let Some(problem) = problem.as_ref().filter(|_| problem != ledger.account.problem) {
+            tracing::warn!("ticket payouts are delayed: {problem}");
+        }
+        ledger.account.problem = problem;
+        let lost = ledger.earnings().lost;
+        if lost > self.reported_losses {
+            tracing::warn!(tickets = lost - self.reported_losses, "tickets will not be paid: see `nym-node earnings`");
+            self.reported_losses = lost;
+        }
+    }
+}
+
+fn objection(verdict: TicketVerdict) -> Option<String> {
+    match verdict {
+        TicketVerdict::Payable => None,
+        TicketVerdict::Unknown => Some("a ticket is not on record".to_owned()),
+        TicketVerdict::Claimed(proposal) => Some(format!("a ticket is claimed by proposal {proposal}")),
+        TicketVerdict::Paid(proposal) => Some(format!("a ticket was paid by proposal {proposal}")),
+        TicketVerdict::NotYet(delay) => Some(delay.to_string()),
+        TicketVerdict::Never(reason) => Some(reason.to_string()),
+    }
+}
