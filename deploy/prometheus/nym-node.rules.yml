@@ -63,3 +63,30 @@ groups:
         annotations:
           summary: "node {{ $labels.instance }} loses more of its own packets than its links explain"
           what_to_do: "somebody may block what comes to it; if the explorer shows no other bad node, ask your provider"
+      - alert: PayoutsDelayed
+        expr: nym_node_payouts_delayed == 1 and nym_node_tickets_waiting > 0
+        for: 30m
+        labels: { severity: notice }
+        annotations:
+          summary: "the ticket payouts of gateway {{ $labels.instance }} are delayed"
+          what_to_do: "nym-node earnings names the cause"
+      - alert: TicketsUnpaid
+        expr: nym_node_tickets_oldest_waiting_days > 2
+        for: 30m
+        labels: { severity: page }
+        annotations:
+          summary: "gateway {{ $labels.instance }} has tickets that have been unpaid for three days"
+          what_to_do: "nym-node earnings names the cause; tickets are lost after 14 days"
+      - alert: TicketsLost
+        expr: sum by (instance) (delta(nym_node_tickets_lost{reason!="double_spent"}[6h])) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "gateway {{ $labels.instance }} has served tickets that will never be paid"
+          what_to_do: "nym-node earnings shows how many and why"
+      - alert: FeeBalanceLow
+        expr: nym_node_fee_balance < 1e6 and nym_node_tickets_waiting > 0
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: "gateway {{ $labels.instance }} has less than 1 NYM for the fees of its payouts"
+          what_to_do: "send a few NYM to the fee account that nym-node earnings shows"

@@ -52,3 +52,72 @@ tests:
             exp_annotations:
               summary: "node closed has a role, and no packet has come in half an hour"
               what_to_do: "see whether a firewall closes its port for packets (1789)"
+  - interval: 1m
+    input_series:
+      - series: 'nym_node_payouts_delayed{instance="unpaid"}'
+        values: "0x10 1x60"
+      - series: 'nym_node_payouts_delayed{instance="healthy"}'
+        values: "0x10 1x5 0x55"
+      - series: 'nym_node_tickets_waiting{instance="unpaid"}'
+        values: "5x70"
+      - series: 'nym_node_tickets_waiting{instance="healthy"}'
+        values: "5x70"
+      - series: 'nym_node_tickets_oldest_waiting_days{instance="unpaid"}'
+        values: "2x10 3x60"
+      - series: 'nym_node_tickets_oldest_waiting_days{instance="healthy"}'
+        values: "2x70"
+      - series: 'nym_node_fee_balance{instance="unpaid"}'
+        values: "2000000x10 900000x60"
+      - series: 'nym_node_fee_balance{instance="healthy"}'
+        values: "2000000x70"
+      - series: 'nym_node_tickets_lost{instance="unpaid", reason="expired"}'
+        values: "0x10 4x60"
+      - series: 'nym_node_tickets_lost{instance="healthy", reason="double_spent"}'
+        values: "0+1x70"
+      - series: 'nym_node_tickets_lost{instance="restored", reason="expired"}'
+        values: "4x5 2x65"
+      - series: 'nym_node_tickets_waiting{instance="mixnode"}'
+        values: "0x70"
+      - series: 'nym_node_fee_balance{instance="mixnode"}'
+        values: "0x70"
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: PayoutsDelayed
+        exp_alerts: []
+      - eval_time: 45m
+        alertname: PayoutsDelayed
+        exp_alerts:
+          - exp_labels: { severity: notice, instance: unpaid }
+            exp_annotations:
+              summary: "the ticket payouts of gateway unpaid are delayed"
+              what_to_do: "nym-node earnings names the cause"
+      - eval_time: 30m
+        alertname: TicketsUnpaid
+        exp_alerts: []
+      - eval_time: 45m
+        alertname: TicketsUnpaid
+        exp_alerts:
+          - exp_labels: { severity: page, instance: unpaid }
+            exp_annotations:
+              summary: "gateway unpaid has tickets that have been unpaid for three days"
+              what_to_do: "nym-node earnings names the cause; tickets are lost after 14 days"
+      - eval_time: 9m
+        alertname: TicketsLost
+        exp_alerts: []
+      - eval_time: 12m
+        alertname: TicketsLost
+        exp_alerts:
+          - exp_labels: { severity: page, instance: unpaid }
+            exp_annotations:
+              summary: "gateway unpaid has served tickets that will never be paid"
+              what_to_do: "nym-node earnings shows how many and why"
+      - eval_time: 20m
+        alertname: FeeBalanceLow
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: FeeBalanceLow
+        exp_alerts:
+          - exp_labels: { severity: page, instance: unpaid }
+            exp_annotations:
+              summary: "gateway unpaid has less than 1 NYM for the fees of its payouts"
+              what_to_do: "send a few NYM to the fee account that nym-node earnings shows"
