@@ -16,7 +16,7 @@ pub struct ExitPolicy {
     pub rules: Vec<Rule>,
 }
 
-/// One line of a policy.
+/// One rule of a policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {
     action: Action,
@@ -50,6 +50,8 @@ struct Ports {
 }
 
 const ALL_PORTS: Ports = Ports { start: 1, end: u16::MAX };
+/// Port 0 stands for protocols without ports.
+const NO_PORT: Ports = Ports { start: 0, end: 0 };
 
 impl ExitPolicy {
     /// Accepts everything.
@@ -62,9 +64,16 @@ impl ExitPolicy {
     pub fn matching(&self, address: IpAddr, port: Option<u16>) -> impl Iterator<Item = &Rule> {
         self.rules.iter().filter(move |rule| {
             let ports = rule.pattern.ports;
-            (address.is_ipv6() || matches!(rule.action, Action::Accept | Action::Reject))
-                && rule.network().is_none_or(|network| network.contains(&address))
-                && port.map_or(rule.accepts() || ports == ALL_PORTS, |port| (ports.start..=ports.end).contains(&port))
+            let has_family = match rule.action {
+                Action::Accept | Action::Reject => true,
+                Action::Accept6 => address.is_ipv6(),
+                Action::Reject6 => address.is_ipv6() || rule.mixes_families(),
+            };
+            let has_port = match port {
+                Some(port) => port != 0 && (ports.start..=ports.end).contains(&port),
+                None => rule.accepts() || ports == ALL_PORTS || ports == NO_PORT,
+            };
+            has_family && has_port && rule.network().is_none_or(|network| network.contains(&address))
         })
     }
 }
@@ -87,14 +96,29 @@ impl Rule {
         self.pattern.ip_pattern.0
     }
 
-    fn read(line: &str) -> Result<Self, &'static str> {
-        let ["ExitPolicy", action, pattern] = line.split_whitespace().collect::<Vec<_>>()[..] else {
-            return Err("it is not `ExitPolicy`, an action and a pattern");
+    /// Whether it is an `accept6` or `reject6` of IPv4 addresses. To be safe, the first opens nothing and the second closes them.
+    pub fn mixes_families(&self) -> bool {
+        matches!((self.action, self.network()), (Action::Accept6 | Action::Reject6, Some(IpNet::V4(_))))
+    }
+
+    /// A line has one rule, or several with commas between them, as in Tor's files.
+    fn read_line(line: &str) -> Result<Vec<Self>, &'static str> {
+        let (keyword, rules) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
+        if !keyword.eq_ignore_ascii_case("ExitPolicy") {
+            return Err("it does not start with `ExitPolicy`");
+        }
+        rules.trim_end_matches(',').split(',').map(Self::read).collect()
+    }
+
+    fn read(text: &str) -> Result<Self, &'static str> {
+        let [action, pattern] = text.split_whitespace().collect::<Vec<_>>()[..] else {
+            return Err("every rule, also after a comma, needs one action and one pattern");
         };
-        let actions = [Action::Accept, Action::Reject, Action::Accept6, Action::Reject6];
-        let action = actions.into_iter().find(|known| known.name() == action).ok_or("the action is not known")?;
+        let mut actions = [Action::Accept, Action::Reject, Action::Accept6, Action::Reject6].into_iter();
+        let action =
+            actions.find(|known| known.name().eq_ignore_ascii_case(action)).ok_or("the action is not known")?;
         let (addresses, ports) = pattern.rsplit_once(':').ok_or("it has no ports")?;
-        let ports = Ports::read(ports).ok_or("ports are `*`, or ascend from 1 to 65535")?;
+        let ports = Ports::read(ports).ok_or("ports are `*`, one number, or an ascending range within 1-65535")?;
         Ok(Self { action, pattern: Pattern { ip_pattern: addresses.to_owned().try_into()?, ports } })
     }
 }
@@ -103,10 +127,14 @@ impl FromStr for ExitPolicy {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self, Error> {
-        let lines = text.lines().map(|line| line.split('#').next().unwrap_or_default().trim());
-        let lines = lines.zip(1..).filter(|(text, _)| !text.is_empty());
-        let rules = lines.map(|(text, line)| Rule::read(text).map_err(|reason| Error::Policy { line, reason }));
-        Ok(Self { rules: rules.collect::<Result<_, _>>()? })
+        let mut rules = Vec::new();
+        for (line, text) in nym_input::lines(text) {
+            let text = text.split('#').next().unwrap_or_default().trim();
+            if !text.is_empty() {
+                rules.extend(Rule::read_line(text).map_err(|reason| Error::Policy { line, reason })?);
+            }
+        }
+        Ok(Self { rules })
     }
 }
 
@@ -145,7 +173,7 @@ impl Ports {
         }
         let (start, end) = text.split_once('-').unwrap_or((text, text));
         let (start, end) = (start.parse().ok()?, end.parse().ok()?);
-        (1..=end).contains(&start).then_some(Self { start, end })
+        (start == end || (1..=end).contains(&start)).then_some(Self { start, end })
     }
 }
 

@@ -8,6 +8,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::{Duration, SystemTime};
 
 use ipnet::IpNet;
+use nym_input::Kind;
 pub use nym_service_providers_common::exit_policy::ExitPolicy;
 use parking_lot::RwLock;
 use url::Url;
@@ -16,7 +17,6 @@ use url::Url;
 const REFRESH: Duration = Duration::from_secs(3600);
 /// and after one that has failed. So long may one take.
 const RETRY: Duration = Duration::from_secs(30);
-const LONGEST_TEXT: usize = 1 << 20;
 
 /// IANA's special-purpose addresses, multicast, and the one at which Azure tells a machine its secrets. Of IPv6 only 2000::/3 is
 /// public, which leaves out mapped and NAT64 addresses; Teredo and 6to4 lie within it, and stand for IPv4 addresses of any
@@ -158,11 +158,10 @@ pub fn source_addresses() -> impl Iterator<Item = IpAddr> {
 async fn fetch(url: &Url) -> Result<ExitPolicy, Box<dyn std::error::Error + Send + Sync>> {
     let client = reqwest::Client::builder().timeout(RETRY).build()?;
     let (mut response, mut text) = (client.get(url.clone()).send().await?.error_for_status()?, Vec::new());
-    while let Some(chunk) = response.chunk().await? {
+    while text.len() <= Kind::ExitPolicy.limit()
+        && let Some(chunk) = response.chunk().await?
+    {
         text.extend_from_slice(&chunk);
-        if text.len() > LONGEST_TEXT {
-            return Err(format!("it is longer than {LONGEST_TEXT} bytes").into());
-        }
     }
-    Ok(String::from_utf8(text)?.parse()?)
+    Ok(Kind::ExitPolicy.text_from(text.as_slice())?.parse()?)
 }

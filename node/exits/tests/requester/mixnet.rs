@@ -171,7 +171,7 @@ async fn exits_are_chosen_by_country() {
         proxy(&network, of("DE")).await,
         Err(Error::ClientCoreError(ClientCoreError::NoNetworkRequester(_)))
     ));
-    assert!(NetworkRequesterSelector::in_countries(["Poland"]).is_err());
+    assert!(NetworkRequesterSelector::in_countries(["Narnia"]).is_err());
 }
 
 #[tokio::test]

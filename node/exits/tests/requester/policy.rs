@@ -36,6 +36,27 @@ fn a_rule_opens_the_local_network_that_it_names() {
     assert_eq!([None, Some(0), Some(25)].map(|port| no_mail.check([8; 4].into(), port).is_ok()), [true, false, false]);
 }
 
+#[test]
+fn port_zero_stands_for_protocols_without_ports() {
+    let open = |rules| [None, Some(0), Some(443)].map(|port| policy(&[rules]).check([8; 4].into(), port).is_ok());
+    assert_eq!(open("accept *:0"), [true, false, false]);
+    assert_eq!(open("reject *:0, accept *:443"), [false, false, true]);
+}
+
+#[test]
+fn an_ipv6_rule_with_an_ipv4_address_only_closes() {
+    let rules = policy(&["reject6 *:*", "reject6 8.8.8.8:*", "accept6 9.9.9.9:*", "accept 8.0.0.0/8:*"]);
+    assert_eq!(["8.8.8.8", "9.9.9.9", "8.8.4.4"].map(|address| check(&rules, address).is_ok()), [false, false, true]);
+}
+
+#[test]
+fn rules_may_share_a_line_as_in_tor() {
+    let read: ExitPolicy = "\u{feff}# web\rexitpolicy Accept *:80,reject *:*\r\n".parse().unwrap();
+    assert_eq!(read.to_string(), "ExitPolicy accept *:80\nExitPolicy reject *:*");
+    let error = "\r\rExitPolicy accept *:80,443".parse::<ExitPolicy>().unwrap_err().to_string();
+    assert!(error.starts_with("line 3 ") && error.contains("after a comma"), "{error}");
+}
+
 #[tokio::test]
 async fn rules_from_elsewhere_are_awaited_and_open_nothing_local() {
     let upstream = server(|mut socket| async move {
