@@ -26,8 +26,7 @@ pub struct Config {
     pub inclusion_timeout: Duration,
     /// How often a transaction is asked for while nothing is heard from the websocket.
     pub poll_interval: Duration,
-    /// How often a transaction is numbered anew before another user of the account is blamed. Every attempt hands the node a signed
-    /// copy: one that lies about having refused them can have them all carried out. Keep it small for payments through a foreign node.
+    /// How often messages are signed while other transactions of the account keep taking their sequence.
     pub sequence_attempts: u32,
 }
 

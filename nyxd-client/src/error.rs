@@ -138,7 +138,7 @@ pub enum ClientError {
         /// The account.
         address: AccountId,
     },
-    /// A broadcast got no answer, so the transaction may or may not be on its way.
+    /// No broadcast got a conclusive answer, so the transaction may or may not be on its way.
     #[error(
         "it is unknown whether transaction {hash} was accepted ({reason}): look for it with `tx get {hash}` before sending it again"
     )]
@@ -161,9 +161,9 @@ pub enum ClientError {
         /// The node's last words on it.
         last: Option<String>,
     },
-    /// Another program kept using the account's sequence numbers.
+    /// Another program kept using the account's sequence numbers. The transaction had no effect.
     #[error(
-        "the sequence of account {address} changed {attempts} times while this transaction was sent: stop the other program that uses the account"
+        "another program is sending from account {address}, so this transaction had no effect (attempts: {attempts}): send it again when that program is done"
     )]
     SequenceContended {
         /// The account.
@@ -200,6 +200,21 @@ impl ClientError {
             Self::Message { .. } | Self::Address { .. } | Self::ReadOnly { .. } => true,
             _ => false,
         }
+    }
+
+    /// The transaction whose outcome this error leaves open. Sending its messages again may execute them twice.
+    pub fn unknown_transaction(&self) -> Option<Hash> {
+        match self {
+            Self::Uncertain { hash, .. } | Self::NotIncluded { hash, .. } => Some(*hash),
+            _ => None,
+        }
+    }
+
+    /// Whether a transaction needs too much gas or too many bytes, so that fewer messages may pass.
+    pub fn is_too_large(&self) -> bool {
+        self.chain_failure().is_some_and(|failure| {
+            failure.is_out_of_gas() || (failure.codespace == "sdk" && failure.code == ChainFailure::TOO_MANY_BYTES)
+        })
     }
 
     /// The chain's own failure, if that is what this is.

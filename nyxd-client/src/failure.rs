@@ -61,6 +61,12 @@ impl fmt::Display for ChainFailure {
 }
 
 impl ChainFailure {
+    // Codes of the codespace `sdk`.
+    pub(crate) const INSUFFICIENT_FUNDS: u32 = 5;
+    pub(crate) const TOO_MANY_BYTES: u32 = 21;
+    pub(crate) const EXPIRED: u32 = 30;
+    pub(crate) const TOO_MUCH_GAS: u32 = 41;
+
     /// What to do about it, as the second half of a sentence.
     pub fn advice(&self) -> &'static str {
         if self.is_sequence_mismatch() {
@@ -77,7 +83,7 @@ impl ChainFailure {
             ("sdk", 13) => "raise the gas price to the node's minimum",
             ("sdk", 19) => "the same transaction is already in the mempool: wait for it",
             ("sdk", 20) => "the node's mempool is full: wait a few blocks and send again",
-            ("sdk", 21) => "the transaction is too large: split it",
+            ("sdk", 21 | 41) => "the transaction is too large: split it",
             ("sdk", 22 | 38) | ("wasm", 8 | 22 | 28) => "check that the address, id or key exists on this network",
             ("sdk", 30) => "its timeout height has passed: send it again",
             ("wasm", 5) if self.stage == Stage::Delivery => {
@@ -124,6 +130,12 @@ impl ChainFailure {
         matches!((self.codespace.as_str(), self.code), ("sdk", 22 | 38) | ("wasm", 8 | 22 | 28))
             // A gRPC query that the node passes on has one code for every failure of a module: only the words tell.
             || (self.stage == Stage::Query && self.log.contains("no such contract"))
+    }
+
+    /// A refusal with the code that a node's check gives it.
+    pub(crate) fn check(what: &str, code: u32, log: String) -> Self {
+        let (what, codespace) = (what.into(), "sdk".into());
+        Self { stage: Stage::Check, what, code, codespace, log, hash: None, height: None, gas: None }
     }
 
     /// The sequence that the node expected, as its words have it. Only a hint: where it is wrong or missing, the

@@ -49,8 +49,7 @@ impl Execution {
 pub struct Terms {
     /// How much gas it may use.
     pub gas: Gas,
-    /// It stands in a block up to this one or in none, ever. For messages that no other program sends, such as ones that
-    /// name a fresh key.
+    /// Its timeout height: the last block in which it can take effect. The default is 100 blocks after the latest.
     pub last_block: Option<u64>,
 }
 

@@ -2,6 +2,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
+#[path = "chain/exactly_once.rs"]
+mod exactly_once;
+#[path = "chain/proxy.rs"]
+mod proxy;
+#[path = "chain/sending.rs"]
+mod sending;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -105,7 +112,6 @@ async fn concurrent_sends_of_one_account_share_blocks_and_never_collide() {
 async fn the_very_same_transaction_from_two_programs_takes_effect_twice() {
     let chain = chain(Mining::Interval(Duration::from_millis(200)));
     let bob = client(&chain, 1).address().clone();
-    // Both sign with the number that the chain shows, over the same bytes: signatures are deterministic.
     let mut pending = Vec::new();
     for program in [client(&chain, 0), client(&chain, 0)] {
         let message = bank_send(program.address(), &bob, &unym(5));

@@ -28,8 +28,30 @@ impl QueryClient {
     /// # Errors
     /// When the node does not answer, or answers with a kind of account that has no sequence.
     pub async fn account(&self, address: &AccountId) -> Result<Option<Account>, ClientError> {
+        Ok(self.read_account(address).await?.map(|(account, _)| account))
+    }
+
+    /// The account, which must exist.
+    ///
+    /// # Errors
+    /// [`ClientError::NoAccount`] where it does not, and as [`QueryClient::account`].
+    pub async fn existing_account(&self, address: &AccountId) -> Result<Account, ClientError> {
+        Ok(self.account_and_height(address).await?.0)
+    }
+
+    /// An existing account, and the block after which it was in that state.
+    pub(super) async fn account_and_height(&self, address: &AccountId) -> Result<(Account, u64), ClientError> {
+        match self.read_account(address).await? {
+            Some(found) => Ok(found),
+            None => {
+                Err(ClientError::NoAccount { address: address.clone(), chain_id: self.chain_id().await?.to_string() })
+            }
+        }
+    }
+
+    async fn read_account(&self, address: &AccountId) -> Result<Option<(Account, u64)>, ClientError> {
         let request = QueryAccountRequest { address: address.to_string() };
-        let answer = match self.service::<QueryAccountResponse>(ACCOUNT, &request).await {
+        let (answer, height) = match self.service_and_height::<QueryAccountResponse>(ACCOUNT, &request).await {
             Err(ClientError::Chain(failure)) if failure.is_not_found() => return Ok(None),
             other => other?,
         };
@@ -45,19 +67,7 @@ impl QueryClient {
         };
         let public_key =
             base.pub_key.map(PublicKey::try_from).transpose().map_err(|reason| ClientError::answer(ACCOUNT, reason))?;
-        Ok(Some(Account { address: address.clone(), number: base.account_number, sequence: base.sequence, public_key }))
-    }
-
-    /// The account, which must exist.
-    ///
-    /// # Errors
-    /// [`ClientError::NoAccount`] where it does not, and as [`QueryClient::account`].
-    pub async fn existing_account(&self, address: &AccountId) -> Result<Account, ClientError> {
-        match self.account(address).await? {
-            Some(account) => Ok(account),
-            None => {
-                Err(ClientError::NoAccount { address: address.clone(), chain_id: self.chain_id().await?.to_string() })
-            }
-        }
+        let (number, sequence) = (base.account_number, base.sequence);
+        Ok(Some((Account { address: address.clone(), number, sequence, public_key }, height)))
     }
 }

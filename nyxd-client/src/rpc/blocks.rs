@@ -6,13 +6,16 @@ use cosmrs::Any;
 use cosmrs::proto::cosmos::tx::v1beta1::Tx;
 use cosmrs::proto::traits::Message as _;
 use futures::future::BoxFuture;
-use sha2::{Digest as _, Sha256};
 use tendermint::block::Height;
 use tendermint::{Hash, Time};
 use tendermint_rpc::client::Client;
-use tendermint_rpc::endpoint::block;
+use tendermint_rpc::endpoint::{block, tx};
 
-use crate::{Block, ClientError, QueryClient};
+use super::signed::hash_of;
+use crate::{Block, ClientError, QueryClient, Transaction};
+
+/// Blocks that are searched for a hash on a node without an index.
+const RECENT_BLOCKS: usize = 200;
 
 impl QueryClient {
     /// The block of this height, the latest if there is none.
@@ -51,19 +54,53 @@ impl QueryClient {
                 .is_some_and(|body| body.memo == memo && body.messages == messages)
         };
         for height in blocks {
-            for (index, raw) in self.block(Some(height)).await?.block.data.iter().enumerate() {
-                if !is_it(raw) {
-                    continue;
-                }
-                let results = self.within("block_results", self.rpc().block_results(read_height(height)?)).await?;
-                let result = results.txs_results.unwrap_or_default().into_iter().nth(index);
-                if result.ok_or_else(|| ClientError::answer("block_results", "a transaction is missing"))?.code.is_ok()
-                {
-                    return Ok(Some(Hash::Sha256(Sha256::digest(raw).into())));
+            for (index, raw) in (0..).zip(self.raw_transactions(height).await?) {
+                if is_it(&raw) {
+                    let found = self.block_result(height, index, raw).await?;
+                    if found.is_ok() {
+                        return Ok(Some(found.hash));
+                    }
                 }
             }
         }
         Ok(None)
+    }
+
+    /// As [`QueryClient::transaction`], but on a node without an index it reads the last 200 blocks.
+    ///
+    /// # Errors
+    /// When the node does not answer, or has no index and the transaction is in none of those blocks.
+    pub async fn find_transaction(&self, hash: Hash) -> Result<Option<Transaction>, ClientError> {
+        let (what, reason) = match self.transaction(hash).await {
+            Err(ClientError::Refused { what, reason }) => (what, reason),
+            answer => return answer,
+        };
+        for height in (1..=self.height().await?).rev().take(RECENT_BLOCKS) {
+            let mut transactions = (0..).zip(self.raw_transactions(height).await?);
+            if let Some((index, raw)) = transactions.find(|(_, raw)| hash_of(raw) == hash) {
+                return self.block_result(height, index, raw).await.map(Some);
+            }
+        }
+        let reason = format!("{reason}; it is not in the last {RECENT_BLOCKS} blocks: ask a node with an index");
+        Err(ClientError::Refused { what, reason })
+    }
+
+    pub(super) async fn raw_transactions(&self, height: u64) -> Result<Vec<Vec<u8>>, ClientError> {
+        let block = self.block(Some(height)).await?.block;
+        if block.header.height.value() != height {
+            return Err(ClientError::answer("block", "it is of another height"));
+        }
+        Ok(block.data)
+    }
+
+    /// The result of the transaction `tx`, which has this index in this block.
+    pub(super) async fn block_result(&self, height: u64, index: u32, tx: Vec<u8>) -> Result<Transaction, ClientError> {
+        let height = read_height(height)?;
+        let answer = self.within("block_results", self.rpc().block_results(height)).await?;
+        let results = answer.txs_results.filter(|_| answer.height == height).unwrap_or_default();
+        let missing = || ClientError::answer("block_results", "a transaction is missing");
+        let tx_result = results.into_iter().nth(index as usize).ok_or_else(missing)?;
+        Ok(tx::Response { hash: hash_of(&tx), height, index, tx_result, tx, proof: None }.into())
     }
 
     /// Name, release and latest state of the node's application.

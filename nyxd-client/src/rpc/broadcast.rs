@@ -1,45 +1,39 @@
-//! Handing a signed transaction to the node.
+//! Handing a signed transaction to the node. A proxy may deliver it twice and pass on the second answer.
 
-use tendermint::Hash;
 use tendermint_rpc::client::Client;
 
-use crate::{ChainFailure, ClientError, SigningClient, Stage};
+use crate::{ChainFailure, ClientError, QueryClient, SignedTransaction};
 
-impl SigningClient {
-    /// Hands a transaction to the node. A lost answer is asked for once more with the same bytes, which can do no harm.
-    pub(super) async fn broadcast(&self, raw: Vec<u8>, hash: Hash, what: &str) -> Result<(), ClientError> {
-        let again = match self.broadcast_once(raw.clone(), hash, what).await {
-            Err(error @ (ClientError::Rpc { .. } | ClientError::Deadline { .. })) => error,
-            other => return other,
-        };
-        match self.broadcast_once(raw, hash, what).await {
-            Ok(()) => Ok(()),
-            // The node knows the transaction, or has counted it: the lost answer was a yes, or may have been.
-            Err(ClientError::Refused { reason, .. }) if is_known(&reason) => Ok(()),
-            Err(_) => Err(ClientError::Uncertain { hash, reason: again.to_string() }),
-        }
-    }
-
-    async fn broadcast_once(&self, raw: Vec<u8>, hash: Hash, what: &str) -> Result<(), ClientError> {
-        let rpc = self.queries().rpc();
-        let answer = self.queries().within("broadcast_tx_sync", rpc.broadcast_tx_sync(raw)).await?;
-        if answer.code.is_ok() {
-            return Ok(());
-        }
-        Err(ClientError::Chain(ChainFailure {
-            stage: Stage::Check,
-            what: what.into(),
-            code: answer.code.value(),
-            codespace: answer.codespace,
-            log: answer.log,
-            hash: Some(hash),
-            height: None,
-            gas: None,
-        }))
-    }
+/// What the answer to one broadcast shows.
+pub(super) enum Broadcast {
+    /// The node has the transaction.
+    Accepted,
+    /// The node refused it for its content, so it would refuse every copy.
+    Invalid(ChainFailure),
+    /// The answer was lost, the node is busy, or an earlier copy may have caused the refusal.
+    Inconclusive(String),
 }
 
-/// Whether the node refused a transaction because it has the same bytes already.
-pub(super) fn is_known(reason: &str) -> bool {
-    reason.contains("already exists in cache")
+impl QueryClient {
+    pub(super) async fn broadcast(&self, signed: &SignedTransaction) -> Broadcast {
+        let refusal = |code, log| ChainFailure { hash: Some(signed.hash), ..ChainFailure::check("", code, log) };
+        match self.within("broadcast_tx_sync", self.rpc().broadcast_tx_sync(signed.bytes.to_vec())).await {
+            Ok(answer) => match (answer.codespace.as_str(), answer.code.value()) {
+                (_, 0) | ("sdk", 19) => Broadcast::Accepted,
+                // Funds, account, mempool, timeout height, sequence, internal errors: these change with the state.
+                ("sdk", 5 | 9 | 20 | 30 | 32) | ("undefined", _) => Broadcast::Inconclusive(answer.log),
+                (_, code) => {
+                    Broadcast::Invalid(ChainFailure { codespace: answer.codespace, ..refusal(code, answer.log) })
+                }
+            },
+            // CometBFT has one code for all errors of its mempool.
+            Err(ClientError::Refused { reason, .. }) if reason.contains("already exists in cache") => {
+                Broadcast::Accepted
+            }
+            Err(ClientError::Refused { reason, .. }) if reason.contains("Tx too large") => {
+                Broadcast::Invalid(refusal(ChainFailure::TOO_MANY_BYTES, reason))
+            }
+            Err(error) => Broadcast::Inconclusive(error.to_string()),
+        }
+    }
 }

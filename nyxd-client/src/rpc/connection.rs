@@ -1,4 +1,4 @@
-//! The connection to one node: every request with a deadline, every refusal with its code.
+//! The connection to a chain: every request with a deadline, every refusal with its code.
 
 use std::fmt;
 use std::future::Future;
@@ -7,10 +7,12 @@ use std::sync::Arc;
 use cosmrs::AccountId;
 use cosmrs::proto::traits::Message;
 use futures::future::BoxFuture;
+use nym_network::Network;
 use tendermint::block::Height;
 use tendermint_rpc::client::Client;
 use tendermint_rpc::error::ErrorDetail;
 use tokio::sync::OnceCell;
+use url::Url;
 
 use super::blocks::read_height;
 use super::http::HttpClient;
@@ -45,10 +47,33 @@ impl QueryClient {
     /// # Errors
     /// [`ClientError::Endpoint`] for an address that cannot be one of a node.
     pub fn connect(config: Config) -> Result<Self, ClientError> {
-        // Every request has its own deadline; this longer one only bounds what is sent through `rpc()`.
-        let rpc = HttpClient::new(config.rpc_url.clone(), config.request_timeout * 2).map_err(|reason| {
-            ClientError::Endpoint { url: config.rpc_url.to_string(), reason: first_words(&reason) }
-        })?;
+        Self::connect_with_fallbacks(config, [])
+    }
+
+    /// A client of the network's first endpoint that fails over to its others.
+    ///
+    /// # Errors
+    /// As [`Config::from_network`] and [`QueryClient::connect`].
+    pub fn from_network(network: &Network) -> Result<Self, ClientError> {
+        let urls = network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone());
+        Self::connect_with_fallbacks(Config::from_network(network)?, urls)
+    }
+
+    /// As [`QueryClient::connect`], but when a node gives no answer, the next is used from then on. Do not compare the
+    /// answers of such clients: they may come from the same node.
+    ///
+    /// # Errors
+    /// As [`QueryClient::connect`], for the configured address. A fallback that cannot be used is logged and skipped.
+    pub fn connect_with_fallbacks(
+        config: Config,
+        fallbacks: impl IntoIterator<Item = Url>,
+    ) -> Result<Self, ClientError> {
+        let fallbacks: Vec<_> = fallbacks.into_iter().filter(|url| *url != config.rpc_url).collect();
+        // With one node, the deadline of `within` comes first, and this one only bounds what is sent through `rpc()`.
+        let timeout = config.request_timeout * if fallbacks.is_empty() { 2 } else { 1 };
+        let rpc = HttpClient::new(config.rpc_url.clone(), timeout)
+            .map_err(|reason| ClientError::Endpoint { url: config.rpc_url.to_string(), reason: first_words(&reason) })?
+            .with_fallbacks(fallbacks, timeout, config.chain_id.clone());
         let inclusions = Arc::new(Inclusions::new(config.websocket_url.clone(), config.request_timeout));
         Ok(Self { shared: Arc::new(Shared { rpc, chain_id: OnceCell::new(), inclusions, config }), height: None })
     }
@@ -67,7 +92,7 @@ impl QueryClient {
         &self.shared.config
     }
 
-    /// The JSON-RPC client below, for methods that have no typed form here. Its requests end after twice the request deadline.
+    /// The JSON-RPC client below, for methods that have no typed form here. Its requests have deadlines too.
     pub fn rpc(&self) -> &HttpClient {
         &self.shared.rpc
     }
@@ -110,6 +135,14 @@ impl QueryClient {
         Ok(status.sync_info.latest_block_height.value())
     }
 
+    pub(super) async fn require_chain(&self, expected: &str) -> Result<(), ClientError> {
+        let found = self.chain_id().await?.to_string();
+        if found == expected {
+            return Ok(());
+        }
+        Err(ClientError::OtherChain { url: self.config().rpc_url.to_string(), found, expected: expected.into() })
+    }
+
     pub(super) fn inclusions(&self) -> &Arc<Inclusions> {
         &self.shared.inclusions
     }
@@ -120,8 +153,9 @@ impl QueryClient {
         what: &'static str,
         request: impl Future<Output = Result<T, tendermint_rpc::Error>>,
     ) -> Result<T, ClientError> {
-        let url = || self.shared.config.rpc_url.to_string();
-        let limit = self.shared.config.request_timeout;
+        let first_asked = self.rpc().url();
+        let url = || first_asked.to_string();
+        let limit = self.shared.config.request_timeout.saturating_mul(self.rpc().node_count());
         match tokio::time::timeout(limit, request).await {
             Err(_) => Err(ClientError::Deadline { what, url: url(), limit }),
             Ok(Err(error)) => Err(match error.detail() {
@@ -138,32 +172,27 @@ impl QueryClient {
         path: &'static str,
         request: &impl Message,
     ) -> Result<Answer, ClientError> {
-        self.service_at(Stage::Query, path, request).await
+        Ok(self.service_and_height(path, request).await?.0)
     }
 
-    pub(super) async fn service_at<Answer: Message + Default>(
+    /// The same, with the height of the state that was read.
+    pub(super) async fn service_and_height<Answer: Message + Default>(
         &self,
-        stage: Stage,
         path: &'static str,
         request: &impl Message,
-    ) -> Result<Answer, ClientError> {
-        let response = self.abci_query(stage, path, request.encode_to_vec()).await?;
-        Answer::decode(response.as_slice()).map_err(|reason| ClientError::answer(path, reason))
+    ) -> Result<(Answer, u64), ClientError> {
+        let (response, height) = self.abci_query(path, request.encode_to_vec()).await?;
+        Ok((Answer::decode(response.as_slice()).map_err(|reason| ClientError::answer(path, reason))?, height))
     }
 
     /// Boxed so that it is compiled once, not for each type of request.
-    fn abci_query(
-        &self,
-        stage: Stage,
-        path: &'static str,
-        request: Vec<u8>,
-    ) -> BoxFuture<'_, Result<Vec<u8>, ClientError>> {
+    fn abci_query(&self, path: &'static str, request: Vec<u8>) -> BoxFuture<'_, Result<(Vec<u8>, u64), ClientError>> {
         Box::pin(async move {
             let sent = self.rpc().abci_query(Some(path.into()), request, self.height, false);
             let answer = self.within("abci_query", sent).await?;
             if answer.code.is_err() {
                 return Err(ClientError::Chain(ChainFailure {
-                    stage,
+                    stage: Stage::Query,
                     what: path.into(),
                     code: answer.code.value(),
                     codespace: answer.codespace,
@@ -173,13 +202,13 @@ impl QueryClient {
                     gas: None,
                 }));
             }
-            Ok(answer.value)
+            Ok((answer.value, answer.height.value()))
         })
     }
 }
 
 /// The library's errors print their whole origin over many lines; the first of each is what people need.
-fn first_words(error: &tendermint_rpc::Error) -> String {
+pub(super) fn first_words(error: &tendermint_rpc::Error) -> String {
     let detail = match error.detail() {
         ErrorDetail::ClientInternal(failure) => failure.reason.clone(),
         other => other.to_string(),

@@ -49,13 +49,17 @@ impl Default for GasPolicy {
 
 /// Most gas that is asked for after a dry run, several times what the largest upload uses. The dry run is the node's word,
 /// and the fee follows from it: so a node that lies costs 5 NYM and not all that the account holds.
-const MOST_SIMULATED: u64 = 200_000_000;
+pub const MAX_TRANSACTION_GAS: u64 = 200_000_000;
+/// The margin that must fit below that limit: a dry run leaves out the payment of the fee.
+const LEAST_MARGIN: Margin = Margin(105);
 
 impl GasPolicy {
     /// The gas to ask for when a dry run of these messages used `gas`: the widest margin of them counts.
-    pub(super) fn limit(&self, messages: &[Any], gas: u64) -> u64 {
+    /// `None` if they need more than a transaction may use.
+    pub(super) fn limit(&self, messages: &[Any], gas: u64) -> Option<u64> {
         let widest = messages.iter().map(|message| self.margin_of(message)).max();
-        widest.unwrap_or(self.margin).of(gas).min(MOST_SIMULATED)
+        let limit = widest.unwrap_or(self.margin).of(gas).min(MAX_TRANSACTION_GAS);
+        (LEAST_MARGIN.of(gas) <= MAX_TRANSACTION_GAS).then_some(limit)
     }
 
     /// The fee for this much gas, rounded up.
@@ -100,11 +104,11 @@ mod tests {
         let send = bank_send(&account, &account, &[]);
         let execute = execute_contract(&account, &account, &serde_json::json!({"reward_node": {}}), &[]).unwrap();
         let mut policy = GasPolicy::default();
-        assert_eq!(policy.limit(std::slice::from_ref(&send), 100_001), 150_002);
+        assert_eq!(policy.limit(std::slice::from_ref(&send), 100_001), Some(150_002));
         policy.margins.insert("MsgExecuteContract/reward_node".into(), Margin::percent(200));
-        assert_eq!(policy.limit(&[send.clone(), execute.clone()], 1000), 2000);
+        assert_eq!(policy.limit(&[send.clone(), execute.clone()], 1000), Some(2000));
         policy.margins.insert("MsgExecuteContract".into(), Margin::percent(300));
-        assert_eq!(policy.limit(&[execute], 1000), 2000);
+        assert_eq!(policy.limit(&[execute], 1000), Some(2000));
         assert_eq!(Margin::percent(3), Margin::percent(100));
         assert_eq!(policy.fee(200_001).unwrap(), 5001);
         assert_eq!(policy.fee(u64::MAX).unwrap(), nym_network::fee_for_gas(u64::MAX));

@@ -210,7 +210,7 @@ mod tests {
         let message = bank_send(client.address(), client.address(), &[cosmwasm_std::coin(1, "unym")]);
         let pending = client.submit(vec![message], "", Gas::Limit(200_000)).await.unwrap();
 
-        let (waiter, other) = (&pending.waiter, inclusions.wait_for(Sha256::digest(b"another").into()));
+        let (waiter, other) = (&pending.tracker.waiter, inclusions.wait_for(Sha256::digest(b"another").into()));
         let listening = async {
             while !waiter.is_listening() {
                 tokio::time::sleep(Duration::from_millis(5)).await;

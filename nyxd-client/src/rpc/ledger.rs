@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::messages::execution;
+use super::tracker::Until;
 use crate::{Block, ClientError, Execution, Ledger, QueryClient, SigningClient, Terms, Transaction, ledger};
 
 const SMART_STATE: &str = "/cosmwasm.wasm.v1.Query/SmartContractState";
@@ -98,7 +99,7 @@ impl Ledger for SigningClient {
 
     async fn execute(&self, messages: Vec<Execution>, memo: &str, terms: Terms) -> Result<Transaction, ClientError> {
         let messages = messages.into_iter().map(|message| execution(self.address(), message)).collect();
-        self.submit(messages, memo, terms).await?.included().await
+        self.send_until(Until::Ended, messages, memo, terms).await?.included().await
     }
 }
 

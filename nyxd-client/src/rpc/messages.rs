@@ -59,7 +59,10 @@ pub(super) fn execution(sender: &AccountId, execution: Execution) -> Any {
 }
 
 /// One account pays many at once. Every denom of the outputs is summed up for the input.
-pub(super) fn multi_send(from: &AccountId, outputs: &[(AccountId, Vec<Coin>)]) -> Result<Any, ClientError> {
+///
+/// # Errors
+/// [`ClientError::Message`] when a sum overflows.
+pub fn multi_send(from: &AccountId, outputs: &[(AccountId, Vec<Coin>)]) -> Result<Any, ClientError> {
     let mut total = cosmwasm_std::Coins::default();
     for coin in outputs.iter().flat_map(|(_, coins)| coins) {
         total.add(coin.clone()).map_err(|reason| ClientError::message("a transfer to many", reason))?;

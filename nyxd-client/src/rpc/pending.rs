@@ -1,21 +1,10 @@
-//! Following a transaction into its block.
+//! A transaction on its way into a block.
 
 use std::fmt;
-use std::time::Duration;
 
-use futures::future::BoxFuture;
-use tendermint::Hash;
-use tokio::time::Instant;
-
-use super::inclusion::Waiter;
-use super::{SigningClient, Transaction};
-use crate::ClientError;
-
-/// The first pause between questions; each later one is twice as long, up to the configured interval. A transaction may
-/// be in its block before the subscription stands, and its inclusion may be reported before the node can look it up.
-const FIRST_PAUSE: Duration = Duration::from_millis(10);
-/// How many times the configured interval it may take while inclusions are reported.
-const PATIENCE: u32 = 4;
+use super::outcome::End;
+use super::tracker::{Tracker, Until};
+use crate::{ChainFailure, ClientError, Hash, Transaction};
 
 /// A transaction that a node has taken.
 #[must_use = "what came of the transaction is only known once it is awaited with `included`"]
@@ -23,8 +12,8 @@ pub struct PendingTransaction {
     /// Its hash.
     pub hash: Hash,
     what: String,
-    client: SigningClient,
-    pub(super) waiter: Waiter,
+    pub(super) tracker: Tracker,
+    end: Option<End>,
 }
 
 impl fmt::Debug for PendingTransaction {
@@ -34,61 +23,41 @@ impl fmt::Debug for PendingTransaction {
 }
 
 impl PendingTransaction {
-    pub(super) fn new(hash: Hash, what: String, client: SigningClient, waiter: Waiter) -> Self {
-        Self { hash, what, client, waiter }
-    }
-
     /// Waits until the transaction is in a block. Its inclusion is reported by subscription; while there is none,
-    /// the node is asked again and again.
+    /// the node is polled. It is never signed again, so [`PendingTransaction::hash`] stays true.
     ///
     /// # Errors
-    /// [`ClientError::Chain`] when it failed in its block, [`ClientError::NotIncluded`] when it is in none at the
-    /// deadline.
-    pub async fn included(self) -> Result<Transaction, ClientError> {
-        self.wait_boxed().await
+    /// [`ClientError::Chain`] when it failed in its block or expired, [`ClientError::SequenceContended`] when another
+    /// transaction used its sequence, [`ClientError::NotIncluded`] when its outcome is unknown at the deadline.
+    pub async fn included(mut self) -> Result<Transaction, ClientError> {
+        let end = match self.end.take() {
+            None => self.tracker.follow(Until::Ended).await,
+            end => end,
+        };
+        let found = executed(end, &self.tracker, &self.what)?;
+        found.into_result(&self.what)
     }
 
-    /// Boxed so that the wait is compiled here, not again in each dependent crate.
-    fn wait_boxed(self) -> BoxFuture<'static, Result<Transaction, ClientError>> {
-        Box::pin(self.wait())
+    /// Fails unless the transaction is executed, or has come as far as `until` asks.
+    pub(super) fn new(tracker: Tracker, end: Option<End>, until: Until, what: String) -> Result<Self, ClientError> {
+        let end = match end {
+            None if until == Until::Accepted && tracker.is_accepted() => None,
+            end => Some(End::Executed(executed(end, &tracker, &what)?)),
+        };
+        Ok(Self { hash: tracker.signed().hash, what, tracker, end })
     }
+}
 
-    async fn wait(self) -> Result<Transaction, ClientError> {
-        let queries = self.client.queries();
-        let config = queries.config();
-        let start = Instant::now();
-        let (mut pause, mut heard, mut last) = (FIRST_PAUSE, false, None);
-        loop {
-            match queries.transaction(self.hash).await {
-                Ok(Some(found)) => {
-                    let result = found.into_result(&self.what);
-                    if let Err(ClientError::Chain(failure)) = &result
-                        && failure.is_sequence_mismatch()
-                    {
-                        self.client.sequences().distrust().await;
-                    }
-                    return result;
-                }
-                Ok(None) => {}
-                Err(error) => last = Some(error.to_string()),
-            }
-            let waited = start.elapsed();
-            if waited >= config.inclusion_timeout {
-                // It may have been dropped, and then the numbers after it are never taken.
-                self.client.sequences().distrust().await;
-                return Err(ClientError::NotIncluded { hash: self.hash, waited, last });
-            }
-            tokio::select! {
-                () = self.waiter.included(), if !heard => {
-                    heard = true;
-                    pause = FIRST_PAUSE;
-                }
-                () = tokio::time::sleep(pause.min(config.inclusion_timeout - waited)) => {
-                    let is_reported = !heard && self.waiter.is_listening();
-                    let longest = config.poll_interval * if is_reported { PATIENCE } else { 1 };
-                    pause = (pause * 2).min(longest);
-                }
-            }
+fn executed(end: Option<End>, tracker: &Tracker, what: &str) -> Result<Transaction, ClientError> {
+    let signed = tracker.signed();
+    match end.ok_or_else(|| tracker.unknown())? {
+        End::Executed(found) => Ok(found),
+        End::Replaced { .. } => Err(ClientError::SequenceContended { address: signed.sender.clone(), attempts: 1 }),
+        End::Invalid(failure) => Err(ChainFailure { what: what.into(), ..failure }.into()),
+        End::Expired => {
+            let log = format!("the transaction was not executed by block {}", signed.last_block);
+            Err(ChainFailure { hash: Some(signed.hash), ..ChainFailure::check(what, ChainFailure::EXPIRED, log) }
+                .into())
         }
     }
 }

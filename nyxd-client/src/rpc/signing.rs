@@ -1,29 +1,21 @@
 //! Sending transactions from one account.
 
-use std::fmt;
 use std::sync::Arc;
+use std::{fmt, io};
 
-use cosmrs::proto::cosmos::tx::v1beta1::{AuthInfo, SimulateRequest, SimulateResponse, TxRaw};
 use cosmrs::proto::cosmwasm::wasm::v1::{
     MsgInstantiateContract2Response, MsgInstantiateContractResponse, MsgStoreCodeResponse,
 };
-use cosmrs::proto::traits::Message;
-use cosmrs::tx::{Body, Fee, SignDoc, SignerInfo};
 use cosmrs::{AccountId, Any};
 use cosmwasm_std::Coin;
-use futures::future::BoxFuture;
 use serde::Serialize;
-use sha2::{Digest, Sha256};
-use tendermint::Hash;
+use tokio::sync::Mutex;
 
-use super::blocks::read_height;
-use super::broadcast::is_known;
-use super::gas::kind_of;
-use super::sequence::{Lease, Sequences};
-use super::{Instantiation, PendingTransaction, QueryClient, Transaction, messages};
-use crate::{AccountKey, ChainFailure, ClientError, Stage, Terms};
+use super::tracker::Until;
+use super::{Instantiation, PendingTransaction, QueryClient, SignedTransaction, Transaction, messages};
+use crate::{AccountKey, ClientError, Terms};
 
-const SIMULATE: &str = "/cosmos.tx.v1beta1.Service/Simulate";
+type Recorder = dyn Fn(&SignedTransaction) -> io::Result<()> + Send + Sync;
 
 /// The gas limit of a transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -36,11 +28,17 @@ pub enum Gas {
 }
 
 /// Sends from one account. Clones share the account's sequence, so one account should have one client and its clones.
+///
+/// Each call takes effect at most once, also where requests are repeated, lost or delayed. Before sending again after an
+/// error, check [`ClientError::unknown_transaction`].
 #[derive(Clone)]
 pub struct SigningClient {
     queries: QueryClient,
     signer: Arc<AccountKey>,
-    sequences: Arc<Sequences>,
+    /// The sequence after the last accepted transaction. Only a first guess: the dry run corrects it.
+    pub(super) next_sequence: Arc<Mutex<u64>>,
+    pub(super) only_sequence: Option<u64>,
+    pub(super) recorder: Option<Arc<Recorder>>,
 }
 
 impl fmt::Debug for SigningClient {
@@ -55,7 +53,22 @@ impl fmt::Debug for SigningClient {
 impl SigningClient {
     /// A client that sends from the signer's account.
     pub fn new(queries: QueryClient, signer: impl Into<Arc<AccountKey>>) -> Self {
-        Self { queries, signer: signer.into(), sequences: Arc::default() }
+        Self { queries, signer: signer.into(), next_sequence: Arc::default(), only_sequence: None, recorder: None }
+    }
+
+    /// A clone that calls `record` before each signed transaction leaves, and sends nothing if that fails. After a crash
+    /// or an unknown outcome, pass the record to [`QueryClient::resolve`]. A second call during one send means that the
+    /// first transaction is dead.
+    #[must_use]
+    pub fn with_recorder(&self, record: impl Fn(&SignedTransaction) -> io::Result<()> + Send + Sync + 'static) -> Self {
+        Self { recorder: Some(Arc::new(record)), ..self.clone() }
+    }
+
+    /// A clone that signs only with this sequence, and fails with [`ClientError::SequenceContended`] once it is taken.
+    /// Use it for messages that were computed from the account's state, read after [`SigningClient::settled_sequence`].
+    #[must_use]
+    pub fn at_sequence(&self, sequence: u64) -> Self {
+        Self { only_sequence: Some(sequence), ..self.clone() }
     }
 
     /// The reading half.
@@ -73,17 +86,13 @@ impl SigningClient {
         &self.signer
     }
 
-    pub(super) fn sequences(&self) -> &Sequences {
-        &self.sequences
-    }
-
     /// Sends messages in one transaction and waits for its block.
     ///
     /// # Errors
     /// [`ClientError::Chain`] at the stage that failed, and as [`SigningClient::submit`] and
     /// [`PendingTransaction::included`].
     pub async fn execute_messages(&self, messages: Vec<Any>, memo: &str) -> Result<Transaction, ClientError> {
-        self.submit(messages, memo, Gas::Simulated).await?.included().await
+        self.send_until(Until::Ended, messages, memo, Terms::default()).await?.included().await
     }
 
     /// Sends messages in one transaction and returns once the node has taken it. Many may be sent at once: they are
@@ -91,7 +100,7 @@ impl SigningClient {
     ///
     /// # Errors
     /// [`ClientError::NoAccount`] for an account that does not exist, [`ClientError::Chain`] when the dry run or the
-    /// node's check fails (nothing is paid then), [`ClientError::Uncertain`] when the node did not answer,
+    /// node's check fails (nothing is paid then), [`ClientError::Uncertain`] when the outcome is unknown,
     /// [`ClientError::SequenceContended`] when another program keeps using the account, [`ClientError::OtherChain`] for
     /// a node of another chain than the configured one.
     pub async fn submit(
@@ -100,96 +109,7 @@ impl SigningClient {
         memo: &str,
         terms: impl Into<Terms>,
     ) -> Result<PendingTransaction, ClientError> {
-        self.submit_boxed(messages, memo, terms.into()).await
-    }
-
-    /// Boxed so that signing and broadcasting are compiled here, not again in each dependent crate.
-    fn submit_boxed<'a>(
-        &'a self,
-        messages: Vec<Any>,
-        memo: &'a str,
-        Terms { gas, last_block }: Terms,
-    ) -> BoxFuture<'a, Result<PendingTransaction, ClientError>> {
-        Box::pin(async move {
-            let what = describe(&messages);
-            let body = match last_block {
-                Some(last_block) => Body::new(messages, memo, read_height(last_block)?),
-                None => Body::new(messages, memo, 0u32),
-            };
-            // Whoever bounds it sends it once.
-            self.submit_numbered(body, what, gas, last_block.is_some()).await
-        })
-    }
-
-    async fn submit_numbered(
-        &self,
-        body: Body,
-        what: String,
-        gas: Gas,
-        is_unique: bool,
-    ) -> Result<PendingTransaction, ClientError> {
-        let chain_id = self.wanted_chain().await?;
-        let mut lease = self.sequences.lease(&self.queries, self.address()).await?;
-        let mut known_limit = match gas {
-            Gas::Limit(limit) => Some(limit),
-            Gas::Simulated => None,
-        };
-        let attempts = self.queries.config().sequence_attempts;
-        for _ in 0..attempts {
-            let limit = match known_limit {
-                Some(limit) => Ok(limit),
-                None => self.simulate_numbered(&body, lease.sequence, &what).await,
-            };
-            let failure = match limit {
-                Ok(limit) => {
-                    // One dry run is enough: another before each attempt would give a program that sends from this
-                    // account without a pause the time to take every number first.
-                    known_limit = Some(limit);
-                    let raw = self.sign(&body, limit, &lease, chain_id)?;
-                    let key: [u8; 32] = Sha256::digest(&raw).into();
-                    let (hash, waiter) = (Hash::Sha256(key), self.queries.inclusions().wait_for(key));
-                    let sent = match self.broadcast(raw, hash, &what).await {
-                        // Ours then, which reached the node though something on the way sent it twice.
-                        Err(ClientError::Refused { reason, .. }) if is_unique && is_known(&reason) => Ok(()),
-                        sent => sent,
-                    };
-                    match sent {
-                        Ok(()) => {
-                            lease.used();
-                            return Ok(PendingTransaction::new(hash, what, self.clone(), waiter));
-                        }
-                        Err(ClientError::Chain(failure)) if failure.is_sequence_mismatch() => failure,
-                        // Another program with this key has sent the very same transaction a moment ago: it is
-                        // theirs, and ours takes the number after it.
-                        Err(ClientError::Refused { reason, .. }) if is_known(&reason) => {
-                            lease.sequence += 1;
-                            continue;
-                        }
-                        Err(error @ ClientError::Uncertain { .. }) => {
-                            lease.uncertain();
-                            return Err(error);
-                        }
-                        Err(error) => return Err(error),
-                    }
-                }
-                Err(ClientError::Chain(failure)) if failure.is_sequence_mismatch() => failure,
-                Err(error) => return Err(error),
-            };
-            tracing::debug!(address = %self.address(), log = failure.log, "the account's sequence changed");
-            lease.resync(&self.queries, self.address(), &failure).await?;
-        }
-        lease.uncertain();
-        Err(ClientError::SequenceContended { address: self.address().clone(), attempts })
-    }
-
-    /// The gas that a dry run of these messages uses, without a margin.
-    ///
-    /// # Errors
-    /// [`ClientError::Chain`] with what would fail.
-    pub async fn simulate(&self, messages: Vec<Any>, memo: &str) -> Result<u64, ClientError> {
-        let what = describe(&messages);
-        let lease = self.sequences.lease(&self.queries, self.address()).await?;
-        self.dry_run(&Body::new(messages, memo, 0u32), lease.sequence, &what).await
+        self.send_until(Until::Accepted, messages, memo, terms.into()).await
     }
 }
 
@@ -213,7 +133,8 @@ impl SigningClient {
 
     /// The same. With a limit there is no dry run, for which the node compiles the code once more.
     pub async fn upload_with_gas(&self, wasm: &[u8], memo: &str, gas: Gas) -> Result<(u64, Transaction), ClientError> {
-        let sent = self.submit(vec![messages::store_code(self.address(), wasm)?], memo, gas).await?.included().await?;
+        let message = messages::store_code(self.address(), wasm)?;
+        let sent = self.send_until(Until::Ended, vec![message], memo, gas.into()).await?.included().await?;
         Ok((sent.message_answer::<MsgStoreCodeResponse>(0).map_err(|error| sent.doubted(&error))?.code_id, sent))
     }
 
@@ -280,78 +201,4 @@ impl SigningClient {
     pub async fn clear_admin(&self, contract: &AccountId, memo: &str) -> Result<Transaction, ClientError> {
         self.execute_messages(vec![messages::clear_admin(self.address(), contract)], memo).await
     }
-}
-
-impl SigningClient {
-    /// The id of the node's chain, if that is the configured one.
-    async fn wanted_chain(&self) -> Result<&tendermint::chain::Id, ClientError> {
-        let found = self.queries.chain_id().await?;
-        let config = self.queries.config();
-        match &config.chain_id {
-            Some(expected) if expected != found.as_str() => Err(ClientError::OtherChain {
-                url: config.rpc_url.to_string(),
-                found: found.to_string(),
-                expected: expected.clone(),
-            }),
-            _ => Ok(found),
-        }
-    }
-
-    /// Gas limit from a dry run.
-    async fn simulate_numbered(&self, body: &Body, sequence: u64, what: &str) -> Result<u64, ClientError> {
-        let used = self.dry_run(body, sequence, what).await?;
-        Ok(self.queries.config().gas.limit(&body.messages, used))
-    }
-
-    async fn dry_run(&self, body: &Body, sequence: u64, what: &str) -> Result<u64, ClientError> {
-        let wrong = |reason| ClientError::message("a transaction", reason);
-        let signer_info = SignerInfo::single_direct(Some(self.signer.public_key()), sequence);
-        let auth_info: AuthInfo = signer_info.auth_info(no_fee()).into();
-        let raw = TxRaw {
-            body_bytes: body.clone().into_bytes().map_err(wrong)?,
-            auth_info_bytes: auth_info.encode_to_vec(),
-            // A dry run checks everything but the signature, which must be there.
-            signatures: vec![Vec::new()],
-        };
-        let request = SimulateRequest { tx_bytes: raw.encode_to_vec(), ..SimulateRequest::default() };
-        let answer: SimulateResponse =
-            self.queries.service_at(Stage::Simulation, SIMULATE, &request).await.map_err(|error| match error {
-                ClientError::Chain(failure) => ClientError::Chain(ChainFailure { what: what.into(), ..failure }),
-                other => other,
-            })?;
-        let gas = answer.gas_info.ok_or_else(|| ClientError::answer(SIMULATE, "it has no gas information"))?;
-        Ok(gas.gas_used)
-    }
-
-    fn sign(
-        &self,
-        body: &Body,
-        gas: u64,
-        lease: &Lease<'_>,
-        chain_id: &tendermint::chain::Id,
-    ) -> Result<Vec<u8>, ClientError> {
-        let wrong = |reason| ClientError::message("a transaction", reason);
-        let config = self.queries.config();
-        let denom = config.chain.mix_denom.base.parse().map_err(wrong)?;
-        let amount = cosmrs::Coin { denom, amount: config.gas.fee(gas)? };
-        let fee = Fee { amount: vec![amount], gas_limit: gas, ..no_fee() };
-        let auth_info = SignerInfo::single_direct(Some(self.signer.public_key()), lease.sequence).auth_info(fee);
-        let document = SignDoc::new(body, &auth_info, chain_id, lease.account_number).map_err(wrong)?;
-        document.sign(self.signer.key()).map_err(wrong)?.to_bytes().map_err(wrong)
-    }
-}
-
-fn no_fee() -> Fee {
-    Fee { amount: Vec::new(), gas_limit: 0, payer: None, granter: None }
-}
-
-/// The kinds of the messages, each once, for errors.
-fn describe(messages: &[Any]) -> String {
-    let mut kinds: Vec<_> = messages.iter().map(kind_of).collect();
-    kinds.dedup();
-    let mut text = kinds.join(", ");
-    if messages.len() > 1 {
-        text.push_str(&format!(" ({} messages)", messages.len()));
-    }
-    text
 }

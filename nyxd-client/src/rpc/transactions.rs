@@ -3,6 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use cosmrs::proto::cosmos::base::abci::v1beta1::TxMsgData;
+use cosmrs::proto::cosmos::tx::v1beta1::Tx;
 use cosmrs::proto::cosmwasm::wasm::v1::MsgExecuteContractResponse;
 use cosmrs::proto::traits::{Message, Name};
 use futures::stream::BoxStream;
@@ -88,6 +89,11 @@ impl Transaction {
     /// Whether it took effect.
     pub fn is_ok(&self) -> bool {
         self.code == 0
+    }
+
+    /// Its memo; `None` if the transaction cannot be decoded.
+    pub fn memo(&self) -> Option<String> {
+        Some(Tx::decode(self.tx.as_slice()).ok()?.body?.memo)
     }
 
     /// All events of this kind.

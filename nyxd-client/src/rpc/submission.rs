@@ -1,0 +1,124 @@
+//! The one path from messages to a broadcast (`docs/protocol/transactions.md` §1).
+
+use std::time::Duration;
+
+use cosmrs::tx::{Body, Fee};
+use cosmwasm_std::Coin;
+use futures::future::{BoxFuture, join};
+use tokio::time::Instant;
+
+use super::blocks::read_height;
+use super::outcome::End;
+use super::signed::Position;
+use super::simulation::Draft;
+use super::tracker::{Tracker, Until};
+use crate::{Any, ChainFailure, ClientError, Gas, PendingTransaction, SignedTransaction, SigningClient, Terms};
+
+/// Blocks for which a transaction is valid, unless its terms name the last one.
+const VALIDITY: u64 = 100;
+/// An older height is read again before signing: a development chain can make many blocks during one dry run.
+const HEIGHT_MAX_AGE: Duration = Duration::from_secs(1);
+
+impl SigningClient {
+    /// Boxed so that signing and broadcasting are compiled here, not again in each dependent crate.
+    pub(super) fn send_until<'a>(
+        &'a self,
+        until: Until,
+        messages: Vec<Any>,
+        memo: &'a str,
+        mut terms: Terms,
+    ) -> BoxFuture<'a, Result<PendingTransaction, ClientError>> {
+        Box::pin(async move {
+            let draft = Draft::new(messages, memo)?;
+            let attempts = self.queries().config().sequence_attempts;
+            for _ in 0..attempts {
+                // A node takes an account's transactions only in order, so the next sender waits until it has this one.
+                let mut next_sequence = self.next_sequence.lock().await;
+                let signed = self.sign(&draft, &mut terms, *next_sequence).await?;
+                self.record(&signed)?;
+                let mut tracker = Tracker::new(self.queries().clone(), signed);
+                let mut end = tracker.follow(Until::Accepted).await;
+                if tracker.is_accepted() {
+                    *next_sequence = tracker.signed().sequence.saturating_add(1);
+                    drop(next_sequence);
+                    if until == Until::Ended {
+                        end = tracker.follow(until).await;
+                    }
+                }
+                if !matches!(end, Some(End::Replaced { verified: true })) {
+                    return PendingTransaction::new(tracker, end, until, draft.what);
+                }
+                tracing::debug!(hash = %tracker.signed().hash, "another transaction used the sequence; signing again");
+            }
+            Err(self.contended(attempts))
+        })
+    }
+
+    pub(super) fn contended(&self, attempts: u32) -> ClientError {
+        ClientError::SequenceContended { address: self.address().clone(), attempts }
+    }
+
+    /// Leaves the gas limit in `terms`. A full dry run before each attempt would give a busy program on the same account
+    /// the time to take every sequence first.
+    async fn sign(&self, draft: &Draft, terms: &mut Terms, guess: u64) -> Result<SignedTransaction, ClientError> {
+        let (queries, address) = (self.queries(), self.address());
+        if let Some(expected) = &queries.config().chain_id {
+            queries.require_chain(expected).await?;
+        }
+        let chain_id = queries.chain_id().await?.as_str();
+        let start = Instant::now();
+        let (account, balance) =
+            join(queries.account_and_height(address), queries.balance(address, queries.mix_denom())).await;
+        let ((mut account, mut height), balance) = (account?, balance?);
+        self.require_sequence(account.sequence)?;
+        let guess = guess.max(account.sequence);
+        let (gas, sequence) = match terms.gas {
+            // An explicit limit must also work with a node that refuses dry runs.
+            Gas::Limit(limit) => (limit, self.mempool_sequence().await.unwrap_or(guess)),
+            Gas::Simulated => {
+                let (used, sequence) = self.measure(draft, guess).await?;
+                (self.gas_limit(draft, used)?, sequence)
+            }
+        };
+        terms.gas = Gas::Limit(gas);
+        if start.elapsed() > HEIGHT_MAX_AGE {
+            (account, height) = queries.account_and_height(address).await?;
+        }
+        let sequence = sequence.max(account.sequence);
+        self.require_sequence(sequence)?;
+        let sequence = self.only_sequence.unwrap_or(sequence);
+        // To the chain, a timeout height of zero means none.
+        let timeout_height = read_height(terms.last_block.unwrap_or(height + VALIDITY).max(1))?;
+        let body = Body { timeout_height, ..draft.body.clone() };
+        let position = Position { chain_id, account_number: account.number, sequence, height };
+        SignedTransaction::new(self.signer(), body, self.fee(draft, gas, &balance)?, &position)
+    }
+
+    /// Fails if the account is past the only sequence that this client may use.
+    fn require_sequence(&self, next: u64) -> Result<(), ClientError> {
+        if self.only_sequence.is_some_and(|only| next > only) { Err(self.contended(1)) } else { Ok(()) }
+    }
+
+    /// The balance is checked before signing, because a node's "insufficient funds" may answer the second copy of a
+    /// transaction that has emptied the account.
+    fn fee(&self, draft: &Draft, gas: u64, balance: &Coin) -> Result<Fee, ClientError> {
+        let (amount, denom) = (self.queries().config().gas.fee(gas)?, self.queries().mix_denom());
+        if balance.amount.u128() < amount {
+            let log = format!("spendable balance {balance} is smaller than {amount}{denom}: insufficient funds");
+            return Err(ChainFailure::check(&draft.what, ChainFailure::INSUFFICIENT_FUNDS, log).into());
+        }
+        let denom = denom.parse().map_err(|reason| ClientError::message("a fee", reason))?;
+        Ok(Fee::from_amount_and_gas(cosmrs::Coin { denom, amount }, gas))
+    }
+
+    fn record(&self, signed: &SignedTransaction) -> Result<(), ClientError> {
+        if let Some(record) = &self.recorder {
+            record(signed).map_err(|error| {
+                ClientError::message("the transaction's record", format!("{error}; nothing was sent"))
+            })?;
+        }
+        let SignedTransaction { hash, sequence, last_block, .. } = signed;
+        tracing::debug!(%hash, sequence, last_block, "broadcasting a transaction");
+        Ok(())
+    }
+}
