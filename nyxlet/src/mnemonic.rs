@@ -3,7 +3,6 @@
 use std::fmt::Write as _;
 
 use bip32::{ChildNumber, DerivationPath, PrivateKey, PublicKey as _, XPrv};
-use bip39::Mnemonic;
 use ripemd::Ripemd160;
 use sha2::{Digest as _, Sha256, Sha512};
 use zeroize::Zeroizing;
@@ -50,10 +49,10 @@ pub struct DerivedAccount {
 /// # Errors
 /// [`MnemonicError`].
 pub fn derive_accounts(words: &str, count: u32) -> Result<Vec<DerivedAccount>, MnemonicError> {
-    let mnemonic = Mnemonic::parse(words.trim()).map_err(|error| match error {
-        bip39::Error::BadWordCount(count) => MnemonicError::WordCount(count),
-        bip39::Error::UnknownWord(index) => MnemonicError::UnknownWord(index + 1),
-        bip39::Error::InvalidChecksum => MnemonicError::Checksum,
+    let mnemonic = nym_input::mnemonic(words).map_err(|error| match error {
+        nym_input::MnemonicError::WordCount(count) => MnemonicError::WordCount(count),
+        nym_input::MnemonicError::UnknownWord(position) => MnemonicError::UnknownWord(position),
+        nym_input::MnemonicError::Checksum => MnemonicError::Checksum,
         other => MnemonicError::Derivation(other.to_string()),
     })?;
     // BIP 39's seed without a passphrase. `Mnemonic::to_seed` has a slower SHA-512, and every start waits for it.
@@ -96,7 +95,7 @@ mod tests {
 
     #[test]
     fn each_account_is_that_of_its_whole_path() {
-        let seed = Mnemonic::parse(PUBLIC_MNEMONIC).unwrap().to_seed("");
+        let seed = nym_input::mnemonic(PUBLIC_MNEMONIC).unwrap().to_seed("");
         for account in derive_accounts(PUBLIC_MNEMONIC, 5).unwrap() {
             let path = format!("m/44'/118'/0'/0/{}", account.index).parse().unwrap();
             let key = XPrv::derive_from_path(seed, &path).unwrap();

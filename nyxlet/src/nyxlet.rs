@@ -155,8 +155,10 @@ fn load_state(file: &Path) -> Result<NodeGenesis, NyxletError> {
         file: file.display().to_string(),
         reason: reason.to_string(),
     };
-    let bytes = std::fs::read(file).map_err(|error| failed(&format!("{error}; check the path after --load-state")))?;
-    NodeGenesis::from_json(&bytes).map_err(|error| failed(&error))
+    let text = nym_input::Kind::ChainState.read_text(file);
+    let mut text = text.map_err(|error| failed(&format!("{error}; check the path after --load-state")))?;
+    // A state is public and large, so it is not zeroized.
+    NodeGenesis::from_json(std::mem::take(&mut *text).as_bytes()).map_err(|error| failed(&error))
 }
 
 /// Accounts of a loaded state have the numbers that they have where it comes from, so with the id of a public network

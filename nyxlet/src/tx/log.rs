@@ -96,8 +96,5 @@ fn reason(log: &str) -> String {
 
 /// Without what would begin another line or steer a terminal.
 fn printable(text: &str) -> String {
-    let mut characters = text.chars().map(|character| if character.is_control() { ' ' } else { character });
-    let mut shown: String = characters.by_ref().take(LONGEST).collect();
-    shown.extend(characters.next().map(|_| '…'));
-    shown
+    nym_input::escape(&nym_input::shorten(text, LONGEST)).into_owned()
 }

@@ -165,7 +165,8 @@ fn parse_connections(text: &str) -> Result<usize, String> {
 }
 
 fn parse_time(text: &str) -> Result<Nanos, String> {
-    Nanos::parse_rfc3339(text).ok_or_else(|| "give a time like 2026-11-24T12:00:00Z".into())
+    let moment = nym_input::moment(text).map_err(|error| error.to_string())?;
+    moment.unix_timestamp_nanos().try_into().map(Nanos).map_err(|_| "give a time before the year 2262".into())
 }
 
 fn parse_host(text: &str) -> Result<IpAddr, String> {
