@@ -4,6 +4,7 @@
 
 use cosmwasm_std::Coin;
 use futures::StreamExt;
+use nyxd_client::ecash::Ecash;
 use nyxd_client::{ClientError, Ledger, Stage as Failed};
 use tokio::time::sleep;
 
@@ -87,12 +88,16 @@ impl<L: Ledger, A: Sync> Buyer<L, A> {
             if look > 0 {
                 sleep(self.deadlines.look_pause).await;
             }
-            let height = match self.look(&key, &mut seen).await {
+            let height = match self.look(&key, &sent, &mut seen).await {
                 Ok(Look::Found(deposit_id)) => return Ok(Some(deposit_id)),
                 Ok(Look::NotBefore(height)) => height,
                 Err(error) if sent.missed_at.is_some() => return Err(error.into()),
                 Err(error) => {
                     reason = error.to_string();
+                    // The node has not executed that block yet.
+                    if error.chain_failure().is_some() {
+                        continue;
+                    }
                     break;
                 }
             };
@@ -114,9 +119,16 @@ impl<L: Ledger, A: Sync> Buyer<L, A> {
 
     /// Looks among the deposits after those that were seen. The height is read first, so that all blocks before it were
     /// searched.
-    async fn look(&self, key: &str, seen: &mut Option<u32>) -> Result<Look, ClientError> {
+    async fn look(&self, key: &str, sent: &SentDeposit, seen: &mut Option<u32>) -> Result<Look, ClientError> {
         let height = self.ecash.ledger().latest_block().await?.height;
-        let mut deposits = self.ecash.deposits(*seen);
+        // The next request may reach a node that lags. Asked for a height, it fails instead of omitting the deposit.
+        let decides = sent.missed_at.is_none() && height > sent.last_block;
+        let pinned = self.ecash.ledger().pinned(height).filter(|_| decides);
+        let pinned = pinned.map(|ledger| Ecash::new(ledger, self.ecash.address().clone()));
+        let mut deposits = match &pinned {
+            Some(ecash) => ecash.deposits(*seen),
+            None => self.ecash.deposits(*seen),
+        };
         while let Some(deposit) = deposits.next().await.transpose()? {
             if deposit.deposit.bs58_encoded_ed25519_pubkey == key {
                 return Ok(Look::Found(deposit.id));
