@@ -152,6 +152,11 @@ impl Engine for MultiTest {
 }
 
 impl MultiTest {
+    /// Removes a key from a contract's storage, to imitate code that never wrote it.
+    pub fn remove_raw(&mut self, contract: &Addr, key: &[u8]) {
+        self.chain.contract_storage_mut(contract).remove(key);
+    }
+
     /// The address that a name stands for, on every such chain.
     pub fn address(name: &str) -> Addr {
         MockApiBech32::new("n").addr_make(name)
