@@ -48,7 +48,7 @@ declare global {
   };
 
   /** What is signed, as amino JSON (docs/protocol/faces.md §7.1). */
-  type SignDoc = { account_number: string; chain_id: string; fee: { amount: Coin[]; gas: string }; memo: string; msgs: unknown[]; sequence: string };
+  type SignDoc = { account_number: string; chain_id: string; fee: { amount: Coin[]; gas: string }; memo: string; msgs: unknown[]; sequence: string; timeout_height: string };
   type Signer = { address: string; publicKey: Uint8Array; sign(document: SignDoc): Promise<{ signed: SignDoc; signature: Uint8Array }> };
   interface Window {
     keplr?: {

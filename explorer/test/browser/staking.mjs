@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { base64, hex, utf8 } from "../../web/read/bytes.js";
+import { encode } from "../../web/read/protobuf.js";
 import { Secp256k1HdWallet, chain, chainId, contracts, endpoints, isAccessible, mixnet, mnemonics, nextEpoch, part, press, shows, tamper, visit, written } from "./world.mjs";
 
 async function delegate(page, amount, outcome) {
@@ -64,6 +66,22 @@ test("CosmJS behind Keplr's interface signs with a fee of its own, and a lost an
   assert.deepEqual(waiting.map(({ node_id, amount }) => [node_id, amount.amount]), [[2, "12500000"]]);
   await page.evaluate(() => dispatchEvent(new Event("keplr_keystorechange")));
   await shows(page.locator("#wallet"), "Wallet");
+});
+
+test("a contract that lacks funds is shown on the overview and before a delegation", async (t) => {
+  assert.doesNotMatch(await part(await visit(t, "#/"), "Stake").filter({ hasText: "Reward pool" }).textContent(), /underfunded|owes/);
+  const coin = (nym) => ({ denom: "unym", amount: String(nym * 1e6) });
+  const holding = (nym) => (page) => tamper(page, "abci_query", async (ask, { data }) => {
+    const result = await ask();
+    const solvency = JSON.stringify({ balance: coin(nym), owed: coin(100), reward_pool: coin(500) });
+    if (data.includes(hex(utf8("get_solvency")))) result.response.value = base64(encode({ 1: solvency }));
+    return result;
+  });
+  await shows((await visit(t, "#/", { before: holding(107) })).locator("main"), "underfunded by 493 NYM", "7 NYMall that is funded");
+  const page = await visit(t, "#/node/1", { before: holding(41) });
+  await press(page, "Delegate");
+  await press(page, "Use a test key");
+  await shows(page.locator("dialog"), "owes 59 NYM more than it holds");
 });
 
 test("on a chain of value money goes only to a contract that the site names", async (t) => {

@@ -76,14 +76,14 @@ export async function nextEpoch() {
   await until("the next epoch", async () => (await epoch()) > before);
 }
 
-/** Stands between the page and the real node. `change(ask)` gives a result, or nothing to lose the answer. */
+/** Stands between the page and the real node. `change(ask, params)` gives a result, or nothing to lose the answer. */
 export async function tamper(page, method, change) {
   await page.unrouteAll({ behavior: "ignoreErrors" });
   await page.route(`${endpoints.rpc}/`, async (route) => {
     const call = JSON.parse(route.request().postData());
     if (call.method !== method) return route.continue();
     const ask = async (params = call.params) => (await (await route.fetch({ postData: { ...call, params } })).json()).result;
-    const result = await change(ask);
+    const result = await change(ask, call.params);
     return result ? route.fulfill({ json: { result } }) : route.abort();
   });
 }

@@ -1,10 +1,11 @@
 // `#/`: what the network does now.
 import { chainNow, head, headers } from "../read/blocks.js";
 import { absent } from "../read/http.js";
-import { ROLES, roles, stakeOf, sum } from "../read/mixnet.js";
+import { ROLES, funding, roles, stakeOf, sum, units } from "../read/mixnet.js";
 import { blockWithTransactions } from "../read/transactions.js";
 import { h, set } from "../view/elements.js";
 import { ago, count, duration, nym } from "../view/format.js";
+import { fundingWarning } from "../view/funding.js";
 import { blockLink, link } from "../view/links.js";
 import { transactionTable } from "../view/messages.js";
 import { panel } from "../view/panel.js";
@@ -42,13 +43,14 @@ async function chain(ask) {
 /** @param {Reading} ask */
 async function epoch(ask) {
   const mixnet = ask.query("mixnet");
-  const [{ interval }, params] = await Promise.all([mixnet.getCurrentIntervalDetails(), mixnet.getRewardingParams(), head(ask)]);
+  const [{ interval }, params, funds] = await Promise.all([mixnet.getCurrentIntervalDetails(), mixnet.getRewardingParams(), funding(ask), head(ask)]);
+  const budget = units(params.interval.epoch_reward_budget);
   const length = interval.epoch_length.secs * 1000;
   const end = Date.parse(interval.current_epoch_start) + length;
   return figures(
     ["Number", count(interval.total_elapsed_epochs), `${interval.current_epoch_id + 1} of ${interval.epochs_in_interval} in its interval`],
     [end > chainNow() ? "Ends" : "Was due to end", ago(end), `lasts ${duration(length)}`],
-    ["Rewards", nym(params.interval.epoch_reward_budget, 0), "at most"],
+    funds && funds.available < budget ? ["Rewards", nym(funds.available, 0), "all that is funded"] : ["Rewards", nym(budget, 0), "at most"],
   );
 }
 
@@ -66,14 +68,14 @@ async function route(ask) {
 /** @param {Reading} ask */
 async function stake(ask) {
   const mixnet = ask.query("mixnet");
-  const [totals, { interval }] = await Promise.all([mixnet.getTotals().catch(absent), mixnet.getRewardingParams()]);
+  const [totals, { interval }, funds] = await Promise.all([mixnet.getTotals().catch(absent), mixnet.getRewardingParams(), funding(ask)]);
   // The published contract keeps no totals.
   const stakes = totals ? [totals.operators, totals.delegates] : (await ask.list("mixnet").getNymNodesDetailedPaged()).map(stakeOf);
-  return figures(
+  return [figures(
     ["Bonded nodes", link("nodes", "", count(totals?.nodes ?? stakes.length))],
     ["Staked", nym(sum(stakes), 0)],
     ["Reward pool", nym(interval.reward_pool, 0)],
-  );
+  ), fundingWarning(funds)];
 }
 
 /** @param {Reading} ask */

@@ -1,4 +1,5 @@
-// What several pages ask of the mixnet contract, in queries that the published contract has, too.
+// What several pages ask of the mixnet contract. All of it also works with the published contract.
+import { absent } from "./http.js";
 
 /** In the order in which a packet meets them. @type {Map<Role, string>} */
 export const ROLES = new Map([["eg", "Entry"], ["l1", "Layer 1"], ["l2", "Layer 2"], ["l3", "Layer 3"], ["xg", "Exit"], ["stb", "Standby"]]);
@@ -19,6 +20,17 @@ export async function waiting(ask) {
     const [kind, { node_id, owner, amount, decrease_by }] = Object.entries(event.kind)[0];
     return { kind, node_id, owner, amount: amount ?? decrease_by, height: event.created_at };
   });
+}
+
+/** What the contract has for rewards, and lacks for its debts and its pool; nothing if it cannot tell. @param {Reading} ask */
+export async function funding(ask) {
+  const solvency = await ask.query("mixnet").getSolvency().catch(absent);
+  if (!solvency) return undefined;
+  const surplus = units(solvency.balance.amount) - units(solvency.owed.amount);
+  const available = surplus > 0n ? surplus : 0n;
+  const unfunded = units(solvency.reward_pool.amount) - available;
+  // The pool and the debt are both rounded up, so a fully funded contract can appear one unit short.
+  return { available, deficit: available - surplus, unfunded: unfunded > 1n ? unfunded : 0n };
 }
 
 /** The whole base units of a decimal. @param {string | bigint} amount */

@@ -1,15 +1,18 @@
 // Connecting a wallet; delegating, claiming and undelegating with it.
 import { head, isLocal } from "../read/blocks.js";
 import { absent, reason } from "../read/http.js";
+import { funding } from "../read/mixnet.js";
 import { Reading } from "../read/reading.js";
 import { button, element, fill, form, h, input, set } from "../view/elements.js";
 import { coins, parseNym } from "../view/format.js";
+import { fundingWarning } from "../view/funding.js";
 import { blockLink, link, short, txLink } from "../view/links.js";
 import { reload } from "../view/panel.js";
 import { facts } from "../view/parts.js";
+import { Unsettled } from "./delivery.js";
 import { keplr } from "./keplr.js";
 import { playKey } from "./play-key.js";
-import { Unsettled, payee, send } from "./sending.js";
+import { payee, send } from "./sending.js";
 
 const PLAY_MONEY = "100000000000";
 
@@ -69,7 +72,8 @@ function offer(title, message, explanation, funds = () => []) {
     }
   }
   withWallet(title, async (own, run) => form(() => run(() => sign(own)),
-    facts([...(await standing(own)), ["Mixnet contract", h("code", await payee(own.chainId))]]), explanation, h("button.primary", "Sign and send")));
+    facts([...(await standing(own)), ["Mixnet contract", h("code", await payee(own.chainId))]]),
+    "delegate" in message && fundingWarning(await funding(new Reading())), explanation, h("button.primary", "Sign and send")));
 }
 
 /** @param {Wallet} own */

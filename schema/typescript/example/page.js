@@ -1,4 +1,4 @@
-import { DirectSecp256k1HdWallet, Mixnet, Secp256k1HdWallet, Sender, connect, unym } from "../dist/browser.js";
+import { DirectSecp256k1HdWallet, Mixnet, Secp256k1HdWallet, Sender, TimeoutError, connect, unym } from "../dist/browser.js";
 
 const { network, delegation } = document.forms;
 
@@ -32,7 +32,13 @@ function onSubmit(form, action) {
     event.preventDefault();
     button.disabled = true;
     status.textContent = "Waiting for the chain…";
-    status.textContent = await action(Object.fromEntries(new FormData(form))).catch((error) => `Failed: ${error.message}`);
-    button.disabled = false;
+    try {
+      status.textContent = await action(Object.fromEntries(new FormData(form)));
+      button.disabled = false;
+    } catch (error) {
+      // While the outcome is unknown, a second click could pay twice.
+      button.disabled = error instanceof TimeoutError;
+      status.textContent = button.disabled ? error.message : `Failed: ${error.message}`;
+    }
   });
 }

@@ -1,6 +1,8 @@
 export * from "./generated/index.js";
 export { Sender, connect, unym } from "./runtime.js";
-export type { Coin, ExecuteOptions, Querier, SenderOptions, TransactionOptions } from "./runtime.js";
+export type { Coin, ExecuteOptions, Querier, TransactionOptions } from "./runtime.js";
+export type { SenderOptions, SignedTransaction } from "./sending.js";
+export { TimeoutError } from "@cosmjs/stargate";
 
 // Keys in memory, for amino and direct signing: a page without a bundler has no other way to CosmJS.
 export { Secp256k1HdWallet } from "@cosmjs/amino";

@@ -1,8 +1,10 @@
 // What the generated clients stand on.
 import { coins, type Coin, type StdFee } from "@cosmjs/amino";
-import { CosmWasmClient, SigningCosmWasmClient, type ExecuteInstruction, type ExecuteResult } from "@cosmjs/cosmwasm";
+import { CosmWasmClient, type ExecuteInstruction, type ExecuteResult, type SigningCosmWasmClient } from "@cosmjs/cosmwasm";
 import type { OfflineSigner } from "@cosmjs/proto-signing";
-import { GasPrice } from "@cosmjs/stargate";
+import { connectComet } from "@cosmjs/tendermint-rpc";
+
+import { SendingClient, type SenderOptions } from "./sending.js";
 
 export type { Coin, ExecuteInstruction, ExecuteResult };
 
@@ -17,14 +19,6 @@ export function connect(rpc: string): Promise<CosmWasmClient> {
 /** Funds of so many millionths of a NYM. Throws unless the amount is whole, exact and not negative. */
 export function unym(amount: bigint | number | string): Coin[] {
   return coins(typeof amount === "bigint" ? amount.toString() : amount, "unym");
-}
-
-/** How an account deals with its chain. */
-export interface SenderOptions {
-  /** `0.025unym` unless given. */
-  gasPrice?: string;
-  /** Milliseconds between two looks whether a transaction is in a block; 300 unless given. */
-  pollIntervalMs?: number;
 }
 
 /** What a transaction has besides its messages. */
@@ -45,22 +39,20 @@ export interface ExecuteOptions extends TransactionOptions {
 export class Sender {
   #latest: Promise<unknown> = Promise.resolve();
 
+  /** Prefer `connect`. With a client of your own, transactions have no timeout height, and a network error leaves the outcome open. */
   constructor(readonly chain: SigningCosmWasmClient, readonly address: string) {}
 
   /** Connects the first account of a wallet. It signs directly if the wallet can, and amino JSON otherwise. */
   static async connect(rpc: string, wallet: OfflineSigner, options: SenderOptions = {}): Promise<Sender> {
     const [account] = await wallet.getAccounts();
     if (!account) throw new Error("the wallet has no account: unlock it, or make one");
-    const chain = await SigningCosmWasmClient.connectWithSigner(rpc, wallet, {
-      gasPrice: GasPrice.fromString(options.gasPrice ?? "0.025unym"),
-      broadcastPollIntervalMs: options.pollIntervalMs ?? 300,
-    });
-    return new Sender(chain, account.address);
+    return new Sender(new SendingClient(await connectComet(rpc), wallet, options), account.address);
   }
 
   /**
    * Sends messages in one transaction, so that all take effect or none, and waits for its block. Rejects with the contract's words
    * if it refuses one. After CosmJS's `TimeoutError` the transaction may still take effect: look for its `txId` before repeating it.
+   * After any other error the messages have had no effect.
    */
   send(instructions: readonly ExecuteInstruction[], { fee, memo }: TransactionOptions = {}): Promise<ExecuteResult> {
     // One after the other: CosmJS gives transactions that it signs at once the same sequence number.

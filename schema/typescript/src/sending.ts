@@ -1,0 +1,151 @@
+// CosmJS's signing client, changed so that it never reports a failure for a transaction that may take effect.
+import type { StdFee } from "@cosmjs/amino";
+import { SigningCosmWasmClient } from "@cosmjs/cosmwasm";
+import { sha256 } from "@cosmjs/crypto";
+import { fixUint8Array, toHex } from "@cosmjs/encoding";
+import { decodeTxRaw, type EncodeObject, type OfflineSigner } from "@cosmjs/proto-signing";
+import { BroadcastTxError, GasPrice, TimeoutError, calculateFee, fromTendermintEvent, type DeliverTxResponse } from "@cosmjs/stargate";
+import type { CometClient } from "@cosmjs/tendermint-rpc";
+import { TxMsgData } from "cosmjs-types/cosmos/base/abci/v1beta1/abci";
+import { TxRaw } from "cosmjs-types/cosmos/tx/v1beta1/tx";
+
+/** A transaction is valid for this many blocks, and at most twice as many. */
+const LIFETIME = 100;
+const GAS_FACTOR = 1.4;
+const POLLS_PER_BROADCAST = 10;
+const INSUFFICIENT_FUNDS = 5;
+const EXPIRED = 30;
+const WRONG_SEQUENCE = 32;
+/**
+ * SDK codes that reject the bytes themselves: encoding, signature, gas, memo, fee and size. Any other rejection may answer a
+ * proxy's second attempt, after the first was accepted.
+ */
+const INVALID = [2, 4, 11, 12, 13, 21];
+
+/** How an account deals with its chain. */
+export interface SenderOptions {
+  /** `0.025unym` unless given. */
+  gasPrice?: string;
+  /** Milliseconds between two looks whether a transaction is in a block; 300 unless given. */
+  pollIntervalMs?: number;
+  /** Milliseconds after which the outcome is reported as unknown; 60,000 unless given. */
+  timeoutMs?: number;
+  /** Awaited before each transaction leaves, to store it. If it throws, nothing is sent. */
+  onSigned?: (transaction: SignedTransaction) => unknown;
+}
+
+/** A transaction, and the blocks that can hold it. */
+export interface SignedTransaction {
+  readonly hash: string;
+  readonly bytes: Uint8Array;
+  readonly firstBlock: number;
+  /** Its timeout height. */
+  readonly lastBlock: number;
+}
+
+/** Every method of CosmJS that signs and waits for a block goes through `signAndBroadcast`. */
+export class SendingClient extends SigningCosmWasmClient {
+  readonly #options: SenderOptions;
+  readonly #gasPrice: GasPrice;
+
+  constructor(comet: CometClient, wallet: OfflineSigner, options: SenderOptions) {
+    const gasPrice = GasPrice.fromString(options.gasPrice ?? "0.025unym");
+    super(comet, wallet, { gasPrice, broadcastPollIntervalMs: options.pollIntervalMs ?? 300 });
+    this.#options = options;
+    this.#gasPrice = gasPrice;
+  }
+
+  override async signAndBroadcast(
+    address: string, messages: readonly EncodeObject[], fee: StdFee | "auto" | number, memo = "", timeoutHeight?: bigint,
+  ): Promise<DeliverTxResponse> {
+    const height = await this.#committedHeight();
+    // Timeout and gas vary because signatures do not: equal payments of two programs would otherwise be one transaction.
+    const lastBlock = Number(timeoutHeight || height + Math.floor(LIFETIME * (1 + Math.random())));
+    if (typeof fee !== "object") {
+      const factor = (fee === "auto" ? GAS_FACTOR : fee) * (1 + Math.random() / 50);
+      fee = calculateFee(Math.ceil(factor * (await this.simulate(address, messages, memo))), this.#gasPrice);
+    }
+    const bytes = TxRaw.encode(await this.sign(address, messages, fee, memo, undefined, BigInt(lastBlock))).finish();
+    // The wallet may have changed what it signed.
+    const { body, authInfo: { fee: signedFee } } = decodeTxRaw(bytes);
+    for (const { amount, denom } of signedFee?.amount ?? []) {
+      const balance = await this.getBalance(signedFee?.granter || signedFee?.payer || address, denom);
+      if (BigInt(balance.amount) < BigInt(amount)) throw rejection(INSUFFICIENT_FUNDS, `insufficient funds for the fee of ${amount}${denom}`);
+    }
+    const hash = toHex(sha256(bytes)).toUpperCase();
+    const signed = { hash, bytes, firstBlock: height + 1, lastBlock: Number(body.timeoutHeight) || Infinity };
+    await this.#options.onSigned?.(signed);
+    return this.#deliver(signed);
+  }
+
+  /** The deadline also covers requests that are never answered. */
+  async #deliver(signed: SignedTransaction): Promise<DeliverTxResponse> {
+    const deadline = new AbortController();
+    const timer = setTimeout(() => deadline.abort(), this.#options.timeoutMs ?? 60_000);
+    const late = new Promise<void>((resolve) => deadline.signal.addEventListener("abort", () => resolve()));
+    const outcome = await Promise.race([this.#follow(signed, deadline.signal), late]);
+    clearTimeout(timer);
+    if (outcome instanceof BroadcastTxError) throw outcome;
+    if (outcome) return outcome;
+    const advice = `It may have taken effect, and can until block ${signed.lastBlock}: look it up before sending it again.`;
+    throw new TimeoutError(`The outcome of transaction ${signed.hash} is unknown. ${advice}`, signed.hash);
+  }
+
+  async #follow(signed: SignedTransaction, deadline: AbortSignal): Promise<Outcome> {
+    const broadcast = () => this.broadcastTxSync(signed.bytes).catch((error: unknown) => error);
+    const answer = await broadcast();
+    if (answer instanceof BroadcastTxError && answer.codespace === "sdk" && INVALID.includes(answer.code)) return answer;
+    for (let poll = 1, height = signed.firstBlock; !deadline.aborted; poll++) {
+      if (poll % POLLS_PER_BROADCAST === 0) await broadcast();
+      await new Promise((resolve) => setTimeout(resolve, this.broadcastPollIntervalMs));
+      const indexed = await this.getTx(signed.hash).catch(() => null);
+      if (indexed?.hash === signed.hash) return { ...indexed, transactionHash: signed.hash };
+      try {
+        for (const tip = await this.#committedHeight(); height <= Math.min(tip, signed.lastBlock) && !deadline.aborted; height++) {
+          const outcome = await this.#outcomeIn(height, signed);
+          if (outcome) return outcome;
+        }
+      } catch {
+        // The node is unreachable or behind. The next poll resumes at this block.
+      }
+      if (height > signed.lastBlock) return rejection(EXPIRED, "the transaction expired without effect");
+    }
+    return undefined;
+  }
+
+  async #outcomeIn(height: number, signed: SignedTransaction): Promise<Outcome> {
+    const [{ header, txs }, slot] = [await this.getBlock(height), slotOf(signed.bytes)];
+    if (header.height !== height) throw new Error("the node returned another block");
+    for (const [txIndex, bytes] of txs.entries()) {
+      if (slotOf(bytes) !== slot) continue;
+      const { code, log, data, events, gasUsed, gasWanted } = (await this.forceGetCometClient().blockResults(height)).results[txIndex];
+      if (toHex(bytes) === toHex(signed.bytes)) {
+        const msgResponses = TxMsgData.decode(data ?? new Uint8Array()).msgResponses.map((one) => ({ ...one, value: fixUint8Array(one.value) }));
+        const place = { transactionHash: signed.hash, height, txIndex };
+        return { ...place, code, rawLog: log ?? "", events: events.map(fromTendermintEvent), msgResponses, gasUsed, gasWanted };
+      }
+      if (!code) return rejection(WRONG_SEQUENCE, "account sequence mismatch: another transaction came first, and this one had no effect");
+    }
+    return undefined;
+  }
+
+  async #committedHeight(): Promise<number> {
+    return (await this.forceGetCometClient().abciInfo()).lastBlockHeight ?? 0;
+  }
+}
+
+/** In a block, certain to have no effect, or not known. */
+type Outcome = DeliverTxResponse | BroadcastTxError | undefined;
+
+const rejection = (code: number, log: string) => new BroadcastTxError(code, "sdk", log);
+
+/** A transaction's public key and sequence. The chain executes only one with the same. */
+function slotOf(bytes: Uint8Array): string | undefined {
+  try {
+    const [{ publicKey, sequence }] = decodeTxRaw(bytes).authInfo.signerInfos;
+    return publicKey && `${toHex(publicKey.value)}/${sequence}`;
+  } catch {
+    // A proposer may put any bytes into a block.
+    return undefined;
+  }
+}
