@@ -31,7 +31,7 @@ use nym_ecash::SecretKeyUser;
 pub use nym_ecash::TicketType;
 use nym_network::{Network, NymNetworkDetails};
 use nym_ticketbooks::{Buyer, HttpApis};
-use nyxd_client::{AccountKey, Config, QueryClient, QuorumContracts, SigningClient};
+use nyxd_client::{AccountKey, QueryClient, QuorumContracts, SigningClient};
 
 use crate::{Error, Result};
 
@@ -91,8 +91,8 @@ impl Acquirer {
     ) -> Result<Self> {
         let network = Network::from(network);
         let unusable = |error| Error::BadValidatorDetails(Box::new(error));
-        let queries = Config::from_network(&network).and_then(QueryClient::connect).map_err(unusable)?;
-        let invalid = |_| bip39::Mnemonic::parse_normalized(mnemonic).err().unwrap_or(bip39::Error::InvalidChecksum);
+        let queries = QueryClient::from_network(&network).map_err(unusable)?;
+        let invalid = |_| nym_input::mnemonic(mnemonic).err().map_or(bip39::Error::InvalidChecksum, Into::into);
         let signer = AccountKey::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?;
         let chain = SigningClient::new(queries, signer);
         let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&network, chain).map_err(unusable)?;
@@ -122,7 +122,7 @@ pub struct BandwidthImporter<'a, St = ReadyStorage>(pub(crate) &'a Purse, pub(cr
 
 impl<St> BandwidthImporter<'_, St> {
     /// All tickets that are left of a ticketbook. Nobody else may spend from it any more: a ticket that is spent twice reveals
-    /// its owner, who can then buy no more.
+    /// its buyer. Tickets that the quorum lists as spent are skipped before the first payment.
     ///
     /// # Errors
     /// [`Error::CredentialStorageError`], for instance for one that is there already.

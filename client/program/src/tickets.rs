@@ -8,9 +8,9 @@ use nym_ecash::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EcashDay, EpochVerificationKey,
     ImportableTicketBook, IssuedTicketBook, Stored,
 };
-use nym_network::NymNetworkDetails;
-use nym_ticketbooks::{ALL_TICKETS, Encoded, Store, TicketbookError};
-use nyxd_client::{Config, QueryClient, chain_time, machine_time};
+use nym_network::{Network, NymNetworkDetails};
+use nym_ticketbooks::{ALL_TICKETS, Buyer, Encoded, HttpApis, Store, TicketbookError};
+use nyxd_client::{QueryClient, QuorumContracts, chain_time, machine_time};
 use serde_json::{Value, json};
 
 use crate::Global;
@@ -20,6 +20,7 @@ use crate::management::Id;
 use crate::setup::Connection;
 
 const PATIENCE: Duration = Duration::from_secs(2);
+const SIGNER_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Subcommand)]
 pub enum Command {
@@ -27,7 +28,7 @@ pub enum Command {
     ImportTicketBook {
         #[command(flatten)]
         import: Import,
-        /// Import only the ticketbook; its verification key and signatures must already be imported
+        /// The input is a ticketbook alone, without verification key and signatures
         #[arg(long)]
         standalone: bool,
         #[arg(long, hide = true, conflicts_with = "standalone")]
@@ -79,11 +80,22 @@ impl Command {
                     );
                 }
                 let network = Connection::default().setup(global, config, None).await?.network;
-                let today = EcashDay::containing(now(network).await).map_err(TicketbookError::from)?;
-                if standalone {
-                    store.import_ticketbook(&data, import.revision::<IssuedTicketBook>(), ALL_TICKETS, today).await?;
-                } else {
-                    store.import_bundle(&data, import.revision::<ImportableTicketBook>(), ALL_TICKETS, today).await?;
+                let today = EcashDay::containing(now(network.clone()).await).map_err(TicketbookError::from)?;
+                let insert = async || {
+                    if standalone {
+                        store.import_ticketbook(&data, import.revision::<IssuedTicketBook>(), ALL_TICKETS, today).await
+                    } else {
+                        store.import_bundle(&data, import.revision::<ImportableTicketBook>(), ALL_TICKETS, today).await
+                    }
+                };
+                let (mut imported, buyer) = (insert().await, buyer(&store, &network.into()));
+                if let (Err(TicketbookError::Missing { .. }), Some(buyer)) = (&imported, &buyer) {
+                    buyer.fetch_public_data_for_import(&data).await?;
+                    imported = insert().await;
+                }
+                imported?;
+                if let Some(buyer) = buyer {
+                    buyer.skip_spent_tickets(today).await?;
                 }
                 return show(&store).await;
             }
@@ -115,9 +127,16 @@ impl Import {
     }
 }
 
+/// `None` if the network names no quorum.
+fn buyer(store: &Store, network: &Network) -> Option<Buyer<QueryClient, HttpApis>> {
+    let chain = QueryClient::from_network(network).ok()?;
+    let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(network, chain).ok()?;
+    Some(Buyer::new(store.clone(), ecash, dkg, HttpApis::new(SIGNER_TIMEOUT).ok()?))
+}
+
 /// Tickets are dated by the chain's clock, which on a local network may be far ahead of the machine's.
 async fn now(network: NymNetworkDetails) -> i64 {
-    let Ok(chain) = Config::from_network(&network.into()).and_then(QueryClient::connect) else { return machine_time() };
+    let Ok(chain) = QueryClient::from_network(&network.into()) else { return machine_time() };
     tokio::time::timeout(PATIENCE, chain_time(&chain)).await.ok().and_then(Result::ok).unwrap_or_else(machine_time)
 }
 

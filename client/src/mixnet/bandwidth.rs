@@ -81,7 +81,7 @@ async fn ask(
             (Ok(_), _) => {
                 return Err(GatewayClientError::GatewayError("it did not report the remaining bandwidth".to_owned()));
             }
-            (Err(GatewayClientError::GatewayError(_)), Some(wallet)) => wallet.refused(),
+            (Err(GatewayClientError::GatewayError(message)), Some(wallet)) => wallet.refused(message).await?,
             (Err(_), _) => {}
         }
         answer?;
@@ -171,8 +171,7 @@ impl Bandwidth {
 /// Only the gateway says so, which may lie: so the client goes on.
 fn warn_of_replay() {
     tracing::warn!(
-        "the gateway reports a ticket as already spent; trying the next one. If its ticketbook is a copy, stop using \
-         it: spending twice reveals the buyer's key, which is blacklisted"
+        "the gateway reports a ticket as already spent; trying the next one. Never use two copies of a ticketbook at once"
     );
 }
 

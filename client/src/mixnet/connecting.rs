@@ -230,16 +230,21 @@ impl Plan {
             let (gateway, carrier) = (transceiver.gateway_identity(), Carrier::Program(Transport::new(transceiver)?));
             return self.start(gateway, carrier, keeper, directory, listing).await;
         }
-        let (listing, account, mut connection) = self.find_gateway(&mut directory, listing).await?;
+        let (listing, mut account, mut connection) = self.find_gateway(&mut directory, listing).await?;
         let gateway = account.gateway.identity;
         // Only now that the gateway is chosen: a ticket is made out to one, and a row of bad ones shall not get one each.
         let wallet = self
             .settings
             .pays
             .then(|| Arc::new(Wallet::new(self.purse.clone(), gateway.to_bytes(), self.network.clone())));
-        if wallet.is_some() {
-            connection =
-                top_up(&account, connection, wallet.as_ref(), true).await.map_err(|error| error.at(gateway))?;
+        if let Some(wallet) = &wallet {
+            let mut paid = top_up(&account, connection, Some(wallet), true).await;
+            // Upstream's gateways refuse a ticket that was reserved on an earlier day.
+            if paid.is_err() && wallet.has_dropped_ticket() {
+                let connection = account.connect().await.map_err(|error| error.at(gateway))?;
+                paid = top_up(&account, connection, Some(wallet), true).await;
+            }
+            connection = paid.map_err(|error| error.at(gateway))?;
         }
         self.start(gateway, Carrier::Websocket(Box::new(account), connection, wallet), keeper, directory, listing).await
     }

@@ -69,7 +69,8 @@ impl ExitDirectory {
             ExitKind::NetworkRequester => exits.network_requester.as_ref()?.parse().ok()?,
             ExitKind::IpPacketRouter => exits.ip_packet_router.as_ref()?.parse().ok()?,
         };
-        let is_in = |country: &String| exits.location.as_ref().is_some_and(|its| its.eq_ignore_ascii_case(country));
+        let location = exits.location.as_deref().and_then(|text| nym_input::country(text).ok());
+        let is_in = |country: &String| nym_input::country(country).is_ok_and(|code| Some(code) == location);
         let is_wanted = countries.is_none_or(|countries| countries.iter().any(is_in));
         (is_wanted && address.gateway().to_bytes() == node.identity).then_some(address)
     }

@@ -1,13 +1,14 @@
 //! What a client pays its gateway with (3.9).
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use nym_credential_storage::Purse;
 use nym_network::{Network, NymNetworkDetails};
+use nym_node_requests::GatewayMessage;
 use nym_ticketbooks::{Buyer, HttpApis};
-use nyxd_client::{Config, QueryClient, QuorumContracts, chain_time, machine_time};
+use nyxd_client::{QueryClient, QuorumContracts, chain_time, machine_time};
 use tokio::time::timeout;
 
 use crate::bandwidth::TicketType;
@@ -27,18 +28,27 @@ pub(super) struct Wallet {
     gateway: [u8; 32],
     /// Tells the date, which test networks may have moved.
     chain: Option<QueryClient>,
-    /// The way to the signers, for a ticketbook that came without its public data.
+    /// The way to the signers, for their lists of spent tickets and for missing public data.
     quorum: Option<QuorumContracts<QueryClient>>,
     refusals: AtomicU32,
     in_vain: AtomicU32,
+    has_dropped_ticket: AtomicBool,
 }
 
 impl Wallet {
     pub(super) fn new(purse: Purse, gateway: [u8; 32], network: NymNetworkDetails) -> Self {
         let network = Network::from(network);
-        let chain = Config::from_network(&network).and_then(QueryClient::connect).ok();
+        let chain = QueryClient::from_network(&network).ok();
         let quorum = chain.clone().and_then(|chain| QuorumContracts::of(&network, chain).ok());
-        Self { purse, gateway, chain, quorum, refusals: AtomicU32::new(0), in_vain: AtomicU32::new(0) }
+        Self {
+            purse,
+            gateway,
+            chain,
+            quorum,
+            refusals: AtomicU32::new(0),
+            in_vain: AtomicU32::new(0),
+            has_dropped_ticket: AtomicBool::new(false),
+        }
     }
 
     /// A payment with one ticket, the last one again until the gateway has answered it.
@@ -54,12 +64,30 @@ impl Wallet {
         let in_vain = if has_enough { 0 } else { self.in_vain.load(Ordering::Relaxed) + 1 };
         self.in_vain.store(in_vain, Ordering::Relaxed);
         self.refusals.store(0, Ordering::Relaxed);
-        self.elsewhere(async |wallet| Ok(wallet.purse.answered(TYPE, &wallet.gateway).await?)).await
+        self.elsewhere(async move |wallet| {
+            if !has_enough {
+                // Another copy of the store may have been used since the last check.
+                wallet.purse.store().await?.reset_spent_check().await;
+            }
+            Ok(wallet.purse.answered(TYPE, &wallet.gateway).await?)
+        })
+        .await
     }
 
-    /// The gateway has not taken the last payment, and may do so later.
-    pub(super) fn refused(&self) {
+    /// The gateway has answered the last payment with this error. The ticket stays reserved for it, unless the refusal is final
+    /// and the ticket is of an earlier day.
+    pub(super) async fn refused(self: &Arc<Self>, message: &str) -> GatewayResult<()> {
         self.refusals.fetch_add(1, Ordering::Relaxed);
+        let is_final = GatewayMessage::Error { message: message.to_owned() }.postponement().is_none();
+        let is_dropped =
+            is_final && self.elsewhere(async |wallet| Ok(wallet.purse.refused(TYPE, &wallet.gateway).await?)).await?;
+        self.has_dropped_ticket.store(is_dropped, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Whether the last refusal was of an old ticket, so that the next payment may succeed.
+    pub(super) fn has_dropped_ticket(&self) -> bool {
+        self.has_dropped_ticket.load(Ordering::Relaxed)
     }
 
     /// Packets go on while a ticket is computed and the disk is waited for.
@@ -83,18 +111,17 @@ impl Wallet {
         }
         if self.refusals.load(Ordering::Relaxed) >= MOST_REFUSALS {
             self.refusals.store(0, Ordering::Relaxed);
-            let reason = "it does not take the ticket: choose another one, or try again later".to_owned();
+            let reason = "it does not take the ticket, which stays reserved for it: try again later".to_owned();
             return Err(GatewayClientError::GatewayError(reason));
         }
-        let store = self.purse.store().await?;
-        let fetch = async |epoch_id, expiration| match (self.quorum.clone(), HttpApis::new(PATIENCE)) {
-            (Some(QuorumContracts { ecash, dkg, .. }), Ok(apis)) => {
-                Buyer::new(store.clone(), ecash, dkg, apis).fetch_public_data_of(epoch_id, expiration).await
-            }
+        let now = self.now().await;
+        let (Some(QuorumContracts { ecash, dkg, .. }), Ok(apis)) = (self.quorum.clone(), HttpApis::new(PATIENCE))
+        else {
             // The payment then says what is missing.
-            _ => Ok(()),
+            return Ok(self.purse.payment(TYPE, &self.gateway, now, async |_, _| Ok(())).await?);
         };
-        Ok(self.purse.payment(TYPE, &self.gateway, self.now().await, fetch).await?)
+        let buyer = Buyer::new(self.purse.store().await?.clone(), ecash, dkg, apis);
+        Ok(Box::pin(self.purse.checked_payment(&buyer, TYPE, &self.gateway, now)).await?)
     }
 
     async fn now(&self) -> i64 {

@@ -17,6 +17,7 @@ use url::Url;
 
 use crate::collection::Collection;
 use crate::progress::Progress;
+use crate::purchase_key::{PurchaseKey, belongs_to};
 use crate::store::{Purchase, Stage, Store};
 use crate::{Apis, Result, TicketbookError};
 
@@ -94,7 +95,35 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<IssuedTicketBook> {
+        self.issue_to(user, PurchaseKey::User, ticket_type, progress).await
+    }
+
+    /// As [`Self::issue`], but a new ticketbook gets a key of its own. This works even if `user` is blacklisted.
+    ///
+    /// # Errors
+    /// As [`Self::issue`].
+    pub async fn issue_with_new_key(
+        &self,
+        user: &SecretKeyUser,
+        ticket_type: TicketType,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<IssuedTicketBook> {
+        self.issue_to(user, PurchaseKey::New, ticket_type, progress).await
+    }
+
+    async fn issue_to(
+        &self,
+        user: &SecretKeyUser,
+        key: PurchaseKey,
+        ticket_type: TicketType,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<IssuedTicketBook> {
         for purchase in self.unfinished(user, ticket_type).await? {
+            // Signers would refuse it and withhold its deposit.
+            if key == PurchaseKey::New && purchase.user == *user && self.is_blacklisted(user).await? {
+                tracing::warn!("a purchase remains unfinished until the quorum pardons its blacklisted key");
+                continue;
+            }
             match self.resume(purchase, progress).await {
                 Ok(Some(book)) => return Ok(book),
                 Ok(None) => {}
@@ -104,14 +133,21 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
                 Err(error) => return Err(error),
             }
         }
-        let (purchase, deposit_id) = self.begin(user, ticket_type, progress).await?;
-        self.collect(purchase, deposit_id, progress).await.map_err(|error| error.after(deposit_id))
+        let (purchase, deposit_id) = self.begin(user, key, ticket_type, progress).await?;
+        let book = self.collect(purchase, deposit_id, progress).await.map_err(|error| error.after(deposit_id))?;
+        self.store.mark_unspent(&book).await;
+        Ok(book)
+    }
+
+    async fn is_blacklisted(&self, key: &SecretKeyUser) -> Result<bool> {
+        Ok(self.ecash.blacklisted_account(&key.public_key().to_base58()).await?.is_some_and(|entry| entry.is_final()))
     }
 
     pub(crate) async fn unfinished(&self, user: &SecretKeyUser, ticket_type: TicketType) -> Result<Vec<Purchase>> {
         let mut purchases = self.store.purchases().await?;
-        purchases
-            .retain(|purchase| purchase.ticket_type == ticket_type && purchase.user.public_key() == user.public_key());
+        purchases.retain(|purchase| {
+            purchase.ticket_type == ticket_type && belongs_to(user, &purchase.user, purchase.deposit_key.as_bytes())
+        });
         Ok(purchases)
     }
 
@@ -119,14 +155,14 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     pub(crate) async fn begin(
         &self,
         user: &SecretKeyUser,
+        key: PurchaseKey,
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<(Purchase, u32)> {
         let today = self.today().await?;
-        let purchase = Purchase::new(user, ticket_type, today.default_expiration()?, &mut OsRng);
+        let purchase = key.purchase(user, ticket_type, today.default_expiration()?);
         self.prepare_public_data(&purchase, progress).await?;
-        let listed = self.ecash.blacklisted_account(&user.public_key().to_base58()).await?;
-        if listed.is_some_and(|entry| entry.is_final()) {
+        if self.is_blacklisted(&purchase.user).await? {
             return Err(TicketbookError::Blacklisted);
         }
         let purchase = self.store.prepare(&purchase).await?;

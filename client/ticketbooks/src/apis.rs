@@ -1,4 +1,4 @@
-//! The signers' APIs, as a purchase needs them.
+//! The signers' APIs, as a holder of ticketbooks needs them.
 
 use std::future::Future;
 use std::time::Duration;
@@ -6,6 +6,7 @@ use std::time::Duration;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::client::{ClientError, http_client};
 use nym_api_requests::ecash::BlindSignRequestBody;
+use nym_api_requests::filter::{ShardKind, SpentTicketsStatus};
 use nym_ecash::{BlindedSignature, CoinIndexSignature, EcashDay, ExpirationDateSignature};
 use url::Url;
 
@@ -32,6 +33,21 @@ pub trait Apis: Sync {
         api: &Url,
         epoch_id: u64,
     ) -> impl Future<Output = Result<Vec<CoinIndexSignature>, String>> + Send;
+
+    /// The lengths of a signer's lists of spent tickets. By default there are no lists.
+    fn spent_tickets(&self, api: &Url) -> impl Future<Output = Result<SpentTicketsStatus, String>> + Send {
+        std::future::ready(Err(format!("no lists of spent tickets are available from {api}")))
+    }
+
+    /// A signed segment of the signer's own list of a day, starting at entry `from`.
+    fn spent_tickets_segment(
+        &self,
+        api: &Url,
+        day: EcashDay,
+        from: u64,
+    ) -> impl Future<Output = Result<Vec<u8>, String>> + Send {
+        std::future::ready(Err(format!("entry {from} of {day} is not available from {api}")))
+    }
 }
 
 /// The signers' APIs over HTTP, with connections that all of them share.
@@ -74,6 +90,14 @@ impl Apis for HttpApis {
         let answer = self.api(api).aggregated_coin_indices_signatures(Some(epoch_id)).await;
         let answer = answer.map_err(|reason| reason.to_string())?;
         of_epoch(epoch_id, answer.epoch_id).map(|()| answer.signatures)
+    }
+
+    async fn spent_tickets(&self, api: &Url) -> Result<SpentTicketsStatus, String> {
+        self.api(api).spent_tickets().await.map_err(|reason| reason.to_string())
+    }
+
+    async fn spent_tickets_segment(&self, api: &Url, day: EcashDay, from: u64) -> Result<Vec<u8>, String> {
+        self.api(api).spent_tickets_segment(ShardKind::Signer, day, from).await.map_err(|reason| reason.to_string())
     }
 }
 

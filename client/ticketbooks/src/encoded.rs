@@ -1,15 +1,11 @@
 //! Files and arguments that carry ticketbooks and their public data: bytes, or their base58.
 
-use std::fs::File;
-use std::io::Read;
 use std::path::PathBuf;
 
+use nym_input::Kind;
 use zeroize::Zeroizing;
 
 use crate::{Result, TicketbookError};
-
-/// A ticketbook with all that belongs to it is about 8 KiB, and base58 takes quadratic time.
-const LONGEST: u64 = 256 * 1024;
 
 /// Data that came as an argument or in a file.
 #[derive(Clone, Debug)]
@@ -27,22 +23,20 @@ impl Encoded {
     /// [`TicketbookError::Import`] for what cannot be read, is too long or is not base58.
     pub fn read(&self) -> Result<Zeroizing<Vec<u8>>> {
         let wrong = |reason| TicketbookError::Import { what: "data to import", reason };
-        let mut bytes = Zeroizing::new(Vec::new());
-        match self {
-            Self::Argument(text) => bytes.extend(text.as_bytes()),
-            Self::File(path) => {
-                let read = File::open(path).and_then(|file| file.take(LONGEST + 1).read_to_end(&mut bytes));
-                read.map_err(|error| wrong(format!("cannot read {}: {error}", path.display())))?;
-            }
-        }
-        if bytes.len() as u64 > LONGEST {
-            return Err(wrong("it is longer than any ticketbook".to_owned()));
-        }
+        let bytes = match self {
+            Self::Argument(text) => Zeroizing::new(text.as_bytes().to_vec()),
+            Self::File(path) => Kind::Ticketbook
+                .read_bytes(path)
+                .map_err(|error| wrong(format!("cannot read {}: {error}", path.display())))?,
+        };
+        let text = Kind::Ticketbook.text_from(bytes.as_slice());
+        let text = text.map(|text| Zeroizing::new(text.split_whitespace().collect::<String>()));
         // The binary form holds lengths below 0x20 and points, so it is never a text of letters and digits.
-        let text = bytes.trim_ascii();
-        if matches!(self, Self::File(_)) && !text.iter().all(u8::is_ascii_alphanumeric) {
+        let is_text = text.as_ref().is_ok_and(|text| text.bytes().all(|byte| byte.is_ascii_alphanumeric()));
+        if matches!(self, Self::File(_)) && !is_text {
             return Ok(bytes);
         }
-        bs58::decode(text).into_vec().map(Zeroizing::new).map_err(|_| wrong("it is not base58".to_owned()))
+        let text = text.map_err(|error| wrong(error.to_string()))?;
+        bs58::decode(text.as_str()).into_vec().map(Zeroizing::new).map_err(|_| wrong("it is not base58".to_owned()))
     }
 }

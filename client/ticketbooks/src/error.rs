@@ -74,7 +74,7 @@ pub enum TicketbookError {
     },
     /// The user's key is on the blacklist.
     #[error(
-        "the quorum has blacklisted this client's key for double spending: it can no longer buy ticketbooks; nothing was paid"
+        "the quorum has blacklisted this client's key for double spending; nothing was paid: buy with another key (`nym-cli ecash issue-ticket-book --new-key`)"
     )]
     Blacklisted,
     /// A deposit may or may not have been made.
@@ -139,7 +139,7 @@ pub enum TicketbookError {
     },
     /// Public data that spending needs is not in the store.
     #[error(
-        "the store lacks the {what} of epoch {epoch_id}: import that, or export the ticketbook with it (`nym-cli`: the `--include-…` options)"
+        "the store lacks the {what} of epoch {epoch_id}: name the network of the ticketbook so that it can be fetched, or import it"
     )]
     Missing {
         /// What is lacking.

@@ -18,6 +18,7 @@
 //! let buyer = Buyer::new(store.clone(), ecash, dkg, apis);
 //! let user = SecretKeyUser::from_seed(&identity_seed);
 //! buyer.issue(&user, TicketType::V1MixnetEntry, &mut |step| println!("{step}")).await?;
+//! buyer.skip_spent_tickets(nym_ecash::EcashDay::containing(now)?).await?;
 //! let payments = store.pay(TicketType::V1MixnetEntry, 1, &provider, now).await?;
 //! println!("{}", payments[0].data.to_base58());
 //! # Ok(())
@@ -35,7 +36,9 @@ mod exchange;
 mod pending;
 mod progress;
 mod public_data;
+mod purchase_key;
 mod spending;
+mod spent;
 pub mod store;
 
 pub use acquisition::{Buyer, Deadlines, Recovered};
@@ -45,5 +48,7 @@ pub use encoded::Encoded;
 pub use error::{Result, TicketbookError};
 pub use exchange::{ALL_TICKETS, Include, Tickets};
 pub use progress::Progress;
-pub use spending::TicketPayment;
+pub use purchase_key::is_bought_by;
+pub use spending::{TicketPayment, is_redated};
+pub use spent::SpentCheck;
 pub use store::Store;

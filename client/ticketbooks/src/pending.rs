@@ -11,6 +11,7 @@ use rand_chacha::ChaCha20Rng;
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
+use crate::purchase_key::PurchaseKey;
 use crate::store::{Purchase, Stage};
 use crate::{Apis, Buyer, Progress, Result, Store};
 
@@ -28,6 +29,29 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<IssuanceTicketBook> {
+        self.deposit_for(user, PurchaseKey::User, ticket_type, progress).await
+    }
+
+    /// The first half of [`Self::issue_with_new_key`].
+    ///
+    /// # Errors
+    /// As [`Self::issue`].
+    pub async fn deposit_with_new_key(
+        &self,
+        user: &SecretKeyUser,
+        ticket_type: TicketType,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<IssuanceTicketBook> {
+        self.deposit_for(user, PurchaseKey::New, ticket_type, progress).await
+    }
+
+    async fn deposit_for(
+        &self,
+        user: &SecretKeyUser,
+        key: PurchaseKey,
+        ticket_type: TicketType,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<IssuanceTicketBook> {
         for purchase in self.unfinished(user, ticket_type).await? {
             if !purchase.is_second_request
                 && let Some(deposit_id) = self.deposit_of(&purchase, progress).await?
@@ -35,7 +59,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
                 return Ok(purchase.pending(deposit_id));
             }
         }
-        self.begin(user, ticket_type, progress).await.map(|(purchase, deposit_id)| purchase.pending(deposit_id))
+        self.begin(user, key, ticket_type, progress).await.map(|(purchase, deposit_id)| purchase.pending(deposit_id))
     }
 
     /// The second half, with any store. **A second call gives the same tickets again.**

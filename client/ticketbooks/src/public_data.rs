@@ -7,7 +7,8 @@ use std::sync::Arc;
 use nym_api_requests::KeyGeneration;
 use nym_ecash::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, CoinIndexSignature, EcashDay,
-    ExpirationDateSignature, PreparedKey, verify_coin_indices, verify_expiration_dates,
+    ExpirationDateSignature, ImportableTicketBook, IssuedTicketBook, PreparedKey, Stored, verify_coin_indices,
+    verify_expiration_dates,
 };
 use nyxd_client::Ledger;
 use rand::rngs::OsRng;
@@ -86,6 +87,19 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let generation = generation.ok_or(TicketbookError::Missing { what: MASTER_KEY, epoch_id })?;
         self.keep_key_of(generation).await?;
         self.fetch_public_data(generation, expiration).await
+    }
+
+    /// The same for the bytes of an exported or bare ticketbook whose import has failed with [`TicketbookError::Missing`].
+    ///
+    /// # Errors
+    /// As [`Self::fetch_public_data_of`], and [`TicketbookError::Ecash`] for other bytes.
+    pub async fn fetch_public_data_for_import(&self, data: &[u8]) -> Result<()> {
+        let bundle =
+            ImportableTicketBook::unpack(data, ImportableTicketBook::REVISION).and_then(|bundle| bundle.import());
+        let book = bundle
+            .map(|bundle| bundle.ticketbook)
+            .or_else(|_| IssuedTicketBook::unpack(data, IssuedTicketBook::REVISION))?;
+        self.fetch_public_data_of(book.epoch_id, book.expiration_date).await
     }
 
     async fn first_answer<T>(

@@ -1,4 +1,4 @@
-//! Payments. Tickets are counted as spent, on disk, before their payment exists; one that is lost afterwards is lost, one
+//! Payments. Tickets are counted as spent, on disk, before their payment leaves; one that is lost afterwards is lost, one
 //! that is spent twice would reveal the payer (`docs/protocol/crypto.md` §4.2, §6.3).
 
 use nym_ecash::{
@@ -18,6 +18,11 @@ pub struct TicketPayment {
     pub index: u64,
     /// The payment.
     pub data: CredentialSpendingData,
+}
+
+/// Whether a payment was first made on another day and comes from [`Store::redate`].
+pub fn is_redated(payment: &CredentialSpendingData) -> bool {
+    EcashDay::containing(payment.pay_info.timestamp()) != Ok(payment.spend_date)
 }
 
 impl Store {
@@ -96,6 +101,27 @@ impl Store {
         }
     }
 
+    /// A payment of another day, with today's date. It keeps its ticket and its payment info: if the provider has kept the first,
+    /// the two are a replay, which reveals nobody. `None` if the ticketbook is not here or not valid today.
+    ///
+    /// # Errors
+    /// When the database fails, and [`TicketbookError::Missing`].
+    pub async fn redate(
+        &self,
+        earlier: &CredentialSpendingData,
+        today: EcashDay,
+    ) -> Result<Option<CredentialSpendingData>> {
+        for held in self.ticketbooks().await? {
+            if (held.expiration.first_spending_day()?..=held.expiration).contains(&today)
+                && let Some(index) = held.index_in(earlier)
+            {
+                let public = self.public_data(held.epoch_id, held.expiration).await?;
+                return payment(&held.book, &public, index, earlier.pay_info, today).map(Some);
+            }
+        }
+        Ok(None)
+    }
+
     async fn build(
         &self,
         reservation: &Reservation,
@@ -113,7 +139,7 @@ impl Store {
     }
 }
 
-fn payment(
+pub(crate) fn payment(
     book: &IssuedTicketBook,
     public: &PublicData,
     index: u64,

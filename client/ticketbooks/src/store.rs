@@ -3,6 +3,7 @@
 //!
 //! Every method is one transaction, and what it returns is on disk. Several programs may use one file at a time.
 
+mod bookmarks;
 mod books;
 mod by_index;
 mod emergency;
@@ -16,6 +17,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use bookmarks::{BookKey, Bookmark, book_key};
 pub use books::{HeldTicketbook, Reservation};
 pub use emergency::Emergency;
 pub use globals::Kept;
@@ -26,9 +28,10 @@ use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, S
 use sqlx::{ConnectOptions, Connection, Row, SqliteConnection, SqlitePool};
 
 use crate::public_data::PublicData;
+use crate::spent::Checks;
 use crate::{Result, TicketbookError};
 
-/// Version of the tables.
+/// Version of the tables. A table that earlier releases can ignore, such as `bookmark`, does not raise it.
 const VERSION: i64 = 3;
 /// How long a write waits for another program's.
 const BUSY: Duration = Duration::from_secs(10);
@@ -109,6 +112,16 @@ CREATE TABLE IF NOT EXISTS payment_by_index (
     provider BLOB NOT NULL,
     data BLOB NOT NULL
 ) STRICT;
+CREATE TABLE IF NOT EXISTS bookmark (
+    book BLOB NOT NULL,
+    signer BLOB NOT NULL,
+    day INTEGER NOT NULL,
+    position INTEGER NOT NULL,
+    head BLOB NOT NULL,
+    entries INTEGER NOT NULL,
+    next_ticket INTEGER NOT NULL,
+    PRIMARY KEY (book, signer, day)
+) STRICT, WITHOUT ROWID;
 ";
 
 /// From version 1, whose deposits had no last block: they count as ones whose last block is long past. What is not there
@@ -129,6 +142,7 @@ pub struct Store {
     _anchor: Option<Arc<Mutex<SqliteConnection>>>,
     /// What was used last of each epoch. Decoding it costs more than a payment, and what is verified never changes.
     pub(crate) decoded: Arc<Mutex<HashMap<u64, Arc<PublicData>>>>,
+    pub(crate) checks: Arc<tokio::sync::Mutex<Checks>>,
 }
 
 impl Store {
@@ -166,7 +180,7 @@ impl Store {
             .connect_with(options)
             .await
             .map_err(TicketbookError::database("open"))?;
-        let store = Self { pool, _anchor: None, decoded: Arc::default() };
+        let store = Self { pool, _anchor: None, decoded: Arc::default(), checks: Arc::default() };
         store.prepare_tables(may_take_over).await?;
         Ok(store)
     }
@@ -187,7 +201,8 @@ impl Store {
             .connect_with(options)
             .await
             .map_err(failed())?;
-        let store = Self { pool, _anchor: Some(Arc::new(Mutex::new(anchor))), decoded: Arc::default() };
+        let store =
+            Self { pool, _anchor: Some(Arc::new(Mutex::new(anchor))), decoded: Arc::default(), checks: Arc::default() };
         store.prepare_tables(false).await?;
         Ok(store)
     }

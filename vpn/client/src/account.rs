@@ -1,18 +1,16 @@
 //! The wallet on the chain, and the tickets that were bought with it.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::{FutureExt, LocalBoxFuture};
-use nym_ecash::{EcashDay, SecretKeyUser, TicketType};
-use nym_keyfiles::{ED25519, read, wipe, write_private};
+use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
+use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, HttpApis, Progress, Store, TicketbookError};
 use nym_topology::Sources;
-use nyxd_client::{
-    AccountId, AccountKey, Config, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time,
-};
+use nyxd_client::{AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time};
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
@@ -35,6 +33,8 @@ pub struct Account {
     /// Tells the date of a local network, which may have moved it. Another chain is not asked: it would learn who is about to
     /// show a ticket.
     calendar: Option<QueryClient>,
+    /// Reads the lists of spent tickets, if the network names a quorum.
+    checker: OnceLock<Option<Buyer<QueryClient, HttpApis>>>,
     paying: Arc<Mutex<()>>,
     buying: Mutex<()>,
 }
@@ -51,7 +51,15 @@ impl Account {
             let is_local =
                 Sources::of(&network.details).is_ok_and(|sources| sources.chain.is_some() && sources.are_local());
             let calendar = is_local.then(|| queries(&network)).transpose()?;
-            Ok(Self { home, network, store, calendar, paying: Arc::default(), buying: Mutex::default() })
+            Ok(Self {
+                home,
+                network,
+                store,
+                calendar,
+                checker: OnceLock::new(),
+                paying: Arc::default(),
+                buying: Mutex::default(),
+            })
         }
         .boxed_local()
     }
@@ -61,11 +69,12 @@ impl Account {
     /// # Errors
     /// They are no mnemonic, or others are stored.
     pub fn set(&self, words: &str) -> Result<AccountId> {
-        let words = Zeroizing::new(words.split_whitespace().collect::<Vec<_>>().join(" "));
-        let address = self.signer(&words)?.address().clone();
+        let address = self.signer(words)?.address().clone();
+        let words = nym_input::mnemonic(words).map_err(|error| Error::value("the mnemonic", error))?;
+        let words = Zeroizing::new(words.to_string());
         match self.words() {
             Err(Error::NoAccount) => write_private(&self.home.path(WORDS), words.as_bytes())?,
-            Ok(stored) if stored != words => return Err(Error::HasAccount),
+            Ok(stored) if *self.signer(&stored)?.address() != address => return Err(Error::HasAccount),
             stored => drop(stored?),
         }
         Ok(address)
@@ -110,7 +119,7 @@ impl Account {
             let chain = SigningClient::new(queries(&self.network)?, self.signer(&words)?);
             let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&self.network, chain)?;
             let apis = HttpApis::new(PATIENCE).map_err(std::io::Error::other)?;
-            Buyer::new(self.store.clone(), ecash, dkg, apis).issue(&self.user()?, kind, progress).await?;
+            Buyer::new(self.store.clone(), ecash, dkg, apis).issue_with_new_key(&self.user()?, kind, progress).await?;
             Ok(())
         }
         .boxed_local()
@@ -171,10 +180,30 @@ impl Account {
         self.buying.try_lock().is_err()
     }
 
+    /// Skips the tickets that another copy of the folder has spent. False if the quorum could not tell which those are.
+    pub(crate) async fn skip_spent(&self) -> Result<bool> {
+        let checker = self.checker.get_or_init(|| {
+            let QuorumContracts { ecash, dkg, .. } =
+                QuorumContracts::of(&self.network, queries(&self.network).ok()?).ok()?;
+            Some(Buyer::new(self.store.clone(), ecash, dkg, HttpApis::new(PATIENCE).ok()?))
+        });
+        let Some(checker) = checker else { return Ok(true) };
+        Ok(checker.skip_spent_tickets(self.today().await?).await?.is_complete)
+    }
+
+    /// The same payment with today's date, if its ticketbook is still valid.
+    pub(crate) async fn redate(&self, payment: CredentialSpendingData) -> Result<CredentialSpendingData> {
+        let today = self.today().await?;
+        if payment.spend_date == today {
+            return Ok(payment);
+        }
+        Ok(self.store.redate(&payment, today).await?.unwrap_or(payment))
+    }
+
     /// A payment for this gateway: the same until it is [`Self::handed_over`].
     pub(crate) async fn payment(&self, kind: Kind, gateway: [u8; 32]) -> Result<Vec<u8>> {
         let (store, now, turn) = (self.store.clone(), self.now().await, self.paying.clone().lock_owned().await);
-        // It runs to its end even if nobody waits any more: half of it would cost a ticket.
+        // On another thread, so that the other gateway is not kept waiting.
         let paying = tokio::task::spawn_blocking(move || {
             let _turn = turn;
             match tokio::runtime::Handle::current().block_on(store.payment(ticket_type(kind), &gateway, now)) {
@@ -204,7 +233,7 @@ impl Account {
         chain_time(chain).await.unwrap_or_else(|_| machine_time())
     }
 
-    /// What ticketbooks are issued to. It is the folder's and not the wallet's: a double spend bars no other device.
+    /// The folder's key, from which that of each ticketbook is derived.
     fn user(&self) -> Result<SecretKeyUser> {
         let file = self.home.path(USER);
         if !file.exists() {
@@ -215,8 +244,7 @@ impl Account {
     }
 
     fn words(&self) -> Result<Zeroizing<String>> {
-        let words = read(&self.home.path(WORDS))?.ok_or(Error::NoAccount)?;
-        Ok(Zeroizing::new(String::from_utf8_lossy(&words).into_owned()))
+        read_text(&self.home.path(WORDS), nym_input::Kind::Mnemonic)?.ok_or(Error::NoAccount)
     }
 
     fn signer(&self, words: &str) -> Result<AccountKey> {
@@ -234,5 +262,5 @@ pub fn ticket_type(kind: Kind) -> TicketType {
 }
 
 fn queries(network: &Network) -> Result<QueryClient> {
-    Ok(QueryClient::connect(Config::from_network(network)?)?)
+    Ok(QueryClient::from_network(network)?)
 }

@@ -163,7 +163,7 @@ impl Wish {
     fn is_met_by(&self, gateway: &Gateway) -> bool {
         match self {
             Self::Random => true,
-            Self::Country(country) => gateway.country().is_some_and(|own| own.eq_ignore_ascii_case(country)),
+            Self::Country(country) => gateway.country().is_some_and(|own| nym_input::country(country) == Ok(&own)),
             Self::Id(identity) => gateway.identity() == *identity,
         }
     }
@@ -205,7 +205,7 @@ impl Gateway {
 
     /// It has failed. The reason may quote it, and ends on a terminal.
     pub(crate) fn fault(&self, kind: Kind, reason: impl Display) -> Error {
-        let reason = reason.to_string().chars().filter(|letter| !letter.is_control()).take(LONGEST_REASON).collect();
+        let reason = nym_input::escape(&nym_input::shorten(&reason.to_string(), LONGEST_REASON)).into_owned();
         Error::Gateway { kind, identity: self.identity(), reason }
     }
 
@@ -219,9 +219,9 @@ impl Gateway {
     }
 }
 
-/// The two letters of a country in capitals, if the text is such.
+/// The two-letter code of a country that is given by any ISO 3166 code or its English name.
 pub fn country(text: &str) -> Option<String> {
-    (text.len() == 2 && text.bytes().all(|letter| letter.is_ascii_alphabetic())).then(|| text.to_ascii_uppercase())
+    nym_input::country(text).ok().map(str::to_owned)
 }
 
 /// A /16 or a /32. Loopback is none: all nodes of a local network are there.

@@ -51,9 +51,8 @@ async fn enrol(gateway: &mut Client<impl Carrier>, tab: &mut Tab<'_>) -> Result<
         Some(registered) => registered,
         None => {
             let ticket = Box::new(tab.admission().await?);
-            let date = ticket.spend_date;
             let answer = soon(gateway.finish(Claim { ticket, kind: ticket_type(tab.kind) })).await;
-            tab.outcome(date, answer).await?
+            tab.outcome(answer).await?
         }
     };
     hop(tab, registered, Some(psk))

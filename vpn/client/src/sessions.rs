@@ -14,8 +14,9 @@ use crate::{Error, Home, Kind, Result, ticket_type};
 
 /// Seconds after which a key is not taken for a new tunnel: a gateway can link all that is done with it.
 const KEY_LIFE: u64 = 24 * 3600;
-/// Seconds for which a cheat gets nothing: the life of a ticketbook.
-const GRUDGE: u64 = 7 * KEY_LIFE;
+const TICKETBOOK_LIFE: u64 = 7 * KEY_LIFE;
+/// Seconds for which a cheat gets nothing.
+const GRUDGE: u64 = TICKETBOOK_LIFE;
 /// Gateways in one place that may take a ticket for nothing within a key's life. Then the fault may be elsewhere, as with a
 /// firewall against UDP, and no further one is paid.
 const MOST_IN_VAIN: usize = 3;
@@ -47,6 +48,15 @@ pub struct Session {
     pub(crate) is_counted: bool,
     pub(crate) has_served: bool,
     began: i64,
+    /// Whether a balance below the saved count has been accepted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_excused: bool,
+    /// Whether the last ticket was sent while the lists of spent tickets were unavailable.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_unchecked: bool,
+    /// False from loading until the first comparison with the gateway's balance.
+    #[serde(skip)]
+    pub(crate) is_audited: bool,
 }
 
 #[derive(Clone, Serialize, Deserialize, ZeroizeOnDrop)]
@@ -111,13 +121,28 @@ impl Sessions {
         Standing::New
     }
 
-    pub(crate) fn find(&self, kind: Kind, gateway: &str, is_exported: bool, now: i64) -> Option<&Session> {
+    /// The current session, or a new one, which takes over the unanswered payment of an expired one.
+    pub(crate) fn open(&self, kind: Kind, gateway: String, is_exported: bool, now: i64) -> Session {
+        if let Some(known) = self.find(kind, &gateway, is_exported, now) {
+            return known.clone();
+        }
+        let new = Session::new(kind, gateway, is_exported, now);
+        let unanswered =
+            self.sessions.iter().filter(|old| old.is_same_hop(&new)).find_map(|old| old.unanswered.clone());
+        Session { tickets: unanswered.is_some().into(), unanswered, ..new }
+    }
+
+    fn find(&self, kind: Kind, gateway: &str, is_exported: bool, now: i64) -> Option<&Session> {
         self.living(kind, now).find(|session| session.gateway == gateway && session.is_exported == is_exported)
     }
 
     pub(crate) fn put(&mut self, new: &Session) {
+        for old in self.sessions.iter_mut().filter(|old| old.is_same_hop(new)) {
+            old.unanswered = None;
+        }
         // By the age of a key that has served, not by the time: a clock that jumps for a while removes nothing.
-        let is_over = |old: &Session| new.has_served && old.began.saturating_add_unsigned(KEY_LIFE) <= new.began;
+        let life = |old: &Session| if old.unanswered.is_some() { TICKETBOOK_LIFE } else { KEY_LIFE };
+        let is_over = |old: &Session| new.has_served && old.began.saturating_add_unsigned(life(old)) <= new.began;
         self.sessions.retain(|old| old.keys.secret != new.keys.secret && !is_over(old));
         self.sessions.push(new.clone());
     }
@@ -140,6 +165,10 @@ impl Sessions {
 }
 
 impl Session {
+    fn is_same_hop(&self, other: &Self) -> bool {
+        (&self.gateway, self.ticket_type, self.is_exported) == (&other.gateway, other.ticket_type, other.is_exported)
+    }
+
     pub(crate) fn new(kind: Kind, gateway: String, is_exported: bool, now: i64) -> Self {
         Self {
             gateway,
@@ -152,6 +181,9 @@ impl Session {
             is_counted: true,
             has_served: false,
             began: now,
+            is_excused: false,
+            is_unchecked: false,
+            is_audited: true,
         }
     }
 }

@@ -3,8 +3,9 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use nym_ecash::{CredentialSpendingData, EcashDay};
-use nym_vpn_requests::Error as Unanswered;
+use nym_ecash::CredentialSpendingData;
+use nym_ticketbooks::is_redated;
+use nym_vpn_requests::{Error as Unanswered, Refusal};
 use nyxd_client::machine_time;
 
 use crate::driver::Client;
@@ -33,8 +34,7 @@ impl<'a> Tab<'a> {
     /// With the key of before, if there is one. A new one is not stored until the gateway has answered.
     pub(crate) fn open(client: &'a Client, kind: Kind, gateway: &'a Gateway) -> Self {
         let (identity, now) = (gateway.identity(), machine_time());
-        let known = client.sessions.borrow().find(kind, &identity, client.exports, now).cloned();
-        let session = known.unwrap_or_else(|| Session::new(kind, identity, client.exports, now));
+        let session = client.sessions.borrow().open(kind, identity, client.exports, now);
         Self { client, gateway, kind, session, is_carrying: false }
     }
 
@@ -45,6 +45,10 @@ impl<'a> Tab<'a> {
 
     /// Makes sure of a first ticket, so that no gateway waits for a purchase, and the other one is not paid in vain.
     pub(crate) async fn provide(&self) -> Result<()> {
+        if self.gateway.vpn.demands_tickets {
+            // Also if no ticket is due: signers that are asked just before a top-up could link it to this address.
+            self.client.account.skip_spent().await?;
+        }
         let is_due = self.gateway.vpn.demands_tickets && self.session.tickets == 0;
         if is_due && self.client.account.left(ticket_type(self.kind)).await? == 0 {
             return self.buy().await;
@@ -72,6 +76,7 @@ impl<'a> Tab<'a> {
                     "tickets are being spent without application traffic: disconnect, and choose other gateways";
                 return Err(Error::NoGateway(advice.into()));
             }
+            self.session.is_unchecked = !account.skip_spent().await?;
             let mut payment = account.payment(kind, key).await;
             if matches!(payment, Err(Error::NoTickets(_))) {
                 self.buy().await?;
@@ -82,18 +87,32 @@ impl<'a> Tab<'a> {
             self.client.paid[kind as usize].update(|paid| paid + 1);
             self.session.meter.pay(self.worth());
         }
+        let payment = account.redate(self.unanswered()?).await?;
+        self.session.unanswered = Some(payment.to_bytes());
         self.store()?;
         account.handed_over(kind, key).await?;
+        Ok(payment)
+    }
+
+    fn unanswered(&self) -> Result<CredentialSpendingData> {
         let bytes = self.session.unanswered.as_deref().unwrap_or_default();
         CredentialSpendingData::from_bytes(bytes).map_err(|error| Error::value("a stored payment", error))
     }
 
-    /// Notes what has become of the payment with this date.
+    /// Notes what has become of the last payment.
     ///
-    /// A gateway that refuses one could still have it paid out. So it sees the same again for as long as its date is today's:
-    /// whatever it says, it gets one ticket a day in this way.
-    pub(crate) async fn outcome<T>(&mut self, date: EcashDay, answer: Answer<T>) -> Result<T> {
-        let is_void = matches!(answer, Err(Unanswered::Refused(_))) && self.client.account.today().await? != date;
+    /// A gateway that refuses one could still have it paid out. So it is offered the same ticket for the rest of the day, and
+    /// beyond that for as long as it asks to try later.
+    pub(crate) async fn outcome<T>(&mut self, answer: Answer<T>) -> Result<T> {
+        let is_void = match &answer {
+            Err(Unanswered::Refused(Refusal::Later(_))) => false,
+            Err(Unanswered::Refused(Refusal::Spent)) if self.session.is_unchecked => true,
+            Err(Unanswered::Refused(_)) => {
+                let payment = self.unanswered()?;
+                is_redated(&payment) || payment.spend_date != self.client.account.today().await?
+            }
+            _ => false,
+        };
         if is_void {
             self.session.meter.carry(self.worth());
         }
@@ -101,7 +120,12 @@ impl<'a> Tab<'a> {
             self.session.unanswered = None;
             self.store()?;
         }
-        answer.map_err(|error| self.fault(format_args!("does not confirm a payment: {error}")))
+        answer.map_err(|error| match error {
+            Unanswered::Refused(Refusal::Later(reason)) => self
+                .gateway
+                .fault(self.kind, format_args!("cannot take its ticket yet, which stays reserved: {reason}")),
+            error => self.fault(format_args!("does not confirm a payment: {error}")),
+        })
     }
 
     /// Holds the balance that it claims against the client's own count.
@@ -109,7 +133,27 @@ impl<'a> Tab<'a> {
         if !std::mem::replace(&mut self.session.is_counted, true) {
             self.session.meter.believe(balance);
         }
+        let is_first = !std::mem::replace(&mut self.session.is_audited, true);
         let Some(missing) = self.session.meter.missing(balance, self.worth()) else { return Ok(()) };
+        // A count from a backup lacks the traffic since. Once per key, or a gateway could take the balance at every start.
+        if is_first && !std::mem::replace(&mut self.session.is_excused, true) {
+            tracing::warn!(
+                "the {} reports {} less than was saved: assuming a restored folder",
+                self.kind,
+                megabytes(missing)
+            );
+            self.session.meter.believe(balance);
+            return self.store();
+        }
+        // Gateways rightly revoke the bandwidth of a ticket that was spent before.
+        if std::mem::take(&mut self.session.is_unchecked) {
+            self.session.meter.believe(balance);
+            self.store()?;
+            let cause = "its ticket may have been spent from another copy of this folder";
+            return Err(self
+                .gateway
+                .fault(self.kind, format_args!("reports {} less than was paid: {cause}", megabytes(missing))));
+        }
         let reason = format!("withheld {} of paid bandwidth", megabytes(missing));
         self.accuse(reason.clone())?;
         Err(Error::Cheated { kind: self.kind, identity: self.gateway.identity(), reason })

@@ -174,7 +174,7 @@ impl<'a> Keeper<'a> {
         while self.is_due(wanted) {
             let ticket = self.tab.payment().await?;
             let answer = soon(async { metadata::top_up(self.connect().await?, &ticket).await }).await;
-            let balance = self.tab.outcome(ticket.spend_date, answer).await?;
+            let balance = self.tab.outcome(answer).await?;
             self.take(balance)?;
             // Only a tunnel that is used buys ahead.
             self.tab.client.spent.notify_one();

@@ -11,14 +11,18 @@ use nym_credentials::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, IssuanceTicketBook,
     IssuedTicketBook,
 };
-use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TicketType};
-use nym_ticketbooks::{Apis, Buyer, Progress, Store, TicketbookError};
+use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TICKETBOOK_SIZE, TicketType};
+use nym_ticketbooks::{Apis, Buyer, Progress, Store, TicketbookError, is_bought_by};
 use nyxd_client::Ledger;
 use tokio::sync::Mutex;
 
 use crate::ReadyStorage;
 use crate::error::{Result, StorageError};
+use crate::models::RetrievedTicketbook;
 use crate::storage::Storage;
+
+/// Spent tickets that one payment skips in a program's own store. A store that does not count would return them for ever.
+const MOST_SKIPPED: u64 = 100 * TICKETBOOK_SIZE;
 
 /// A client's use of a store. Clones share it.
 ///
@@ -60,7 +64,8 @@ struct Memory {
     /// Two purchases at once would finish the same deposit. Holds the deposits that the store has had, for a call in which it
     /// does not list them.
     buying: Mutex<HashSet<u32>>,
-    unanswered: Mutex<HashMap<(TicketType, [u8; 32]), CredentialSpendingData>>,
+    /// For each provider, a store with the one ticket that it has not accepted yet.
+    unanswered: Mutex<HashMap<(TicketType, [u8; 32]), Store>>,
     /// A store that counts wrongly would have its owner blacklisted. It grows by a ticket that was paid for.
     spent: Mutex<HashSet<SerialNumber>>,
 }
@@ -87,7 +92,7 @@ impl Purse {
         self.storage.insert(item).await
     }
 
-    /// Finishes an interrupted purchase, or else buys a ticketbook.
+    /// Finishes an interrupted purchase, or else buys a ticketbook with a key of its own.
     pub async fn issue(
         &self,
         buyer: &Buyer<impl Ledger, impl Apis>,
@@ -95,14 +100,15 @@ impl Purse {
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<()> {
-        let Some(memory) = &self.memory else { return Ok(buyer.issue(user, ticket_type, progress).await.map(drop)?) };
+        let Some(memory) = &self.memory else {
+            return Ok(buyer.issue_with_new_key(user, ticket_type, progress).await.map(drop)?);
+        };
         let mut stored = memory.buying.lock().await;
         let listed = self.storage.pending().await;
         let listed =
             listed.inspect_err(|error| tracing::warn!(%error, "cannot list the deposits in the custom store")).ok();
-        let is_wanted = |book: &&IssuanceTicketBook| {
-            book.ticketbook_type() == ticket_type && book.0.ecash_keypair.secret_key() == user
-        };
+        let is_wanted =
+            |book: &&IssuanceTicketBook| book.ticketbook_type() == ticket_type && is_bought_by(&book.0, user);
         stored.extend(listed.iter().flatten().map(IssuanceTicketBook::deposit_id));
         for pending in listed.iter().flatten().filter(is_wanted) {
             match buyer.issue_pending(&pending.0, progress).await {
@@ -112,7 +118,7 @@ impl Purse {
                 book => return self.keep(IssuedTicketBook(book?), pending.clone(), Place::StoreOfEarlierCall).await,
             }
         }
-        let pending = IssuanceTicketBook(buyer.deposit(user, ticket_type, progress).await?);
+        let pending = IssuanceTicketBook(buyer.deposit_with_new_key(user, ticket_type, progress).await?);
         let place = if stored.contains(&pending.deposit_id()) {
             Place::StoreOfEarlierCall
         } else if listed.is_some() && self.insert(Item::Pending(&pending)).await.is_ok() {
@@ -126,7 +132,7 @@ impl Purse {
         self.keep(book, pending, place).await
     }
 
-    /// A payment with one ticket: the last one for this provider and day again until [`Self::answered`].
+    /// A payment with one ticket: the same ticket for this provider again until [`Self::answered`].
     ///
     /// If the ticketbook lacks public data, or a ready store has wrong ones, `fetch` is to put that of its epoch and date
     /// into [`Self::store`].
@@ -136,6 +142,43 @@ impl Purse {
         provider: &[u8; 32],
         now: i64,
         fetch: impl AsyncFnOnce(u64, EcashDay) -> nym_ticketbooks::Result<()>,
+    ) -> Result<Vec<u8>> {
+        self.pay(ticket_type, provider, now, fetch, self.storage.withdraw(ticket_type)).await
+    }
+
+    /// As [`Self::payment`], but tickets that the quorum lists as spent are skipped. `buyer` must have [`Self::store`], and needs no
+    /// account.
+    pub async fn checked_payment(
+        &self,
+        buyer: &Buyer<impl Ledger, impl Apis>,
+        ticket_type: TicketType,
+        provider: &[u8; 32],
+        now: i64,
+    ) -> Result<Vec<u8>> {
+        if self.memory.is_none() {
+            buyer.skip_spent_tickets(EcashDay::containing(now)?).await?;
+        }
+        let withdraw = async {
+            for _ in 0..MOST_SKIPPED {
+                let Some(next) = self.storage.withdraw(ticket_type).await? else { return Ok(None) };
+                if !buyer.is_next_ticket_spent(&next.ticketbook.0, next.total_tickets.into()).await? {
+                    return Ok(Some(next));
+                }
+            }
+            Err(StorageError::database_inconsistency("it keeps returning spent tickets"))
+        };
+        let fetch = async |epoch_id, expiration| buyer.fetch_public_data_of(epoch_id, expiration).await;
+        self.pay(ticket_type, provider, now, fetch, withdraw).await
+    }
+
+    /// `withdraw` takes a ticket from a program's own store, and is awaited only if one is needed.
+    async fn pay(
+        &self,
+        ticket_type: TicketType,
+        provider: &[u8; 32],
+        now: i64,
+        fetch: impl AsyncFnOnce(u64, EcashDay) -> nym_ticketbooks::Result<()>,
+        withdraw: impl Future<Output = Result<Option<RetrievedTicketbook>>>,
     ) -> Result<Vec<u8>> {
         let today = EcashDay::containing(now)?;
         let Some(memory) = &self.memory else {
@@ -150,12 +193,13 @@ impl Purse {
             return Ok(payment?);
         };
         let mut unanswered = memory.unanswered.lock().await;
-        unanswered.retain(|_, payment| payment.spend_date == today);
-        if let Some(payment) = unanswered.get(&(ticket_type, *provider)) {
-            return Ok(payment.to_bytes());
+        if let Some(reserved) = unanswered.get(&(ticket_type, *provider)) {
+            match reserved.payment(ticket_type, provider, now).await {
+                Err(TicketbookError::NoTickets { .. }) => {}
+                payment => return Ok(payment?),
+            }
         }
-        let withdrawn = self.storage.withdraw(ticket_type).await?;
-        let withdrawn = withdrawn.ok_or(TicketbookError::NoTickets { ticket_type, wanted: 1, left: 0 })?;
+        let withdrawn = withdraw.await?.ok_or(TicketbookError::NoTickets { ticket_type, wanted: 1, left: 0 })?;
         let built = async {
             let (book, once) = (&withdrawn.ticketbook, ReadyStorage::default());
             if !copy_public_data(book, &*self.storage, &once).await? {
@@ -165,19 +209,30 @@ impl Purse {
                     tracing::warn!(%error, "cannot save public data in the custom store: the next run fetches it again");
                 }
             }
-            once.insert_issued_ticketbook(book).await?;
-            Ok(once.store().await?.pay(ticket_type, 1, provider, now).await?.remove(0).data)
+            let reserved = once.store().await?.clone();
+            reserved.insert(&book.0, book.0.spent_tickets.saturating_add(1)).await?;
+            Ok((reserved.payment(ticket_type, provider, now).await?, reserved))
         };
-        let payment = match built.await {
-            Ok(payment) => payment,
+        let (payment, reserved) = match built.await {
+            Ok(built) => built,
             Err(error) => return self.storage.give_back(&withdrawn).await.and(Err(error)),
         };
-        for serial_number in payment.payment.serial_numbers() {
+        for serial_number in CredentialSpendingData::from_bytes(&payment)?.payment.serial_numbers() {
             if !memory.spent.lock().await.insert(serial_number) {
                 return Err(StorageError::database_inconsistency("it returned a ticket for the second time"));
             }
         }
-        Ok(unanswered.entry((ticket_type, *provider)).or_insert(payment).to_bytes())
+        unanswered.insert((ticket_type, *provider), reserved);
+        Ok(payment)
+    }
+
+    /// The provider has refused the last payment and has not asked to try later. Returns whether the next has another ticket.
+    pub async fn refused(&self, ticket_type: TicketType, provider: &[u8; 32]) -> Result<bool> {
+        let Some(memory) = &self.memory else { return Ok(self.store().await?.refused(ticket_type, provider).await?) };
+        let Some(reserved) = memory.unanswered.lock().await.get(&(ticket_type, *provider)).cloned() else {
+            return Ok(false);
+        };
+        Ok(reserved.refused(ticket_type, provider).await?)
     }
 
     /// The provider has answered the last payment.

@@ -46,7 +46,7 @@ pub fn store_keypair<T: PemStorableKeyPair>(pair: &T, files: &KeyPairPath) -> Re
 /// # Errors
 /// The system's, or [`ErrorKind::InvalidData`] for a file with something else.
 pub fn load_key<T: PemStorableKey, P: AsRef<Path>>(file: P) -> Result<T> {
-    let (text, tag) = (Zeroizing::new(std::fs::read(file)?), T::pem_type());
+    let (text, tag) = (nym_input::Kind::Key.read_bytes(file.as_ref())?, T::pem_type());
     let invalid = |reason: String| Error::new(ErrorKind::InvalidData, reason);
     let bytes = pem::decode(tag, &text).map_err(invalid)?;
     T::from_bytes(&bytes).map_err(|error| invalid(error.to_string()))

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use nym_keyfiles::{Secret, create_private, read, warn_if_others_can_read};
+use nym_keyfiles::{Secret, create_private, read_text, warn_if_others_can_read};
 use subtle::ConstantTimeEq;
 use tokio_tungstenite::tungstenite::handshake::server::Request;
 use tokio_tungstenite::tungstenite::http::{StatusCode, header};
@@ -62,13 +62,13 @@ pub fn parameter<'r>(request: &'r Request, name: &str) -> Option<Cow<'r, str>> {
 }
 
 fn token(file: &Path) -> Result<Secret> {
-    let Some(text) = read(file)? else {
+    let Some(text) = read_text(file, nym_input::Kind::Key)? else {
         let token = Secret::new(base58(&rand::random()));
         create_private(file, token.expose().as_bytes())?;
         return Ok(token);
     };
     warn_if_others_can_read(file);
-    let token = str::from_utf8(text.trim_ascii()).ok().filter(|token| token.len() >= SHORTEST_TOKEN);
+    let token = Some(text.trim_ascii()).filter(|token| token.len() >= SHORTEST_TOKEN);
     let reason = format!("a token needs at least {SHORTEST_TOKEN} characters; remove the file to get a random one");
     token.map(Secret::new).ok_or_else(|| Error::value(file.display().to_string(), reason))
 }

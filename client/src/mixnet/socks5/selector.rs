@@ -36,14 +36,15 @@ impl NetworkRequesterSelector {
     /// See [`Self::InCountries`].
     ///
     /// # Errors
-    /// No country, or one that is not two letters (ISO 3166).
+    /// No country, or one that is neither an ISO 3166 code nor an English name.
     pub fn in_countries(countries: impl IntoIterator<Item = impl AsRef<str>>) -> Result<Self> {
-        let codes: Vec<_> = countries.into_iter().map(|code| code.as_ref().trim().to_ascii_uppercase()).collect();
-        let is_code = |code: &String| code.len() == 2 && code.bytes().all(|letter| letter.is_ascii_alphabetic());
-        if codes.is_empty() || !codes.iter().all(is_code) {
-            return Err(Error::new_unsupported(format!(
-                "{codes:?} are not country codes: use two letters for each, like CH"
-            )));
+        let code = |text: &str| {
+            let unknown = |error| Error::new_unsupported(format!("{}: {error}", nym_input::quote(text)));
+            nym_input::country(text).map(str::to_owned).map_err(unknown)
+        };
+        let codes = countries.into_iter().map(|text| code(text.as_ref())).collect::<Result<Vec<_>>>()?;
+        if codes.is_empty() {
+            return Err(Error::new_unsupported("name at least one country, like CH".to_owned()));
         }
         Ok(Self::InCountries(codes))
     }

@@ -1,7 +1,7 @@
 //! Ticketbooks and the count of their spent tickets. The count is raised and on disk before a payment is built, because
 //! a ticket that is spent twice reveals the payer.
 
-use nym_ecash::{EcashDay, IssuedTicketBook, Stored, TICKETBOOK_SIZE, TicketType};
+use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, Stored, TICKETBOOK_SIZE, TicketType};
 use nyxd_client::Block;
 use sha2::{Digest, Sha256};
 use sqlx::SqliteConnection;
@@ -33,6 +33,12 @@ impl HeldTicketbook {
     /// Tickets left.
     pub fn left(&self) -> u64 {
         self.total.saturating_sub(self.used)
+    }
+
+    /// The index of the ticket in a payment, if it is one of this ticketbook's.
+    pub(crate) fn index_in(&self, paid: &CredentialSpendingData) -> Option<u64> {
+        let (wallet, serials) = (self.book.wallet(), paid.payment.serial_numbers());
+        (0..self.used).rev().find(|index| wallet.serial_number(*index).is_ok_and(|serial| serials == [serial]))
     }
 }
 
@@ -258,7 +264,7 @@ async fn set_used(connection: &mut SqliteConnection, held: &HeldTicketbook, used
 
 /// The serial numbers follow from the wallet secret alone, so two ticketbooks with one secret are one to a provider,
 /// even where their signatures differ.
-fn fingerprint(book: &IssuedTicketBook) -> [u8; 32] {
+pub(super) fn fingerprint(book: &IssuedTicketBook) -> [u8; 32] {
     let bytes = zeroize::Zeroizing::new(book.signatures_wallet.to_bytes());
     Sha256::digest(&bytes[WALLET_SECRET]).into()
 }

@@ -13,4 +13,5 @@ mod purse;
 mod quorum;
 mod released;
 mod reported_issues;
+mod restored;
 mod spending;

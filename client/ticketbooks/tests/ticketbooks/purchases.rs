@@ -163,6 +163,20 @@ async fn a_blacklisted_user_pays_nothing() {
 }
 
 #[tokio::test]
+async fn a_blacklisted_user_buys_with_new_keys_and_resumes_such_a_purchase() {
+    let quorum = Issuers::new(3).await;
+    quorum.blacklist(&user(1).public_key()).await;
+    let buyer = quorum.buyer(Store::in_memory().await.unwrap());
+    let buy = async || buyer.issue_with_new_key(&user(1), TYPE, &mut |_| {}).await;
+    quorum.blacklist(&buy().await.unwrap().ecash_secret_key.public_key()).await;
+    (1..=3).for_each(|signer| quorum.set(signer, Signing::Offline));
+    assert!(matches!(buy().await, Err(TicketbookError::NotEnoughShares { .. })));
+    quorum.state.lock().signing.clear();
+    buy().await.unwrap();
+    assert_eq!(quorum.deposits().await, 2);
+}
+
+#[tokio::test]
 async fn a_quorum_without_keys_takes_nothing() {
     let quorum = Issuers::without_keys(3).await;
     let error = quorum.buyer(Store::in_memory().await.unwrap()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap_err();

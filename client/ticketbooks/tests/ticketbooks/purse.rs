@@ -21,7 +21,7 @@ async fn nothing(_: u64, _: EcashDay) -> nym_ticketbooks::Result<()> {
 }
 
 /// Stores go by the machine's date.
-async fn issuers_of_today() -> Issuers {
+pub async fn issuers_of_today() -> Issuers {
     let quorum = Issuers::new(3).await;
     quorum.pass_days((nyxd_client::machine_time() - quorum.now().await).max(0).cast_unsigned() / 86_400).await;
     quorum

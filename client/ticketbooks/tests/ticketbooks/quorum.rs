@@ -9,6 +9,7 @@ use std::time::Duration;
 use cosmwasm_std::coin;
 use cw3::Vote;
 use nym_api_requests::ecash::BlindSignRequestBody;
+use nym_api_requests::filter::SpentTicketsStatus;
 use nym_api_requests::quorum::key_of_base58;
 use nym_contract_scenarios::quorum::{PRICE, QuorumDeployment, proposal_in};
 use nym_contract_scenarios::{Engine, LocalChain, LocalLedger, MultiTest};
@@ -29,6 +30,7 @@ use tokio::sync::Notify;
 use url::Url;
 
 use super::payer::{DepositEnd, Payer};
+use super::restored::SpentLists;
 
 /// How a signer behaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,6 +79,7 @@ pub struct State {
     pub has_old_contracts: bool,
     /// After so many signers were asked, all of them make keys in a ceremony of this number.
     pub rotate_after: Option<(usize, u64)>,
+    pub spent: SpentLists,
 }
 
 #[derive(Clone)]
@@ -261,6 +264,19 @@ fn index_of(api: &Url) -> u64 {
 }
 
 impl Apis for Issuers {
+    async fn spent_tickets(&self, api: &Url) -> Result<SpentTicketsStatus, String> {
+        self.pass(Stop::BeforeSigner(index_of(api))).await;
+        let state = self.state.lock();
+        match state.signing.get(&index_of(api)) {
+            Some(Signing::Offline) => Err("connection refused".into()),
+            _ => Ok(state.spent.status(index_of(api))),
+        }
+    }
+
+    async fn spent_tickets_segment(&self, api: &Url, day: EcashDay, from: u64) -> Result<Vec<u8>, String> {
+        self.state.lock().spent.segment(index_of(api), day, from).ok_or_else(|| "beyond the end".into())
+    }
+
     async fn blind_sign(&self, api: &Url, body: &BlindSignRequestBody) -> Result<BlindedSignature, String> {
         let index = index_of(api);
         self.pass(Stop::BeforeSigner(index)).await;

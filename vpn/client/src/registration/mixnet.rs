@@ -81,17 +81,16 @@ async fn enrol(client: &mut MixnetClient, tab: &mut Tab<'_>) -> Result<Hop> {
     // A key that was paid for by the Lewes protocol is taken over with its balance.
     let is_due = tab.gateway.vpn.demands_tickets && (tab.session.tickets == 0 || tab.session.unanswered.is_some());
     let ticket = if is_due { Some(Box::new(tab.admission().await?)) } else { None };
-    let (date, kind) = (ticket.as_ref().map(|ticket| ticket.spend_date), is_due.then_some(ticket_type(tab.kind)));
+    let kind = is_due.then_some(ticket_type(tab.kind));
     let answer =
         soon(ask(client, address, Question::Finish { proof, ticket, kind })).await.and_then(|answer| match answer {
             Answer::Registered(registered) => Ok(registered),
             _ => Err(Malformed("the response does not match the request".to_owned())),
         });
-    let registered = match date {
-        Some(date) => tab.outcome(date, answer).await?,
-        None => {
-            answer.map_err(|error| tab.fault(format_args!("failed the registration through the mixnet: {error}")))?
-        }
+    let registered = if is_due {
+        tab.outcome(answer).await?
+    } else {
+        answer.map_err(|error| tab.fault(format_args!("failed the registration through the mixnet: {error}")))?
     };
     hop(tab, registered, None)
 }

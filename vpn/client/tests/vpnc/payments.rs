@@ -9,7 +9,7 @@ use tokio::net::UdpSocket;
 use crate::person::{Person, download, server, soon, tickets};
 use crate::proxies::socks;
 use crate::tap::{Cut, Tap};
-use crate::{ENTRY, EXIT, give, identity, paid, world};
+use crate::{ENTRY, EXIT, MINT, give, identity, paid, world};
 
 const TICKET: u64 = 1_000_000;
 
@@ -61,6 +61,47 @@ async fn who_gives_too_little_for_a_ticket_is_named_and_gets_no_second() {
     person.types("gateway pardon").await;
     assert!(person.connects().await.avoided.is_empty());
     assert_eq!(person.left().await, [49, 46]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_count_from_a_backup_blames_no_gateway_but_is_corrected_only_once() {
+    let configs = vec![gateway("CH"), paid("JP", Some(4 * TICKET))];
+    let ((_gateways, person), port) = (world(configs, Some(4 * TICKET)).await, server().await);
+    give(&person, [0, 50]).await;
+    person.connects().await;
+    person.types("disconnect").await;
+    let use_and_restore = async || {
+        let file = person.home.path("sessions.json");
+        let backup = std::fs::read(&file).unwrap();
+        assert_eq!(download(&person.connects().await, port, 450_000).await.0, 450_000);
+        person.types("disconnect").await;
+        std::fs::write(&file, backup).unwrap();
+    };
+    use_and_restore().await;
+    assert!(person.connects().await.avoided.is_empty());
+    person.types("disconnect").await;
+    use_and_restore().await;
+    person.fails("connect --wait", 10, "withheld").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_gateway_that_lacks_the_verification_key_costs_no_ticket_even_after_the_session_expires() {
+    let mut configs = vec![gateway("CH"), paid("JP", None)];
+    configs[EXIT].tickets.as_mut().unwrap().known_keys[0].epoch_id += 1;
+    let (mut gateways, person) = world(configs, None).await;
+    give(&person, [0, 50]).await;
+    person.types("connect").await;
+    person.sees(|status| status.avoided.values().any(|reason| reason.contains("stays reserved"))).await;
+    person.types("disconnect").await;
+    let file = person.home.path("sessions.json");
+    let mut stored: serde_json::Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+    stored["sessions"][0]["began"] = (nyxd_client::machine_time() - 2 * 86_400).into();
+    std::fs::write(&file, stored.to_string()).unwrap();
+
+    gateways.configs[EXIT].tickets = Some(MINT.tickets());
+    gateways.restart(EXIT).await;
+    assert_eq!(person.connects().await.exit.unwrap().balance.unwrap().div_ceil(1_000_000), 500);
+    assert_eq!(person.left().await, [0, 49]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -82,8 +82,8 @@ async fn commands_steer_the_running_client_and_say_what_cannot_be() {
     person.types("socks5 enable --listen 127.0.0.1:0").await;
     let first = person.connects().await;
     for (line, code, says) in [
-        ("gateway set --exit-country fr", 10, "no exit is in FR; they are in CH, JP, US"),
-        ("gateway set --exit-country France", 2, "two letters"),
+        ("gateway set --exit-country France", 10, "no exit is in FR; they are in CH, JP, US"),
+        ("gateway set --exit-country Narnia", 2, "unknown country"),
         ("gateway set --exit-country US", 9, "have the same operator"),
         (&format!("gateway set --allow-related --exit-id {}", identity(&gateways, ENTRY)), 9, "the same node"),
         ("socks5 enable --listen 0.0.0.0:0", 9, "--allow-remote"),

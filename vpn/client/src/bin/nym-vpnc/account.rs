@@ -1,6 +1,6 @@
 //! `account`: the wallet and its tickets.
 
-use std::io::{self, IsTerminal, Read};
+use std::io::{self, IsTerminal};
 
 use clap::Subcommand;
 use nym_ecash::TicketType;
@@ -11,8 +11,6 @@ use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
 use crate::{Context, Switch};
-
-const LONGEST_MNEMONIC: u64 = 1024;
 
 #[derive(Subcommand)]
 pub enum Command {
@@ -133,7 +131,7 @@ fn read_words(given: Option<String>) -> io::Result<Zeroizing<String>> {
             words
         }
         None if io::stdin().is_terminal() => rpassword::prompt_password("mnemonic (not shown): ")?,
-        None => io::read_to_string(io::stdin().take(LONGEST_MNEMONIC))?,
+        None => return nym_input::Kind::Mnemonic.text_from(io::stdin()),
     };
     Ok(Zeroizing::new(words))
 }

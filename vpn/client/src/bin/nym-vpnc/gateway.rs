@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 use nym_vpnc::Result;
-use nym_vpnc::gateways::{self, Choice, Directory, Gateway, Standing, Wish};
+use nym_vpnc::gateways::{Choice, Directory, Gateway, Standing, Wish};
 use nym_vpnc::sessions::Sessions;
 use serde_json::json;
 
@@ -125,8 +125,8 @@ async fn read(context: &Context) -> Result<Vec<Gateway>> {
     Directory::new(&context.home, &context.network()?.details)?.read().await
 }
 
-fn country(text: &str) -> Result<Wish, &'static str> {
-    gateways::country(text).map(Wish::Country).ok_or("a country has two letters, for instance CH")
+fn country(text: &str) -> Result<Wish, nym_input::CountryError> {
+    nym_input::country(text).map(|code| Wish::Country(code.to_owned()))
 }
 
 fn identity(text: &str) -> Result<Wish, &'static str> {

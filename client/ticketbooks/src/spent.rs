@@ -1,0 +1,200 @@
+//! Skipping tickets that another copy of the store has spent (`docs/protocol/spent-tickets.md` §8).
+//!
+//! The signers' lists are downloaded and compared here, so no serial number leaves the machine.
+
+mod lists;
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use lists::{Failure, Watched};
+use nym_api_requests::KeyGeneration;
+use nym_ecash::{EcashDay, IssuedTicketBook, TICKETBOOK_SIZE};
+use nyxd_client::Ledger;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use crate::store::{BookKey, book_key};
+use crate::{Apis, Buyer, Result, Store};
+
+/// Signers that must list a ticket before it is skipped, unless the threshold is lower.
+const WITNESSES: usize = 2;
+/// Signers that are read together: one of them may hide tickets.
+const SIGNERS_AT_ONCE: usize = WITNESSES + 1;
+/// For the chain to name the signers, and for them to say what lists they have.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);
+/// For all downloads of a check. The next check continues them.
+const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(15);
+/// The least that slow signers are waited for once enough others have answered.
+const GRACE: Duration = Duration::from_millis(500);
+/// Between an incomplete check and the next, so that an outage does not delay every payment.
+const RETRY_AFTER: Duration = Duration::from_secs(300);
+
+/// The outcome of [`Buyer::skip_spent_tickets`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SpentCheck {
+    /// Tickets that this call has marked as spent.
+    pub skipped: u64,
+    /// Whether enough signers' lists were read. If not, a restored store may still hold spent tickets.
+    pub is_complete: bool,
+}
+
+/// The checks that were made since the store was opened.
+pub(crate) type Checks = HashMap<BookKey, Checked>;
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Checked {
+    /// The index after the last listed ticket.
+    next: u64,
+    /// Set if the check was incomplete.
+    retry_at: Option<Instant>,
+}
+
+impl<L: Ledger, A: Apis> Buyer<L, A> {
+    /// Marks the tickets that signers list as spent, and the earlier ones of their ticketbooks, as spent in the store. Call it
+    /// before paying: each ticketbook is checked once while the store is open, and further calls ask nobody.
+    ///
+    /// # Errors
+    /// When the store fails. A quorum that does not answer is logged and makes the check incomplete.
+    pub async fn skip_spent_tickets(&self, today: EcashDay) -> Result<SpentCheck> {
+        let mut held = self.store.ticketbooks().await?;
+        held.retain(|held| held.left() > 0 && !held.expiration.is_expired(today));
+        let books: Vec<_> = held.iter().map(|held| (&held.book, held.total)).collect();
+        let mut outcome = SpentCheck { skipped: 0, is_complete: true };
+        for (held, checked) in held.iter().zip(self.check(&books).await?) {
+            outcome.is_complete &= checked.retry_at.is_none();
+            if checked.next > held.used && self.store.skip_to(held.id, checked.next).await? {
+                outcome.skipped += checked.next - held.used;
+            }
+        }
+        if outcome.skipped > 0 {
+            tracing::warn!(
+                "skipped {} tickets that were spent from another copy of this store: use only one copy from now on",
+                outcome.skipped
+            );
+        }
+        Ok(outcome)
+    }
+
+    /// The same check for a ticketbook that is kept elsewhere: whether its next ticket has to be skipped. The caller's tickets end
+    /// before the index `end`.
+    ///
+    /// # Errors
+    /// As [`Self::skip_spent_tickets`].
+    pub async fn is_next_ticket_spent(&self, book: &IssuedTicketBook, end: u64) -> Result<bool> {
+        Ok(self.check(&[(book, end)]).await?.iter().any(|checked| checked.next > book.spent_tickets))
+    }
+
+    async fn check(&self, books: &[(&IssuedTicketBook, u64)]) -> Result<Vec<Checked>> {
+        // Held throughout: other payments wait for the result.
+        let mut checks = self.store.checks.lock().await;
+        let is_current = |checked: &Checked| checked.retry_at.is_none_or(|retry| Instant::now() < retry);
+        let due = books.iter().filter(|(book, end)| !checks.get(&book_key(book, *end)).is_some_and(is_current));
+        let due = due.map(|(book, end)| Watched::new(book, *end)).collect::<Result<Vec<_>>>()?;
+        if !due.is_empty() {
+            let found = Box::pin(self.ask_quorum(&due)).await?;
+            checks.extend(due.iter().map(|book| book.key).zip(found));
+        }
+        Ok(books.iter().map(|(book, end)| checks[&book_key(book, *end)]).collect())
+    }
+
+    async fn ask_quorum(&self, books: &[Watched]) -> Result<Vec<Checked>> {
+        let began = Instant::now();
+        let generations = timeout(ANSWER_TIMEOUT, KeyGeneration::accepted(&self.dkg)).await;
+        let generations = generations.map_err(Failure::from).and_then(|generations| Ok(generations?));
+        // The machine may not be online yet. Its first payment afterwards must not go unchecked.
+        let pause = if generations.is_ok() { RETRY_AFTER } else { 2 * began.elapsed() };
+        let mut generations =
+            generations.inspect_err(|error| tracing::info!(%error, "cannot look up the signers")).unwrap_or_default();
+        // Tickets that were spent before a change of members may be known only to the earlier ones.
+        generations.retain(|generation| books.iter().any(|book| book.epoch_id <= generation.epoch_id));
+        let (deadline, mut is_complete) = (Instant::now() + DOWNLOAD_TIMEOUT, false);
+        let mut found = vec![0; books.len()];
+        for generation in &generations {
+            is_complete |= timeout_at(deadline, self.read_signers(generation, books)).await.unwrap_or(Ok(false))?;
+            for (book, next) in books.iter().zip(&mut found) {
+                *next = self.reported(generation, book).await?.confirmed.max(*next);
+            }
+        }
+        if !is_complete {
+            tracing::warn!(
+                "cannot read the signers' lists of spent tickets: if this store is a restored copy, it may spend tickets twice"
+            );
+        }
+        let retry_at = (!is_complete).then(|| Instant::now() + pause);
+        Ok(found.into_iter().map(|next| Checked { next, retry_at }).collect())
+    }
+
+    /// Reads a few signers, and more if those fail or disagree. Returns whether enough were read to the end.
+    async fn read_signers(&self, generation: &KeyGeneration, books: &[Watched]) -> Result<bool> {
+        let asking = generation.signers.iter().map(|signer| self.lists_of(signer));
+        let mut signers = gather(asking, SIGNERS_AT_ONCE.min(generation.threshold)).await;
+        let mut known = Vec::new();
+        for book in books {
+            known.extend(self.store.spent_reports(&book.key).await?.into_keys());
+        }
+        // Those that were read before have the least to download.
+        signers.sort_by_key(|lists| Reverse(known.iter().filter(|key| *key == lists.identity.as_bytes()).count()));
+        let mut missing = witnesses(generation);
+        for group in signers.chunks(SIGNERS_AT_ONCE) {
+            let reading = group.iter().map(|lists| self.read_lists(lists, books));
+            missing = missing.saturating_sub(gather(reading, missing.max(1)).await.len());
+            let mut is_settled = missing == 0;
+            for book in books {
+                let Reported { confirmed, highest } = self.reported(generation, book).await?;
+                is_settled &= highest <= confirmed.max(book.used);
+            }
+            if is_settled {
+                break;
+            }
+        }
+        Ok(missing == 0)
+    }
+
+    async fn reported(&self, generation: &KeyGeneration, book: &Watched) -> Result<Reported> {
+        let mut reports = self.store.spent_reports(&book.key).await?;
+        let mut reports: Vec<u64> =
+            generation.signers.iter().filter_map(|signer| reports.remove(&signer.identity?)).collect();
+        reports.sort_unstable_by_key(|next| Reverse(*next));
+        let at = |rank: usize| reports.get(rank).copied().unwrap_or(0);
+        Ok(Reported { confirmed: at(witnesses(generation) - 1), highest: at(0) })
+    }
+}
+
+impl Store {
+    /// Makes the next [`Buyer::skip_spent_tickets`] read the lists again, for instance after a provider has called a ticket spent.
+    pub async fn reset_spent_check(&self) {
+        self.checks.lock().await.clear();
+    }
+
+    /// For a ticketbook that was just paid for, of which no copy can exist.
+    pub(crate) async fn mark_unspent(&self, book: &IssuedTicketBook) {
+        self.checks.lock().await.insert(book_key(book, TICKETBOOK_SIZE), Checked::default());
+    }
+}
+
+/// The index after the last spent ticket of a ticketbook, according to enough signers and according to any.
+struct Reported {
+    confirmed: u64,
+    highest: u64,
+}
+
+fn witnesses(generation: &KeyGeneration) -> usize {
+    generation.threshold.clamp(1, WITNESSES)
+}
+
+/// The successful results. Once there are `enough`, the other tasks get as much time again.
+async fn gather<T>(tasks: impl Iterator<Item = impl Future<Output = Result<T, Failure>>>, enough: usize) -> Vec<T> {
+    let (mut tasks, mut results, began) = (FuturesUnordered::from_iter(tasks), Vec::new(), Instant::now());
+    let mut deadline = began + DOWNLOAD_TIMEOUT;
+    while let Ok(Some(result)) = timeout_at(deadline, tasks.next()).await {
+        results.extend(result.inspect_err(|error| tracing::info!(%error, "cannot read a signer's spent tickets")));
+        if results.len() >= enough {
+            deadline = deadline.min(Instant::now() + began.elapsed().max(GRACE));
+        }
+    }
+    results
+}

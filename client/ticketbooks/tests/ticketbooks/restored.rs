@@ -1,0 +1,166 @@
+//! Stores that are older than their payments, and signers whose lists of spent tickets are wrong, long or unavailable.
+
+use std::collections::BTreeMap;
+
+use ed25519_dalek::SigningKey;
+use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsDay, SpentTicketsStatus, VERSION, fingerprint};
+use nym_credential_storage::{Item, Purse, ReadyStorage};
+use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TicketType};
+use nym_ticketbooks::Store;
+
+use super::own_store::OwnStore;
+use super::purse::issuers_of_today;
+use super::quorum::{Issuers, Signing, Stop, user};
+
+const TYPE: TicketType = TicketType::V1MixnetEntry;
+const PROVIDER: [u8; 32] = [9; 32];
+const ALL: [u64; 4] = [1, 2, 3, 4];
+
+#[tokio::test]
+async fn a_restored_store_continues_after_the_last_ticket_spent_on_any_day() {
+    let (quorum, book) = bought(Issuers::new(4).await).await;
+    let (original, restored, part) =
+        (copy(&quorum, &book, 50).await, copy(&quorum, &book, 50).await, copy(&quorum, &book, 2).await);
+    // Of each three payments, only the last reaches the signers.
+    for signers in [[1, 2, 3], [2, 3, 4]] {
+        let paid = original.pay(TYPE, 3, &PROVIDER, quorum.now().await).await.unwrap();
+        list(&quorum, &signers, [fingerprint(&paid[2].data.payment.serial_numbers()[0])]).await;
+        quorum.pass_days(1).await;
+    }
+    quorum.make_keys(4, 4).await;
+    assert_eq!(check(&quorum, &original).await, (0, true));
+    assert_eq!(check(&quorum, &part).await, (0, true), "the later tickets are another store's");
+    assert_eq!(check(&quorum, &restored).await, (6, true));
+    assert_eq!(restored.pay(TYPE, 1, &PROVIDER, quorum.now().await).await.unwrap()[0].index, 6);
+}
+
+#[tokio::test]
+async fn one_signer_can_neither_burn_nor_hide_tickets_nor_stall_the_check() {
+    let (quorum, book) = bought(Issuers::new(4).await).await;
+    list(&quorum, &[1], [ticket(&book, 49), ticket(&book, 48)]).await;
+    assert_eq!(check(&quorum, &copy(&quorum, &book, 50).await).await, (0, true));
+
+    // Signer 1 hides the ticket, and 2 has missed it.
+    quorum.state.lock().spent.logs.clear();
+    list(&quorum, &[3, 4], [ticket(&book, 4)]).await;
+    assert_eq!(check(&quorum, &copy(&quorum, &book, 50).await).await, (5, true));
+
+    quorum.state.lock().stop = Some(Stop::BeforeSigner(1));
+    assert_eq!(check(&quorum, &copy(&quorum, &book, 50).await).await, (5, true));
+}
+
+#[tokio::test]
+async fn only_new_entries_are_downloaded_unless_a_signer_was_restored() {
+    let (quorum, book) = bought(Issuers::new(3).await).await;
+    let (folder, signers) = (tempfile::tempdir().unwrap(), [1, 2]);
+    quorum.set(3, Signing::Offline);
+    let open = async || Store::open(&folder.path().join("store.db")).await.unwrap();
+    open().await.insert(&book, 50).await.unwrap();
+    let start = async || {
+        let (skipped, _) = check(&quorum, &open().await).await;
+        let mut positions = std::mem::take(&mut quorum.state.lock().spent.positions);
+        positions.sort_unstable();
+        (skipped, positions)
+    };
+    list(&quorum, &signers, 0..9000).await;
+    assert_eq!(start().await, (0, vec![0, 0, 8192, 8192]));
+    assert_eq!(start().await, (0, vec![]));
+    list(&quorum, &signers, [ticket(&book, 0)]).await;
+    assert_eq!(start().await, (1, vec![8192, 8192]));
+
+    for (index, length) in [(1, 9500), (2, 10)] {
+        quorum.state.lock().spent.logs.clear();
+        list(&quorum, &signers, std::iter::once(ticket(&book, index)).chain(1..length)).await;
+        assert_eq!(start().await.0, 1, "another list of {length} entries");
+    }
+}
+
+#[tokio::test]
+async fn an_unreachable_quorum_is_not_asked_before_every_payment() {
+    let (quorum, original) = (Issuers::new(4).await, Store::in_memory().await.unwrap());
+    let book = quorum.buyer(original.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
+    assert_eq!(check(&quorum, &original).await, (0, true), "a new ticketbook needs no check");
+    let store = copy(&quorum, &book, 50).await;
+    assert_eq!(check(&quorum, &store).await, (0, false));
+    store.payment(TYPE, &PROVIDER, quorum.now().await).await.unwrap();
+
+    quorum.state.lock().signing.clear();
+    list(&quorum, &ALL, [ticket(&book, 3)]).await;
+    assert_eq!(check(&quorum, &store).await, (0, false));
+    store.reset_spent_check().await;
+    assert_eq!(check(&quorum, &store).await, (3, true));
+}
+
+#[tokio::test]
+async fn a_purse_skips_spent_tickets_in_any_kind_of_store() {
+    let (quorum, book) = bought(issuers_of_today().await).await;
+    list(&quorum, &ALL, [ticket(&book, 2)]).await;
+    for purse in [Purse::new(ReadyStorage::default()), Purse::new(OwnStore::default())] {
+        purse.insert(Item::Ticketbook(&nym_credentials::IssuedTicketBook(book.clone()))).await.unwrap();
+        let buyer = quorum.buyer(purse.store().await.unwrap().clone());
+        let paid = purse.checked_payment(&buyer, TYPE, &PROVIDER, quorum.now().await).await.unwrap();
+        let serials = CredentialSpendingData::from_bytes(&paid).unwrap().payment.serial_numbers();
+        assert_eq!(fingerprint(&serials[0]), ticket(&book, 3));
+    }
+}
+
+/// The lists of all signers.
+#[derive(Default)]
+pub struct SpentLists {
+    logs: BTreeMap<(u64, EcashDay), ShardLog>,
+    /// Where the requested segments began.
+    positions: Vec<u64>,
+}
+
+impl SpentLists {
+    pub fn status(&self, signer: u64) -> SpentTicketsStatus {
+        let days = self.logs.iter().filter(|((owner, _), _)| *owner == signer).map(|((_, day), log)| SpentTicketsDay {
+            spend_date: *day,
+            shard_entries: log.len() as u64,
+            aggregate_entries: 0,
+        });
+        SpentTicketsStatus { version: VERSION, identity: String::new(), threshold: 0, days: days.collect() }
+    }
+
+    pub fn segment(&mut self, signer: u64, day: EcashDay, from: u64) -> Option<Vec<u8>> {
+        self.positions.push(from);
+        self.logs.get(&(signer, day))?.segment(from, usize::MAX, &identity(signer))
+    }
+}
+
+/// As the signer has registered it.
+fn identity(signer: u64) -> SigningKey {
+    SigningKey::from_bytes(&[signer.try_into().unwrap(); 32])
+}
+
+async fn list(quorum: &Issuers, signers: &[u64], entries: impl IntoIterator<Item = u64> + Clone) {
+    let day = quorum.day().await;
+    let mut state = quorum.state.lock();
+    for &signer in signers {
+        let empty = ShardLog::new(ShardKind::Signer, day, &identity(signer).verifying_key());
+        let log = state.spent.logs.entry((signer, day)).or_insert(empty);
+        entries.clone().into_iter().for_each(|entry| log.append(entry));
+    }
+}
+
+async fn bought(quorum: Issuers) -> (Issuers, IssuedTicketBook) {
+    let book = quorum.buyer(Store::in_memory().await.unwrap()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    (quorum, book)
+}
+
+async fn copy(quorum: &Issuers, book: &IssuedTicketBook, end: u64) -> Store {
+    let store = Store::in_memory().await.unwrap();
+    quorum.buyer(store.clone()).fetch_public_data_for_import(&nym_ecash::Stored::pack(book).data).await.unwrap();
+    store.insert(book, end).await.unwrap();
+    store
+}
+
+fn ticket(book: &IssuedTicketBook, index: u64) -> u64 {
+    fingerprint(&book.wallet().serial_number(index).unwrap())
+}
+
+async fn check(quorum: &Issuers, store: &Store) -> (u64, bool) {
+    let check = quorum.buyer(store.clone()).skip_spent_tickets(quorum.day().await).await.unwrap();
+    (check.skipped, check.is_complete)
+}
