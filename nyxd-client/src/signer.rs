@@ -2,42 +2,41 @@
 
 use std::fmt;
 
-use bip39::{Language, Mnemonic};
 use cosmrs::AccountId;
 use cosmrs::bip32::{DerivationPath, XPrv};
-use cosmrs::crypto::{PublicKey, secp256k1};
-use k256::ecdsa::signature::Verifier;
-use k256::ecdsa::{Signature, VerifyingKey};
+use cosmrs::crypto::PublicKey;
+use k256::ecdsa::signature::{RandomizedSigner, Signer, Verifier};
+use k256::ecdsa::{Signature, SigningKey, VerifyingKey};
+use k256::elliptic_curve::rand_core::OsRng;
 use zeroize::Zeroizing;
 
 use crate::ClientError;
 
 /// A secp256k1 key and the account that it signs for.
 pub struct AccountKey {
-    key: secp256k1::SigningKey,
+    key: SigningKey,
     public_key: PublicKey,
     address: AccountId,
 }
 
 impl AccountKey {
     /// The account with this index of a mnemonic: derivation path `m/44'/118'/0'/0/index`, no passphrase
-    /// (`docs/protocol/quorum-contracts.md §10.1`).
+    /// (`docs/protocol/quorum-contracts.md §10.1`). The words may be in any form that [`nym_input::mnemonic`] reads.
     ///
     /// # Errors
     /// [`ClientError::Mnemonic`] for words that are no English BIP-39 mnemonic, without repeating them.
     pub fn from_mnemonic(words: &str, index: u32, prefix: &str) -> Result<Self, ClientError> {
-        let words = Zeroizing::new(words.split_whitespace().collect::<Vec<_>>().join(" "));
-        let mnemonic = Mnemonic::parse_in(Language::English, words.as_str())
-            .map_err(|error| ClientError::Mnemonic { reason: describe(&error) })?;
+        let mnemonic =
+            nym_input::mnemonic(words).map_err(|error| ClientError::Mnemonic { reason: error.to_string() })?;
         let seed = Zeroizing::new(mnemonic.to_seed_normalized(""));
         let wrong = |error: cosmrs::bip32::Error| ClientError::Mnemonic { reason: error.to_string() };
         let path: DerivationPath = format!("m/44'/118'/0'/0/{index}").parse().map_err(wrong)?;
         let key = XPrv::derive_from_path(seed.as_slice(), &path).map_err(wrong)?;
-        Self::from_key(key.into(), prefix)
+        Self::from_key(key.private_key().clone(), prefix)
     }
 
-    fn from_key(key: secp256k1::SigningKey, prefix: &str) -> Result<Self, ClientError> {
-        let public_key = key.public_key();
+    fn from_key(key: SigningKey, prefix: &str) -> Result<Self, ClientError> {
+        let public_key = PublicKey::from(key.verifying_key());
         let address = public_key
             .account_id(prefix)
             .map_err(|reason| ClientError::Address { value: prefix.into(), reason: reason.to_string() })?;
@@ -59,12 +58,15 @@ impl AccountKey {
     /// # Errors
     /// [`ClientError::Message`] when the key cannot sign.
     pub fn sign(&self, message: &[u8]) -> Result<Vec<u8>, ClientError> {
-        let signature = self.key.sign(message).map_err(|reason| ClientError::message("a signature", reason))?;
+        let signature: Signature =
+            self.key.try_sign(message).map_err(|reason| ClientError::message("a signature", reason))?;
         Ok(signature.to_vec())
     }
 
-    pub(crate) fn key(&self) -> &secp256k1::SigningKey {
-        &self.key
+    /// As [`AccountKey::sign`], with fresh randomness in the nonce (RFC 6979 §3.6): no two signatures are the same.
+    pub(crate) fn sign_randomized(&self, message: &[u8]) -> Result<Vec<u8>, ClientError> {
+        let signature: Result<Signature, _> = self.key.try_sign_with_rng(&mut OsRng, message);
+        Ok(signature.map_err(|reason| ClientError::message("a signature", reason))?.to_vec())
     }
 }
 
@@ -84,16 +86,6 @@ pub fn verify_signature(key: &PublicKey, message: &[u8], signature: &[u8]) -> Re
     let signature = Signature::from_slice(signature)
         .map_err(|_| ClientError::message("a signature check", "a signature is 64 bytes, given as 128 hex digits"))?;
     Ok(key.verify(message, &signature).is_ok())
-}
-
-/// The library's own text would repeat words of the mnemonic.
-fn describe(error: &bip39::Error) -> String {
-    match error {
-        bip39::Error::BadWordCount(count) => format!("it has {count} words"),
-        bip39::Error::UnknownWord(index) => format!("word {} is not in the list", index + 1),
-        bip39::Error::InvalidChecksum => "its checksum is wrong, so a word is mistyped or misplaced".into(),
-        _ => "it is malformed".into(),
-    }
 }
 
 #[cfg(test)]

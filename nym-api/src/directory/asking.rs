@@ -16,14 +16,7 @@ use url::Url;
 
 /// Longest exit policy. It has hundreds of rules, and none of them is kept.
 const LONGEST_POLICY: usize = 256 << 10;
-/// ISO 3166. Published readers of the list refuse all of it for one country that they do not know.
-const COUNTRIES: &str = "AD AE AF AG AI AL AM AO AQ AR AS AT AU AW AX AZ BA BB BD BE BF BG BH BI BJ BL BM BN BO BQ BR BS BT BV BW BY \
-    BZ CA CC CD CF CG CH CI CK CL CM CN CO CR CU CV CW CX CY CZ DE DJ DK DM DO DZ EC EE EG EH ER ES ET FI FJ FK \
-    FM FO FR GA GB GD GE GF GG GH GI GL GM GN GP GQ GR GS GT GU GW GY HK HM HN HR HT HU ID IE IL IM IN IO IQ IR \
-    IS IT JE JM JO JP KE KG KH KI KM KN KP KR KW KY KZ LA LB LC LI LK LR LS LT LU LV LY MA MC MD ME MF MG MH MK \
-    ML MM MN MO MP MQ MR MS MT MU MV MW MX MY MZ NA NC NE NF NG NI NL NO NP NR NU NZ OM PA PE PF PG PH PK PL PM \
-    PN PR PS PT PW PY QA RE RO RS RU RW SA SB SC SD SE SG SH SI SJ SK SL SM SN SO SR SS ST SV SX SY SZ TC TD TF \
-    TG TH TJ TK TL TM TN TO TR TT TV TW TZ UA UG UM US UY UZ VA VC VE VG VI VN VU WF WS YE YT ZA ZM ZW";
+
 /// What a node says of itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Description {
@@ -98,7 +91,8 @@ impl Asker {
         let identity = VerifyingKey::from_bytes(&announcement.host.keys.ed25519_identity);
         let lewes = lewes.filter(|lewes| identity.is_ok_and(|identity| lewes.is_signed_by(&identity)));
         let mut details: AuxiliaryDetails = details.unwrap_or_default();
-        details.location = details.location.filter(|code| COUNTRIES.split(' ').any(|country| country == code));
+        // Upstream's clients refuse the whole list if it has one country that they do not know.
+        details.location = details.location.and_then(|text| nym_input::country(&text).ok()).map(str::to_owned);
         Ok(Description {
             host: announcement.host,
             said,

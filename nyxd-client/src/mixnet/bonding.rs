@@ -1,17 +1,18 @@
 //! Bonding a node: the account's nonce, the document that the node signs, and the message with its signature
 //! (`docs/protocol/mixnet-contract.md §7.4`).
 
-use std::net::IpAddr;
-
 use cosmwasm_std::{Addr, Coin, coin};
 use nym_contracts_common::{MessageSignature, Percent, decode_identity_key};
-use nym_mixnet_contract::constants::MAXIMUM_HOST_LENGTH;
+use nym_input::{HostError, quote};
 use nym_mixnet_contract::events;
 use nym_mixnet_contract::signing::{NymNodeBondingData, SigningPayload};
 use nym_mixnet_contract::types::{NodeCostParams, NodeId, Nonce, NymNode};
 
 use super::Mixnet;
 use crate::{AccountId, ClientError, Ledger, Transaction};
+
+/// A node's usual ports for packets, latency measurements and clients. None of them serves its HTTP API.
+const OTHER_PORTS: [u16; 4] = [1789, 1790, 9000, 9001];
 
 /// A node as it is to be bonded. Amounts are in base units of the mix denom.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,30 +74,17 @@ impl Bonding {
 /// # Errors
 /// [`ClientError::Message`] saying what to write instead.
 pub fn check_host(host: &str) -> Result<(), ClientError> {
-    let is_label = |label: &str| {
-        let is_letter = |letter: u8| letter.is_ascii_alphanumeric() || b"-_".contains(&letter);
-        !label.is_empty() && label.bytes().all(is_letter)
-    };
-    let is_host = |host: &str| {
-        host.parse::<IpAddr>().is_ok() || (host.len() <= MAXIMUM_HOST_LENGTH && host.split('.').all(is_label))
-    };
-    if is_host(host) {
-        return Ok(());
-    }
-    // A URL, or a host with a port: what is meant can be said.
-    let bare = host.split_once("://").map_or(host, |(_, rest)| rest).split('/').next().unwrap_or_default();
-    let (bare, port) = match bare.rsplit_once(':') {
-        Some((bare, port)) if port.parse::<u16>().is_ok() => (bare.trim_matches(['[', ']']), Some(port)),
-        _ => (bare, None),
-    };
-    let advice = match port {
-        Some(port) if is_host(bare) => {
-            format!("give {bare} alone, and the port of the node's HTTP API separately (--http-api-port {port})")
+    let advice = match nym_input::check_host(host) {
+        Ok(()) => return Ok(()),
+        Err(error @ HostError::NotAlone { port: Some(port), .. }) if OTHER_PORTS.contains(&port) => {
+            format!("{error}; the node announces port {port} itself")
         }
-        None if is_host(bare) => format!("give {bare} alone"),
-        _ => "give a host name or an IP address".to_owned(),
+        Err(error @ HostError::NotAlone { port: Some(port), .. }) => {
+            format!("{error}, and the port of the node's HTTP API separately (--http-api-port {port})")
+        }
+        Err(error) => error.to_string(),
     };
-    Err(ClientError::message("a bonding", format!("invalid host {host:?}: {advice}")))
+    Err(ClientError::message("a bonding", format!("invalid host {}: {advice}", quote(host))))
 }
 
 /// What an operator keeps.
@@ -196,6 +184,8 @@ mod tests {
             ("https://node.example.org:8080/", "give node.example.org alone, and the port"),
             ("https://node.example.org/", "give node.example.org alone"),
             ("[2001:db8::7]:8080", "give 2001:db8::7 alone"),
+            ("localhost:1789", "give localhost alone; the node announces port 1789 itself"),
+            ("127.0.0.256", "give a host name or an IP address"),
             ("", "give a host name or an IP address"),
             ("not a host", "give a host name or an IP address"),
         ] {
