@@ -121,8 +121,8 @@ fn every_transaction_has_its_line() {
     let said = process.said();
     assert_line(&said, &["MsgStoreCode ok", "code_id=1"]);
     assert_line(&said, &["MsgInstantiateContract ok", puppet::ADDRESS]);
-    assert_line(&said, &["MsgExecuteContract(error) would fail: Cannot Sub code=5"]);
-    for (answer, words) in [(sent, "MsgSend ok"), (failed, "MsgExecuteContract(error) failed: Cannot Sub")] {
+    assert_line(&said, &[r"MsgExecuteContract(error) would fail: Cannot\nSub code=5"]);
+    for (answer, words) in [(sent, "MsgSend ok"), (failed, r"MsgExecuteContract(error) failed: Cannot\nSub")] {
         let gas = answer["tx_result"]["gas_used"].as_str().unwrap();
         assert_line(&said, &[&format!("{words} gas={gas}"), answer["hash"].as_str().unwrap()]);
     }
