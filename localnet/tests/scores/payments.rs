@@ -58,7 +58,9 @@ async fn issuers_are_paid_once_through_poverty_and_crashes() {
         (open().unwrap(), balance(&network).await, network.queries().height().await.unwrap());
     assert_eq!((&owed.state, owed.amounts.len(), owed.left_out.len()), (&PaymentState::Due, 2, 1), "{owed:?}");
 
-    // It has died after writing down its intent: first before the transaction was sent, then after it.
+    let old_journal = std::fs::read(&file).unwrap();
+
+    // An earlier release has died after writing down its intent: first before the transaction was sent, then after it.
     for _ in 0..2 {
         network.signer(1).stop().await;
         let money = vec![coin(BUDGET.into(), "unym")];
@@ -72,6 +74,29 @@ async fn issuers_are_paid_once_through_poverty_and_crashes() {
         eventually("it is paid", async || open().is_none()).await;
         assert_eq!(balance(&network).await - before, u128::from(BUDGET / 3));
     }
+
+    network.signer(1).stop().await;
+    std::fs::write(&file, &old_journal).unwrap();
+    network.signer(1).start().await.unwrap();
+    eventually("the restored journal has caught up", async || open().is_none()).await;
+    assert_eq!(balance(&network).await - before, u128::from(BUDGET / 3));
+
+    // It has died between recording a transaction and broadcasting it: that very transaction is sent.
+    network.signer(1).stop().await;
+    let (path, memo) = (file.clone(), owed.memo.clone());
+    let dying = network.client(&network.signers[0].account).with_recorder(move |signed| {
+        let mut journal: Journal = serde_json::from_slice(&old_journal)?;
+        let (from, first_block, last_block) = (signed.sender.clone(), signed.first_block, signed.last_block);
+        journal.payments.last_mut().unwrap().state = PaymentState::Sent { from, first_block, last_block };
+        let mut journal = serde_json::to_value(journal)?;
+        journal["transactions"][&memo] = serde_json::to_value(signed)?;
+        std::fs::write(&path, journal.to_string())?;
+        Err(std::io::Error::other("killed"))
+    });
+    dying.send(&earner, vec![coin(7, "unym")], &owed.memo).await.unwrap_err();
+    network.signer(1).start().await.unwrap();
+    eventually("the recorded transaction is resolved", async || open().is_none()).await;
+    assert_eq!(balance(&network).await - before, u128::from(BUDGET / 3) + 7);
     assert!(get(&network, "v1/validator-rewards").await.contains(r#""paid":{"transaction":"#));
 
     network.signer(1).stop().await;

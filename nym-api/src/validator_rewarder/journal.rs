@@ -5,7 +5,7 @@ use std::path::Path;
 
 use cosmwasm_std::Uint128;
 use nym_keyfiles::{FileError, read, write_public};
-use nyxd_client::AccountId;
+use nyxd_client::{AccountId, SignedTransaction};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -25,6 +25,10 @@ pub struct Journal {
     pub(super) next_expiration: Option<u64>,
     /// The oldest first.
     pub payments: Vec<Payment>,
+    /// The transactions of the payments in the state `sent`, by memo.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schema(value_type = Object)]
+    pub(super) transactions: BTreeMap<String, SignedTransaction>,
 }
 
 /// One transaction.
@@ -80,6 +84,13 @@ impl Journal {
     /// Of the disk.
     pub fn write(&self, file: &Path) -> Result<(), FileError> {
         write_public(file, &serde_json::to_vec(self).expect("a journal is a plain structure"))
+    }
+
+    /// Notes the transaction that is about to be broadcast for a payment.
+    pub(super) fn sending(&mut self, index: usize, signed: &SignedTransaction) {
+        let (payment, from) = (&mut self.payments[index], signed.sender.clone());
+        payment.state = PaymentState::Sent { from, first_block: signed.first_block, last_block: signed.last_block };
+        self.transactions.insert(payment.memo.clone(), signed.clone());
     }
 
     /// Adds a payment, which pushes out those that were done long before.
