@@ -65,7 +65,8 @@ pub fn read(folder: &Path, name: &str) -> Result<Wasm, LocalnetError> {
 }
 
 fn read_file(file: &Path) -> Result<Vec<u8>, LocalnetError> {
-    fs::read(file).map_err(|source| match source.kind() {
+    let bytes = nym_input::Kind::Wasm.read_bytes(file).map(|mut bytes| std::mem::take(&mut *bytes));
+    bytes.map_err(|source| match source.kind() {
         ErrorKind::NotFound => LocalnetError::MissingContract { file: file.into() },
         _ => LocalnetError::Read { file: file.into(), source },
     })

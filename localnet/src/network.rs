@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{env, fs};
 
-use bip39::{Language, Mnemonic};
 use cw4::Member;
 use futures::FutureExt as _;
 use futures::future::{LocalBoxFuture, join_all, try_join_all};
@@ -99,7 +98,7 @@ impl Localnet {
         home::check(&setup).await?;
         let folder = folder(&setup);
         let words = setup.mnemonic.as_deref().unwrap_or(nyxlet::mnemonic::PUBLIC_MNEMONIC);
-        let master = Mnemonic::parse_in_normalized(Language::English, words)?;
+        let master = nym_input::mnemonic(words).map_err(bip39::Error::from)?;
         let accounts = Accounts::derive(master, setup.node_count(), setup.signer_count())?;
         let codes = contracts::read(&setup, &accounts)?;
         if setup.reset {

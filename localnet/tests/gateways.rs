@@ -6,22 +6,17 @@ use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ed25519_dalek::SigningKey;
-use futures::{SinkExt, StreamExt};
 use localnet::{Account, Localnet, Setup, User, free_port};
+use mixnet_rig::gateway::{Connection, Endpoint};
 use mixnet_rig::vpn::{Gateways, paid_gateway};
 use nym_ecash::TicketType;
 use nym_network::{ApiUrl, NymNetworkDetails};
 use nym_node::{Config, Mode, Node, NodeKeys, Tickets};
-use nym_node_requests::{
-    Authentication, ClientMessage, ClientRegistration, GatewayMessage, HandshakePayload, PROTOCOL, TypedError,
-};
+use nym_node_requests::{Authentication, ClientMessage, GatewayMessage, TypedError};
 use nym_packets::SessionKey;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
 use nym_ticketbooks::Store;
 use rand::rngs::OsRng;
-use tokio::net::TcpStream;
-use tokio_tungstenite::tungstenite::Message as Frame;
-use tokio_tungstenite::{WebSocketStream, client_async};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 /// Bytes for a ticket.
@@ -166,7 +161,6 @@ async fn a_gateway_dies_at_any_moment(user: &User, mut gateway: Gateway) {
 
 async fn both_hops_of_the_vpn_are_paid_and_a_copy_gives_nothing(network: &Localnet, mut user: User) {
     let [entry, exit] = [TicketType::V1WireguardEntry, TicketType::V1WireguardExit];
-    // The providers' accounts have had their payment of the day.
     let configs = network.accounts.users[..2].iter().map(|payee| paid_gateway("CH", tickets(network, payee), None));
     let gateways = Gateways::start(configs.collect()).await;
     let (first, second) = (&gateways.described[0], &gateways.described[1]);
@@ -246,6 +240,10 @@ impl Gateway {
         Self { node, config, keys }
     }
 
+    fn endpoint(&self) -> Endpoint {
+        Endpoint { address: self.config.clients_address, identity: self.keys.verifying_key() }
+    }
+
     /// Ends it at once, and starts it again with what it has stored.
     async fn restart(self) -> Self {
         let Self { node, config, keys } = self;
@@ -268,27 +266,19 @@ struct Client {
     last_authentication: u64,
 }
 
-type Socket = WebSocketStream<TcpStream>;
-
 impl Client {
     async fn register(gateway: &Gateway) -> Self {
-        let (identity, mut socket) = (SigningKey::generate(&mut OsRng), connect(gateway).await);
-        let (registration, hello) = ClientRegistration::begin(&identity, gateway.keys.verifying_key(), &mut OsRng);
-        let say = |data| ClientMessage::HandshakePayload(HandshakePayload { protocol_version: PROTOCOL, data });
-        let GatewayMessage::HandshakePayload(answer) = exchange(&mut socket, &say(hello)).await else {
-            panic!("no handshake")
-        };
-        let (key, proof) = registration.finish(&answer.data, &mut OsRng).unwrap();
-        exchange(&mut socket, &say(proof)).await;
+        let identity = SigningKey::generate(&mut OsRng);
+        let (_, key) = gateway.endpoint().register(&identity).await;
         Self { identity, key, last_authentication: 0 }
     }
 
-    async fn authenticate(&mut self, gateway: &Gateway) -> (Socket, i64) {
+    async fn authenticate(&mut self, gateway: &Gateway) -> (Connection, i64) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
         self.last_authentication = now.max(self.last_authentication + 1);
         let request = Authentication::new(&self.identity, &self.key, self.last_authentication, &mut OsRng);
-        let mut socket = connect(gateway).await;
-        match exchange(&mut socket, &ClientMessage::AuthenticateV2(Box::new(request))).await {
+        let mut socket = gateway.endpoint().connect().await;
+        match socket.ask(&ClientMessage::AuthenticateV2(Box::new(request))).await {
             GatewayMessage::Authenticate { bandwidth_remaining, .. } => (socket, bandwidth_remaining),
             other => panic!("{other:?}"),
         }
@@ -299,26 +289,10 @@ impl Client {
     }
 
     async fn ask(&mut self, gateway: &Gateway, request: &ClientMessage) -> GatewayMessage {
-        let (mut socket, _) = self.authenticate(gateway).await;
-        exchange(&mut socket, request).await
+        self.authenticate(gateway).await.0.ask(request).await
     }
 
     async fn pay(&mut self, gateway: &Gateway, payment: &[u8]) -> GatewayMessage {
-        let (iv, enc_credential) = self.key.encrypt(payment, &mut OsRng);
-        self.ask(gateway, &ClientMessage::EcashCredential { enc_credential, iv: iv.to_vec() }).await
-    }
-}
-
-async fn connect(gateway: &Gateway) -> Socket {
-    let address = gateway.config.clients_address;
-    client_async(format!("ws://{address}/"), TcpStream::connect(address).await.unwrap()).await.unwrap().0
-}
-
-async fn exchange(socket: &mut Socket, message: &ClientMessage) -> GatewayMessage {
-    socket.send(Frame::Text(message.to_json().into())).await.unwrap();
-    loop {
-        if let Frame::Text(text) = socket.next().await.expect("the gateway answers").unwrap() {
-            return GatewayMessage::from_json(&text).unwrap();
-        }
+        self.authenticate(gateway).await.0.pay(&self.key, payment).await
     }
 }

@@ -26,7 +26,7 @@ const DECISION_PATIENCE: Duration = Duration::from_secs(60);
 const TICKETS: usize = 3;
 
 /// All steps from ticketbooks to paid providers. A quorum that goes on from an earlier run on the same home sells
-/// and verifies; nobody is convicted again, keys stay, and a provider is paid once a day.
+/// and verifies; nobody is convicted again, keys stay, and no payout is requested.
 pub async fn walk(network: &Localnet, goes_on: bool) -> Result<(), LocalnetError> {
     let Localnet { accounts, steps, .. } = network;
     let honest = network.user(&accounts.users[0], "user-1").await?;

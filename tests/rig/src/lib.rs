@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
 pub mod directory;
+pub mod gateway;
 pub mod vpn;
 
 use std::path::{Path, PathBuf};

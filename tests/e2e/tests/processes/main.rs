@@ -15,6 +15,7 @@ mod faults;
 mod hostile;
 mod node_doctor;
 mod operators;
+mod payouts;
 mod programs;
 mod readme;
 mod tickets;

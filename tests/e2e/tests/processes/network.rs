@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use crate::chain::Chain;
 
 /// How long signers may take for anything, on a machine that has other things to do.
-const PATIENCE: Duration = Duration::from_secs(120);
+pub const PATIENCE: Duration = Duration::from_secs(120);
 const LOOK: Duration = Duration::from_millis(100);
 /// How long a phase of a ceremony may last on the chain's clock. It ends when all have acted.
 const PHASE: Duration = Duration::from_secs(600);

@@ -11,6 +11,7 @@ use std::time::Duration;
 use localnet::{LocalSigner, Process, command};
 use nym_api_requests::Payable;
 use nym_api_requests::ecash::{TicketRejection, VerifyEcashTicketBody};
+use nym_api_requests::payouts::PAYABLE_DAYS;
 use nym_ecash::{CredentialSpendingData, SecretKeyUser};
 use serde_json::Value;
 
@@ -191,10 +192,10 @@ async fn a_ticket_spent_at_two_providers_at_once(network: &Processes, client: &C
     assert_eq!(network.quorum.ecash.latest_deposit().await.unwrap(), before);
 }
 
-/// A ticket that was made yesterday, and one whose ticketbook is over.
+/// A payment that reaches the signers too late, and a ticket whose ticketbook is over.
 async fn a_ticket_of_another_day(network: &Processes, client: &Client) {
     let ticket = client.ticket();
-    for days in [2, 30] {
+    for days in [u64::from(PAYABLE_DAYS) + 1, 30] {
         network.chain.warp(Duration::from_secs(days * 86_400)).await;
         let refused = network.present(&ticket, "n1provider").await;
         let is_late = |verdict: &Option<_>| matches!(verdict, Some(Err(TicketRejection::InvalidSpentDate { .. })));
@@ -262,7 +263,7 @@ impl Client {
     fn command(&self, arguments: &[&str]) -> std::process::Command {
         let mut command = command("nym-cli").unwrap();
         command.args(["-c", &self.env_file, "--mnemonic-file", &self.file("words"), "-o", "json", "ecash"]);
-        command.args(arguments);
+        command.args(arguments).env("NYM_CLI_FOLDER", self.file("nym-cli"));
         command
     }
 
