@@ -7,11 +7,11 @@ use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::queue::ensure_epoch_in_progress;
 use crate::state::{
-    ACTIVE_BUCKET, CUMULATIVE_EPOCH_WORK, EPOCH_STATUS, HOLDER, INTERVAL, PENDING_POOL_CHANGE, REWARDING_PARAMS,
-    ROLES_METADATA, STATE,
+    ACTIVE_BUCKET, CUMULATIVE_EPOCH_WORK, EPOCH_FUNDING, EPOCH_STATUS, HOLDER, INTERVAL, PENDING_POOL_CHANGE,
+    REWARDING_PARAMS, ROLES_METADATA, STATE,
 };
 use crate::types::{EpochId, EpochState, EpochStatus, Interval, PendingPoolChange, RewardedSetMetadata, Role};
-use crate::{execution, intervals, key_rotation, queue, rewarders};
+use crate::{execution, intervals, key_rotation, queue, rewarders, rewards};
 
 /// Begins the transition.
 #[inline(never)]
@@ -24,6 +24,7 @@ pub(crate) fn begin_epoch_transition(deps: DepsMut, env: &Env, info: &MessageInf
     let mut response = Response::new();
     let state = begin(deps.storage, interval.current_epoch_absolute_id(), &mut response)?;
     EPOCH_STATUS.save(deps.storage, &EpochStatus { being_advanced_by: info.sender.clone(), state })?;
+    rewards::fix_funding(deps, env)?;
     Ok(response)
 }
 
@@ -83,6 +84,7 @@ pub(crate) fn advance_epoch(storage: &mut dyn Storage, status: EpochStatus) -> R
     if interval.is_last_epoch() {
         close_interval(storage, interval.epochs_in_interval())?;
     }
+    EPOCH_FUNDING.remove(storage);
     let next = interval.advanced();
     INTERVAL.save(storage, &next)?;
     key_rotation::advance(storage, next.current_epoch_absolute_id())?;

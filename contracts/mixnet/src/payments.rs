@@ -80,7 +80,7 @@ fn settle(storage: &mut dyn Storage, amount: Uint128) -> StdResult<()> {
     OWED.save(storage, &owed.saturating_sub(whole(amount)))
 }
 
-fn whole(amount: Uint128) -> Decimal {
+pub(crate) fn whole(amount: Uint128) -> Decimal {
     Decimal::from_atomics(amount, 0).unwrap_or(Decimal::MAX)
 }
 

@@ -95,7 +95,7 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
             to_json_binary(&rewards::of_delegator(storage, node_id, &delegator, proxy.as_ref())?)
         }
         QueryMsg::GetEstimatedCurrentEpochOperatorReward { node_id, estimated_performance, estimated_work } => {
-            to_json_binary(&rewards::operator_estimate(storage, node_id, estimated_performance, estimated_work)?)
+            to_json_binary(&rewards::operator_estimate(deps, env, node_id, estimated_performance, estimated_work)?)
         }
         QueryMsg::GetEstimatedCurrentEpochDelegatorReward {
             address,
@@ -103,7 +103,8 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
             estimated_performance,
             estimated_work,
         } => to_json_binary(&rewards::delegator_estimate(
-            storage,
+            deps,
+            env,
             &deps.api.addr_validate(&address)?,
             node_id,
             estimated_performance,
@@ -134,7 +135,7 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
         QueryMsg::GetKeyRotationId {} => to_json_binary(&epochs::key_rotation_id(storage)?),
 
         QueryMsg::GetEstimatedNodeReward { node_id, estimated_performance, estimated_work } => {
-            to_json_binary(&rewards::node_estimate(storage, node_id, estimated_performance, estimated_work)?)
+            to_json_binary(&rewards::node_estimate(deps, env, node_id, estimated_performance, estimated_work)?)
         }
         addition @ (QueryMsg::GetSolvency {}
         | QueryMsg::GetUnpaid { .. }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::epochs;
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::rewards::note_work_due;
+use crate::rewards::{fix_funding, funded_params, note_work_due};
 use crate::state::{ADMIN, EPOCH_STATUS, HOLDER, INTERVAL, LAST_TURNED_AT, REWARDERS, REWARDING_PARAMS, STATE};
 use crate::types::{EpochId, EpochRecord, EpochState, EpochStatus, EpochTransition, Holder, Rewarders, Role, Turn};
 
@@ -41,7 +41,7 @@ pub(crate) fn update_rewarders(
 /// Begins the transition, or takes it over.
 #[inline(never)]
 pub(crate) fn take_epoch_transition(
-    deps: DepsMut,
+    mut deps: DepsMut,
     env: &Env,
     info: &MessageInfo,
     epoch: EpochId,
@@ -66,15 +66,23 @@ pub(crate) fn take_epoch_transition(
         EpochState::RoleAssignment { .. } => EpochState::RoleAssignment { next: Role::first() },
         state => state,
     };
-    let params = REWARDING_PARAMS.load(deps.storage)?;
     if let (EpochState::Rewarding { last_rewarded, .. }, None) = (state, &standing.holder) {
+        let params = REWARDING_PARAMS.load(deps.storage)?;
         note_work_due(deps.storage, &params, last_rewarded)?;
     }
     EPOCH_STATUS.save(deps.storage, &EpochStatus { being_advanced_by: info.sender.clone(), state })?;
     let holder = Holder { rewarder: info.sender.clone(), since: standing.now, height: standing.height, sheet };
     HOLDER.save(deps.storage, &holder)?;
-    let epochs_in_interval = INTERVAL.load(deps.storage)?.epochs_in_interval();
-    Ok(response.add_event(record(epoch, &EpochRecord::Taken { holder, params, epochs_in_interval })?))
+    fix_funding(deps.branch(), env)?;
+    Ok(response.add_event(record_term(deps.as_ref(), env, holder)?))
+}
+
+/// The event that reports who sends the following steps, and the parameters that their rewards are computed with.
+#[inline(never)]
+pub(crate) fn record_term(deps: Deps, env: &Env, holder: Holder) -> StdResult<Event> {
+    let (interval, params) = (INTERVAL.load(deps.storage)?, funded_params(deps, env)?);
+    let epochs_in_interval = interval.epochs_in_interval();
+    record(interval.current_epoch_absolute_id(), &EpochRecord::Taken { holder, params, epochs_in_interval })
 }
 
 /// Who turns the epoch, since when, how far it has come, and who may follow.

@@ -62,6 +62,8 @@ pub const DELEGATING_AGAIN: Map<DelegationKey, EpochEventId> = Map::new("delegat
 pub const REWARDING_PARAMS: Item<RewardingParams> = Item::new("rparams");
 /// What the next interval changes in the reward pool.
 pub const PENDING_POOL_CHANGE: Item<PendingPoolChange> = Item::new("prp");
+/// During a transition: the epoch's funded budget, and the limit for `removed` of [`PENDING_POOL_CHANGE`].
+pub(crate) const EPOCH_FUNDING: Item<(Decimal, Decimal)> = Item::new("epoch_funding");
 /// Sum of the work that has been rewarded in this epoch.
 pub const CUMULATIVE_EPOCH_WORK: Item<Decimal> = Item::new("cumulative_epoch_work");
 /// Stake and rewards by node.

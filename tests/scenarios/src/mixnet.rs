@@ -7,6 +7,7 @@ mod delegations;
 mod deployment;
 mod epochs;
 mod explorers;
+mod funding;
 mod identity;
 mod key_validity;
 mod legacy;
@@ -22,6 +23,7 @@ mod vectors;
 
 pub use deployment::{Mixnet, attributes_of, dec, instantiation, nym, percent, usual_costs};
 pub use identity::NodeIdentity;
+pub use payments::a_payment_that_fails_is_kept;
 
 use crate::{Engine, Scenario};
 
@@ -67,7 +69,10 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         lengths::interval_config,
         lengths::longer_epochs_begin_with_the_next_interval,
         payments::a_funded_contract_is_solvent,
-        payments::a_payment_that_fails_is_kept,
+        funding::an_unfunded_pool_pays_nothing,
+        funding::a_pool_set_above_the_balance_takes_no_stake,
+        funding::equal_nodes_share_scarce_funds_equally,
+        funding::rewards_outside_the_set_take_no_stake,
         removals::a_removed_node_returns_all_stakes,
         removals::by_a_vote_of_the_quorum,
         removals::asking_to_leave_is_no_way_to_stay,

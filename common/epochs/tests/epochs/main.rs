@@ -3,6 +3,7 @@
 
 mod chain;
 mod faults;
+mod funding;
 mod hostile;
 mod vectors;
 mod world;

@@ -270,7 +270,7 @@ pub struct KeyRotationIdResponse {
     pub rotation_id: KeyRotationId,
 }
 
-/// Whether the contract can pay what it owes: it can while `balance` is at least `reward_pool` and `owed` together.
+/// What the contract holds and has promised. Rewards are paid only from the part of `balance` above `owed`.
 #[cw_serde]
 pub struct SolvencyResponse {
     /// What the contract has.
@@ -280,6 +280,30 @@ pub struct SolvencyResponse {
     /// What belongs to others: stakes with their rewards, queued coins, payments that failed. Counted upwards: each
     /// payment forgoes a fraction of a base unit that stays in here.
     pub owed: Coin,
+}
+
+impl SolvencyResponse {
+    /// Base units that rewards can be paid from.
+    #[must_use]
+    pub fn available(&self) -> u128 {
+        self.balance.amount.saturating_sub(self.owed.amount).u128()
+    }
+
+    /// Base units missing to pay everything that is owed. Only code that did not limit rewards leaves a deficit.
+    #[must_use]
+    pub fn deficit(&self) -> u128 {
+        self.owed.amount.saturating_sub(self.balance.amount).u128()
+    }
+
+    /// Base units missing to pay everything that is owed and the whole reward pool.
+    #[must_use]
+    pub fn shortfall(&self) -> u128 {
+        match self.reward_pool.amount.u128().saturating_sub(self.available()) {
+            // The pool and the debt are both rounded up, so a fully funded contract can appear one unit short.
+            0 | 1 => self.deficit(),
+            unfunded => unfunded.saturating_add(self.deficit()),
+        }
+    }
 }
 
 /// What could not be paid when it was due.

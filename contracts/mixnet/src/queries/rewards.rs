@@ -1,14 +1,14 @@
 //! What could be withdrawn, and what this epoch would add.
 
-use cosmwasm_std::{Addr, Coin, Decimal, Storage};
+use cosmwasm_std::{Addr, Coin, Decimal, Deps, Env, Storage};
 
 use super::delegations::find;
 use crate::error::ContractError;
 use crate::msg::{EstimatedCurrentEpochRewardResponse, EstimatedNodeRewardResponse, PendingRewardResponse};
 use crate::nodes::{find_bond_of_owner, is_bonded};
-use crate::rewards::{RewardDistribution, decimal, work_factors};
+use crate::rewards::{RewardDistribution, decimal, funded_params, work_factors};
 use crate::roles::role_of;
-use crate::state::{INTERVAL, REWARDING, REWARDING_PARAMS, STATE, bonds};
+use crate::state::{INTERVAL, REWARDING, STATE, bonds};
 use crate::types::{NodeId, NodeRewarding, NymNodeBond, Performance, WorkFactor};
 
 pub(super) fn of_operator(storage: &dyn Storage, owner: &Addr) -> Result<PendingRewardResponse, ContractError> {
@@ -54,38 +54,40 @@ fn pending(staked: Coin, earned: Decimal, still_bonded: bool) -> PendingRewardRe
 }
 
 pub(super) fn operator_estimate(
-    storage: &dyn Storage,
+    deps: Deps,
+    env: &Env,
     node_id: NodeId,
     performance: Performance,
     work: Option<WorkFactor>,
 ) -> Result<EstimatedCurrentEpochRewardResponse, ContractError> {
-    let Some(node) = REWARDING.may_load(storage, node_id)? else {
+    let Some(node) = REWARDING.may_load(deps.storage, node_id)? else {
         return Ok(EstimatedCurrentEpochRewardResponse::default());
     };
-    let bond = bonds().may_load(storage, node_id)?.ok_or(ContractError::NymNodeBondNotFound { node_id })?;
+    let bond = bonds().may_load(deps.storage, node_id)?.ok_or(ContractError::NymNodeBondNotFound { node_id })?;
     let distribution = if bond.is_unbonding {
         RewardDistribution::default()
     } else {
-        expected(storage, node_id, &node, performance, work)?
+        expected(deps, env, node_id, &node, performance, work)?
     };
     Ok(estimate(bond.original_pledge, node.operator, distribution.operator))
 }
 
 pub(super) fn delegator_estimate(
-    storage: &dyn Storage,
+    deps: Deps,
+    env: &Env,
     delegator: &Addr,
     node_id: NodeId,
     performance: Performance,
     work: Option<WorkFactor>,
 ) -> Result<EstimatedCurrentEpochRewardResponse, ContractError> {
-    let node = REWARDING.may_load(storage, node_id)?;
-    let delegation = find(storage, node_id, delegator, None)?;
+    let node = REWARDING.may_load(deps.storage, node_id)?;
+    let delegation = find(deps.storage, node_id, delegator, None)?;
     let (Some(node), Some(delegation)) = (node, delegation) else {
         return Ok(EstimatedCurrentEpochRewardResponse::default());
     };
     let value = arithmetic(decimal(delegation.amount.amount)?.checked_add(node.accrued(&delegation)?))?;
-    let share = if is_bonded(storage, node_id)? {
-        let distribution = expected(storage, node_id, &node, performance, work)?;
+    let share = if is_bonded(deps.storage, node_id)? {
+        let distribution = expected(deps, env, node_id, &node, performance, work)?;
         let part = arithmetic(value.checked_div(node.delegates))?;
         arithmetic(part.checked_mul(distribution.delegates))?
     } else {
@@ -97,31 +99,33 @@ pub(super) fn delegator_estimate(
 /// A node that is leaving is still rewarded for this epoch.
 #[inline(never)]
 pub(super) fn node_estimate(
-    storage: &dyn Storage,
+    deps: Deps,
+    env: &Env,
     node_id: NodeId,
     performance: Performance,
     work: Option<WorkFactor>,
 ) -> Result<EstimatedNodeRewardResponse, ContractError> {
-    if !bonds().has(storage, node_id) {
+    if !bonds().has(deps.storage, node_id) {
         return Ok(EstimatedNodeRewardResponse::default());
     }
-    let node = REWARDING.load(storage, node_id)?;
-    let RewardDistribution { operator, delegates } = expected(storage, node_id, &node, performance, work)?;
+    let node = REWARDING.load(deps.storage, node_id)?;
+    let RewardDistribution { operator, delegates } = expected(deps, env, node_id, &node, performance, work)?;
     Ok(EstimatedNodeRewardResponse { operator, delegates })
 }
 
 /// What a node would earn in this epoch: nothing without performance or work.
 fn expected(
-    storage: &dyn Storage,
+    deps: Deps,
+    env: &Env,
     node_id: NodeId,
     node: &NodeRewarding,
     performance: Performance,
     work: Option<WorkFactor>,
 ) -> Result<RewardDistribution, ContractError> {
-    let params = REWARDING_PARAMS.load(storage)?;
+    let params = funded_params(deps, env)?;
     let work = match work {
         Some(work) => Some(work),
-        None => match role_of(storage, node_id)? {
+        None => match role_of(deps.storage, node_id)? {
             Some(role) => {
                 let factor = params.interval.active_set_work_factor;
                 let factors = work_factors(factor, &params.rewarded_set)?;
@@ -134,8 +138,8 @@ fn expected(
         return Ok(RewardDistribution::default());
     };
     let reward = node.epoch_reward(&params, performance, work)?;
-    let epochs_in_interval = INTERVAL.load(storage)?.epochs_in_interval();
-    let limits = STATE.load(storage)?.params.operators_params;
+    let epochs_in_interval = INTERVAL.load(deps.storage)?.epochs_in_interval();
+    let limits = STATE.load(deps.storage)?.params.operators_params;
     Ok(limits.applied_to(node.clone()).divide(reward, performance, epochs_in_interval)?)
 }
 

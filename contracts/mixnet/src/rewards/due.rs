@@ -56,7 +56,7 @@ pub(super) fn settle(
     Ok(true)
 }
 
-fn sizes_of(set: &RewardedSetMetadata) -> RewardedSetParams {
+pub(super) fn sizes_of(set: &RewardedSetMetadata) -> RewardedSetParams {
     let count = |role| set.of(role).num_nodes;
     RewardedSetParams {
         entry_gateways: count(Role::EntryGateway),

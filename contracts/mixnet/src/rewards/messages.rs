@@ -4,14 +4,16 @@ use cosmwasm_std::{Coin, Decimal, DepsMut, Env, Event, MessageInfo, Response, St
 
 use super::due;
 use super::formula::{ArithmeticError, RewardDistribution};
+use super::funding::fix_funding;
 use crate::epochs::ensure_advancing_epoch;
 use crate::error::ContractError;
 use crate::events::{self, attributes, no_reward};
 use crate::nodes::{bond_of, ensure_bonded};
 use crate::payments::{owe, pay};
-use crate::rewarders::record;
+use crate::rewarders::{record, record_term};
 use crate::state::{
-    CUMULATIVE_EPOCH_WORK, EPOCH_STATUS, INTERVAL, PENDING_POOL_CHANGE, REWARDING, REWARDING_PARAMS, STATE, delegations,
+    CUMULATIVE_EPOCH_WORK, EPOCH_FUNDING, EPOCH_STATUS, HOLDER, INTERVAL, PENDING_POOL_CHANGE, REWARDING,
+    REWARDING_PARAMS, STATE, delegations,
 };
 use crate::types::{
     Earned, EpochRecord, EpochState, Interval, Matter, NodeId, NodeRewarding, NodeRewardingParameters, Payment,
@@ -23,7 +25,7 @@ use crate::{delegations, stakes};
 /// Rewards one node of the rewarded set (`docs/protocol/mixnet-contract.md` §9.5).
 #[inline(never)]
 pub(crate) fn reward_node(
-    deps: DepsMut,
+    mut deps: DepsMut,
     env: &Env,
     info: &MessageInfo,
     node_id: NodeId,
@@ -33,11 +35,18 @@ pub(crate) fn reward_node(
     let interval = INTERVAL.load(deps.storage)?;
     let previous = note_progress(deps.storage, &interval, node_id)?;
     let is_due = due::settle(deps.storage, previous, (node_id, params.work_factor))?;
+    let mut response = Response::new();
+    // Only a transition that began before a migration has no funding yet. Verifiers must learn the new budget.
+    if fix_funding(deps.branch(), env)?
+        && let Some(holder) = HOLDER.may_load(deps.storage)?
+    {
+        response.events.push(record_term(deps.as_ref(), env, holder)?);
+    }
     let earned = reward(deps.storage, &interval, node_id, params, is_due)?;
 
     let epoch = interval.current_epoch_absolute_id();
     let event = Event::new(events::NODE_REWARDING).add_attribute(attributes::INTERVAL_DETAILS, epoch.to_string());
-    let response = Response::new().add_event(match &earned {
+    response.events.push(match &earned {
         Ok(earned) => event
             .add_attribute(attributes::PRIOR_DELEGATES, earned.before.delegates.to_string())
             .add_attribute(attributes::PRIOR_UNIT_REWARD, earned.before.total_unit_reward.to_string())
@@ -129,11 +138,16 @@ fn earn(
     node: &mut NodeRewarding,
     NodeRewardingParameters { performance, work_factor }: NodeRewardingParameters,
 ) -> StdResult<Result<Earned, ArithmeticError>> {
-    let (params, limits) = (REWARDING_PARAMS.load(storage)?, STATE.load(storage)?.params.operators_params);
+    let (mut params, limits) = (REWARDING_PARAMS.load(storage)?, STATE.load(storage)?.params.operators_params);
+    let (budget, most_removed) = EPOCH_FUNDING.load(storage)?;
+    params.interval.epoch_reward_budget = budget;
+    let mut change = PENDING_POOL_CHANGE.load(storage)?;
+    // The budget keeps the rewarded set within this, but a sole rewarder can also name nodes outside the set.
+    let available = most_removed.saturating_sub(change.removed);
     let before = limits.applied_to(node.clone());
     let compute = || -> Result<_, ArithmeticError> {
         let mut after = node.clone();
-        let reward = node.epoch_reward(&params, performance, work_factor)?;
+        let reward = node.epoch_reward(&params, performance, work_factor)?.min(available);
         let distribution = before.divide(reward, performance, interval.epochs_in_interval())?;
         after.earn(distribution, interval.current_epoch_absolute_id())?;
         Ok((after, reward, distribution))
@@ -143,7 +157,6 @@ fn earn(
         Err(error) => return Ok(Err(error)),
     };
     *node = after;
-    let mut change = PENDING_POOL_CHANGE.load(storage)?;
     change.removed = change.removed.saturating_add(reward);
     PENDING_POOL_CHANGE.save(storage, &change)?;
     owe(storage, reward)?;

@@ -75,7 +75,7 @@ pub enum EpochRecord {
     Taken {
         /// Who, when, and by which sheet.
         holder: Holder,
-        /// The parameters of rewarding.
+        /// The parameters of rewarding, with the budget that the contract can pay for this epoch.
         params: RewardingParams,
         /// Over how many epochs operating costs are spread.
         epochs_in_interval: u32,

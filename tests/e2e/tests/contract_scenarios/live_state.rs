@@ -16,6 +16,7 @@ use serde_json::json;
 
 use self::layout::{DELEGATED, EARNED, Layout, Node, PLEDGE, POOL, costs, key, node};
 use crate::gas::gas_of;
+use crate::insolvency::assert_recovers;
 use crate::on_nyxlet;
 use crate::planting::{blank, plant, stored};
 
@@ -46,7 +47,7 @@ const LOCKED: usize = 3;
 #[test]
 fn old_nodes_are_nym_nodes_and_every_question_is_answered() {
     let mut engine = on_nyxlet();
-    let (mut vesting, owners) = migrated(&mut engine);
+    let (mut vesting, owners) = migrated(&mut engine, POOL + CLAIMS.iter().sum::<u128>());
     for owner in VESTED {
         samples("vesting", "query", &owners[owner]).iter().for_each(|question| drop(vesting.ask_json(question)));
     }
@@ -93,7 +94,7 @@ fn old_nodes_are_nym_nodes_and_every_question_is_answered() {
 #[test]
 fn everybody_leaves_with_exactly_what_was_theirs() {
     let mut engine = on_nyxlet();
-    let (mut vesting, owners) = migrated(&mut engine);
+    let (mut vesting, owners) = migrated(&mut engine, POOL + CLAIMS.iter().sum::<u128>());
     let solvency: SolvencyResponse = vesting.mixnet.ask(&QueryMsg::GetSolvency {});
     assert_eq!(solvency.balance, nym(POOL + solvency.owed.amount.u128()));
     vesting.mixnet.turn(&[]);
@@ -126,6 +127,16 @@ fn everybody_leaves_with_exactly_what_was_theirs() {
     assert_eq!(mixnet.checked_totals(), Totals::default());
 }
 
+/// Even the refunds that the migration itself makes fail here, and stay owed.
+#[test]
+fn an_insolvent_state_migrates_and_recovers() {
+    let mut engine = on_nyxlet();
+    let (Vesting { mut mixnet, .. }, owners) = migrated(&mut engine, 1);
+    assert_recovers(&mut mixnet, CLAIMS.iter().sum::<u128>() - 1);
+    mixnet.takes(&owners[5], &ExecuteMsg::WithdrawUnpaid { owner: None }, &[]);
+    assert_eq!(mixnet.balance(&owners[5]), CLAIMS[5]);
+}
+
 /// All of it is one transaction, so whoever migrates has to know what it needs.
 #[test]
 #[allow(clippy::print_stdout, reason = "the figure, for who asks with --nocapture")]
@@ -151,7 +162,7 @@ fn blank_mixnet(engine: &mut OnChain<Local>) -> Mixnet<'_, OnChain<Local>> {
 }
 
 /// Both contracts after their migration, and the owners of [`CLAIMS`].
-fn migrated(engine: &mut OnChain<Local>) -> (Vesting<'_, OnChain<Local>>, [Addr; 12]) {
+fn migrated(engine: &mut OnChain<Local>, balance: u128) -> (Vesting<'_, OnChain<Local>>, [Addr; 12]) {
     let owners = std::array::from_fn(|id| engine.account(&format!("owner {id}"), &[]));
     let mut mixnet = blank_mixnet(engine);
     let contract = blank(mixnet.engine, &mixnet.admin);
@@ -161,7 +172,7 @@ fn migrated(engine: &mut OnChain<Local>) -> (Vesting<'_, OnChain<Local>>, [Addr;
     }
     plant(mixnet.engine, &mixnet.admin, &contract, &accounts.0);
     plant(mixnet.engine, &mixnet.admin, &mixnet.contract, &registry(&mixnet.admin, &contract, &owners).0);
-    mixnet.fund(POOL + CLAIMS.iter().sum::<u128>());
+    mixnet.fund(balance);
     let code = mixnet.engine.store(Contract::Vesting);
     mixnet.engine.migrate(&mixnet.admin, &contract, code, b"{}").unwrap();
     mixnet.migrate(&MigrateMsg::default()).unwrap();

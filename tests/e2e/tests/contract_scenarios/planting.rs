@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use cosmrs::proto::cosmos::base::query::v1beta1::PageRequest;
 use cosmrs::proto::cosmwasm::wasm::v1::{QueryAllContractStateRequest, QueryAllContractStateResponse};
 use cosmrs::proto::traits::Message;
-use cosmwasm_std::Addr;
+use cosmwasm_std::{Addr, BankMsg, ContractResult, Response, to_json_vec};
 use engines::chain::Queries;
 use engines::engine::OnChain;
 use engines::local::Local;
+use nym_contract_scenarios::mixnet::{Mixnet, nym};
 use nym_contract_scenarios::{CodeId, Engine};
 
 /// Keys and values of a contract.
@@ -19,7 +20,7 @@ const AT_ONCE: usize = 1000;
 
 /// A contract with a code of its own and nothing stored.
 pub(crate) fn blank(engine: &mut OnChain<Local>, admin: &Addr) -> Addr {
-    let code = writer(engine, &[]);
+    let code = writer(engine, &[], &Response::new());
     engine.instantiate(admin, code, b"{}", &[], Some(admin)).unwrap()
 }
 
@@ -27,8 +28,16 @@ pub(crate) fn blank(engine: &mut OnChain<Local>, admin: &Addr) -> Addr {
 pub(crate) fn plant(engine: &mut OnChain<Local>, admin: &Addr, contract: &Addr, storage: &Storage) {
     let texts: Vec<&[u8]> = storage.iter().flat_map(|(key, value)| [key.as_slice(), value.as_slice()]).collect();
     for part in texts.chunks(2 * AT_ONCE) {
-        let code = writer(engine, part);
+        let code = writer(engine, part, &Response::new());
         engine.migrate(admin, contract, code, b"{}").unwrap();
+    }
+}
+
+/// Takes coins out of the contract, as code that paid rewards from stakes did, and migrates it back to ours.
+pub(crate) fn lose(mixnet: &mut Mixnet<'_, OnChain<Local>>, amount: u128) {
+    let payment = BankMsg::Send { to_address: mixnet.treasury.to_string(), amount: vec![nym(amount)] };
+    for code in [writer(mixnet.engine, &[], &Response::new().add_message(payment)), mixnet.code] {
+        mixnet.engine.migrate(&mixnet.admin, &mixnet.contract, code, b"{}").unwrap();
     }
 }
 
@@ -48,10 +57,10 @@ pub(crate) fn stored(engine: &OnChain<Local>, contract: &Addr) -> Storage {
     }
 }
 
-/// Code that writes keys and values, given in turn, when a contract is migrated to it.
-fn writer(engine: &mut OnChain<Local>, texts: &[&[u8]]) -> CodeId {
-    let done: &[u8] = br#"{"ok":{"messages":[],"attributes":[],"events":[],"data":null}}"#;
-    let texts = [&[done], texts].concat();
+/// Code that writes keys and values, given in turn, and returns `response` when a contract is migrated to it.
+fn writer(engine: &mut OnChain<Local>, texts: &[&[u8]], response: &Response) -> CodeId {
+    let done = to_json_vec(&ContractResult::Ok(response)).unwrap();
+    let texts = [&[done.as_slice()], texts].concat();
     // From address 12 on: a region (offset, capacity, length) for each text, then the texts.
     let (mut memory, mut offset) = (Vec::new(), 12 + 12 * texts.len());
     for text in &texts {

@@ -17,6 +17,7 @@ use nyxd_client::mixnet::contract::msg::ExecuteMsg;
 use nyxd_client::vesting::contract::msg::ExecuteMsg as VestingMsg;
 use serde_json::{Map, Value, json};
 
+use crate::insolvency::assert_recovers;
 use crate::on_nyxlet;
 use crate::planting::{blank, plant, stored};
 
@@ -77,6 +78,18 @@ fn contracts_released_as_96829f30_migrate_and_pay_out() {
         leases.delete(&mut engine, &user, 1).unwrap();
         // The first of four days has begun, and is not refunded.
         assert_eq!(engine.balance(&user, "unym"), before + DEPOSIT * 3 / 4, "{name}");
+    }
+}
+
+#[test]
+fn released_mixnet_contracts_that_were_never_funded_migrate_and_recover() {
+    // Each deficit is the one reward that the release recorded, rounded up.
+    for (commit, deficit) in [("ccd6d9b", 26_410_257), ("96829f30", 39_615_385)] {
+        let mut release = load(commit);
+        let recorded = &mut release["contracts"]["mixnet"];
+        recorded["balance"] = (recorded["balance"].as_u64().unwrap() - 250_000_000_000_000).into();
+        recorded["answers"] = json!({});
+        assert_recovers(&mut mixnet_of(&mut migrated(&release), &release), deficit);
     }
 }
 

@@ -6,7 +6,7 @@ use cosmwasm_std::{Addr, Coin, Decimal, coin, from_json, to_json_string, to_json
 use nym_contracts_common::{MessageSignature, Percent};
 use nym_mixnet_contract::msg::{
     CurrentIntervalResponse, ExecuteMsg, InstantiateMsg, MigrateMsg, NodeDetailsResponse, NodeRewardingDetailsResponse,
-    PendingRewardResponse, QueryMsg,
+    PendingRewardResponse, QueryMsg, SolvencyResponse,
 };
 use nym_mixnet_contract::types::{
     EpochStatus, InitialRewardingParams, NodeCostParams, NodeId, NodeRewarding, NodeRewardingParameters,
@@ -342,6 +342,11 @@ impl<'e, E: Engine> Mixnet<'e, E> {
         self.ask(&QueryMsg::GetRewardingParams {})
     }
 
+    /// What the contract holds and has promised.
+    pub fn solvency(&mut self) -> SolvencyResponse {
+        self.ask(&QueryMsg::GetSolvency {})
+    }
+
     /// The current interval and epoch.
     pub fn interval(&mut self) -> CurrentIntervalResponse {
         self.ask(&QueryMsg::GetCurrentIntervalDetails {})
@@ -360,6 +365,17 @@ impl<'e, E: Engine> Mixnet<'e, E> {
             .query_raw(&self.contract.clone(), b"prp")
             .expect("the pending change of the pool is always stored");
         from_json::<PendingPoolChange>(raw).expect("it is readable").removed
+    }
+}
+
+#[cfg(feature = "multi-test")]
+impl Mixnet<'_, crate::MultiTest> {
+    /// Takes up to `amount` out of the contract, to imitate code that paid rewards from stakes. No message can do that.
+    pub fn lose(&mut self, amount: u128) {
+        let amount = amount.min(self.engine.balance(&self.contract, "unym"));
+        if amount > 0 {
+            self.engine.send(&self.contract, &self.treasury, &[nym(amount)]);
+        }
     }
 }
 

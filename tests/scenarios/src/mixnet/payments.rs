@@ -6,12 +6,14 @@ use nym_mixnet_contract::msg::{ExecuteMsg, PagedUnpaidResponse, QueryMsg, Solven
 use super::deployment::{Mixnet, attributes_of, costs, dec, nym, usual_costs};
 use crate::Engine;
 
+const POOL: u128 = 250_000_000_000_000;
+
 fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())
 }
 
 fn solvency<E: Engine>(mixnet: &mut Mixnet<E>) -> (u128, u128, u128) {
-    let SolvencyResponse { balance, reward_pool, owed } = mixnet.ask(&QueryMsg::GetSolvency {});
+    let SolvencyResponse { balance, reward_pool, owed } = mixnet.solvency();
     assert!([&balance, &reward_pool, &owed].iter().all(|coin| coin.denom == "unym"));
     (balance.amount.u128(), reward_pool.amount.u128(), owed.amount.u128())
 }
@@ -24,7 +26,6 @@ fn unpaid<E: Engine>(mixnet: &mut Mixnet<E>, owner: &Addr) -> UnpaidResponse {
 
 /// A contract that has its whole pool can pay everybody at any time, and says so.
 pub(super) fn a_funded_contract_is_solvent<E: Engine>(engine: &mut E) {
-    const POOL: u128 = 250_000_000_000_000;
     let mut mixnet = Mixnet::deploy_with(engine, |message| message.epochs_in_interval = 2);
     assert_eq!(solvency(&mut mixnet), (POOL, POOL, 0));
     let (operator, node_id) = mixnet.bond(1, 100_000_000, costs("0.1", 0));
@@ -40,6 +41,7 @@ pub(super) fn a_funded_contract_is_solvent<E: Engine>(engine: &mut E) {
     assert!(given > dec("1000"));
     let expected = (POOL + 150_000_007, POOL - given.to_uint_floor().u128(), 150_000_007 + given.to_uint_ceil().u128());
     assert_eq!(solvency(&mut mixnet), expected);
+    assert_eq!(mixnet.solvency().shortfall(), 0, "rounding is no shortfall");
     // The end of the interval moves nothing between the two.
     mixnet.finish(&[]);
     assert!(mixnet.removed_from_pool().is_zero());
@@ -55,16 +57,21 @@ pub(super) fn a_funded_contract_is_solvent<E: Engine>(engine: &mut E) {
 }
 
 /// Nobody waits for somebody whom the contract cannot pay, and nobody loses what they are owed.
-pub(super) fn a_payment_that_fails_is_kept<E: Engine>(engine: &mut E) {
-    let mut mixnet = Mixnet::deploy_unfunded(engine, |_| {});
+/// `lose` takes coins out of the contract, which each engine does in its own way.
+///
+/// # Panics
+/// When the contract fails the scenario.
+pub fn a_payment_that_fails_is_kept<E: Engine>(engine: &mut E, lose: impl FnOnce(&mut Mixnet<E>, u128)) {
+    let mut mixnet = Mixnet::deploy(engine);
     let (operator, node_id) = mixnet.bond(1, 10_000_000_000, usual_costs());
     let [alice, bob, carol] = [("alice", 18_000_000_000), ("bob", 1_000_000_000), ("carol", 1000)]
         .map(|(name, amount)| mixnet.delegate(name, node_id, amount));
     mixnet.turn(&[node_id]);
-    // Rewards that nobody has paid in: the contract promises more than it has.
     mixnet.begin();
     mixnet.reward(node_id, "1", "0.5");
     mixnet.finish(&[]);
+    // The state that earlier code left when nobody had funded its rewards.
+    lose(&mut mixnet, POOL);
     let mut worth = |delegator, stake| {
         let earned = mixnet.delegator_reward(delegator, node_id).amount_earned;
         stake + earned.expect("there is a delegation").amount.u128()

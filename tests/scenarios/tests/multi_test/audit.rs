@@ -15,7 +15,6 @@ const PLEDGE: u128 = 100_000_000;
 /// Numbers of findings, and the scenarios that cover them. Those run with all other scenarios, on every engine.
 const SCENARIOS: &[(u8, &str)] = &[
     // A failing event blocks no epoch.
-    (1, "payments::a_payment_that_fails_is_kept"),
     (1, "payments::a_refused_message_stops_no_epoch"),
     // Keys of owner and proxy do not collide.
     (6, "delegations::two_delegations_of_one_owner"),

@@ -201,7 +201,7 @@ pub struct World<'e> {
 }
 
 impl<'e> World<'e> {
-    /// A contract that has nothing but what its users bring cannot pay everybody who leaves.
+    /// Without `funds` the contract starts insolvent, and cannot pay everybody who leaves.
     pub fn new(engine: &'e mut MultiTest, funds: u128) -> Self {
         let mut mixnet = Mixnet::deploy_unfunded(engine, |message| {
             message.epochs_in_interval = 2;
@@ -218,6 +218,9 @@ impl<'e> World<'e> {
             world.take(&Step::Bond { actor, costs: costs.clone() });
             let message = ExecuteMsg::Delegate { node_id: u32::from(actor) + 1 };
             world.take(&Step::Operator { actor: ACTORS - 1, message, funds: 1_000_000 });
+        }
+        if funds == 0 {
+            world.mixnet.lose(2_500_000_000);
         }
         world
     }

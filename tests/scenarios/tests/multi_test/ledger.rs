@@ -1,16 +1,17 @@
 //! Random sequences of messages against a small ledger of what everybody must have: no base unit
-//! is created or lost, limits hold, and no epoch ever stops.
+//! is created or lost, limits hold, and no epoch ever stops, whatever the admin sets or leaves unfunded.
 
 use std::collections::BTreeMap;
 
 use cosmwasm_std::{Addr, Decimal, Decimal256};
 use nym_contract_scenarios::mixnet::{Mixnet, nym};
 use nym_contract_scenarios::{Engine, MultiTest};
-use nym_mixnet_contract::msg::{
-    ExecuteMsg, PagedAllDelegationsResponse, PagedNymNodeDetailsResponse, QueryMsg, SolvencyResponse,
-};
+use nym_contracts_common::Percent;
+use nym_mixnet_contract::constants::TOKEN_SUPPLY;
+use nym_mixnet_contract::msg::{ExecuteMsg, PagedAllDelegationsResponse, PagedNymNodeDetailsResponse, QueryMsg};
 use nym_mixnet_contract::types::{
     Delegation, IntervalRewardingParamsUpdate, NodeCostParams, NodeId, NodeRewarding, NymNodeDetails,
+    RewardedSetParams, Role,
 };
 use proptest::prelude::*;
 
@@ -58,9 +59,9 @@ enum Step {
         actor: u8,
         node: NodeId,
     },
-    Params {
-        pool: u128,
-        supply: u128,
+    Admin(Box<ExecuteMsg>),
+    Fund {
+        amount: u128,
     },
     /// A whole transition with this performance, in hundredths, node by node.
     Epoch {
@@ -90,20 +91,45 @@ fn step() -> impl Strategy<Value = Step> {
             .prop_map(|(actor, node)| Step::Undelegate { actor, node }),
         1 => actor.clone().prop_map(|actor| Step::WithdrawOperator { actor }),
         1 => (actor, node).prop_map(|(actor, node)| Step::WithdrawDelegator { actor, node }),
-        1 => (1..250_000_000_000_000u128, 1..1_000_000_000_000_000u128)
-            .prop_map(|(pool, supply)| Step::Params { pool, supply }),
+        3 => admin_message().prop_map(|message| Step::Admin(Box::new(message))),
+        1 => (1..10_000_000_000u128).prop_map(|amount| Step::Fund { amount }),
         5 => proptest::collection::vec(0..101u64, 6)
             .prop_map(|performance| Step::Epoch { performance }),
     ]
+}
+
+/// Valid settings up to the extremes: the whole supply as one epoch's budget, for fewer places than there are nodes.
+fn admin_message() -> impl Strategy<Value = ExecuteMsg> {
+    let amount = || {
+        prop_oneof![1..1000u128, 1..TOKEN_SUPPLY, Just(TOKEN_SUPPLY)].prop_map(|units| Decimal::from_ratio(units, 1u32))
+    };
+    let share = || prop_oneof![0..101u64, Just(100)].prop_map(|value| Percent::from_percentage_value(value).unwrap());
+    let standby = prop_oneof![Just(0), 0..200u32];
+    let params = (amount(), amount(), share(), share(), standby, any::<bool>()).prop_map(
+        |(pool, supply, emission, sybil_resistance, standby, force_immediately)| {
+            let sizes = RewardedSetParams { entry_gateways: 1, exit_gateways: 1, mixnodes: 3, standby };
+            let updated_params = IntervalRewardingParamsUpdate {
+                reward_pool: Some(pool),
+                staking_supply: Some(supply),
+                interval_pool_emission: Some(emission),
+                sybil_resistance_percent: Some(sybil_resistance),
+                rewarded_set_params: Some(sizes),
+                ..Default::default()
+            };
+            ExecuteMsg::UpdateRewardingParams { updated_params, force_immediately }
+        },
+    );
+    let lengths = (1..4u32, any::<bool>()).prop_map(|(epochs_in_interval, force_immediately)| {
+        ExecuteMsg::UpdateIntervalConfig { epochs_in_interval, epoch_duration_secs: 3600, force_immediately }
+    });
+    prop_oneof![3 => params, 1 => lengths]
 }
 
 /// The contract, and what the ledger knows about its money.
 struct World<'e> {
     mixnet: Mixnet<'e, MultiTest>,
     actors: Vec<Addr>,
-    /// Everything that exists among actors and contract; never changes.
-    total: u128,
-    /// What was paid in as rewards to begin with.
+    /// What was paid in for rewards.
     funded: u128,
     /// Rewards that the contract has booked, with fractions.
     rewarded: Decimal,
@@ -111,13 +137,10 @@ struct World<'e> {
 
 impl<'e> World<'e> {
     fn new(engine: &'e mut MultiTest) -> Self {
-        let mut mixnet = Mixnet::deploy_with(engine, |message| message.epochs_in_interval = 3);
+        let mixnet = Mixnet::deploy_unfunded(engine, |message| message.epochs_in_interval = 3);
         let actors: Vec<Addr> =
             (0..ACTORS).map(|actor| mixnet.engine.account(&format!("actor {actor}"), &[nym(WEALTH)])).collect();
-        let contract = mixnet.contract.clone();
-        let funded = mixnet.balance(&contract);
-        let total = funded + WEALTH * u128::from(ACTORS);
-        World { mixnet, actors, total, funded, rewarded: Decimal::zero() }
+        World { mixnet, actors, funded: 0, rewarded: Decimal::zero() }
     }
 
     fn take(&mut self, step: &Step) {
@@ -152,15 +175,13 @@ impl<'e> World<'e> {
             Step::WithdrawDelegator { actor, node } => {
                 self.send(*actor, ExecuteMsg::WithdrawDelegatorReward { node_id: *node }, 0);
             }
-            Step::Params { pool, supply } => {
-                let updated_params = IntervalRewardingParamsUpdate {
-                    reward_pool: Some(Decimal::from_ratio(*pool, 1u32)),
-                    staking_supply: Some(Decimal::from_ratio(*supply, 1u32)),
-                    ..IntervalRewardingParamsUpdate::default()
-                };
-                let message = ExecuteMsg::UpdateRewardingParams { updated_params, force_immediately: false };
+            Step::Admin(message) => {
                 let admin = self.mixnet.admin.clone();
-                self.mixnet.takes(&admin, &message, &[]);
+                self.mixnet.takes(&admin, message, &[]);
+            }
+            Step::Fund { amount } => {
+                self.mixnet.fund(*amount);
+                self.funded += amount;
             }
             Step::Epoch { performance } => self.epoch(performance),
         }
@@ -184,15 +205,19 @@ impl<'e> World<'e> {
             for (node_id, performance) in (1..=last).zip(performance) {
                 let performance = Decimal::percent(*performance).to_string();
                 let before = self.mixnet.removed_from_pool();
-                self.mixnet.reward(node_id, &performance, "0.1");
+                self.mixnet.reward(node_id, &performance, "0.16");
                 self.rewarded += self.mixnet.removed_from_pool() - before;
             }
             if usize::try_from(last).unwrap() > performance.len() {
                 self.mixnet.reward(last, "0", "0");
             }
         }
-        let everybody: Vec<NodeId> = (1..=6).collect();
-        self.mixnet.finish(&everybody);
+        assert!(self.rewarded <= Decimal::from_ratio(self.funded, 1u32), "{} of {}", self.rewarded, self.funded);
+        self.mixnet.reconcile();
+        let sizes = self.mixnet.params().rewarded_set;
+        for (role, node_id) in Role::IN_ORDER_OF_ASSIGNMENT.into_iter().zip((1..=6).rev()) {
+            self.mixnet.assign(role, (sizes.maximum_role_count(role) > 0).then_some(node_id).as_slice());
+        }
     }
 
     fn check(&mut self) {
@@ -215,7 +240,7 @@ impl<'e> World<'e> {
         for actor in self.actors.clone() {
             sum += self.mixnet.balance(&actor);
         }
-        assert_eq!(sum, self.total);
+        assert_eq!(sum, self.funded + WEALTH * u128::from(ACTORS));
     }
 
     /// For every node: what its delegators could take is what it holds for them, up to rounding.
@@ -234,9 +259,12 @@ impl<'e> World<'e> {
             let node = self.mixnet.rewarding(node_id);
             assert_eq!(node.unique_delegations, count, "node {node_id}");
             assert!(sum <= node.delegates, "node {node_id}: {sum} > {}", node.delegates);
-            // Rounding leaves at most a thousandth of a base unit behind.
+            // Rounding leaves at most a thousandth of a base unit behind, which earns rewards like any stake.
             let residue = node.delegates - sum;
-            assert!(residue < Decimal::permille(1), "node {node_id} holds {residue} of nobody");
+            assert!(
+                residue < Decimal::permille(1) + self.rewarded / Decimal::from_ratio(WEALTH, 1u32),
+                "node {node_id} holds {residue} of nobody"
+            );
         }
     }
 
@@ -254,13 +282,13 @@ impl<'e> World<'e> {
         let balance = Decimal::from_ratio(self.mixnet.balance(&contract), 1u32);
         let unspent = Decimal::from_ratio(self.funded, 1u32) - self.rewarded;
         assert!(balance >= owed + unspent, "{balance} < {owed} + {unspent}");
+        assert_eq!(self.mixnet.solvency().deficit(), 0);
         assert!(self.owed() >= owed, "the contract counts {}, not {owed}", self.owed());
     }
 
     /// What the contract says that it owes.
     fn owed(&mut self) -> Decimal {
-        let solvency: SolvencyResponse = self.mixnet.ask(&QueryMsg::GetSolvency {});
-        Decimal::from_ratio(solvency.owed.amount, 1u32)
+        Decimal::from_ratio(self.mixnet.solvency().owed.amount, 1u32)
     }
 
     fn nodes(&mut self) -> Vec<NymNodeDetails> {
@@ -321,21 +349,22 @@ fn stake_of(node: &NodeRewarding, delegation: &Delegation) -> Decimal {
 
 fn costs(margin: u64, cost: u128) -> NodeCostParams {
     NodeCostParams {
-        profit_margin_percent: nym_contracts_common::Percent::from_percentage_value(margin).unwrap(),
+        profit_margin_percent: Percent::from_percentage_value(margin).unwrap(),
         interval_operating_cost: nym(cost),
     }
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 48, max_shrink_iters: 200, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 96, max_shrink_iters: 200, ..ProptestConfig::default() })]
 
     #[test]
     fn no_sequence_of_messages_creates_or_loses_money_or_stops_an_epoch(
-        steps in proptest::collection::vec(step(), 1..60)
+        steps in proptest::collection::vec(step(), 1..60),
+        funding in proptest::option::weighted(0.75, prop_oneof![1..10_000_000_000u128, Just(250_000_000_000_000)]),
     ) {
         let mut engine = MultiTest::default();
         let mut world = World::new(&mut engine);
-        for step in &steps {
+        for step in funding.map(|amount| Step::Fund { amount }).iter().chain(&steps) {
             world.take(step);
             world.check();
         }

@@ -23,6 +23,11 @@ fn the_mixnet_contract_does_what_its_scenarios_say() {
 }
 
 #[test]
+fn an_insolvent_mixnet_contract_keeps_failed_payments() {
+    mixnet::a_payment_that_fails_is_kept(&mut MultiTest::default(), |mixnet, amount| mixnet.lose(amount));
+}
+
+#[test]
 fn the_contracts_of_the_quorum_do_what_their_scenarios_say() {
     let scenarios = quorum::scenarios();
     assert!(scenarios.len() > 40);

@@ -25,6 +25,7 @@ static ENDED: AtomicUsize = AtomicUsize::new(0);
 enum Step {
     Send { actor: usize, kind: u8, node: NodeId, amount: u128 },
     Fund { amount: u128 },
+    Lose { amount: u128 },
     Epoch { batch: u32, meanwhile: Vec<(usize, u8, NodeId)> },
 }
 
@@ -34,6 +35,7 @@ fn step() -> impl Strategy<Value = Step> {
         12 => (0..4usize, 0..15u8, 1..6u32, amount)
             .prop_map(|(actor, kind, node, amount)| Step::Send { actor, kind, node, amount }),
         1 => (1..10_000_000_000u128).prop_map(|amount| Step::Fund { amount }),
+        1 => (1..200_000_000_000u128).prop_map(|amount| Step::Lose { amount }),
         4 => (1..5u32, prop::collection::vec((0..4usize, 0..15u8, 1..6u32), 0..6))
             .prop_map(|(batch, meanwhile)| Step::Epoch { batch, meanwhile }),
     ]
@@ -138,12 +140,15 @@ proptest! {
         let actors = (0..4).map(|actor| mixnet.account(&format!("actor {actor}"), 1_000_000_000_000)).collect();
         let mut world = World { mixnet, actors, active: vec![] };
         for (count, step) in (1..).zip(&steps) {
+            let deficit = world.mixnet.solvency().deficit();
             match step {
                 Step::Send { actor, kind, node, amount } => world.send(*actor, *kind, *node, *amount),
                 Step::Fund { amount } => world.mixnet.fund(*amount),
+                Step::Lose { amount } => world.mixnet.lose(*amount),
                 Step::Epoch { batch, meanwhile } => world.epoch(*batch, meanwhile),
             }
             world.check(count * 50);
+            assert!(matches!(step, Step::Lose { .. }) || world.mixnet.solvency().deficit() <= deficit, "the deficit grew");
         }
         // Payments do fail here.
         let seen = UNPAID_SEEN.load(Ordering::Relaxed);

@@ -38,10 +38,12 @@ enum Step {
     Wait {
         minutes: u64,
     },
-    /// Coins for the mixnet contract, which begins without any to pay rewards from.
+    /// Coins for the mixnet contract, which begins with few to pay rewards from.
     Fund {
         amount: u128,
     },
+    /// The mixnet contract becomes insolvent.
+    Lose,
     /// The vesting contract refuses what the mixnet contract says, or listens again.
     Deaf {
         deaf: bool,
@@ -57,6 +59,7 @@ fn step() -> impl Strategy<Value = Step> {
             .prop_map(|(rewards, batch, meanwhile)| Step::Epoch { rewards, batch, meanwhile }),
         2 => (1..200u64).prop_map(|minutes| Step::Wait { minutes }),
         1 => (1..10 * ORIGINAL).prop_map(|amount| Step::Fund { amount }),
+        1 => Just(Step::Lose),
         4 => any::<bool>().prop_map(|deaf| Step::Deaf { deaf }),
     ]
 }
@@ -74,6 +77,7 @@ fn costs() -> NodeCostParams {
 impl<'e> World<'e> {
     fn new(engine: &'e mut MultiTest) -> Self {
         let mut vesting = Vesting::deploy_unfunded(engine);
+        vesting.mixnet.fund(10 * ORIGINAL);
         for number in 1..3 {
             vesting.mixnet.bond(number, 100_000_000, costs());
         }
@@ -280,6 +284,7 @@ proptest! {
                 Step::Epoch { rewards, batch, meanwhile } => world.epoch(*rewards, *batch, meanwhile),
                 Step::Wait { minutes } => world.vesting.mixnet.engine.advance_time(60 * minutes),
                 Step::Fund { amount } => world.vesting.mixnet.fund(*amount),
+                Step::Lose => world.vesting.mixnet.lose(u128::MAX),
                 Step::Deaf { deaf } => world.deaf(*deaf),
             }
             world.check();
