@@ -150,6 +150,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} fails to turn epochs"
           what_to_do: "check its balance, its disk and its node; the others take its turns meanwhile"
+      - alert: RewardPoolUnderfunded
+        expr: max(nym_api_mixnet_shortfall) > 0
+        for: 5m
+        labels: { severity: notice }
+        annotations:
+          summary: "the mixnet contract holds less than its reward pool"
+          what_to_do: "nym-api doctor names the amount; the admin sends it to the contract, or lowers reward_pool"
+      - alert: RewardsRunningOut
+        expr: count(nym_api_mixnet_funded_epochs < 72 and nym_api_mixnet_shortfall > 0) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "the mixnet contract has funds for fewer than 72 full epoch budgets"
+          what_to_do: "fund the reward pool: rewards that are reduced for lack of funds are not paid later"
+      - alert: StakesNotCovered
+        expr: max(nym_api_mixnet_deficit) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "the mixnet contract owes more than it holds"
+          what_to_do: "migrate it if it is outdated, and send it the amount that nym-api doctor names; until then not every stake can be returned"
       - alert: MonitorSilent
         expr: nym_api_monitor_enabled == 1 and increase(nym_api_monitor_reports_total[3h]) == 0
         for: 2h

@@ -253,3 +253,35 @@ tests:
             exp_annotations:
               summary: "ill does not pay validators and signers"
               what_to_do: "its log and nym-api doctor say why; what is owed is paid later"
+  # Ten minutes each: a small but funded pool, a shortfall, funds running out, a deficit.
+  - interval: 1m
+    input_series:
+      - { series: 'nym_api_mixnet_shortfall{instance="a"}', values: "0x9 5000x29" }
+      - { series: 'nym_api_mixnet_funded_epochs{instance="a"}', values: "50x9 72x9 71x9 0x9" }
+      - { series: 'nym_api_mixnet_deficit{instance="a"}', values: "0x29 59x9" }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: RewardsRunningOut, exp_alerts: [] }
+      - { eval_time: 9m, alertname: RewardPoolUnderfunded, exp_alerts: [] }
+      - eval_time: 19m
+        alertname: RewardPoolUnderfunded
+        exp_alerts:
+          - exp_labels: { severity: notice }
+            exp_annotations:
+              summary: "the mixnet contract holds less than its reward pool"
+              what_to_do: "nym-api doctor names the amount; the admin sends it to the contract, or lowers reward_pool"
+      - { eval_time: 19m, alertname: RewardsRunningOut, exp_alerts: [] }
+      - eval_time: 29m
+        alertname: RewardsRunningOut
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: "the mixnet contract has funds for fewer than 72 full epoch budgets"
+              what_to_do: "fund the reward pool: rewards that are reduced for lack of funds are not paid later"
+      - { eval_time: 29m, alertname: StakesNotCovered, exp_alerts: [] }
+      - eval_time: 39m
+        alertname: StakesNotCovered
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: "the mixnet contract owes more than it holds"
+              what_to_do: "migrate it if it is outdated, and send it the amount that nym-api doctor names; until then not every stake can be returned"

@@ -1,0 +1,147 @@
+//! Whether the mixnet contract holds its stakes and its reward pool (`docs/protocol/mixnet-contract.md` §9.10).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use nym_epochs::{Mixnet, mixnet_of};
+use nym_network::Network;
+use nyxd_client::{ClientError, QueryClient};
+use prometheus::{IntGauge, Registry};
+
+use crate::dkg::{Check, CheckResult};
+use crate::metrics::register;
+use crate::shutdown::Shutdown;
+
+/// The `doctor` line about the reward pool. `None` in a network without a mixnet contract.
+pub async fn check(chain: &QueryClient, network: &Network) -> Option<Check> {
+    let mixnet = mixnet_of(network, Arc::new(chain.clone())).ok()?;
+    let (result, detail) = match Funding::read(&mixnet).await {
+        Ok(funding) => funding.verdict(mixnet.address().as_ref()),
+        Err(error) if error.chain_failure().is_some() => (
+            CheckResult::Doubtful,
+            "the mixnet contract rejects the solvency query: if it is outdated, migrate it (docs/upgrade.md)".into(),
+        ),
+        Err(error) => (CheckResult::Doubtful, format!("not checked: {error}")),
+    };
+    Some(Check { name: "reward pool", result, detail })
+}
+
+/// The same as metrics.
+#[derive(Clone, Debug)]
+pub(crate) struct Gauges {
+    shortfall: IntGauge,
+    deficit: IntGauge,
+    epochs: IntGauge,
+}
+
+impl Gauges {
+    pub(crate) fn new(registry: &Registry) -> Self {
+        let gauge = |name: &str, help: &str| register(registry, IntGauge::new(format!("nym_api_mixnet_{name}"), help));
+        Self {
+            shortfall: gauge("shortfall", "base units that the mixnet contract lacks for its debts and reward pool"),
+            deficit: gauge("deficit", "base units that the mixnet contract lacks for stakes and earned rewards"),
+            epochs: gauge("funded_epochs", "full epoch budgets that the mixnet contract can pay"),
+        }
+    }
+
+    /// Updates the gauges until shutdown. They keep their values while the chain does not answer.
+    pub(crate) async fn watch(self, mixnet: Mixnet, every: Duration, shutdown: Shutdown) {
+        loop {
+            tokio::select! {
+                () = shutdown.triggered() => return,
+                funding = Funding::read(&mixnet) => match funding {
+                    Ok(funding) => self.set(&funding),
+                    Err(error) => tracing::debug!(%error, "cannot read the mixnet contract's solvency"),
+                },
+            }
+            if !shutdown.sleep(every).await {
+                return;
+            }
+        }
+    }
+
+    fn set(&self, funding: &Funding) {
+        let clamped = |value: u128| i64::try_from(value).unwrap_or(i64::MAX);
+        self.epochs.set(clamped(funding.epochs));
+        self.deficit.set(clamped(funding.deficit));
+        self.shortfall.set(clamped(funding.shortfall));
+    }
+}
+
+struct Funding {
+    denom: String,
+    shortfall: u128,
+    deficit: u128,
+    epochs: u128,
+}
+
+impl Funding {
+    async fn read(mixnet: &Mixnet) -> Result<Self, ClientError> {
+        let solvency = mixnet.solvency().await?;
+        let budget = mixnet.rewarding_params().await?.interval.epoch_reward_budget.to_uint_ceil().u128();
+        Ok(Self {
+            shortfall: solvency.shortfall(),
+            deficit: solvency.deficit(),
+            epochs: solvency.available() / budget.max(1),
+            denom: solvency.balance.denom,
+        })
+    }
+
+    fn verdict(&self, contract: &str) -> (CheckResult, String) {
+        let Self { denom, shortfall, deficit, epochs } = self;
+        if *deficit > 0 {
+            let detail = format!(
+                "the mixnet contract owes {deficit}{denom} more than it holds, so not every stake can be returned: \
+                 its admin must send that to {contract}, or {shortfall}{denom} to fund the reward pool too"
+            );
+            (CheckResult::Bad, detail)
+        } else if *shortfall > 0 {
+            let detail = format!(
+                "{shortfall}{denom} short, with funds for {epochs} full epoch budgets: the contract's admin should \
+                 send the rest to {contract}, or lower reward_pool"
+            );
+            (CheckResult::Doubtful, detail)
+        } else {
+            (CheckResult::Good, "the mixnet contract holds all stakes and its whole reward pool".into())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+    use nym_contract_scenarios::mixnet::{Mixnet as Deployment, usual_costs};
+    use nym_contract_scenarios::{LocalChain, MultiTest};
+
+    use super::*;
+    use crate::metrics::Metrics;
+
+    #[tokio::test]
+    async fn metrics_and_doctor_report_what_the_contract_lacks() {
+        const POOL: u128 = 250_000_000_000_000;
+        for (lost, result, deficit, epochs) in [
+            (0, CheckResult::Good, 0, 35_999),
+            (POOL - 14_000_000_000, CheckResult::Doubtful, 0, 2),
+            (POOL, CheckResult::Doubtful, 0, 0),
+            (POOL + 59, CheckResult::Bad, 59, 0),
+        ] {
+            let chain = LocalChain::default();
+            let deploy = move |engine: &mut MultiTest| {
+                let mut deployed = Deployment::deploy(engine);
+                deployed.bond(1, 100_000_000, usual_costs());
+                deployed.lose(lost);
+                deployed.contract
+            };
+            let contract = chain.with(deploy).await;
+            let mixnet = Mixnet::new(Arc::new(chain.seen_by(None)), contract.as_str().parse().unwrap());
+            let (funding, metrics) = (Funding::read(&mixnet).await.unwrap(), Metrics::new());
+            metrics.solvency.set(&funding);
+            for (name, value) in [("shortfall", lost), ("deficit", deficit), ("funded_epochs", epochs)] {
+                assert!(metrics.render().contains(&format!("\nnym_api_mixnet_{name} {value}\n")), "{name} {value}");
+            }
+            let (found, detail) = funding.verdict(contract.as_str());
+            assert_eq!((found, detail.contains(&format!("{lost}unym"))), (result, lost > 0), "{detail}");
+        }
+    }
+}
