@@ -4,6 +4,7 @@
 
 mod client_config;
 mod files;
+mod holdings;
 mod payee;
 
 use std::ops::Range;
@@ -12,8 +13,10 @@ use std::{fmt, fs};
 
 pub use client_config::ClientFiles;
 use cosmwasm_std::Coin;
+pub(crate) use holdings::{Holdings, spending_notice};
 use nym_ecash::{EcashDay, IssuedTicketBook, SecretKeyUser, TICKETBOOK_SIZE, TicketType};
 pub use nym_ticketbooks::Encoded;
+use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, HttpApis, Include, Progress, Recovered, Store, TicketPayment, TicketbookError};
 use nyxd_client::Ledger;
 use nyxd_client::ecash::Ecash;
@@ -47,7 +50,7 @@ pub struct Ticketbook {
 }
 
 impl Ticketbook {
-    fn of(book: &IssuedTicketBook, end: u64) -> Self {
+    pub(crate) fn of(book: &IssuedTicketBook, end: u64) -> Self {
         Self {
             ticketbook_type: book.ticketbook_type.name(),
             epoch_id: book.epoch_id,
@@ -225,13 +228,10 @@ pub async fn issue_to_file(
     progress: &mut (dyn FnMut(Progress) + Send),
 ) -> Result<Ticketbook, CliError> {
     export.check()?;
-    let bought = |held: Vec<nym_ticketbooks::store::HeldTicketbook>| {
-        held.into_iter().find(|held| held.ticket_type == ticket_type && held.left() > 0)
-    };
-    if bought(buyer.store.ticketbooks().await?).is_none() {
+    if unexported(&buyer.store, ticket_type).await?.is_none() {
         buyer.issue(user, ticket_type, progress).await?;
     }
-    let held = bought(buyer.store.ticketbooks().await?).ok_or(TicketbookError::NoTickets {
+    let held = unexported(&buyer.store, ticket_type).await?.ok_or(TicketbookError::NoTickets {
         ticket_type,
         wanted: TICKETBOOK_SIZE,
         left: 0,
@@ -254,6 +254,11 @@ pub async fn issue_to_file(
         );
     }
     Ok(Ticketbook { file: Some(export.file.clone()), ..Ticketbook::of(&held.book, held.total) })
+}
+
+/// The ticketbook in a purchase's store that is not in its file yet.
+pub(crate) async fn unexported(store: &Store, ticket_type: TicketType) -> Result<Option<HeldTicketbook>, CliError> {
+    Ok(store.ticketbooks().await?.into_iter().find(|held| held.ticket_type == ticket_type && held.left() > 0))
 }
 
 /// Finishes all interrupted purchases of the buyer's store.
@@ -319,7 +324,8 @@ pub async fn import_ticketbook(
     Ok(Ticketbook::of(&book, end))
 }
 
-/// Spends tickets at a provider. They are gone, whether their payments are used or not.
+/// Spends tickets at a provider. They are gone, whether their payments are used or not. Call
+/// [`Buyer::skip_spent_tickets`] first if the store may be a restored copy.
 ///
 /// # Errors
 /// [`CliError::Ticketbook`]; then none is gone.

@@ -1,17 +1,20 @@
+mod stores;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
 use cosmwasm_std::Coin;
 use nym_ecash::{
-    AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EcashDay, EpochVerificationKey, SecretKeyUser,
-    Stored, TICKETBOOK_SIZE, TicketType,
+    AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, SecretKeyUser, Stored,
+    TICKETBOOK_SIZE, TicketType,
 };
-use nym_ticketbooks::{Buyer, HttpApis, Include, Progress, Store, TicketbookError};
+use nym_ticketbooks::{Buyer, HttpApis, Include, Progress, Store};
+use stores::{Generate, Import, List};
 use zeroize::Zeroizing;
 
 use super::Ran;
-use crate::ecash::{self, ClientFiles, Encoded, Export, Form, QuorumBuyer, Which};
+use crate::ecash::{self, ClientFiles, Encoded, Export, QuorumBuyer, Ticketbook};
 use crate::output::{Output, for_people, say};
 use crate::{CliError, Session, identity_key};
 
@@ -33,6 +36,9 @@ pub(super) enum Command {
     },
     /// Import a ticketbook into a credential store
     ImportTicketBook(Import),
+    /// List the ticketbooks in a credential store without spending anything
+    #[command(visible_alias = "list", alias = "show-ticket-books")]
+    ListTicketBooks(List),
     /// Spend tickets for a provider (gateway) and print the payments
     GenerateTicket(Generate),
     /// Tell the signers which account is paid for a node's tickets, including tickets already submitted
@@ -72,7 +78,8 @@ pub(super) struct Issue {
     /// Configuration file of the client that receives the ticketbook
     #[arg(long, value_name = "TOML", conflicts_with = "output_file", required_unless_present = "output_file")]
     client_config: Option<PathBuf>,
-    /// Write the ticketbook to this file. An unfinished purchase is saved in FILE.purchase
+    /// Write the ticketbook, with the public data needed to spend it, to this file.
+    /// An unfinished purchase is saved in FILE.purchase
     #[arg(long, value_name = "FILE")]
     output_file: Option<PathBuf>,
     /// With --output-file: the private identity key file of the client that the ticketbook is for
@@ -85,15 +92,18 @@ pub(super) struct Issue {
     /// Write base58 instead of binary
     #[arg(long, requires = "output_file")]
     bs58_output: bool,
-    /// Include the expiration date signatures
-    #[arg(long, requires = "output_file")]
-    include_expiration_date_signatures: bool,
-    /// Include the coin index signatures
-    #[arg(long, requires = "output_file")]
-    include_coin_index_signatures: bool,
-    /// Include the master verification key
-    #[arg(long, requires = "output_file")]
-    include_master_verification_key: bool,
+    /// Issue the ticketbook to a key of its own, for example because the client's key is blacklisted
+    #[arg(long)]
+    new_key: bool,
+    /// Always included
+    #[arg(long = "include-expiration-date-signatures", hide = true, requires = "output_file")]
+    _expiration_date_signatures: bool,
+    /// Always included
+    #[arg(long = "include-coin-index-signatures", hide = true, requires = "output_file")]
+    _coin_index_signatures: bool,
+    /// Always included
+    #[arg(long = "include-master-verification-key", hide = true, requires = "output_file")]
+    _master_verification_key: bool,
 }
 
 /// The arguments may hold a client's key, so they are never shown.
@@ -101,64 +111,6 @@ impl std::fmt::Debug for Issue {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Issue").field("ticketbook_type", &self.ticketbook_type).finish_non_exhaustive()
     }
-}
-
-#[derive(Debug, Args)]
-#[command(group(ArgGroup::new("credential").required(true).args(["credential_data", "credential_path"])))]
-#[command(group(ArgGroup::new("form").required(true).args(["standalone", "full"])))]
-pub(super) struct Import {
-    /// Credential store (SQLite database)
-    #[arg(long, alias = "credential-storage", value_name = "FILE")]
-    credentials_store: PathBuf,
-    /// Ticketbook in base58
-    #[arg(long, value_name = "BASE58")]
-    credential_data: Option<String>,
-    /// Ticketbook file, binary or base58
-    #[arg(long, value_name = "FILE")]
-    credential_path: Option<PathBuf>,
-    /// The input is a ticketbook alone
-    #[arg(long)]
-    standalone: bool,
-    /// The input is a bundle as written by issue-ticket-book: a ticketbook with any included signatures and key
-    #[arg(long)]
-    full: bool,
-    /// Revision of the encoding
-    #[arg(long, hide = true)]
-    version: Option<u8>,
-    /// Index of the first ticket to import, when splitting a ticketbook between stores
-    #[arg(long, value_name = "INDEX", default_value_t = 0)]
-    first_ticket: u64,
-    /// Import tickets up to, but not including, this index
-    #[arg(long, value_name = "INDEX", default_value_t = TICKETBOOK_SIZE)]
-    end_ticket: u64,
-}
-
-#[derive(Debug, Args)]
-#[command(group(ArgGroup::new("which").required(true).args(["ticket_index", "full", "next"])))]
-#[command(group(ArgGroup::new("from").required(true).args(["client_config", "credential_storage"])))]
-pub(super) struct Generate {
-    /// Ticket type
-    #[arg(long, default_value = "v1-mixnet-entry", value_name = "TYPE", value_parser = ticket_type)]
-    ticketbook_type: TicketType,
-    /// Spend the ticket with this index, forfeiting unspent tickets before it. Repeating the command prints the same
-    /// payment
-    #[arg(long, value_name = "INDEX")]
-    ticket_index: Option<u64>,
-    /// Spend all remaining tickets of the ticketbook
-    #[arg(long)]
-    full: bool,
-    /// Spend the next ticket
-    #[arg(long)]
-    next: bool,
-    /// The provider's identity key
-    #[arg(long, value_name = "BASE58")]
-    provider: String,
-    /// Configuration file of the client that owns the ticketbook
-    #[arg(long, value_name = "TOML")]
-    client_config: Option<PathBuf>,
-    /// Credential store (SQLite database)
-    #[arg(long, alias = "credentials-store", value_name = "FILE")]
-    credential_storage: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]
@@ -230,6 +182,7 @@ impl Command {
                 Output::of(&ecash::top_up_deposit(&session.quorum(true)?.0, deposit_id, paying).await?)
             }
             Self::ImportTicketBook(command) => command.run(session).await,
+            Self::ListTicketBooks(command) => command.run(session).await,
             Self::GenerateTicket(command) => command.run(session).await,
             Self::StatePayee(command) => command.run(session).await,
             Self::ImportCoinIndexSignatures(command) => {
@@ -265,6 +218,10 @@ impl Issue {
             let files = ClientFiles::read(config)?;
             let user = files.user()?;
             let buyer = buyer(session, Store::open(&files.credentials_database).await?, true)?;
+            if self.new_key {
+                let book = buyer.issue_with_new_key(&user, self.ticketbook_type, &mut show).await?;
+                return Output::of(&Ticketbook::of(&book, TICKETBOOK_SIZE));
+            }
             return Output::of(&ecash::issue(&buyer, &user, self.ticketbook_type, &mut show).await?);
         }
         let Some(file) = self.output_file else { return Err(CliError::Usage("give --client-config or --output-file")) };
@@ -282,49 +239,19 @@ impl Issue {
             file,
             base58: self.bs58_output,
             include: Include {
-                expiration_date_signatures: self.include_expiration_date_signatures,
-                coin_index_signatures: self.include_coin_index_signatures,
-                master_verification_key: self.include_master_verification_key,
+                expiration_date_signatures: true,
+                coin_index_signatures: true,
+                master_verification_key: true,
             },
         };
         export.check()?;
         // What can be wrong with the arguments is wrong before a store is made.
         session.signing()?;
         let buyer = buyer(session, Store::open(&export.purchase_store()).await?, true)?;
-        Output::of(&ecash::issue_to_file(buyer, &user, self.ticketbook_type, &export, &mut show).await?)
-    }
-}
-
-impl Import {
-    async fn run(self, session: &Session) -> Ran {
-        let data = encoded(self.credential_data, self.credential_path)?.read()?;
-        let form = if self.full { Form::Full } else { Form::Standalone };
-        let today = EcashDay::containing(session.now().await?).map_err(TicketbookError::from)?;
-        let store = Store::open(&self.credentials_store).await?;
-        let tickets = self.first_ticket..self.end_ticket;
-        Output::of(&ecash::import_ticketbook(&store, &data, form, self.version, tickets, today).await?)
-    }
-}
-
-impl Generate {
-    async fn run(self, session: &Session) -> Ran {
-        let provider = bs58::decode(&self.provider).into_vec().ok().and_then(|bytes| bytes.try_into().ok());
-        let provider: [u8; 32] = provider.ok_or_else(|| {
-            CliError::value("the provider", &self.provider, "it must be base58 of the 32 bytes of an identity key")
-        })?;
-        let which = match (self.ticket_index, self.full) {
-            (Some(index), _) => Which::Index(index),
-            (None, true) => Which::Full,
-            (None, false) => Which::Next,
-        };
-        let now = session.now().await?;
-        let store = existing_store(self.credential_storage, self.client_config).await?;
-        let tickets = ecash::generate_tickets(&store, self.ticketbook_type, which, &provider, now).await?;
-        for index in tickets.iter().filter(|ticket| ticket.already_spent).map(|ticket| ticket.ticket_index) {
-            say(&format!("note: ticket {index} is spent, and this is the same payment again; --next makes a new one"));
+        if self.new_key && ecash::unexported(&buyer.store, self.ticketbook_type).await?.is_none() {
+            buyer.issue_with_new_key(&user, self.ticketbook_type, &mut show).await?;
         }
-        let text = tickets.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
-        Output::list(&tickets, text)
+        Output::of(&ecash::issue_to_file(buyer, &user, self.ticketbook_type, &export, &mut show).await?)
     }
 }
 

@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use nym_ecash::SecretKeyUser;
+use nym_input::Kind;
+use nym_keyfiles::failed;
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
-use super::files::read_bounded;
 use crate::{CliError, identity_key};
 
 /// The files of a client that belong to its ticketbooks.
@@ -41,12 +42,12 @@ impl ClientFiles {
     /// [`CliError::File`] and [`CliError::Value`] for a file that is missing or names them not.
     pub fn read(config: &Path) -> Result<Self, CliError> {
         let wrong = |reason: String| CliError::value("the client's configuration", config.display(), reason);
-        let bytes = read_bounded(config)?;
-        let text = String::from_utf8(bytes).map_err(|_| wrong("it is not UTF-8".into()))?;
+        let text = Kind::Settings.read_text(config).map_err(failed("read", config))?;
         let parsed: Config = toml::from_str(&text).map_err(|reason| {
+            let line = nym_input::line_at(&text, reason.span().map_or(0, |span| span.start));
             wrong(format!(
                 "it must name storage_paths.keys.private_identity_key_file and storage_paths.credentials_database \
-                 ({})",
+                 (line {line}: {})",
                 reason.message()
             ))
         })?;

@@ -1,27 +1,11 @@
 //! Files that carry ticketbooks: bytes, or their base58.
 
-use std::fs;
-use std::io::Read;
 use std::path::Path;
 
-use nym_keyfiles::{create_private, failed};
+use nym_keyfiles::create_private;
 use zeroize::Zeroizing;
 
 use crate::CliError;
-
-/// A ticketbook with all that belongs to it is about 8 KiB.
-const LONGEST: u64 = 256 * 1024;
-
-/// Reads a file up to the longest that makes sense.
-pub(super) fn read_bounded(path: &Path) -> Result<Vec<u8>, CliError> {
-    let mut bytes = Vec::new();
-    let read = fs::File::open(path).and_then(|file| file.take(LONGEST + 1).read_to_end(&mut bytes));
-    read.map_err(failed("read", path))?;
-    if bytes.len() as u64 > LONGEST {
-        return Err(CliError::value("the file", path.display(), "it is longer than any ticketbook"));
-    }
-    Ok(bytes)
-}
 
 /// Writes a file that only its owner can read and that was not there before.
 pub(super) fn write_secret(path: &Path, data: &[u8], base58: bool) -> Result<(), CliError> {
@@ -52,6 +36,10 @@ mod tests {
             }
         }
         assert_eq!(*Encoded::Argument(bs58::encode(&data).into_string()).read().unwrap(), data);
+        let (text, resaved) = (bs58::encode(&data).into_string(), folder.path().join("resaved"));
+        let wrapped = format!("\u{feff}{}\r\n{}\r\n", &text[..60], &text[60..]);
+        std::fs::write(&resaved, wrapped.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap();
+        assert_eq!(*Encoded::File(resaved).read().unwrap(), data);
         assert!(Encoded::Argument("0OIl".into()).read().is_err());
         std::fs::write(folder.path().join("long"), vec![0; 300_000]).unwrap();
         assert!(Encoded::File(folder.path().join("long")).read().is_err());

@@ -2,6 +2,7 @@
 
 #[path = "../../../../vpn/client/tests/vpnc/person.rs"]
 mod person;
+mod restored;
 
 use std::time::{Duration, Instant};
 

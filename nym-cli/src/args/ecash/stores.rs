@@ -1,0 +1,167 @@
+//! Commands that work on a credential store and need no account.
+
+use std::path::PathBuf;
+
+use clap::{ArgGroup, Args};
+use nym_ecash::{EcashDay, TICKETBOOK_SIZE, TicketType};
+use nym_network::NetworkError;
+use nym_ticketbooks::{Store, TicketbookError};
+use nyxd_client::machine_time;
+
+use super::{buyer, encoded, existing_store, ticket_type};
+use crate::args::Ran;
+use crate::ecash::{self, Form, Holdings, QuorumBuyer, Ticketbook, Which};
+use crate::output::{Output, can_ask, confirm, say};
+use crate::{CliError, Session};
+
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("from").required(true).args(["client_config", "credentials_store"])))]
+pub(in crate::args) struct List {
+    /// Configuration file of the client that owns the ticketbooks
+    #[arg(long, value_name = "TOML")]
+    client_config: Option<PathBuf>,
+    /// Credential store (SQLite database)
+    #[arg(long, alias = "credential-storage", value_name = "FILE")]
+    credentials_store: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("credential").required(true).args(["credential_data", "credential_path"])))]
+#[command(group(ArgGroup::new("form").args(["standalone", "full"])))]
+pub(in crate::args) struct Import {
+    /// Credential store (SQLite database)
+    #[arg(long, alias = "credential-storage", value_name = "FILE")]
+    credentials_store: PathBuf,
+    /// Ticketbook in base58
+    #[arg(long, value_name = "BASE58")]
+    credential_data: Option<String>,
+    /// Ticketbook file, binary or base58
+    #[arg(long, value_name = "FILE")]
+    credential_path: Option<PathBuf>,
+    /// The input is a ticketbook alone
+    #[arg(long)]
+    standalone: bool,
+    /// The input is a bundle as written by issue-ticket-book: a ticketbook with its public data [default]
+    #[arg(long)]
+    full: bool,
+    /// Revision of the encoding
+    #[arg(long, hide = true)]
+    version: Option<u8>,
+    /// Index of the first ticket to import, when splitting a ticketbook between stores
+    #[arg(long, value_name = "INDEX", default_value_t = 0)]
+    first_ticket: u64,
+    /// Import tickets up to, but not including, this index
+    #[arg(long, value_name = "INDEX", default_value_t = TICKETBOOK_SIZE)]
+    end_ticket: u64,
+}
+
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("which").required(true).args(["ticket_index", "full", "next"])))]
+#[command(group(ArgGroup::new("from").required(true).args(["client_config", "credential_storage"])))]
+pub(in crate::args) struct Generate {
+    /// Ticket type
+    #[arg(long, default_value = "v1-mixnet-entry", value_name = "TYPE", value_parser = ticket_type)]
+    ticketbook_type: TicketType,
+    /// Spend the ticket with this index, forfeiting unspent tickets before it. Repeating the command prints the same
+    /// payment
+    #[arg(long, value_name = "INDEX")]
+    ticket_index: Option<u64>,
+    /// Spend all remaining tickets of the ticketbook. To look at them instead, use list-ticket-books
+    #[arg(long)]
+    full: bool,
+    /// Spend the next ticket
+    #[arg(long)]
+    next: bool,
+    /// Do not ask at a terminal before using up several tickets
+    #[arg(long, short)]
+    yes: bool,
+    /// The provider's identity key
+    #[arg(long, value_name = "BASE58")]
+    provider: String,
+    /// Configuration file of the client that owns the ticketbook
+    #[arg(long, value_name = "TOML")]
+    client_config: Option<PathBuf>,
+    /// Credential store (SQLite database)
+    #[arg(long, alias = "credentials-store", value_name = "FILE")]
+    credential_storage: Option<PathBuf>,
+}
+
+impl List {
+    pub(super) async fn run(self, session: &Session) -> Ran {
+        let store = existing_store(self.credentials_store, self.client_config).await?;
+        let now = session.now().await.unwrap_or_else(|_| machine_time());
+        Output::of(&Holdings::of(&store, EcashDay::containing(now).map_err(TicketbookError::from)?).await?)
+    }
+}
+
+impl Import {
+    pub(super) async fn run(self, session: &Session) -> Ran {
+        let data = encoded(self.credential_data, self.credential_path)?.read()?;
+        let form = if self.standalone { Form::Standalone } else { Form::Full };
+        let today = EcashDay::containing(session.now().await?).map_err(TicketbookError::from)?;
+        let store = Store::open(&self.credentials_store).await?;
+        let tickets = self.first_ticket..self.end_ticket;
+        let import = async || ecash::import_ticketbook(&store, &data, form, self.version, tickets.clone(), today).await;
+        let Some(buyer) = quorum_if_named(session, &store)? else { return Output::of(&import().await?) };
+        // First the ticketbooks that are there, so that the second check counts only this one's tickets.
+        buyer.skip_spent_tickets(today).await?;
+        let book = match import().await {
+            Err(CliError::Ticketbook(TicketbookError::Missing { .. })) => {
+                buyer.fetch_public_data_for_import(&data).await?;
+                import().await?
+            }
+            imported => imported?,
+        };
+        let skipped = buyer.skip_spent_tickets(today).await?.skipped;
+        Output::of(&Ticketbook { tickets: book.tickets.saturating_sub(skipped), ..book })
+    }
+}
+
+impl Generate {
+    pub(super) async fn run(self, session: &Session) -> Ran {
+        let provider = bs58::decode(&self.provider).into_vec().ok().and_then(|bytes| bytes.try_into().ok());
+        let provider: [u8; 32] = provider.ok_or_else(|| {
+            CliError::value("the provider", &self.provider, "it must be base58 of the 32 bytes of an identity key")
+        })?;
+        let which = match (self.ticket_index, self.full) {
+            (Some(index), _) => Which::Index(index),
+            (None, true) => Which::Full,
+            (None, false) => Which::Next,
+        };
+        let now = session.now().await?;
+        let store = existing_store(self.credential_storage, self.client_config).await?;
+        if let Some(buyer) = quorum_if_named(session, &store)? {
+            buyer.skip_spent_tickets(EcashDay::containing(now).map_err(TicketbookError::from)?).await?;
+        }
+        // Time passes during the check and the question, and a client may be spending from the same store.
+        let mut agreed = None;
+        let now = loop {
+            let now = session.now().await?;
+            let notice = ecash::spending_notice(&store, self.ticketbook_type, which, &provider, now).await?;
+            let Some(notice) = notice.filter(|notice| agreed.as_ref() != Some(notice)) else { break now };
+            say(&format!("note: {notice}"));
+            if self.yes || !can_ask() {
+                break now;
+            }
+            confirm("Continue?")?;
+            agreed = Some(notice);
+        };
+        let tickets = ecash::generate_tickets(&store, self.ticketbook_type, which, &provider, now).await?;
+        for index in tickets.iter().filter(|ticket| ticket.already_spent).map(|ticket| ticket.ticket_index) {
+            say(&format!("note: ticket {index} is spent, and this is the same payment again; --next makes a new one"));
+        }
+        let text = tickets.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
+        Output::list(&tickets, text)
+    }
+}
+
+/// These commands also work offline.
+fn quorum_if_named(session: &Session, store: &Store) -> Result<Option<QuorumBuyer>, CliError> {
+    match buyer(session, store.clone(), false) {
+        Err(CliError::Network(NetworkError::NotChosen) | CliError::NoContract { .. }) => {
+            say("note: no network with a quorum is selected, so tickets spent from another copy are not detected");
+            Ok(None)
+        }
+        buyer => buyer.map(Some),
+    }
+}

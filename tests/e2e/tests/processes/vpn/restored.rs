@@ -1,0 +1,120 @@
+//! Backups of a VPN folder, of a client's store and of a ticketbook file, restored after tickets were spent.
+
+use std::fs;
+use std::io::Write;
+use std::process::{Command, Output, Stdio};
+
+use localnet::{Localnet, beside, command};
+use nym_network::Network;
+use nym_sdk::mixnet::MixnetClientBuilder;
+use nym_ticketbooks::{Include, Store};
+use nym_vpnc::TICKETS;
+use serde_json::Value;
+
+use super::person::{Person, soon};
+use super::{begin, until};
+
+const PROVIDER: &str = "11111111111111111111111111111111";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restored_stores_spend_no_ticket_twice() {
+    let (network, person) = begin(None).await;
+    a_vpn_folder(&network, &person).await;
+    Box::pin(a_ticketbook_file(&network)).await;
+    using_up_tickets_is_announced(&network);
+    soon(network.discard()).await.unwrap();
+}
+
+async fn a_vpn_folder(network: &Localnet, person: &Person) {
+    person.types("account obtain-ticketbooks").await;
+    Store::open(&person.home.path(TICKETS)).await.unwrap().close().await;
+    let backup = fs::read(person.home.path(TICKETS)).unwrap();
+    person.connects().await;
+    person.types("disconnect").await;
+    listed(network, 2).await;
+
+    for name in ["sessions.json", TICKETS, "tickets.db-wal", "tickets.db-shm"] {
+        let _absent = fs::remove_file(person.home.path(name));
+    }
+    fs::write(person.home.path(TICKETS), backup).unwrap();
+    assert_eq!(person.left().await, [50; 2]);
+    assert!(person.connects().await.avoided.is_empty());
+    person.types("disconnect").await;
+    assert_eq!(person.left().await, [48; 2]);
+    listed(network, 4).await;
+}
+
+async fn a_ticketbook_file(network: &Localnet) {
+    ecash(network, &format!("issue-ticket-book --output-file book --new-key --bs58-encoded-client-secret {PROVIDER}"));
+    for store in ["first.db", "sdk.db", "cli.db"] {
+        let mut offline = command("nym-cli").unwrap();
+        offline.args(["ecash", "import-ticket-book", "--credential-path", "book", "--credentials-store", store]);
+        succeeds(offline.env_clear().current_dir(network.path("")));
+    }
+    for (store, spent) in [("first.db", 1), ("sdk.db", 2)] {
+        let details = Network::read_env_file(&network.env_file()).unwrap().details;
+        let builder = MixnetClientBuilder::new_ephemeral().network_details(details.into());
+        let client = builder.with_ticket_store(network.path(store)).build().unwrap();
+        soon(client.connect_to_mixnet()).await.unwrap().disconnect().await;
+        assert_eq!(left(network, store), 50 - spent);
+        listed(network, 4 + spent).await;
+    }
+
+    // Earlier releases wrote files without the public data.
+    let store = Store::open(&network.path("cli.db")).await.unwrap();
+    let bare = store.bundle(&store.ticketbooks().await.unwrap()[0], Include::default()).await.unwrap();
+    store.close().await;
+    fs::write(network.path("bare"), bare).unwrap();
+    assert_eq!(
+        ecash(network, "import-ticket-book --credential-path bare --credentials-store again.db").0["tickets"],
+        48
+    );
+}
+
+fn using_up_tickets_is_announced(network: &Localnet) {
+    let generate = format!("generate-ticket --credentials-store cli.db --provider {PROVIDER}");
+    assert_eq!(ecash(network, &format!("{generate} --next")).0[0]["ticket_index"], 2);
+    let (_, notes) = ecash(network, &format!("{generate} --ticket-index 46"));
+    assert!(notes.contains("gives up the 43 unspent"), "{notes}");
+
+    for (answer, tickets) in [("n", 3), ("y", 0)] {
+        // `script` provides the terminal.
+        let mut terminal = Command::new("script");
+        terminal.args(["-qec", &format!(r#""$CLI" -c "$NETWORK" ecash {generate} --full"#), "/dev/null"]);
+        terminal
+            .env("CLI", beside("nym-cli").unwrap())
+            .env("NETWORK", network.env_file())
+            .current_dir(network.path(""));
+        let mut terminal = terminal.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let mut keyboard = terminal.stdin.take().unwrap();
+        writeln!(keyboard, "{answer}").unwrap();
+        let screen = String::from_utf8(terminal.wait_with_output().unwrap().stdout).unwrap();
+        assert!(screen.contains("all 3 remaining tickets") && screen.contains("[y/N]"), "{screen}");
+        assert_eq!(left(network, "cli.db"), tickets);
+    }
+}
+
+/// Waits until the signer has recorded so many different tickets.
+async fn listed(network: &Localnet, tickets: u64) {
+    let days = async || network.signers[0].api().spent_tickets().await.unwrap().days;
+    until(async || days().await.iter().map(|day| day.shard_entries).sum::<u64>() >= tickets).await;
+}
+
+fn left(network: &Localnet, store: &str) -> Value {
+    ecash(network, &format!("list-ticket-books --credentials-store {store}")).0["ticketbooks"][0]["tickets_left"].take()
+}
+
+/// The result and the standard error of a command.
+fn ecash(network: &Localnet, line: &str) -> (Value, String) {
+    let mut cli = command("nym-cli").unwrap();
+    cli.arg("-c").arg(network.env_file()).args(["--mnemonic-file", "words", "-o", "json", "ecash"]);
+    cli.env("NYM_CLI_FOLDER", network.path("cli")).current_dir(network.path(""));
+    let output = succeeds(cli.args(line.split(' ')));
+    (serde_json::from_slice(&output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap())
+}
+
+fn succeeds(command: &mut Command) -> Output {
+    let output = command.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    output
+}
