@@ -11,8 +11,10 @@ use nyxd_client::{AccountId, AccountKey, PublicKey, QueryClient, SigningClient, 
 use serde::Serialize;
 use zeroize::Zeroizing;
 
-use crate::output::{display_amount, once_sent};
-use crate::{Amount, CliError, Receipt, csv_rows};
+use crate::bulk::{log, payouts};
+use crate::journal::once;
+use crate::output::display_amount;
+use crate::{CliError, Receipt};
 
 /// What a transfer says for itself unless told otherwise.
 pub const DEFAULT_MEMO: &str = "Sending tokens with nym-cli";
@@ -162,7 +164,9 @@ pub async fn send_many(client: &SigningClient, transfers: &[(AccountId, Coin)], 
         .iter()
         .map(|(recipient, amount)| bank_send(client.address(), recipient, std::slice::from_ref(amount)))
         .collect();
-    let sent = client.execute_messages(messages, memo).await?;
+    let what: Vec<_> = transfers.iter().map(|(recipient, amount)| format!("{amount} to {recipient}")).collect();
+    let what = format!("send {} with memo {memo}", what.join(", "));
+    let sent = once(client, what, client.execute_messages(messages, memo)).await?;
     Ok(Sent {
         sender: client.address().to_string(),
         transfers: transfers
@@ -179,15 +183,7 @@ pub async fn send_many(client: &SigningClient, transfers: &[(AccountId, Coin)], 
 /// # Errors
 /// [`CliError::Row`] with the line that cannot be used.
 pub fn read_transfers(path: &Path, chain: &ChainDetails) -> Result<Vec<(AccountId, Coin)>, CliError> {
-    csv_rows::read(path, 3, |row| {
-        let recipient =
-            nyxd_client::parse_address(&row[0], &chain.bech32_account_prefix).map_err(|error| error.to_string())?;
-        if row[2].is_empty() {
-            return Err("the denom is missing".into());
-        }
-        let amount = Amount::new(&row[1], &row[2]).coin(chain).map_err(|error| error.to_string())?;
-        Ok((recipient, amount))
-    })
+    Ok(payouts::read(path, chain, None)?.into_iter().map(|row| (row.key, row.amount)).collect())
 }
 
 /// Adds what was sent to the end of a table: address, amount, denom, time of the block, transaction hash.
@@ -195,8 +191,7 @@ pub fn read_transfers(path: &Path, chain: &ChainDetails) -> Result<Vec<(AccountI
 /// # Errors
 /// [`CliError::File`] when it cannot be written; the transfers have happened all the same.
 pub async fn append_receipts(queries: &QueryClient, sent: &Sent, path: &Path) -> Result<(), CliError> {
-    let time = once_sent("the CSV file lacks the block time", queries.block_time(Some(sent.receipt.height)).await);
-    let time = time.map(|time| time.to_rfc3339()).unwrap_or_default();
+    let time = log::block_time(queries, &sent.receipt).await;
     let rows: Vec<_> = sent
         .transfers
         .iter()
@@ -206,7 +201,7 @@ pub async fn append_receipts(queries: &QueryClient, sent: &Sent, path: &Path) ->
             vec![transfer.recipient.clone(), amount.to_string(), denom.clone(), time.clone(), hash]
         })
         .collect();
-    csv_rows::append(path, &rows)
+    log::append(path, &rows)
 }
 
 #[cfg(test)]
@@ -239,6 +234,8 @@ mod tests {
         assert_eq!(show(false, false, coins()), "1.5 nym\n0.000002 nyx");
         assert_eq!(show(true, false, coins()), "1500000 unym\n2 unyx");
         assert_eq!(show(true, true, coins()), "1500000\n2");
+        let unknown = vec![coin(7, "ibc/27A0"), coin(5_000_000, "usdc")];
+        assert_eq!(show(false, false, unknown), "7 ibc/27A0\n5000000 usdc");
         assert_eq!(show(false, false, vec![]), "No balance");
     }
 

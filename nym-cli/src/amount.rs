@@ -3,10 +3,10 @@
 use std::str::FromStr;
 
 use cosmwasm_std::{Coin, coin};
+use nym_input::{Notation, base_units, split_amount};
 use nym_network::ChainDetails;
 
 use crate::CliError;
-use crate::output::base_units;
 
 /// A number and its unit: `500nym`, `1.5nym`, `500000000unym`. Without a unit it counts base units of the mix denom.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,25 +40,12 @@ impl Amount {
     pub fn coin(&self, chain: &ChainDetails) -> Result<Coin, CliError> {
         let unit = self.unit.as_deref().unwrap_or(&chain.mix_denom.base);
         let shown = || format!("{}{}", self.number, self.unit.as_deref().unwrap_or_default());
-        for denom in [&chain.mix_denom, &chain.stake_denom] {
-            let exponent = match unit {
-                base if base == denom.base => 0,
-                display if display.eq_ignore_ascii_case(&denom.display) => denom.display_exponent,
-                _ => continue,
-            };
-            let units = base_units(&self.number, exponent).ok_or_else(|| {
-                let (display, digits) = (&denom.display, denom.display_exponent);
-                let reason =
-                    format!("write 1.5{display} with at most {digits} digits after the point, or whole {}", denom.base);
-                CliError::value("the amount", shown(), reason)
-            })?;
-            return Ok(coin(units, &denom.base));
-        }
-        // Of other denominations only the base unit is known.
-        match base_units(&self.number, 0) {
-            Some(units) => Ok(coin(units, unit)),
-            None => Err(CliError::value("the amount", shown(), format!("write a whole number of {unit}"))),
-        }
+        let (denom, exponent) = chain.unit(unit);
+        let units = base_units(&self.number, exponent, Notation::Plain).map_err(|reason| {
+            let hint = if self.has_unit() { String::new() } else { format!(" (without a unit it is in {unit})") };
+            CliError::value("the amount", shown(), format!("{reason}{hint}"))
+        })?;
+        Ok(coin(units, denom))
     }
 }
 
@@ -66,12 +53,12 @@ impl FromStr for Amount {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let end = text.find(|letter: char| !letter.is_ascii_digit() && letter != '.').unwrap_or(text.len());
-        let (number, unit) = text.split_at(end);
-        if number.is_empty() || unit.trim().starts_with(|letter: char| !letter.is_ascii_alphabetic()) {
-            return Err("write a number and its unit, for instance 1.5nym or 1500000unym".to_owned());
+        match split_amount(text) {
+            Ok((number, unit)) if number.chars().all(|letter| letter.is_ascii_digit() || letter == '.') => {
+                Ok(Self::new(number, unit.unwrap_or_default()))
+            }
+            _ => Err("write a number and its unit, for instance 1.5nym or 1500000unym".to_owned()),
         }
-        Ok(Self::new(number, unit))
     }
 }
 

@@ -17,6 +17,7 @@ mod vested_nodes;
 mod vesting;
 
 use std::ffi::OsString;
+use std::io::IsTerminal;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
@@ -26,9 +27,10 @@ use nym_network::{NetworkChoice, Overrides};
 use nym_program::Common;
 use zeroize::Zeroizing;
 
+use crate::invocation::Invocation;
 use crate::mixnet::NodeName;
 use crate::output::Output;
-use crate::{CliError, SecretSource, Session};
+use crate::{CliError, Format, SecretSource, Session};
 
 const AFTER_HELP: &str = "\
 Exit codes: 0 success, 1 other error, 2 invalid arguments, 3 network unknown or incomplete,
@@ -103,7 +105,7 @@ enum Command {
     /// Query blocks
     #[command(subcommand)]
     Block(chain::BlockCommand),
-    /// Query transactions
+    /// Query transactions, and list those of interrupted commands
     #[command(subcommand)]
     Tx(chain::TxCommand),
     /// Upload, instantiate, execute and query contracts
@@ -181,6 +183,27 @@ fn with_output_files(mut words: Vec<OsString>) -> Vec<OsString> {
 /// # Errors
 /// Every failure of the command; [`CliError::exit_code`] says what the process should end with.
 pub fn run(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
+    run_with(cli, |text| text).boxed_local()
+}
+
+/// Runs a command and passes what belongs on standard output to `print`. Its payments count as unfinished until that
+/// has returned, so a process that is killed while it prints does not make them again.
+///
+/// # Errors
+/// As [`run`].
+pub async fn run_with<T>(cli: Cli, print: impl FnOnce(String) -> T) -> Result<T, CliError> {
+    let shows_progress = cli.common().output == Format::Text || std::io::stderr().is_terminal();
+    let command = async {
+        let printed = print(execute(cli).await?);
+        if let Some(journal) = Invocation::current().as_ref().and_then(|invocation| invocation.journal.get()) {
+            journal.reported();
+        }
+        Ok(printed)
+    };
+    Invocation { shows_progress, ..Invocation::default() }.scope(command).await
+}
+
+fn execute(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
     // Boxed: so it is compiled here, and not once more in every program and test that calls it.
     async move {
         let format = cli.common().output;

@@ -1,16 +1,17 @@
 //! Codes and contracts of any kind.
 
+use std::fmt;
 use std::path::Path;
-use std::{fmt, fs};
 
 use cosmwasm_std::Coin;
 use futures::TryStreamExt;
+use nym_input::Kind;
 use nym_keyfiles::failed;
 use nyxd_client::{AccountId, Instantiation, Ledger, QueryClient, SigningClient};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::{CliError, Receipt};
+use crate::{CliError, Receipt, message};
 
 /// An uploaded code.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -60,7 +61,7 @@ pub struct DumpedEntry {
 pub async fn upload(client: &SigningClient, path: &Path, memo: &str) -> Result<Uploaded, CliError> {
     const WASM: &[u8] = b"\0asm";
     const GZIP: &[u8] = &[0x1f, 0x8b];
-    let bytes = fs::read(path).map_err(failed("read", path))?;
+    let bytes = Kind::Wasm.read_bytes(path).map_err(failed("read", path))?;
     if !bytes.starts_with(WASM) && !bytes.starts_with(GZIP) {
         return Err(CliError::value("the code", path.display(), "it is not a wasm file"));
     }
@@ -132,7 +133,11 @@ pub async fn raw_state(queries: &QueryClient, contract: &AccountId) -> Result<Ve
 /// # Errors
 /// What the contract refuses.
 pub async fn query(queries: &QueryClient, contract: &AccountId, question: &Value) -> Result<Value, CliError> {
-    let answer = Ledger::query(queries, contract, question.to_string().into_bytes()).await?;
+    query_text(queries, contract, &question.to_string()).await
+}
+
+pub(crate) async fn query_text(queries: &QueryClient, contract: &AccountId, json: &str) -> Result<Value, CliError> {
+    let answer = Ledger::query(queries, contract, json.into()).await?;
     nym_program::plain_value(&answer)
         .ok_or_else(|| CliError::value("the response", "", "it cannot be represented as plain JSON"))
 }
@@ -140,8 +145,9 @@ pub async fn query(queries: &QueryClient, contract: &AccountId, question: &Value
 /// Reads a message that was given as text.
 ///
 /// # Errors
-/// [`CliError::Value`] for what is no JSON.
+/// [`CliError::Value`] for invalid JSON, and for an object that repeats a key.
 pub fn read_message(text: &str) -> Result<Value, CliError> {
-    serde_json::from_str(text)
-        .map_err(|reason| CliError::value("the message", text, format!("it is no JSON: {reason}")))
+    let json = message::parse(text).map_err(|reason| CliError::value("the message", text, reason))?;
+    nym_program::plain_value(json.get().as_bytes())
+        .ok_or_else(|| CliError::value("the message", text, "it cannot be represented as plain JSON"))
 }

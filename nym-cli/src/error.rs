@@ -158,6 +158,15 @@ impl CliError {
 
     /// What is printed on standard error: a line for people, or an object for programs.
     pub fn report(&self, format: Format) -> String {
+        if let Self::Difference(_) = self {
+            // The only error that is a report of many lines.
+            let report = self.to_string();
+            let object = json!({"error": report, "exit_code": self.exit_code().number(), "chain": null});
+            return match format {
+                Format::Text => format!("error: {}", nym_input::escape_lines(&report)),
+                Format::Json => nym_input::escape_json(&object.to_string()).into_owned(),
+            };
+        }
         let chain = self.chain_failure().map(|failure| {
             json!({
                 "code": failure.code,
@@ -178,7 +187,8 @@ impl CliError {
     }
 
     pub(crate) fn value(what: &'static str, value: impl ToString, reason: impl ToString) -> Self {
-        Self::Value { what, value: value.to_string(), reason: reason.to_string() }
+        let value = nym_input::shorten(&value.to_string(), 200).into_owned();
+        Self::Value { what, value, reason: reason.to_string() }
     }
 }
 
@@ -215,12 +225,10 @@ fn exit_code_of(error: &ClientError) -> Exit {
         }
         ClientError::Chain(failure) if failure.stage == Stage::Delivery => Exit::Failed,
         ClientError::Chain(failure) if failure.stage == Stage::Query && failure.is_not_found() => Exit::NotFound,
-        ClientError::Chain(_) | ClientError::NoAccount { .. } => Exit::Refused,
-        // A node that only says that the sequence was taken still holds what was signed.
-        ClientError::NotIncluded { .. }
-        | ClientError::Uncertain { .. }
-        | ClientError::SequenceContended { .. }
-        | ClientError::MissingEvent { .. } => Exit::Unknown,
+        ClientError::Chain(_) | ClientError::NoAccount { .. } | ClientError::SequenceContended { .. } => Exit::Refused,
+        ClientError::NotIncluded { .. } | ClientError::Uncertain { .. } | ClientError::MissingEvent { .. } => {
+            Exit::Unknown
+        }
         ClientError::NoPublicKey { .. } => Exit::NotFound,
         ClientError::Mnemonic { .. } | ClientError::ReadOnly { .. } => Exit::Secret,
         ClientError::Message { .. } | ClientError::Address { .. } => Exit::Input,

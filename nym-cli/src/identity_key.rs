@@ -118,7 +118,7 @@ pub fn public_text(key: &SigningKey) -> String {
 /// [`CliError::Value`] for anything else, so that nobody can have the node's key sign an arbitrary text.
 pub fn sign_contract_message(key: &SigningKey, message: &str) -> Result<SignedMessage, CliError> {
     let message = message.trim();
-    let refused = |reason: &str| CliError::value("the message", shortened(message), reason);
+    let refused = |reason: &str| CliError::value("the message", nym_input::shorten(message, 24), reason);
     let bytes = bs58::decode(message).into_vec().map_err(|_| refused("it is not base58"))?;
     let document: serde_json::Value =
         serde_json::from_slice(&bytes).map_err(|_| refused("it does not contain JSON"))?;
@@ -159,16 +159,6 @@ pub(crate) fn unreadable(path: &Path, error: KeyFileError) -> CliError {
 
 pub(crate) fn wrong(path: &Path, reason: impl ToString) -> CliError {
     CliError::KeyFile { path: path.into(), reason: reason.to_string() }
-}
-
-/// The beginning of a long text, for errors.
-fn shortened(text: &str) -> String {
-    const SHOWN: usize = 24;
-    let mut start: String = text.chars().take(SHOWN).collect();
-    if text.chars().count() > SHOWN {
-        start.push('…');
-    }
-    start
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
 //! The command line of operators, delegators and custodians, as a library: every command is a function with a typed
 //! result, and the program `nym-cli` only reads arguments and prints.
 //!
-//! It holds no state and runs nothing in the background. Results go to standard output as text or JSON, everything
+//! Only [`run`] and [`run_with`] keep state: a journal of payments, so that an interrupted command can be repeated
+//! without paying twice. Nothing runs in the background. Results go to standard output as text or JSON, everything
 //! else to standard error, and every failure has an exit code ([`Exit`]). Secrets are read from a file, the
 //! environment or a prompt; they are never logged.
 //!
@@ -28,24 +29,28 @@ pub mod account;
 mod amount;
 mod args;
 pub mod block;
+mod bulk;
 pub mod cosmwasm;
-mod csv_rows;
 mod deprecated;
 pub mod ecash;
 mod error;
 pub mod identity_key;
 pub mod init_messages;
+mod invocation;
+mod journal;
 pub mod leases;
+mod message;
 pub mod mixnet;
 mod output;
 mod secrets;
 mod session;
 pub mod signature;
+mod table;
 pub mod tx;
 pub mod vesting;
 
 pub use amount::Amount;
-pub use args::{Cli, run};
+pub use args::{Cli, run, run_with};
 pub use error::CliError;
 #[doc(hidden)]
 pub use nym_program::Exit as ExitCode;

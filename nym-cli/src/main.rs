@@ -8,12 +8,12 @@ async fn main() -> ExitCode {
     let cli = nym_cli::Cli::of_this_process();
     cli.common().start_log("warn");
     let format = cli.common().output;
-    match nym_cli::run(cli).await {
-        Ok(text) => {
-            // A reader that has gone away, as in `nym-cli … | head -1`, is not a failure of the command.
-            let _closed = writeln!(std::io::stdout().lock(), "{text}");
-            ExitCode::SUCCESS
-        }
+    let print = |text: String| {
+        // A reader that has gone away, as in `nym-cli … | head -1`, is not a failure of the command.
+        let _closed = writeln!(std::io::stdout().lock(), "{text}");
+    };
+    match nym_cli::run_with(cli, print).await {
+        Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             tracing::debug!("{error}");
             let _closed = writeln!(std::io::stderr().lock(), "{}", error.report(format));

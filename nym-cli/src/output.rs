@@ -1,45 +1,52 @@
 //! Results as text for people or JSON for programs.
 
 use std::fmt;
-use std::io::Write;
+use std::io::{BufRead, IsTerminal, Read, Write};
 
 use comfy_table::{ContentArrangement, Table, presets};
 use cosmwasm_std::Coin;
+use nym_input::{escape, escape_json, escape_lines};
+use nym_network::ChainDetails;
 use nyxd_client::Transaction;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use time::OffsetDateTime;
 
+use crate::invocation::Invocation;
 use crate::{CliError, Format};
-
-/// The digits that the `u` of a denom stands for.
-const MICRO: u32 = 6;
 
 /// A result in both forms.
 pub(crate) struct Output {
     text: String,
-    json: Value,
+    json: String,
 }
 
 impl Output {
     /// A typed result.
     pub(crate) fn of<T: Serialize + fmt::Display>(result: &T) -> Result<Self, CliError> {
-        Ok(Self { text: result.to_string(), json: to_json(result)? })
+        Ok(Self { text: result.to_string(), json: to_json(result)?.to_string() })
     }
 
     /// A result whose text is JSON as well, written over many lines.
     pub(crate) fn json<T: Serialize>(result: &T) -> Result<Self, CliError> {
         let json = to_json(result)?;
-        Ok(Self { text: format!("{json:#}"), json })
+        Ok(Self { text: escape_json(&format!("{json:#}")).into_owned(), json: json.to_string() })
     }
 
     /// A single value: itself in text, `{"data": …}` in JSON.
     pub(crate) fn value(value: impl Serialize + fmt::Display) -> Self {
-        Self { text: value.to_string(), json: json!({"data": value}) }
+        Self { text: value.to_string(), json: json!({"data": value}).to_string() }
     }
 
     /// A list with a text of its own.
     pub(crate) fn list<T: Serialize>(items: &[T], text: String) -> Result<Self, CliError> {
-        Ok(Self { text, json: to_json(&items)? })
+        Ok(Self { text, json: to_json(&items)?.to_string() })
+    }
+
+    /// A result with very many entries. Its keys are not sorted, which would take a kilobyte for each entry.
+    pub(crate) fn large<T: Serialize>(result: &T, text: String) -> Result<Self, CliError> {
+        let json = serde_json::to_string(result).map_err(|reason| CliError::value("the result", "", reason))?;
+        Ok(Self { text, json })
     }
 
     /// The same with another text.
@@ -54,8 +61,8 @@ impl Output {
 
     pub(crate) fn print(self, format: Format) -> String {
         match format {
-            Format::Text => self.text,
-            Format::Json => self.json.to_string(),
+            Format::Text => escape_lines(&self.text).into_owned(),
+            Format::Json => escape_json(&self.json).into_owned(),
         }
     }
 }
@@ -66,7 +73,34 @@ fn to_json<T: Serialize>(result: &T) -> Result<Value, CliError> {
 
 /// A line on standard error: results alone belong on standard output.
 pub(crate) fn say(line: &str) {
-    let _closed = writeln!(std::io::stderr().lock(), "{line}");
+    let _closed = writeln!(std::io::stderr().lock(), "{}", escape(line));
+}
+
+/// As [`say`], but not to scripts that asked for JSON.
+pub(crate) fn progress(line: &str) {
+    if Invocation::current().is_some_and(|invocation| invocation.shows_progress) {
+        say(line);
+    }
+}
+
+/// Whether somebody would see a question and could answer it.
+pub(crate) fn can_ask() -> bool {
+    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+}
+
+/// Asks on the terminal. Anything but yes is [`CliError::NotConfirmed`].
+pub(crate) fn confirm(question: &str) -> Result<(), CliError> {
+    let mut answer = String::new();
+    if can_ask() && write!(std::io::stderr(), "{question} [y/N] ").is_ok() {
+        let _no_answer_is_no = std::io::stdin().lock().take(100).read_line(&mut answer);
+    }
+    if matches!(answer.trim().to_lowercase().as_str(), "y" | "yes") { Ok(()) } else { Err(CliError::NotConfirmed) }
+}
+
+/// Unix seconds in RFC 3339.
+pub(crate) fn moment(seconds: i64) -> String {
+    let Ok(time) = OffsetDateTime::from_unix_timestamp(seconds) else { return seconds.to_string() };
+    format!("{}T{:02}:{:02}:{:02}Z", time.date(), time.hour(), time.minute(), time.second())
 }
 
 /// What follows a transaction never fails its command: whoever hears of a failure pays once more.
@@ -99,7 +133,7 @@ impl fmt::Display for Done {
 }
 
 /// The receipt of a transaction that took effect.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     /// Its hash.
     pub transaction_hash: String,
@@ -138,20 +172,30 @@ pub(crate) fn table<Row: IntoIterator<Item = String>>(heads: &[&str], rows: impl
     table.load_preset(presets::UTF8_HORIZONTAL_ONLY).set_content_arrangement(ContentArrangement::Disabled);
     table.set_header(heads);
     for row in rows {
-        table.add_row(row);
+        table.add_row(row.into_iter().map(|cell| escape(&cell).into_owned()));
     }
     table.to_string()
 }
 
-/// As [`display_amount`] where no network is at hand, by the denom's name alone.
+/// An amount in display units: `1500000unym` is `1.5 nym`. Coins that the network does not describe stay in base units.
 pub(crate) fn for_people(coin: &Coin) -> String {
-    display_amount(coin, if coin.denom.starts_with('u') { MICRO } else { 0 })
+    shown(coin, None)
 }
 
-/// An amount in display units: `1500000unym` is `1.5 nym`.
+/// As [`for_people`], with the given number of decimals for the mix denom.
 pub(crate) fn display_amount(coin: &Coin, exponent: u32) -> String {
-    let denom = coin.denom.strip_prefix('u').unwrap_or(&coin.denom);
-    format!("{} {denom}", display_number(coin.amount.u128(), exponent))
+    shown(coin, Some(exponent))
+}
+
+fn shown(coin: &Coin, mix_exponent: Option<u32>) -> String {
+    let chain = Invocation::current().and_then(|invocation| invocation.chain.get().cloned());
+    let ChainDetails { mix_denom, stake_denom, .. } = chain.unwrap_or_else(ChainDetails::nyx);
+    let (unit, exponent) = match &coin.denom {
+        base if *base == mix_denom.base => (&mix_denom.display, mix_exponent.unwrap_or(mix_denom.display_exponent)),
+        base if *base == stake_denom.base => (&stake_denom.display, stake_denom.display_exponent),
+        other => (other, 0),
+    };
+    format!("{} {}", display_number(coin.amount.u128(), exponent), escape(unit))
 }
 
 pub(crate) fn display_number(amount: u128, exponent: u32) -> String {
@@ -164,27 +208,9 @@ pub(crate) fn display_number(amount: u128, exponent: u32) -> String {
     format!("{whole}.{part:0width$}").trim_end_matches('0').to_owned()
 }
 
-/// Base units of a number of display units: `1.5` is 1500000 with six digits. More digits than there are base units
-/// for are refused rather than cut.
-pub(crate) fn base_units(text: &str, exponent: u32) -> Option<u128> {
-    let (whole, part) = text.trim().split_once('.').unwrap_or((text.trim(), ""));
-    let digits = |text: &str| text.chars().all(|c| c.is_ascii_digit());
-    let width = exponent as usize;
-    if whole.is_empty()
-        || part.len() > width
-        || !digits(whole)
-        || !digits(part)
-        || (text.contains('.') && part.is_empty())
-    {
-        return None;
-    }
-    let part: u128 = format!("{part:0<width$}").parse().or(if width == 0 { Ok(0) } else { Err(()) }).ok()?;
-    whole.parse::<u128>().ok()?.checked_mul(10u128.checked_pow(exponent)?)?.checked_add(part)
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{base_units, display_number};
+    use super::{display_number, table};
 
     #[test]
     fn amounts_keep_every_base_unit() {
@@ -192,11 +218,11 @@ mod tests {
             [(0, "0"), (1, "0.000001"), (1_500_000, "1.5"), (100_000_000, "100"), (12_345_678, "12.345678")]
         {
             assert_eq!(display_number(base, 6), display);
-            assert_eq!(base_units(display, 6), Some(base));
         }
-        assert_eq!(base_units("7", 0), Some(7));
-        for bad in ["", ".5", "1.", "1.0000001", "-1", "1e3", "1,5", "x", "340282366920938463463374607431768211456"] {
-            assert_eq!(base_units(bad, 6), None, "{bad}");
-        }
+    }
+
+    #[test]
+    fn cells_cannot_redraw_the_terminal() {
+        assert!(table(&["Host"], [["a\u{202e}b\nc".to_owned()]]).contains(r"a\u{202e}b\nc"));
     }
 }

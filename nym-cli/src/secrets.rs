@@ -1,10 +1,11 @@
 //! Where the mnemonic comes from. The first of these that is there counts: the flag, the file, the variable `MNEMONIC`,
 //! a question on the terminal.
 
-use std::io::{IsTerminal, Read};
+use std::fmt;
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
-use std::{fmt, fs};
 
+use nym_input::Kind;
 use nym_keyfiles::warn_if_others_can_read;
 use nyxd_client::AccountKey;
 use zeroize::Zeroizing;
@@ -13,8 +14,6 @@ use crate::CliError;
 
 /// The variable that holds a mnemonic.
 const VARIABLE: &str = "MNEMONIC";
-/// More than the longest mnemonic; what is longer is another kind of file.
-const LONGEST: u64 = 4096;
 
 /// The source of the account's mnemonic. Debug output and logs do not show the words.
 #[derive(Clone, Default)]
@@ -76,14 +75,10 @@ impl SecretSource {
 
 fn read_file(path: &Path) -> Result<Zeroizing<String>, CliError> {
     let wrong = |reason: String| CliError::Mnemonic { source_name: path.display().to_string(), reason };
-    let mut words = Zeroizing::new(String::new());
-    let read = if path == Path::new("-") {
-        std::io::stdin().take(LONGEST).read_to_string(&mut words)
-    } else {
+    if path != Path::new("-") {
         warn_if_others_can_read(path);
-        fs::File::open(path).and_then(|file| file.take(LONGEST).read_to_string(&mut words))
-    };
-    read.map_err(|reason| wrong(reason.to_string()))?;
+    }
+    let words = Kind::Mnemonic.read_text_or_stdin(path).map_err(|reason| wrong(reason.to_string()))?;
     if words.trim().is_empty() {
         return Err(wrong("it is empty".into()));
     }

@@ -10,8 +10,10 @@ use nyxd_client::dkg::Dkg;
 use nyxd_client::ecash::Ecash;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::vesting::Vesting;
-use nyxd_client::{AccountId, Config, Ledger, QueryClient, SigningClient, chain_time, machine_time};
+use nyxd_client::{AccountId, Ledger, QueryClient, SigningClient, chain_time, machine_time};
 
+use crate::invocation::Invocation;
+use crate::journal::Journal;
 use crate::output::{display_number, say};
 use crate::{Amount, CliError, SecretSource};
 
@@ -37,7 +39,11 @@ impl Session {
     /// # Errors
     /// [`CliError::Network`] when none is named or its description is unusable.
     pub fn network(&self) -> Result<Network, CliError> {
-        Ok(self.resolve()?.0)
+        let (network, _) = self.resolve()?;
+        if let Some(invocation) = Invocation::current() {
+            invocation.chain.get_or_init(|| network.details.chain_details.clone());
+        }
+        Ok(network)
     }
 
     /// Says which variables of the environment differ from the env file, and who wins.
@@ -81,6 +87,19 @@ impl Session {
         Ok(coin)
     }
 
+    /// As [`Session::coin`], with the unit from an option. If the amount has a unit too, both must be of one coin.
+    pub(crate) fn coin_in(&self, amount: Amount, unit: Option<String>) -> Result<Coin, CliError> {
+        let chain = self.network()?.details.chain_details;
+        let coin = self.coin(&amount.or_unit(unit.clone()))?;
+        match unit {
+            Some(unit) if chain.unit(&unit).0 != coin.denom => {
+                let reason = format!("the amount is in {}, so it would have two units; give only one", coin.denom);
+                Err(CliError::value("the denom", unit, reason))
+            }
+            _ => Ok(coin),
+        }
+    }
+
     /// Base units of the mix denom, which alone nodes and delegations are paid in.
     ///
     /// # Errors
@@ -99,8 +118,7 @@ impl Session {
     /// # Errors
     /// As [`Session::network`].
     pub fn queries(&self) -> Result<QueryClient, CliError> {
-        // People pay through foreign nodes, and seldom share an account with a busy program.
-        Ok(QueryClient::connect(Config { sequence_attempts: 4, ..Config::from_network(&self.network()?)? })?)
+        Ok(QueryClient::from_network(&self.network()?)?)
     }
 
     /// A client that sends from the account.
@@ -110,7 +128,8 @@ impl Session {
     pub fn signing(&self) -> Result<SigningClient, CliError> {
         let queries = self.queries()?;
         let signer = self.secret.signer(queries.prefix())?;
-        Ok(SigningClient::new(queries, signer))
+        let journal = Journal::current()?;
+        Ok(SigningClient::new(queries, signer).with_recorder(move |signed| journal.record(signed)))
     }
 
     /// The mixnet contract, for reading.

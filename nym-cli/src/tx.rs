@@ -1,10 +1,12 @@
-//! Transactions that are in blocks.
+//! Transactions: those in blocks, and those of interrupted commands.
 
 use futures::TryStreamExt;
 use nyxd_client::{ClientError, Hash, QueryClient, Transaction};
+use serde_json::json;
 
 use crate::CliError;
-use crate::output::table;
+use crate::journal::{Entry, Journal, Record};
+use crate::output::{Output, moment, table};
 
 /// The transaction with a hash, whatever came of it.
 ///
@@ -19,9 +21,9 @@ pub async fn get(queries: &QueryClient, hash: &str) -> Result<Transaction, CliEr
         .ok()
         .filter(|parsed| *parsed != Hash::None)
         .ok_or_else(|| CliError::value("the hash", hash, format!("a hash has 64 hex digits, this has {digits}")))?;
-    queries.transaction(parsed).await?.ok_or_else(|| CliError::NotFound {
+    queries.find_transaction(parsed).await?.ok_or_else(|| CliError::NotFound {
         what: format!("transaction {parsed}"),
-        hint: "it may not be in a block yet, or the node does not index transactions",
+        hint: "it may not be in a block yet, or the node no longer has its block",
     })
 }
 
@@ -58,4 +60,43 @@ pub(crate) fn search_table(found: &[Transaction]) -> String {
         ]
     });
     table(&["Height", "Hash", "Messages", "Outcome", "Gas"], rows)
+}
+
+/// The payments whose command has not printed its result.
+pub(crate) fn unfinished() -> Result<Output, CliError> {
+    let records = records()?;
+    let rows = records.iter().map(|(_, Record { intent, time, signed, .. })| {
+        [moment(*time), signed.chain_id.clone(), signed.hash.to_string(), intent.what.clone()]
+    });
+    let text = table(&["Signed", "Chain", "Hash", "Command"], rows);
+    let list = records.iter().map(|(_, Record { intent, time, signed, .. })| {
+        json!({
+            "time": moment(*time),
+            "chain_id": signed.chain_id,
+            "sender": signed.sender,
+            "transaction_hash": signed.hash.to_string(),
+            "timeout_height": signed.last_block,
+            "command": intent.what,
+            "rows": intent.rows,
+        })
+    });
+    Output::list(&list.collect::<Vec<_>>(), if records.is_empty() { "No unfinished payments".into() } else { text })
+}
+
+/// Removes the records with these hashes, or all records if there are no hashes.
+pub(crate) fn forget(hashes: &[String]) -> Result<Output, CliError> {
+    let names = |hash: &String, record: &Record| hash.eq_ignore_ascii_case(&record.signed.hash.to_string());
+    let mut records = records()?;
+    if let Some(hash) = hashes.iter().find(|hash| !records.iter().any(|(_, record)| names(hash, record))) {
+        let what = format!("a record of transaction {}", nym_input::quote(hash));
+        return Err(CliError::NotFound { what, hint: "`nym-cli tx unfinished` lists the records" });
+    }
+    records.retain(|(_, record)| hashes.is_empty() || hashes.iter().any(|hash| names(hash, record)));
+    let removed = records.len();
+    records.into_iter().try_for_each(|(entry, _)| entry.remove())?;
+    Ok(Output::value(removed).with_text(format!("records removed: {removed}; the transactions are not cancelled")))
+}
+
+fn records() -> Result<Vec<(Entry, Record)>, CliError> {
+    Ok(Journal::current()?.folder().map(|folder| folder.records("")).transpose()?.unwrap_or_default())
 }

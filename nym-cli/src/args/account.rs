@@ -1,15 +1,13 @@
-use std::io::{IsTerminal, Write};
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use cosmwasm_std::Coin;
 use nym_network::ChainDetails;
-use nyxd_client::{AccountId, ClientError};
+use nyxd_client::ClientError;
 
 use super::Ran;
 use crate::account::{self, BalanceDisplay, DEFAULT_MEMO};
-use crate::output::{Output, display_amount, once_sent};
-use crate::{Amount, CliError, Session, csv_rows};
+use crate::output::Output;
+use crate::{Amount, CliError, Session, bulk};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
@@ -54,20 +52,19 @@ pub(super) enum Command {
         #[arg(long, default_value = DEFAULT_MEMO)]
         memo: String,
     },
-    /// Send coins to many accounts in one transaction
+    /// Send coins to the accounts in a CSV file. After an interruption, run it again to resume
     SendMultiple {
         /// CSV file with lines like `n1…,1.5,nym` or `n1…,1500000,unym`
         #[arg(long, value_name = "CSV")]
         input: PathBuf,
-        /// Append address, amount, denom, time and transaction hash to this CSV file; also --output CSV
-        #[arg(long, value_name = "CSV")]
-        output_file: Option<PathBuf>,
         /// Transaction memo
         #[arg(long, default_value = DEFAULT_MEMO)]
         memo: String,
-        /// Skip the confirmation prompt
-        #[arg(short = 'y', long)]
-        yes: bool,
+        /// Pay a finished table once more. An interrupted run is still resumed
+        #[arg(long)]
+        again: bool,
+        #[command(flatten)]
+        options: bulk::Options,
     },
 }
 
@@ -109,24 +106,11 @@ impl Command {
             Self::Send { recipient, amount, denom, memo } => {
                 let client = session.signing()?;
                 let recipient = client.queries().address(&recipient)?;
-                let coin = session.coin(&amount.or_unit(denom))?;
+                let coin = session.coin_in(amount, denom)?;
                 Output::of(&account::send(&client, &recipient, coin, &memo).await?)
             }
-            Self::SendMultiple { input, output_file, memo, yes } => {
-                let client = session.signing()?;
-                let transfers = account::read_transfers(&input, &client.queries().config().chain)?;
-                if !yes {
-                    confirm(&transfers, client.queries().config().chain.mix_denom.display_exponent)?;
-                }
-                csv_rows::prepare(output_file.as_deref())?;
-                let sent = account::send_many(&client, &transfers, &memo).await?;
-                if let Some(path) = output_file {
-                    once_sent(
-                        "it was not written to the CSV file",
-                        account::append_receipts(client.queries(), &sent, &path).await,
-                    );
-                }
-                Output::of(&sent)
+            Self::SendMultiple { input, memo, again, options } => {
+                bulk::payouts::run(&session.signing()?, &input, &memo, again, &options).await
             }
         }
     }
@@ -136,23 +120,4 @@ fn public_key(key: &nyxd_client::PublicKey) -> Ran {
     let json: serde_json::Value =
         serde_json::from_str(&key.to_json()).map_err(|reason| CliError::value("the public key", "", reason))?;
     Output::json(&json)
-}
-
-/// Asks on the terminal; without one there is nobody to ask.
-fn confirm(transfers: &[(AccountId, Coin)], exponent: u32) -> Result<(), CliError> {
-    if !std::io::stdin().is_terminal() {
-        return Err(CliError::NotConfirmed);
-    }
-    let line =
-        |(recipient, amount): &(AccountId, Coin)| format!("{} to {recipient}\n", display_amount(amount, exponent));
-    let mut question: String = transfers.iter().map(line).collect();
-    question.push_str("Send this? [y/N] ");
-    let mut stderr = std::io::stderr();
-    // If the question cannot be shown, the answer will be missing too.
-    let _shown = stderr.write_all(question.as_bytes()).and_then(|()| stderr.flush());
-    let mut answer = String::new();
-    match std::io::stdin().read_line(&mut answer) {
-        Ok(_) if matches!(answer.trim(), "y" | "Y" | "yes") => Ok(()),
-        _ => Err(CliError::NotConfirmed),
-    }
 }

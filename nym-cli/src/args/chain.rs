@@ -32,6 +32,17 @@ pub(super) enum TxCommand {
         /// CometBFT event query
         query: String,
     },
+    /// List payments whose command was interrupted or is still running
+    Unfinished,
+    /// Forget unfinished payments, so that the same command pays again. Check them with `tx get` first
+    Forget {
+        /// Transaction hashes
+        #[arg(value_name = "HASH", required_unless_present = "all")]
+        hashes: Vec<String>,
+        /// Forget those of all accounts and networks
+        #[arg(long, conflicts_with = "hashes")]
+        all: bool,
+    },
 }
 
 impl BlockCommand {
@@ -47,11 +58,12 @@ impl BlockCommand {
 
 impl TxCommand {
     pub(super) async fn run(self, session: &Session) -> Ran {
-        let queries = session.queries()?;
         match self {
-            Self::Get { hash } => Output::json(&tx::get(&queries, &hash).await?),
+            Self::Unfinished => tx::unfinished(),
+            Self::Forget { hashes, all } => tx::forget(if all { &[] } else { &hashes }),
+            Self::Get { hash } => Output::json(&tx::get(&session.queries()?, &hash).await?),
             Self::Query { query } => {
-                let found = tx::search(&queries, &query).await?;
+                let found = tx::search(&session.queries()?, &query).await?;
                 let text = tx::search_table(&found);
                 Output::list(&found, text)
             }

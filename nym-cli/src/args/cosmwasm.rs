@@ -1,15 +1,16 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use cosmwasm_std::Decimal;
+use cosmwasm_std::{Coin, Decimal};
 use nym_keyfiles::failed;
 use nym_mixnet_contract::types::RewardedSetParams;
 use nyxd_client::Instantiation;
 
 use super::Ran;
 use crate::init_messages::{self, MixnetParameters, MultisigParameters};
-use crate::output::Output;
-use crate::{Amount, CliError, Session, cosmwasm};
+use crate::journal::once;
+use crate::output::{Output, progress};
+use crate::{Amount, CliError, Receipt, Session, cosmwasm, message};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
@@ -31,7 +32,7 @@ pub(super) enum Command {
         /// Code ID, as printed by `cosmwasm upload`
         #[arg(long)]
         code_id: u64,
-        /// Message to the contract, as JSON
+        /// Message to the contract, as JSON or @FILE
         #[arg(long, alias = "migrate-message", default_value = "{}")]
         init_message: String,
         /// Transaction memo
@@ -42,7 +43,7 @@ pub(super) enum Command {
     Execute {
         /// Contract address
         contract_address: String,
-        /// Message to the contract, as JSON
+        /// Message to the contract, as JSON or @FILE
         json_args: String,
         /// Funds to send to the contract, for example 1.5nym
         funds: Option<Amount>,
@@ -57,7 +58,7 @@ pub(super) enum Command {
     Query {
         /// Contract address
         contract_address: String,
-        /// Query as JSON, for example '{"total_weight":{}}'
+        /// Query as JSON or @FILE, for example '{"total_weight":{}}'
         json_args: String,
     },
     /// Dump a contract's storage: keys in hex, values in base64
@@ -78,7 +79,7 @@ pub(super) enum Command {
 pub(super) struct Init {
     /// Code ID, as printed by `cosmwasm upload`
     code_id: u64,
-    /// Message to the contract, as JSON
+    /// Message to the contract, as JSON or @FILE
     #[arg(long)]
     init_message: String,
     /// Human-readable contract label
@@ -161,7 +162,7 @@ pub(super) struct GenerateMixnet {
     /// Epoch duration in seconds
     #[arg(long, default_value_t = 3600)]
     epoch_duration: u64,
-    /// Initial reward pool, in base units
+    /// Initial reward pool, in base units; send this amount to the contract to fund it
     #[arg(long, default_value_t = 244_817_525_850_285)]
     initial_reward_pool: u128,
     /// Initial staking supply, in base units
@@ -213,23 +214,24 @@ impl Command {
             }
             Self::Init(init) => init.run(session).await,
             Self::Migrate { contract_address, code_id, init_message, memo } => {
-                let message = cosmwasm::read_message(&init_message)?;
+                let message = message::read(&init_message)?;
                 let client = session.signing()?;
                 let contract = client.queries().address(&contract_address)?;
-                Output::of(&cosmwasm::migrate(&client, &contract, code_id, &message, &memo).await?)
+                Output::of(&Receipt::from(&client.migrate(&contract, code_id, &message, &memo).await?))
             }
             Self::Execute { contract_address, json_args, funds, funds_denom, memo } => {
-                let message = cosmwasm::read_message(&json_args)?;
+                let message = message::read(&json_args)?;
                 let client = session.signing()?;
                 let contract = client.queries().address(&contract_address)?;
-                let funds = funds.map(|amount| session.coin(&amount.or_unit(funds_denom))).transpose()?;
-                let funds = funds.into_iter().collect();
-                Output::of(&cosmwasm::execute(&client, &contract, &message, funds, &memo).await?)
+                let funds = funds.map(|amount| session.coin_in(amount, funds_denom)).transpose()?;
+                let what = describe(&format!("execute {contract}"), message.get(), funds.as_ref(), &memo);
+                let execution = client.execute(&contract, &message, funds.into_iter().collect(), &memo);
+                Output::of(&Receipt::from(&once(&client, what, execution).await?))
             }
             Self::Query { contract_address, json_args } => {
-                let (question, queries) = (cosmwasm::read_message(&json_args)?, session.queries()?);
+                let (question, queries) = (message::read(&json_args)?, session.queries()?);
                 let contract = queries.address(&contract_address)?;
-                Output::json(&cosmwasm::query(&queries, &contract, &question).await?)
+                Output::json(&cosmwasm::query_text(&queries, &contract, question.get()).await?)
             }
             Self::RawContractState { contract, output_file } => {
                 let queries = session.queries()?;
@@ -246,21 +248,30 @@ impl Command {
 
 impl Init {
     async fn run(self, session: &Session) -> Ran {
-        let message = cosmwasm::read_message(&self.init_message)?;
+        let message = message::read(&self.init_message)?;
         let client = session.signing()?;
-        let funds = self.funds.map(|amount| session.coin(&amount.or_unit(self.funds_denom))).transpose()?;
+        let funds = self.funds.map(|amount| session.coin_in(amount, self.funds_denom)).transpose()?;
         let admin = match &self.admin {
             Some(admin) => client.queries().address(admin)?,
             None => client.address().clone(),
         };
+        let action = format!("instantiate code {} as {} for {admin}", self.code_id, self.label);
+        let what = describe(&action, message.get(), funds.as_ref(), &self.memo);
         let new = Instantiation {
             code_id: self.code_id,
             label: self.label,
             admin: Some(admin),
             funds: funds.into_iter().collect(),
         };
-        Output::of(&cosmwasm::instantiate(&client, &new, &message, &self.memo).await?)
+        let sent = once(&client, what, async { Ok(client.instantiate(&new, &message, &self.memo).await?.1) }).await?;
+        let contract_address = sent.attribute("instantiate", "_contract_address")?.to_owned();
+        Output::of(&cosmwasm::Instantiated { contract_address, receipt: Receipt::from(&sent) })
     }
+}
+
+/// A call of a contract, for the journal.
+fn describe(action: &str, message: &str, funds: Option<&Coin>, memo: &str) -> String {
+    format!("{action} with {} and memo {memo}: {message}", funds.map_or("no funds".to_owned(), Coin::to_string))
 }
 
 impl Generate {
@@ -350,7 +361,14 @@ impl GenerateMixnet {
             minimum_interval_operating_cost: self.minimum_interval_operating_cost,
             maximum_interval_operating_cost: self.maximum_interval_operating_cost,
         };
-        Output::json(&init_messages::mixnet(&parameters)?)
+        let message = init_messages::mixnet(&parameters)?;
+        let pool = Coin::new(parameters.initial_reward_pool, &parameters.rewarding_denom);
+        progress(&format!(
+            "note: this message declares a reward pool of {pool} but moves no tokens. Fund it with `nym-cli cosmwasm init \
+             ... --funds {pool}`, or later with `nym-cli account send CONTRACT {pool}`. Nodes earn only what has been \
+             funded, and funding cannot be withdrawn."
+        ));
+        Output::json(&message)
     }
 }
 

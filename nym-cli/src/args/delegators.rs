@@ -4,8 +4,8 @@ use clap::Subcommand;
 
 use super::{NodeArgs, Ran, changes, vesting};
 use crate::mixnet::delegators;
-use crate::output::{Output, once_sent};
-use crate::{Amount, Session, csv_rows};
+use crate::output::Output;
+use crate::{Amount, Session, bulk};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
@@ -27,16 +27,15 @@ pub(super) enum Command {
     },
     /// Adjust delegations to the target amounts in a CSV file
     DelegateMulti {
-        /// CSV file with lines like `7,500nym` (node ID, amount; a bare number is in nym here). Other delegations are
-        /// unchanged
+        /// CSV file with lines like `7,500nym` (node ID, amount; a bare number is in nym unless the header names a
+        /// unit). Other delegations are unchanged
         #[arg(long, value_name = "CSV")]
         input: PathBuf,
-        /// Append node ID, previous amount, target amount and transaction hashes to this CSV file; also --output CSV
-        #[arg(long, value_name = "CSV")]
-        output_file: Option<PathBuf>,
         /// Memo of each transaction
         #[arg(long, default_value = "delegating to many nodes")]
         memo: String,
+        #[command(flatten)]
+        options: bulk::Options,
     },
     /// Cancel a request that is pending until the end of the epoch
     Cancel(changes::Delegating),
@@ -86,15 +85,8 @@ impl Command {
                 let (node_id, amount) = (node.name()?.resolve(&transactions).await?, session.stake(&amount)?);
                 Output::of(&delegators::delegate(&transactions, node_id, amount).await?)
             }
-            Self::DelegateMulti { input, output_file, memo } => {
-                let transactions = session.mixnet_transactions()?;
-                let wanted = delegators::read_wanted(&input, &transactions.ledger().queries().config().chain)?;
-                csv_rows::prepare(output_file.as_deref())?;
-                let done = delegators::delegate_multi(&transactions, &wanted, &memo).await?;
-                if let Some(path) = output_file {
-                    once_sent("it was not written to the CSV file", delegators::append_changes(&done, &path));
-                }
-                Output::of(&done)
+            Self::DelegateMulti { input, memo, options } => {
+                bulk::delegations::run(&session.mixnet_transactions()?, &input, &memo, &options).await
             }
             Self::Cancel(command) => command.run(session).await,
             Self::Vesting(command) => command.run(session).await,

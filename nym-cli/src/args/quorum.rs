@@ -167,7 +167,6 @@ fn contracts<L: Ledger + Clone>(session: &Session, ledger: L) -> Result<QuorumCo
 }
 
 fn row(proposal: &Proposal) -> [String; 4] {
-    // A member has written it, and could redraw the terminal of who is about to vote.
-    let matter = proposal.description.replace(char::is_control, " ");
+    let matter = proposal.description.clone();
     [proposal.id.to_string(), format!("{:?}", proposal.status).to_lowercase(), proposal.title.clone(), matter]
 }

@@ -18,6 +18,7 @@ use serde::Serialize;
 use super::Ran;
 use super::operators::percent;
 use super::vesting::queued;
+use crate::journal::once;
 use crate::mixnet::moments::send;
 use crate::mixnet::operators;
 use crate::output::{Output, for_people};
@@ -231,13 +232,15 @@ impl Mixnode {
             Self::PledgeMoreVesting { amount } => {
                 let vesting = session.vesting_transactions()?;
                 let amount = coin(session.stake(&amount)?, vesting.ledger().mix_denom());
-                let sent = send(|| vesting.pledge_more(amount.clone())).await?;
+                let what = format!("increase the vesting pledge by {amount}");
+                let sent = once(vesting.ledger(), what, send(|| vesting.pledge_more(amount.clone()))).await?;
                 queued(session, &format!("the pledge grows by {}", for_people(&amount)), &sent).await
             }
             Self::DecreasePledgeVesting { decrease_by } => {
                 let vesting = session.vesting_transactions()?;
                 let amount = coin(session.stake(&decrease_by)?, vesting.ledger().mix_denom());
-                let sent = send(|| vesting.decrease_pledge(amount.clone())).await?;
+                let what = format!("decrease the vesting pledge by {amount}");
+                let sent = once(vesting.ledger(), what, send(|| vesting.decrease_pledge(amount.clone()))).await?;
                 queued(session, &format!("the pledge shrinks by {}", for_people(&amount)), &sent).await
             }
             Self::Settings(settings) => settings.run(session).await,

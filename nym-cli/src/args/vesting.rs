@@ -1,43 +1,23 @@
 //! Vesting accounts, and what is delegated of them.
 
-use clap::Subcommand;
-use cosmwasm_std::coin;
+use clap::{Args, Subcommand};
+use cosmwasm_std::{Coin, Decimal, coin};
 use nym_vesting_contract::types::{PledgeCap, VestingSpecification};
 use nyxd_client::mixnet::Bonding;
-use nyxd_client::{ChainFailure, ClientError, Ledger, Stage, Transaction};
+use nyxd_client::{ChainFailure, ClientError, Ledger, Stage, Transaction, chain_time};
+use serde::Serialize;
 
 use super::vested_nodes::Signed;
 use super::{NodeArgs, Ran};
+use crate::journal::once;
 use crate::mixnet::moments::{epoch_end, send};
-use crate::output::{Output, for_people};
+use crate::output::{Output, for_people, moment};
 use crate::{Amount, CliError, Done, Receipt, Session, identity_key, vesting};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
     /// Create a vesting account and send its owner one token for fees (contract admin only)
-    Create {
-        /// Owner address
-        #[arg(long)]
-        address: String,
-        /// Amount, for example 500nym; a bare number is in base units (unym)
-        #[arg(long)]
-        amount: Amount,
-        /// Length of a vesting period in seconds [default: 90 days]
-        #[arg(long, value_name = "SECONDS")]
-        periods_seconds: Option<u64>,
-        /// Number of vesting periods [default: 8]
-        #[arg(long, value_name = "N")]
-        number_of_periods: Option<u64>,
-        /// Start of the first period, in Unix seconds [default: now]
-        #[arg(long, value_name = "SECONDS")]
-        start_time: Option<u64>,
-        /// Account that may delegate on the owner's behalf
-        #[arg(long, value_name = "ADDRESS")]
-        staking_address: Option<String>,
-        /// Staking limit: a fraction like 0.25, or an amount like 500nym [default: 0.1]
-        #[arg(long, value_name = "CAP")]
-        pledge_cap: Option<String>,
-    },
+    Create(Create),
     /// Show a vesting account and its schedule
     Query {
         /// Owner address [default: your account]
@@ -70,7 +50,7 @@ pub(super) enum Command {
         /// Address of the vesting account's owner
         #[arg(long)]
         address: String,
-        /// A fraction like 0.25, or an amount like 500nym
+        /// A share like 25% or 0.25, or an amount like 500nym
         #[arg(long)]
         cap: String,
     },
@@ -80,28 +60,7 @@ impl Command {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let address = |text: &str| session.address_or_own(Some(text));
         let sent = match self {
-            Self::Create {
-                address: owner,
-                amount,
-                periods_seconds,
-                number_of_periods,
-                start_time,
-                staking_address,
-                pledge_cap,
-            } => {
-                let schedule = VestingSpecification {
-                    start_time,
-                    period_seconds: periods_seconds,
-                    num_periods: number_of_periods,
-                };
-                let (owner, staker) = (address(&owner)?, staking_address.as_deref().map(address).transpose()?);
-                let vesting = session.vesting_transactions()?;
-                let pledge_cap = pledge_cap.map(|cap| read_cap(session, &cap)).transpose()?;
-                let created =
-                    vesting::create(&vesting, &owner, staker.as_ref(), schedule, pledge_cap, session.stake(&amount)?)
-                        .await?;
-                return Output::of(&created);
-            }
+            Self::Create(create) => return create.run(session).await,
             Self::Query { address } => {
                 let owner = session.address_or_own(address.as_deref())?;
                 return Output::of(&vesting::standing(&session.vesting()?, &owner).await?);
@@ -116,7 +75,9 @@ impl Command {
                 let vesting = session.vesting_transactions()?;
                 let amount = coin(session.stake(&amount)?, vesting.ledger().mix_denom());
                 let outcome = format!("withdrew {}", for_people(&amount));
-                return Output::of(&Done::new(outcome, &vesting.withdraw(amount).await?));
+                let what = format!("withdraw {amount} of vested tokens");
+                let sent = once(vesting.ledger(), what, vesting.withdraw(amount)).await?;
+                return Output::of(&Done::new(outcome, &sent));
             }
             Self::TransferOwnership { to } => {
                 session.vesting_transactions()?.transfer_ownership(&address(&to)?).await?
@@ -133,12 +94,91 @@ impl Command {
     }
 }
 
+#[derive(Debug, Args)]
+pub(super) struct Create {
+    /// Owner address
+    #[arg(long)]
+    address: String,
+    /// Amount, for example 500nym; a bare number is in base units (unym)
+    #[arg(long)]
+    amount: Amount,
+    /// Length of a vesting period in seconds [default: 90 days]
+    #[arg(long, value_name = "SECONDS")]
+    periods_seconds: Option<u64>,
+    /// Number of vesting periods [default: 8]
+    #[arg(long, value_name = "N")]
+    number_of_periods: Option<u64>,
+    /// Start of the first period, as a date like 2030-01-31, in RFC 3339 or in Unix seconds [default: now]
+    #[arg(long, value_name = "TIME", value_parser = nym_input::unix_seconds)]
+    start_time: Option<u64>,
+    /// Account that may delegate on the owner's behalf
+    #[arg(long, value_name = "ADDRESS")]
+    staking_address: Option<String>,
+    /// Staking limit: a share like 25% or 0.25, or an amount like 500nym [default: 0.1]
+    #[arg(long, value_name = "CAP")]
+    pledge_cap: Option<String>,
+    /// Create the account even if its schedule is already over
+    #[arg(long)]
+    force: bool,
+}
+
+/// A new account with its terms. Times are Unix seconds.
+#[derive(Serialize)]
+struct Granted {
+    #[serde(flatten)]
+    created: vesting::Created,
+    start_time: i64,
+    end_time: i64,
+    pledge_cap: Coin,
+}
+
+impl Create {
+    async fn run(self, session: &Session) -> Ran {
+        let address = |text: &str| session.address_or_own(Some(text));
+        let (owner, staker) = (address(&self.address)?, self.staking_address.as_deref().map(address).transpose()?);
+        let cap = self.pledge_cap.map(|cap| read_cap(session, &cap)).transpose()?;
+        let (amount, vesting) = (session.stake(&self.amount)?, session.vesting_transactions()?);
+        let schedule = VestingSpecification {
+            start_time: self.start_time,
+            period_seconds: self.periods_seconds,
+            num_periods: self.number_of_periods,
+        };
+        let queries = vesting.ledger().queries();
+        let (now, length) =
+            (chain_time(queries).await?, schedule.period_seconds().saturating_mul(schedule.num_periods()));
+        let given = self.start_time.map(|start| i64::try_from(start).unwrap_or(i64::MAX));
+        if let Some(start) = given.filter(|start| !self.force && start.saturating_add_unsigned(length) <= now) {
+            let end = moment(start.saturating_add_unsigned(length));
+            let reason =
+                format!("the schedule ended at {end}, so nothing would be locked; pass --force if you mean that");
+            return Err(CliError::value("the start time", moment(start), reason));
+        }
+        let pledge_cap = Coin::new(cap.clone().unwrap_or_default().of(amount.into()), queries.mix_denom());
+        let created = vesting::create(&vesting, &owner, staker.as_ref(), schedule, cap, amount).await?;
+        let start_time = match given {
+            Some(start) => start,
+            None => queries.block_time(Some(created.receipt.height)).await.map_or(now, |time| time.unix_timestamp()),
+        };
+        let end_time = start_time.saturating_add_unsigned(length);
+        let (start, end, cap) = (moment(start_time), moment(end_time), for_people(&pledge_cap));
+        let text = format!("{created}\nvesting runs from {start} to {end}; up to {cap} may be staked");
+        Ok(Output::json(&Granted { created, start_time, end_time, pledge_cap })?.with_text(text))
+    }
+}
+
+/// A bare number is a fraction up to 1 and base units above 100. In between it may have been meant as a percentage.
 fn read_cap(session: &Session, text: &str) -> Result<PledgeCap, CliError> {
+    let wrong = || CliError::value("the cap", text, "write a share like 25% or 0.25, or an amount like 500nym");
+    let share = |fraction: &str| fraction.parse().map(PledgeCap::Percent).map_err(|_| wrong());
+    if let Some(percent) = text.trim().strip_suffix('%') {
+        let percent: Decimal = percent.trim().parse().map_err(|_| wrong())?;
+        return share(&(percent * Decimal::percent(1)).to_string());
+    }
     match text.parse::<Amount>() {
-        Ok(amount) if amount.has_unit() => Ok(PledgeCap::Absolute(session.stake(&amount)?.into())),
-        _ => text
-            .parse()
-            .map_err(|_| CliError::value("the cap", text, "write a fraction like 0.25, or an amount like 500nym")),
+        Ok(amount) if amount.has_unit() || text.parse::<u128>().is_ok_and(|units| units > 100) => {
+            Ok(PledgeCap::Absolute(session.stake(&amount)?.into()))
+        }
+        _ => share(text),
     }
 }
 
@@ -180,16 +220,22 @@ impl Delegating {
                 let (node_id, owner) = (node.name()?.resolve(&mixnet).await?, owner(on_behalf_of)?);
                 let vesting = session.vesting_transactions()?;
                 let amount = coin(session.stake(&amount)?, vesting.ledger().mix_denom());
-                let sent = send(|| vesting.delegate(node_id, amount.clone(), owner.as_ref())).await;
-                let sent = match sent {
-                    Err(ClientError::Chain(failure)) if owner.is_none() && lacks_account(&failure) => {
+                let source =
+                    format!("from the vesting account of {}", owner.as_ref().unwrap_or(vesting.ledger().address()));
+                let what = format!("delegate {amount} to node {node_id} {source}");
+                let delegation = send(|| vesting.delegate(node_id, amount.clone(), owner.as_ref()));
+                let sent = match once(vesting.ledger(), what, delegation).await {
+                    Err(CliError::Client(ClientError::Chain(failure)))
+                        if owner.is_none() && lacks_account(&failure) =>
+                    {
                         let advice =
                             "this address has no vesting account: to stake for another, give --on-behalf-of OWNER";
                         return Err(CliError::Refused(advice.to_owned()));
                     }
                     sent => sent?,
                 };
-                queued(session, &format!("{} are delegated to node {node_id}", for_people(&amount)), &sent).await
+                let (amount, when) = (for_people(&amount), epoch_end(&mixnet).await);
+                Output::of(&Done::new(format!("{amount} are delegated to node {node_id} {when}; paid {source}"), &sent))
             }
             Self::UndelegateVesting { node, on_behalf_of } => {
                 let (node_id, owner) = (node.name()?.resolve(&mixnet).await?, owner(on_behalf_of)?);

@@ -5,9 +5,8 @@ use std::fmt;
 use std::path::Path;
 
 use cosmwasm_std::{Coin, Uint128, coin};
-use futures::{TryStreamExt, future};
+use futures::{FutureExt, TryStreamExt};
 use nym_mixnet_contract::events;
-use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::{Delegation, NodeId, PendingEpochEventKind};
 use nym_network::ChainDetails;
 use nyxd_client::mixnet::Mixnet;
@@ -16,11 +15,10 @@ use serde::Serialize;
 
 use super::moments::{epoch_end, send};
 use super::operators::{Claimed, in_display_units, nothing_to_claim};
+use crate::bulk::{delegations, log};
+use crate::journal::once;
 use crate::output::{display_amount, table};
-use crate::{Amount, CliError, Done, Receipt, csv_rows};
-
-/// Messages of one transaction when many delegations change.
-const BATCH: usize = 50;
+use crate::{CliError, Done, Receipt};
 
 /// Delegates at the end of the epoch; base units of the mix denom.
 ///
@@ -28,9 +26,11 @@ const BATCH: usize = 50;
 /// What the contract refuses.
 pub async fn delegate(transactions: &Mixnet<SigningClient>, node_id: NodeId, amount: u128) -> Result<Done, CliError> {
     let coin = coin(amount, transactions.ledger().queries().mix_denom());
-    let sent = send(|| transactions.delegate(node_id, coin.clone())).await?;
+    let (client, what) = (transactions.ledger(), format!("delegate {coin} to node {node_id}"));
+    let sent = once(client, what, send(|| transactions.delegate(node_id, coin.clone()))).await?;
     let (amount, when) = (in_display_units(transactions, amount), epoch_end(transactions).await);
-    Ok(Done::new(format!("{amount} are delegated to node {node_id} {when}, and earn from then on"), &sent))
+    let source = format!("paid from your own balance ({})", client.address());
+    Ok(Done::new(format!("{amount} are delegated to node {node_id} {when}, and earn from then on; {source}"), &sent))
 }
 
 /// Takes back all of a delegation at the end of the epoch.
@@ -166,7 +166,7 @@ pub async fn list(queries: &Mixnet, delegator: &AccountId) -> Result<Delegations
     })
 }
 
-async fn pending_requests(
+pub(crate) async fn pending_requests(
     queries: &Mixnet<impl Ledger>,
     delegator: &AccountId,
 ) -> Result<Vec<PendingRequest>, CliError> {
@@ -193,22 +193,7 @@ async fn pending_requests(
 /// # Errors
 /// [`CliError::Row`] with the line that cannot be used.
 pub fn read_wanted(path: &Path, chain: &ChainDetails) -> Result<BTreeMap<NodeId, u128>, CliError> {
-    let rows = csv_rows::read(path, 2, |row| {
-        let node_id: NodeId = row[0].parse().map_err(|_| format!("{:?} is not a node ID", &row[0]))?;
-        let denom = &chain.mix_denom;
-        let amount = row[1].parse::<Amount>()?.or_unit(Some(denom.display.clone()));
-        let stake = amount.coin(chain).map_err(|error| error.to_string())?;
-        if stake.denom != denom.base {
-            return Err(format!("stake on nodes is in {}", denom.display));
-        }
-        Ok((node_id, stake.amount.u128()))
-    })?;
-    let count = rows.len();
-    let wanted: BTreeMap<_, _> = rows.into_iter().collect();
-    if wanted.len() != count {
-        return Err(CliError::value("the CSV file", path.display(), "it names a node twice"));
-    }
-    Ok(wanted)
+    Ok(delegations::read(path, chain, None)?.into_iter().map(|(node_id, (amount, _))| (node_id, amount)).collect())
 }
 
 /// A step from the present delegations to the wanted ones.
@@ -253,7 +238,7 @@ impl fmt::Display for MultiDelegation {
 
 /// Brings the account's delegations to the wanted amounts, in base units: nodes that are not named stay, a node with
 /// amount 0 is left. Contracts only give back a delegation as a whole, so less means taking all back and delegating
-/// anew.
+/// anew. Queued requests that are in the way are cancelled.
 ///
 /// # Errors
 /// What the contract refuses; [`CliError::Unfinished`] where transactions before the failing one have taken effect.
@@ -262,67 +247,8 @@ pub async fn delegate_multi(
     wanted: &BTreeMap<NodeId, u128>,
     memo: &str,
 ) -> Result<MultiDelegation, CliError> {
-    let present = present_amounts(transactions, transactions.ledger().address()).await?;
-    let denom = transactions.ledger().queries().mix_denom();
-    let changes = changes(&present, wanted);
-    let messages: Vec<_> = changes.iter().flat_map(|change| messages_of(change, denom)).collect();
-    let mut receipts = Vec::new();
-    for batch in messages.chunks(BATCH) {
-        match send(|| transactions.execute_many(batch, memo)).await {
-            Ok(sent) => receipts.push(Receipt::from(&sent)),
-            Err(error) if receipts.is_empty() => return Err(error.into()),
-            Err(error) => {
-                let paid: Vec<_> = receipts.iter().map(Receipt::to_string).collect();
-                let done = format!("some transactions succeeded ({})", paid.join("; "));
-                return Err(CliError::Unfinished { done, cause: Box::new(error.into()) });
-            }
-        }
-    }
-    let exponent = transactions.ledger().queries().config().chain.mix_denom.display_exponent;
-    Ok(MultiDelegation { changes, transactions: receipts, denom: denom.to_owned(), exponent })
-}
-
-async fn present_amounts(
-    queries: &Mixnet<impl Ledger>,
-    delegator: &AccountId,
-) -> Result<BTreeMap<NodeId, u128>, CliError> {
-    let mut amounts: BTreeMap<NodeId, u128> = queries
-        .delegator_delegations(delegator)
-        // What the vesting contract has delegated is not this account's to change.
-        .try_filter(|delegation| future::ready(delegation.proxy.is_none()))
-        .map_ok(|delegation| (delegation.node_id, delegation.amount.amount.u128()))
-        .try_collect()
-        .await?;
-    for request in pending_requests(queries, delegator).await?.into_iter().filter(|request| request.proxy.is_none()) {
-        let amount = amounts.entry(request.node_id).or_default();
-        *amount = match request.amount {
-            Some(added) => amount.saturating_add(added.amount.u128()),
-            None => 0,
-        };
-    }
-    Ok(amounts)
-}
-
-fn changes(present: &BTreeMap<NodeId, u128>, wanted: &BTreeMap<NodeId, u128>) -> Vec<Change> {
-    wanted
-        .iter()
-        .map(|(node_id, wanted)| (*node_id, present.get(node_id).copied().unwrap_or(0), *wanted))
-        .filter(|(_, present, wanted)| present != wanted)
-        .map(|(node_id, present, wanted)| Change { node_id, present: present.into(), wanted: wanted.into() })
-        .collect()
-}
-
-fn messages_of(change: &Change, denom: &str) -> Vec<(ExecuteMsg, Vec<Coin>)> {
-    let node_id = change.node_id;
-    let delegate = |amount: Uint128| (ExecuteMsg::Delegate { node_id }, vec![coin(amount.u128(), denom)]);
-    if change.wanted > change.present {
-        return vec![delegate(change.wanted - change.present)];
-    }
-    let mut messages = vec![(ExecuteMsg::Undelegate { node_id }, vec![])];
-    if !change.wanted.is_zero() {
-        messages.push(delegate(change.wanted));
-    }
-    messages
+    let targets = wanted.iter().map(|(node_id, amount)| (*node_id, (*amount, None))).collect();
+    delegations::apply(transactions, &targets, memo).boxed().await
 }
 
 /// Adds what was done to the end of a table: node, amount before, amount wanted.
@@ -338,48 +264,5 @@ pub fn append_changes(done: &MultiDelegation, path: &Path) -> Result<(), CliErro
             vec![change.node_id.to_string(), change.present.to_string(), change.wanted.to_string(), hashes.join(" ")]
         })
         .collect();
-    csv_rows::append(path, &rows)
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use std::collections::BTreeMap;
-
-    use cosmwasm_std::coin;
-    use nym_mixnet_contract::msg::ExecuteMsg;
-    use nym_network::ChainDetails;
-
-    use super::{changes, messages_of, read_wanted};
-
-    #[test]
-    fn only_differences_are_sent_and_less_means_anew() {
-        let present = BTreeMap::from([(1, 100), (2, 100), (3, 100), (4, 100)]);
-        let wanted = BTreeMap::from([(1, 100), (2, 150), (3, 40), (4, 0), (5, 7), (6, 0)]);
-        let messages: Vec<_> =
-            changes(&present, &wanted).iter().flat_map(|change| messages_of(change, "unym")).collect();
-        assert_eq!(
-            messages,
-            [
-                (ExecuteMsg::Delegate { node_id: 2 }, vec![coin(50, "unym")]),
-                (ExecuteMsg::Undelegate { node_id: 3 }, vec![]),
-                (ExecuteMsg::Delegate { node_id: 3 }, vec![coin(40, "unym")]),
-                (ExecuteMsg::Undelegate { node_id: 4 }, vec![]),
-                (ExecuteMsg::Delegate { node_id: 5 }, vec![coin(7, "unym")]),
-            ]
-        );
-    }
-
-    #[test]
-    fn wanted_amounts_are_display_units_and_each_node_stands_once() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("wanted.csv");
-        std::fs::write(&path, "node_id,amount\n3,1.5\n1,100\n").unwrap();
-        assert_eq!(
-            read_wanted(&path, &ChainDetails::nyx()).unwrap(),
-            BTreeMap::from([(1, 100_000_000), (3, 1_500_000)])
-        );
-        std::fs::write(&path, "3,1\n3,2\n").unwrap();
-        assert!(read_wanted(&path, &ChainDetails::nyx()).unwrap_err().to_string().contains("twice"));
-    }
+    log::append(path, &rows)
 }

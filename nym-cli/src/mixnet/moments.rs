@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::{ClientError, Ledger, Transaction};
+use nyxd_client::{ClientError, Ledger};
 use tokio::time::{Instant, sleep};
 
 use crate::output::say;
@@ -44,16 +44,20 @@ fn span(seconds: i64) -> String {
     }
 }
 
+/// Whether the contract refused because it is preparing the next epoch.
+pub(crate) fn is_turning(error: &ClientError) -> bool {
+    error.chain_failure().is_some_and(|failure| failure.log.contains(TURNING))
+}
+
 /// Sends a transaction. Where the contract prepares the next epoch and takes nothing, it is sent once more afterwards.
-pub(crate) async fn send<F>(transaction: impl Fn() -> F) -> Result<Transaction, ClientError>
+pub(crate) async fn send<T, F>(transaction: impl Fn() -> F) -> Result<T, ClientError>
 where
-    F: Future<Output = Result<Transaction, ClientError>>,
+    F: Future<Output = Result<T, ClientError>>,
 {
     let (begun, mut is_said) = (Instant::now(), false);
     loop {
         let sent = transaction().await;
-        let is_turning = matches!(&sent, Err(ClientError::Chain(failure)) if failure.log.contains(TURNING));
-        if !is_turning || begun.elapsed() > PATIENCE {
+        if !sent.as_ref().is_err_and(is_turning) || begun.elapsed() > PATIENCE {
             return sent;
         }
         if !is_said {

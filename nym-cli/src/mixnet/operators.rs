@@ -18,6 +18,7 @@ use super::moments::{epoch_end, interval_end, send};
 use super::overview::{describe_costs, queued_costs};
 #[allow(deprecated, reason = "kept for programs written against earlier releases")]
 pub use crate::deprecated::{cost_params, payload_for};
+use crate::journal::once;
 use crate::output::{display_amount, once_sent};
 use crate::{CliError, Done, Receipt, identity_key};
 
@@ -182,7 +183,8 @@ pub(crate) async fn update_cost_params_by<F: Future<Output = Result<Transaction,
 /// What the contract refuses.
 pub async fn increase_pledge(transactions: &Mixnet<SigningClient>, amount: u128) -> Result<Done, CliError> {
     let coin = coin(amount, transactions.ledger().queries().mix_denom());
-    let sent = send(|| transactions.pledge_more(coin.clone())).await?;
+    let what = format!("increase the pledge by {coin}");
+    let sent = once(transactions.ledger(), what, send(|| transactions.pledge_more(coin.clone()))).await?;
     let (amount, when) = (in_display_units(transactions, amount), epoch_end(transactions).await);
     Ok(Done::new(format!("the pledge grows by {amount} {when}"), &sent))
 }
@@ -193,7 +195,8 @@ pub async fn increase_pledge(transactions: &Mixnet<SigningClient>, amount: u128)
 /// What the contract refuses.
 pub async fn decrease_pledge(transactions: &Mixnet<SigningClient>, amount: u128) -> Result<Done, CliError> {
     let coin = coin(amount, transactions.ledger().queries().mix_denom());
-    let sent = send(|| transactions.decrease_pledge(coin.clone())).await?;
+    let what = format!("decrease the pledge by {coin}");
+    let sent = once(transactions.ledger(), what, send(|| transactions.decrease_pledge(coin.clone()))).await?;
     let (amount, when) = (in_display_units(transactions, amount), epoch_end(transactions).await);
     Ok(Done::new(format!("the pledge shrinks by {amount}, returned {when}"), &sent))
 }

@@ -70,6 +70,16 @@ fn a_node_of_vesting_tokens_gets_the_same_care() {
     });
     let create = format!("vesting-schedule create --address {} --amount 1000nym --pledge-cap 500nym", world.account(1));
     world.types(0, &create, 0, "1000 nym vests for ");
+    let grant = |owner, terms: &str, code, words: &str| {
+        let line = format!("vesting-schedule create --address {} --amount 400nym {terms}", world.account(owner));
+        world.types(0, &line, code, words)
+    };
+    grant(3, "--start-time 20300101", 2, "with hyphens");
+    grant(3, "--start-time 1971-01-01", 9, "--force");
+    grant(3, "--pledge-cap 25", 9, "25%");
+    let terms = "from 1971-01-01T00:00:00Z to 1972-12-21T00:00:00Z; up to 100 nym may be staked";
+    grant(3, "--start-time 1971-01-01 --pledge-cap 25% --force", 0, terms);
+    grant(4, &format!("--staking-address {}", world.account(5)), 0, "up to 40 nym");
     let node = |line: &str, code, words: &str| world.types(1, &format!("mixnet operators {line}"), code, words);
     let bond = format!("--identity-key {identity} --private-key node.pem --amount 200nym");
     for command in [
@@ -82,6 +92,10 @@ fn a_node_of_vesting_tokens_gets_the_same_care() {
     }
     node(&format!("mixnode bond-vesting {bond} --host node.example.org --interval-operating-cost 45nym"), 0, ", fee ");
     world.types(2, "mixnet delegators delegate-vesting --mix-id 1 --amount 5nym", 6, "--on-behalf-of");
+    let (owner, custodian) = (world.account(4), world.account(5));
+    world.types(5, "mixnet delegators delegate --mix-id 1 --amount 5nym", 0, &format!("own balance ({custodian})"));
+    let for_owner = format!("mixnet delegators delegate-vesting --mix-id 1 --amount 5nym --on-behalf-of {owner}");
+    world.types(5, &for_owner, 0, &format!("from the vesting account of {owner}"));
     let costs = "mixnode settings vesting-update-cost-parameters";
     node(&format!("{costs} --profit-margin-percent 130"), 2, "from 0 to 100");
     node(&format!("{costs} --profit-margin-percent 30"), 0, "45 nym an interval first, then 30 %");
@@ -107,6 +121,9 @@ fn mistakes_are_named() {
     let refusal = world.types(0, &too_much, 6, "insufficient funds; nothing was paid");
     assert!(refusal.starts_with("error: spendable balance "), "{refusal}");
     world.types(0, &format!("{too_much} --log nym_cli=debug"), 6, "rpc error: code = Unknown");
+    world.types(0, &format!("account send {} 5nym --denom unyx", world.account(1)), 9, "two units");
+    let mixnet = "cosmwasm generate-init-message mixnet --current-nym-node-version 1.0.0 --initial-reward-pool 7";
+    world.types(0, &format!("{mixnet} --vesting-contract-address {}", world.account(0)), 0, "--funds 7unym");
     world.types(0, "tx get 0936F2C5", 9, "a hash has 64 hex digits, this has 8");
     world.types(0, "tx query nonsense", 9, "for instance message.sender=");
     world.types(0, "block current-height --nyxd-url http://127.0.0.1:1", 5, "Connection refused");
@@ -116,4 +133,22 @@ fn mistakes_are_named() {
         fs::write(world.path("network.env"), format!("NYXD={endpoint}\n{network}")).unwrap();
         world.types(0, "block current-height", 3, "begins with http:// or https://");
     }
+}
+
+#[test]
+fn messages_are_sent_as_written_and_answers_are_escaped() {
+    let world = World::start();
+    let group = world.deploy("cw4_group.wasm", &format!("group --admin {}", world.account(0)));
+    let twice = r#"{"update_members":{"add":[],"\u0061dd":[],"remove":[]}}"#;
+    world.types(0, &format!("cosmwasm execute {group} {twice}"), 9, r#""add" appears twice"#);
+
+    let message = r#"{"update_members": {"remove": [], "add": []}}"#;
+    fs::write(world.path("message.json"), format!("\u{feff}{message}\r\n")).unwrap();
+    let sent = world.asks(&format!("cosmwasm execute {group} @{}", world.file("message.json")));
+    let signed = world.asks(&format!("tx get {}", sent["transaction_hash"].as_str().unwrap()));
+    let hex: Vec<_> = message.bytes().map(|byte| format!("{byte:02x}")).collect();
+    assert!(signed["tx"].as_str().unwrap().to_lowercase().contains(&hex.concat()));
+
+    let said = world.types(0, &format!(r#"cosmwasm query {group} {{"\u001b[31mx\ny\u202e":{{}}}}"#), 6, "[31mx");
+    assert!(!said.trim_end().contains(['\u{1b}', '\n', '\u{202e}']), "{said}");
 }

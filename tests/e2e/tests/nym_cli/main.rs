@@ -3,7 +3,9 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
 mod advice;
+mod bulk;
 mod documented;
+mod interrupted;
 mod leases;
 mod typing;
 
@@ -59,7 +61,7 @@ impl World {
         let (network, words, index) = (self.file("network.env"), self.file("words"), index.to_string());
         let mut all = vec!["-c", &network, "--mnemonic-file", &words, "--account-index", &index, "-o", "json"];
         all.extend(arguments);
-        nym_cli(&all).output().unwrap()
+        nym_cli(&all).env("HOME", self.folder.path()).output().unwrap()
     }
 
     /// Runs a command that must succeed, and reads its JSON.
@@ -151,7 +153,7 @@ impl World {
 /// The program in a clean environment.
 fn nym_cli(arguments: &[&str]) -> Command {
     let mut command = localnet::command("nym-cli").unwrap();
-    command.args(arguments);
+    command.args(arguments).env("HOME", env!("CARGO_TARGET_TMPDIR"));
     command
 }
 

@@ -11,6 +11,7 @@ impl World {
     pub fn typed(&self, index: u32, line: &str) -> Command {
         let mut command = nym_cli(&["-c", "network.env", "--mnemonic-file", "words", "--account-index"]);
         command.arg(index.to_string()).args(line.split(' ')).current_dir(self.folder.path());
+        command.env("HOME", self.folder.path());
         command
     }
 

@@ -1,0 +1,278 @@
+//! `account send-multiple`. Rows are recognised by recipient and amount, so a table may be sorted, saved in another
+//! format or corrected in its unpaid rows before it is resumed.
+
+use std::collections::{HashMap, VecDeque};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use nym_keyfiles::{folder_of, write_private};
+use nym_network::ChainDetails;
+use nyxd_client::{AccountId, SigningClient, bank_send, machine_time, parse_address};
+use serde::{Deserialize, Serialize};
+
+use super::plan::{Plan, name_refused_row};
+use super::{Log, Options, Run, Step, count};
+use crate::account::{Sent, Transfer};
+use crate::journal::{self, RETRY_WINDOW, Record};
+use crate::output::{Output, can_ask, for_people, moment, once_sent, progress, say};
+use crate::table::{self, DecimalMark, Layout};
+use crate::{CliError, Receipt};
+
+/// Rows per transaction. Their events are about 1 MB in the node's answer.
+const MAX_ROWS: usize = 1000;
+/// How long a finished table is remembered.
+const REMEMBERED: Duration = Duration::from_secs(90 * 86_400);
+
+type Row = table::Row<AccountId>;
+
+/// Reads a table of address, amount and unit.
+pub(crate) fn read(path: &Path, chain: &ChainDetails, mark: Option<DecimalMark>) -> Result<Vec<Row>, CliError> {
+    let layout = Layout {
+        key: "address",
+        synonyms: &["addr", "recipient", "receiver", "account", "wallet", "payee", "destination", "to"],
+        default_unit: None,
+        chain,
+    };
+    let address = |cell: &str| {
+        parse_address(&nym_input::shorten(cell, 100), &chain.bech32_account_prefix).map_err(|error| error.to_string())
+    };
+    let rows = table::read(path, &layout, mark, &address)?;
+    match rows.iter().find(|row| row.amount.amount.is_zero()) {
+        Some(row) => Err(row.error(path, "the amount is 0: correct it or delete the row".into())),
+        None => Ok(rows),
+    }
+}
+
+/// Pays the rows of a table that no interrupted run has paid.
+pub(crate) async fn run(
+    client: &SigningClient,
+    input: &Path,
+    memo: &str,
+    again: bool,
+    options: &Options,
+) -> Result<Output, CliError> {
+    let rows = read(input, &client.queries().config().chain, options.decimal_mark)?;
+    if !options.yes && !options.dry_run && !can_ask() {
+        return Err(CliError::NotConfirmed);
+    }
+    let mut run = Run::new(client, "send-multiple", memo, options, Log::open(options, input, true)?).await?;
+    let marker = Finished::path(&run, &rows);
+    let before_lock = Finished::read(&run, marker.as_deref());
+    run.lock().await?;
+    let mut unpaid = resume(&mut run, &rows).await?;
+    let finished = Finished::read(&run, marker.as_deref());
+    // The run was killed while it removed its records, of which the last transaction's goes last.
+    if run.receipts.last().zip(finished.as_ref()).is_some_and(|(last, table)| last.transaction_hash == table.hash) {
+        unpaid.clear();
+    }
+    let already_paid = rows.len() - unpaid.len();
+    if already_paid > 0 {
+        say(&format!("note: an interrupted run already paid {already_paid} of {}", count(rows.len(), "row")));
+    } else if !again && let Some(finished) = finished {
+        finished.check_repeat(before_lock.as_ref() != Some(&finished), options.dry_run)?;
+    }
+
+    let steps = unpaid.iter().map(|row| step(client.address(), row)).collect();
+    let plan = Plan::new(client, steps, memo, MAX_ROWS).await.inspect_err(name_refused_row);
+    let mut plan = plan.map_err(|cause| run.stopped(already_paid, cause))?;
+    if options.dry_run {
+        return plan.dry_run("transfers", &unpaid.into_iter().map(transfer).collect::<Vec<_>>());
+    }
+    run.approve(&plan)?;
+    let sent = run.send(&mut plan, None).await;
+    sent.map_err(|cause| run.stopped(already_paid + plan.sent, cause.into()))?;
+    drop(plan);
+
+    let last = run.receipts.last().expect("a table has a row, and each row has a transaction by now").clone();
+    if let Some(path) = marker {
+        let (hash, genesis) = (last.transaction_hash.clone(), run.intent.genesis.clone());
+        Finished { time: machine_time(), hash, genesis, was_resumed: already_paid > 0 }.write(&path);
+    }
+    report(&run, &rows, already_paid, last)
+}
+
+/// Settles the transactions of interrupted runs that concern this table, and returns the rows that are still unpaid.
+async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row]) -> Result<Vec<&'a Row>, CliError> {
+    let (queries, is_dry) = (run.client.queries(), run.options.dry_run);
+    let (mut unpaid, mut paid) = (Unpaid::new(rows), Vec::new());
+    for (entry, record) in run.journal.earlier(&run.intent)? {
+        let Record { intent, signed, .. } = &record;
+        let Some(line) = unpaid.line_with_recipient(&intent.rows) else { continue };
+        let difference = match unpaid.missing(&intent.rows) {
+            Some([to, amount, denom]) => Some(format!("its row of {amount}{denom} to {to} is not in this table")),
+            None => (intent.memo != run.intent.memo).then(|| format!("its memo was {:?}", intent.memo)),
+        };
+        let mut receipt = record.receipt.clone();
+        if receipt.is_none() {
+            progress(&format!("transaction {} of an interrupted run is being looked up", signed.hash));
+            // Rows that the user has since corrected are not broadcast again.
+            let only_look = is_dry || difference.is_some();
+            let outcome = if only_look { queries.outcome(signed).await } else { queries.resolve(signed).await };
+            receipt = journal::effect(signed, outcome)?.as_ref().map(Receipt::from);
+        }
+        match (receipt, difference) {
+            (None, _) => entry.remove()?,
+            (Some(receipt), None) => {
+                unpaid.remove(&intent.rows);
+                paid.push((entry, record, receipt));
+            }
+            (Some(_), Some(difference)) => {
+                return Err(CliError::Refused(format!(
+                    "an interrupted run already paid the recipient of line {line} in transaction {0}, but \
+                     {difference}: restore that to resume, or run `nym-cli tx forget {0}` to pay these recipients again",
+                    signed.hash
+                )));
+            }
+        }
+    }
+    let unpaid = unpaid.into_rows();
+    if is_dry {
+        return Ok(unpaid);
+    }
+    run.log.resume(paid.iter().map(|(_, _, receipt)| receipt.transaction_hash.clone()))?;
+    let last = paid.last().map(|(_, record, receipt)| (record.time, receipt.transaction_hash.clone()));
+    for (entry, record, receipt) in paid {
+        run.log.add(queries, &record.intent.rows, &receipt).await;
+        run.journal.included(entry, &receipt);
+        run.receipts.push(receipt);
+    }
+    if let Some((time, hash)) = last.filter(|_| unpaid.is_empty()) {
+        journal::ensure_retry(time, &hash)?;
+    }
+    Ok(unpaid)
+}
+
+/// The rows of a table, less those that are known to be paid.
+struct Unpaid<'a> {
+    equal_rows: HashMap<[String; 3], VecDeque<&'a Row>>,
+    first_lines: HashMap<&'a str, u64>,
+}
+
+impl<'a> Unpaid<'a> {
+    fn new(rows: &'a [Row]) -> Self {
+        let mut equal_rows = HashMap::<_, VecDeque<_>>::new();
+        for row in rows {
+            equal_rows.entry(cells(row)).or_default().push_back(row);
+        }
+        let repeats = equal_rows.values().filter_map(|equal| Some((equal.get(1)?.line, equal.front()?.line)));
+        if let Some((line, first)) = repeats.min() {
+            let repeats = count(rows.len() - equal_rows.len(), "repeated row");
+            progress(&format!("note: line {line} repeats line {first}, and both are paid ({repeats} in all)"));
+        }
+        Self { equal_rows, first_lines: rows.iter().rev().map(|row| (row.key.as_ref(), row.line)).collect() }
+    }
+
+    fn line_with_recipient(&self, paid: &[[String; 3]]) -> Option<u64> {
+        paid.iter().filter_map(|[recipient, ..]| self.first_lines.get(recipient.as_str())).min().copied()
+    }
+
+    /// A paid row that the table lacks, or has less often.
+    fn missing<'b>(&self, paid: &'b [[String; 3]]) -> Option<&'b [String; 3]> {
+        let mut seen = HashMap::<_, usize>::new();
+        paid.iter().find(|row| {
+            let times = seen.entry(*row).or_default();
+            *times += 1;
+            *times > self.equal_rows.get(*row).map_or(0, VecDeque::len)
+        })
+    }
+
+    fn remove(&mut self, paid: &[[String; 3]]) {
+        for row in paid {
+            self.equal_rows.get_mut(row).and_then(VecDeque::pop_front);
+        }
+    }
+
+    fn into_rows(self) -> Vec<&'a Row> {
+        let mut rows: Vec<_> = self.equal_rows.into_values().flatten().collect();
+        rows.sort_by_key(|row| row.line);
+        rows
+    }
+}
+
+/// The latest complete payment of a table.
+#[derive(PartialEq, Serialize, Deserialize)]
+struct Finished {
+    time: i64,
+    hash: String,
+    genesis: Option<String>,
+    was_resumed: bool,
+}
+
+impl Finished {
+    fn path(run: &Run<'_>, rows: &[Row]) -> Option<PathBuf> {
+        let mut rows: Vec<_> = rows.iter().map(|row| cells(row).join(",")).collect();
+        rows.sort_unstable();
+        let name = journal::digest([&run.intent.key, &run.intent.memo].into_iter().chain(&rows).map(String::as_str));
+        Some(run.journal.folder()?.path().join("finished").join(name + ".json"))
+    }
+
+    fn read(run: &Run<'_>, path: Option<&Path>) -> Option<Self> {
+        let finished: Self = serde_json::from_slice(&fs::read(path?).ok()?).ok()?;
+        run.intent.is_on_chain(finished.genesis.as_deref()).then_some(finished)
+    }
+
+    fn write(&self, path: &Path) {
+        for file in fs::read_dir(folder_of(path)).into_iter().flatten().flatten() {
+            let age = file.metadata().and_then(|file| file.modified()).ok().and_then(|time| time.elapsed().ok());
+            if age.is_some_and(|age| age > REMEMBERED) {
+                let _tried_again_next_time = fs::remove_file(file.path());
+            }
+        }
+        let json = serde_json::json!(self).to_string();
+        once_sent("the table was not recorded as paid", write_private(path, json.as_bytes()));
+    }
+
+    /// Scripts pay the same table regularly. But a repeat during a run, or soon after a recovery, is likely a mistake.
+    fn check_repeat(&self, was_concurrent: bool, is_dry: bool) -> Result<(), CliError> {
+        let paid = format!("this table was already paid at {}, in transaction {}", moment(self.time), self.hash);
+        let is_recovering = self.was_resumed && machine_time().saturating_sub(self.time) <= RETRY_WINDOW;
+        if (was_concurrent || is_recovering) && !is_dry {
+            return Err(CliError::Refused(format!("{paid}: pass --again to pay it once more")));
+        }
+        progress(&format!("warning: {paid}"));
+        Ok(())
+    }
+}
+
+fn report(run: &Run<'_>, rows: &[Row], already_paid: usize, receipt: Receipt) -> Result<Output, CliError> {
+    #[derive(Serialize)]
+    struct Paid<'a> {
+        #[serde(flatten)]
+        sent: Sent,
+        transactions: &'a [Receipt],
+        already_paid: usize,
+    }
+    let lines = rows.iter().map(|row| format!("sent {}", description(row)));
+    let text = lines.chain(run.receipts.iter().map(Receipt::to_string)).collect::<Vec<_>>().join("\n");
+    let sent = Sent {
+        sender: run.client.address().to_string(),
+        transfers: rows.iter().map(transfer).collect(),
+        exponent: run.client.queries().config().chain.mix_denom.display_exponent,
+        receipt,
+    };
+    Output::large(&Paid { sent, transactions: &run.receipts, already_paid }, text)
+}
+
+fn step(sender: &AccountId, row: &Row) -> Step {
+    Step {
+        line: Some(row.line),
+        description: description(row),
+        row: cells(row),
+        messages: vec![bank_send(sender, &row.key, std::slice::from_ref(&row.amount))],
+        pays: row.amount.clone(),
+        refund: 0,
+    }
+}
+
+fn description(row: &Row) -> String {
+    format!("{} to {}", for_people(&row.amount), row.key)
+}
+
+fn cells(row: &Row) -> [String; 3] {
+    [row.key.to_string(), row.amount.amount.to_string(), row.amount.denom.clone()]
+}
+
+fn transfer(row: &Row) -> Transfer {
+    Transfer { recipient: row.key.to_string(), amount: row.amount.clone() }
+}

@@ -1,0 +1,219 @@
+//! Remembers payments from before they are broadcast until their result is printed. A record that outlives its process
+//! therefore belongs to an interrupted run, and the next run follows that transaction instead of signing another.
+
+mod folder;
+
+use std::io;
+use std::sync::Arc;
+
+pub(crate) use folder::{Entry, Folder, Record};
+use nym_keyfiles::FileLock;
+use nyxd_client::{ClientError, Outcome, SignedTransaction, SigningClient, Transaction, machine_time};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+use crate::invocation::Invocation;
+use crate::output::{moment, once_sent, progress, say};
+use crate::{CliError, Receipt};
+
+/// For this many seconds, the same payment after an interruption counts as a retry. Later it may as well be the next
+/// regular payment, and the user has to decide.
+pub(crate) const RETRY_WINDOW: i64 = 12 * 3600;
+
+/// Makes a payment, unless an interrupted run has made it. `what` describes it and tells it from other payments.
+pub(crate) async fn once(
+    client: &SigningClient,
+    what: String,
+    payment: impl Future<Output = Result<Transaction, ClientError>>,
+) -> Result<Transaction, CliError> {
+    let journal = Journal::current()?;
+    if journal.folder().is_none() {
+        return Ok(payment.await?);
+    }
+    let intent = Intent::new(client, &what).await?;
+    if let Some(sent) = Box::pin(journal.resume(client, &intent)).await? {
+        return Ok(sent);
+    }
+    journal.begin(intent);
+    let sent = payment.await;
+    journal.end(sent.as_ref());
+    Ok(sent?)
+}
+
+/// What a transaction is meant to do.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Intent {
+    /// Equal for the same payment, or the same bulk command, of one account on one chain.
+    pub(crate) key: String,
+    /// For people.
+    pub(crate) what: String,
+    /// Time of block 1, if the node still has it. It tells apart chains that share an ID, as after a reset.
+    pub(crate) genesis: Option<String>,
+    /// Memo of a bulk transaction.
+    pub(crate) memo: String,
+    /// Rows of a bulk transaction, as they begin in its output file.
+    pub(crate) rows: Vec<[String; 3]>,
+}
+
+impl Intent {
+    pub(crate) async fn new(client: &SigningClient, what: &str) -> Result<Self, ClientError> {
+        let queries = client.queries();
+        let key = digest([queries.chain_id().await?.as_str(), client.address().as_ref(), what]);
+        let genesis = queries.block_time(Some(1)).await.ok().map(|time| time.to_rfc3339());
+        let what = nym_input::shorten(what, 200).into_owned();
+        Ok(Self { key, what, genesis, memo: String::new(), rows: Vec::new() })
+    }
+
+    /// In doubt it is the same chain: that answer cannot cause a second payment.
+    pub(crate) fn is_on_chain(&self, genesis: Option<&str>) -> bool {
+        self.genesis.as_deref().zip(genesis).is_none_or(|(ours, theirs)| ours == theirs)
+    }
+}
+
+/// A file name for a list of texts.
+pub(crate) fn digest<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
+    let hash = parts.into_iter().fold(Sha256::new(), |hash, part| hash.chain_update(part).chain_update([0]));
+    hex::encode(&hash.finalize()[..16])
+}
+
+/// The records of this run. The default one stores nothing.
+#[derive(Default)]
+pub(crate) struct Journal {
+    folder: Option<Folder>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    intent: Option<Intent>,
+    in_flight: Option<Entry>,
+    included: Vec<Entry>,
+    lock: Option<FileLock>,
+}
+
+impl Journal {
+    /// The journal of the current run, opened on first use.
+    pub(crate) fn current() -> Result<Arc<Self>, CliError> {
+        let Some(invocation) = Invocation::current() else { return Ok(Arc::default()) };
+        if let Some(journal) = invocation.journal.get() {
+            return Ok(journal.clone());
+        }
+        let journal = Self { folder: Folder::open()?, state: Mutex::default() };
+        Ok(invocation.journal.get_or_init(|| Arc::new(journal)).clone())
+    }
+
+    pub(crate) fn folder(&self) -> Option<&Folder> {
+        self.folder.as_ref()
+    }
+
+    /// Records of the same intent, in the order in which they were signed.
+    pub(crate) fn earlier(&self, intent: &Intent) -> Result<Vec<(Entry, Record)>, CliError> {
+        let mut found = self.folder().map(|folder| folder.records(&intent.key)).transpose()?.unwrap_or_default();
+        found.retain(|(_, record)| intent.is_on_chain(record.intent.genesis.as_deref()));
+        Ok(found)
+    }
+
+    /// Keeps a lock until the run has ended and its records are removed.
+    pub(crate) fn hold(&self, lock: FileLock) {
+        self.state.lock().lock = Some(lock);
+    }
+
+    /// Names the purpose of what is signed until [`Journal::end`].
+    pub(crate) fn begin(&self, intent: Intent) {
+        self.state.lock().intent = Some(intent);
+    }
+
+    /// Called before each transaction is broadcast.
+    pub(crate) fn record(&self, signed: &SignedTransaction) -> io::Result<()> {
+        if let Some(folder) = &self.folder {
+            let mut state = self.state.lock();
+            folder.log(signed).map_err(io::Error::other)?;
+            // An intent is signed again only when its previous transaction can have no effect.
+            if let Some(replaced) = state.in_flight.take() {
+                replaced.remove().map_err(io::Error::other)?;
+            }
+            if let Some(intent) = state.intent.clone() {
+                let record = Record { intent, time: machine_time(), signed: signed.clone(), receipt: None };
+                state.in_flight = Some(folder.add(&record).map_err(io::Error::other)?);
+            }
+        }
+        progress(&format!("transaction {} is being sent", signed.hash));
+        Ok(())
+    }
+
+    /// Keeps the record if the transaction took effect or still may.
+    pub(crate) fn end(&self, result: Result<&Transaction, &ClientError>) {
+        let mut state = self.state.lock();
+        state.intent = None;
+        let Some(entry) = state.in_flight.take() else { return };
+        drop(state);
+        match result {
+            Ok(sent) => self.included(entry, &Receipt::from(sent)),
+            Err(ClientError::MissingEvent { .. }) => {}
+            Err(error) if error.unknown_transaction().is_some() => {
+                progress("note: it is safe to run the same command again here: it first looks for this transaction");
+            }
+            Err(_) => {
+                let _the_next_run_checks_a_leftover = entry.remove();
+            }
+        }
+    }
+
+    /// Holds the record of a successful transaction until [`Journal::reported`].
+    pub(crate) fn included(&self, entry: Entry, receipt: &Receipt) {
+        let _the_chain_knows_it_too = entry.add_receipt(receipt);
+        self.state.lock().included.push(entry);
+    }
+
+    /// The user has the result, so the same command is a new payment from now on.
+    pub(crate) fn reported(&self) {
+        for entry in self.state.lock().included.drain(..) {
+            once_sent("it is still recorded as unfinished", entry.remove());
+        }
+    }
+
+    async fn resume(&self, client: &SigningClient, intent: &Intent) -> Result<Option<Transaction>, CliError> {
+        for (mut entry, record) in self.earlier(intent)? {
+            // An equal payment by a process that is still running is deliberate.
+            if !entry.claim()? {
+                continue;
+            }
+            let hash = record.signed.hash;
+            progress(&format!("transaction {hash} of an interrupted run is being looked up"));
+            let Some(sent) = effect(&record.signed, client.queries().resolve(&record.signed).await)? else {
+                entry.remove()?;
+                continue;
+            };
+            ensure_retry(record.time, &hash.to_string())?;
+            say(&format!("note: an interrupted run already did this in transaction {hash}; it was not repeated"));
+            self.included(entry, &Receipt::from(&sent));
+            return Ok(Some(sent));
+        }
+        Ok(None)
+    }
+}
+
+/// The transaction of an earlier run if it succeeded, `None` if it never will.
+pub(crate) fn effect(signed: &SignedTransaction, outcome: Outcome) -> Result<Option<Transaction>, ClientError> {
+    match outcome {
+        Outcome::Included(sent) => Ok(Some(sent)),
+        Outcome::Failed(_) | Outcome::Dead => Ok(None),
+        Outcome::Unknown { reason } => {
+            let reason = format!("{reason}; an interrupted run sent it, see `nym-cli tx unfinished`");
+            Err(ClientError::Uncertain { hash: signed.hash, reason })
+        }
+    }
+}
+
+/// Refuses to report an old payment as the result of this run.
+pub(crate) fn ensure_retry(signed_at: i64, hash: &str) -> Result<(), CliError> {
+    if machine_time().saturating_sub(signed_at) <= RETRY_WINDOW {
+        return Ok(());
+    }
+    Err(CliError::Refused(format!(
+        "a run that was interrupted at {} already paid this in transaction {hash}: to pay it again, first remove \
+         all records of that run with `nym-cli tx forget` (`nym-cli tx unfinished` lists them)",
+        moment(signed_at)
+    )))
+}

@@ -1,0 +1,222 @@
+//! Reads tables of a key and an amount, as spreadsheets, editors and scripts save them. A row is never dropped or
+//! guessed at: what could be read in two ways is refused with its line.
+
+mod columns;
+mod lines;
+#[cfg(test)]
+mod tests;
+
+use std::path::Path;
+
+use clap::ValueEnum;
+use cosmwasm_std::{Coin, coin};
+use nym_input::{AmountError, Kind, Notation, base_units, quote, split_amount};
+use nym_keyfiles::failed;
+use nym_network::ChainDetails;
+
+use self::columns::Columns;
+use self::lines::{Line, Lines};
+use crate::CliError;
+use crate::output::progress;
+
+const MAX_ROWS: usize = 200_000;
+
+/// What a kind of table holds.
+pub(crate) struct Layout<'a> {
+    /// Header of the key's column, which comes first in a table without a header.
+    pub(crate) key: &'static str,
+    /// Other words that name this column.
+    pub(crate) synonyms: &'a [&'static str],
+    /// Unit of an amount for which the table gives none.
+    pub(crate) default_unit: Option<&'a str>,
+    pub(crate) chain: &'a ChainDetails,
+}
+
+/// How to read `25.000` and `25,000`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum DecimalMark {
+    /// 1,234.5
+    Point,
+    /// 1.234,5
+    Comma,
+}
+
+pub(crate) struct Row<Key> {
+    pub(crate) line: u64,
+    pub(crate) key: Key,
+    pub(crate) amount: Coin,
+}
+
+impl<Key> Row<Key> {
+    pub(crate) fn error(&self, path: &Path, reason: String) -> CliError {
+        CliError::Row { path: path.into(), line: self.line, reason }
+    }
+}
+
+/// A line, and what is wrong with it.
+type Fault = (u64, String);
+
+/// Reads all rows; there is at least one.
+pub(crate) fn read<Key>(
+    path: &Path,
+    layout: &Layout<'_>,
+    mark: Option<DecimalMark>,
+    key: &dyn Fn(&str) -> Result<Key, String>,
+) -> Result<Vec<Row<Key>>, CliError> {
+    let text = Kind::Table.read_text(path).map_err(failed("read", path))?;
+    parse(&text, layout, mark, key).map_err(|(line, reason)| CliError::Row { path: path.into(), line, reason })
+}
+
+fn parse<Key>(
+    text: &str,
+    layout: &Layout<'_>,
+    mark: Option<DecimalMark>,
+    key: &dyn Fn(&str) -> Result<Key, String>,
+) -> Result<Vec<Row<Key>>, Fault> {
+    let lines = Lines::new(text)?;
+    let columns = Columns::find(&lines, layout)?;
+    let rows = || lines.rows().skip(usize::from(columns.has_header));
+    let holds_key = |text: &str| lines.cells(text).nth(columns.key).is_some_and(|cell| key(cell).is_ok());
+    if let Some((line, _)) = lines.comments().find(|(_, text)| columns.key > 0 && holds_key(text)) {
+        return Err((line, "it starts with #, so it may be a comment or a row: delete the line or the #".into()));
+    }
+    let amounts = Amounts {
+        layout,
+        columns: &columns,
+        mark: mark.or_else(|| rows().flatten().find_map(|line| three_decimals(line.cell(columns.amount)))),
+        is_mark_given: mark.is_some(),
+        is_comma_separated: lines.separator == ',',
+        base_unit_comment: lines.comments().find(|(_, text)| layout.mentions_base_unit(text)).map(|(line, _)| line),
+    };
+    let read_row = |line: &Line| {
+        // Two stray quotes turn the rows between them into one cell.
+        if line.cells().flat_map(|cell| cell.lines().skip(1)).any(holds_key) {
+            return Err("a quote (\") opens here and swallows the next rows: close or delete it".to_owned());
+        }
+        let key = match line.cell(columns.key) {
+            "" => return Err(format!("the {} is missing: fill it in or delete the row", layout.key)),
+            cell if ["total", "sum"].iter().any(|word| cell.to_lowercase().starts_with(word)) => {
+                return Err("this is a row of totals: delete it or start it with \"# \"".to_owned());
+            }
+            cell => key(cell)?,
+        };
+        columns.check_surplus(line)?;
+        Ok(Row { line: line.number, key, amount: amounts.read(line)? })
+    };
+    let mut read = Vec::new();
+    for line in rows() {
+        let line = line?;
+        if read.len() == MAX_ROWS {
+            return Err((line.number, format!("the table has more than {MAX_ROWS} rows: split it")));
+        }
+        read.push(read_row(&line).map_err(|reason| (line.number, reason))?);
+    }
+    if read.is_empty() {
+        return Err((1, "the table has no rows below its header".into()));
+    }
+    amounts.note_assumption(rows().flatten());
+    Ok(read)
+}
+
+/// All that a table says about its amounts.
+struct Amounts<'a> {
+    layout: &'a Layout<'a>,
+    columns: &'a Columns,
+    mark: Option<DecimalMark>,
+    is_mark_given: bool,
+    is_comma_separated: bool,
+    /// Line of a comment that names the base unit, such as a header behind a `#`.
+    base_unit_comment: Option<u64>,
+}
+
+impl Amounts<'_> {
+    fn read(&self, line: &Line) -> Result<Coin, String> {
+        let cell = line.cell(self.columns.amount);
+        if cell.is_empty() {
+            return Err("the amount is missing".into());
+        }
+        let wrong = |error: AmountError| {
+            let option = if matches!(error, AmountError::Ambiguous { .. }) { ", or pass --decimal-mark" } else { "" };
+            format!("the amount {} cannot be used: {error}{option}", quote(cell))
+        };
+        let (number, own_unit) = split_amount(cell).map_err(wrong)?;
+        let (denom, exponent) = self.layout.chain.unit(self.unit(line, own_unit)?);
+        let notation = match self.mark {
+            Some(DecimalMark::Comma) => Notation::DecimalComma,
+            _ => Notation::DecimalPoint,
+        };
+        let units = match base_units(number, exponent, Notation::Spreadsheet) {
+            Err(AmountError::Ambiguous { .. }) if self.is_mark_given || (exponent > 0 && self.is_decimal(number)) => {
+                base_units(number, exponent, notation)
+            }
+            Err(AmountError::TooPrecise { .. }) if !self.layout.is_unit(denom) => {
+                let known = self.layout.units();
+                return Err(format!("the unit {} is not {known}, so it takes only whole numbers", quote(denom)));
+            }
+            units => units,
+        };
+        Ok(coin(units.map_err(wrong)?, denom))
+    }
+
+    /// Whether the one mark in an ambiguous number is a decimal mark.
+    fn is_decimal(&self, number: &str) -> bool {
+        match self.mark {
+            Some(DecimalMark::Point) => number.contains('.'),
+            Some(DecimalMark::Comma) => number.contains(','),
+            // Scripts write 12.345 between commas. Round thousands are what people type.
+            None => self.is_comma_separated && number.contains('.') && !number.ends_with("00"),
+        }
+    }
+
+    fn note_assumption(&self, mut rows: impl Iterator<Item = Line>) {
+        let is_ambiguous = |line: &Line| {
+            let read = split_amount(line.cell(self.columns.amount))
+                .and_then(|(number, _)| base_units(number, 3, Notation::Spreadsheet));
+            matches!(read, Err(AmountError::Ambiguous { .. }))
+        };
+        if !self.is_mark_given
+            && let Some(line) = rows.find(is_ambiguous)
+        {
+            let (amount, line) = (line.cell(self.columns.amount), line.number);
+            progress(&format!("note: {amount} in line {line} is read as a decimal fraction (see --decimal-mark)"));
+        }
+    }
+
+    /// The unit may be in the amount's cell, in its own column and in the header. All of them must agree.
+    fn unit<'a>(&'a self, line: &'a Line, own: Option<&'a str>) -> Result<&'a str, String> {
+        let (columns, chain) = (self.columns, self.layout.chain);
+        let beside = || Some(line.cell(columns.amount + 1)).filter(|cell| self.layout.resembles_unit(cell));
+        let column = columns.unit.map(|index| line.cell(index)).or_else(beside).filter(|cell| !cell.is_empty());
+        if let Some(cell) = column.filter(|cell| !is_denom(cell)) {
+            return Err(format!("{} is not a unit: write {}", quote(cell), self.layout.units()));
+        }
+        let mut stated = [own, column, columns.header_unit.as_deref()].into_iter().flatten();
+        match (stated.next(), self.layout.default_unit, self.base_unit_comment) {
+            (Some(unit), ..) => match stated.find(|other| chain.unit(other) != chain.unit(unit)) {
+                Some(other) => Err(format!("the amount has two units, {} and {}", quote(unit), quote(other))),
+                None => Ok(unit),
+            },
+            (None, Some(unit), None) if columns.unit.is_none() => Ok(unit),
+            (None, Some(unit), Some(comment)) => Err(format!(
+                "an amount without a unit is in {unit}, but the comment in line {comment} names {}: add the unit",
+                chain.mix_denom.base
+            )),
+            _ => Err(format!("the denom is missing: write {}", self.layout.units())),
+        }
+    }
+}
+
+/// An amount like `0.250` or `1234,500` shows that the table is written with three decimals, and with which mark.
+fn three_decimals(cell: &str) -> Option<DecimalMark> {
+    let (number, _) = split_amount(cell).ok()?;
+    let (whole, decimals) = number.split_once(['.', ','])?;
+    let mark = if number.contains('.') { DecimalMark::Point } else { DecimalMark::Comma };
+    (decimals.len() == 3 && (whole == "0" || whole.len() > 3)).then_some(mark)
+}
+
+/// The Cosmos SDK's form of a denom.
+fn is_denom(text: &str) -> bool {
+    (3..=128).contains(&text.len())
+        && text.starts_with(|letter: char| letter.is_ascii_alphabetic())
+        && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "/:._-".contains(letter))
+}
