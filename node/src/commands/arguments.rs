@@ -2,13 +2,13 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use anyhow::bail;
+use clap::error::ErrorKind;
 use clap::{Args, ValueEnum};
 use nym_keyfiles::Secret;
 use url::Url;
 
 use super::exits::{ExitArguments, Kind};
-use super::settings::{Modes, Settings};
+use super::settings::{Host, Modes, Settings};
 use super::vpn::VpnArguments;
 
 #[derive(Debug, Args)]
@@ -22,7 +22,7 @@ pub(super) struct Arguments {
     /// DNS name to announce to clients
     #[arg(long, env = "NYMNODE_HOSTNAME")]
     hostname: Option<String>,
-    /// Two-letter country code, for example PL
+    /// Country, as an ISO 3166 code or English name: PL, POL or Poland
     #[arg(long, env = "NYMNODE_LOCATION", value_name = "COUNTRY")]
     location: Option<String>,
     /// Agree to the network's terms for operators; without this the node's score is 0
@@ -73,10 +73,13 @@ pub(super) struct Arguments {
     /// Require clients to pay with tickets; otherwise they can also claim free bandwidth
     #[arg(long, env = "NYMNODE_ENFORCE_ZK_NYMS", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     enforce_zk_nyms: Option<bool>,
-    /// BIP-39 mnemonic of the account that receives ticket payouts [default: generated]. Prefer the variable or the file
-    /// data/cosmos_mnemonic: other users can see arguments
+    /// BIP-39 mnemonic of the account that requests ticket payouts and pays their fees [default: generated]. Prefer the
+    /// variable or the file data/cosmos_mnemonic: other users can see arguments
     #[arg(long, env = "NYMNODE_MNEMONIC", hide_env_values = true, value_name = "MNEMONIC")]
     pub(super) mnemonic: Option<Secret>,
+    /// Account that receives ticket payouts; its key need not be on this machine [default: the node's own account]
+    #[arg(long, env = "NYMNODE_PAYEE", value_name = "ADDRESS")]
+    payee: Option<String>,
     /// Listen address for client WebSocket connections [default: [::]:9000]
     #[arg(long, env = "NYMNODE_ENTRY_BIND_ADDRESS", value_name = "IP:PORT")]
     entry_bind_address: Option<SocketAddr>,
@@ -114,6 +117,20 @@ enum ModeName {
 }
 
 impl Arguments {
+    /// Refuses a location or hostname that nobody can use.
+    pub(super) fn check_host(&self) -> Result<(), clap::Error> {
+        let mut host = Host::default();
+        self.apply_host(&mut host);
+        host.mistakes().next().map_or(Ok(()), |mistake| Err(clap::Error::raw(ErrorKind::InvalidValue, mistake + "\n")))
+    }
+
+    fn apply_host(&self, host: &mut Host) {
+        let unless_empty = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+        let location = self.location.as_deref().map(|text| nym_input::country(text).unwrap_or(text));
+        set(&mut host.hostname, self.hostname.as_deref().map(unless_empty));
+        set(&mut host.location, location.map(unless_empty));
+    }
+
     pub(super) fn apply(self, settings: &mut Settings) -> anyhow::Result<()> {
         let Settings { modes, host, mixnet, http, gateway_tasks, service_providers, wireguard, lp, debug } = settings;
         if !self.mode.is_empty() {
@@ -128,14 +145,8 @@ impl Arguments {
                 exit: has(&[ModeName::ExitGateway, ModeName::ExitProvidersOnly]),
             };
         }
-        if let Some(name) = &self.location
-            && !(name.len() == 2 && name.bytes().all(|letter| letter.is_ascii_alphabetic()))
-        {
-            bail!("--location takes the two letters of a country, for instance PL, and not {name:?}");
-        }
+        self.apply_host(host);
         set(&mut host.public_ips, Some(self.public_ips).filter(|ips| !ips.is_empty()));
-        set(&mut host.hostname, self.hostname.map(|name| Some(name).filter(|name| !name.is_empty())));
-        set(&mut host.location, self.location.map(|name| Some(name.to_ascii_uppercase())));
         host.accepted_operator_terms_and_conditions |= self.accept_operator_terms_and_conditions;
         set(&mut mixnet.bind_address, self.mixnet_bind_address);
         set(&mut mixnet.announce_port, self.mixnet_announce_port);
@@ -150,6 +161,7 @@ impl Arguments {
         set(&mut http.expose_crypto_hardware, self.expose_crypto_hardware);
         set(&mut gateway_tasks.ws_bind_address, self.entry_bind_address);
         set(&mut gateway_tasks.enforce_zk_nyms, self.enforce_zk_nyms);
+        set(&mut gateway_tasks.payee, self.payee.map(|payee| Some(payee).filter(|payee| !payee.is_empty())));
         set(&mut gateway_tasks.announce_ws_port, self.announce_ws_port);
         set(&mut gateway_tasks.announce_wss_port, self.announce_wss_port);
         set(&mut service_providers.exits, Some(self.exits).filter(|exits| !exits.is_empty()));

@@ -75,6 +75,7 @@ pub(super) fn bonding_command(settings: &Settings, data: &Path, env_file: Option
     let key = data.join("ed25519_identity");
     let identity = bs58::encode(identity(data)?.verifying_key()).into_string();
     let host = settings.bonded_host().context("the node has no address: set host.public_ips")?;
+    let host = nym_input::shell_word(&host);
     let network = match env_file {
         Some(file) => format!("-c {} ", quoted(&std::path::absolute(file)?)),
         None => String::new(),

@@ -18,8 +18,8 @@ use super::Instance;
 use super::arguments::Arguments;
 use super::identity::{bonding_command, bonding_json};
 use super::ignored::Ignored;
-use super::payment::tickets;
-use super::settings::Settings;
+use super::payment::{Accounts, tickets};
+use super::settings::{Settings, description};
 
 /// What an operator is told who has not accepted the terms.
 pub(super) const NO_TERMS: &str = "this node's score is 0 and it earns nothing until it runs with --accept-operator-terms-and-conditions; add \
@@ -62,6 +62,10 @@ impl Run {
             "there is no node in {}, and --deny-init prevents creating one",
             folder.display()
         );
+        // An existing service only gets a warning: its options must not keep it from restarting.
+        if is_new || self.init_only {
+            self.arguments.check_host().unwrap_or_else(|error| error.exit());
+        }
         let data = folder.join("data");
         create_dir_all(&data).with_context(|| format!("cannot create {}", data.display()))?;
         let _lock = lock(&data)?;
@@ -69,11 +73,23 @@ impl Run {
 
         let mut settings = if is_new { Settings::default() } else { Settings::load(&file)? };
         let mnemonic = self.arguments.mnemonic.clone();
+        let stored = settings.clone();
         self.arguments.apply(&mut settings)?;
+        let has_changes = settings != stored;
+        for mistake in settings.host.mistakes() {
+            tracing::warn!("{mistake}");
+        }
         complete(&mut settings, env_file.as_deref())?;
         let (exits, vpn) = (settings.exits()?, settings.vpn()?);
+        let tickets = match env_file.as_deref() {
+            None if self.init_only => None,
+            env_file => tickets(&settings, env_file, mnemonic.as_ref(), &data)?,
+        };
+        let accounts = Accounts::of(&settings, &data, tickets.as_ref())?;
         if is_new || self.write_changes {
             settings.store(&file)?;
+        } else if self.init_only && has_changes {
+            tracing::warn!("the node already exists, so these options were not saved: add --write-changes");
         }
         let keys = NodeKeys::load_or_create(&data, &mut rand::rngs::OsRng)?;
         if let Some(file) = &self.bonding_information_output {
@@ -87,17 +103,19 @@ impl Run {
             if is_new {
                 text = format!("{text}\n{}", bonding_command(&settings, &data, env_file.as_deref())?);
             }
-            output.print(text, &bonding_json(&settings, &data)?);
+            output.print(format!("{text}{}", accounts.advice()), &accounts.added_to(bonding_json(&settings, &data)?));
         }
         if !settings.host.accepted_operator_terms_and_conditions {
             tracing::warn!("{NO_TERMS}");
         }
         if self.init_only {
+            // Report its mistakes now, not at the first start.
+            description(&data)?;
             return Ok(());
         }
 
-        let tickets = tickets(&settings, env_file.as_deref(), mnemonic.as_ref(), &data)?;
-        let mut node = Node::start(Config { tickets, exits, vpn, ..settings.config(&data)? }, keys).await?;
+        let config = Config { tickets, exits, vpn, ..settings.config(&data)? };
+        let mut node = Node::start_with_payee(config, keys, accounts.payee).await?;
         // From here on a signal is a stop in good order.
         let stop = stop_signal()?;
         if let Err(error) = notify_systemd() {

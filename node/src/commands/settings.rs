@@ -4,10 +4,12 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::bail;
+use nym_input::{check_host, country, quote};
 use nym_keyfiles::settings::{self, SettingsError, Unknown};
 use nym_keyfiles::{Secret, empty_is_none, write_private};
 use nym_node::{About, Config, Mode, Shown};
+use nym_node_requests::NodeDescription;
 use nym_topology::ChainSource;
 use serde::{Deserialize, Serialize};
 use url::Url;
@@ -98,6 +100,9 @@ pub(super) struct GatewayTasks {
     pub(super) ws_bind_address: SocketAddr,
     pub(super) announce_ws_port: u16,
     pub(super) announce_wss_port: u16,
+    /// The account that receives ticket payouts, if not the node's own.
+    #[serde(with = "empty_is_none")]
+    pub(super) payee: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -150,7 +155,13 @@ impl Default for Http {
 
 impl Default for GatewayTasks {
     fn default() -> Self {
-        Self { enforce_zk_nyms: false, ws_bind_address: everywhere(9000), announce_ws_port: 0, announce_wss_port: 0 }
+        Self {
+            enforce_zk_nyms: false,
+            ws_bind_address: everywhere(9000),
+            announce_ws_port: 0,
+            announce_wss_port: 0,
+            payee: None,
+        }
     }
 }
 
@@ -161,6 +172,30 @@ pub(super) fn port(port: u16) -> Option<u16> {
 
 pub(super) fn everywhere(port: u16) -> SocketAddr {
     SocketAddr::from((Ipv6Addr::UNSPECIFIED, port))
+}
+
+/// Reads `description.toml`, if there is one, and warns of unknown keys.
+pub(super) fn description(data: &Path) -> Result<NodeDescription, SettingsError> {
+    let file = data.join("description.toml");
+    if !file.exists() {
+        return Ok(NodeDescription::default());
+    }
+    let read = settings::load(&file, &[])?;
+    for key in read.unknown {
+        tracing::warn!("{}: {key}", file.display());
+    }
+    Ok(read.values)
+}
+
+impl Host {
+    /// What is wrong with the location and the hostname. A node can run with either mistake.
+    pub(super) fn mistakes(&self) -> impl Iterator<Item = String> {
+        let location =
+            |text: &str| country(text).err().map(|error| format!("invalid location {}: {error}", quote(text)));
+        let hostname =
+            |text: &str| check_host(text).err().map(|error| format!("invalid hostname {}: {error}", quote(text)));
+        self.location.as_deref().and_then(location).into_iter().chain(self.hostname.as_deref().and_then(hostname))
+    }
 }
 
 impl Settings {
@@ -205,11 +240,6 @@ impl Settings {
             Modes { entry: true, .. } => Mode::EntryGateway,
             _ => bail!("no mode is enabled: set modes.mixnode or modes.entry, or pass --mode"),
         };
-        let words = data.join("description.toml");
-        let words = match nym_keyfiles::read(&words)? {
-            Some(text) => toml::from_str(std::str::from_utf8(&text)?).with_context(|| words.display().to_string())?,
-            None => Default::default(),
-        };
         let contract = mixnet.mixnet_contract_address.filter(|_| !mixnet.nyxd_urls.is_empty());
         let monitors = mixnet.network_monitors_contract_address.as_deref();
         let chain = contract.map(|contract| ChainSource::new(mixnet.nyxd_urls, &contract, monitors)).transpose()?;
@@ -235,8 +265,8 @@ impl Settings {
             loops_per_minute: mixnet.loops_per_minute,
             local: debug.testnet,
             about: About {
-                words,
-                location: host.location,
+                words: description(data)?,
+                location: host.location.and_then(|text| country(&text).ok()).map(str::to_owned),
                 accepted_terms: host.accepted_operator_terms_and_conditions,
                 mix_port: port(mixnet.announce_port),
                 ws_port: port(gateway_tasks.announce_ws_port),
