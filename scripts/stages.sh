@@ -106,17 +106,17 @@ workspace_cargo() {
 # NYM_PROFILE=release makes any script build optimised programs. NYM_SKIP_BUILD=1 makes it use those that are there.
 use_profile() {
     export NYM_PROFILE=$1
-    profile=$1 built=$target/${1/#dev/debug}
+    built=$target/${1/#dev/debug}
 }
 use_profile "${NYM_PROFILE:-dev}"
-cargo_build() { [ -n "${NYM_SKIP_BUILD:-}" ] || workspace_cargo build --profile "$profile" --locked "$@"; }
-cargo_test() { workspace_cargo test --profile "$profile" --locked --workspace "$@"; }
+cargo_build() { [ -n "${NYM_SKIP_BUILD:-}" ] || workspace_cargo build --profile "$NYM_PROFILE" --locked "$@"; }
+cargo_test() { workspace_cargo test --profile "$NYM_PROFILE" --locked --workspace "$@"; }
 loopback_only="--config=target.'cfg(unix)'.runner = ['$repo/tests/loopback-only']"
 
 # One test more runs than there are cores, because many of them wait.
 nextest() {
     PATH=$PATH:/usr/sbin:/sbin need ip iproute2
-    NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} workspace_cargo nextest run --cargo-profile "$profile" \
+    NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} workspace_cargo nextest run --cargo-profile "$NYM_PROFILE" \
         --locked --workspace "$loopback_only" "$@"
 }
 
