@@ -3,8 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use nym_ecash::SecretKeyUser;
-use nym_input::Kind;
-use nym_keyfiles::failed;
+use nym_keyfiles::settings::{self, SettingsError};
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
@@ -42,14 +41,12 @@ impl ClientFiles {
     /// [`CliError::File`] and [`CliError::Value`] for a file that is missing or names them not.
     pub fn read(config: &Path) -> Result<Self, CliError> {
         let wrong = |reason: String| CliError::value("the client's configuration", config.display(), reason);
-        let text = Kind::Settings.read_text(config).map_err(failed("read", config))?;
-        let parsed: Config = toml::from_str(&text).map_err(|reason| {
-            let line = nym_input::line_at(&text, reason.span().map_or(0, |span| span.start));
-            wrong(format!(
+        let parsed: Config = settings::read(config).map_err(|error| match error {
+            SettingsError::File(error) => error.into(),
+            SettingsError::Syntax { reason, .. } => wrong(format!(
                 "it must name storage_paths.keys.private_identity_key_file and storage_paths.credentials_database \
-                 (line {line}: {})",
-                reason.message()
-            ))
+                 ({reason})"
+            )),
         })?;
         let folder = config.parent().unwrap_or(Path::new(""));
         Ok(Self {
