@@ -57,7 +57,7 @@ impl ProviderClient {
     /// statement at the signers. Call it before each payout, and store the result.
     ///
     /// # Errors
-    /// When the chain does not answer, or a statement is due and too few signers say which one they hold.
+    /// When the chain does not answer, or the payee is new and too few signers say which one they hold.
     pub async fn refresh_payee(
         &self,
         setting: Option<&AccountId>,
@@ -81,6 +81,8 @@ impl ProviderClient {
         let account = if wanted == own || self.can_pay_others(probe, in_service).await? { &wanted } else { &own };
         let statement = match latest {
             Some(latest) if latest.account == *account && latest.issued_at > now - RENEW_AFTER => latest,
+            // A renewal could override a statement that the silent signers hold, and payouts do not need it.
+            Some(latest) if latest.account == *account && answers < in_service.threshold => latest,
             _ if answers < in_service.threshold => {
                 return Err(no_payee(format!("{answers} signers answered, and {} are needed", in_service.threshold)));
             }
@@ -146,7 +148,7 @@ impl ProviderClient {
         (held, answers)
     }
 
-    /// False if the contract, or more signers than a vote can spare, are known to pay only the requesting account.
+    /// False if the contract, or a signer whose vote is needed, is known to pay only the requesting account.
     async fn can_pay_others(&self, probe: PayeeStatement, generation: &KeyGeneration) -> Result<bool, ChainError> {
         if !self.quorum.ecash.supports_payees().await? {
             return Ok(false);
@@ -164,7 +166,7 @@ impl ProviderClient {
                 None => break,
             }
         }
-        Ok(older + generation.threshold <= generation.signers.len())
+        Ok(current >= generation.threshold || older == 0)
     }
 
     async fn ask<T: DeserializeOwned, B: Serialize + Sync>(
