@@ -200,14 +200,14 @@ pub(crate) fn effect(signed: &SignedTransaction, outcome: Outcome) -> Result<Opt
         Outcome::Included(sent) => Ok(Some(sent)),
         Outcome::Failed(_) | Outcome::Dead => Ok(None),
         Outcome::Unknown { reason } => {
-            let reason = format!("{reason}; an interrupted run sent it, see `nym-cli tx unfinished`");
+            let reason = format!("{reason}; an interrupted run sent it, and repeating that command resumes it");
             Err(ClientError::Uncertain { hash: signed.hash, reason })
         }
     }
 }
 
 /// Refuses to report an old payment as the result of this run.
-pub(crate) fn ensure_retry(signed_at: i64, hash: &str) -> Result<(), CliError> {
+fn ensure_retry(signed_at: i64, hash: &str) -> Result<(), CliError> {
     if machine_time().saturating_sub(signed_at) <= RETRY_WINDOW {
         return Ok(());
     }

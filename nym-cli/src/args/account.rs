@@ -60,9 +60,8 @@ pub(super) enum Command {
         /// Transaction memo
         #[arg(long, default_value = DEFAULT_MEMO)]
         memo: String,
-        /// Pay a finished table once more. An interrupted run is still resumed
-        #[arg(long)]
-        again: bool,
+        #[command(flatten)]
+        repeat: bulk::payouts::Repeat,
         #[command(flatten)]
         options: bulk::Options,
     },
@@ -109,8 +108,8 @@ impl Command {
                 let coin = session.coin_in(amount, denom)?;
                 Output::of(&account::send(&client, &recipient, coin, &memo).await?)
             }
-            Self::SendMultiple { input, memo, again, options } => {
-                bulk::payouts::run(&session.signing()?, &input, &memo, again, &options).await
+            Self::SendMultiple { input, memo, repeat, options } => {
+                bulk::payouts::run(&session.signing()?, &input, &memo, repeat, &options).await
             }
         }
     }

@@ -26,6 +26,17 @@ const REMEMBERED: Duration = Duration::from_secs(90 * 86_400);
 
 type Row = table::Row<AccountId>;
 
+/// What to do if earlier runs have paid rows of the table.
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub(crate) struct Repeat {
+    /// Pay a finished table once more. An interrupted run is still resumed
+    #[arg(long)]
+    again: bool,
+    /// Finish a run that was interrupted more than 12 hours ago
+    #[arg(long)]
+    resume: bool,
+}
+
 /// Reads a table of address, amount and unit.
 pub(crate) fn read(path: &Path, chain: &ChainDetails, mark: Option<DecimalMark>) -> Result<Vec<Row>, CliError> {
     let layout = Layout {
@@ -49,7 +60,7 @@ pub(crate) async fn run(
     client: &SigningClient,
     input: &Path,
     memo: &str,
-    again: bool,
+    repeat: Repeat,
     options: &Options,
 ) -> Result<Output, CliError> {
     let rows = read(input, &client.queries().config().chain, options.decimal_mark)?;
@@ -60,7 +71,7 @@ pub(crate) async fn run(
     let marker = Finished::path(&run, &rows);
     let before_lock = Finished::read(&run, marker.as_deref());
     run.lock().await?;
-    let mut unpaid = resume(&mut run, &rows).await?;
+    let mut unpaid = resume(&mut run, &rows, repeat).await?;
     let finished = Finished::read(&run, marker.as_deref());
     // The run was killed while it removed its records, of which the last transaction's goes last.
     if run.receipts.last().zip(finished.as_ref()).is_some_and(|(last, table)| last.transaction_hash == table.hash) {
@@ -69,7 +80,9 @@ pub(crate) async fn run(
     let already_paid = rows.len() - unpaid.len();
     if already_paid > 0 {
         say(&format!("note: an interrupted run already paid {already_paid} of {}", count(rows.len(), "row")));
-    } else if !again && let Some(finished) = finished {
+    } else if !repeat.again
+        && let Some(finished) = finished
+    {
         finished.check_repeat(before_lock.as_ref() != Some(&finished), options.dry_run)?;
     }
 
@@ -93,7 +106,7 @@ pub(crate) async fn run(
 }
 
 /// Settles the transactions of interrupted runs that concern this table, and returns the rows that are still unpaid.
-async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row]) -> Result<Vec<&'a Row>, CliError> {
+async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row], repeat: Repeat) -> Result<Vec<&'a Row>, CliError> {
     let (queries, is_dry) = (run.client.queries(), run.options.dry_run);
     let (mut unpaid, mut paid) = (Unpaid::new(rows), Vec::new());
     for (entry, record) in run.journal.earlier(&run.intent)? {
@@ -137,8 +150,17 @@ async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row]) -> Result<Vec<&'a Row>, 
         run.journal.included(entry, &receipt);
         run.receipts.push(receipt);
     }
-    if let Some((time, hash)) = last.filter(|_| unpaid.is_empty()) {
-        journal::ensure_retry(time, &hash)?;
+    if let Some((time, hash)) = last
+        && !repeat.resume
+        && machine_time().saturating_sub(time) > RETRY_WINDOW
+    {
+        return Err(CliError::Refused(format!(
+            "a run that was interrupted at {} already paid {} of these rows, last in transaction {hash}: pass --resume \
+             to finish it, or remove its records with `nym-cli tx forget` to pay all rows (`nym-cli tx unfinished` \
+             lists them)",
+            moment(time),
+            rows.len() - unpaid.len()
+        )));
     }
     Ok(unpaid)
 }

@@ -50,6 +50,25 @@ async fn a_killed_payout_resumes_from_an_edited_table() {
 }
 
 #[tokio::test]
+async fn an_old_interrupted_run_is_resumed_only_on_request() {
+    let world = World::start();
+    let (bob, carol, before) = (world.account(1), world.account(2), world.balance(1));
+    world.save("pay.csv", &format!("{bob},1,unym\n"));
+    kill(world.pending(&mut world.typed(0, PAY)));
+    world.resume_blocks().await;
+    let file = fs::read_dir(world.path(".nym/nym-cli/unfinished")).unwrap().next().unwrap().unwrap().path();
+    let mut record: serde_json::Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    record["time"] = json!(0);
+    fs::write(&file, record.to_string()).unwrap();
+
+    world.save("pay.csv", &format!("{bob},1,unym\n{carol},5,unym\n"));
+    world.types(0, PAY, 6, "--resume");
+    assert_eq!(world.balance(2), before);
+    world.types(0, &format!("{PAY} --resume"), 0, "already paid 1 of 2 rows");
+    assert_eq!((world.balance(1), world.balance(2)), (before + 1, before + 5));
+}
+
+#[tokio::test]
 async fn a_table_that_is_started_twice_is_paid_once() {
     let world = World::start();
     let before = world.balance(1);
