@@ -20,8 +20,8 @@ impl QueryClient {
         match self.within("broadcast_tx_sync", self.rpc().broadcast_tx_sync(signed.bytes.to_vec())).await {
             Ok(answer) => match (answer.codespace.as_str(), answer.code.value()) {
                 (_, 0) | ("sdk", 19) => Broadcast::Accepted,
-                // Funds, account, mempool, timeout height, sequence, internal errors: these change with the state.
-                ("sdk", 5 | 9 | 20 | 30 | 32) | ("undefined", _) => Broadcast::Inconclusive(answer.log),
+                // Funds, account, fee, mempool, timeout height, sequence, internal errors: these vary by state or node.
+                ("sdk", 5 | 9 | 13 | 20 | 30 | 32) | ("undefined", _) => Broadcast::Inconclusive(answer.log),
                 (_, code) => {
                     Broadcast::Invalid(ChainFailure { codespace: answer.codespace, ..refusal(code, answer.log) })
                 }

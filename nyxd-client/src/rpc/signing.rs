@@ -37,6 +37,8 @@ pub struct SigningClient {
     signer: Arc<AccountKey>,
     /// The sequence after the last accepted transaction. Only a first guess: the dry run corrects it.
     pub(super) next_sequence: Arc<Mutex<u64>>,
+    /// Set once the node had no objection to the gas price.
+    pub(super) gas_price_checked: Arc<tokio::sync::OnceCell<()>>,
     pub(super) only_sequence: Option<u64>,
     pub(super) recorder: Option<Arc<Recorder>>,
 }
@@ -53,7 +55,14 @@ impl fmt::Debug for SigningClient {
 impl SigningClient {
     /// A client that sends from the signer's account.
     pub fn new(queries: QueryClient, signer: impl Into<Arc<AccountKey>>) -> Self {
-        Self { queries, signer: signer.into(), next_sequence: Arc::default(), only_sequence: None, recorder: None }
+        Self {
+            queries,
+            signer: signer.into(),
+            next_sequence: Arc::default(),
+            gas_price_checked: Arc::default(),
+            only_sequence: None,
+            recorder: None,
+        }
     }
 
     /// A clone that calls `record` before each signed transaction leaves, and sends nothing if that fails. After a crash

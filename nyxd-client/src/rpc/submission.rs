@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use cosmrs::proto::cosmos::base::node::v1beta1::{ConfigRequest, ConfigResponse};
 use cosmrs::tx::{Body, Fee};
-use cosmwasm_std::Coin;
+use cosmwasm_std::{Coin, Decimal};
 use futures::future::{BoxFuture, join};
 use tokio::time::Instant;
 
@@ -18,6 +19,7 @@ use crate::{Any, ChainFailure, ClientError, Gas, PendingTransaction, SignedTrans
 const VALIDITY: u64 = 100;
 /// An older height is read again before signing: a development chain can make many blocks during one dry run.
 const HEIGHT_MAX_AGE: Duration = Duration::from_secs(1);
+const NODE_CONFIG: &str = "/cosmos.base.node.v1beta1.Service/Config";
 
 impl SigningClient {
     /// Boxed so that signing and broadcasting are compiled here, not again in each dependent crate.
@@ -66,6 +68,7 @@ impl SigningClient {
             queries.require_chain(expected).await?;
         }
         let chain_id = queries.chain_id().await?.as_str();
+        self.gas_price_checked.get_or_try_init(|| self.check_gas_price(draft)).await?;
         let start = Instant::now();
         let (account, balance) =
             join(queries.account_and_height(address), queries.balance(address, queries.mix_denom())).await;
@@ -92,6 +95,21 @@ impl SigningClient {
         let body = Body { timeout_height, ..draft.body.clone() };
         let position = Position { chain_id, account_number: account.number, sequence, height };
         SignedTransaction::new(self.signer(), body, self.fee(draft, gas, &balance)?, &position)
+    }
+
+    /// Checked before signing, because after one node's "insufficient fee" another may still have taken the transaction.
+    async fn check_gas_price(&self, draft: &Draft) -> Result<(), ClientError> {
+        let queries = self.queries();
+        // Older nodes lack this service.
+        let Ok(node) = queries.service::<ConfigResponse>(NODE_CONFIG, &ConfigRequest {}).await else { return Ok(()) };
+        let (price, denom) = (queries.config().gas.price, queries.mix_denom());
+        match node.minimum_gas_price.split(',').find_map(|coin| coin.strip_suffix(denom)?.parse::<Decimal>().ok()) {
+            Some(minimum) if price < minimum => {
+                let log = format!("insufficient fee: the gas price is {price}{denom}, the minimum {minimum}{denom}");
+                Err(ChainFailure::check(&draft.what, ChainFailure::INSUFFICIENT_FEE, log).into())
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Fails if the account is past the only sequence that this client may use.

@@ -30,6 +30,18 @@ async fn a_repeated_or_misreported_broadcast_pays_once_with_or_without_an_index(
 }
 
 #[tokio::test]
+async fn one_nodes_refusal_of_the_fee_leaves_the_outcome_unknown() {
+    let chain = chain(Mining::Manual);
+    let proxy = Proxy::start(&chain.rpc_url()).await;
+    proxy.always([(BROADCAST, Fault::Refuse(13))]);
+    let (alice, _) = proxy.client(Duration::from_secs(1));
+    let error = alice.send(&recipient(1), unym(1), "").await.unwrap_err();
+    assert!(error.unknown_transaction().is_some(), "{error}");
+    chain.chain().mine(1, None).await.unwrap();
+    assert_eq!(proxy.received(&recipient(1)).await, 1);
+}
+
+#[tokio::test]
 async fn messages_are_signed_again_only_after_a_block_shows_another_use_of_the_sequence() {
     let chain = chain(Mining::OnDemand);
     let proxy = Proxy::start(&chain.rpc_url()).await;
