@@ -115,7 +115,10 @@ impl Task {
             ledger.lock().advance_to(today);
         }
         let balance = Chain::balance(chain, chain.address(), Chain::mix_denom(chain)).await?;
-        ledger.lock().account.balance = Some(balance);
+        let previous = ledger.lock().account.balance.replace(balance.clone());
+        if !balance.amount.is_zero() && previous.is_some_and(|previous| previous.amount.is_zero()) {
+            self.report(None);
+        }
         if !self.is_payee_checked {
             keys.refresh().await?;
             if let Some(generation) = keys.in_service() {
@@ -230,6 +233,9 @@ impl Task {
                 Err(Obstacle::Rejected)
             }
             BatchStatus::NotRequested | BatchStatus::Rejected(_) => {
+                // A proposal that names a replaced payee gets no votes, and bars the next one for an hour.
+                let generation = payments.keys.in_service().ok_or(Obstacle::NoQuorum)?;
+                self.refresh_payee(&generation).await?;
                 let proposal = self.propose(serials).await?;
                 ledger.lock().note_status(&BatchStatus::Open(proposal), now);
                 Err(self.collect_votes(serials, proposal).await)
