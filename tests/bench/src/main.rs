@@ -8,6 +8,7 @@ mod load;
 mod mixnet;
 mod node;
 mod nym_node;
+mod payouts;
 mod peer;
 mod process;
 mod quorum;
@@ -37,6 +38,12 @@ pub struct Options {
     /// A program to measure as well: `scripts/nyxd` for the chain; `wireguard-go` for the VPN, in a network namespace.
     #[arg(long)]
     peer: Option<PathBuf>,
+    /// For the payouts: tickets through a gateway. A tenth as many are measured for comparison.
+    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(100..=200_000))]
+    tickets: u32,
+    /// For the payouts: rows of the table that nym-cli pays.
+    #[arg(long, default_value_t = 50_000, value_parser = clap::value_parser!(u32).range(1..=200_000))]
+    rows: u32,
     /// Write the rows as a JSON array.
     #[arg(long)]
     json: Option<PathBuf>,
@@ -57,6 +64,8 @@ enum Group {
     Mixnet,
     /// Exits of the VPN, and connecting to them.
     Vpn,
+    /// A gateway's tickets, and a long payout table.
+    Payouts,
 }
 
 #[tokio::main]
@@ -72,6 +81,7 @@ async fn main() -> Result<ExitCode> {
             rows.extend(listing::measure(&options).await?);
             rows
         }
+        Group::Payouts => payouts::measure(&options).await?,
         Group::Vpn => vpn::measure(&options).await?,
     };
     println!("{}\n{}", row::machine(), row::table(&rows));
