@@ -93,6 +93,7 @@ async fn the_quorum_changes(month: &mut Month, members: usize) {
             month.serve(&payments).await;
             std::mem::swap(&mut month.user, &mut other_user);
         }
+        month.all_confirmed().await;
         month.skip_days(1).await;
         month.all_paid().await;
     }
@@ -117,8 +118,8 @@ async fn a_signer_stalls(month: &mut Month) {
 
 async fn signers_are_down_over_midnight(month: &mut Month) {
     month.begin("too many signers are down from 23:00 to 02:00");
-    let (down, payments) = (month.members / 3 + 1, month.payments(3).await);
-    for signer in &mut month.network.signers[..down] {
+    let (up, payments) = (month.members - month.members / 3 - 1, month.payments(3).await);
+    for signer in &mut month.network.signers[up..] {
         signer.kill().await;
     }
     month.warp_past_noon(11 * HOUR).await;
@@ -128,7 +129,7 @@ async fn signers_are_down_over_midnight(month: &mut Month) {
     month.serve(&payments[2..]).await;
     month.warp_past_noon(14 * HOUR).await;
     assert_eq!(month.gateway.tickets().await.unconfirmed, 3);
-    for signer in &mut month.network.signers[..down] {
+    for signer in &mut month.network.signers[up..] {
         signer.start().await.unwrap();
     }
     month.all_confirmed().await;

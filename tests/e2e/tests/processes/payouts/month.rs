@@ -50,9 +50,9 @@ impl Month {
             let change = |config: &mut nym_api::Config| {
                 let debug = &mut config.ecash_signer.debug;
                 // Days pass in seconds, and old tickets must really be removed.
-                debug.stale_data_cleaner_interval = Duration::from_secs(2);
+                debug.stale_data_cleaner_interval = Duration::from_secs(5);
                 // Polling is most of what this test costs.
-                debug.dkg_contract_polling_rate = Duration::from_millis(600);
+                debug.dkg_contract_polling_rate = Duration::from_secs(1);
                 debug.spent_tickets_polling_rate = Duration::from_secs(4);
             };
             signer.configure(change).unwrap();
@@ -112,6 +112,8 @@ impl Month {
     /// Takes tickets, and has everything paid on the next day.
     pub async fn ordinary_day(&mut self) {
         self.take(2).await;
+        // Signers refuse each other's questions from before a warp, and ask again only after 30 s.
+        self.all_confirmed().await;
         self.skip_days(1).await;
         self.all_paid().await;
     }
