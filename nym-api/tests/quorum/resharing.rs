@@ -64,6 +64,8 @@ async fn a_signer_that_comes_back_does_not_vote_for_tickets_paid_without_it() {
     eventually("the payment", async || network.chain.paid(GATEWAY).await == 1).await;
     network.start_signer(3).await;
     reshare(&mut network, 1..=3).await;
+    // It must notice its new keys first: it would wait for the end of any proposal from before that.
+    network.gather().await;
     let body = payout(&network, &serials(&spent), GATEWAY).await;
     assert_eq!(asked(&network, 3, &body).await, Err(ErrorCode::Redemption));
     let unpaid = redemption(&network, &serials(&spent[1..]), GATEWAY).await;
