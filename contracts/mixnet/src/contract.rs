@@ -2,12 +2,16 @@
 
 #[cfg(feature = "entry-points")]
 use cosmwasm_std::entry_point;
-use cosmwasm_std::{Addr, Binary, Coin, Decimal, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128};
+use cosmwasm_std::{
+    Addr, Binary, Coin, Decimal, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128, to_json_binary,
+};
 use nym_contracts_common::{check_and_bump_contract_version, store_build_information};
 
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, INITIAL_MINIMUM_PLEDGE, PACKAGE_NAME};
 use crate::error::ContractError;
-use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, OnBehalf, QueryMsg};
+use crate::msg::{
+    AnyExecuteMsg, AnyQueryMsg, ApprovalQuery, ExecuteMsg, InstantiateMsg, MigrateMsg, OnBehalf, QueryMsg,
+};
 use crate::state::{
     ADMIN, CUMULATIVE_EPOCH_WORK, EPOCH_STATUS, INTERVAL, LAST_EPOCH_EVENT, LAST_EXECUTED_EPOCH_EVENT,
     LAST_EXECUTED_INTERVAL_EVENT, LAST_INTERVAL_EVENT, OWED, PENDING_POOL_CHANGE, REWARDING_PARAMS, STATE,
@@ -18,8 +22,8 @@ use crate::types::{
 };
 use crate::vesting::Party;
 use crate::{
-    admin, delegations, epochs, funds, handover, intervals, key_rotation, migration, nodes, params, payments, pledges,
-    queries, removals, rewarders, rewards, roles, settings, stakes, undo, versions, vesting,
+    admin, approvals, delegations, directory, epochs, funds, handover, intervals, key_rotation, migration, nodes,
+    params, payments, pledges, queries, removals, rewarders, rewards, roles, settings, stakes, undo, versions, vesting,
 };
 
 /// Begins a contract (`docs/protocol/mixnet-contract.md` §2.1).
@@ -85,6 +89,8 @@ pub fn instantiate(
     roles::initialise(deps.storage)?;
     versions::initialise(deps.storage, &env, msg.current_nym_node_version)?;
     key_rotation::initialise(deps.storage, msg.key_validity_in_epochs)?;
+    approvals::require(deps.storage, true)?;
+    directory::commit_roles(deps.storage)?;
     cw2::set_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
     store_build_information(deps.storage, PACKAGE_NAME, CONTRACT_VERSION)?;
     Ok(Response::new())
@@ -94,7 +100,37 @@ pub fn instantiate(
 ///
 /// # Errors
 /// When the message is refused; each reason is a [`ContractError`].
-#[cfg_attr(feature = "entry-points", entry_point)]
+pub fn execute_any(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
+    match msg {
+        AnyExecuteMsg::Base(msg) => execute(deps, env, info, msg),
+        AnyExecuteMsg::Approval(msg) => {
+            funds::none(&info.funds)?;
+            approvals::execute(deps, &env, &info, msg)
+        }
+    }
+}
+
+/// Exports [`execute_any`] and [`query_any`] under the names that chains call.
+#[cfg(all(feature = "entry-points", target_arch = "wasm32"))]
+mod export {
+    use super::{AnyExecuteMsg, AnyQueryMsg, Binary, ContractError, Deps, DepsMut, Env, MessageInfo, Response};
+
+    #[cosmwasm_std::entry_point]
+    fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
+        super::execute_any(deps, env, info, msg)
+    }
+
+    #[cosmwasm_std::entry_point]
+    fn query(deps: Deps, env: Env, msg: AnyQueryMsg) -> Result<Binary, ContractError> {
+        super::query_any(deps, env, msg)
+    }
+}
+
+/// As [`execute_any`], for an [`ExecuteMsg`].
+///
+/// # Errors
+/// When the message is refused.
+#[inline(never)]
 pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> Result<Response, ContractError> {
     if !takes_funds(&msg) {
         funds::none(&info.funds)?;
@@ -242,7 +278,20 @@ pub fn reply(deps: DepsMut, _env: Env, reply: Reply) -> Result<Response, Contrac
 ///
 /// # Errors
 /// When an address is malformed or storage contradicts itself.
-#[cfg_attr(feature = "entry-points", entry_point)]
+pub fn query_any(deps: Deps, env: Env, msg: AnyQueryMsg) -> Result<Binary, ContractError> {
+    match msg {
+        AnyQueryMsg::Base(msg) => query(deps, env, msg),
+        AnyQueryMsg::Approval(ApprovalQuery::GetEpochApprovals {}) => {
+            Ok(to_json_binary(&approvals::query(deps, &env)?)?)
+        }
+    }
+}
+
+/// As [`query_any`], for a [`QueryMsg`].
+///
+/// # Errors
+/// When an address is malformed or storage contradicts itself.
+#[inline(never)]
 pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> Result<Binary, ContractError> {
     queries::answer(deps, &env, msg)
 }
@@ -266,7 +315,9 @@ pub fn migrate(mut deps: DepsMut, env: Env, msg: MigrateMsg) -> Result<Response,
         state.node_families_contract_address = deps.api.addr_validate(&address)?;
         STATE.save(deps.storage, &state)?;
     }
-    migration::convert(deps.storage, &env)
+    let response = migration::convert(deps.storage, &env)?;
+    directory::rebuild(deps.storage)?;
+    Ok(response)
 }
 
 #[cfg(test)]

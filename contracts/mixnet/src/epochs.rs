@@ -8,10 +8,10 @@ use crate::events::{self, attributes};
 use crate::queue::ensure_epoch_in_progress;
 use crate::state::{
     ACTIVE_BUCKET, CUMULATIVE_EPOCH_WORK, EPOCH_FUNDING, EPOCH_STATUS, HOLDER, INTERVAL, PENDING_POOL_CHANGE,
-    REWARDING_PARAMS, ROLES_METADATA, STATE,
+    REWARDING_PARAMS, ROLES_METADATA, STATE, UNPAID_EPOCHS,
 };
 use crate::types::{EpochId, EpochState, EpochStatus, Interval, PendingPoolChange, RewardedSetMetadata, Role};
-use crate::{execution, intervals, key_rotation, queue, rewarders, rewards};
+use crate::{directory, execution, intervals, key_rotation, queue, rewarders, rewards};
 
 /// Begins the transition.
 #[inline(never)]
@@ -84,7 +84,10 @@ pub(crate) fn advance_epoch(storage: &mut dyn Storage, status: EpochStatus) -> R
     if interval.is_last_epoch() {
         close_interval(storage, interval.epochs_in_interval())?;
     }
-    EPOCH_FUNDING.remove(storage);
+    if EPOCH_FUNDING.exists(storage) {
+        EPOCH_FUNDING.remove(storage);
+        UNPAID_EPOCHS.remove(storage);
+    }
     let next = interval.advanced();
     INTERVAL.save(storage, &next)?;
     key_rotation::advance(storage, next.current_epoch_absolute_id())?;
@@ -92,7 +95,9 @@ pub(crate) fn advance_epoch(storage: &mut dyn Storage, status: EpochStatus) -> R
     let advanced = Event::new(events::ADVANCE_EPOCH)
         .add_attribute(attributes::NEW_CURRENT_EPOCH, next.current_epoch_absolute_id().to_string());
     // Only now: the interval that has ended was closed with the lengths that it had.
-    Ok([Some(advanced), intervals::begin_with_new_config(storage)?].into_iter().flatten().collect())
+    let reconfigured = intervals::begin_with_new_config(storage)?;
+    directory::commit_roles(storage)?;
+    Ok([Some(advanced), reconfigured].into_iter().flatten().collect())
 }
 
 /// Takes an interval's rewards from the pool.

@@ -109,6 +109,8 @@ pub mod attributes {
     pub const REWARDERS: &str = "rewarders";
     /// [`crate::types::EpochRecord`] as JSON.
     pub const RECORD: &str = "record";
+    /// Takes the place of [`RECORD`] when an epoch ends without approved roles.
+    pub const ROLES_KEPT: &str = "roles_kept";
     /// Number of the epoch that ends.
     pub const CURRENT_EPOCH: &str = "current_epoch";
     /// Number of the epoch that begins.

@@ -4,6 +4,7 @@
 use cosmwasm_std::{DepsMut, Event, MessageInfo, Response};
 use nym_contracts_common::{IdentityKey, MessageSignature, decode_identity_key};
 
+use crate::directory;
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::nodes::{Documents, bond_of, ensure_signed, find_bond_of_owner};
@@ -70,6 +71,7 @@ pub(crate) fn update_identity_key(
     ensure_signed(deps.storage, deps.api, &party.owner, &public_key, signature, documents)?;
     // The indices refuse an identity that another node has.
     bonds().replace(deps.storage, old.node_id, Some(&new), Some(&old))?;
+    directory::commit_bonds(deps.storage, &[old.node_id])?;
     Ok(Response::new().add_event(
         Event::new(events::NYM_NODE_IDENTITY_UPDATE)
             .add_attribute(attributes::NODE_ID, old.node_id.to_string())

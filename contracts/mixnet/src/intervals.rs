@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, Storage, to_json_string};
 
+use crate::directory;
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::queue::{ensure_epoch_in_progress, push_interval_event};
@@ -27,7 +28,9 @@ pub(crate) fn update_interval_config(
     ensure_epoch_in_progress(deps.storage)?;
     if force_immediately {
         let config = NextIntervalConfig { created_at: env.block.height, epochs_in_interval, epoch_duration_secs };
-        return Ok(Response::new().add_event(apply(deps.storage, config)?));
+        let applied = apply(deps.storage, config)?;
+        directory::commit(deps.storage)?;
+        return Ok(Response::new().add_event(applied));
     }
     let kind = PendingIntervalEventKind::UpdateIntervalConfig { epochs_in_interval, epoch_duration_secs };
     push_interval_event(deps.storage, env, kind)?;

@@ -16,6 +16,7 @@
 
 pub mod constants;
 pub mod contract;
+pub mod directory;
 pub mod events;
 pub mod msg;
 #[cfg(not(target_arch = "wasm32"))]
@@ -28,6 +29,7 @@ pub mod state;
 pub mod types;
 
 mod admin;
+mod approvals;
 mod delegations;
 mod epochs;
 mod error;

@@ -1,11 +1,13 @@
 //! Messages to the contract and its answers (`docs/protocol/mixnet-contract.md` §2–§5).
 
+mod approvals;
 mod execute;
 mod query;
 mod responses;
 mod tracking;
 mod tree;
 
+pub use approvals::{AnyExecuteMsg, AnyQueryMsg, ApprovalMsg, ApprovalQuery, EpochApprovals, EpochProposal};
 pub use execute::{
     DelegatorOnBehalf, ExecuteMsg, InstantiateMsg, LegacyGatewayConfig, LegacyMixNodeConfig, MigrateMsg, OnBehalf,
     VestedDelegation,

@@ -16,7 +16,7 @@ use crate::types::{
     NymNodeBond, PendingEpochEventKind, PendingNodeChanges,
 };
 use crate::vesting::Party;
-use crate::{funds, payments, stakes};
+use crate::{directory, funds, payments, stakes};
 
 /// Bonds a node with the coin that was sent.
 #[inline(never)]
@@ -178,6 +178,7 @@ fn save_new(storage: &mut dyn Storage, bond: &NymNodeBond, cost_params: NodeCost
     let rewarding = NodeRewarding::bonded(cost_params, &bond.original_pledge, epoch)?;
     // The indices refuse a second node of the same identity.
     bonds().save(storage, bond.node_id, bond)?;
+    directory::commit_bonds(storage, &[bond.node_id])?;
     stakes::save(storage, bond.node_id, &rewarding)?;
     stakes::count_nodes(storage, 1)?;
     PENDING_CHANGES.save(storage, bond.node_id, &PendingNodeChanges::default())?;
@@ -237,6 +238,7 @@ pub(crate) fn update_node_config(
         new.node.custom_http_port = None;
     }
     bonds().replace(deps.storage, old.node_id, Some(&new), Some(&old))?;
+    directory::commit_bonds(deps.storage, &[old.node_id])?;
     Ok(Response::new())
 }
 

@@ -6,12 +6,12 @@
 use cosmwasm_std::{Addr, Deps, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, to_json_string};
 use serde::{Deserialize, Serialize};
 
-use crate::epochs;
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::rewards::{fix_funding, funded_params, note_work_due};
+use crate::rewards::{cost_epochs, fix_funding, funded_params, note_work_due};
 use crate::state::{ADMIN, EPOCH_STATUS, HOLDER, INTERVAL, LAST_TURNED_AT, REWARDERS, REWARDING_PARAMS, STATE};
 use crate::types::{EpochId, EpochRecord, EpochState, EpochStatus, EpochTransition, Holder, Rewarders, Role, Turn};
+use crate::{approvals, epochs};
 
 /// Seconds of the longest stagger and of the longest term.
 const LONGEST_WAIT: u64 = 3600;
@@ -41,14 +41,35 @@ pub(crate) fn update_rewarders(
 /// Begins the transition, or takes it over.
 #[inline(never)]
 pub(crate) fn take_epoch_transition(
-    mut deps: DepsMut,
+    deps: DepsMut,
     env: &Env,
     info: &MessageInfo,
     epoch: EpochId,
     sheet: String,
 ) -> Result<Response, ContractError> {
     let standing = transition(deps.as_ref(), env)?;
-    let turn = standing.turns.iter().find(|turn| turn.rewarder == info.sender).ok_or(ContractError::NoRewarder)?;
+    ensure_turn(&standing, &info.sender, epoch, &sheet)?;
+    if approvals::are_required(deps.storage, env)? {
+        return Err(approvals::refusal("epochs need a threshold of approvals: send 'propose_epoch'"));
+    }
+    let holder = Holder { rewarder: info.sender.clone(), since: standing.now, height: standing.height, sheet };
+    hold(deps, env, &standing, holder, info.sender.clone())
+}
+
+/// The sender's turn, if it is a rewarder.
+pub(crate) fn turn_of<'a>(standing: &'a EpochTransition, sender: &Addr) -> Result<&'a Turn, ContractError> {
+    standing.turns.iter().find(|turn| turn.rewarder == *sender).ok_or(ContractError::NoRewarder)
+}
+
+/// The sender may name its reward inputs now.
+#[inline(never)]
+pub(crate) fn ensure_turn(
+    standing: &EpochTransition,
+    sender: &Addr,
+    epoch: EpochId,
+    sheet: &str,
+) -> Result<(), ContractError> {
+    let turn = turn_of(standing, sender)?;
     if epoch != standing.epoch {
         return Err(ContractError::OtherEpoch { current: standing.epoch });
     }
@@ -58,10 +79,21 @@ pub(crate) fn take_epoch_transition(
     if sheet.len() != 64 || !sheet.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f')) {
         return Err(ContractError::MalformedSheetHash);
     }
+    Ok(())
+}
 
+/// Begins or continues the transition by the holder's reward inputs. Only `being_advanced_by` may send its steps.
+#[inline(never)]
+pub(crate) fn hold(
+    mut deps: DepsMut,
+    env: &Env,
+    standing: &EpochTransition,
+    holder: Holder,
+    being_advanced_by: Addr,
+) -> Result<Response, ContractError> {
     let mut response = Response::new();
     let state = match standing.state {
-        EpochState::InProgress => epochs::begin(deps.storage, epoch, &mut response)?,
+        EpochState::InProgress => epochs::begin(deps.storage, standing.epoch, &mut response)?,
         // All roles come from one rewarder: lists that another has left behind could keep its own from fitting.
         EpochState::RoleAssignment { .. } => EpochState::RoleAssignment { next: Role::first() },
         state => state,
@@ -70,8 +102,7 @@ pub(crate) fn take_epoch_transition(
         let params = REWARDING_PARAMS.load(deps.storage)?;
         note_work_due(deps.storage, &params, last_rewarded)?;
     }
-    EPOCH_STATUS.save(deps.storage, &EpochStatus { being_advanced_by: info.sender.clone(), state })?;
-    let holder = Holder { rewarder: info.sender.clone(), since: standing.now, height: standing.height, sheet };
+    EPOCH_STATUS.save(deps.storage, &EpochStatus { being_advanced_by, state })?;
     HOLDER.save(deps.storage, &holder)?;
     fix_funding(deps.branch(), env)?;
     Ok(response.add_event(record_term(deps.as_ref(), env, holder)?))
@@ -81,7 +112,7 @@ pub(crate) fn take_epoch_transition(
 #[inline(never)]
 pub(crate) fn record_term(deps: Deps, env: &Env, holder: Holder) -> StdResult<Event> {
     let (interval, params) = (INTERVAL.load(deps.storage)?, funded_params(deps, env)?);
-    let epochs_in_interval = interval.epochs_in_interval();
+    let epochs_in_interval = cost_epochs(deps.storage, &interval)?;
     record(interval.current_epoch_absolute_id(), &EpochRecord::Taken { holder, params, epochs_in_interval })
 }
 

@@ -3,6 +3,7 @@
 
 use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
 
+use crate::directory;
 use crate::epochs::{advance_epoch, ensure_advancing_epoch};
 use crate::error::ContractError;
 use crate::events::{self, attributes};
@@ -11,7 +12,8 @@ use crate::state::{
     ACTIVE_BUCKET, EPOCH_STATUS, HOLDER, INTERVAL, LAST_TURNED_AT, REWARDING_PARAMS, ROLES, ROLES_METADATA, bonds,
 };
 use crate::types::{
-    EpochRecord, EpochState, EpochStatus, NodeId, RewardedSetMetadata, Role, RoleAssignment, RoleBucket, RoleMetadata,
+    EpochId, EpochRecord, EpochState, EpochStatus, NodeId, RewardedSetMetadata, Role, RoleAssignment, RoleBucket,
+    RoleMetadata,
 };
 
 /// Empty lists in both buckets, for a contract that begins.
@@ -61,9 +63,25 @@ pub(crate) fn assign_roles(
         EPOCH_STATUS.save(deps.storage, &EpochStatus { state, ..status })?;
         return Ok(response);
     }
+    if info.sender != env.contract.address {
+        // Nobody has approved scores for these roles.
+        directory::save_scores(deps.storage, &[]);
+    }
     let filled = ACTIVE_BUCKET.load(deps.storage)?.other();
     ACTIVE_BUCKET.save(deps.storage, &filled)?;
     Ok(response.add_events(advance_epoch(deps.storage, status)?))
+}
+
+/// Begins the epoch after `epoch` with the same roles.
+#[inline(never)]
+pub(crate) fn keep(storage: &mut dyn Storage, env: &Env, epoch: EpochId) -> Result<Vec<Event>, ContractError> {
+    let metadata = RewardedSetMetadata { epoch_id: epoch.saturating_add(1), ..active_metadata(storage)? };
+    let bucket = ACTIVE_BUCKET.load(storage)?.storage_byte();
+    ROLES_METADATA.save(storage, bucket, &metadata)?;
+    HOLDER.remove(storage);
+    LAST_TURNED_AT.save(storage, &env.block.time.seconds())?;
+    let status = EPOCH_STATUS.load(storage)?;
+    advance_epoch(storage, status)
 }
 
 /// A holder gives roles to bonded nodes only, and one to each.

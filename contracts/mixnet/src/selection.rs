@@ -37,16 +37,21 @@ impl Candidate {
 /// are dealt to the layers in turn, then standby nodes among all that are left. Lists come out in
 /// the order in which the contract wants them, each sorted. Nodes without weight come last, so that
 /// a newcomer without measurements gets a place that nobody else takes; lists are short when
-/// candidates are few.
+/// candidates are few, and then each kind of role gets its share of them.
 pub fn select_rewarded_set<R: Rng + ?Sized>(
     candidates: &[Candidate],
     sizes: &RewardedSetParams,
     random: &mut R,
 ) -> Vec<RoleAssignment> {
     let mut left = candidates.to_vec();
-    let entry = draw(&mut left, sizes.entry_gateways, |node| node.entry_gateway, random);
-    let exit = draw(&mut left, sizes.exit_gateways, |node| node.exit_gateway, random);
+    let mut entry = draw(&mut left, sizes.entry_gateways, |node| node.entry_gateway, random);
+    let mut exit = draw(&mut left, sizes.exit_gateways, |node| node.exit_gateway, random);
     let mut mixnodes = draw(&mut left, sizes.mixnodes, |node| node.mixnode, random);
+    share_out(candidates, sizes, [&mut entry, &mut exit, &mut mixnodes], random);
+    // Places that this has freed go to nodes that cannot mix.
+    let free = |places: u32, taken: &[NodeId]| places.saturating_sub(u32::try_from(taken.len()).unwrap_or(u32::MAX));
+    entry.extend(draw(&mut left, free(sizes.entry_gateways, &entry), |node| node.entry_gateway, random));
+    exit.extend(draw(&mut left, free(sizes.exit_gateways, &exit), |node| node.exit_gateway, random));
     let standby = draw(&mut left, sizes.standby, |_| true, random);
 
     mixnodes.shuffle(random);
@@ -70,6 +75,45 @@ pub fn select_rewarded_set<R: Rng + ?Sized>(
         RoleAssignment { role, nodes }
     })
     .collect()
+}
+
+/// Gateways are drawn first and could take every node. This moves nodes until exits and layers have their share of those that
+/// were drawn, and at least one each. It uses no randomness where they already have it.
+fn share_out<R: Rng + ?Sized>(
+    candidates: &[Candidate],
+    sizes: &RewardedSetParams,
+    [entry, exit, mixnodes]: [&mut Vec<NodeId>; 3],
+    random: &mut R,
+) {
+    let drawn = (entry.len() + exit.len() + mixnodes.len()) as u64;
+    let places = u64::from(sizes.entry_gateways) + u64::from(sizes.exit_gateways) + u64::from(sizes.mixnodes);
+    let share = |of: u32| {
+        let share = (drawn * u64::from(of)).checked_div(places).unwrap_or(0).max(1).min(of.into());
+        usize::try_from(share).unwrap_or(usize::MAX)
+    };
+    // With fewer than three nodes that can mix, no move gives a route.
+    let can_route = candidates.iter().filter(|node| node.mixnode).count() >= 3;
+    let (entries, exits, layer) = (share(sizes.entry_gateways), share(sizes.exit_gateways), share(sizes.mixnodes / 3));
+    let mut take =
+        |from: &mut Vec<NodeId>, keep: usize, to: &mut Vec<NodeId>, wanted: usize, can: fn(&Candidate) -> bool| {
+            while to.len() < wanted && from.len() > keep {
+                let is_able = |node_id: &NodeId| candidates.iter().any(|node| node.node_id == *node_id && can(node));
+                let able: Vec<usize> = (0..from.len()).filter(|index| is_able(&from[*index])).collect();
+                let Some(&index) = able.choose(random) else { break };
+                to.push(from.remove(index));
+            }
+        };
+    // A route comes first: layers take from the surplus, then from all but the last gateway of each kind, then those too.
+    let (route, layers) = if can_route { (3 * layer.min(1), 3 * layer) } else { (0, 0) };
+    take(entry, entries, mixnodes, layers, |node| node.mixnode);
+    take(exit, exits, mixnodes, layers, |node| node.mixnode);
+    take(entry, 1, mixnodes, route, |node| node.mixnode);
+    take(exit, 1, mixnodes, route, |node| node.mixnode);
+    take(exit, 0, mixnodes, route, |node| node.mixnode);
+    take(entry, 0, mixnodes, route, |node| node.mixnode);
+    take(entry, entries, exit, exits, |node| node.exit_gateway);
+    take(entry, 1, exit, exits.min(1), |node| node.exit_gateway);
+    take(exit, 1, entry, entries.min(1), |node| node.entry_gateway);
 }
 
 /// Draws at most `count` of those that are eligible and takes them out of `left`.
@@ -181,6 +225,30 @@ mod tests {
                 .iter()
                 .all(|assignment| assignment.nodes.is_empty())
         );
+    }
+
+    #[test]
+    fn five_usable_nodes_give_a_route_under_any_sizes() {
+        let any = |node_id| Candidate { entry_gateway: true, exit_gateway: true, ..candidate(node_id) };
+        let gateway = |node_id| Candidate { mixnode: false, ..any(node_id) };
+        let networks = [[1, 2, 3, 4, 5].map(any), [any(1), any(2), any(3), gateway(4), gateway(5)]];
+        let sizes = [(50, 70, 120), (1, 1, 3), (1, 500, 3), (500, 1, 3), (1, 1, 300), (2, 2, 6), (80, 100, 60)];
+        for (seed, (entry_gateways, exit_gateways, mixnodes)) in (0..70).zip(sizes.into_iter().cycle()) {
+            for candidates in &networks {
+                let sizes = RewardedSetParams { entry_gateways, exit_gateways, mixnodes, standby: 5 };
+                let set = select_rewarded_set(candidates, &sizes, &mut StdRng::seed_from_u64(seed));
+                let counts: Vec<_> = set.iter().map(|assignment| assignment.nodes.len()).collect();
+                assert_eq!(counts, [1, 1, 1, 1, 1, 0], "seed {seed}, {sizes:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_small_network_is_shared_out_as_the_sizes_are() {
+        let any = |node_id| Candidate { entry_gateway: true, exit_gateway: true, ..candidate(node_id) };
+        let sizes = RewardedSetParams { entry_gateways: 50, exit_gateways: 70, mixnodes: 120, standby: 0 };
+        let set = select_rewarded_set(&(1..=48).map(any).collect::<Vec<_>>(), &sizes, &mut StdRng::seed_from_u64(1));
+        assert!(set.iter().map(|assignment| assignment.nodes.len()).eq([14, 10, 8, 8, 8, 0]));
     }
 
     /// Two places in a hundred draws fall to a node of half the weight about half as often.

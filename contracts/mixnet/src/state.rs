@@ -6,6 +6,7 @@ use cw_controllers::Admin;
 use cw_storage_plus::{Index, IndexList, IndexedMap, Item, Map, MultiIndex, UniqueIndex};
 use nym_contracts_common::IdentityKey;
 
+use crate::msg::EpochProposal;
 use crate::types::{
     ContractState, Delegation, DelegationKey, EpochEventId, EpochStatus, HistoricalNymNodeVersion, Holder, Interval,
     IntervalEventId, KeyRotationState, KeyValidity, NextIntervalConfig, NodeId, NodeRewarding, Nonce, NymNodeBond,
@@ -29,6 +30,16 @@ pub const REWARDERS: Item<Rewarders> = Item::new("rewarders");
 pub const HOLDER: Item<Holder> = Item::new("holder");
 /// When the last transition with a holder ended, in Unix seconds.
 pub const LAST_TURNED_AT: Item<u64> = Item::new("last_turned_at");
+/// Present while a group's rewards and roles need a threshold of approvals.
+pub(crate) const APPROVALS_REQUIRED: Item<u32> = Item::new("approvals_required");
+/// Each rewarder's latest proposal.
+pub(crate) const PROPOSALS: Map<Addr, EpochProposal> = Map::new("epoch_proposals");
+/// Raw bytes: the epoch and the digest of the roles and scores that each rewarder approved last.
+pub(crate) const ROLE_APPROVALS: Map<Addr, ()> = Map::new("role_approvals");
+/// When the wait for approvals of the roles began, in Unix seconds.
+pub(crate) const ROLES_DUE_SINCE: Item<u64> = Item::new("roles_due_since");
+/// Epochs that ended without approvals since rewards were last paid.
+pub(crate) const UNPAID_EPOCHS: Item<u32> = Item::new("unpaid_epochs");
 /// The node that is to be rewarded next and its work, by the node that was rewarded last.
 pub const WORK_DUE: Map<NodeId, (NodeId, WorkFactor)> = Map::new("due");
 /// The current interval and epoch. Read raw by the performance contract.

@@ -57,6 +57,7 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         rewarders::a_rewarder_that_crawls_is_relieved,
         rewarders::rewards_and_roles_are_checked,
         rewarders::an_absurd_set_holds_no_epoch,
+        rewarders::a_new_contract_needs_three_of_four,
         admin::admin_and_validator,
         admin::handover_in_two_steps,
         admin::settings,

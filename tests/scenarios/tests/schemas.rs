@@ -46,6 +46,16 @@ fn render(version: &str, mut api: Api) -> String {
         api.execute.as_mut().unwrap().schema.subschemas().one_of.as_mut().unwrap().extend(more);
     }
     let answers = api.responses.as_mut().unwrap();
+    if api.contract_name == "nym-mixnet-contract" {
+        use nym_mixnet_contract::msg::{ApprovalMsg, ApprovalQuery, EpochApprovals};
+        for (all, more) in [(&mut api.execute, schema_for!(ApprovalMsg)), (&mut api.query, schema_for!(ApprovalQuery))]
+        {
+            let all = all.as_mut().unwrap();
+            all.schema.subschemas().one_of.as_mut().unwrap().extend(more.schema.subschemas.unwrap().one_of.unwrap());
+            all.definitions.extend(more.definitions);
+        }
+        answers.insert("get_epoch_approvals".to_owned(), schema_for!(EpochApprovals));
+    }
     if api.contract_name == "nym-multisig-contract" {
         // The queries are the stock contract's, but this answer has two members more.
         answers.insert("config".to_owned(), schema_for!(nym_multisig_contract::state::Config));

@@ -4,7 +4,7 @@ use cosmwasm_std::{Coin, Decimal, DepsMut, Env, Event, MessageInfo, Response, St
 
 use super::due;
 use super::formula::{ArithmeticError, RewardDistribution};
-use super::funding::fix_funding;
+use super::funding::{cost_epochs, fix_funding};
 use crate::epochs::ensure_advancing_epoch;
 use crate::error::ContractError;
 use crate::events::{self, attributes, no_reward};
@@ -144,11 +144,11 @@ fn earn(
     let mut change = PENDING_POOL_CHANGE.load(storage)?;
     // The budget keeps the rewarded set within this, but a sole rewarder can also name nodes outside the set.
     let available = most_removed.saturating_sub(change.removed);
-    let before = limits.applied_to(node.clone());
+    let (before, cost_epochs) = (limits.applied_to(node.clone()), cost_epochs(storage, interval)?);
     let compute = || -> Result<_, ArithmeticError> {
         let mut after = node.clone();
         let reward = node.epoch_reward(&params, performance, work_factor)?.min(available);
-        let distribution = before.divide(reward, performance, interval.epochs_in_interval())?;
+        let distribution = before.divide(reward, performance, cost_epochs)?;
         after.earn(distribution, interval.current_epoch_absolute_id())?;
         Ok((after, reward, distribution))
     };

@@ -54,7 +54,7 @@ fn contracts_keep_to_their_sizes() {
     let contracts: Vec<_> = files.filter(|file| file.extension().is_some_and(|ending| ending == "wasm")).collect();
     assert!(contracts.len() >= 7, "run scripts/contracts first");
     for file in contracts {
-        let limit = if file.ends_with("mixnet_contract.wasm") { 760_000 } else { 600_000 };
+        let limit = if file.ends_with("mixnet_contract.wasm") { 810_000 } else { 600_000 };
         let size = file.metadata().unwrap().len();
         assert!(size < limit, "{} has {size} bytes, and has to stay below {limit}", file.display());
     }

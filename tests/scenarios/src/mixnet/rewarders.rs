@@ -1,13 +1,13 @@
 //! Several rewarders (`docs/protocol/epochs.md` §1, §2).
 
-use cosmwasm_std::{Addr, from_json};
-use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
+use cosmwasm_std::{Addr, from_json, to_json_string};
+use nym_mixnet_contract::msg::{ApprovalMsg, ExecuteMsg, QueryMsg};
 use nym_mixnet_contract::types::{
     EpochRecord, EpochState, EpochTransition, NodeId, NodeRewardingParameters, Rewarders, Role, RoleAssignment,
 };
 
 use super::deployment::{Mixnet, attributes_of, dec, percent, usual_costs};
-use crate::{Contract, Engine, HOUR};
+use crate::{Contract, Engine, Executed, HOUR, Refusal};
 
 const ACTIVE: &str = "0.0087719298245614";
 const STANDBY: &str = "0.00087719298245614";
@@ -16,8 +16,13 @@ const NOT_ITS: &str = "a group advances the epochs";
 
 impl<E: Engine> Mixnet<'_, E> {
     /// Hands the epochs to a new group of so many voting members and one, "observer", that does not vote. Returns those that
-    /// vote by ascending address.
+    /// vote by ascending address. Each of them advances an epoch alone, as in a contract that was migrated.
     pub fn appoint_group(&mut self, size: usize, waits: Rewarders) -> Vec<Addr> {
+        self.require_approvals(false);
+        self.appoint(size, waits)
+    }
+
+    fn appoint(&mut self, size: usize, waits: Rewarders) -> Vec<Addr> {
         let mut members: Vec<Addr> = (0..size).map(|number| self.account(&format!("member {number}"), 10)).collect();
         members.sort();
         let mut listed: Vec<_> = members.iter().map(|member| format!(r#"{{"addr":"{member}","weight":1}}"#)).collect();
@@ -27,6 +32,15 @@ impl<E: Engine> Mixnet<'_, E> {
         let group = self.engine.instantiate(&admin, code, message.as_bytes(), &[], None).expect("the group is made");
         self.takes(&admin, &ExecuteMsg::UpdateRewarders(Rewarders { group: Some(group), ..waits }), &[]);
         members
+    }
+
+    /// The admin says whether epochs need a threshold of approvals.
+    pub fn require_approvals(&mut self, required: bool) {
+        self.approves(&self.admin.clone(), &ApprovalMsg::RequireEpochApprovals { required }).expect("the admin may");
+    }
+
+    fn approves(&mut self, sender: &Addr, message: &ApprovalMsg) -> Result<Executed, Refusal> {
+        self.execute_json(sender, &to_json_string(message).expect("messages have a JSON form"), &[])
     }
 
     fn transition(&mut self) -> EpochTransition {
@@ -161,11 +175,66 @@ pub(super) fn an_absurd_set_holds_no_epoch<E: Engine>(engine: &mut E) {
     let mut mixnet = with_roles(engine, &[(Role::Layer1, &[u32::MAX, 2, 0, 2]), (Role::Standby, &[2])]);
     mixnet.begin();
     mixnet.reward(1, "1", "1");
-    let member = &mixnet.appoint_group(1, waits())[0];
+    // The transition has begun without approvals, and ends without.
+    let member = &mixnet.appoint(1, waits())[0];
     mixnet.take(member);
     assert_eq!(mixnet.ask_json(r#"{"get_work_factors":{}}"#), format!(r#"[[2,"{ACTIVE}"],[4294967295,"{ACTIVE}"]]"#));
     mixnet.reward(2, "1", ACTIVE);
     mixnet.reward(u32::MAX, "1", ACTIVE);
     mixnet.finish(&[1]);
     assert_eq!(mixnet.transition().epoch, 2);
+}
+
+pub(super) fn a_new_contract_needs_three_of_four<E: Engine>(engine: &mut E) {
+    let mut mixnet = with_roles(engine, &[(Role::EntryGateway, &[1, 2])]);
+    let (members, outsider) = (mixnet.appoint(4, waits()), mixnet.account("observer", 1));
+    let refused = |mixnet: &mut Mixnet<E>, sender: &Addr, message: &ApprovalMsg, words: &str| {
+        let refusal = mixnet.approves(sender, message).expect_err(words);
+        assert!(refusal.contains(words), "{refusal}");
+    };
+    let propose = |performances: &[u8]| ApprovalMsg::ProposeEpoch {
+        epoch: 1,
+        sheet: "5e".repeat(32),
+        height: 1,
+        performances: performances.into(),
+    };
+    let approve = ApprovalMsg::ApproveEpoch { epoch: 1, proposer: members[1].clone() };
+    let advance = ApprovalMsg::AdvanceEpoch { epoch: 1, limit: 10 };
+    let roles = |nodes: &[NodeId]| {
+        let list = |role| RoleAssignment { role, nodes: if role == Role::Layer1 { nodes.to_vec() } else { vec![] } };
+        ApprovalMsg::ApproveRoles { epoch: 1, roles: Role::IN_ORDER_OF_ASSIGNMENT.map(list).into(), scores: [1, 90].into() }
+    };
+    refused(&mut mixnet, &members[1], &ApprovalMsg::RequireEpochApprovals { required: false }, "not admin");
+    refused(&mut mixnet, &members[1], &propose(&[100, 0]), NOT_YET);
+    mixnet.wait(1);
+    mixnet.refuses(&members[1], &take(1), &[], "need a threshold of approvals");
+    for wrong in [&[100][..], &[100, 101]] {
+        refused(&mut mixnet, &members[1], &propose(wrong), "one byte from 0 to 100");
+    }
+    mixnet.approves(&members[1], &propose(&[100, 0])).expect("it is its turn");
+    refused(&mut mixnet, &members[1], &propose(&[0, 0]), "already made a proposal");
+    refused(&mut mixnet, &outsider, &approve, "only a rewarder");
+    for member in [1, 2, 2] {
+        mixnet.approves(&members[member], &approve).expect("it is a member");
+    }
+    refused(&mut mixnet, &outsider, &advance, "still have time");
+
+    let before = [1, 2].map(|node_id| mixnet.rewarding(node_id).operator);
+    mixnet.approves(&members[3], &approve).expect("it is a member");
+    let holder = mixnet.transition().holder.expect("the third approval begins the transition");
+    mixnet.refuses(&members[1], &reward(1, ACTIVE), &[], NOT_ITS);
+    // The block that seeds the draw stays, whoever comes later.
+    mixnet.wait(1);
+    assert!(mixnet.approves(&members[0], &approve).is_err() && mixnet.execute(&members[2], &take(1), &[]).is_err());
+    for _ in 0..2 {
+        mixnet.approves(&outsider, &advance).expect("anyone pays and reconciles");
+    }
+    assert!(mixnet.rewarding(1).operator > before[0] && mixnet.rewarding(2).operator == before[1]);
+    for (member, nodes) in [(1, [3]), (0, [1]), (2, [1]), (2, [1])] {
+        mixnet.approves(&members[member], &roles(&nodes)).expect("it is a member");
+    }
+    assert_eq!(mixnet.transition().holder, Some(holder));
+    mixnet.approves(&members[3], &roles(&[1])).expect("it is a member");
+    let layer = mixnet.ask_json(r#"{"get_role_assignment":{"role":"l1"}}"#);
+    assert_eq!(layer, r#"{"epoch_id":2,"nodes":[1]}"#);
 }
