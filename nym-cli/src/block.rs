@@ -29,6 +29,12 @@ pub async fn current_height(queries: &QueryClient) -> Result<u64, CliError> {
     Ok(queries.height().await?)
 }
 
+/// The latest block as `HEIGHT:HASH`.
+pub(crate) async fn trust_anchor(queries: &QueryClient) -> Result<String, CliError> {
+    let header = get(queries, queries.height().await?).await?.block.header;
+    Ok(format!("{}:{}", header.height, header.hash()))
+}
+
 fn not_there(height: u64, error: ClientError) -> CliError {
     match error {
         ClientError::Refused { .. } | ClientError::Message { .. } => CliError::NotFound {

@@ -196,7 +196,12 @@ impl ClientError {
     /// refuses questions that it answers later, which is none.
     pub fn is_refusal(&self) -> bool {
         match self {
-            Self::Chain(failure) => failure.stage != Stage::Query || failure.codespace.starts_with("wasm"),
+            Self::Chain(failure) => {
+                // The SDK files most errors of queries under its own codespace.
+                failure.stage != Stage::Query
+                    || failure.codespace.starts_with("wasm")
+                    || failure.contract_words().is_some()
+            }
             Self::Message { .. } | Self::Address { .. } | Self::ReadOnly { .. } => true,
             _ => false,
         }

@@ -3,8 +3,8 @@
 //! [`QueryClient`] reads: accounts, balances, blocks, transactions, contracts. [`SigningClient`] adds an account and
 //! sends: it measures gas by simulation, numbers transactions so that concurrent sends of one account neither collide
 //! nor wait for each other's blocks, and follows each one into its block. [`mixnet`], [`vesting`], [`ecash`], [`dkg`],
-//! [`multisig`] and [`group`] are typed clients of the contracts, on any [`Ledger`]. It keeps no state on disk, trusts the node
-//! that it asks (there are no proofs), and reads events, never logs; the logs of failures are only passed on to people.
+//! [`multisig`] and [`group`] are typed clients of the contracts, on any [`Ledger`]. It trusts the node that it asks, unless
+//! a [`LightClient`] verifies the answer. It reads events, never logs; the logs of failures are only passed on to people.
 //!
 //! ```no_run
 //! use nyxd_client::{AccountKey, Config, QueryClient, SigningClient};
@@ -37,9 +37,11 @@ pub mod mixnet;
 pub mod multisig;
 pub mod network_monitors;
 mod paging;
+mod proofs;
 mod quorum;
 mod rpc;
 mod signer;
+mod transport;
 pub mod vesting;
 
 pub use address::{contract_address, parse_address};
@@ -54,8 +56,10 @@ pub use deprecated::Signer;
 pub use error::ClientError;
 pub use failure::{ChainFailure, Stage};
 pub use ledger::{Block, Execution, Ledger, Terms};
+pub use proofs::{LightClient, ProofError, ProvedState, Proven};
 pub use quorum::QuorumContracts;
 pub use rpc::*;
 pub use signer::{AccountKey, verify_signature};
 pub use tendermint::Hash;
 pub use tendermint_rpc::endpoint::block::Response as BlockResponse;
+pub use transport::{Proxy, http_builder, innermost, redacted, system_trust};

@@ -4,6 +4,8 @@
 
 #[path = "chain/exactly_once.rs"]
 mod exactly_once;
+#[path = "chain/pool.rs"]
+mod pool;
 #[path = "chain/proxy.rs"]
 mod proxy;
 #[path = "chain/sending.rs"]

@@ -18,6 +18,8 @@ pub(super) enum BlockCommand {
     },
     /// Show the height of the latest block
     CurrentHeight,
+    /// Show the latest block as a value for NYXD_TRUST_ANCHOR. Ask a node that you trust
+    TrustAnchor,
 }
 
 #[derive(Debug, Subcommand)]
@@ -52,6 +54,7 @@ impl BlockCommand {
             Self::Get { height } => Output::json(&block::get(&queries, height).await?),
             Self::Time { height } => Ok(Output::value(block::time(&queries, height).await?)),
             Self::CurrentHeight => Ok(Output::value(block::current_height(&queries).await?)),
+            Self::TrustAnchor => Ok(Output::value(block::trust_anchor(&queries).await?)),
         }
     }
 }

@@ -69,7 +69,11 @@ impl Overrides {
         if let Some(url) = &self.nyxd_url {
             let api_url = network.details.first_endpoint().and_then(|endpoint| endpoint.api_url.clone());
             let endpoint = ValidatorDetails { api_url, ..ValidatorDetails::parse(url, None, None)? };
+            let anchor = network.details.trust_anchor();
             network.details.endpoints = vec![endpoint];
+            if let Some(anchor) = anchor {
+                anchor.attach(&mut network.details.endpoints[0].nyxd_url);
+            }
         }
         if let Some(url) = &self.nym_api_url {
             let url = parse_url(url)?;

@@ -32,6 +32,8 @@ pub mod variable {
     pub const NYXDS: &str = "NYXDS";
     /// Only these programs know it. Nothing is signed for a chain of another id.
     pub const NYXD_CHAIN_ID: &str = "NYXD_CHAIN_ID";
+    /// Only these programs know it: the [`crate::TrustAnchor`] from which they verify the chain.
+    pub const NYXD_TRUST_ANCHOR: &str = "NYXD_TRUST_ANCHOR";
     pub const NYM_API: &str = "NYM_API";
     pub const NYM_APIS: &str = "NYM_APIS";
     pub const NYM_VPN_API: &str = "NYM_VPN_API";

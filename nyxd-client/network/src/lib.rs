@@ -19,6 +19,7 @@
 //! # Ok::<(), nym_network::NetworkError>(())
 //! ```
 
+mod anchor;
 mod chain;
 mod choice;
 mod deprecated;
@@ -32,6 +33,7 @@ mod network;
 mod single_variables;
 mod ticket;
 
+pub use anchor::{InvalidTrustAnchor, TrustAnchor};
 pub use chain::{
     ChainDetails, DEFAULT_GAS_MARGIN_PERCENT, DenomDetails, GAS_PRICE_DENOMINATOR, GAS_PRICE_NUMERATOR, HD_PATH,
     TOTAL_SUPPLY, fee_for_gas,

@@ -144,7 +144,7 @@ impl Network {
         let network_name = reader.filled(v::NETWORK_NAME)?;
         let known = network_name.parse().ok().map(|known: KnownNetwork| known.chain_id().to_owned());
         let chain_id = reader.take(v::NYXD_CHAIN_ID).or(known);
-        let details = NymNetworkDetails {
+        let mut details = NymNetworkDetails {
             network_name,
             chain_details,
             endpoints: std::iter::once(endpoint).chain(others).collect(),
@@ -153,6 +153,10 @@ impl Network {
             nym_api_urls: listed_apis.or_else(|| api_url.map(|url| vec![ApiUrl::plain(url)])),
             nym_vpn_api_urls: reader.json(v::NYM_VPN_APIS)?,
         };
+        if let Some(text) = reader.take(v::NYXD_TRUST_ANCHOR) {
+            let anchor = text.parse().map_err(|reason| reader.invalid(v::NYXD_TRUST_ANCHOR, text, &reason))?;
+            details = details.with_trust_anchor(anchor);
+        }
         let rewarding_validator_address = reader.take(v::REWARDING_VALIDATOR_ADDRESS);
         let exit_policy = reader.url(v::EXIT_POLICY)?;
         reader.variables.remove(v::CONFIGURED);
@@ -167,7 +171,7 @@ impl Network {
     /// The env file's text. Every variable that other programs would fill with mainnet's value is written, empty where
     /// there is no value.
     pub fn to_env_text(&self) -> String {
-        let details = &self.details;
+        let details = self.details.clone().without_trust_anchor();
         let chain = &details.chain_details;
         let contracts = &details.contracts;
         let endpoint = details.first_endpoint();
@@ -207,6 +211,7 @@ impl Network {
             (v::NYXD_WS, text(endpoint.and_then(|endpoint| endpoint.websocket_url.as_ref()))),
             (v::NYXDS, others),
             (v::NYXD_CHAIN_ID, address(&self.chain_id)),
+            (v::NYXD_TRUST_ANCHOR, self.details.trust_anchor().map(|anchor| anchor.to_string()).unwrap_or_default()),
             (v::NYM_API, text(endpoint.and_then(|endpoint| endpoint.api_url.as_ref()))),
             (v::NYM_APIS, list(&details.nym_api_urls)),
             (v::NYM_VPN_API, text(details.nym_vpn_api_url.as_ref())),
@@ -237,6 +242,7 @@ impl Network {
         url.set_scheme(scheme).ok()?;
         let path = format!("{}/websocket", url.path().trim_end_matches('/'));
         url.set_path(&path);
+        url.set_fragment(None);
         Some(url)
     }
 }

@@ -1,11 +1,11 @@
 //! Who turns the epochs (`docs/protocol/epochs.md` §1).
 
-use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
+use nym_mixnet_contract::msg::{ApprovalMsg, ApprovalQuery, EpochApprovals, ExecuteMsg, QueryMsg};
 use nym_mixnet_contract::types::{EpochTransition, NodeId, Rewarders, WorkFactor};
 
 use super::Mixnet;
 use crate::contract::Sent;
-use crate::{ClientError, Ledger};
+use crate::{ClientError, Execution, Ledger, Terms, ledger};
 
 #[allow(clippy::missing_errors_doc, reason = "they all fail alike; the type's documentation says how")]
 impl<L: Ledger> Mixnet<L> {
@@ -22,6 +22,21 @@ impl<L: Ledger> Mixnet<L> {
     /// The nodes of the rewarded set by ascending number, each with the work factor of its role.
     pub async fn work_factors(&self) -> Result<Vec<(NodeId, WorkFactor)>, ClientError> {
         self.ask(&QueryMsg::GetWorkFactors {}).await
+    }
+
+    /// The proposals for the current epoch; `None` in a contract that knows no approvals.
+    pub async fn epoch_approvals(&self) -> Result<Option<EpochApprovals>, ClientError> {
+        let query = serde_json::to_vec(&ApprovalQuery::GetEpochApprovals {});
+        match ledger::query(self.ledger(), self.address(), query).await {
+            Err(error) if error.is_refusal() => Ok(None),
+            response => response?.decode().map(Some),
+        }
+    }
+
+    /// Sends a message about approvals.
+    pub async fn send_approval(&self, message: &ApprovalMsg, memo: &str) -> Sent {
+        let message = Execution::new(self.address(), message, Vec::new())?;
+        self.ledger().execute(vec![message], memo, Terms::default()).await
     }
 
     /// Says who turns the epochs. Admin only.

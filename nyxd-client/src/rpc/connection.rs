@@ -17,7 +17,7 @@ use url::Url;
 use super::blocks::read_height;
 use super::http::HttpClient;
 use super::inclusion::Inclusions;
-use crate::{ChainFailure, ClientError, Config, Stage, parse_address};
+use crate::{ChainFailure, ClientError, Config, Stage, parse_address, redacted};
 
 /// Reads a chain. Clones share the connection.
 #[derive(Clone)]
@@ -25,18 +25,18 @@ pub struct QueryClient {
     shared: Arc<Shared>,
     /// Of the state that is asked about; `None` is the latest.
     height: Option<Height>,
+    rpc: HttpClient,
 }
 
 struct Shared {
     config: Config,
-    rpc: HttpClient,
     chain_id: OnceCell<tendermint::chain::Id>,
     inclusions: Arc<Inclusions>,
 }
 
 impl fmt::Debug for QueryClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("QueryClient").field("rpc_url", &self.shared.config.rpc_url.as_str()).finish_non_exhaustive()
+        f.debug_struct("QueryClient").field("rpc_url", &redacted(&self.shared.config.rpc_url)).finish_non_exhaustive()
     }
 }
 
@@ -59,7 +59,7 @@ impl QueryClient {
         Self::connect_with_fallbacks(Config::from_network(network)?, urls)
     }
 
-    /// As [`QueryClient::connect`], but when a node gives no answer, the next is used from then on. Do not compare the
+    /// As [`QueryClient::connect`], but when a node is silent, lags, catches up or limits us, the next is used from then on. Do not compare the
     /// answers of such clients: they may come from the same node.
     ///
     /// # Errors
@@ -71,11 +71,10 @@ impl QueryClient {
         let fallbacks: Vec<_> = fallbacks.into_iter().filter(|url| *url != config.rpc_url).collect();
         // With one node, the deadline of `within` comes first, and this one only bounds what is sent through `rpc()`.
         let timeout = config.request_timeout * if fallbacks.is_empty() { 2 } else { 1 };
-        let rpc = HttpClient::new(config.rpc_url.clone(), timeout)
-            .map_err(|reason| ClientError::Endpoint { url: config.rpc_url.to_string(), reason: first_words(&reason) })?
-            .with_fallbacks(fallbacks, timeout, config.chain_id.clone());
+        let rpc = HttpClient::with_fallbacks(config.rpc_url.clone(), fallbacks, timeout, config.chain_id.as_deref())
+            .map_err(|reason| ClientError::Endpoint { url: redacted(&config.rpc_url), reason: first_words(&reason) })?;
         let inclusions = Arc::new(Inclusions::new(config.websocket_url.clone(), config.request_timeout));
-        Ok(Self { shared: Arc::new(Shared { rpc, chain_id: OnceCell::new(), inclusions, config }), height: None })
+        Ok(Self { shared: Arc::new(Shared { chain_id: OnceCell::new(), inclusions, config }), height: None, rpc })
     }
 
     /// The same, asking for the state after the block of this height: so many answers belong together, and those of two
@@ -84,7 +83,13 @@ impl QueryClient {
     /// # Errors
     /// [`ClientError::Message`] for a height that no block has.
     pub fn at(&self, height: u64) -> Result<Self, ClientError> {
-        Ok(Self { shared: self.shared.clone(), height: Some(read_height(height)?) })
+        Ok(Self { height: Some(read_height(height)?), ..self.clone() })
+    }
+
+    /// The same with GET requests, which an HTTP cache may answer. Answers can then be some seconds old, and older than earlier ones.
+    #[must_use]
+    pub fn cacheable(&self) -> Self {
+        Self { rpc: self.rpc.cacheable(), ..self.clone() }
     }
 
     /// What this client was connected with.
@@ -94,7 +99,7 @@ impl QueryClient {
 
     /// The JSON-RPC client below, for methods that have no typed form here. Its requests have deadlines too.
     pub fn rpc(&self) -> &HttpClient {
-        &self.shared.rpc
+        &self.rpc
     }
 
     /// The address prefix of the chain.
@@ -140,7 +145,7 @@ impl QueryClient {
         if found == expected {
             return Ok(());
         }
-        Err(ClientError::OtherChain { url: self.config().rpc_url.to_string(), found, expected: expected.into() })
+        Err(ClientError::OtherChain { url: redacted(&self.config().rpc_url), found, expected: expected.into() })
     }
 
     pub(super) fn inclusions(&self) -> &Arc<Inclusions> {
@@ -148,13 +153,13 @@ impl QueryClient {
     }
 
     /// One request with its deadline.
-    pub(super) async fn within<T>(
+    pub(crate) async fn within<T>(
         &self,
         what: &'static str,
         request: impl Future<Output = Result<T, tendermint_rpc::Error>>,
     ) -> Result<T, ClientError> {
         let first_asked = self.rpc().url();
-        let url = || first_asked.to_string();
+        let url = || redacted(first_asked);
         let limit = self.shared.config.request_timeout.saturating_mul(self.rpc().node_count());
         match tokio::time::timeout(limit, request).await {
             Err(_) => Err(ClientError::Deadline { what, url: url(), limit }),
@@ -176,7 +181,7 @@ impl QueryClient {
     }
 
     /// The same, with the height of the state that was read.
-    pub(super) async fn service_and_height<Answer: Message + Default>(
+    pub(crate) async fn service_and_height<Answer: Message + Default>(
         &self,
         path: &'static str,
         request: &impl Message,

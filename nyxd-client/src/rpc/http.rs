@@ -1,176 +1,269 @@
-//! A node's JSON-RPC over HTTP. Requests, answers and the names of all methods are `tendermint-rpc`'s; the way there is that
-//! of the rest of the workspace, so that programs hold one HTTP client and one TLS library.
+//! The pool of RPC endpoints (`docs/protocol/topology.md` §1). Requests, answers and the names of all methods are `tendermint-rpc`'s.
 
-use std::sync::Arc;
+use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures::future::BoxFuture;
-use reqwest::StatusCode;
-use reqwest::header::CONTENT_TYPE;
-use rustls::crypto::ring;
-use rustls::{ClientConfig, RootCertStore};
-use serde::de::IgnoredAny;
+use futures::future::{BoxFuture, join_all};
 use tendermint_rpc::client::Client;
 use tendermint_rpc::endpoint::status;
 use tendermint_rpc::request::RequestMessage;
 use tendermint_rpc::{Error, Method, Response, SimpleRequest};
-use tokio::sync::OnceCell;
+use tokio::time::{Instant, timeout};
 use url::Url;
 
-use super::connection::first_words;
+use super::endpoint::{Answer, Endpoint, Silence, Status};
+use crate::{machine_time, redacted};
 
-/// Nodes close a connection that was idle for ten seconds, and a request that is sent on it just then is lost.
-const LONGEST_IDLE: Duration = Duration::from_secs(5);
+/// For the status of an endpoint that has fallbacks.
+const STATUS_PATIENCE: Duration = Duration::from_secs(5);
+/// Seconds by which an endpoint's latest block may be older than another's.
+const MOST_LAG: i64 = 60;
+/// A height that no answer has reached for so long is forgotten: it may have been a lie, or the chain was started anew.
+const HEIGHT_MEMORY: Duration = Duration::from_secs(300);
+/// The pause after an answer from an earlier block doubles from this, so many times.
+const FIRST_PAUSE: Duration = Duration::from_millis(50);
+const DOUBLINGS: u32 = 5;
 
-/// The JSON-RPC of a node; its methods are those of [`tendermint_rpc::client::Client`].
-#[derive(Clone, Debug)]
+/// The JSON-RPC of a node and its fallbacks; its methods are those of [`tendermint_rpc::client::Client`].
+#[derive(Clone)]
 pub struct HttpClient {
+    pool: Arc<Pool>,
+    /// Requests are GETs, which caches may answer, and the caller judges how old an answer may be.
+    cacheable: bool,
+}
+
+struct Pool {
     /// The configured node, then its fallbacks.
-    nodes: Vec<Node>,
-    /// Index of the node that is asked first.
-    current: Arc<AtomicUsize>,
+    endpoints: Vec<Endpoint>,
+    /// Index of the one that is asked first.
+    current: AtomicUsize,
+    /// The highest state that a query has read, and when one last did.
+    highest: Mutex<(u64, Instant)>,
+    /// How long a request waits for a rate limit to pass.
+    patience: Duration,
+}
+
+impl fmt::Debug for HttpClient {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("HttpClient").field("url", &redacted(self.url())).finish_non_exhaustive()
+    }
 }
 
 impl HttpClient {
     /// For the RPC at this address, which may hold a name and a password. Nothing is sent yet.
     ///
     /// # Errors
-    /// An address that is not of HTTP, or a system without certificates to trust.
+    /// An address that is not of HTTP.
     pub fn new(url: Url, timeout: Duration) -> Result<Self, Error> {
-        Ok(Self { nodes: vec![Node::new(url, timeout)?], current: Arc::default() })
+        Self::with_fallbacks(url, Vec::new(), timeout, None)
     }
 
-    pub(super) fn with_fallbacks(mut self, urls: Vec<Url>, timeout: Duration, chain_id: Option<String>) -> Self {
-        for url in urls {
-            match Node::new(url, timeout) {
-                Ok(node) => self.nodes.push(Node { chain_id: chain_id.clone(), ..node }),
-                Err(error) => tracing::warn!(reason = first_words(&error), "skipping a fallback RPC address"),
+    pub(super) fn with_fallbacks(
+        url: Url,
+        fallbacks: Vec<Url>,
+        timeout: Duration,
+        chain_id: Option<&str>,
+    ) -> Result<Self, Error> {
+        let mut endpoints = vec![Endpoint::new(url, timeout).map_err(Error::client_internal)?];
+        for url in fallbacks {
+            match Endpoint::new(url, timeout) {
+                Ok(mut endpoint) => {
+                    endpoint.chain_id = chain_id.map(str::to_owned);
+                    endpoints.push(endpoint);
+                }
+                Err(reason) => tracing::warn!(reason, "skipping a fallback RPC address"),
             }
         }
-        self
+        let (current, highest) = (AtomicUsize::default(), Mutex::new((0, Instant::now())));
+        Ok(Self { pool: Arc::new(Pool { endpoints, current, highest, patience: timeout / 2 }), cacheable: false })
+    }
+
+    pub(super) fn cacheable(&self) -> Self {
+        Self { cacheable: true, ..self.clone() }
     }
 
     pub(super) fn url(&self) -> &Url {
-        &self.nodes[self.current.load(Ordering::Relaxed)].url
+        &self.pool.endpoints[self.pool.current.load(Ordering::Relaxed)].url
     }
 
     pub(super) fn node_count(&self) -> u32 {
-        u32::try_from(self.nodes.len()).unwrap_or(u32::MAX)
+        u32::try_from(self.pool.endpoints.len()).unwrap_or(u32::MAX)
     }
 
-    /// The first answer of any node, or the error of the first that was asked. Boxed so that it is compiled once.
-    fn ask(&self, method: Method, request: String) -> BoxFuture<'_, Result<Vec<u8>, Error>> {
+    /// The first answer of any endpoint, or the silence of the first that was asked. Boxed so that it is compiled once.
+    fn ask(&self, method: Method, request: String) -> BoxFuture<'_, Result<Vec<u8>, Silence>> {
         Box::pin(async move {
-            let (count, first) = (self.nodes.len(), self.current.load(Ordering::Relaxed));
-            if count == 1 {
-                return self.nodes[0].post(request).await;
-            }
-            // The sender must learn of a lost answer: that node may have the transaction, whatever the next one says.
+            let (pool, end) = (&*self.pool, Instant::now() + self.pool.patience);
             let is_broadcast =
                 matches!(method, Method::BroadcastTxSync | Method::BroadcastTxAsync | Method::BroadcastTxCommit);
-            let mut errors = Vec::new();
-            for index in (first..count).chain(0..first).take(if is_broadcast { 1 } else { count }) {
-                let error = match self.nodes[index].post_checked(request.clone()).await {
-                    Ok(answer) => return Ok(answer),
-                    Err(error) => error,
-                };
-                let next = (index + 1) % count;
-                if self.current.compare_exchange(index, next, Ordering::Relaxed, Ordering::Relaxed).is_ok() {
-                    // The rest of the address may hold a password.
-                    let node = self.nodes[index].url.origin().ascii_serialization();
-                    tracing::warn!(node, reason = first_words(&error), "an RPC node failed; using the next");
+            let mut round = 0;
+            loop {
+                let mut silences = Vec::new();
+                for index in pool.order() {
+                    let endpoint = &pool.endpoints[index];
+                    let (is_sent, answer) = match self.ensure_fit(endpoint, method).await {
+                        Ok(()) => (true, self.ask_endpoint(endpoint, method, &request).await),
+                        Err(silence) => (false, Err(silence)),
+                    };
+                    let silence = match answer {
+                        Ok(answer) => {
+                            endpoint.note_success();
+                            pool.current.store(index, Ordering::Relaxed);
+                            return Ok(answer.bytes);
+                        }
+                        Err(silence) => silence,
+                    };
+                    pool.pass_over(index, &silence);
+                    // The sender must learn of a lost answer: that node may have the transaction, whatever the next one says.
+                    if is_broadcast && is_sent {
+                        return Err(silence);
+                    }
+                    silences.push(silence);
                 }
-                errors.push(error);
+                let pause = silences.iter().filter_map(|silence| match silence {
+                    Silence::Limited(pause) => Some(*pause),
+                    Silence::Behind { .. } if round < DOUBLINGS => Some(FIRST_PAUSE * (1 << round)),
+                    _ => None,
+                });
+                match pause.min() {
+                    Some(pause) if Instant::now() + pause < end => tokio::time::sleep(pause).await,
+                    _ => return Err(silences.swap_remove(0)),
+                }
+                round += 1;
             }
-            Err(errors.swap_remove(0))
         })
     }
-}
 
-#[derive(Clone, Debug)]
-struct Node {
-    http: reqwest::Client,
-    url: Url,
-    /// The chain that a fallback must belong to.
-    chain_id: Option<String>,
-    chain_checked: OnceCell<()>,
-}
-
-impl Node {
-    fn new(url: Url, timeout: Duration) -> Result<Self, Error> {
-        if !matches!(url.scheme(), "http" | "https") || !url.has_host() {
-            return Err(Error::client_internal("it must begin with http:// or https://".into()));
+    /// An endpoint's status says whether it is catching up. A sole one is checked only before it is asked for state.
+    async fn ensure_fit(&self, endpoint: &Endpoint, method: Method) -> Result<(), Silence> {
+        let is_sole = self.pool.endpoints.len() == 1;
+        if method == Method::Status || (is_sole && (self.cacheable || method != Method::AbciQuery)) {
+            return Ok(());
         }
-        let mut http = reqwest::Client::builder().timeout(timeout).pool_idle_timeout(LONGEST_IDLE);
-        if url.scheme() == "https" {
-            http = http.use_preconfigured_tls(system_trust()?);
+        match self.status_of(endpoint).await? {
+            Some(status) => self.ensure_abreast(endpoint, status).await,
+            None if is_sole => Ok(()),
+            None => Err(Silence::Failed("it does not report its status".into())),
         }
-        let http = http.build().map_err(|error| failed(&error))?;
-        Ok(Self { http, url, chain_id: None, chain_checked: OnceCell::new() })
     }
 
-    /// Also fails for a node of another chain, and for a proxy's error page with status 200.
-    async fn post_checked(&self, request: String) -> Result<Vec<u8>, Error> {
-        self.chain_checked.get_or_try_init(|| self.check_chain()).await?;
-        let answer = self.post(request).await?;
-        serde_json::from_slice::<IgnoredAny>(&answer).map_err(Error::serde)?;
+    async fn status_of(&self, endpoint: &Endpoint) -> Result<Option<Status>, Silence> {
+        if let Some(status) = endpoint.recent_status() {
+            return Ok(Some(status));
+        }
+        let request = status::Request.into_json();
+        Ok(self.ask_status(endpoint, &request).await?.status)
+    }
+
+    async fn ask_status(&self, endpoint: &Endpoint, request: &str) -> Result<Answer, Silence> {
+        let asked = endpoint.ask(Method::Status, request, self.cacheable);
+        if self.pool.endpoints.len() == 1 {
+            return asked.await;
+        }
+        let late = || Silence::Failed(format!("it does not report its status within {} s", STATUS_PATIENCE.as_secs()));
+        timeout(STATUS_PATIENCE, asked).await.map_err(|_| late())?
+    }
+
+    /// An endpoint with an old block lags if another has a newer one; otherwise the chain stands still. A block from the future
+    /// counts as one of now, so that no endpoint can make the others look old.
+    async fn ensure_abreast(&self, endpoint: &Endpoint, status: Status) -> Result<(), Silence> {
+        let (time, now) = (status.latest_block_time.unix_timestamp(), machine_time());
+        if now - time <= MOST_LAG {
+            return Ok(());
+        }
+        let others = self.pool.endpoints.iter().filter(|other| other.url != endpoint.url && !other.is_resting());
+        let statuses = join_all(
+            others.map(async |other| self.status_of(other).await.inspect_err(|silence| other.note_silence(silence))),
+        )
+        .await;
+        let newest =
+            statuses.into_iter().flatten().flatten().map(|other| other.latest_block_time.unix_timestamp()).max();
+        match newest.map(|newest| newest.min(now) - time) {
+            Some(lag) if lag > MOST_LAG => {
+                Err(Silence::Failed(format!("its latest block is {lag} s behind another node's")))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    async fn ask_endpoint(&self, endpoint: &Endpoint, method: Method, request: &str) -> Result<Answer, Silence> {
+        let known =
+            Some(*self.pool.highest()).filter(|(_, at)| at.elapsed() < HEIGHT_MEMORY).map_or(0, |(known, _)| known);
+        let answer = match method {
+            Method::Status => self.ask_status(endpoint, request).await?,
+            _ => endpoint.ask(method, request, self.cacheable).await?,
+        };
+        if let Some(status) = answer.status {
+            self.ensure_abreast(endpoint, status).await?;
+        }
+        let height = answer.height.or(answer.status.map(|status| status.latest_block_height.value()));
+        let Some(height) = height.filter(|_| !self.cacheable && !names_height(method, request)) else {
+            return Ok(answer);
+        };
+        if height < known && !self.has_reverted(endpoint, known).await {
+            return Err(Silence::Behind { height, known });
+        }
+        // A status names a block before its state can be read.
+        let mut highest = self.pool.highest();
+        if answer.height.is_some() && (height >= highest.0 || height < known || known == 0) {
+            *highest = (height, Instant::now());
+        }
         Ok(answer)
     }
 
-    async fn check_chain(&self) -> Result<(), Error> {
-        let Some(expected) = &self.chain_id else { return Ok(()) };
-        let found = status::Response::from_string(self.post(status::Request.into_json()).await?)?.node_info.network;
-        if found.as_str() == expected {
-            return Ok(());
+    /// A development chain on this machine can go back to a snapshot.
+    async fn has_reverted(&self, endpoint: &Endpoint, known: u64) -> bool {
+        if self.pool.endpoints.len() > 1 || !nym_network::is_loopback(&endpoint.url) {
+            return false;
         }
-        Err(Error::client_internal(format!("it belongs to chain {found}, not to {expected}")))
-    }
-
-    async fn post(&self, request: String) -> Result<Vec<u8>, Error> {
-        let request = self.http.post(self.url.clone()).header(CONTENT_TYPE, "application/json").body(request);
-        let answer = request.send().await.map_err(|error| failed(&error))?;
-        // A node answers its refusals with 200 as well; anything else comes from what stands before it.
-        if answer.status() != StatusCode::OK {
-            return Err(Error::client_internal(format!("it answers with HTTP status {}", answer.status())));
-        }
-        Ok(answer.bytes().await.map_err(|error| failed(&error))?.into())
+        let status =
+            self.ask_status(endpoint, &status::Request.into_json()).await.ok().and_then(|answer| answer.status);
+        status.is_some_and(|status| status.latest_block_height.value() < known)
     }
 }
 
-/// Trusts whom the system trusts: a company's node has a certificate of the company's own authority. Only where TLS is used: reading them
-/// takes tens of milliseconds, and programs make clients by the dozen.
-///
-/// # Errors
-/// A system without certificates.
-pub fn system_trust() -> Result<ClientConfig, Error> {
-    let mut trusted = RootCertStore::empty();
-    let found = rustls_native_certs::load_native_certs();
-    if trusted.add_parsable_certificates(found.certs).0 == 0 {
-        return Err(Error::client_internal(
-            "this system has no certificates to trust: install ca-certificates, or name a file of them in SSL_CERT_FILE".into(),
-        ));
+impl Pool {
+    /// From the current endpoint on; those that failed a moment ago come last.
+    fn order(&self) -> Vec<usize> {
+        let first = self.current.load(Ordering::Relaxed);
+        let mut order: Vec<_> = (first..self.endpoints.len()).chain(0..first).collect();
+        order.sort_by_cached_key(|index| self.endpoints[*index].is_resting());
+        order
     }
-    let settings = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(|error| Error::client_internal(error.to_string()))?;
-    Ok(settings.with_root_certificates(trusted).with_no_client_auth())
+
+    fn pass_over(&self, index: usize, silence: &Silence) {
+        let (endpoint, next) = (&self.endpoints[index], (index + 1) % self.endpoints.len());
+        endpoint.note_silence(silence);
+        if next != index && self.current.compare_exchange(index, next, Ordering::Relaxed, Ordering::Relaxed).is_ok() {
+            tracing::warn!(node = redacted(&endpoint.url), reason = %silence, "an RPC node failed; using the next");
+        }
+    }
+
+    fn highest(&self) -> MutexGuard<'_, (u64, Instant)> {
+        self.highest.lock().expect("no holder of this lock panics")
+    }
 }
 
 #[async_trait]
 impl Client for HttpClient {
     async fn perform<R: SimpleRequest>(&self, request: R) -> Result<R::Output, Error> {
-        let answer = self.ask(request.method(), request.into_json()).await?;
-        R::Response::from_string(answer).map(Into::into)
+        let answer = self.ask(request.method(), request.into_json()).await;
+        R::Response::from_string(answer.map_err(|silence| Error::client_internal(silence.to_string()))?).map(Into::into)
     }
 }
 
-fn failed(error: &reqwest::Error) -> Error {
-    Error::client_internal(innermost(error))
-}
-
-/// The last of an error's causes: the one that people can do something about.
-pub fn innermost(error: &dyn std::error::Error) -> String {
-    error.source().map_or_else(|| error.to_string(), innermost)
+/// Whether a query asks for an earlier state on purpose.
+fn names_height(method: Method, request: &str) -> bool {
+    #[derive(serde::Deserialize)]
+    struct Request {
+        params: Params,
+    }
+    #[derive(serde::Deserialize)]
+    struct Params {
+        height: Option<tendermint::block::Height>,
+    }
+    method == Method::AbciQuery && serde_json::from_str(request).is_ok_and(|Request { params }| params.height.is_some())
 }

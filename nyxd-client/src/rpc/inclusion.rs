@@ -11,10 +11,12 @@ use futures::{SinkExt, StreamExt};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use tokio::sync::Notify;
-use tokio::time::timeout;
-use tokio_tungstenite::connect_async;
+use tokio::time::{Instant, timeout};
 use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::{Connector, client_async_tls_with_config};
 use url::Url;
+
+use crate::transport::{dial, redacted, tls};
 
 /// The subscription is dropped when nobody has waited for this long.
 const IDLE: Duration = Duration::from_secs(10);
@@ -101,7 +103,9 @@ async fn listen(inclusions: Arc<Inclusions>, url: Url) {
     loop {
         match subscribed(&inclusions, &url).await {
             Ok(()) => return,
-            Err(reason) => tracing::debug!(%url, reason, "no subscription to transactions, blocks are polled"),
+            Err(reason) => {
+                tracing::debug!(url = redacted(&url), reason, "no subscription to transactions, blocks are polled")
+            }
         }
         inclusions.state().connected = false;
         tokio::time::sleep(pause).await;
@@ -154,21 +158,29 @@ impl Notification {
 /// Listens until nobody waits any more; an error says why nothing can be heard.
 async fn subscribed(inclusions: &Inclusions, url: &Url) -> Result<(), String> {
     let limit = inclusions.connect_timeout;
-    let connected = timeout(limit, connect_async(url.as_str())).await.map_err(|_| "the node does not respond")?;
+    let connect = async {
+        let connector = Connector::Rustls(Arc::new(tls()));
+        client_async_tls_with_config(url.as_str(), dial(url).await?, None, Some(connector)).await
+    };
+    let connected = timeout(limit, connect).await.map_err(|_| "the node does not respond")?;
     let (mut node, _) = connected.map_err(|error| error.to_string())?;
     node.send(Message::text(SUBSCRIPTION)).await.map_err(|error| error.to_string())?;
+    let mut needed_at = Instant::now();
     loop {
         let is_subscribed = inclusions.state().connected;
-        let Ok(message) = timeout(if is_subscribed { IDLE } else { limit }, node.next()).await else {
-            if !is_subscribed {
-                return Err("the node did not confirm the subscription".into());
-            }
-            if inclusions.stop_if_idle() {
-                // Closing tells the node; if that fails, the connection is gone already.
-                let _closed = node.close(None).await;
-                return Ok(());
-            }
-            continue;
+        let message = timeout(if is_subscribed { IDLE } else { limit }, node.next()).await;
+        // Other people's transactions must not keep the subscription alive: a node has places for only 100.
+        if !inclusions.state().waiting.is_empty() {
+            needed_at = Instant::now();
+        } else if needed_at.elapsed() >= IDLE && inclusions.stop_if_idle() {
+            // Closing tells the node; if that fails, the connection is gone already.
+            let _closed = node.close(None).await;
+            return Ok(());
+        }
+        let message = match message {
+            Ok(message) => message,
+            Err(_) if is_subscribed => continue,
+            Err(_) => return Err("the node did not confirm the subscription".into()),
         };
         let message = message.ok_or("the subscription ended")?.map_err(|error| error.to_string())?;
         let Message::Text(text) = message else { continue };

@@ -46,8 +46,7 @@ impl Ledger for QueryClient {
     }
 
     async fn query(&self, contract: &AccountId, question: Vec<u8>) -> Result<Vec<u8>, ClientError> {
-        let request = QuerySmartContractStateRequest { address: contract.to_string(), query_data: question };
-        Ok(self.service::<QuerySmartContractStateResponse>(SMART_STATE, &request).await?.data)
+        Ok(self.query_and_height(contract, question).await?.0)
     }
 
     async fn stored(&self, contract: &AccountId, key: &[u8]) -> Result<Vec<u8>, ClientError> {
@@ -104,6 +103,18 @@ impl Ledger for SigningClient {
 }
 
 impl QueryClient {
+    /// A contract's answer, and the height of the state that it is from.
+    pub(crate) async fn query_and_height(
+        &self,
+        contract: &AccountId,
+        query_data: Vec<u8>,
+    ) -> Result<(Vec<u8>, u64), ClientError> {
+        let request = QuerySmartContractStateRequest { address: contract.to_string(), query_data };
+        let (answer, height) =
+            self.service_and_height::<QuerySmartContractStateResponse>(SMART_STATE, &request).await?;
+        Ok((answer.data, height))
+    }
+
     /// Asks a contract; message and answer are the contract's JSON.
     ///
     /// # Errors

@@ -1,0 +1,138 @@
+//! The block from which a light client verifies the chain (`docs/protocol/topology.md` §4).
+//!
+//! [`NymNetworkDetails`] cannot gain a member, and it is all that an SDK client is given. So the anchor travels in the fragment of
+//! each endpoint's URL, which HTTP never sends.
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use url::Url;
+
+use crate::NymNetworkDetails;
+
+const FRAGMENT: &str = "trust=";
+const DAY: u64 = 86_400;
+/// Two thirds of the usual unbonding period.
+const USUAL_DAYS: u64 = 14;
+
+/// A block that the user trusts, written as `HEIGHT:HASH` or `HEIGHT:HASH:PERIOD`, such as `1200:9F…3A:14d`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TrustAnchor {
+    /// The block's height.
+    pub height: u64,
+    /// The block's hash.
+    pub hash: [u8; 32],
+    /// How long a verified block can vouch for later ones. It must be shorter than the chain's unbonding period.
+    pub period: Duration,
+}
+
+/// Text that is no [`TrustAnchor`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "expected HEIGHT:HASH with a hash of 64 hex digits, optionally followed by a trusting period such as :14d; \
+     `nym-cli block trust-anchor` prints one"
+)]
+#[non_exhaustive]
+pub struct InvalidTrustAnchor;
+
+impl TrustAnchor {
+    /// An anchor with a trusting period of 14 days.
+    pub fn new(height: u64, hash: [u8; 32]) -> Self {
+        Self { height, hash, period: Duration::from_secs(USUAL_DAYS * DAY) }
+    }
+
+    /// The anchor that an endpoint's URL carries.
+    ///
+    /// # Errors
+    /// If it carries a malformed one.
+    pub fn of(endpoint: &Url) -> Result<Option<Self>, InvalidTrustAnchor> {
+        endpoint.fragment().and_then(|fragment| fragment.strip_prefix(FRAGMENT)).map(str::parse).transpose()
+    }
+
+    /// Makes an endpoint's URL carry this anchor.
+    pub fn attach(&self, endpoint: &mut Url) {
+        endpoint.set_fragment(Some(&format!("{FRAGMENT}{self}")));
+    }
+}
+
+impl FromStr for TrustAnchor {
+    type Err = InvalidTrustAnchor;
+
+    fn from_str(text: &str) -> Result<Self, InvalidTrustAnchor> {
+        let read = || {
+            let mut parts = text.split(':').map(str::trim);
+            let (height, mut hash) = (parts.next()?.parse().ok().filter(|height| *height > 0)?, [0; 32]);
+            hex::decode_to_slice(parts.next()?, &mut hash).ok()?;
+            let usual = Self::new(height, hash);
+            let period = parts.next().map_or(Ok(usual.period), humantime::parse_duration).ok()?;
+            let is_sensible = (1..=366 * DAY).contains(&period.as_secs()) && parts.next().is_none();
+            is_sensible.then_some(Self { period: Duration::from_secs(period.as_secs()), ..usual })
+        };
+        read().ok_or(InvalidTrustAnchor)
+    }
+}
+
+impl fmt::Display for TrustAnchor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.height, hex::encode_upper(self.hash))?;
+        match self.period.as_secs() {
+            seconds if seconds == USUAL_DAYS * DAY => Ok(()),
+            seconds if seconds % DAY == 0 => write!(f, ":{}d", seconds / DAY),
+            seconds => write!(f, ":{seconds}s"),
+        }
+    }
+}
+
+impl NymNetworkDetails {
+    /// Makes programs verify what they read from the present endpoints against this block.
+    #[must_use]
+    pub fn with_trust_anchor(mut self, anchor: TrustAnchor) -> Self {
+        self.endpoints.iter_mut().for_each(|endpoint| anchor.attach(&mut endpoint.nyxd_url));
+        self
+    }
+
+    /// The network's trust anchor, if it has one.
+    pub fn trust_anchor(&self) -> Option<TrustAnchor> {
+        self.endpoints.iter().find_map(|endpoint| TrustAnchor::of(&endpoint.nyxd_url).ok()?)
+    }
+
+    /// The same network with plain URLs, as upstream's programs expect them.
+    #[must_use]
+    pub fn without_trust_anchor(mut self) -> Self {
+        for endpoint in &mut self.endpoints {
+            if matches!(TrustAnchor::of(&endpoint.nyxd_url), Ok(Some(_))) {
+                endpoint.nyxd_url.set_fragment(None);
+            }
+        }
+        self
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use super::*;
+    use crate::Network;
+
+    #[test]
+    fn an_anchor_passes_from_the_env_file_to_every_endpoint_and_back() {
+        let plain = Network::local("http://127.0.0.1:26657", "http://127.0.0.1:8000/").unwrap().to_env_text();
+        let (plain, hash) = (plain.replace("NYXDS=", r#"NYXDS=["http://127.0.0.1:9/"]"#), "AB".repeat(32));
+        let network = Network::from_env_text(&format!("NYXD_TRUST_ANCHOR=12:{hash}:7d\n{plain}")).unwrap();
+        let anchor = TrustAnchor { period: Duration::from_secs(7 * DAY), ..TrustAnchor::new(12, [0xab; 32]) };
+        let carried = network.details.endpoints.iter().map(|endpoint| TrustAnchor::of(&endpoint.nyxd_url).unwrap());
+        assert!(carried.eq([Some(anchor); 2]));
+        assert_eq!(network.nyxd_websocket_url().unwrap().as_str(), "ws://127.0.0.1:26657/websocket");
+        let text = network.to_env_text();
+        assert!(text.contains("NYXD=http://127.0.0.1:26657/\n") && !text.contains("trust="), "{text}");
+        assert_eq!(Network::from_env_text(&text).unwrap(), network);
+
+        for wrong in ["12".to_owned(), "12:AB".into(), format!("0:{hash}"), format!("12:{hash}:soon")] {
+            let error = Network::from_env_text(&format!("NYXD_TRUST_ANCHOR={wrong}\n{plain}")).unwrap_err();
+            assert!(error.to_string().starts_with("NYXD_TRUST_ANCHOR="), "{error}");
+        }
+    }
+}

@@ -1,0 +1,260 @@
+//! A light client: from a trusted block to the latest one, by the validators' signatures.
+
+use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use nym_network::TrustAnchor;
+use serde::{Deserialize, Serialize};
+use tendermint::Time;
+use tendermint::block::signed_header::SignedHeader;
+use tendermint::block::{Header, Height};
+use tendermint::validator::{Info, Set};
+use tendermint_light_client_verifier::operations::{ProdVotingPowerCalculator, VotingPowerCalculator as _};
+use tendermint_light_client_verifier::options::Options;
+use tendermint_light_client_verifier::types::{TrustThreshold, TrustedBlockState, UntrustedBlockState};
+use tendermint_light_client_verifier::{ProdVerifier, Verdict, Verifier as _};
+use tendermint_rpc::Paging;
+use tendermint_rpc::client::Client as _;
+
+use super::{ProofError, ProvedState};
+use crate::{ClientError, QueryClient, machine_time};
+
+/// Seconds by which the latest block may differ from this machine's clock.
+const TOLERANCE: u32 = 3600;
+/// Headers that one update fetches at most while it bisects.
+const MOST_STEPS: usize = 64;
+const VALIDATORS_PER_PAGE: u8 = 100;
+const MOST_PAGES: usize = 10;
+/// Format version of the file.
+const VERSION: u32 = 1;
+
+/// Verifies a chain's headers. It trusts no node, so any number of them can share one.
+#[derive(Debug)]
+pub struct LightClient {
+    anchor: TrustAnchor,
+    file: Option<PathBuf>,
+    trusted: Mutex<Option<Trusted>>,
+}
+
+/// A verified header, and the validators of the next block.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Trusted {
+    header: Header,
+    next_validators: Vec<Info>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    version: u32,
+    /// Another anchor starts anew.
+    anchor: String,
+    trusted: Trusted,
+}
+
+impl LightClient {
+    /// Starts from `anchor`. With a `file` it keeps a recent verified block there, so the anchor does not expire while the
+    /// program is run at least once in each trusting period.
+    pub fn new(anchor: TrustAnchor, file: Option<PathBuf>) -> Self {
+        let text = file.as_ref().and_then(|file| nym_keyfiles::read(file).ok().flatten());
+        let stored = text.and_then(|text| serde_json::from_slice::<Stored>(&text).ok());
+        let stored = stored.filter(|stored| stored.version == VERSION && stored.anchor == anchor.to_string());
+        Self { anchor, file, trusted: Mutex::new(stored.map(|stored| stored.trusted)) }
+    }
+
+    /// The latest state that a node can prove. It is never earlier than the one before.
+    ///
+    /// # Errors
+    /// [`ProofError`].
+    pub fn latest_state<'a>(&'a self, node: &'a QueryClient) -> BoxFuture<'a, Result<ProvedState, ProofError>> {
+        Box::pin(async move {
+            let known = self.trusted().clone();
+            let trusted = match known.clone() {
+                Some(trusted) => trusted,
+                None => self.anchored(node).await?,
+            };
+            self.ensure_unexpired(&trusted.header)?;
+            let latest = node.within("commit", node.rpc().latest_commit()).await?.signed_header;
+            let trusted = self.follow(node, trusted, latest).await?;
+            self.keep(known.as_ref(), &trusted).await;
+            let seconds = machine_time() - trusted.header.time.unix_timestamp();
+            if seconds > TOLERANCE.into() {
+                return Err(ProofError::Stale { seconds });
+            }
+            Ok(ProvedState::new(node.clone(), &trusted.header))
+        })
+    }
+
+    /// The state after an earlier block, which the validators of the latest verified one must have signed.
+    ///
+    /// # Errors
+    /// [`ProofError`]; [`ProofError::Invalid`] also if too many validators have changed since that block.
+    pub fn state_after<'a>(
+        &'a self,
+        node: &'a QueryClient,
+        height: u64,
+    ) -> BoxFuture<'a, Result<ProvedState, ProofError>> {
+        Box::pin(async move {
+            let trusted =
+                self.trusted().clone().ok_or_else(|| ProofError::Invalid("no block is verified yet".into()))?;
+            self.ensure_unexpired(&trusted.header)?;
+            let signed = signed_header(node, height.saturating_add(1)).await?;
+            let (header, set) = (&signed.header, set_of(&trusted.next_validators)?);
+            let is_earlier = header.chain_id == trusted.header.chain_id && header.height <= trusted.header.height;
+            let tally = ProdVotingPowerCalculator::default().check_signers_overlap(&signed, &set);
+            if !is_earlier || header.hash() != signed.commit.block_id.hash || tally.is_err() {
+                return Err(ProofError::Invalid(format!(
+                    "the trusted validators have not signed block {}",
+                    header.height
+                )));
+            }
+            Ok(ProvedState::new(node.clone(), header))
+        })
+    }
+
+    async fn anchored(&self, node: &QueryClient) -> Result<Trusted, ProofError> {
+        let height = self.anchor.height;
+        let header = match signed_header(node, height).await {
+            Err(ProofError::Node(ClientError::Refused { reason, .. })) => {
+                let advice = "use another node, or renew NYXD_TRUST_ANCHOR with `nym-cli block trust-anchor`";
+                let reason = format!("{reason}; it lacks the trust anchor's block {height}: {advice}");
+                return Err(ClientError::Refused { what: "commit", reason }.into());
+            }
+            fetched => fetched?.header,
+        };
+        if header.hash().as_bytes() != self.anchor.hash {
+            return Err(ProofError::OtherChain { height });
+        }
+        self.ensure_unexpired(&header)?;
+        let next_validators = validators(node, header.height.increment(), header.next_validators_hash, &[]).await?;
+        Ok(Trusted { header, next_validators })
+    }
+
+    /// Skips to `latest` if a third of the trusted validators signed it, and otherwise goes by a block in between.
+    async fn follow(
+        &self,
+        node: &QueryClient,
+        mut trusted: Trusted,
+        latest: SignedHeader,
+    ) -> Result<Trusted, ProofError> {
+        let clock_drift = Duration::from_secs(TOLERANCE.into());
+        let options =
+            Options { trust_threshold: TrustThreshold::ONE_THIRD, trusting_period: self.anchor.period, clock_drift };
+        let now =
+            Time::from_unix_timestamp(machine_time(), 0).map_err(|error| ProofError::Invalid(error.to_string()))?;
+        let mut pending = vec![latest];
+        for _ in 0..MOST_STEPS {
+            let Some(signed) = pending.pop().filter(|signed| signed.header.height > trusted.header.height) else {
+                return Ok(trusted);
+            };
+            let Header { height, validators_hash, next_validators_hash, .. } = signed.header;
+            let signers = validators(node, height, validators_hash, &trusted.next_validators).await?;
+            let (set, trusted_set) = (set_of(&signers)?, set_of(&trusted.next_validators)?);
+            let from = TrustedBlockState {
+                chain_id: &trusted.header.chain_id,
+                header_time: trusted.header.time,
+                height: trusted.header.height,
+                next_validators: &trusted_set,
+                next_validators_hash: trusted.header.next_validators_hash,
+            };
+            let to = UntrustedBlockState { signed_header: &signed, validators: &set, next_validators: None };
+            match ProdVerifier::default().verify_update_header(to, from, &options, now) {
+                Verdict::Success => {
+                    let next_validators = validators(node, height.increment(), next_validators_hash, &signers).await?;
+                    trusted = Trusted { header: signed.header, next_validators };
+                }
+                Verdict::NotEnoughTrust(_) => {
+                    let middle = trusted.header.height.value().midpoint(height.value());
+                    if middle == trusted.header.height.value() {
+                        break;
+                    }
+                    pending.extend([signed, signed_header(node, middle).await?]);
+                }
+                Verdict::Invalid(reason) => {
+                    let reason = reason.to_string();
+                    return Err(ProofError::Invalid(format!(
+                        "block {height}: {}",
+                        reason.lines().next().unwrap_or_default()
+                    )));
+                }
+            }
+        }
+        Err(ProofError::Invalid("too few of the trusted validators signed its blocks".into()))
+    }
+
+    fn ensure_unexpired(&self, header: &Header) -> Result<(), ProofError> {
+        let (age, period) = (machine_time() - header.time.unix_timestamp(), self.anchor.period);
+        if age >= period.as_secs().cast_signed() {
+            return Err(ProofError::Expired { height: header.height.value(), period });
+        }
+        Ok(())
+    }
+
+    /// Remembers a later block, and writes one an hour to the file.
+    async fn keep(&self, before: Option<&Trusted>, new: &Trusted) {
+        {
+            let mut trusted = self.trusted();
+            if trusted.as_ref().is_some_and(|trusted| trusted.header.height >= new.header.height) {
+                return;
+            }
+            *trusted = Some(new.clone());
+        }
+        let hour = |trusted: &Trusted| trusted.header.time.unix_timestamp() / 3600;
+        let Some(file) = self.file.clone().filter(|_| before.map(hour) != Some(hour(new))) else { return };
+        let stored = Stored { version: VERSION, anchor: self.anchor.to_string(), trusted: new.clone() };
+        let text = serde_json::to_vec(&stored).expect("headers have a JSON form");
+        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || nym_keyfiles::write_private(&file, &text)).await {
+            tracing::warn!(%error, "cannot save the latest verified block");
+        }
+    }
+
+    fn trusted(&self) -> MutexGuard<'_, Option<Trusted>> {
+        self.trusted.lock().expect("no holder of this lock panics")
+    }
+}
+
+async fn signed_header(node: &QueryClient, height: u64) -> Result<SignedHeader, ProofError> {
+    let wanted = Height::try_from(height).map_err(|error| ProofError::Invalid(error.to_string()))?;
+    let signed = node.within("commit", node.rpc().commit(wanted)).await?.signed_header;
+    if signed.header.height != wanted {
+        return Err(ProofError::Invalid(format!("it returned another block for height {height}")));
+    }
+    Ok(signed)
+}
+
+/// The validators of a block, which have this hash. They are fetched unless they are the `known` ones.
+async fn validators(
+    node: &QueryClient,
+    height: Height,
+    hash: tendermint::Hash,
+    known: &[Info],
+) -> Result<Vec<Info>, ProofError> {
+    if set_of(known)?.hash() == hash {
+        return Ok(known.to_vec());
+    }
+    let mut all = Vec::new();
+    for page in 1..=MOST_PAGES {
+        let paging = Paging::Specific { page_number: page.into(), per_page: VALIDATORS_PER_PAGE.into() };
+        let answer = node.within("validators", node.rpc().validators(height, paging)).await?;
+        // The hash covers keys and powers, not addresses.
+        all.extend(answer.validators.iter().map(|validator| Info::new(validator.pub_key, validator.power)));
+        if answer.validators.len() < VALIDATORS_PER_PAGE.into() || usize::try_from(answer.total) == Ok(all.len()) {
+            break;
+        }
+    }
+    if set_of(&all)?.hash() != hash {
+        return Err(ProofError::Invalid(format!("the validators of block {height} are not those of its header")));
+    }
+    Ok(all)
+}
+
+fn set_of(validators: &[Info]) -> Result<Set, ProofError> {
+    // The library panics beyond this sum.
+    if validators.iter().map(|validator| u128::from(validator.power())).sum::<u128>()
+        > Set::MAX_TOTAL_VOTING_POWER.into()
+    {
+        return Err(ProofError::Invalid("the validators have too much voting power".into()));
+    }
+    Ok(Set::without_proposer(validators.to_vec()))
+}

@@ -1,0 +1,262 @@
+//! One RPC endpoint: a bounded request, and what its answers show about its health.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+
+use reqwest::header::{CONTENT_TYPE, LOCATION, RETRY_AFTER};
+use reqwest::redirect::Policy;
+use reqwest::{Response, StatusCode};
+use serde::Deserialize;
+use serde_json::Value;
+use tendermint::Time;
+use tendermint::block::Height;
+use tendermint_rpc::Method;
+use tokio::time::Instant;
+use url::Url;
+
+use crate::{Proxy, http_builder, innermost, redacted};
+
+/// Nodes close a connection that was idle for ten seconds, and a request that is sent on it just then is lost.
+const LONGEST_IDLE: Duration = Duration::from_secs(5);
+/// How long a node's status counts.
+const STATUS_VALIDITY: Duration = Duration::from_secs(10);
+const LONGEST_BACKOFF: Duration = Duration::from_secs(60);
+const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(600);
+/// Bytes of an answer. Contract code is the largest state, at up to 3 MiB before base64.
+const LONGEST_ANSWER: usize = 8 << 20;
+/// The same for answers with whole blocks, which have up to 21 MiB.
+const LONGEST_BLOCKS: usize = 64 << 20;
+const MOST_REDIRECTS: usize = 5;
+
+#[derive(Debug)]
+pub(super) struct Endpoint {
+    pub(super) url: Url,
+    /// The chain that a fallback must belong to.
+    pub(super) chain_id: Option<String>,
+    http: reqwest::Client,
+    refuses_get: AtomicBool,
+    health: Mutex<Health>,
+}
+
+#[derive(Debug, Default)]
+struct Health {
+    failures: u32,
+    /// Until then other endpoints go first.
+    rests_until: Option<Instant>,
+    /// Until then it has asked not to be called.
+    limited_until: Option<Instant>,
+    status: Option<(Instant, Status)>,
+}
+
+/// Why an endpoint counts as silent.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Silence {
+    #[error("{0}")]
+    Failed(String),
+    /// The endpoint answered, but not with JSON-RPC.
+    #[error("{0}")]
+    Rejected(String),
+    #[error("it limits the rate of requests (HTTP status 429) and asks for a pause of {} s", .0.as_secs_f32().ceil())]
+    Limited(Duration),
+    /// Another backend of the same address may be further.
+    #[error("it answers from block {height}, although block {known} was seen before")]
+    Behind { height: u64, known: u64 },
+}
+
+/// A JSON-RPC answer, with the little that the pool reads of it.
+pub(super) struct Answer {
+    pub(super) bytes: Vec<u8>,
+    pub(super) status: Option<Status>,
+    /// Of the state that a query has read.
+    pub(super) height: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, Deserialize)]
+pub(super) struct Status {
+    pub(super) latest_block_height: Height,
+    pub(super) latest_block_time: Time,
+    catching_up: bool,
+}
+
+#[derive(Deserialize)]
+struct Envelope<T> {
+    result: Option<T>,
+}
+
+#[derive(Deserialize)]
+struct StatusResult {
+    node_info: NodeInfo,
+    sync_info: Status,
+}
+
+#[derive(Deserialize)]
+struct NodeInfo {
+    network: String,
+}
+
+#[derive(Deserialize)]
+struct QueryResult {
+    response: QueryResponse,
+}
+
+#[derive(Deserialize)]
+struct QueryResponse {
+    height: Option<Height>,
+}
+
+impl Endpoint {
+    pub(super) fn new(url: Url, timeout: Duration) -> Result<Self, String> {
+        if !matches!(url.scheme(), "http" | "https") || !url.has_host() {
+            return Err("it must begin with http:// or https://".into());
+        }
+        // The other redirects turn a POST into a GET.
+        let redirects = Policy::custom(|attempt| match attempt.status().as_u16() {
+            307 | 308 if attempt.previous().len() <= MOST_REDIRECTS => attempt.follow(),
+            _ => attempt.stop(),
+        });
+        let http = http_builder().timeout(timeout).pool_idle_timeout(LONGEST_IDLE).redirect(redirects);
+        let http = http.build().map_err(|error| innermost(&error))?;
+        Ok(Self { url, chain_id: None, http, refuses_get: AtomicBool::default(), health: Mutex::default() })
+    }
+
+    /// Sends a JSON-RPC request; as a GET if it is `cacheable` and the endpoint takes that.
+    pub(super) async fn ask(&self, method: Method, request: &str, cacheable: bool) -> Result<Answer, Silence> {
+        if let Some(pause) = self.health().limited_until.and_then(|end| end.checked_duration_since(Instant::now())) {
+            return Err(Silence::Limited(pause));
+        }
+        let tries_get = cacheable && !self.refuses_get.load(Ordering::Relaxed);
+        let get = tries_get.then(|| uri_form(&self.url, request)).flatten();
+        if let Some(url) = get.clone() {
+            match self.exchange(method, self.http.get(url)).await {
+                Err(Silence::Rejected(_)) => {}
+                answer => return answer,
+            }
+        }
+        let post = self.http.post(self.url.clone()).header(CONTENT_TYPE, "application/json").body(request.to_owned());
+        let answer = self.exchange(method, post).await?;
+        self.refuses_get.fetch_or(get.is_some(), Ordering::Relaxed);
+        Ok(answer)
+    }
+
+    /// The status that it reported a moment ago.
+    pub(super) fn recent_status(&self) -> Option<Status> {
+        self.health().status.filter(|(at, _)| at.elapsed() < STATUS_VALIDITY).map(|(_, status)| status)
+    }
+
+    pub(super) fn is_resting(&self) -> bool {
+        self.health().rests_until.is_some_and(|end| Instant::now() < end)
+    }
+
+    pub(super) fn note_success(&self) {
+        let mut health = self.health();
+        (health.failures, health.rests_until) = (0, None);
+    }
+
+    pub(super) fn note_silence(&self, silence: &Silence) {
+        let mut health = self.health();
+        let pause = match silence {
+            Silence::Limited(pause) => *pause,
+            _ => {
+                health.status = None;
+                health.failures = health.failures.saturating_add(1);
+                Duration::from_secs(1 << health.failures.min(6)).min(LONGEST_BACKOFF)
+            }
+        };
+        health.rests_until = Some(Instant::now() + pause);
+    }
+
+    async fn exchange(&self, method: Method, request: reqwest::RequestBuilder) -> Result<Answer, Silence> {
+        let mut response = request.send().await.map_err(|error| self.failed(&error))?;
+        // A node answers its refusals with 200 as well; anything else comes from what stands before it.
+        if response.status() != StatusCode::OK {
+            return Err(self.refusal(&response));
+        }
+        let limit = match method {
+            Method::Block | Method::BlockByHash | Method::BlockResults | Method::BlockSearch | Method::TxSearch => {
+                LONGEST_BLOCKS
+            }
+            Method::Genesis => LONGEST_BLOCKS,
+            _ => LONGEST_ANSWER,
+        };
+        let mut bytes = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(|error| self.failed(&error))? {
+            if bytes.len() + chunk.len() > limit {
+                return Err(Silence::Failed(format!("its answer is longer than {} MiB", limit >> 20)));
+            }
+            bytes.extend_from_slice(&chunk);
+        }
+        // A proxy's error page may have status 200 too.
+        if !bytes.trim_ascii_start().starts_with(b"{") {
+            return Err(Silence::Rejected("its answer is not JSON-RPC".into()));
+        }
+        let (mut status, mut height) = (None, None);
+        match method {
+            Method::Status => status = result::<StatusResult>(&bytes).map(|said| self.check(said)).transpose()?,
+            Method::AbciQuery => height = result::<QueryResult>(&bytes).and_then(|said| said.response.height),
+            _ => {}
+        }
+        Ok(Answer { bytes, status, height: height.map(u64::from).filter(|height| *height > 0) })
+    }
+
+    fn check(&self, StatusResult { node_info, sync_info }: StatusResult) -> Result<Status, Silence> {
+        if let Some(expected) = self.chain_id.as_ref().filter(|expected| **expected != node_info.network) {
+            return Err(Silence::Failed(format!("it belongs to chain {:?}, not to {expected:?}", node_info.network)));
+        }
+        if sync_info.catching_up {
+            return Err(Silence::Failed(format!("it is catching up, at block {}", sync_info.latest_block_height)));
+        }
+        self.health().status = Some((Instant::now(), sync_info));
+        Ok(sync_info)
+    }
+
+    fn refusal(&self, response: &Response) -> Silence {
+        let header = |name| response.headers().get(name).and_then(|value| value.to_str().ok());
+        let (status, pause) = (response.status(), header(RETRY_AFTER).and_then(|seconds| seconds.parse().ok()));
+        if status == StatusCode::TOO_MANY_REQUESTS || (status == StatusCode::SERVICE_UNAVAILABLE && pause.is_some()) {
+            let pause = Duration::from_secs(pause.unwrap_or(1).max(1)).min(LONGEST_RETRY_AFTER);
+            self.health().limited_until = Some(Instant::now() + pause);
+            return Silence::Limited(pause);
+        }
+        match header(LOCATION).and_then(|location| self.url.join(location).ok()) {
+            Some(moved) => Silence::Failed(format!("it has moved to {}: use that address", redacted(&moved))),
+            None if (502..=504).contains(&status.as_u16()) => {
+                Silence::Failed(format!("it answers with HTTP status {status}"))
+            }
+            None => Silence::Rejected(format!("it answers with HTTP status {status}")),
+        }
+    }
+
+    fn failed(&self, error: &reqwest::Error) -> Silence {
+        // Without a cause, reqwest's message is the whole URL.
+        let reason = std::error::Error::source(error).map_or_else(|| "the request failed".to_owned(), innermost);
+        Silence::Failed(match Proxy::for_url(&self.url) {
+            Some(proxy) => format!("{reason} (through the proxy at {})", proxy.address()),
+            None => reason,
+        })
+    }
+
+    fn health(&self) -> MutexGuard<'_, Health> {
+        self.health.lock().expect("no holder of this lock panics")
+    }
+}
+
+fn result<T: for<'de> Deserialize<'de>>(bytes: &[u8]) -> Option<T> {
+    serde_json::from_slice::<Envelope<T>>(bytes).ok()?.result
+}
+
+/// CometBFT's form of a request as a URL.
+fn uri_form(base: &Url, request: &str) -> Option<Url> {
+    let (request, mut url) = (serde_json::from_str::<Value>(request).ok()?, base.clone());
+    url.path_segments_mut().ok()?.pop_if_empty().push(request["method"].as_str()?);
+    for (name, value) in request["params"].as_object().into_iter().flatten() {
+        let value = match (name.as_str(), value) {
+            (_, Value::Null) => continue,
+            ("data", Value::String(hex)) => format!("0x{hex}"),
+            ("path", _) | (_, Value::Bool(_) | Value::Number(_)) => value.to_string(),
+            _ => value.as_str()?.to_owned(),
+        };
+        url.query_pairs_mut().append_pair(name, &value);
+    }
+    Some(url)
+}

@@ -1,0 +1,168 @@
+//! What all outgoing HTTP and WebSocket connections share: trusted roots, proxies, and URLs that are safe to print.
+
+use std::io;
+use std::sync::{Arc, LazyLock};
+
+use http::Uri;
+use hyper_util::client::legacy::connect::proxy::{SocksV5, Tunnel};
+use hyper_util::client::proxy::matcher::{Intercept, Matcher};
+use hyper_util::rt::TokioIo;
+use rustls::client::WebPkiServerVerifier;
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::ring;
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use tokio::net::TcpStream;
+use tower::{Service as _, service_fn};
+use url::Url;
+
+/// Reading the system's roots takes tens of milliseconds, so it waits for the first TLS connection.
+static VERIFIER: LazyLock<Arc<WebPkiServerVerifier>> = LazyLock::new(|| {
+    let mut roots = RootCertStore::empty();
+    if roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs).0 == 0 {
+        tracing::warn!("this system has no root certificates, so the bundled ones are used: check SSL_CERT_FILE");
+        roots.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
+    }
+    let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(ring::default_provider()));
+    verifier.build().expect("there are roots and no revocation lists")
+});
+
+/// The start of every HTTP client: it trusts what [`system_trust`] does, and obeys `HTTP_PROXY`, `HTTPS_PROXY`, `ALL_PROXY` and
+/// `NO_PROXY`.
+pub fn http_builder() -> reqwest::ClientBuilder {
+    reqwest::Client::builder().use_preconfigured_tls(tls())
+}
+
+/// TLS settings that trust the system's roots, or those in `SSL_CERT_FILE`. A system without any gets the bundled ones.
+///
+/// # Errors
+/// None at present.
+pub fn system_trust() -> Result<ClientConfig, tendermint_rpc::Error> {
+    Ok(tls())
+}
+
+/// A URL without the parts that can hold a password or an API key: user, path, query and fragment.
+pub fn redacted(url: &Url) -> String {
+    let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
+    let rest = if matches!(url.path(), "" | "/") && url.query().is_none() { "" } else { "…" };
+    format!("{}://{}{port}/{rest}", url.scheme(), url.host_str().unwrap_or_default())
+}
+
+/// The last of an error's causes: the one that people can do something about.
+pub fn innermost(error: &dyn std::error::Error) -> String {
+    error.source().map_or_else(|| error.to_string(), innermost)
+}
+
+/// The proxy that the environment names for one destination. WebSockets use it; HTTP clients find it by themselves.
+#[derive(Debug)]
+pub struct Proxy {
+    proxy: Intercept,
+    destination: Uri,
+}
+
+impl Proxy {
+    /// `None` if connections to `host_and_port` go direct.
+    pub fn for_destination(host_and_port: &str, uses_tls: bool) -> Option<Self> {
+        let scheme = if uses_tls { "https" } else { "http" };
+        let destination = format!("{scheme}://{host_and_port}/").parse().ok()?;
+        Some(Self { proxy: Matcher::from_env().intercept(&destination)?, destination })
+    }
+
+    pub(crate) fn for_url(url: &Url) -> Option<Self> {
+        Self::for_destination(&host_and_port(url)?, matches!(url.scheme(), "https" | "wss"))
+    }
+
+    /// The proxy's host and port.
+    pub fn address(&self) -> String {
+        let uri = self.proxy.uri();
+        let usual = if uri.scheme_str() == Some("http") { 80 } else { 1080 };
+        format!("{}:{}", uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(usual))
+    }
+
+    /// Turns a connection to [`Self::address`] into one to the destination.
+    ///
+    /// # Errors
+    /// When the proxy refuses, or is neither an HTTP nor a SOCKS5 proxy.
+    pub async fn tunnel(&self, stream: TcpStream) -> io::Result<TcpStream> {
+        let (uri, destination, mut stream) = (self.proxy.uri().clone(), self.destination.clone(), Some(stream));
+        let connector = service_fn(move |_: Uri| {
+            std::future::ready(stream.take().map(TokioIo::new).ok_or(io::Error::from(io::ErrorKind::NotConnected)))
+        });
+        let tunnelled = match self.proxy.uri().scheme_str() {
+            Some("http") => {
+                let mut tunnel = Tunnel::new(uri, connector);
+                if let Some(authorization) = self.proxy.basic_auth() {
+                    tunnel = tunnel.with_auth(authorization.clone());
+                }
+                tunnel.call(destination).await.map_err(|error| error.to_string())
+            }
+            Some(scheme @ ("socks5" | "socks5h")) => {
+                let mut socks = SocksV5::new(uri, connector).local_dns(scheme == "socks5");
+                if let Some((user, password)) = self.proxy.raw_auth() {
+                    socks = socks.with_auth(user.to_owned(), password.to_owned());
+                }
+                socks.call(destination).await.map_err(|error| error.to_string())
+            }
+            _ => Err("WebSockets need an http://, socks5:// or socks5h:// proxy".to_owned()),
+        };
+        let failed = |reason| io::Error::other(format!("the proxy at {}: {reason}", self.address()));
+        tunnelled.map(TokioIo::into_inner).map_err(failed)
+    }
+}
+
+/// A TCP connection to a URL's host, through its proxy if it has one.
+pub(crate) async fn dial(url: &Url) -> io::Result<TcpStream> {
+    match Proxy::for_url(url) {
+        Some(proxy) => proxy.tunnel(TcpStream::connect(proxy.address()).await?).await,
+        None => TcpStream::connect(host_and_port(url).ok_or(io::ErrorKind::InvalidInput)?).await,
+    }
+}
+
+pub(crate) fn tls() -> ClientConfig {
+    let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
+    let builder = builder.with_safe_default_protocol_versions().expect("ring supports the default versions");
+    builder.dangerous().with_custom_certificate_verifier(Arc::new(SystemRoots)).with_no_client_auth()
+}
+
+fn host_and_port(url: &Url) -> Option<String> {
+    Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?))
+}
+
+/// Hands every check to [`VERIFIER`].
+#[derive(Debug)]
+struct SystemRoots;
+
+impl ServerCertVerifier for SystemRoots {
+    fn verify_server_cert(
+        &self,
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        server_name: &ServerName<'_>,
+        ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        VERIFIER.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now)
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        VERIFIER.verify_tls12_signature(message, certificate, signature)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        VERIFIER.verify_tls13_signature(message, certificate, signature)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        VERIFIER.supported_verify_schemes()
+    }
+}
