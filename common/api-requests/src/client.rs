@@ -426,7 +426,7 @@ pub fn http_client(timeout: Duration) -> Result<reqwest::Client> {
 /// # Errors
 /// [`ClientError::Build`].
 pub fn http_client_as(timeout: Duration, user_agent: &str) -> Result<reqwest::Client> {
-    reqwest::Client::builder()
+    nyxd_client::http_builder()
         .timeout(timeout)
         .connect_timeout(timeout.min(Duration::from_secs(5)))
         .redirect(reqwest::redirect::Policy::none())
@@ -451,7 +451,7 @@ async fn read(mut response: Response, limit: usize, url: &str) -> Result<Vec<u8>
 }
 
 fn transport(base: &Url, error: reqwest::Error) -> ClientError {
-    let url = error.url().unwrap_or(base).to_string();
+    let url = error.url().map_or_else(|| nyxd_client::redacted(base), Url::to_string);
     ClientError::Transport { url, is_timeout: error.is_timeout(), reason: words(&error.without_url()) }
 }
 

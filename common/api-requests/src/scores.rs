@@ -33,6 +33,9 @@ pub use traffic::{Confidence, Loop, Traffic};
 /// Epochs whose reports make a score.
 pub const WINDOW: u32 = 24;
 
+/// Epochs for which a monitor's last word says whether a node is down.
+const DOWN_FOR: u32 = 6;
+
 /// The epochs whose reports count in `epoch`, given the newest one up to it that has any. When all monitors were away for a
 /// whole window, what they knew last goes on counting.
 pub fn window(epoch: u32, newest: Option<u32>) -> RangeInclusive<u32> {
@@ -50,6 +53,8 @@ pub struct Scores {
     nodes: BTreeMap<u32, NodeScore>,
     /// The median of all scores.
     typical: Option<Hundredths>,
+    /// Monitors have reported for a whole window, and have seen no node work.
+    is_all_void: bool,
     findings: Vec<Finding>,
 }
 
@@ -96,6 +101,9 @@ impl Scores {
         let mut hashes: Vec<_> = reports.iter().map(|report| report.hash()).collect();
         hashes.sort();
 
+        // A first report that is void says little; one whose predecessors have left the window ends a day of them.
+        let is_all_void =
+            reports.iter().all(|report| report.void) && reports.first().is_some_and(|first| first.previous.is_some());
         let mut findings = control::contradictions(&reports);
         let excluded: BTreeSet<_> = findings.iter().map(|finding| finding.monitor).collect();
         let mut counted = BTreeMap::<_, Vec<_>>::new();
@@ -113,7 +121,7 @@ impl Scores {
         let nodes: BTreeMap<_, _> = measured.into_iter().filter_map(score).collect();
         findings.extend(control::deviations(counted.keys().zip(&votes), &nodes));
         let typical = Hundredths::median(nodes.values().map(|node| node.score));
-        Self { epoch, hashes, counted, nodes, typical, findings }
+        Self { epoch, hashes, counted, nodes, typical, is_all_void, findings }
     }
 
     /// The epoch that they are of.
@@ -136,10 +144,19 @@ impl Scores {
         &self.nodes
     }
 
-    /// What a node is listed with. One that is not measured gets the median of the others, or 1: clients hide nodes below
-    /// 0.50, and a new network would look empty.
+    /// What a node is listed with. One that is not measured gets the median of the others. Before the first report all get 1:
+    /// clients hide nodes below 0.50, and a new network would look empty.
     pub fn listing(&self, node_id: u32) -> Hundredths {
-        self.nodes.get(&node_id).map(|node| node.score).or(self.typical).unwrap_or(Hundredths::ONE)
+        let unmeasured = if self.is_all_void { Hundredths::ZERO } else { Hundredths::ONE };
+        self.nodes.get(&node_id).map(|node| node.score).or(self.typical).unwrap_or(unmeasured)
+    }
+
+    /// Whether most monitors could not reach a node in their latest round. It then gets no role, whatever its mean still is.
+    pub fn is_down(&self, node_id: u32) -> bool {
+        let latest = self.counted.values().filter_map(|reports| reports.last());
+        let recent = latest.filter(|report| self.epoch.saturating_sub(report.epoch) < DOWN_FOR);
+        let down = recent.clone().filter(|report| report.measurement(node_id).is_some_and(Measurement::is_unreachable));
+        2 * down.count() > recent.count()
     }
 
     /// What a node is paid by: what it is listed with.

@@ -5,12 +5,13 @@ mod result;
 use async_trait::async_trait;
 use cosmwasm_std::Decimal;
 use futures::future::BoxFuture;
+use nym_api_requests::directory::SupportedRoles;
 use nym_api_requests::scores::Scores;
 use nym_mixnet_contract::rewards::{ArithmeticError, RewardDistribution};
 use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Performance};
 pub use result::{Audit, Finding, Paid, Verdict};
 
-use crate::{EpochError, History, Mixnet, Observer, Reward, Sheet, Term, Transition};
+use crate::{EpochError, History, Mixnet, Observer, Offers, Reward, Sheet, Stakes, Term, Transition};
 
 /// Blocks by which a sheet may be older than its term. An older one could name a state that nobody has any more.
 const OLDEST_SHEET: u64 = 1000;
@@ -100,6 +101,27 @@ pub(crate) fn audit_reward(
     Ok(audit)
 }
 
+/// Why a member must not approve a sheet, given the `scores` of its reports and the `stakes` of its block.
+pub(crate) fn objection(
+    epoch: EpochId,
+    holder: &Holder,
+    sheet: &Sheet,
+    scores: &Scores,
+    stakes: &Stakes,
+    own: &dyn Observer,
+) -> Option<String> {
+    if sheet.epoch != epoch || stakes.epoch != epoch || holder.height.saturating_sub(sheet.height) > OLDEST_SHEET {
+        return Some(untimely(sheet));
+    }
+    let (seen, offers) = (own.scores_for(sheet, holder), own.offers());
+    // Rounded down: in a small network one node is a whole layer.
+    let mut cases = wrong_scores(sheet, scores)
+        .chain(wrong_stakes(sheet, stakes))
+        .chain(omitted_reports(sheet, &seen))
+        .chain(other_offers(sheet, &seen, &offers, offers.len() / ONE_IN));
+    cases.next()
+}
+
 /// The checks of one term.
 struct Check<'a> {
     term: &'a Term,
@@ -145,30 +167,20 @@ impl Check<'_> {
 
     /// The sheet's scores follow from the reports that it names.
     fn scores(&mut self, sheet: &Sheet, scores: &Scores) {
-        let wrong = differing(sheet, scores, Decimal::zero());
-        self.find(
-            Verdict::Wrong,
-            wrong.map(|node_id| format!("the score of node {node_id} does not follow from its reports")),
-        );
+        self.find(Verdict::Wrong, wrong_scores(sheet, scores));
     }
 
     /// The sheet has all nodes, with the stake that they had.
     async fn stakes(&mut self, sheet: &Sheet, mixnet: &Mixnet, history: &dyn History) -> Result<(), EpochError> {
         let (taken, height, epoch) = (self.term.holder.height, sheet.height, self.audit.epoch);
-        let untimely = [format!("its reward inputs are from block {height}, not from the end of this epoch")];
+        let untimely = [untimely(sheet)];
         if sheet.epoch != epoch || !(taken.saturating_sub(OLDEST_SHEET).max(1)..=taken).contains(&height) {
             self.find(Verdict::Wrong, untimely);
             return Ok(());
         }
         match history.stakes(mixnet.address(), height).await {
             Ok(stakes) if stakes.epoch != epoch => self.find(Verdict::Wrong, untimely),
-            Ok(stakes) => {
-                let said = |node_id| sheet.nodes.get(node_id).map(|row| &row.saturation);
-                let invented = sheet.nodes.keys().filter(|node_id| !stakes.saturation.contains_key(node_id));
-                let other = stakes.saturation.keys().filter(|node_id| said(*node_id) != stakes.saturation.get(node_id));
-                let case = |node_id| format!("the stake of node {node_id} is not that of block {height}");
-                self.find(Verdict::Wrong, other.chain(invented).map(case));
-            }
+            Ok(stakes) => self.find(Verdict::Wrong, wrong_stakes(sheet, &stakes)),
             Err(EpochError::Chain(error)) if error.chain_failure().is_some() => {
                 let verdict = if taken - height > USUAL_SHEET { Verdict::Unproven } else { Verdict::Unchecked };
                 self.find(verdict, [format!("the RPC node has pruned the stakes of block {height}")]);
@@ -193,24 +205,9 @@ impl Check<'_> {
     /// A sheet can be true in all that it says, and leave out reports or what nodes offer. Nobody can prove that its writer knew
     /// of them.
     fn omissions(&mut self, sheet: &Sheet, own: &dyn Observer) {
-        let scores = own.scores_for(sheet, &self.term.holder);
-        let left_out = scores.reports().iter().filter(|report| !sheet.reports.contains(report)).count();
-        if left_out > 0 {
-            let case =
-                |node_id| format!("the score of node {node_id} changes when {left_out} omitted reports are included");
-            self.find(Verdict::Doubtful, differing(sheet, &scores, SCORE_TOLERANCE).map(case));
-        }
-        let mut offers = own.offers();
-        let tolerated = offers.len().div_ceil(ONE_IN);
-        offers.retain(|node_id, offer| sheet.nodes.get(node_id).is_some_and(|row| row.offers != Some(*offer)));
-        if offers.len() > tolerated {
-            self.find(
-                Verdict::Doubtful,
-                offers
-                    .keys()
-                    .map(|node_id| format!("node {node_id} offers different roles than the reward inputs list")),
-            );
-        }
+        let (scores, offers) = (own.scores_for(sheet, &self.term.holder), own.offers());
+        self.find(Verdict::Doubtful, omitted_reports(sheet, &scores));
+        self.find(Verdict::Doubtful, other_offers(sheet, &scores, &offers, offers.len().div_ceil(ONE_IN)));
     }
 
     /// One finding for all these cases, if there are any.
@@ -223,6 +220,40 @@ impl Check<'_> {
             self.audit.findings.push(Finding { rewarder, verdict, detail: told.join("; ") });
         }
     }
+}
+
+fn untimely(sheet: &Sheet) -> String {
+    format!("its reward inputs are from block {}, not from the end of this epoch", sheet.height)
+}
+
+fn wrong_scores(sheet: &Sheet, scores: &Scores) -> impl Iterator<Item = String> {
+    let wrong = differing(sheet, scores, Decimal::zero());
+    wrong.map(|node_id| format!("the score of node {node_id} does not follow from its reports"))
+}
+
+fn wrong_stakes<'a>(sheet: &'a Sheet, stakes: &'a Stakes) -> impl Iterator<Item = String> + 'a {
+    let said = |node_id| sheet.nodes.get(node_id).map(|row| &row.saturation);
+    let invented = sheet.nodes.keys().filter(|node_id| !stakes.saturation.contains_key(node_id));
+    let other = stakes.saturation.keys().filter(move |node_id| said(*node_id) != stakes.saturation.get(node_id));
+    other.chain(invented).map(|node_id| format!("the stake of node {node_id} is not that of block {}", sheet.height))
+}
+
+/// `scores` follow from the reports that the sheet's writer should have had.
+fn omitted_reports(sheet: &Sheet, scores: &Scores) -> impl Iterator<Item = String> {
+    let left_out = scores.reports().iter().filter(|report| !sheet.reports.contains(report)).count();
+    let changed = differing(sheet, scores, SCORE_TOLERANCE).filter(move |_| left_out > 0);
+    changed
+        .map(move |node_id| format!("the score of node {node_id} changes when {left_out} omitted reports are included"))
+}
+
+/// Nothing, unless more than `tolerated` nodes differ.
+fn other_offers(sheet: &Sheet, scores: &Scores, offers: &Offers, tolerated: usize) -> Vec<String> {
+    let differs = |(node_id, offer): &(&NodeId, &SupportedRoles)| {
+        sheet.nodes.get(node_id).is_some_and(|row| row.offers != Some(**offer).filter(|_| !scores.is_down(**node_id)))
+    };
+    let case = |(node_id, _)| format!("node {node_id} offers different roles than the reward inputs list");
+    let cases: Vec<_> = offers.iter().filter(differs).map(case).collect();
+    if cases.len() > tolerated { cases } else { Vec::new() }
 }
 
 /// The nodes of which a sheet has other scores.

@@ -1,6 +1,8 @@
 //! One rewarder: it reads where the transition stands, and sends one bounded transaction. The chain holds all progress, so a
 //! driver can be stopped anywhere (`docs/protocol/epochs.md` §5).
 
+mod approving;
+
 use std::fmt;
 use std::sync::Arc;
 
@@ -8,11 +10,11 @@ use futures::future::BoxFuture;
 use nym_api_requests::directory::SupportedRoles;
 use nym_api_requests::scores::Scores;
 use nym_mixnet_contract::msg::ExecuteMsg;
-use nym_mixnet_contract::types::{EpochId, EpochTransition, Holder, NodeId, NodeRewardingParameters, Role};
+use nym_mixnet_contract::types::{EpochId, EpochState, EpochTransition, Holder, NodeId, NodeRewardingParameters, Role};
 use nyxd_client::{ChainFailure, ClientError, Ledger as _, Transaction};
 
 use crate::plan::{Action, Own, next_action};
-use crate::{Archive, EpochError, History, Mixnet, Offers, Sheet};
+use crate::{Archive, EpochError, Evidence, History, Mixnet, Offers, Sheet};
 
 /// Queued requests that one transaction executes, if the gas allows it.
 const REQUESTS_AT_ONCE: u32 = 1000;
@@ -52,6 +54,8 @@ pub struct Driver {
     history: Arc<dyn History>,
     observer: Arc<dyn Observer>,
     archive: Archive,
+    evidence: Option<Arc<dyn Evidence>>,
+    progress: approving::Progress,
     /// The sheet that it has written last.
     draft: Option<Sheet>,
     /// How many go into one transaction. Users wait until a transition is over, so it is as many as fit.
@@ -69,7 +73,14 @@ impl Driver {
     /// A driver that keeps its sheets in `archive`.
     pub fn new(mixnet: Mixnet, history: Arc<dyn History>, observer: Arc<dyn Observer>, archive: Archive) -> Self {
         let (rewards_at_once, requests_at_once) = (REWARDS_AT_ONCE, REQUESTS_AT_ONCE);
-        Self { mixnet, history, observer, archive, draft: None, rewards_at_once, requests_at_once }
+        let (evidence, progress) = (None, approving::Progress::default());
+        Self { mixnet, history, observer, archive, evidence, progress, draft: None, rewards_at_once, requests_at_once }
+    }
+
+    /// Lets it fetch the reward inputs of other members. Without that it approves only proposals that equal its own view.
+    #[must_use]
+    pub fn with_evidence(self, evidence: Arc<dyn Evidence>) -> Self {
+        Self { evidence: Some(evidence), ..self }
     }
 
     /// Does what is to be done next, in at most one transaction.
@@ -85,6 +96,11 @@ impl Driver {
         Box::pin(async move {
             let facts = self.mixnet.epoch_transition().await?;
             let account = self.mixnet.ledger().sender().map(ToString::to_string).unwrap_or_default();
+            if (facts.now >= facts.epoch_end || facts.state != EpochState::InProgress)
+                && let Some(approvals) = self.mixnet.epoch_approvals().await?.filter(|approvals| approvals.required)
+            {
+                return self.step_with_approvals(&facts, &approvals, &account).await;
+            }
             let holder = facts.holder.as_ref().filter(|holder| holder.rewarder.as_str() == account);
             let held = holder.and_then(|holder| Some((holder, self.archive.sheet(facts.epoch, &holder.sheet)?)));
             let offers = self.observer.offers();
@@ -101,7 +117,7 @@ impl Driver {
                 ),
                 (Action::Assign, Some((holder, sheet))) => (holder.sheet.clone(), self.roles(sheet, holder).await?),
                 (Action::Take, _) | (_, None) => {
-                    let sheet = self.write_sheet(&facts, offers).await?;
+                    let sheet = self.write_sheet(&facts, offers).await?.hash();
                     (sheet.clone(), vec![ExecuteMsg::TakeEpochTransition { epoch: facts.epoch, sheet }])
                 }
             };
@@ -120,8 +136,8 @@ impl Driver {
         })
     }
 
-    /// Puts a sheet on disk and returns its hash. A successor writes its own: that of a predecessor that failed deserves no trust.
-    async fn write_sheet(&mut self, facts: &EpochTransition, mut offers: Offers) -> Result<String, EpochError> {
+    /// Puts a sheet on disk. A successor writes its own: that of a predecessor that failed deserves no trust.
+    async fn write_sheet(&mut self, facts: &EpochTransition, mut offers: Offers) -> Result<Sheet, EpochError> {
         let is_fresh = |draft: &Sheet| draft.epoch == facts.epoch && facts.height < draft.height + SHEET_BLOCKS;
         let sheet = if let Some(draft) = self.draft.take().filter(is_fresh) {
             draft
@@ -137,7 +153,7 @@ impl Driver {
             Sheet::new(facts.height, &stakes, &self.observer.scores(facts.epoch), &offers)
         };
         self.archive.keep_sheet(facts.epoch, &sheet)?;
-        Ok(self.draft.insert(sheet).hash())
+        Ok(self.draft.insert(sheet).clone())
     }
 
     async fn rewards(&self, sheet: &Sheet, after: NodeId) -> Result<Vec<ExecuteMsg>, EpochError> {

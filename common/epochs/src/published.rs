@@ -114,7 +114,10 @@ impl Published {
     async fn explain_paid(&self, node_id: NodeId, epoch: EpochId) -> Result<Explained, EpochError> {
         let mut transition = self.transition(epoch).await?;
         let paying = transition.terms.iter().position(|term| term.rewards.iter().any(|got| got.node_id == node_id));
-        let term = transition.terms.swap_remove(paying.unwrap_or(transition.terms.len() - 1));
+        let Some(last) = transition.terms.len().checked_sub(1) else {
+            return self.explain_listed(node_id, epoch).await;
+        };
+        let term = transition.terms.swap_remove(paying.unwrap_or(last));
         let missing = || EpochError::Unpublished(format!("no nym-api serves the reward inputs of epoch {epoch}"));
         let sheet = self.sheet(epoch, &term.holder).await.ok_or_else(missing)?;
         if paying.is_none() && !sheet.nodes.contains_key(&node_id) {

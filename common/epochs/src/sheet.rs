@@ -6,6 +6,7 @@ use cosmwasm_std::Decimal;
 use futures::TryStreamExt as _;
 use nym_api_requests::directory::SupportedRoles;
 use nym_api_requests::scores::{ReportHash, Scores};
+use nym_mixnet_contract::directory::encode_scores;
 use nym_mixnet_contract::selection::{Candidate, select_rewarded_set};
 use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Performance, RewardedSetParams, RoleAssignment};
 use nyxd_client::Ledger as _;
@@ -54,7 +55,7 @@ pub struct Row {
     /// Its share of the saturation point, at most 1.
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub saturation: Decimal,
-    /// The roles that it offers. Absent if it did not describe itself: then it gets none.
+    /// The roles that it offers. Absent if it did not describe itself or is down: then it gets none.
     pub offers: Option<SupportedRoles>,
 }
 
@@ -63,7 +64,8 @@ impl Sheet {
     pub fn new(height: u64, stakes: &Stakes, scores: &Scores, offers: &Offers) -> Self {
         let row = |(&node_id, &saturation)| {
             let (paying, choosing) = (scores.paying(node_id), scores.choosing(node_id));
-            (node_id, Row { paying, choosing, saturation, offers: offers.get(&node_id).copied() })
+            let offers = offers.get(&node_id).copied().filter(|_| !scores.is_down(node_id));
+            (node_id, Row { paying, choosing, saturation, offers })
         };
         let nodes = stakes.saturation.iter().map(row).collect();
         Self { epoch: stakes.epoch, height, reports: scores.reports().to_vec(), nodes }
@@ -90,6 +92,12 @@ impl Sheet {
     /// The performance that a node is paid for: none if it is not bonded.
     pub fn paying(&self, node_id: NodeId) -> Performance {
         self.nodes.get(&node_id).map_or(Performance::zero(), |row| row.paying)
+    }
+
+    /// The scores that clients choose nodes by: 0 for those that can get no role.
+    pub(crate) fn score_table(&self) -> Vec<u8> {
+        let score = |row: &Row| row.offers.map_or(0, |_| row.paying.round_to_integer());
+        encode_scores(&self.nodes.iter().map(|(node_id, row)| (*node_id, score(row))).collect())
     }
 
     /// The roles that the holder of this sheet has to assign in the block of this height.

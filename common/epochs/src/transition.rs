@@ -15,7 +15,7 @@ use crate::{EpochError, History};
 pub struct Transition {
     /// The epoch that ended.
     pub epoch: EpochId,
-    /// What each holder did. The last one has assigned the roles that count.
+    /// What each holder did. The last one has assigned the roles that count. None, if the epoch ended without approvals.
     pub terms: Vec<Term>,
 }
 
@@ -61,17 +61,21 @@ impl Transition {
     /// [`EpochError::NotRecorded`], or the chain does not answer.
     pub async fn read(history: &dyn History, contract: &AccountId, epoch: EpochId) -> Result<Self, EpochError> {
         let kind = format!("wasm-{}", epoch_record(epoch));
-        let mut transition = Self { epoch, terms: Vec::new() };
+        let (mut transition, mut keeps_roles) = (Self { epoch, terms: Vec::new() }, false);
         for sent in history.transactions(contract, &kind).await?.iter().filter(|sent| sent.is_ok()) {
             // In the same transaction another contract may have emitted an event of the same name.
             for event in
                 sent.events_of(&kind).filter(|event| event.attribute("_contract_address") == Some(contract.as_ref()))
             {
+                if event.attribute(attributes::ROLES_KEPT).is_some() {
+                    keeps_roles = true;
+                    continue;
+                }
                 let record = event.attribute(attributes::RECORD).and_then(|record| serde_json::from_str(record).ok());
                 record.and_then(|record| transition.add(record, sent.height)).ok_or(EpochError::NotRecorded(epoch))?;
             }
         }
-        let is_over = transition.roles().len() == Role::IN_ORDER_OF_ASSIGNMENT.len();
+        let is_over = keeps_roles || transition.roles().len() == Role::IN_ORDER_OF_ASSIGNMENT.len();
         if is_over { Ok(transition) } else { Err(EpochError::NotRecorded(epoch)) }
     }
 
@@ -80,7 +84,7 @@ impl Transition {
         self.terms.iter().flat_map(|term| &term.rewards)
     }
 
-    /// The roles of the epoch that began.
+    /// The roles of the epoch that began; none if it kept those from before.
     pub fn roles(&self) -> &[RoleAssignment] {
         self.terms.last().map_or(&[], |term| &term.roles)
     }

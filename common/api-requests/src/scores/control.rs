@@ -53,8 +53,8 @@ impl Misconduct {
     }
 }
 
-/// The control: whether a monitor has to blame its own line. It has to when no node works, or when more than half of those fail
-/// that worked in its `earlier` reports of the window. A real outage of that size counts once those have left the window.
+/// The control: whether a monitor has to doubt its own line. It has to when no node works, or when more than half of those fail
+/// that worked in its `earlier` reports of the window. If it still reaches the chain and most members, the outage is real.
 /// Only nodes with a role count in that half: others cost next to nothing, and could be switched off by the hundred.
 pub fn is_void(nodes: &[Measurement], earlier: &[Arc<Report>], has_role: impl Fn(u32) -> bool) -> bool {
     let works = |value: Hundredths| value.get() >= WORKING;

@@ -30,7 +30,7 @@ pub struct Measurement {
     /// The loops that passed it among other packets.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub traffic: Option<Traffic>,
-    /// What monitors from outside have found under load, if this one goes by them.
+    /// The share of its exit and WireGuard tests that passed, or what monitors from outside have found under load if that is less.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stress: Option<Hundredths>,
     /// How it is set up, if it said so.
@@ -120,9 +120,15 @@ impl Measurement {
         let traffic = traffic
             .map(|Traffic { own, peers, .. }| format!("{own} loops came back through it, {peers} through its peers"));
         let stress = self.stress.filter(|stress| *stress < Hundredths::ONE);
-        let stress = stress.map(|stress| format!("under load it delivered {stress} (weight 20%)"));
+        let stress = stress.map(|stress| format!("its exit, WireGuard or stress tests gave {stress} (weight 20%)"));
         let clock = self.clock.map(|seconds| format!("its clock differs by {seconds:+} s (no penalty)"));
         [self.fault.map(|fault| fault.to_string()), direct, traffic, stress, clock].into_iter().flatten().collect()
+    }
+
+    /// Whether a port was closed, or no test packet came back.
+    pub(super) fn is_unreachable(&self) -> bool {
+        matches!(self.fault, Some(Fault::HttpPort | Fault::MixPort | Fault::Handshake | Fault::ClientPort))
+            || self.direct.is_some_and(|Count(back, sent)| back == 0 && sent > 0)
     }
 
     /// Whether no more came back than was sent.

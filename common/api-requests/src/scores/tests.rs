@@ -139,6 +139,28 @@ fn a_monitor_whose_line_is_down_docks_nobody() {
 }
 
 #[test]
+fn a_node_is_down_as_soon_as_most_monitors_miss_it() {
+    let day = (1..=3).flat_map(|monitor| (0..23).map(move |epoch| report(monitor, epoch, &[gives(1, 50)])));
+    let mut reports: Vec<_> = day.collect();
+    for (monitor, is_down) in [(1, false), (2, true)] {
+        reports.push(report(monitor, 23, &[fails(1, Fault::MixPort)]));
+        let scores = Scores::compute(23, &reports);
+        assert_eq!((scores.is_down(1), scores.listing(1).get() > 90), (is_down, true));
+    }
+    assert!(!Scores::compute(29, &reports).is_down(1), "old reports do not say so");
+    reports.push(report(2, 24, &[gives(1, 50)]));
+    assert!(!Scores::compute(24, &reports).is_down(1));
+}
+
+#[test]
+fn a_whole_window_of_void_reports_pays_nobody() {
+    let void = |epoch, previous| signed(1, ReportBody { void: true, previous, ..body(1, epoch, &[]) });
+    let first = void(1, None);
+    assert_eq!(Scores::compute(1, std::slice::from_ref(&first)).listing(1), Hundredths::ONE);
+    assert_eq!(Scores::compute(25, &[void(2, Some(first.hash()))]).listing(1), Hundredths::ZERO);
+}
+
+#[test]
 fn a_node_that_nobody_measured_is_not_zero() {
     assert_eq!([Scores::default().paying(1), Scores::default().choosing(1)], [Percent::hundred(); 2]);
     let reports = [report(1, 1, &[gives(1, 30), gives(2, 45), gives(3, 50), fails(4, Fault::Inconclusive)])];

@@ -108,7 +108,13 @@ impl fmt::Display for Audit {
             writeln!(f, "epoch {} was advanced by {rewarder} with reward inputs {sheet}", self.epoch)?;
         }
         self.findings.iter().try_for_each(|finding| writeln!(f, "{finding}"))?;
-        if self.holds() {
+        if self.rewarders.is_empty() {
+            write!(
+                f,
+                "epoch {} ended without approvals: its roles stayed, and a later epoch pays its rewards",
+                self.epoch
+            )
+        } else if self.holds() {
             write!(f, "all {} rewards and the roles of the next epoch are verified", self.rewards.len())?;
             f.write_str(if self.findings.is_empty() {
                 ""

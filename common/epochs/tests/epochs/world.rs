@@ -1,5 +1,6 @@
 //! Four rewarders, some nodes, and a monitor's signed report of them.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
@@ -119,11 +120,15 @@ impl World {
         let faults = Arc::<Faults>::default();
         let mixnet = Mixnet::new(Arc::new(Faulty::new(node.clone(), faults.clone())), self.mixnet.address().clone());
         let driver = Driver::new(mixnet.clone(), Arc::new(node), Arc::new(view), self.archive(&account));
-        Member { account, faults, mixnet, driver }
+        Member { account, faults, mixnet, driver: driver.with_evidence(Arc::new(self.served())) }
     }
 
     pub fn archive(&self, account: &Addr) -> Archive {
         Archive::at(self.disks.path().join(account.as_str()))
+    }
+
+    fn served(&self) -> Served {
+        Served { disks: self.disks.path().to_owned(), view: self.view.clone() }
     }
 
     /// A member starts anew, with nothing but its disk.
@@ -218,7 +223,7 @@ impl World {
 
     pub async fn audit(&self, epoch: u32) -> Audit {
         let transition = Transition::read(&self.node, self.mixnet.address(), epoch).await.unwrap();
-        audit(&transition, &self.mixnet, &self.node, self, Some(&self.view)).await.unwrap()
+        audit(&transition, &self.mixnet, &self.node, &self.served(), Some(&self.view)).await.unwrap()
     }
 
     pub fn index_of(&self, account: &str) -> usize {
@@ -231,10 +236,16 @@ impl World {
     }
 }
 
+/// What the members' nym-apis serve.
+struct Served {
+    disks: PathBuf,
+    view: View,
+}
+
 #[async_trait]
-impl Evidence for World {
+impl Evidence for Served {
     async fn sheet(&self, epoch: u32, holder: &Holder) -> Option<Sheet> {
-        self.archive(&holder.rewarder).sheet(epoch, &holder.sheet)
+        Archive::at(self.disks.join(holder.rewarder.as_str())).sheet(epoch, &holder.sheet)
     }
 
     async fn recompute(&self, epoch: u32, sheet: &Sheet) -> Result<Scores, String> {
