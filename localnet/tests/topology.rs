@@ -1,9 +1,14 @@
 //! What nodes and clients believe of the network when those whom they ask lie, lag behind or are away.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+#[path = "topology/caches.rs"]
+mod caches;
+#[path = "topology/proofs.rs"]
+mod proofs;
 #[path = "topology/traffic.rs"]
 mod traffic;
 
+use std::collections::HashMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -55,6 +60,10 @@ impl Between {
 }
 
 async fn pass_on(State((service, lie)): State<Asked>, uri: Uri, body: Bytes) -> Result<String, StatusCode> {
+    // Like a nym-api of an earlier release, and like an RPC that takes only POST.
+    if body.is_empty() && (!uri.path().starts_with("/v1/") || uri.path().starts_with("/v1/topology/")) {
+        return Err(StatusCode::NOT_FOUND);
+    }
     let url = service.join(uri.path()).unwrap();
     let question: Value = serde_json::from_slice(&body).unwrap_or_default();
     let http = reqwest::Client::new();
@@ -66,7 +75,28 @@ async fn pass_on(State((service, lie)): State<Asked>, uri: Uri, body: Bytes) -> 
 }
 
 async fn network() -> Localnet {
-    localnet::mixing(Setup { signers: 1, nodes: Some(5), ..Setup::default() }).await.unwrap()
+    settled(Setup::default()).await
+}
+
+/// Five nodes that know each other in the current epoch.
+async fn settled(setup: Setup) -> Localnet {
+    let network = localnet::mixing(Setup { signers: 1, nodes: Some(5), ..setup }).await.unwrap();
+    nodes_follow(&network).await;
+    network
+}
+
+async fn nodes_follow(network: &Localnet) {
+    let epoch = network.mixnet.current_interval().await.unwrap().interval.current_epoch_absolute_id();
+    let follows = |node: &localnet::Node| {
+        let known = node.in_process().unwrap().topology();
+        known.is_some_and(|known| known.status.epoch >= epoch && known.nodes.len() == network.nodes.len())
+    };
+    let waiting = async {
+        while !network.nodes.iter().all(follows) {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(120), waiting).await.expect("a node stays in an old epoch");
 }
 
 fn sources(network: &Localnet, nym_apis: &[&Url], endpoints: &[&Url]) -> Sources {
@@ -132,10 +162,6 @@ async fn no_nym_api_forges_hides_or_replaces_a_node() {
     }
     liar.is_away();
     assert_eq!(nodes(&read(sources(&network, &[&liar.url], &[&chain])).await.unwrap()), nodes(&truth));
-    // That is the price for a client which no node shall see.
-    let unseen = Settings { asks_nodes: false, ..Settings::default() };
-    let mut unseen = Follower::new(sources(&network, &[&liar.url], &[&chain]), unseen).unwrap();
-    assert!(unseen.read().await.unwrap().nodes.is_empty());
 
     // Without the chain it is believed, and the status says so.
     let trusting = Sources { chain: None, ..sources(&network, &[&liar.url, &api], &[]) };
@@ -144,14 +170,20 @@ async fn no_nym_api_forges_hides_or_replaces_a_node() {
     network.discard().await.unwrap();
 }
 
-/// Puts another identity key in the place of one of the bonded.
-fn replace_identity(answer: &mut Value, bonded: &str) {
-    let value = &mut answer["result"]["response"]["value"];
+/// Changes the byte after these words in the value that a query returns.
+fn forge(answer: &mut Value, words: &str) {
+    let Some(value) = answer.pointer_mut("/result/response/value") else { return };
     let Some(mut bytes) = value.as_str().and_then(|value| BASE64_STANDARD.decode(value).ok()) else { return };
-    if let Some(at) = bytes.windows(bonded.len()).position(|text| text == bonded.as_bytes()) {
-        bytes[at..at + bonded.len()].fill(b'2');
+    if let Some(at) = bytes.windows(words.len()).position(|text| text == words.as_bytes()) {
+        let digit = &mut bytes[at + words.len()];
+        *digit = if *digit == b'1' { b'2' } else { b'1' };
         *value = json!(BASE64_STANDARD.encode(bytes));
     }
+}
+
+fn forge_digest(_: &str, mut answer: Value) -> Option<Value> {
+    forge(&mut answer, r#""digest":""#);
+    Some(answer)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -163,39 +195,35 @@ async fn an_endpoint_of_the_chain_that_lies_or_lags_is_found_out() {
     let mut early = follower(of(&[&chain, &other.url]), None);
     let truth = early.read().await.unwrap();
     assert_eq!(truth.status.confirmation, Confirmation::TwoEndpoints, "{}", truth.status);
-    let victim = bs58::encode(truth.nodes[0].identity).into_string();
 
-    let rpc = reqwest::Client::new();
-    let ask = async |method: &str, params: Value| -> Value {
-        let question = json!({ "jsonrpc": "2.0", "id": 1, "method": method, "params": params });
-        rpc.post(chain.clone()).json(&question).send().await.unwrap().json().await.unwrap()
-    };
-    let earlier = ask("status", json!({})).await["result"].clone();
-    let lying = move |_: &str, mut answer: Value| {
-        replace_identity(&mut answer, &victim);
-        Some(answer)
-    };
-    other.says(lying.clone());
+    other.says(forge_digest);
     // Who knows the truth keeps it, who has just come believes neither, and a third decides.
     assert_eq!(nodes(&early.read().await.unwrap()), nodes(&truth));
     let error = read(of(&[&chain, &other.url])).await.unwrap_err();
     assert!(matches!(error, TopologyError::Disagreement(_)), "{error}");
     let decided = read(of(&[&other.url, &chain, &third.url])).await.unwrap();
     assert_eq!((nodes(&decided), decided.status.confirmation), (nodes(&truth), Confirmation::TwoEndpoints));
-    // Alone it is believed, but the node that it made up has signed nothing.
-    let deceived = read(of(&[&other.url])).await.unwrap();
-    assert_eq!((deceived.nodes.len(), deceived.status.confirmation), (4, Confirmation::OneEndpoint));
+    // Alone it is believed, but its digest stands for nothing.
+    let error = read(of(&[&other.url])).await.unwrap_err();
+    assert!(error.to_string().contains("nobody has the registry"), "{error}");
 
-    // What was true a while ago is no answer either.
-    ask("nyxlet_mine", json!({ "blocks": 50 })).await;
-    other.says(move |method, mut answer| {
-        if method == "status" {
-            answer["result"] = earlier.clone();
-        }
+    // It records an epoch, and repeats it in the next.
+    let recorded = Arc::new(Mutex::new(HashMap::new()));
+    let recorder = recorded.clone();
+    other.says(move |method, answer| {
+        recorder.lock().unwrap().insert(method.to_owned(), answer.clone());
         Some(answer)
     });
-    let error = read(of(&[&chain, &other.url])).await.unwrap_err();
-    assert!(error.to_string().contains("behind"), "{error}");
+    let mut alone = follower(of(&[&other.url]), None);
+    alone.read().await.unwrap();
+    other.says(|_, answer| Some(answer));
+    localnet::next_epoch(&network).await.unwrap();
+    nodes_follow(&network).await;
+    let epoch = alone.read().await.unwrap().status.epoch;
+    assert_eq!(epoch, truth.status.epoch + 1);
+    other.says(move |method, _| recorded.lock().unwrap().get(method).cloned());
+    assert_eq!(alone.read().await.unwrap().status.epoch, epoch);
+    assert_eq!(read(of(&[&other.url, &chain, &third.url])).await.unwrap().status.epoch, epoch);
     network.discard().await.unwrap();
 }
 

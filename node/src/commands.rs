@@ -4,6 +4,7 @@
 mod arguments;
 mod doctor;
 mod earnings;
+mod endpoints;
 mod exits;
 mod identity;
 mod ignored;
@@ -13,7 +14,7 @@ mod run;
 mod settings;
 mod vpn;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, bail};
@@ -116,9 +117,9 @@ impl Cli {
                 let accounts = payment::Accounts::of(&instance.settings()?, &identity::data(&instance)?, None)?;
                 print_document(accounts.added_to(node_details(&instance)?));
             }
-            Command::Earnings(instance) => earnings::show(&instance, output).await?,
+            Command::Earnings(instance) => earnings::show(&instance, env_file.as_deref(), output).await?,
             Command::Sign(sign) => print_document(sign.run()?),
-            Command::Doctor(instance) => return doctor::check_up(&instance, output).await,
+            Command::Doctor(instance) => return doctor::check_up(&instance, env_file.as_deref(), output).await,
             Command::Maintenance { instance, minutes } => {
                 maintenance::announce(&instance, env_file.as_deref(), minutes, output).await?;
             }
@@ -180,6 +181,15 @@ impl Instance {
             bail!(Missing::Node(self.folder()?));
         }
         Settings::load(&file)
+    }
+
+    /// The same with the endpoints that the node uses: those of this env file, or of the last one that it ran with.
+    fn settings_on(&self, env_file: Option<&Path>) -> anyhow::Result<Settings> {
+        let (mut settings, network) =
+            (self.settings()?, env_file.map(nym_network::Network::read_env_file).transpose()?);
+        endpoints::Endpoints::read(&self.folder()?.join("data"), network.as_ref(), &settings.mixnet)
+            .apply(&mut settings.mixnet);
+        Ok(settings)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The node's HTTP interface (5.1): what it says of itself, and what it has counted.
 //!
-//! Every route of the published node is there, and `/standing`. What this node does not have it says in the published form: an empty value, or
+//! Every route of the published node is there, and `/standing` and `/topology`. What this node does not have it says in the published form: an empty value, or
 //! a refusal with 501.
 
 mod about;
@@ -8,6 +8,7 @@ mod answer;
 mod machine;
 mod metrics;
 mod services;
+mod topology;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -20,6 +21,7 @@ use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use nym_keyfiles::Secret;
+use nym_topology::{Cache, Topology};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -65,6 +67,9 @@ pub(crate) struct Told {
     pub(crate) ledger: SharedLedger,
     /// What the network thinks of the node, once it has said so.
     pub(crate) standing: watch::Receiver<Option<Standing>>,
+    pub(crate) topology: watch::Receiver<Option<Arc<Topology>>>,
+    /// Empty in a node without clients.
+    pub(crate) cache: Arc<Cache>,
     /// Who has it may read the metrics.
     pub(crate) access_token: Option<Secret>,
     pub(crate) started: Instant,
@@ -118,6 +123,8 @@ fn api() -> OpenApiRouter<Arc<Told>> {
         .routes(routes!(about::auxiliary_details))
         .routes(routes!(about::description))
         .routes(routes!(about::standing))
+        .routes(routes!(topology::whole))
+        .routes(routes!(topology::diff))
         .routes(routes!(machine::load))
         .routes(routes!(machine::system_info))
         .routes(routes!(services::mixnode))

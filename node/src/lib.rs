@@ -31,6 +31,7 @@ mod error;
 mod exits;
 mod gateway;
 mod http;
+mod key_schedule;
 mod keys;
 mod mixing;
 mod network;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
 use nym_api_requests::{NymApiClient, ProviderClient};
-use nym_topology::Topology;
+use nym_topology::{Cache, Topology};
 use nyxd_client::AccountId;
 use rand::rngs::OsRng;
 use tokio::net::TcpListener;
@@ -117,13 +117,14 @@ impl Node {
         let ws_port = clients_listener.as_ref().map_or(config.clients_address, |(_, address)| *address).port();
         let identity = keys.identity.verifying_key().to_bytes();
         let (next_hops, packet_keys) = (Arc::new(NextHops::new(config.local)), Arc::new(keys.packet_keys));
-        let (known, topology) = watch::channel(None);
+        let ((known, topology), cache) = (watch::channel(None), Arc::<Cache>::default());
         let following = if config.nym_apis.is_empty() && config.chain.is_none() {
             packet_keys.keep(EVERY_ROTATION, EVERY_ROTATION..=EVERY_ROTATION, &mut OsRng)?;
             None
         } else {
             let (next_hops, packet_keys) = (next_hops.clone(), packet_keys.clone());
-            let network = NetworkListener { next_hops, packet_keys, identity: keys.identity.clone(), topology: known };
+            let (identity, cache) = (keys.identity.clone(), cache.clone());
+            let network = NetworkListener { next_hops, packet_keys, identity, topology: known, cache };
             Some(network.begin(&config).await?)
         };
         packet_keys.remember()?;
@@ -217,6 +218,8 @@ impl Node {
             counters: counters.clone(),
             ledger: ledger.clone(),
             standing: seen,
+            topology: topology.clone(),
+            cache,
             access_token: config.about.access_token,
             started: Instant::now(),
             mixing: Default::default(),

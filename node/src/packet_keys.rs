@@ -93,6 +93,16 @@ impl PacketKeys {
         rotations: RangeInclusive<u32>,
         rng: &mut (impl RngCore + CryptoRng),
     ) -> Result<(), NodeError> {
+        self.keep_only(current, &mut rotations.into_iter(), rng)
+    }
+
+    /// The same for any rotations.
+    pub(crate) fn keep_only(
+        &self,
+        current: u32,
+        rotations: &mut dyn Iterator<Item = u32>,
+        rng: &mut (impl RngCore + CryptoRng),
+    ) -> Result<(), NodeError> {
         let before = self.all();
         let mut keys = Vec::new();
         for rotation in once(current).chain(rotations.filter(|rotation| *rotation != current)) {

@@ -319,7 +319,7 @@ async fn doctor(instance: &Instance, env_file: Option<PathBuf>, output: Format) 
         chain_time: config.base.chain_time,
     };
     let http = nym_api_requests::client::http_client(Duration::from_secs(10))?;
-    let mut checks = vec![node::check(&queries, second.as_ref()).await];
+    let mut checks = vec![node::check_trust(&config, &network, &queries, second.as_ref()).await];
     // Who only pays shall not be advised to join the quorum.
     if config.ecash_signer.enabled || !config.validator_rewarder.enabled {
         checks.push(identity::check(&queries, &checkup.dkg_contract, &account, &key).await);

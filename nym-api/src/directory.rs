@@ -16,7 +16,7 @@ mod snapshot;
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use asking::Asker;
@@ -29,6 +29,7 @@ use nym_api_requests::ErrorCode;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, RefreshRequest};
 use nym_api_requests::scores::Scores;
 use nym_network::{Network, variable};
+use nym_topology::Cache;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, NymNodeBond};
 use nyxd_client::{ClientError, Ledger, parse_address};
@@ -73,6 +74,10 @@ pub(crate) struct Directory {
     registry: Mutex<Option<(Arc<Registry>, Instant)>>,
     /// When the chain last confirmed it, in Unix seconds.
     confirmed_at: AtomicI64,
+    /// The block after which it was read.
+    height: AtomicU64,
+    /// What clients download.
+    pub(crate) topology: Arc<Cache>,
     records: Mutex<Records>,
     scores: RwLock<Arc<Scores>>,
     snapshot: RwLock<Option<Arc<Snapshot>>>,
@@ -101,6 +106,8 @@ impl Directory {
         let directory = Self {
             file,
             confirmed_at: AtomicI64::default(),
+            height: AtomicU64::default(),
+            topology: Arc::default(),
             context,
             metrics,
             mixnet: address.map(|address| Mixnet::new(ledger, address)),
@@ -203,7 +210,7 @@ impl Directory {
     }
 
     async fn follow_contract(&self, mixnet: &Mixnet<Arc<dyn Ledger>>, look: Duration) {
-        let mut was_silent = false;
+        let (mut was_silent, mut answered) = (false, Instant::now());
         loop {
             let read = self.read_contract(mixnet).await;
             match &read {
@@ -211,6 +218,10 @@ impl Directory {
                 _ => {}
             }
             was_silent = read.is_err();
+            if read.is_ok() {
+                answered = Instant::now();
+            }
+            self.metrics.topology_age.set(i64::try_from(answered.elapsed().as_secs()).unwrap_or(i64::MAX));
             self.publish();
             tokio::time::sleep(look).await;
         }
@@ -227,7 +238,8 @@ impl Directory {
             return Ok(());
         }
         // When an epoch begins meanwhile, the next look finds that out.
-        if let Some(registry) = Registry::read(mixnet).await? {
+        if let (Some(registry), height) = Registry::read(mixnet).await? {
+            self.height.store(height, Ordering::Relaxed);
             self.confirmed_at.store(self.context.now().await, Ordering::Relaxed);
             self.records.lock().follow(registry.bonds(), Instant::now());
             *self.registry.lock() = Some((Arc::new(registry), Instant::now() + REREAD));
@@ -281,6 +293,10 @@ impl Directory {
         let count = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
         self.metrics.bonded_nodes.set(count(facts.registry.nodes.len()));
         self.metrics.described_nodes.set(count(facts.described.len()));
+        let registry = &facts.registry;
+        let at = (registry.interval.current_epoch_absolute_id(), self.height.load(Ordering::Relaxed));
+        let bonds = registry.bonds().map(|bond| (bond.node_id, bond.node.clone())).collect();
+        self.topology.publish(at, bonds, registry.roles(), registry.scores.clone(), &facts.announced());
         let snapshot = Arc::new(Snapshot::new(facts, self.confirmed_at.load(Ordering::Relaxed)));
         *self.snapshot.write() = Some(snapshot);
     }

@@ -5,6 +5,7 @@
 mod doctor;
 mod watch;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use nym_epochs::{Driver, Evidence, Mixnet, Observer, Offers, Sheet, Step, fetch_
 use nyxd_client::QueryClient;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::mixnet::contract::types::{EpochId, Holder};
+use url::Url;
 
 use crate::metrics::EpochMetrics;
 use crate::service::Roles;
@@ -35,6 +37,7 @@ pub(crate) struct Rewarder {
     /// The past is asked of the first node alone. If that lies, this member chooses wrongly, and the others name it.
     pub(crate) history: QueryClient,
     pub(crate) dkg: Dkg,
+    pub(crate) nym_apis: Vec<Url>,
     pub(crate) roles: Roles,
     pub(crate) metrics: EpochMetrics,
     /// Between two looks at the chain.
@@ -58,10 +61,13 @@ impl Rewarder {
             }
         };
         if tokio::time::timeout(DIRECTORY_PATIENCE, directory).await.is_err() {
-            tracing::warn!("the node directory is incomplete; this rewarder advances epochs only if no other does");
+            tracing::warn!(
+                "the node directory is incomplete; this rewarder approves nothing, and advances epochs only if no other does"
+            );
         }
         let history = Arc::new(self.history.clone());
-        let mut driver = Driver::new(self.mixnet.clone(), history, self.clone(), self.roles.epochs.clone());
+        let mut driver = Driver::new(self.mixnet.clone(), history, self.clone(), self.roles.epochs.clone())
+            .with_evidence(self.clone());
         let mut failures = 0_u32;
         loop {
             let step = driver.step().await;
@@ -104,9 +110,14 @@ impl Evidence for Rewarder {
         if let Some(sheet) = archive.sheet(epoch, &holder.sheet) {
             return Some(sheet);
         }
-        let generation = context.generations.in_service()?;
-        let others = generation.public.signers.iter().filter(|signer| !context.is_this(signer));
-        let peers: Vec<_> = others.map(|signer| context.peer(&signer.api)).collect();
+        let generation = context.generations.in_service();
+        let others = generation
+            .iter()
+            .flat_map(|generation| &generation.public.signers)
+            .filter(|signer| !context.is_this(signer));
+        // Members without a key share are found among the network's nym-apis.
+        let urls: BTreeSet<_> = others.map(|signer| &signer.api).chain(&self.nym_apis).collect();
+        let peers: Vec<_> = urls.into_iter().map(|url| context.peer(url)).collect();
         let sheet = fetch_sheet(&peers, epoch, &holder.sheet).await?;
         if let Err(error) = archive.keep_sheet(epoch, &sheet) {
             tracing::warn!(%error, "cannot store another rewarder's reward inputs");

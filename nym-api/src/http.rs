@@ -18,6 +18,7 @@ mod refusals;
 mod scores;
 mod server;
 mod status;
+mod topology;
 mod wanted;
 
 use std::sync::{Arc, LazyLock};
@@ -132,6 +133,8 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .nest("/v1/nym-nodes", nodes)
         .nest("/v2/nym-nodes", nodes_v2)
         .nest("/v1/unstable/nym-nodes", OpenApiRouter::default().routes(route!(directory::by_addresses)))
+        .routes(route!(topology::whole))
+        .routes(route!(topology::diff))
         .merge(lists::routes())
         .merge(status::routes())
 }

@@ -41,6 +41,8 @@ pub struct Metrics {
     pub bonded_nodes: IntGauge,
     /// Those of them that are listed, since they say where they are.
     pub described_nodes: IntGauge,
+    /// Seconds since the chain confirmed the list of nodes.
+    pub(crate) topology_age: IntGauge,
     /// Of monitor and scoreboard.
     pub scores: Scores,
     /// Of the validator rewarder.
@@ -169,6 +171,8 @@ pub struct EpochMetrics {
     pub current: IntGauge,
     /// Seconds since it should have ended.
     pub overdue: IntGauge,
+    /// Epochs that ended without approvals and are not paid yet.
+    pub(crate) unpaid: IntGauge,
     /// Gas of this member's transitions.
     pub gas: IntCounter,
     /// Its attempts that failed.
@@ -188,6 +192,7 @@ impl EpochMetrics {
         Self {
             current: gauge("current", "the mixnet's epoch, counted since the network began"),
             overdue: gauge("overdue_seconds", "seconds since the current epoch should have ended"),
+            unpaid: gauge("unpaid", "epochs that ended without enough approvals and are not paid yet"),
             gas: counter("gas_total", "gas used by this rewarder to advance epochs"),
             failures: counter("failures_total", "failed attempts of this rewarder to advance an epoch"),
             unaudited: gauge("audits_missing", "epochs among the last 24 that are not verified"),
@@ -238,6 +243,10 @@ impl Metrics {
             described_nodes: register(
                 &registry,
                 IntGauge::new("nym_api_nodes_described", "bonded nodes that are listed"),
+            ),
+            topology_age: register(
+                &registry,
+                IntGauge::new("nym_api_topology_age_seconds", "seconds since the chain confirmed the list of nodes"),
             ),
             scores: Scores::new(&registry),
             validator_rewards: ValidatorRewards::new(&registry),

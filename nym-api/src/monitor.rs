@@ -6,11 +6,13 @@
 mod direct;
 mod loops;
 mod probes;
+mod services;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::TryStreamExt as _;
+use futures::future::join_all;
 use nym_api_requests::scores::{Confidence, MonitorId, Report, ReportBody, ReportError, Traffic, is_void};
 use nym_keyfiles::FileError;
 use nym_network::Network;
@@ -42,6 +44,8 @@ pub(crate) struct Monitor {
     /// The clients of tests, and those of loops, which have bandwidth.
     listeners: Probes,
     senders: Probes,
+    /// Its secret and pre-shared key at every VPN gateway, so that it takes one place there.
+    wireguard_keys: [[u8; 32]; 2],
     /// How long the tests of the last round took.
     tests_took: Mutex<Duration>,
 }
@@ -78,6 +82,7 @@ impl Monitor {
             stress: config.use_stress_testing_data.then(|| roles.stress.clone()),
             metrics: metrics.scores.clone(),
             settings: config.debug.clone(),
+            wireguard_keys: rand::random(),
             tests_took: Mutex::default(),
             listeners: Probes::new(None),
             senders: Probes::new(
@@ -120,6 +125,7 @@ impl Monitor {
         let begun_in = registry.interval.current_epoch_absolute_id();
         // After a restore the others have reports that this monitor must not sign again.
         self.scores.exchange().await;
+        let first_block = mixnet.ledger().latest_block().await?.height;
         let round = Round {
             monitor: self,
             snapshot,
@@ -140,7 +146,8 @@ impl Monitor {
         let tests = async {
             let needed = (4 * self.settings.retry_pause).max(self.tests_took.lock().mul_f64(1.25));
             sleep(span.saturating_sub(needed).mul_f64(rand::random())).await;
-            let (began, nodes) = (Instant::now(), round.test_all().await);
+            let (began, mut nodes) = (Instant::now(), round.test_all().await);
+            round.test_services(&mut nodes).await;
             *self.tests_took.lock() = began.elapsed();
             nodes
         };
@@ -159,13 +166,17 @@ impl Monitor {
         let (traffic, confidence) = (Traffic::attribute(&loops), Confidence::of(&loops));
         for node in &mut nodes {
             node.traffic = traffic.get(&node.node).copied();
-            node.stress = self.stress.as_ref().and_then(|stress| stress.of(node.node));
+            let external = self.stress.as_ref().and_then(|stress| stress.of(node.node));
+            node.stress = node.stress.into_iter().chain(external).min();
         }
         let has_role = |node_id| registry.rewarded_set.role(node_id).assigned().is_some();
-        let (void, previous) =
-            (is_void(&nodes, &round.earlier, has_role), self.scores.last_of(self.identity).map(|last| last.hash));
+        let previous = self.scores.last_of(self.identity).map(|last| last.hash);
+        let void = is_void(&nodes, &round.earlier, has_role) && !self.line_works(mixnet, first_block).await;
         if void {
-            tracing::warn!(epoch, "most nodes fail at once, so this report is void: check this machine's connection");
+            tracing::warn!(
+                epoch,
+                "most nodes and members are unreachable, so this report is void: check this machine's connection"
+            );
         }
         let (mixnet, monitor) = (mixnet.address().to_string(), self.identity);
         let body = ReportBody { mixnet, epoch, monitor, previous, void, confidence, nodes };
@@ -174,6 +185,18 @@ impl Monitor {
         self.metrics.loops_sent.inc_by(confidence.loops.1.into());
         self.metrics.loops_returned.inc_by(confidence.loops.0.into());
         Ok(())
+    }
+
+    /// Whether blocks have arrived since `first_block`, and most members answer, this one included.
+    async fn line_works(&self, mixnet: &Mixnet<Arc<dyn Ledger>>, first_block: u64) -> bool {
+        let Some(generation) = self.context.generations.in_service() else { return false };
+        let signers = &generation.public.signers;
+        let answers = signers.iter().map(async |signer| {
+            self.context.is_this(signer) || self.context.peer(&signer.api).signer_status().await.is_ok()
+        });
+        let answering = join_all(answers).await.into_iter().filter(|answers| *answers).count();
+        2 * answering > signers.len()
+            && mixnet.ledger().latest_block().await.is_ok_and(|block| block.height > first_block)
     }
 
     fn has_reported(&self, epoch: u32) -> bool {

@@ -1,6 +1,6 @@
 //! Which node of the chain a signer asks, and whether it can be believed.
 //!
-//! Queries come without proofs, so whoever runs or breaks into a signer's node decides what that signer takes for deposits,
+//! Without a trust anchor, whoever runs or breaks into a signer's node decides what that signer takes for deposits,
 //! whom it gives shares of its key, and what it votes for. With nodes of their own, signers have to be deceived one by one; with the network's, all at once.
 
 use std::net::IpAddr;
@@ -9,7 +9,10 @@ use std::time::Duration;
 
 use nym_network::Network;
 use nym_topology::is_private;
-use nyxd_client::{AccountId, AccountKey, ClientError, Confirmed, Ledger, QueryClient, SigningClient, parse_address};
+use nyxd_client::{
+    AccountId, AccountKey, ClientError, Confirmed, Ledger, LightClient, Proven, QueryClient, SigningClient,
+    parse_address, redacted,
+};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 use url::Url;
@@ -53,19 +56,53 @@ pub fn connect_second(config: &Config, network: &Network) -> Result<Option<Query
 /// [`ClientError`] if no node is named anywhere, an address is none, or the mnemonic cannot be used.
 pub fn ledger(config: &Config, network: &Network, metrics: &Metrics) -> Result<Arc<dyn Ledger>, ClientError> {
     let queries = connect(config, network)?;
-    let first: Arc<dyn Ledger> = match &config.base.mnemonic {
+    let mut first: Arc<dyn Ledger> = match &config.base.mnemonic {
         Some(mnemonic) => {
             let signer = AccountKey::from_mnemonic(mnemonic.expose(), 0, queries.prefix())?;
-            Arc::new(SigningClient::new(queries, signer))
+            Arc::new(SigningClient::new(queries.clone(), signer))
         }
-        None => Arc::new(queries),
+        None => Arc::new(queries.clone()),
     };
+    if let Some(light) = light_client(config, network) {
+        first = Arc::new(Proven::new(first, queries, light, network)?);
+    }
     let Some(second) = connect_second(config, network)? else { return Ok(first) };
     let disagreements = metrics.node_disagreements.clone();
     Ok(Arc::new(Confirmed::new(first, Arc::new(second), move |about| {
         disagreements.inc();
         tracing::error!(about, "the two RPC nodes disagree: one of them is faulty or dishonest");
     })))
+}
+
+/// A light client for a network with a trust anchor, unless the signer has a node of its own.
+fn light_client(config: &Config, network: &Network) -> Option<LightClient> {
+    let is_own =
+        |url: &Url| place(url).is_some_and(|(host, _)| host == "localhost" || host.parse().is_ok_and(is_private));
+    let anchor =
+        network.details.trust_anchor().filter(|_| !config.base.local_validator.as_ref().is_some_and(is_own))?;
+    network.details.contracts.ecash_contract_address.as_ref()?;
+    Some(LightClient::new(anchor, Some(config.epochs_folder().with_file_name("trust.json"))))
+}
+
+/// As [`check`], but where the signer verifies proofs, whether its node gives them.
+pub async fn check_trust(
+    config: &Config,
+    network: &Network,
+    queries: &QueryClient,
+    second: Option<&QueryClient>,
+) -> Check {
+    let Some(light) = light_client(config, network) else { return check(queries, second).await };
+    let proved = async {
+        let (state, contract) = (light.latest_state(queries).await?, dkg_contract(network)?);
+        state.stored(&contract, b"state").await.map(|_| state.block().height)
+    };
+    let (result, detail) = match proved.await {
+        Ok(height) => {
+            (CheckResult::Good, format!("its answers are proved from the trust anchor, up to block {height}"))
+        }
+        Err(error) => (CheckResult::Bad, error.at(queries).to_string()),
+    };
+    Check { name: "node", result, detail }
 }
 
 /// The contract of key generations.
@@ -88,6 +125,8 @@ fn endpoints(config: &Config, network: &Network) -> (Vec<Url>, Vec<Url>) {
         None => network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone()).collect(),
     };
     let mut second = config.base.second_validators();
+    // The network's URLs may carry its trust anchor.
+    first.iter_mut().for_each(|url| url.set_fragment(None));
     if first.iter().any(|url| !second.contains(url)) {
         first.retain(|url| !second.contains(url));
     } else if second.len() > 1 {
@@ -144,22 +183,22 @@ fn place(url: &Url) -> Option<(String, u16)> {
 
 /// Whether the signer's node is its own: one on a private address is taken for that.
 pub async fn check(queries: &QueryClient, second: Option<&QueryClient>) -> Check {
-    let url = &queries.config().rpc_url;
-    let (result, detail) = match (addresses(url).await, second) {
+    let url = redacted(&queries.config().rpc_url);
+    let (result, detail) = match (addresses(&queries.config().rpc_url).await, second) {
         (Err(reason), _) => (CheckResult::Bad, format!("cannot resolve {url}: {reason}")),
         (Ok(found), _) if found.iter().all(|address| is_private(*address)) => {
             (CheckResult::Good, format!("{url} is on this machine or in its network"))
         }
         (Ok(_), Some(second)) => {
-            let second = &second.config().rpc_url;
+            let second = redacted(&second.config().rpc_url);
             (CheckResult::Good, format!("{url} is not on a private address; its responses are compared with {second}"))
         }
         (Ok(_), None) => (
             CheckResult::Doubtful,
             format!(
                 "{url} is not on a private address, and its operator could forge deposits and obtain this signer's \
-                 key share: set base.local_validator to a node of your own, or base.second_validator to another \
-                 operator's"
+                 key share: set base.local_validator to a node of your own, base.second_validator to another \
+                 operator's, or NYXD_TRUST_ANCHOR"
             ),
         ),
     };

@@ -157,6 +157,7 @@ impl Service {
                     mixnet: mixnet_of(network, ledger.clone())?,
                     dkg: QuorumContracts::of(network, history.clone())?.dkg,
                     history,
+                    nym_apis: network.details.nym_apis().cloned().collect(),
                     roles: handle.roles.clone(),
                     metrics: handle.metrics.epochs.clone(),
                     look: config.rewarding.debug.epoch_polling_rate,

@@ -28,7 +28,11 @@ impl Agents {
     /// Endpoints that are no URLs of an RPC.
     pub fn new(source: &ChainSource, settings: &Settings) -> Result<Option<Self>, TopologyError> {
         let Some(contract) = source.monitors.clone() else { return Ok(None) };
-        Ok(Some(Self { chain: Chain::new(source.clone(), settings.request_timeout)?, contract, local: settings.local }))
+        Ok(Some(Self {
+            chain: Chain::new(source.clone(), settings.request_timeout, None)?,
+            contract,
+            local: settings.local,
+        }))
     }
 
     /// Their addresses and keys. Nobody can make nodes call into their own private networks.
@@ -36,14 +40,14 @@ impl Agents {
     /// # Errors
     /// The chain is out of reach, or its endpoints disagree.
     pub async fn read(&self) -> Result<Vec<(SocketAddr, NoiseKey)>, TopologyError> {
-        let (listed, _) = self
+        let listed = self
             .chain
             .agreed(&|mixnet| {
                 let monitors = NetworkMonitors::new(mixnet.ledger().clone(), self.contract.clone());
                 Box::pin(async move { monitors.agents().await })
             })
             .await?;
-        let allowed = listed.into_iter().filter(|agent| is_allowed(agent.mixnet_address.ip(), self.local));
+        let allowed = listed.value.into_iter().filter(|agent| is_allowed(agent.mixnet_address.ip(), self.local));
         let read = allowed.filter_map(|agent| {
             let x25519_pubkey = key_of_base58(&agent.bs58_x25519_noise)?;
             Some((agent.mixnet_address, NoiseKey { supported_version: agent.noise_version, x25519_pubkey }))

@@ -13,6 +13,8 @@ use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use serde::de::DeserializeOwned;
 use url::{Host, Url};
 
+use crate::mirror::Mirror;
+
 /// For a connection: those that are not there shall not hold up others.
 const CONNECTION_PATIENCE: Duration = Duration::from_secs(2);
 /// For one answer.
@@ -72,7 +74,7 @@ impl Asker {
     /// `program` is what nodes read in their logs. Nodes at addresses that are not of the public internet are asked, and believed,
     /// only in a network that is `local`.
     pub fn new(program: &str, is_local: bool) -> Self {
-        let http = reqwest::Client::builder()
+        let http = nyxd_client::http_builder()
             .timeout(ANSWER_PATIENCE)
             .connect_timeout(CONNECTION_PATIENCE)
             .redirect(reqwest::redirect::Policy::none())
@@ -107,6 +109,21 @@ impl Asker {
             }
         }
         Err(failure)
+    }
+
+    /// A gateway as a server of the topology. Unlike questions between nodes, downloads go through the user's proxy.
+    pub(crate) fn mirror(&self, node: &NymNode, request_timeout: Duration) -> Option<Mirror> {
+        let place = places(node, self.is_local).into_iter().next()?;
+        let mut http = Mirror::client(request_timeout, nym_api_requests::client::USER_AGENT);
+        // The resolver would refuse a proxy on this machine.
+        if nyxd_client::Proxy::for_destination(place.authority(), false).is_none() {
+            http = http.dns_resolver(std::sync::Arc::new(Resolver { is_local: self.is_local }));
+        }
+        Some(Mirror::new(http.build().ok()?, &place.join("api/").ok()?))
+    }
+
+    pub(crate) fn is_local(&self) -> bool {
+        self.is_local
     }
 
     /// What a node's clock shows: the `Date` of an answer.

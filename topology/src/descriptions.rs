@@ -1,7 +1,7 @@
 //! What nodes have signed of themselves, whoever passed it on.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
@@ -9,8 +9,11 @@ use futures::StreamExt;
 use nym_api_requests::directory::{AnnouncedNode, EntryDetails, NodeRole, SupportedRoles};
 use nym_contracts_common::Percent;
 use nym_node_requests::{Announcement, SignedDescription};
+use nyxd_client::mixnet::contract::directory::decode_scores;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode};
 
+use crate::asking::identity;
+use crate::body::percent;
 use crate::chain::Registry;
 use crate::topology::{Node, packet_key};
 use crate::{Asker, AskingError};
@@ -32,6 +35,8 @@ pub(crate) struct Descriptions {
     asked: HashMap<NodeId, Question>,
     /// What each nym-api adds: where nodes answer, and how well they work.
     hints: Vec<HashMap<NodeId, (Option<IpAddr>, Percent)>>,
+    /// The rotation that the chain is in, as far as that is known.
+    pub(crate) current: Option<u32>,
 }
 
 /// The last one to a node.
@@ -49,9 +54,27 @@ impl Descriptions {
         self.said.iter().map(|(node_id, (said, _))| (*node_id, said.clone())).collect()
     }
 
+    /// The same for a gateway to pass on.
+    pub(crate) fn announced(&self) -> Vec<AnnouncedNode> {
+        let announced = |(&node_id, (said, _)): (&NodeId, &(SignedDescription, _))| AnnouncedNode {
+            node_id,
+            said: said.clone(),
+            answered_from: self.hints(node_id).find_map(|(from, _)| *from),
+            performance: self.hinted_performance(node_id),
+        };
+        self.said.iter().map(announced).collect()
+    }
+
+    /// How many of these nodes are known by addresses and keys only.
+    pub(crate) fn count_short(&self, nodes: &BTreeSet<NodeId>) -> usize {
+        nodes.iter().filter(|node_id| matches!(self.said.get(node_id), Some((SignedDescription::Host(_), _)))).count()
+    }
+
     /// Takes lists of nym-apis. What is not signed by a bonded identity, or older than what is known, is passed over.
     pub(crate) fn take(&mut self, lists: &[Vec<AnnouncedNode>], registry: &Registry, asker: &Asker) {
-        self.said.retain(|node_id, _| registry.bonds.contains_key(node_id));
+        // A bond can change its identity.
+        let identity_of = |node_id: &NodeId| identity(&registry.bonds.get(node_id)?.identity_key);
+        self.said.retain(|node_id, (_, said)| identity_of(node_id) == Some(said.host.keys.ed25519_identity));
         self.asked.retain(|node_id, _| registry.bonds.contains_key(node_id));
         // One entry of each node: a list shall not cost more signatures than there are nodes.
         let lists: Vec<HashMap<_, _>> =
@@ -73,7 +96,7 @@ impl Descriptions {
             return;
         }
         match asker.verified(said, &bond.identity_key) {
-            Ok(new) if known.is_none_or(|(_, known)| rank(known) < rank(&new)) => {
+            Ok(new) if known.is_none_or(|(_, known)| rank(known, self.current) < rank(&new, self.current)) => {
                 self.said.insert(node_id, (said.clone(), new));
             }
             Ok(_) => {}
@@ -150,6 +173,13 @@ impl Descriptions {
     pub(crate) fn nodes(&self, registry: &Registry, rotation: u32) -> Vec<Node> {
         let mut nodes: Vec<_> =
             self.said.iter().map(|(node_id, (_, said))| self.node(*node_id, said, registry, rotation)).collect();
+        let scores = decode_scores(&registry.scores);
+        let mut sorted: Vec<_> = scores.values().copied().collect();
+        sorted.sort_unstable();
+        // Approved scores replace the hints. A node that was bonded since gets the median.
+        if let Some(median) = sorted.get(sorted.len() / 2) {
+            nodes.iter_mut().for_each(|node| node.performance = percent(*scores.get(&node.node_id).unwrap_or(median)));
+        }
         // A node may sign that it is where another one is, and would have that one's links made with its own key. So a place belongs
         // to the node that most nym-apis have found there, and to the one that was bonded first where they do not tell.
         let mut owners: HashMap<SocketAddr, (usize, Reverse<NodeId>)> = HashMap::new();
@@ -184,6 +214,12 @@ impl Descriptions {
         self.hints.iter().filter_map(move |hints| hints.get(&node_id))
     }
 
+    fn hinted_performance(&self, node_id: NodeId) -> Percent {
+        let mut performances: Vec<_> = self.hints(node_id).map(|(_, performance)| *performance).collect();
+        performances.sort_unstable();
+        performances.get(performances.len() / 2).copied().unwrap_or(Percent::hundred())
+    }
+
     fn node(&self, node_id: NodeId, said: &Announcement, registry: &Registry, rotation: u32) -> Node {
         let (host, role) = (&said.host, registry.roles.get(&node_id));
         let role = role.map_or(NodeRole::Inactive, |role| NodeRole::from(*role));
@@ -192,8 +228,6 @@ impl Descriptions {
         supported_roles.entry |= matches!(role, NodeRole::EntryGateway | NodeRole::ExitGateway);
         supported_roles.mixnode |= matches!(role, NodeRole::Mixnode { .. });
         let (ws_port, wss_port) = (said.websockets.ws_port, said.websockets.wss_port);
-        let mut performances: Vec<_> = self.hints(node_id).map(|(_, performance)| *performance).collect();
-        performances.sort_unstable();
         Node {
             node_id,
             identity: host.keys.ed25519_identity,
@@ -207,7 +241,7 @@ impl Descriptions {
             entry: supported_roles.entry.then(|| EntryDetails { hostname: host.hostname.clone(), ws_port, wss_port }),
             exits: said.exits.clone(),
             vpn: said.vpn.clone(),
-            performance: performances.get(performances.len() / 2).copied().unwrap_or(Percent::hundred()),
+            performance: self.hinted_performance(node_id),
         }
     }
 }
@@ -218,11 +252,13 @@ async fn ask(asker: &Asker, bond: &NymNode) -> Result<SignedDescription, AskingE
 }
 
 /// Which of two descriptions counts: the one with the later packet key, whatever a wrong clock has made of the time, then the later.
-fn rank(said: &Announcement) -> (u32, u64) {
+/// Keys far beyond the `current` rotation come from a node that was misled, and must not outrank what it says afterwards.
+fn rank(said: &Announcement, current: Option<u32>) -> (u32, u64) {
     let keys = &said.host.keys;
-    let newest = keys.pre_announced_x25519_sphinx_key.unwrap_or(keys.primary_x25519_sphinx_key);
+    let newest = keys.pre_announced_x25519_sphinx_key.unwrap_or(keys.primary_x25519_sphinx_key).rotation_id;
+    let furthest = current.map_or(u32::MAX, |current| current.saturating_add(2));
     // A key for every rotation comes from before there were any.
-    (newest.rotation_id.checked_add(1).unwrap_or(0), said.signed_at)
+    (newest.checked_add(1).filter(|_| newest <= furthest).unwrap_or(0), said.signed_at)
 }
 
 #[cfg(test)]
@@ -250,7 +286,8 @@ mod tests {
         let interval = Interval::beginning(720, Duration::from_secs(3600), 0).unwrap();
         let key_rotation = KeyRotationState { validity_epochs: 24, initial_epoch_id: 0 };
         let roles = BTreeMap::from([(1, Role::Layer1)]);
-        Registry { epoch: Epoch { interval, key_rotation }, roles, bonds: [1, 2, 3].map(bond).into() }
+        let committed = crate::body::Committed { bonds: [1, 2, 3].map(bond).into(), ..Default::default() };
+        Registry { roles, ..Registry::new(Epoch { interval, key_rotation }, committed) }
     }
 
     async fn bonded_at_a_listener(nodes: NodeId) -> (TcpListener, Registry) {
@@ -308,6 +345,22 @@ mod tests {
             assert_eq!(known(&[list(new.clone()), list(forged)]).signed(), [(1, new.clone())].into());
         }
         assert!(known(&[vec![listed(9, said(9, 9, 0, 30), 9, 100)]]).signed().is_empty());
+    }
+
+    #[test]
+    fn a_key_from_the_far_future_does_not_outrank_the_current_one() {
+        let mut known = Descriptions { current: Some(4), ..Descriptions::default() };
+        for said in [said(1, 1, 900, 10), said(1, 1, 4, 20), said(1, 1, 900, 10)] {
+            known.take(&[vec![listed(1, said, 1, 100)]], &registry(), &Asker::new("test", false));
+        }
+        assert_eq!(known.nodes(&registry(), 4)[0].packet_key, Some([20; 32]));
+    }
+
+    #[test]
+    fn approved_scores_replace_what_a_server_says() {
+        let known = known(&[vec![listed(1, said(1, 1, 0, 1), 1, 0), listed(2, said(2, 2, 0, 1), 2, 100)]]);
+        let nodes = known.nodes(&Registry { scores: vec![1, 90, 2, 70], ..registry() }, 0);
+        assert!(nodes.iter().map(|node| node.performance).eq([90, 90].map(percent)), "node 2 gets the median");
     }
 
     #[test]

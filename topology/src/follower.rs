@@ -1,23 +1,33 @@
 //! Keeps a topology up to date.
 
-use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures::future::{join, join_all};
-use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo, KeyRotationProgress};
-use nym_api_requests::{ClientError, NymApiClient};
+use nym_api_requests::NymApiClient;
+use nym_api_requests::client::{USER_AGENT, http_client_as};
+use nym_api_requests::directory::{KeyRotationInfo, KeyRotationProgress};
+use nyxd_client::machine_time;
+use nyxd_client::mixnet::contract::directory::Hash;
 
 use crate::asking::Asker;
-use crate::chain::{Chain, Epoch};
+use crate::chain::{Agreed, Chain, Epoch, Head, Registry};
 use crate::descriptions::Descriptions;
 use crate::known::{Known, Stored};
+use crate::mirrors::{Mirrors, Search};
 use crate::topology::now;
-use crate::{Confirmation, Node, Sources, Status, Topology, TopologyError};
+use crate::{Cache, Confirmation, Sources, Status, Topology, TopologyError, lists};
 
 /// Between two looks, however short epochs are.
 const SHORTEST_LOOK: Duration = Duration::from_millis(200);
+/// A follower that looks more often than this asks the chain each time. Others ask it only when an epoch is due.
+const FREQUENT_LOOK: Duration = Duration::from_secs(60);
+/// Seconds that a transition usually takes.
+const TRANSITION: i64 = 60;
+/// How often servers are asked for a new digest, and the pause in between. They learn of it within seconds, and clients that
+/// did not wait would all read the registry from the chain.
+const SEARCHES: u32 = 6;
+const SEARCH_PAUSE: Duration = Duration::from_secs(4);
 
 /// How a topology is followed.
 #[derive(Clone, Debug)]
@@ -36,8 +46,8 @@ pub struct Settings {
     pub user_agent: Option<String>,
     /// [`Node::vpn`] is wanted. Only in networks without the chain does that take a further question.
     pub with_vpn: bool,
-    /// Nodes that the nym-apis leave out are asked themselves, and so see who asks, and when. Without it, nym-apis that agree can
-    /// hide a node that was never known.
+    /// Nodes that the nym-apis leave out are asked themselves, and so see who asks, and when. That suits nodes. Without it, up to
+    /// three entry gateways are asked for their lists instead.
     pub asks_nodes: bool,
 }
 
@@ -45,14 +55,20 @@ pub struct Settings {
 #[derive(Debug)]
 pub struct Follower {
     apis: Vec<NymApiClient>,
+    mirrors: Mirrors,
     /// With the address of its contract.
-    chain: Option<(Chain, String)>,
+    chain: Option<(Arc<Chain>, String)>,
     asker: Asker,
     settings: Settings,
     known: Option<Known>,
     /// Whether the chain has said lately what is known.
     is_fresh: bool,
+    /// Whether the contract kept a digest when it was last read.
+    has_digest: bool,
+    /// What one endpoint says now, while what two said earlier still counts.
+    unconfirmed: Option<Epoch>,
     descriptions: Descriptions,
+    cache: Option<Arc<Cache>>,
     /// The epoch of the last list, where there is no chain.
     listed: Option<u32>,
     read: Option<Instant>,
@@ -70,17 +86,15 @@ impl Default for Settings {
             local: false,
             user_agent: None,
             with_vpn: false,
-            asks_nodes: true,
+            asks_nodes: false,
         }
     }
 }
 
 impl Settings {
-    fn client(&self, nym_api: url::Url) -> Result<NymApiClient, ClientError> {
-        let Some(agent) = &self.user_agent else { return NymApiClient::with_timeout(nym_api, self.request_timeout) };
-        let http = reqwest::Client::builder().timeout(self.request_timeout).redirect(reqwest::redirect::Policy::none());
-        let http = http.user_agent(agent).build().map_err(|error| ClientError::Build(error.to_string()))?;
-        Ok(NymApiClient::over(http, nym_api))
+    /// The defaults for a client of this network. On a local one, which hides nobody and may have no nym-api, it asks nodes.
+    pub fn for_client(sources: &Sources) -> Self {
+        Self { asks_nodes: sources.are_local(), ..Self::default() }
     }
 }
 
@@ -95,28 +109,55 @@ impl Follower {
         }
         let asker =
             Asker::new(concat!("nym-topology/", env!("CARGO_PKG_VERSION")), settings.local || sources.are_local());
-        let apis = sources.nym_apis.into_iter().map(|url| settings.client(url));
-        let apis = apis.collect::<Result<_, _>>()?;
+        let http = http_client_as(settings.request_timeout, settings.user_agent.as_deref().unwrap_or(USER_AGENT))?;
         let chain = sources.chain.map(|source| {
-            let contract = source.contract.to_string();
-            Chain::new(source, settings.request_timeout).map(|chain| (chain, contract))
+            let (contract, trust_file) =
+                (source.contract.to_string(), settings.file.as_ref().map(|file| file.with_extension("trust.json")));
+            Chain::new(source, settings.request_timeout, trust_file).map(|chain| (Arc::new(chain), contract))
         });
-        let (chain, descriptions) = (chain.transpose()?, Descriptions::default());
-        let pause = settings.look;
         let mut follower = Self {
-            apis,
-            chain,
+            mirrors: Mirrors::new(&sources.nym_apis, &settings)?,
+            apis: sources.nym_apis.into_iter().map(|url| NymApiClient::over(http.clone(), url)).collect(),
+            chain: chain.transpose()?,
             asker,
+            pause: settings.look,
             settings,
             known: None,
             is_fresh: false,
-            descriptions,
+            has_digest: false,
+            unconfirmed: None,
+            descriptions: Descriptions::default(),
+            cache: None,
             listed: None,
             read: None,
-            pause,
         };
         follower.remember();
         Ok(follower)
+    }
+
+    /// Passes everything that it verifies on to `cache`, as gateways do.
+    #[must_use]
+    pub fn serving(self, cache: Arc<Cache>) -> Self {
+        Self { cache: Some(cache), ..self }
+    }
+
+    /// In words, how the last reading was verified.
+    pub fn verification(&self) -> &'static str {
+        let Some(((chain, _), known)) = self.chain.as_ref().zip(self.known.as_ref()) else {
+            return "not verified: the nym-apis are trusted";
+        };
+        match known.confirmation {
+            _ if !self.is_fresh => "not verified now: an earlier reading is used",
+            _ if self.has_digest && chain.has_anchor() => "proved by a light client from the trust anchor",
+            _ if known.registry.is_upstream => {
+                "bonds and roles are the chain's, keys are the nym-api's word (upstream's contract)"
+            }
+            _ if chain.has_anchor() => {
+                "not proved, because the mixnet contract keeps no digest: endpoints are trusted until it is migrated"
+            }
+            Confirmation::TwoEndpoints => "not proved: two endpoints agree, and NYXD_TRUST_ANCHOR is not set",
+            _ => "not proved: one endpoint is trusted, and NYXD_TRUST_ANCHOR is not set",
+        }
     }
 
     /// Which packet keys are in use: a short question, for those who need nothing else yet.
@@ -124,10 +165,9 @@ impl Follower {
     /// # Errors
     /// Nobody says so, and nothing was verified before.
     pub async fn rotation(&self) -> Result<KeyRotationInfo, TopologyError> {
-        let Some((chain, _)) = &self.chain else { return self.listed_rotation().await };
-        match (chain.epoch().await, &self.known) {
-            (Ok((_, confirmation)), Some(known)) if known.outweighs(confirmation) => Ok(self.assumed_rotation(known)),
-            (Ok((Epoch { interval, key_rotation }, _)), _) => Ok(KeyRotationInfo::new(&interval, key_rotation)),
+        let Some((chain, _)) = &self.chain else { return lists::rotation(&self.apis).await };
+        match (self.head(chain).await, &self.known) {
+            (Ok(head), _) => Ok(rotation_of(head.value.epoch)),
             (Err(_), Some(known)) => Ok(self.assumed_rotation(known)),
             (Err(error), None) => Err(error),
         }
@@ -136,10 +176,25 @@ impl Follower {
     /// The network's nodes. Where the chain is out of reach, this is what was last verified, which says its age.
     ///
     /// # Errors
-    /// The chain is out of reach or its endpoints disagree, and nothing was verified before. In networks without the chain: no
-    /// nym-api knows the network.
+    /// The chain is out of reach, its endpoints disagree or a proof fails, and nothing was verified before. The nym-apis leave out
+    /// too many nodes. In networks without the chain: no nym-api knows the network.
     pub async fn read(&mut self) -> Result<Arc<Topology>, TopologyError> {
-        self.update(true).await
+        self.read_chain(true).await?;
+        self.describe().await
+    }
+
+    /// One step of [`Self::follow`]: the topology if an epoch has begun or descriptions are due, and otherwise `None`.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub async fn look(&mut self) -> Result<Option<Arc<Topology>>, TopologyError> {
+        let is_due = self.read.is_none_or(|read| read.elapsed() >= self.settings.refresh);
+        let has_news = if self.chain.is_none() {
+            lists::rotation(&self.apis).await.is_ok_and(|now| self.listed != Some(now.current_absolute_epoch_id))
+        } else {
+            self.is_chain_due().await && self.read_chain(is_due).await?
+        };
+        if is_due || has_news { self.describe().await.map(Some) } else { Ok(None) }
     }
 
     /// Goes on reading for ever, in each epoch and whenever somebody `wants` it, and hands out what is new.
@@ -150,107 +205,196 @@ impl Follower {
             tokio::time::sleep(self.pause).await;
         }
         loop {
-            let has_news = wants() || self.has_news().await;
-            if has_news || self.read.is_none_or(|read| read.elapsed() > self.settings.refresh) {
-                match self.update(has_news).await {
-                    Ok(topology) => {
-                        let confirmation = topology.status.confirmation;
-                        if trusted.replace(confirmation) != Some(confirmation) {
-                            tracing::info!(nodes = topology.nodes.len(), status = %topology.status, "loaded the topology");
-                        }
-                        tell(topology);
+            match if wants() { self.read().await.map(Some) } else { self.look().await } {
+                Ok(Some(topology)) => {
+                    let verification = self.verification();
+                    if trusted.replace(verification) != Some(verification) {
+                        tracing::info!(nodes = topology.nodes.len(), status = %topology.status, verification, "loaded the topology");
                     }
-                    Err(error) => tracing::warn!(%error, "cannot update the topology"),
+                    tell(topology);
                 }
+                Ok(None) => {}
+                Err(error) => tracing::warn!(%error, "cannot update the topology"),
             }
             tokio::time::sleep(self.pause).await;
         }
     }
 
-    async fn has_news(&mut self) -> bool {
-        let Some((chain, _)) = &self.chain else {
-            let now = self.listed_rotation().await.map(|rotation| rotation.current_absolute_epoch_id);
-            return now.is_ok_and(|now| self.listed != Some(now));
+    /// A server's word can make a follower ask the chain earlier, but not later than the clock does.
+    async fn is_chain_due(&self) -> bool {
+        let Some(known) = self.known.as_ref().filter(|_| self.is_fresh && self.pause >= FREQUENT_LOOK) else {
+            return true;
         };
-        match (chain.epoch().await, &self.known) {
-            (_, None) => true,
-            (Ok((epoch, confirmation)), Some(known)) if !known.outweighs(confirmation) => {
-                epoch != known.registry.epoch || !self.is_fresh
-            }
-            (answer, Some(_)) => {
-                if std::mem::take(&mut self.is_fresh) {
-                    let reason =
-                        answer.map_or_else(|error| error.to_string(), |_| "only one endpoint answers".to_owned());
-                    tracing::warn!(reason, "the chain is unreachable: using the last verified topology");
-                }
-                false
-            }
+        let interval = known.registry.epoch.interval;
+        machine_time() >= interval.epoch_end_unix().saturating_add(TRANSITION)
+            || now().saturating_sub(known.read_at) >= 2 * interval.epoch_length().as_secs()
+            || self.mirrors.epoch().await.is_none_or(|epoch| epoch > interval.current_epoch_absolute_id())
+    }
+
+    /// The chain's head, unless it cannot follow the one before.
+    async fn head(&self, chain: &Chain) -> Result<Agreed<Head>, TopologyError> {
+        let head = chain.head().await?;
+        // The clocks of local chains are moved.
+        let is_unconfirmed = head.confirmation == Confirmation::OneEndpoint && !self.asker.is_local();
+        let before = self
+            .known
+            .iter()
+            .map(|known| known.registry.epoch)
+            .chain(self.unconfirmed.filter(|_| head.confirmation == Confirmation::OneEndpoint));
+        match before.filter_map(|before| before.objection(&head.value.epoch, machine_time(), is_unconfirmed)).next() {
+            Some(objection) => Err(TopologyError::Disagreement(objection.to_owned())),
+            None => Ok(head),
         }
     }
 
-    async fn update(&mut self, everything: bool) -> Result<Arc<Topology>, TopologyError> {
-        let topology = match &self.chain {
-            None => self.read_lists().await?,
-            Some((chain, _)) if everything || self.known.is_none() => {
-                let (answer, lists) = join(chain.registry(), announced(&self.apis)).await;
-                match answer {
-                    Ok((registry, confirmation)) => self.believe(Known { registry, confirmation, read_at: now() }),
-                    Err(error) if self.known.is_none() => return Err(error),
-                    Err(error) => {
-                        self.is_fresh = false;
-                        tracing::warn!(%error, "the chain is unreachable: using the last verified topology");
-                    }
-                }
-                let topology = self.describe(&lists).await?;
-                self.store().await;
-                topology
+    /// Returns whether there is news. Within an epoch, bonds are only read again if `everything` is wanted.
+    async fn read_chain(&mut self, everything: bool) -> Result<bool, TopologyError> {
+        let Some((chain, _)) = self.chain.clone() else { return Ok(false) };
+        let state =
+            |this: &Self| (this.known.as_ref().map(|known| known.registry.epoch), this.unconfirmed, this.is_fresh);
+        let before = state(self);
+        let mut read = self.believe(&chain, everything).await;
+        // The contract may have moved on between the digest and the registry.
+        if matches!(read, Ok(false)) {
+            read = self.believe(&chain, everything).await;
+        }
+        let moving = || TopologyError::Disagreement("nobody has the registry that their digest stands for".into());
+        match read.and_then(|is_done| is_done.then_some(()).ok_or_else(moving)) {
+            Err(error) if self.known.is_none() => return Err(error),
+            Err(error) if std::mem::take(&mut self.is_fresh) || self.read.is_none() => {
+                tracing::warn!(%error, "the chain is unreachable: using the last verified topology");
             }
-            Some(_) => {
-                let lists = announced(&self.apis).await;
-                self.describe(&lists).await?
+            _ => {}
+        }
+        Ok(state(self) != before)
+    }
+
+    /// Takes what the chain says now, unless that is weaker than what it has said not long ago. False if the registry of its
+    /// digest is not to be had.
+    async fn believe(&mut self, chain: &Chain, everything: bool) -> Result<bool, TopologyError> {
+        let head = self.head(chain).await?;
+        let Agreed { value: Head { epoch, digest }, mut confirmation, mut height } = head;
+        self.has_digest = digest.is_some();
+        let kept = self.known.as_ref().filter(|known| {
+            let is_same = known.registry.epoch == epoch && self.is_fresh && !everything;
+            is_same || known.outweighs(confirmation) || Some(known.registry.digest()) == digest
+        });
+        let registry = match (kept, digest) {
+            (Some(known), _) => {
+                if Some(known.registry.digest()) != digest {
+                    (confirmation, height) = (confirmation.min(known.confirmation), known.height);
+                }
+                Registry { epoch, ..known.registry.clone() }
+            }
+            (None, Some(digest)) => match self.registry_of(chain, &head, digest).await? {
+                Some(found) => {
+                    height = found.1;
+                    found.0
+                }
+                None => return Ok(false),
+            },
+            (None, None) => {
+                let read = chain.registry().await?;
+                (confirmation, height) = (read.confirmation, read.height);
+                read.value
             }
         };
-        self.read = Some(Instant::now());
+        if self.known.as_ref().is_some_and(|known| known.outweighs(confirmation)) {
+            if self.unconfirmed.replace(epoch).is_none() {
+                tracing::warn!("only one chain endpoint answers: using its epoch, and the nodes that two confirmed");
+            }
+            self.is_fresh = false;
+        } else {
+            (self.is_fresh, self.unconfirmed) = (true, None);
+            self.known = Some(Known { registry, confirmation, read_at: now(), height });
+        }
+        Ok(true)
+    }
+
+    /// The registry for the chain's digest and a height that it is of: from a server if possible, and otherwise from the chain.
+    async fn registry_of(
+        &mut self,
+        chain: &Chain,
+        head: &Agreed<Head>,
+        digest: Hash,
+    ) -> Result<Option<(Registry, u64)>, TopologyError> {
+        let (epoch, mut is_checked) = (head.value.epoch, false);
+        for search in 1..=SEARCHES {
+            let others = match self.mirrors.search(&digest).await {
+                Search::Found(body) => return Ok(Some((Registry::new(epoch, body.committed.clone()), head.height))),
+                // A local chain is cheap to read.
+                Search::Others(others) if others.is_empty() || self.asker.is_local() => break,
+                Search::Others(others) => others,
+            };
+            // Whoever changes a bond in every block must not keep all servers behind: an earlier digest of this epoch will do.
+            let number = epoch.interval.current_epoch_absolute_id();
+            let recent =
+                others.into_iter().filter(|(latest, _)| latest.epoch == number).max_by_key(|(latest, _)| latest.height);
+            if let Some((latest, body)) = recent.filter(|_| !std::mem::replace(&mut is_checked, true))
+                && let Ok(earlier) = chain.head_at(latest.height).await
+            {
+                if earlier.value == (Head { epoch, digest: Some(body.digest) })
+                    && earlier.confirmation >= head.confirmation
+                {
+                    return Ok(Some((Registry::new(epoch, body.committed.clone()), latest.height)));
+                }
+                tracing::warn!("a server's topology does not have the chain's digest");
+            }
+            if search < SEARCHES {
+                tokio::time::sleep(SEARCH_PAUSE).await;
+            }
+        }
+        Ok(chain.registry_of(digest, head.height).await?.map(|registry| (Registry { epoch, ..registry }, head.height)))
+    }
+
+    /// Puts what the chain says together with what nodes say.
+    async fn describe(&mut self) -> Result<Arc<Topology>, TopologyError> {
+        // A failure is tried again at the next look.
+        self.read = None;
+        let topology = match self.known.clone() {
+            Some(known) => self.describe_known(&known).await?,
+            None if self.chain.is_none() => lists::topology(&self.apis, self.settings.with_vpn).await?,
+            None => return Err(TopologyError::NoSource),
+        };
+        (self.listed, self.read) = (Some(topology.status.epoch), Some(Instant::now()));
         // Local networks have short epochs.
         self.pause = self.settings.look.min(topology.rotation.epoch_duration / 4).max(SHORTEST_LOOK);
         Ok(Arc::new(topology))
     }
 
-    /// Takes what the chain says now, unless that is weaker than what it has said not long ago.
-    fn believe(&mut self, new: Known) {
-        self.is_fresh = !self.known.as_ref().is_some_and(|known| known.outweighs(new.confirmation));
-        if self.is_fresh {
-            self.known = Some(new);
-        } else {
-            tracing::warn!("only one chain endpoint answers: using the last topology that two confirmed");
-        }
-    }
-
-    /// Puts what the chain says together with what nodes say.
-    async fn describe(&mut self, lists: &[Vec<AnnouncedNode>]) -> Result<Topology, TopologyError> {
-        let known = self.known.clone().ok_or(TopologyError::NoSource)?;
-        let registry = &known.registry;
-        self.descriptions.take(lists, registry, &self.asker);
-        let rotation = if self.is_fresh {
-            KeyRotationInfo::new(&registry.epoch.interval, registry.epoch.key_rotation)
-        } else {
-            self.assumed_rotation(&known)
-        };
+    async fn describe_known(&mut self, known: &Known) -> Result<Topology, TopologyError> {
+        let (registry, asks_nodes) = (&known.registry, self.settings.asks_nodes);
+        let current = self.assumed_rotation(known).progress.current_key_rotation_id;
+        self.descriptions.current = self.is_fresh.then_some(current);
+        // The gateways of a contract without a digest are too old to serve the topology.
+        let asks_gateways = !asks_nodes && (self.has_digest || !registry.scores.is_empty());
+        self.mirrors.describe(&mut self.descriptions, (registry, current), &self.asker, asks_gateways).await?;
+        let rotation = self.assumed_rotation(known);
         let current = rotation.progress.current_key_rotation_id;
-        if self.settings.asks_nodes {
+        if asks_nodes {
             self.descriptions.complete(registry, current, &self.asker).await;
         }
-        let nodes = self.descriptions.nodes(registry, current);
+        let mut nodes = self.descriptions.nodes(registry, current);
+        if registry.is_upstream {
+            lists::add_listed(&mut nodes, &self.apis, (registry, current), self.asker.is_local()).await;
+        }
         let epoch = registry.epoch.interval.current_epoch_absolute_id();
+        if let Some(cache) = &self.cache {
+            let (bonds, roles, scores) = (registry.bonds.clone(), registry.lists.clone(), registry.scores.clone());
+            cache.publish((epoch, known.height), bonds, roles, scores, &self.descriptions.announced());
+        }
+        if let (Some(file), Some((_, contract))) = (&self.settings.file, &self.chain) {
+            Stored::new(contract, known.clone(), self.descriptions.signed()).store(file.clone()).await;
+        }
         let status = Status { epoch, confirmation: known.confirmation, read_at: known.read_at };
         Ok(Topology { rotation, nodes, status })
     }
 
-    /// While the chain is out of reach, nodes may have gone on: then most of them say so.
+    /// While the chain is out of reach, nodes may have gone on: then one endpoint says so, or most nodes do.
     fn assumed_rotation(&self, known: &Known) -> KeyRotationInfo {
-        let Epoch { interval, key_rotation } = known.registry.epoch;
-        let rotation = KeyRotationInfo::new(&interval, key_rotation);
-        match self.descriptions.rotation(&known.registry) {
+        let epoch = self.unconfirmed.unwrap_or(known.registry.epoch);
+        let (rotation, key_rotation) = (rotation_of(epoch), epoch.key_rotation);
+        match self.descriptions.rotation(&known.registry).filter(|_| !self.is_fresh) {
             Some(current) if current > rotation.progress.current_key_rotation_id => {
                 let before = key_rotation.validity_epochs.saturating_mul(current);
                 let start = key_rotation.initial_epoch_id.saturating_add(before);
@@ -259,60 +403,13 @@ impl Follower {
                     current_rotation_starting_epoch: start,
                     current_rotation_ending_epoch: start.saturating_add(key_rotation.validity_epochs).saturating_sub(1),
                 };
-                KeyRotationInfo { current_absolute_epoch_id: start, progress, ..rotation }
+                let passed =
+                    rotation.epoch_duration.saturating_mul(start.saturating_sub(rotation.current_absolute_epoch_id));
+                let current_epoch_start =
+                    rotation.current_epoch_start.saturating_add(passed.try_into().unwrap_or(time::Duration::MAX));
+                KeyRotationInfo { current_absolute_epoch_id: start, current_epoch_start, progress, ..rotation }
             }
             _ => rotation,
-        }
-    }
-
-    /// The middle answer of all nym-apis, not that of one who lies or lags behind.
-    async fn listed_rotation(&self) -> Result<KeyRotationInfo, TopologyError> {
-        let (mut known, mut failure) = (Vec::new(), TopologyError::NoSource);
-        for answer in join_all(self.apis.iter().map(NymApiClient::key_rotation_info)).await {
-            match answer {
-                Ok(rotation) => known.push(rotation),
-                Err(error) => failure = error.into(),
-            }
-        }
-        known.sort_by_key(|rotation| (rotation.progress.current_key_rotation_id, rotation.current_absolute_epoch_id));
-        known.get(known.len().saturating_sub(1) / 2).copied().ok_or(failure)
-    }
-
-    /// The list of the first nym-api that is in the epoch of most.
-    async fn read_lists(&mut self) -> Result<Topology, TopologyError> {
-        let mut failure = TopologyError::NoSource;
-        // An epoch may end between two answers, but not twice.
-        for _ in 0..2 {
-            let rotation = self.listed_rotation().await?;
-            let epoch = rotation.current_absolute_epoch_id;
-            for api in &self.apis {
-                match api.nodes().await {
-                    Ok(list) if list.nodes.data.is_empty() => failure = TopologyError::Empty(api.base().to_string()),
-                    Ok(list) if list.metadata.absolute_epoch_id != epoch => {
-                        failure = TopologyError::OtherEpoch(api.base().to_string());
-                    }
-                    Ok(list) => {
-                        self.listed = Some(epoch);
-                        let status = Status { epoch, confirmation: Confirmation::NymApi, read_at: now() };
-                        let mut nodes: Vec<Node> = list.nodes.data.into_iter().map(Into::into).collect();
-                        if self.settings.with_vpn {
-                            add_vpn(&mut nodes, &announced_by(api).await);
-                        }
-                        return Ok(Topology { rotation, nodes, status });
-                    }
-                    Err(error) => failure = error.into(),
-                }
-            }
-            if !matches!(failure, TopologyError::OtherEpoch(_)) {
-                break;
-            }
-        }
-        Err(failure)
-    }
-
-    async fn store(&self) {
-        if let (Some(file), Some((_, contract)), Some(known)) = (&self.settings.file, &self.chain, &self.known) {
-            Stored::new(contract, known.clone(), self.descriptions.signed()).store(file.clone()).await;
         }
     }
 
@@ -329,24 +426,6 @@ impl Follower {
     }
 }
 
-/// Takes what the listed identities have signed.
-fn add_vpn(nodes: &mut [Node], announced: &[AnnouncedNode]) {
-    let said: HashMap<_, _> = announced.iter().map(|node| (node.node_id, &node.said)).collect();
-    for node in nodes {
-        node.vpn = said.get(&node.node_id).and_then(|said| said.verified(&node.identity)?.vpn);
-    }
-}
-
-/// What all nym-apis have of what nodes say of themselves.
-async fn announced(apis: &[NymApiClient]) -> Vec<Vec<AnnouncedNode>> {
-    join_all(apis.iter().map(announced_by)).await
-}
-
-/// One that is silent, or does not have it, has nothing.
-async fn announced_by(api: &NymApiClient) -> Vec<AnnouncedNode> {
-    let nodes = api.announced_nodes().await;
-    nodes.unwrap_or_else(|error| {
-        tracing::debug!(%error, "cannot fetch node descriptions from a nym-api");
-        Vec::new()
-    })
+fn rotation_of(Epoch { interval, key_rotation }: Epoch) -> KeyRotationInfo {
+    KeyRotationInfo::new(&interval, key_rotation)
 }

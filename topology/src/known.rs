@@ -10,12 +10,15 @@ use nyxd_client::mixnet::contract::types::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Confirmation;
-use crate::chain::Registry;
+use crate::chain::{Epoch, Registry};
 use crate::topology::now;
 
 /// For so long one endpoint of the chain does not overrule what two have said: whoever runs one and silences the other would
 /// otherwise decide who is there.
 const TRUSTED: Duration = Duration::from_secs(6 * 3600);
+
+/// Seconds by which the chain's clock may be ahead of this machine's.
+const CLOCK_TOLERANCE: i64 = 600;
 
 /// Format version of the file. A file without one has version 1.
 const VERSION: u32 = 1;
@@ -27,6 +30,31 @@ pub(crate) struct Known {
     pub(crate) confirmation: Confirmation,
     /// In Unix seconds.
     pub(crate) read_at: u64,
+    /// About the block after which the registry was read.
+    #[serde(default)]
+    pub(crate) height: u64,
+}
+
+impl Epoch {
+    /// Why `next` cannot follow this epoch at the Unix time `now`. The clock bounds an answer that nobody else confirms.
+    ///
+    /// Epochs are ordered by their start, so that a development chain can begin anew. One that starts in the future was a wrong
+    /// answer or comes from a chain whose clock is moved, and anything may replace it.
+    pub(crate) fn objection(&self, next: &Self, now: i64, is_unconfirmed: bool) -> Option<&'static str> {
+        let order = |epoch: &Self| (epoch.interval.epoch_start_unix(), epoch.interval.current_epoch_absolute_id());
+        let ((start, epoch), (_, next_epoch)) = (order(self), order(next));
+        let length = self.interval.epoch_length().min(next.interval.epoch_length()).as_secs().max(1);
+        let passed = u64::try_from(now - start).unwrap_or(0) / length;
+        if start > now + CLOCK_TOLERANCE {
+            None
+        } else if order(next) < order(self) {
+            Some("it is in an earlier epoch than before")
+        } else if is_unconfirmed && u64::from(next_epoch) > u64::from(epoch) + passed + 2 {
+            Some("it is in a later epoch than the clock allows")
+        } else {
+            None
+        }
+    }
 }
 
 impl Known {
@@ -109,6 +137,21 @@ mod tests {
     fn released() -> Stored {
         let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/96829f30/topology.json");
         Stored::load(file.as_ref(), CONTRACT).unwrap()
+    }
+
+    #[test]
+    fn an_epoch_neither_goes_back_nor_outruns_the_clock() {
+        let epoch = |number: u32| {
+            let mut epoch = released().known.registry.epoch;
+            let first = nyxd_client::mixnet::contract::types::Interval::beginning(720, Duration::from_secs(3600), 0);
+            epoch.interval = (0..number).fold(first.unwrap(), |interval, _| interval.advanced());
+            epoch
+        };
+        let follows =
+            |known, next, hour: i64, alone| epoch(known).objection(&epoch(next), hour * 3600, alone).is_none();
+        assert!(follows(5, 5, 5, true) && follows(5, 6, 5, true) && follows(5, 30, 30, true));
+        assert!(!follows(5, 4, 5, false) && !follows(5, 30, 6, true) && follows(5, 30, 6, false));
+        assert!(follows(900, 6, 6, true), "a wrong answer from the future does not stay");
     }
 
     #[test]

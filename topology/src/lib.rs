@@ -1,10 +1,10 @@
-//! Which nodes the network has, for nodes and clients alike (`docs/protocol/data-plane.md` 7.1).
+//! Which nodes the network has, for nodes and clients alike (`docs/protocol/topology.md`).
 //!
-//! Who is bonded, with which identity and role, is what the mixnet contract says; two endpoints of the chain have to agree at one
-//! height. Where a node is and which keys it has comes from any nym-api, or from the node itself, and counts only if the
-//! identity on the chain has signed it. What was last verified is kept, on disk as well, and says its age.
+//! The mixnet contract keeps one digest of bonds, roles and scores. A [`Follower`] reads it with a proof, or from two endpoints
+//! that agree, and takes the body from any nym-api, gateway or HTTP cache. Addresses and keys count only if the bonded identity
+//! has signed them. What was last verified is kept, on disk as well, and says its age.
 //!
-//! What it is not: a proof. Two endpoints that lie together are believed, and a single one is; [`Status`] tells which it is.
+//! Without a trust anchor, two endpoints that lie together are believed, and a single one is; [`Status`] tells which it is.
 //! Networks whose description names no endpoint of the chain are read from their nym-apis alone.
 //!
 //! ```no_run
@@ -20,11 +20,16 @@
 
 mod agents;
 mod asking;
+mod body;
+mod cache;
 mod chain;
 mod descriptions;
 mod error;
 mod follower;
 mod known;
+mod lists;
+mod mirror;
+mod mirrors;
 mod names;
 pub mod provider_trait;
 mod routing;
@@ -33,6 +38,7 @@ mod topology;
 
 pub use agents::Agents;
 pub use asking::{Asker, AskingError, Found, is_allowed, is_private};
+pub use cache::{Cache, CachedFile};
 pub use error::TopologyError;
 pub use follower::{Follower, Settings};
 pub use names::address_of;

@@ -7,7 +7,7 @@ use nyxd_client::leases::common::{LeaseId, LeasesResponse, Subject};
 use nyxd_client::leases::{Leased, NameDetails, Names};
 use nyxd_client::parse_address;
 
-use crate::chain::Chain;
+use crate::chain::{Agreed, Chain};
 use crate::{Confirmation, Sources, TopologyError};
 
 /// For reading all names.
@@ -31,9 +31,9 @@ pub async fn address_of(
     let (source, contract) = Sources::of(network)?.chain.zip(contract).ok_or(TopologyError::NoNames)?;
     let contract = parse_address(contract, source.contract.prefix())?;
     let needed = if source.endpoints.len() > 1 { Confirmation::TwoEndpoints } else { Confirmation::OneEndpoint };
-    let (chain, contract) = (&Chain::new(source, request_timeout)?, &contract);
+    let (chain, contract) = (&Chain::new(source, request_timeout, None)?, &contract);
     find(name, PATIENCE, |after| async move {
-        let (page, confirmation) = chain
+        let Agreed { value: page, confirmation, .. } = chain
             .agreed(&|mixnet| {
                 let names = Names::new(mixnet.ledger().clone(), contract.clone());
                 Box::pin(async move { names.contract.ask::<Page>(&NameDetails::page(None, after)).await })

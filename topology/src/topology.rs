@@ -50,7 +50,7 @@ pub struct Node {
     pub exits: Exits,
     /// What it has signed as a gateway of the VPN.
     pub vpn: Option<Vpn>,
-    /// How much of what it is given it delivers: what nym-apis say, the middle of them. Nobody has proved it.
+    /// How much of what it is given it delivers: the score that the rewarders approved, or else the median of what nym-apis say.
     pub performance: Percent,
 }
 
@@ -75,7 +75,7 @@ pub enum Confirmation {
     NymApi,
     /// One endpoint of the chain.
     OneEndpoint,
-    /// Two endpoints of the chain, which say the same.
+    /// Two endpoints of the chain, which say the same, or a proof; [`crate::Follower::verification`] tells which.
     TwoEndpoints,
 }
 
@@ -127,7 +127,7 @@ impl fmt::Display for Status {
             Confirmation::Program => "provided by the application",
             Confirmation::NymApi => "from a nym-api, unverified",
             Confirmation::OneEndpoint => "from one chain endpoint, unconfirmed",
-            Confirmation::TwoEndpoints => "confirmed by two chain endpoints",
+            Confirmation::TwoEndpoints => "confirmed by two chain endpoints or a proof",
         };
         write!(formatter, "epoch {}, {who}, {} s ago", self.epoch, self.age().as_secs())
     }

@@ -52,9 +52,14 @@ impl Diagnosis {
     async fn walk(&mut self, sources: Sources, provider: Option<String>) -> Option<()> {
         self.chain(sources.chain.as_ref()).await;
         self.nym_apis(&sources.nym_apis).await;
-        let read = async { self.follower(sources)?.read().await }.await;
-        let topology = self.report.unless_failed(Stage::Nodes, read.map_err(|error| sentence(&error)))?;
-        self.report.tried(Stage::Nodes, vec![Ok(format!("{} nodes; {}", topology.nodes.len(), topology.status))]);
+        let read = async {
+            let mut follower = self.follower(sources)?;
+            Ok::<_, nym_topology::TopologyError>((follower.read().await?, follower.verification()))
+        };
+        let read = read.await.map_err(|error| sentence(&error));
+        let (topology, verification) = self.report.unless_failed(Stage::Nodes, read)?;
+        let found = format!("{} nodes; {}; {verification}", topology.nodes.len(), topology.status);
+        self.report.tried(Stage::Nodes, vec![Ok(found)]);
         let gateway = self.packets(&topology).await?;
         self.setup.config.client.gateway = Some(base58(&gateway));
         self.exit(provider).await;
@@ -79,7 +84,9 @@ impl Diagnosis {
 
     async fn nym_apis(&mut self, urls: &[Url]) {
         if urls.is_empty() {
-            return self.report.skipped(Stage::NymApi, "none is configured, so each node is queried directly");
+            return self
+                .report
+                .skipped(Stage::NymApi, "none is configured, so the nodes are read from the chain and from gateways");
         }
         let asked = urls.iter().map(async |url| {
             let list = async { self.follower(Sources { nym_apis: vec![url.clone()], chain: None })?.read().await };
@@ -112,7 +119,8 @@ impl Diagnosis {
     }
 
     fn follower(&self, sources: Sources) -> Result<Follower, nym_topology::TopologyError> {
-        Follower::new(sources, Settings { request_timeout: self.patience, ..Settings::default() })
+        let settings = Settings { request_timeout: self.patience, ..Settings::for_client(&sources) };
+        Follower::new(sources, settings)
     }
 }
 

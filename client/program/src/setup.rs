@@ -143,7 +143,9 @@ impl Setup {
     }
 
     pub async fn topology(&self) -> Result<Arc<Topology>> {
-        Ok(Follower::new(Sources::of(&self.network)?, Settings::default())?.read().await?)
+        let sources = Sources::of(&self.network)?;
+        let settings = Settings::for_client(&sources);
+        Ok(Follower::new(sources, settings)?.read().await?)
     }
 
     /// The gateways that this client may use, with their websockets: in random order, but those last that are said to fail.

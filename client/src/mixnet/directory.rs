@@ -87,7 +87,7 @@ impl Directory {
         let refresh = settings.topology_refresh_rate.max(SHORTEST_LOOK);
         let request_timeout = settings.topology_resolution_timeout;
         let settings_of_follower =
-            Settings { look: refresh, refresh, request_timeout, file, user_agent, ..Settings::default() };
+            Settings { look: refresh, refresh, request_timeout, file, user_agent, ..Settings::for_client(&sources) };
         Ok(Self { source: Source::Network(Box::new(Follower::new(sources, settings_of_follower)?)), settings })
     }
 

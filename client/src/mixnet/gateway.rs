@@ -245,7 +245,10 @@ async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
     let config =
         WebSocketConfig::default().max_message_size(Some(LONGEST_MESSAGE)).max_frame_size(Some(LONGEST_MESSAGE));
     let opening = async {
-        let stream = access.dial(&address).await?;
+        let stream = match nyxd_client::Proxy::for_destination(&address, access.force_tls) {
+            Some(proxy) => proxy.tunnel(access.dial(&proxy.address()).await?).await?,
+            None => access.dial(&address).await?,
+        };
         stream.set_nodelay(true)?;
         client_async_tls_with_config(format!("{scheme}://{address}/"), stream, Some(config), Some(connector)).await
     };

@@ -12,7 +12,12 @@ use futures::{SinkExt, StreamExt};
 use nym_credential_storage::{Purse, ReadyStorage};
 use nym_network::NymNetworkDetails;
 use nym_packets::{
-    ForwardForm, ForwardRequest, FragmentId, Hop, KeyRotation, OutgoingPacket, PacketSize, PublicKey, SetId, SphinxKey,
+    ForwardForm, ForwardRequest, FragmentId, Fragments, Hop, KeyRotation, Message, OutgoingPacket, PacketSize,
+    PublicKey, Reassembler, SetId, SphinxKey,
+};
+use nym_service_providers_common::interface::{Response, ResponseContent};
+use nym_service_providers_common::socks5::{
+    Connect, Segment, Socks5Request, Socks5RequestContent, Socks5ResponseContent, Versions,
 };
 use rand::rngs::OsRng;
 use rand::{RngCore, SeedableRng};
@@ -25,7 +30,7 @@ use super::directory::Gateway;
 use super::engine::{Arrived, Content, PacketFormat, Sphinx, exponential};
 use super::gateway::{Access, Account, Connection};
 use super::wallet::Wallet;
-use super::{ClientKeys, NodeIdentity};
+use super::{ClientKeys, NodeIdentity, Recipient};
 use crate::{DebugConfig, GatewayClientError, Result};
 
 /// For each step with the gateway.
@@ -125,6 +130,88 @@ impl<'p> Session<'p> {
     /// # Errors
     /// Routes that no packet can take.
     pub fn packet(&mut self, route: &[Waypoint], ack_route: &[Waypoint]) -> Result<OutgoingPacket> {
+        let (mut part, own) = (vec![0; PacketSize::Regular.fragment_len()?], self.format.address());
+        OsRng.fill_bytes(&mut part);
+        let content = Content::Part(FragmentId { set: SetId::random(&mut OsRng), index: 1 }, &part);
+        let packet = self.packet_to(&own, content, route, ack_route)?;
+        self.awaited.insert(part, self.made);
+        self.made += 1;
+        Ok(packet)
+    }
+
+    /// The packets that make a network requester in the probe's gateway, at `gateway`, send `data` to `target` (`host:port`).
+    ///
+    /// # Errors
+    /// Routes that no packet can take.
+    pub fn exit_request(
+        &mut self,
+        exit: &Recipient,
+        gateway: Waypoint,
+        target: &str,
+        data: &[u8],
+    ) -> Result<Vec<OutgoingPacket>> {
+        let (connection, return_address) = (OsRng.next_u64(), Some(Box::new(self.format.address())));
+        let requests = [
+            Socks5RequestContent::Connect(Connect {
+                connection,
+                target: target.to_owned(),
+                return_address,
+                is_extended: false,
+            }),
+            Socks5RequestContent::Segment(
+                connection,
+                Segment::Data { sequence: 0, is_last: false, data: data.to_vec() },
+            ),
+        ];
+        let mut packets = Vec::new();
+        for request in requests {
+            let message = Message::Plain(Versions::CURRENT.request(request)).to_bytes();
+            for fragment in Fragments::new(&message, PacketSize::Regular, &mut OsRng)? {
+                packets.push(self.packet_to(
+                    &(*exit).into(),
+                    Content::Part(fragment.id, &fragment.bytes),
+                    &[gateway],
+                    &[gateway],
+                )?);
+            }
+        }
+        Ok(packets)
+    }
+
+    /// Waits for the answer to [`Self::exit_request`], and says whether it has data from the target. It may be cancelled.
+    pub async fn exit_answers(&mut self) -> bool {
+        let mut parts = Reassembler::default();
+        while let Some(Ok(frame)) = self.connection.socket.next().await {
+            if let Some(part) = self.part_in(frame)
+                && let Ok(Some(message)) = parts.insert(&part, Duration::ZERO)
+                && let Ok(Message::Plain(message)) = Message::from_bytes(&message)
+                && let Ok(Response { content: ResponseContent::ProviderData(response), .. }) =
+                    Response::<Socks5Request>::try_from_bytes(&message)
+            {
+                match response.content {
+                    Socks5ResponseContent::Segment(_, Segment::Data { data, .. }) if !data.is_empty() => return true,
+                    Socks5ResponseContent::ConnectionError(..) => return false,
+                    _ => {}
+                }
+            }
+            tokio::task::yield_now().await;
+        }
+        false
+    }
+
+    fn part_in(&self, frame: Frame) -> Option<Vec<u8>> {
+        let Frame::Binary(frame) = frame else { return None };
+        let delivered = self.connection.key.open_push(&frame).ok()?;
+        if let Ok(Some(Arrived::Part(part))) = self.format.open(&delivered, |_| None) { Some(part) } else { None }
+    }
+
+    fn packet_to(
+        &mut self,
+        recipient: &nym_packets::Recipient,
+        content: Content<'_>,
+        route: &[Waypoint],
+        ack_route: &[Waypoint],
+    ) -> Result<OutgoingPacket> {
         let (rng, average) = (&mut ChaCha20Rng::from_entropy(), DebugConfig::default().traffic.average_packet_delay);
         let mut hop = |&(address, key): &Waypoint| Hop {
             address: address.into(),
@@ -132,13 +219,7 @@ impl<'p> Session<'p> {
             delay: exponential(average, rng),
         };
         let [route, ack_route] = [route, ack_route].map(|route| route.iter().map(&mut hop).collect::<Vec<_>>());
-        let mut part = vec![0; PacketSize::Regular.fragment_len()?];
-        rng.fill_bytes(&mut part);
-        let content = Content::Part(FragmentId { set: SetId::random(rng), index: 1 }, &part);
-        let packet = self.format.packet(content, &ack_route, &route, &self.format.address(), rng)?;
-        self.awaited.insert(part, self.made);
-        self.made += 1;
-        Ok(packet)
+        Ok(self.format.packet(content, &ack_route, &route, recipient, rng)?)
     }
 
     /// Hands a packet to the gateway. False if the connection is over.
@@ -150,11 +231,7 @@ impl<'p> Session<'p> {
     /// Waits until one more packet is back unchanged. False if the connection is over. It may be cancelled.
     pub async fn receive(&mut self) -> bool {
         while let Some(Ok(frame)) = self.connection.socket.next().await {
-            if let Frame::Binary(frame) = frame
-                && let Ok(delivered) = self.connection.key.open_push(&frame)
-                && let Ok(Some(Arrived::Part(part))) = self.format.open(&delivered, |_| None)
-                && self.awaited.remove(&part).is_some()
-            {
+            if self.part_in(frame).is_some_and(|part| self.awaited.remove(&part).is_some()) {
                 return true;
             }
             // A gateway that floods must not keep the caller from its deadline.

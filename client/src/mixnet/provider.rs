@@ -44,7 +44,8 @@ impl NymApiTopologyProvider {
 
     async fn read(&self) -> Result<NymTopology, TopologyError> {
         let (sources, config) = (Sources { nym_apis: self.nym_apis.clone(), chain: None }, self.config);
-        let mut network = std::sync::Arc::unwrap_or_clone(Follower::new(sources, Settings::default())?.read().await?);
+        let settings = Settings::for_client(&sources);
+        let mut network = std::sync::Arc::unwrap_or_clone(Follower::new(sources, settings)?.read().await?);
         network.nodes.retain(|node| match node.role {
             NodeRole::Mixnode { .. } => node.performance >= percent(config.min_mixnode_performance),
             _ if node.performance < percent(config.min_gateway_performance) => false,

@@ -1,6 +1,7 @@
 //! Signers measure real nodes, some of which fail or cheat.
 
 mod members;
+mod outages;
 mod outsiders;
 mod payments;
 

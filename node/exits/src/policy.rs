@@ -156,7 +156,7 @@ pub fn source_addresses() -> impl Iterator<Item = IpAddr> {
 }
 
 async fn fetch(url: &Url) -> Result<ExitPolicy, Box<dyn std::error::Error + Send + Sync>> {
-    let client = reqwest::Client::builder().timeout(RETRY).build()?;
+    let client = nyxd_client::http_builder().timeout(RETRY).build()?;
     let (mut response, mut text) = (client.get(url.clone()).send().await?.error_for_status()?, Vec::new());
     while text.len() <= Kind::ExitPolicy.limit()
         && let Some(chunk) = response.chunk().await?

@@ -4,6 +4,7 @@ mod payouts;
 
 use std::cmp::Ordering;
 use std::net::{IpAddr, SocketAddr};
+use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use nym_mixnet_contract::constants::CONTRACT_VERSION;
 use nym_node::standing::{Standing, be_asked};
 use nym_node::{COMPATIBLE_RELEASE, unix_time};
 use nym_program::{COMMIT, Exit, Format};
-use nym_topology::ChainSource;
+use nym_topology::{ChainSource, Follower, Sources};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{Config, QueryClient};
 use semver::Version;
@@ -69,8 +70,8 @@ impl Checks {
 }
 
 /// Checks one thing after another; each answers for itself, whatever becomes of the others.
-pub(super) async fn check_up(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> {
-    let (settings, key) = (instance.settings()?, identity(&data(instance)?)?);
+pub(super) async fn check_up(instance: &Instance, env_file: Option<&Path>, output: Format) -> anyhow::Result<ExitCode> {
+    let (settings, key) = (instance.settings_on(env_file)?, identity(&data(instance)?)?);
     let name = bs58::encode(key.verifying_key()).into_string();
     let mut checks = Checks { output, ..Checks::default() };
     if let Err(error) = check_version(&settings, &mut checks).await {
@@ -84,6 +85,9 @@ pub(super) async fn check_up(instance: &Instance, output: Format) -> anyhow::Res
             Ok(deployed) => report_contract(&deployed.version, &mut checks),
             Err(error) => checks.doubtful("contract", format!("cannot read the mixnet contract's version: {error}")),
         }
+    }
+    if let Err(error) = check_chain(&settings, &data(instance)?, &mut checks).await {
+        checks.doubtful("chain", error);
     }
     for mistake in settings.host.mistakes() {
         checks.doubtful("settings", mistake);
@@ -165,6 +169,22 @@ fn contract(settings: &Settings) -> anyhow::Result<Mixnet> {
         QueryClient::connect_with_fallbacks(Config::new(url.clone()), settings.mixnet.nyxd_urls.clone())?,
         address,
     ))
+}
+
+/// Whether the node's view of the network is proved, compared or trusted.
+async fn check_chain(settings: &Settings, data: &Path, checks: &mut Checks) -> anyhow::Result<()> {
+    let Some(address) = &settings.mixnet.mixnet_contract_address else { return Ok(()) };
+    let chain = Some(ChainSource::new(settings.mixnet.nyxd_urls.clone(), address, None)?);
+    // The node's own file must not be written from here, but the last block that it verified may be newer than the anchor.
+    let folder = tempfile::tempdir()?;
+    let _none_yet = std::fs::copy(data.join("topology.trust.json"), folder.path().join("topology.trust.json"));
+    let sources = Sources { nym_apis: settings.mixnet.nym_api_urls.clone(), chain };
+    let (file, local) = (Some(folder.path().join("topology.json")), settings.debug.testnet);
+    let following = nym_topology::Settings { file, local, ..nym_topology::Settings::for_client(&sources) };
+    let mut follower = Follower::new(sources, following)?;
+    let epoch = follower.read().await?.status.epoch;
+    checks.good("chain", format!("epoch {epoch}, {}", follower.verification()));
+    Ok(())
 }
 
 async fn check_version(settings: &Settings, checks: &mut Checks) -> anyhow::Result<()> {

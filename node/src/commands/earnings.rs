@@ -16,8 +16,12 @@ use super::settings::Settings;
 /// For the chain to tell the balance; after that the last known one is shown.
 const BALANCE_TIMEOUT: Duration = Duration::from_secs(3);
 
-pub(super) async fn show(instance: &Instance, output: Format) -> anyhow::Result<()> {
-    let earnings = read(instance, &instance.settings()?).await?;
+pub(super) async fn show(
+    instance: &Instance,
+    env_file: Option<&std::path::Path>,
+    output: Format,
+) -> anyhow::Result<()> {
+    let earnings = read(instance, &instance.settings_on(env_file)?).await?;
     output.print(table(&earnings), &serde_json::to_value(&earnings)?);
     Ok(())
 }

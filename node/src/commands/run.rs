@@ -16,6 +16,7 @@ use serde_json::json;
 
 use super::Instance;
 use super::arguments::Arguments;
+use super::endpoints::Endpoints;
 use super::identity::{bonding_command, bonding_json};
 use super::ignored::Ignored;
 use super::payment::{Accounts, tickets};
@@ -79,7 +80,10 @@ impl Run {
         for mistake in settings.host.mistakes() {
             tracing::warn!("{mistake}");
         }
-        complete(&mut settings, env_file.as_deref())?;
+        let network = env_file.as_deref().map(Network::read_env_file).transpose()?;
+        let (endpoints, given) = (Endpoints::read(&data, network.as_ref(), &settings.mixnet), settings.mixnet.clone());
+        endpoints.apply(&mut settings.mixnet);
+        complete(&mut settings, network)?;
         let (exits, vpn) = (settings.exits()?, settings.vpn()?);
         let tickets = match env_file.as_deref() {
             None if self.init_only => None,
@@ -87,9 +91,14 @@ impl Run {
         };
         let accounts = Accounts::of(&settings, &data, tickets.as_ref())?;
         if is_new || self.write_changes {
-            settings.store(&file)?;
+            let mut stored = settings.clone();
+            (stored.mixnet.nym_api_urls, stored.mixnet.nyxd_urls) = (given.nym_api_urls, given.nyxd_urls);
+            stored.store(&file)?;
         } else if self.init_only && has_changes {
             tracing::warn!("the node already exists, so these options were not saved: add --write-changes");
+        }
+        if env_file.is_some() {
+            endpoints.store(&data)?;
         }
         let keys = NodeKeys::load_or_create(&data, &mut rand::rngs::OsRng)?;
         if let Some(file) = &self.bonding_information_output {
@@ -146,18 +155,11 @@ fn lock(data: &Path) -> anyhow::Result<FileLock> {
 }
 
 /// Adds what follows from the network and the machine.
-fn complete(settings: &mut Settings, env_file: Option<&Path>) -> anyhow::Result<()> {
+fn complete(settings: &mut Settings, network: Option<Network>) -> anyhow::Result<()> {
     let is_local = settings.debug.testnet;
-    if let Some(env_file) = env_file {
-        let network = Network::read_env_file(env_file)?;
+    if let Some(network) = network {
         settings.service_providers.complete(&network);
         let (mixnet, network) = (&mut settings.mixnet, network.details);
-        if mixnet.nym_api_urls.is_empty() {
-            mixnet.nym_api_urls = network.nym_api_urls.into_iter().flatten().map(|api| api.url).collect();
-        }
-        if mixnet.nyxd_urls.is_empty() {
-            mixnet.nyxd_urls = network.endpoints.into_iter().map(|endpoint| endpoint.nyxd_url).collect();
-        }
         mixnet.mixnet_contract_address = network.contracts.mixnet_contract_address;
         mixnet.network_monitors_contract_address = network.contracts.network_monitors_contract_address;
     }

@@ -160,6 +160,14 @@ fn render(told: &Told) -> prometheus::Result<String> {
     }
     scrape
         .gauge(Opts::new("process_uptime_seconds", "Time since the node started"), told.started.elapsed().as_secs())?;
+    let status = told.topology.borrow().as_ref().map(|topology| topology.status);
+    let age = status.map_or(told.started.elapsed(), |status| status.age()).as_secs();
+    scrape.gauge(
+        Opts::new("topology_age_seconds", "Time since the chain confirmed this node's view of the network"),
+        age,
+    )?;
+    scrape
+        .gauge(Opts::new("topology_epoch", "The epoch of that view"), status.map_or(0, |status| status.epoch.into()))?;
     let standing = told.standing.borrow().clone();
     let is_listed = standing.as_ref().is_some_and(Standing::is_listed);
     scrape.gauge(Opts::new("network_listed", "1 if the directory lists this node"), is_listed.into())?;

@@ -6,9 +6,10 @@ use std::time::Duration;
 use futures::TryStreamExt as _;
 use nym_api_requests::directory::RewardedSet;
 use nyxd_client::mixnet::Mixnet;
+use nyxd_client::mixnet::contract::directory::{COMMITMENT_KEY, SCORES_KEY};
 use nyxd_client::mixnet::contract::msg::{PagedNymNodeBondsResponse, QueryMsg};
 use nyxd_client::mixnet::contract::types::{
-    Interval, KeyRotationState, NodeId, NymNodeBond, NymNodeDetails, RewardingParams,
+    Interval, KeyRotationState, NodeId, NymNodeBond, NymNodeDetails, RewardingParams, Role, RoleAssignment,
 };
 use nyxd_client::{ClientError, Ledger};
 use serde::{Deserialize, Serialize};
@@ -30,19 +31,25 @@ pub(crate) struct Registry {
     pub(crate) rewarded_set: RewardedSet,
     /// By ascending number.
     pub(crate) nodes: Vec<NymNodeDetails>,
+    /// The approved score table; empty without one.
+    #[serde(default)]
+    pub(crate) scores: Vec<u8>,
+    /// The contract's digest and epoch, as it stores them; empty if it keeps none.
+    #[serde(default)]
+    pub(crate) commitment: Vec<u8>,
 }
 
 impl Registry {
-    /// Reads everything at one height. A node may not have that state yet, or no more: then its latest is read.
-    pub(crate) async fn read(mixnet: &Mixnet<Arc<dyn Ledger>>) -> Result<Option<Self>, ClientError> {
-        let ledger = mixnet.ledger();
-        if let Some(pinned) = ledger.pinned(ledger.latest_block().await?.height) {
+    /// Reads everything at one height, which it returns too. A node may not have that state yet, or no more: then its latest is read.
+    pub(crate) async fn read(mixnet: &Mixnet<Arc<dyn Ledger>>) -> Result<(Option<Self>, u64), ClientError> {
+        let (ledger, height) = (mixnet.ledger(), mixnet.ledger().latest_block().await?.height);
+        if let Some(pinned) = ledger.pinned(height) {
             match Self::read_epoch(&Mixnet::new(pinned, mixnet.address().clone())).await {
                 Err(ClientError::Chain(_) | ClientError::Refused { .. } | ClientError::Behind { .. }) => {}
-                read => return read,
+                read => return Ok((read?, height)),
             }
         }
-        Self::read_epoch(mixnet).await
+        Ok((Self::read_epoch(mixnet).await?, height))
     }
 
     /// `None` if an epoch began meanwhile. Roles change in the very transaction that begins one, so they are never mixed.
@@ -51,6 +58,8 @@ impl Registry {
         let set = mixnet.rewarded_set().await?;
         let registry = Self {
             interval,
+            commitment: mixnet.ledger().stored(mixnet.address(), COMMITMENT_KEY).await?,
+            scores: mixnet.ledger().stored(mixnet.address(), SCORES_KEY).await?,
             key_rotation: mixnet.key_rotation_state().await?,
             rewarding_params: mixnet.rewarding_params().await?,
             rewarded_set: RewardedSet {
@@ -69,8 +78,11 @@ impl Registry {
         Ok(is_same_epoch.then_some(registry))
     }
 
-    /// Whether an epoch has begun or a node was bonded since: two short questions.
+    /// Whether an epoch has begun or a bond has changed since. Without a digest, only new bonds are noticed.
     pub(crate) async fn is_outdated(&self, mixnet: &Mixnet<Arc<dyn Ledger>>) -> Result<bool, ClientError> {
+        if !self.commitment.is_empty() {
+            return Ok(mixnet.ledger().stored(mixnet.address(), COMMITMENT_KEY).await? != self.commitment);
+        }
         if mixnet.current_interval().await?.interval != self.interval {
             return Ok(true);
         }
@@ -78,6 +90,17 @@ impl Registry {
         let start_after = self.bonds().last().map(|bond| bond.node_id);
         let question = QueryMsg::GetNymNodeBondsPaged { limit: Some(1), start_after };
         Ok(!mixnet.ask::<PagedNymNodeBondsResponse>(&question).await?.nodes.is_empty())
+    }
+
+    /// The roles in the order of assignment.
+    pub(crate) fn roles(&self) -> Vec<RoleAssignment> {
+        let set = &self.rewarded_set;
+        let lists = [&set.exit_gateways, &set.entry_gateways, &set.layer1, &set.layer2, &set.layer3, &set.standby];
+        Role::IN_ORDER_OF_ASSIGNMENT
+            .into_iter()
+            .zip(lists)
+            .map(|(role, nodes)| RoleAssignment { role, nodes: nodes.clone() })
+            .collect()
     }
 
     /// Who is bonded.

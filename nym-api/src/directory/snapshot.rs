@@ -58,6 +58,18 @@ pub(crate) struct Snapshot {
     pub(super) taken: BTreeSet<IpAddr>,
 }
 
+impl Facts {
+    pub(super) fn announced(&self) -> Vec<AnnouncedNode> {
+        let announced = self.described.iter().map(|(node_id, said)| AnnouncedNode {
+            node_id: *node_id,
+            said: said.said.clone(),
+            answered_from: said.answered_from,
+            performance: self.scores.listing(*node_id).percent(),
+        });
+        announced.collect()
+    }
+}
+
 impl Snapshot {
     /// What is served of these facts from `now` on, in Unix seconds.
     pub(crate) fn new(facts: Facts, now: i64) -> Self {
@@ -93,12 +105,6 @@ impl Snapshot {
         });
         let described_nodes = described.iter().map(|(node_id, said)| describe(*node_id, said, refreshed_at));
         let described_nodes = Paged::whole(described_nodes.collect());
-        let announced = described.iter().map(|(node_id, said)| AnnouncedNode {
-            node_id: *node_id,
-            said: said.said.clone(),
-            answered_from: said.answered_from,
-            performance: scores.listing(*node_id).percent(),
-        });
         let addresses = nodes.iter().flat_map(|node| {
             let addresses = node.basic.ip_addresses.iter();
             addresses.map(|address| (address.to_canonical(), node.basic.node_id))
@@ -112,7 +118,7 @@ impl Snapshot {
             bonded: Document::new(&Paged::whole(registry.nodes.iter().collect())),
             described: Document::new(&described_nodes),
             described_v1: without_later_members(&described_nodes),
-            announced: Document::json_only(&Paged::whole(announced.collect())),
+            announced: Document::json_only(&Paged::whole(facts.announced())),
             skimmed: Lists::new(nodes.iter().map(|node| node.basic.clone()).collect(), metadata, registry.interval),
             semi_skimmed_v3: Document::new(&NodeList { metadata, nodes: Paged::whole(with_releases.collect()) }),
             noise: Document::new(&Paged::whole(noise.collect())),
@@ -163,7 +169,9 @@ impl Snapshot {
 
 /// `/v1/network/details`. The node of the chain is the network's: that of this service is nobody else's business.
 pub(super) fn network_details(network: &Network) -> Document {
-    Document::json_only(&json!({ "connected_nyxd": network.nyxd_url(), "network": network.details }))
+    let details = network.details.clone().without_trust_anchor();
+    let connected = details.first_endpoint().map(|endpoint| &endpoint.nyxd_url);
+    Document::json_only(&json!({ "connected_nyxd": connected, "network": details }))
 }
 
 fn semi_skimmed(
@@ -272,6 +280,8 @@ mod tests {
                 ..RewardedSet::default()
             },
             nodes: Vec::new(),
+            scores: Vec::new(),
+            commitment: Vec::new(),
         };
         let can = |mixnode_enabled, gateway_enabled| Roles { mixnode_enabled, gateway_enabled, ..Roles::default() };
         let described = [(1, can(true, false)), (2, can(true, false)), (3, can(false, true)), (4, can(true, true))];

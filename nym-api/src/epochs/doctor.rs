@@ -69,5 +69,19 @@ async fn examine(
     {
         return doubt(error.to_string());
     }
+    match mixnet.epoch_approvals().await? {
+        Some(approvals) if approvals.unpaid_epochs > 0 => {
+            let (count, threshold) = (approvals.unpaid_epochs, approvals.threshold);
+            return doubt(format!(
+                "the last {count} epochs lacked {threshold} approvals, so rewards wait: see the members' logs"
+            ));
+        }
+        Some(approvals) if !approvals.required && facts.turns.len() > 1 && facts.holder.is_none() => {
+            return doubt(
+                "each rewarder decides its epochs alone: the admin should send 'require_epoch_approvals'".into(),
+            );
+        }
+        _ => {}
+    }
     Ok((CheckResult::Good, format!("one of {} rewarders; epoch {} is on time", facts.turns.len(), facts.epoch)))
 }

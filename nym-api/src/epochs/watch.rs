@@ -40,6 +40,12 @@ impl Rewarder {
             self.metrics.current.set(facts.epoch.into());
             self.metrics.overdue.set(i64::try_from(facts.now.saturating_sub(facts.epoch_end)).unwrap_or(i64::MAX));
 
+            if watched.keys().next_back().copied() != facts.epoch.checked_sub(1)
+                && let Ok(Some(approvals)) = self.mixnet.epoch_approvals().await
+            {
+                self.metrics.unpaid.set(approvals.unpaid_epochs.into());
+            }
+
             let epochs = facts.epoch.saturating_sub(WATCHED)..facts.epoch;
             let known = watched.keys().next_back().copied();
             watched.retain(|epoch, _| epochs.contains(epoch));

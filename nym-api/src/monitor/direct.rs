@@ -10,7 +10,7 @@ use futures::{StreamExt as _, stream};
 use nym_api_requests::directory::NodeRole;
 use nym_api_requests::scores::{Configuration, Count, Fault, Hundredths, Measurement};
 use nym_node_links::dial;
-use nym_packets::{Frame, FrameVersion, KeyRotation, SecretKey};
+use nym_packets::{Frame, FrameVersion, KeyRotation, OutgoingPacket, SecretKey};
 use nym_sdk::mixnet::probe::{Session, Waypoint};
 use nym_topology::AskingError;
 use nyxd_client::machine_time;
@@ -27,11 +27,11 @@ use super::Round;
 use super::probes::{TICK, Target, await_missing};
 
 /// Tries that have to fail before a failure counts.
-const TRIES: usize = 3;
+pub(super) const TRIES: usize = 3;
 /// Tries at most, with those that tell nothing.
 const PASSES: usize = 5;
 /// Nodes that are tested at the same time.
-const AT_ONCE: usize = 32;
+pub(super) const AT_ONCE: usize = 32;
 /// For a connection to a mix port, and for writing to it.
 const LINK_PATIENCE: Duration = Duration::from_secs(5);
 /// For one try, whatever node and witness do to drag it out.
@@ -145,15 +145,22 @@ impl Round<'_> {
 
     /// Calls a node as other nodes do, and counts what arrives at the end of the route.
     async fn pass_packets(&self, mut session: Session<'_>, target: &Target, route: &[Waypoint]) -> Result<u16, Fault> {
-        let (rotation, mut bytes) = (KeyRotation::from_id(self.rotation), Vec::new());
+        let mut packets = Vec::new();
         for _ in 0..self.packets() {
-            let packet = session.packet(route, &route[route.len() - 1..]).map_err(|_| Fault::PacketKey)?.packet;
-            bytes.extend(
-                Frame { rotation, packet: &packet }
-                    .to_bytes(FrameVersion::default())
-                    .map_err(|_| Fault::Inconclusive)?,
-            );
+            packets.push(session.packet(route, &route[route.len() - 1..]).map_err(|_| Fault::PacketKey)?);
             tokio::task::yield_now().await;
+        }
+        let _link = self.hand_over(target, packets).await?;
+        await_missing(&mut session, self.monitor.settings.packet_patience).await;
+        Ok(self.packets() - u16::try_from(session.missing().len()).unwrap_or(self.packets()))
+    }
+
+    /// Writes packets to a node's mix port, and returns the connection.
+    pub(super) async fn hand_over(&self, target: &Target, packets: Vec<OutgoingPacket>) -> Result<TcpStream, Fault> {
+        let (rotation, mut bytes) = (KeyRotation::from_id(self.rotation), Vec::new());
+        for OutgoingPacket { packet, .. } in &packets {
+            bytes
+                .extend(Frame { rotation, packet }.to_bytes(FrameVersion::default()).map_err(|_| Fault::Inconclusive)?);
         }
         let Ok(Ok(mut link)) = timeout(LINK_PATIENCE, TcpStream::connect(target.waypoint.0)).await else {
             return Err(Fault::MixPort);
@@ -164,8 +171,7 @@ impl Round<'_> {
             sealer.seal(&std::mem::take(&mut bytes), &mut bytes).map_err(|_| Fault::Handshake)?;
         }
         let Ok(Ok(())) = timeout(LINK_PATIENCE, link.write_all(&bytes)).await else { return Err(Fault::MixPort) };
-        await_missing(&mut session, self.monitor.settings.packet_patience).await;
-        Ok(self.packets() - u16::try_from(session.missing().len()).unwrap_or(self.packets()))
+        Ok(link)
     }
 
     fn packets(&self) -> u16 {

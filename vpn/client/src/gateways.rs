@@ -83,10 +83,7 @@ impl Directory {
     /// The network names nobody to ask.
     pub fn new(home: &Home, network: &NymNetworkDetails) -> Result<Self> {
         let (sources, file) = (Sources::of(network)?, Some(home.path("nodes.json")));
-        // An exit could keep its description from the nym-apis, and see from where it is asked just before a registration comes
-        // through an entry. A network on this machine hides nobody, and may have no nym-api.
-        let settings =
-            nym_topology::Settings { with_vpn: true, asks_nodes: sources.are_local(), file, ..Default::default() };
+        let settings = nym_topology::Settings { with_vpn: true, file, ..nym_topology::Settings::for_client(&sources) };
         Ok(Self { follower: Follower::new(sources, settings)?, topology: watch::Sender::default() })
     }
 

@@ -1,0 +1,98 @@
+//! The unsigned lists of nym-apis: for networks without the chain, and for upstream's contracts.
+
+use std::collections::HashMap;
+
+use futures::future::join_all;
+use nym_api_requests::NymApiClient;
+use nym_api_requests::directory::{KeyRotationInfo, NodeRole};
+
+use crate::asking::{identity, is_allowed};
+use crate::chain::Registry;
+use crate::topology::now;
+use crate::{Confirmation, Node, Status, Topology, TopologyError};
+
+/// The middle answer of all nym-apis, not that of one who lies or lags behind.
+pub(crate) async fn rotation(apis: &[NymApiClient]) -> Result<KeyRotationInfo, TopologyError> {
+    let (mut known, mut failure) = (Vec::new(), TopologyError::NoSource);
+    for answer in join_all(apis.iter().map(NymApiClient::key_rotation_info)).await {
+        match answer {
+            Ok(rotation) => known.push(rotation),
+            Err(error) => failure = error.into(),
+        }
+    }
+    known.sort_by_key(|rotation| (rotation.progress.current_key_rotation_id, rotation.current_absolute_epoch_id));
+    known.get(known.len().saturating_sub(1) / 2).copied().ok_or(failure)
+}
+
+/// The list of the first nym-api that is in the epoch of most.
+pub(crate) async fn topology(apis: &[NymApiClient], with_vpn: bool) -> Result<Topology, TopologyError> {
+    let mut failure = TopologyError::NoSource;
+    // An epoch may end between two answers, but not twice.
+    for _ in 0..2 {
+        let rotation = rotation(apis).await?;
+        let epoch = rotation.current_absolute_epoch_id;
+        for api in apis {
+            match api.nodes().await {
+                Ok(list) if list.nodes.data.is_empty() => failure = TopologyError::Empty(api.base().to_string()),
+                Ok(list) if list.metadata.absolute_epoch_id != epoch => {
+                    failure = TopologyError::OtherEpoch(api.base().to_string());
+                }
+                Ok(list) => {
+                    let status = Status { epoch, confirmation: Confirmation::NymApi, read_at: now() };
+                    let mut nodes: Vec<Node> = list.nodes.data.into_iter().map(Into::into).collect();
+                    if with_vpn {
+                        add_vpn(&mut nodes, api).await;
+                    }
+                    return Ok(Topology { rotation, nodes, status });
+                }
+                Err(error) => failure = error.into(),
+            }
+        }
+        if !matches!(failure, TopologyError::OtherEpoch(_)) {
+            break;
+        }
+    }
+    Err(failure)
+}
+
+/// Adds the nodes that have no signed description from the first list of this rotation. Identities and roles are the chain's;
+/// addresses and keys are the nym-api's word.
+pub(crate) async fn add_listed(
+    nodes: &mut Vec<Node>,
+    apis: &[NymApiClient],
+    (registry, rotation): (&Registry, u32),
+    is_local: bool,
+) {
+    for api in apis {
+        match api.nodes().await {
+            Ok(list) if list.metadata.rotation_id == rotation => {
+                let listed = list.nodes.data.into_iter().map(Node::from);
+                nodes.extend(listed.filter_map(|node| checked(node, registry, is_local)));
+                // Of two entries the first stays, which is the signed one if it has a key.
+                nodes.sort_by_key(|node| (node.node_id, node.packet_key.is_none()));
+                return nodes.dedup_by_key(|node| node.node_id);
+            }
+            Ok(_) => tracing::warn!("a nym-api lists the keys of another rotation"),
+            Err(error) => tracing::warn!(%error, "cannot fetch the list of nodes from a nym-api"),
+        }
+    }
+}
+
+fn checked(mut node: Node, registry: &Registry, is_local: bool) -> Option<Node> {
+    let is_bonded = identity(&registry.bonds.get(&node.node_id)?.identity_key) == Some(node.identity);
+    node.role = registry.roles.get(&node.node_id).map_or(NodeRole::Inactive, |role| NodeRole::from(*role));
+    node.ip_addresses.retain(|address| is_allowed(*address, is_local));
+    (is_bonded && !node.ip_addresses.is_empty()).then_some(node)
+}
+
+/// Takes what the listed identities have signed. A nym-api that is silent, or does not have it, has nothing.
+async fn add_vpn(nodes: &mut [Node], api: &NymApiClient) {
+    let announced = api.announced_nodes().await.unwrap_or_else(|error| {
+        tracing::debug!(%error, "cannot fetch node descriptions from a nym-api");
+        Vec::new()
+    });
+    let said: HashMap<_, _> = announced.iter().map(|node| (node.node_id, &node.said)).collect();
+    for node in nodes {
+        node.vpn = said.get(&node.node_id).and_then(|said| said.verified(&node.identity)?.vpn);
+    }
+}

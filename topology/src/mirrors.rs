@@ -1,0 +1,194 @@
+//! Which servers are asked for the body and for descriptions, and when one is not enough (`docs/protocol/topology.md` §3).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use nym_api_requests::client::{USER_AGENT, http_client_as};
+use nym_api_requests::directory::AnnouncedNode;
+use nym_api_requests::{ClientError, NymApiClient};
+use nyxd_client::mixnet::contract::directory::{Hash, decode_scores};
+use nyxd_client::mixnet::contract::types::{NodeId, NymNode, Role};
+use rand::seq::{IteratorRandom as _, SliceRandom as _};
+use url::Url;
+
+use crate::body::{Contents, Latest};
+use crate::chain::Registry;
+use crate::descriptions::Descriptions;
+use crate::mirror::{Mirror, MirrorError};
+use crate::{Asker, Node, Settings, TopologyError};
+
+/// Gateways that are asked when the nym-apis leave nodes out. A follower keeps them, so that few ever see its address.
+const GATEWAYS: usize = 3;
+/// If more than one in so many nodes of a group are missing, the next server is asked.
+const DOUBTFUL: usize = 10;
+/// If more than one in so many are, and no gateway confirms it, the list is refused.
+const UNACCEPTABLE: usize = 3;
+/// The score from which a node without a role is expected in the list.
+const WORKING: u8 = 50;
+
+/// The servers of one follower.
+#[derive(Debug)]
+pub(crate) struct Mirrors {
+    /// The first is asked first; one that fails goes last.
+    apis: Vec<(NymApiClient, Mirror)>,
+    gateways: BTreeMap<NodeId, Mirror>,
+    request_timeout: Duration,
+}
+
+/// What the servers have for a digest.
+pub(crate) enum Search {
+    Found(Arc<Contents>),
+    /// The bodies that they have instead.
+    Others(Vec<(Latest, Arc<Contents>)>),
+}
+
+impl Mirrors {
+    pub(crate) fn new(urls: &[Url], settings: &Settings) -> Result<Self, ClientError> {
+        let (agent, request_timeout) = (settings.user_agent.as_deref().unwrap_or(USER_AGENT), settings.request_timeout);
+        let downloads = Mirror::client(request_timeout, agent).build();
+        let downloads = downloads.map_err(|error| ClientError::Build(error.to_string()))?;
+        let http = http_client_as(request_timeout, agent)?;
+        let apis = urls.iter().map(|url| NymApiClient::over(http.clone(), url.clone()));
+        let mut apis: Vec<_> = apis.map(|api| (api.clone(), Mirror::new(downloads.clone(), api.base()))).collect();
+        apis.shuffle(&mut rand::thread_rng());
+        Ok(Self { apis, gateways: BTreeMap::new(), request_timeout })
+    }
+
+    /// The epoch that the first server is in.
+    pub(crate) async fn epoch(&self) -> Option<u32> {
+        Some(self.apis.first()?.1.latest().await.ok()?.epoch)
+    }
+
+    /// Looks for the body with this digest.
+    pub(crate) async fn search(&mut self, digest: &Hash) -> Search {
+        let mut others = Vec::new();
+        for _ in 0..self.apis.len() {
+            match fetch(&mut self.apis[0].1).await {
+                Ok((_, contents)) if contents.digest == *digest => return Search::Found(contents),
+                other => others.extend(other.ok()),
+            }
+            self.apis.rotate_left(1);
+        }
+        for gateway in self.gateways.values_mut() {
+            match fetch(gateway).await {
+                Ok((_, contents)) if contents.digest == *digest => return Search::Found(contents),
+                other => others.extend(other.ok()),
+            }
+        }
+        Search::Others(others)
+    }
+
+    /// Takes descriptions from one server after another until few are missing. Without approved scores it asks every nym-api,
+    /// because their median is all there is.
+    ///
+    /// # Errors
+    /// If a third of some role is missing and `asks_gateways`, but none answers.
+    pub(crate) async fn describe(
+        &mut self,
+        descriptions: &mut Descriptions,
+        (registry, rotation): (&Registry, u32),
+        asker: &Asker,
+        asks_gateways: bool,
+    ) -> Result<(), TopologyError> {
+        let (groups, mut lists) = (expected(registry), Vec::new());
+        let lacks =
+            |descriptions: &Descriptions, one_in| is_thin(&groups, &descriptions.nodes(registry, rotation), one_in);
+        descriptions.take(&lists, registry, asker);
+        for _ in 0..self.apis.len() {
+            let (api, mirror) = &mut self.apis[0];
+            if let Some(list) = list_of(api, mirror).await {
+                lists.push(list);
+                descriptions.take(&lists, registry, asker);
+                if !registry.scores.is_empty() && !lacks(descriptions, DOUBTFUL) {
+                    break;
+                }
+            }
+            self.apis.rotate_left(1);
+        }
+        // A node signs a short description too, which hides its exits. Only upstream's nodes have no other.
+        let is_shortened = groups.iter().any(|group| DOUBTFUL * descriptions.count_short(group) > group.len());
+        if !asks_gateways || !(is_shortened || lacks(descriptions, DOUBTFUL)) {
+            return Ok(());
+        }
+        self.choose_gateways(registry, asker);
+        let (from_apis, mut silent) = (lists.len(), Vec::new());
+        for (node_id, gateway) in &mut self.gateways {
+            let Ok((_, contents)) = fetch(gateway).await else {
+                silent.push(*node_id);
+                continue;
+            };
+            lists.push(contents.announced.clone());
+            descriptions.take(&lists, registry, asker);
+            if !lacks(descriptions, DOUBTFUL) {
+                break;
+            }
+        }
+        let is_unconfirmed = lists.len() == from_apis;
+        if is_unconfirmed && lacks(descriptions, DOUBTFUL) {
+            self.gateways.retain(|node_id, _| !silent.contains(node_id));
+        }
+        match self.apis.first() {
+            Some((_, mirror)) if is_unconfirmed && from_apis > 0 && lacks(descriptions, UNACCEPTABLE) => {
+                let reason = "it lacks current descriptions of over a third of the nodes that the chain expects in some \
+                              role, and no gateway confirms that they are gone: use another nym-api";
+                Err(ClientError::Decode { url: mirror.name(), reason: reason.to_owned() }.into())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// At random from the chain's list, so that no server decides who checks it.
+    fn choose_gateways(&mut self, registry: &Registry, asker: &Asker) {
+        self.gateways.retain(|node_id, _| registry.bonds.contains_key(node_id));
+        let entries = registry
+            .roles
+            .iter()
+            .filter(|(node_id, role)| **role == Role::EntryGateway && !self.gateways.contains_key(node_id));
+        let bonds = entries.filter_map(|(node_id, _)| Some((*node_id, registry.bonds.get(node_id)?)));
+        let chosen: Vec<(NodeId, &NymNode)> =
+            bonds.choose_multiple(&mut rand::thread_rng(), GATEWAYS - self.gateways.len());
+        let timeout = self.request_timeout;
+        self.gateways
+            .extend(chosen.into_iter().filter_map(|(node_id, bond)| Some((node_id, asker.mirror(bond, timeout)?))));
+    }
+}
+
+async fn fetch(mirror: &mut Mirror) -> Result<(Latest, Arc<Contents>), MirrorError> {
+    let fetched = mirror.fetch().await;
+    match &fetched {
+        Ok(_) | Err(MirrorError::Missing) => {}
+        Err(error @ MirrorError::Silent(_)) => {
+            tracing::debug!(server = mirror.name(), %error, "cannot download the topology")
+        }
+        Err(error) => tracing::warn!(server = mirror.name(), %error, "rejected a server's topology"),
+    }
+    fetched
+}
+
+/// Earlier releases serve the descriptions without a body.
+async fn list_of(api: &NymApiClient, mirror: &mut Mirror) -> Option<Vec<AnnouncedNode>> {
+    match fetch(mirror).await {
+        Ok((_, contents)) => Some(contents.announced.clone()),
+        Err(MirrorError::Missing) => api.announced_nodes().await.ok(),
+        Err(_) => None,
+    }
+}
+
+/// The nodes that the chain says are working: those of each active role, and the rest with a good score.
+fn expected(registry: &Registry) -> Vec<BTreeSet<NodeId>> {
+    let bonded = |node_id: &NodeId| registry.bonds.contains_key(node_id);
+    let with =
+        |wanted: Role| registry.roles.iter().filter(move |(_, role)| **role == wanted).map(|(node_id, _)| *node_id);
+    let active = Role::IN_ORDER_OF_ASSIGNMENT.into_iter().filter(|role| role.is_active());
+    let is_other = |node_id: &NodeId| registry.roles.get(node_id).is_none_or(|role| role.is_standby());
+    let scored = decode_scores(&registry.scores).into_iter().filter(|(_, score)| *score >= WORKING);
+    let others = scored.map(|(node_id, _)| node_id).filter(is_other).filter(bonded).collect();
+    active.map(|role| with(role).filter(bonded).collect()).chain([others]).collect()
+}
+
+/// Whether more than `one_in` so many nodes of any group cannot be sent packets.
+fn is_thin(groups: &[BTreeSet<NodeId>], nodes: &[Node], one_in: usize) -> bool {
+    let usable: BTreeSet<_> = nodes.iter().filter(|node| node.packet_key.is_some()).map(|node| node.node_id).collect();
+    groups.iter().any(|group| one_in * group.difference(&usable).count() > group.len())
+}
