@@ -122,6 +122,20 @@ groups:
         annotations:
           summary: "the epoch should have ended more than ten minutes ago"
           what_to_do: "any rewarder can turn it: nym-api doctor and their logs say why none does"
+      - alert: EpochsUnpaid
+        expr: max(nym_api_epoch_unpaid) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "epochs have ended without enough approvals, {{ $value }} so far: roles stay and rewards wait"
+          what_to_do: "bring back the members that are down, or read in their logs why they object; at most 168 epochs are paid later"
+      - alert: TopologyStale
+        expr: nym_api_topology_age_seconds > 600
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} serves a topology that the chain has not confirmed for ten minutes"
+          what_to_do: "nym-api doctor checks its node of the chain; clients turn to other servers when the epoch changes"
       - alert: EpochTurnedWrongly
         expr: count by (rewarder) (nym_api_epoch_findings{verdict="wrong"} > 0)
         for: 1m

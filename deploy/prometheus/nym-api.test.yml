@@ -285,3 +285,28 @@ tests:
             exp_annotations:
               summary: "the mixnet contract owes more than it holds"
               what_to_do: "migrate it if it is outdated, and send it the amount that nym-api doctor names; until then not every stake can be returned"
+  # One member loses its chain node; from minute 10 to 19 two epochs are unpaid.
+  - interval: 1m
+    input_series:
+      - { series: 'nym_api_topology_age_seconds{instance="cut"}', values: "0+60x30" }
+      - { series: 'nym_api_topology_age_seconds{instance="healthy"}', values: "0x30" }
+      - { series: 'nym_api_epoch_unpaid{instance="cut"}', values: "0x30" }
+      - { series: 'nym_api_epoch_unpaid{instance="healthy"}', values: "0x9 2x9 0x10" }
+    alert_rule_test:
+      - { eval_time: 12m, alertname: TopologyStale, exp_alerts: [] }
+      - eval_time: 13m
+        alertname: TopologyStale
+        exp_alerts:
+          - exp_labels: { severity: page, instance: cut }
+            exp_annotations:
+              summary: "cut serves a topology that the chain has not confirmed for ten minutes"
+              what_to_do: "nym-api doctor checks its node of the chain; clients turn to other servers when the epoch changes"
+      - { eval_time: 14m, alertname: EpochsUnpaid, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: EpochsUnpaid
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: "epochs have ended without enough approvals, 2 so far: roles stay and rewards wait"
+              what_to_do: "bring back the members that are down, or read in their logs why they object; at most 168 epochs are paid later"
+      - { eval_time: 20m, alertname: EpochsUnpaid, exp_alerts: [] }

@@ -16,6 +16,13 @@ groups:
         annotations:
           summary: "nobody finds node {{ $labels.instance }}"
           what_to_do: "nym-node doctor names the cause: bond, address, port or clock"
+      - alert: NodeTopologyStale
+        expr: nym_node_topology_age_seconds > 3600
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "the chain has not confirmed the topology of node {{ $labels.instance }} for an hour"
+          what_to_do: "nym-node doctor checks its chain endpoints; until they answer it uses the last verified list of nodes"
       - alert: NodeWithoutPackets
         expr: >
           increase(nym_node_mixnet_ingress_forward_packets_received[30m]) + increase(nym_node_mixnet_ingress_final_hop_packets_received[30m]) == 0

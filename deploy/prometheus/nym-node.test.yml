@@ -121,3 +121,17 @@ tests:
             exp_annotations:
               summary: "gateway unpaid has less than 1 NYM for the fees of its payouts"
               what_to_do: "send a few NYM to the fee account that nym-node earnings shows"
+  # A healthy node's view is up to ten minutes old.
+  - interval: 1m
+    input_series:
+      - { series: 'nym_node_topology_age_seconds{instance="cut"}', values: "0+60x70" }
+      - { series: 'nym_node_topology_age_seconds{instance="healthy"}', values: "600x70" }
+    alert_rule_test:
+      - { eval_time: 65m, alertname: NodeTopologyStale, exp_alerts: [] }
+      - eval_time: 66m
+        alertname: NodeTopologyStale
+        exp_alerts:
+          - exp_labels: { severity: page, instance: cut }
+            exp_annotations:
+              summary: "the chain has not confirmed the topology of node cut for an hour"
+              what_to_do: "nym-node doctor checks its chain endpoints; until they answer it uses the last verified list of nodes"
