@@ -1,5 +1,6 @@
 //! Which packet keys a node holds (`docs/protocol/topology.md` §5). Erasing a key cannot be undone, so no single answer does it.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
@@ -15,13 +16,22 @@ const MOST_SPARE: usize = 4;
 pub(crate) struct KeySchedule {
     /// How long the key of the previous rotation stays after its last epoch.
     grace: Duration,
-    /// When the keys that are no longer wanted are erased.
-    expiries: BTreeMap<u32, Instant>,
+    keys: BTreeMap<u32, Key>,
+    /// When it decided last, and in which rotation.
+    last: Option<(Instant, u32)>,
+}
+
+#[derive(Debug)]
+struct Key {
+    /// How long it has been wanted. True keys have been for longer than those of wrong answers.
+    served: Duration,
+    /// When it is erased, if it is no longer wanted.
+    expiry: Option<Instant>,
 }
 
 impl KeySchedule {
     pub(crate) fn new(grace: Duration) -> Self {
-        Self { grace, expiries: BTreeMap::new() }
+        Self { grace, keys: BTreeMap::new(), last: None }
     }
 
     /// The rotations to have keys for, given those that are `held`. `unix_now` is the machine's clock.
@@ -33,15 +43,23 @@ impl KeySchedule {
         now: Instant,
     ) -> BTreeSet<u32> {
         let (current, wanted) = (rotation.progress.current_key_rotation_id, wanted(rotation, unix_now));
-        self.expiries.retain(|key, _| held.contains(key) && !wanted.contains(key));
-        for key in held.iter().filter(|key| !wanted.contains(key)) {
-            let stay = if key.checked_add(1) == Some(current) { self.grace } else { AFTER_A_JUMP };
-            // The oldest spare keys are the true ones if answers keep jumping.
-            if self.expiries.len() < MOST_SPARE {
-                self.expiries.entry(*key).or_insert(now + stay);
+        let last = self.last.replace((now, current));
+        self.keys.retain(|number, _| held.contains(number));
+        for &number in held {
+            // Keys from the disk are taken for true ones.
+            let served = if last.is_none() { AFTER_A_JUMP } else { Duration::ZERO };
+            let key = self.keys.entry(number).or_insert(Key { served, expiry: None });
+            if let (None, Some((then, _))) = (key.expiry, last) {
+                key.served += now.saturating_duration_since(then);
             }
+            // A key ends soon only if two different epochs of the next rotation were seen.
+            let is_over = number.checked_add(1) == Some(current) && last.is_some_and(|(_, before)| before == current);
+            let expiry = now + if is_over { self.grace } else { AFTER_A_JUMP };
+            key.expiry = (!wanted.contains(&number)).then(|| key.expiry.unwrap_or(expiry));
         }
-        self.expiries.iter().filter(|(_, expiry)| now < **expiry).map(|(key, _)| *key).chain(wanted).collect()
+        let mut spare: Vec<_> = self.keys.iter().filter(|(_, key)| key.expiry.is_some_and(|end| now < end)).collect();
+        spare.sort_by_key(|(_, key)| Reverse(key.served));
+        spare.into_iter().take(MOST_SPARE).map(|(number, _)| *number).chain(wanted).collect()
     }
 }
 
@@ -88,10 +106,10 @@ mod tests {
 
     #[test]
     fn no_answer_from_the_past_or_the_future_erases_a_key() {
-        for wrong in [[1, 1, 1], [16, 16, 16], [300, 600, 900]] {
+        for wrong in [[1; 4], [13; 4], [16; 4], [300, 600, 11, 900]] {
             let (mut schedule, mut held, start) = (KeySchedule::new(GRACE), vec![3, 4], Instant::now());
-            for (minute, number) in (0..).zip(wrong.into_iter().chain([11])) {
-                let now = start + Duration::from_secs(60 * minute);
+            for (step, number) in (0..).zip(wrong.into_iter().chain([11])) {
+                let now = start + Duration::from_secs(600 * step);
                 held = Vec::from_iter(schedule.keep(&epoch(number), &held, 11 * HOUR, now));
                 assert!(held.contains(&3) && held.contains(&4), "epoch {number}: {held:?}");
             }
@@ -103,6 +121,7 @@ mod tests {
     #[test]
     fn the_previous_key_is_erased_soon_after_its_last_epoch() {
         let (mut schedule, start) = (KeySchedule::new(GRACE), Instant::now());
+        assert!(schedule.keep(&epoch(3), &[0, 1], 3 * HOUR, start).into_iter().eq([0, 1]));
         assert!(schedule.keep(&epoch(4), &[0, 1], 4 * HOUR, start).into_iter().eq([0, 1]));
         assert!(schedule.keep(&epoch(4), &[0, 1], 4 * HOUR, start + GRACE).into_iter().eq([1]));
     }

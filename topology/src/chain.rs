@@ -164,7 +164,8 @@ impl Chain {
             let latest = Mixnet::new(endpoint.clone(), self.contract.clone());
             for mixnet in [at(&latest, height)?, latest] {
                 match patiently(async { Ok(read_registry(mixnet).await?) }).await {
-                    Ok(registry) if registry.digest() == digest => return Ok(Some(registry)),
+                    // The digest does not cover what the endpoint says about the kind of contract.
+                    Ok(read) if read.digest() == digest => return Ok(Some(Registry { is_upstream: false, ..read })),
                     other => result = other.map(|_| None),
                 }
             }
@@ -203,7 +204,16 @@ impl Chain {
         let (mut answers, error) = self.ask(2, &|endpoint| Box::pin(ask(endpoint)), &is_settled).await;
         // A block from the future counts as one of now, so that no endpoint can make the others look old.
         let newest = answers.iter().map(|(block, _)| block.time).max().ok_or(error)?.min(now());
-        answers.retain(|(block, _)| block.time.saturating_add(MOST_LAG) >= newest);
+        let is_current = |(block, _): &(Block, T)| block.time.saturating_add(MOST_LAG) >= newest;
+        match pair(&answers) {
+            None => answers.retain(is_current),
+            // Either the two lag, or the third lies about the time.
+            Some(at) if !is_current(&answers[at]) => {
+                let lag = newest - answers[at].0.time;
+                return Err(TopologyError::Disagreement(format!("two are {lag} s behind a third")));
+            }
+            Some(_) => {}
+        }
         let confirmation = if answers.len() == 1 { Confirmation::OneEndpoint } else { Confirmation::TwoEndpoints };
         if let Some(at) = pair(&answers).or((answers.len() == 1).then_some(0)) {
             let (block, value) = answers.swap_remove(at);

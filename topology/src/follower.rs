@@ -47,7 +47,7 @@ pub struct Settings {
     /// [`Node::vpn`] is wanted. Only in networks without the chain does that take a further question.
     pub with_vpn: bool,
     /// Nodes that the nym-apis leave out are asked themselves, and so see who asks, and when. That suits nodes. Without it, up to
-    /// three entry gateways are asked for their lists instead.
+    /// three entry gateways are asked for their lists instead, and other nodes only if there is no nym-api at all.
     pub asks_nodes: bool,
 }
 
@@ -192,7 +192,7 @@ impl Follower {
         let has_news = if self.chain.is_none() {
             lists::rotation(&self.apis).await.is_ok_and(|now| self.listed != Some(now.current_absolute_epoch_id))
         } else {
-            self.is_chain_due().await && self.read_chain(is_due).await?
+            self.is_chain_due().await && self.read_chain(is_due && self.has_digest).await?
         };
         if is_due || has_news { self.describe().await.map(Some) } else { Ok(None) }
     }
@@ -239,6 +239,7 @@ impl Follower {
         let before = self
             .known
             .iter()
+            .filter(|known| known.confirmation >= head.confirmation)
             .map(|known| known.registry.epoch)
             .chain(self.unconfirmed.filter(|_| head.confirmation == Confirmation::OneEndpoint));
         match before.filter_map(|before| before.objection(&head.value.epoch, machine_time(), is_unconfirmed)).next() {
@@ -262,7 +263,7 @@ impl Follower {
         match read.and_then(|is_done| is_done.then_some(()).ok_or_else(moving)) {
             Err(error) if self.known.is_none() => return Err(error),
             Err(error) if std::mem::take(&mut self.is_fresh) || self.read.is_none() => {
-                tracing::warn!(%error, "the chain is unreachable: using the last verified topology");
+                tracing::warn!(%error, "cannot read or verify the chain: using the last verified topology");
             }
             _ => {}
         }
@@ -284,7 +285,11 @@ impl Follower {
                 if Some(known.registry.digest()) != digest {
                     (confirmation, height) = (confirmation.min(known.confirmation), known.height);
                 }
-                Registry { epoch, ..known.registry.clone() }
+                Registry {
+                    epoch,
+                    is_upstream: known.registry.is_upstream && digest.is_none(),
+                    ..known.registry.clone()
+                }
             }
             (None, Some(digest)) => match self.registry_of(chain, &head, digest).await? {
                 Some(found) => {
@@ -371,7 +376,7 @@ impl Follower {
         self.mirrors.describe(&mut self.descriptions, (registry, current), &self.asker, asks_gateways).await?;
         let rotation = self.assumed_rotation(known);
         let current = rotation.progress.current_key_rotation_id;
-        if asks_nodes {
+        if asks_nodes || self.apis.is_empty() {
             self.descriptions.complete(registry, current, &self.asker).await;
         }
         let mut nodes = self.descriptions.nodes(registry, current);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use nym_api_requests::directory::KeyRotationInfo;
 use nym_keyfiles::{FileError, read, write_private};
 use nym_node_requests::SignedDescription;
 use nyxd_client::mixnet::contract::types::NodeId;
@@ -44,6 +45,8 @@ impl Epoch {
         let order = |epoch: &Self| (epoch.interval.epoch_start_unix(), epoch.interval.current_epoch_absolute_id());
         let ((start, epoch), (_, next_epoch)) = (order(self), order(next));
         let length = self.interval.epoch_length().min(next.interval.epoch_length()).as_secs().max(1);
+        let rotation =
+            |epoch: &Self| KeyRotationInfo::new(&epoch.interval, epoch.key_rotation).progress.current_key_rotation_id;
         let passed = u64::try_from(now - start).unwrap_or(0) / length;
         if start > now + CLOCK_TOLERANCE {
             None
@@ -51,6 +54,10 @@ impl Epoch {
             Some("it is in an earlier epoch than before")
         } else if is_unconfirmed && u64::from(next_epoch) > u64::from(epoch) + passed + 2 {
             Some("it is in a later epoch than the clock allows")
+        } else if is_unconfirmed && rotation(next).saturating_sub(rotation(self)) > next_epoch.saturating_sub(epoch) {
+            Some("its keys rotate faster than its epochs pass")
+        } else if is_unconfirmed && next_epoch <= epoch && order(next) != order(self) && passed < 2 {
+            Some("its epoch has another start than before")
         } else {
             None
         }
@@ -152,6 +159,15 @@ mod tests {
         assert!(follows(5, 5, 5, true) && follows(5, 6, 5, true) && follows(5, 30, 30, true));
         assert!(!follows(5, 4, 5, false) && !follows(5, 30, 6, true) && follows(5, 30, 6, false));
         assert!(follows(900, 6, 6, true), "a wrong answer from the future does not stay");
+
+        let mut fast_keys = epoch(6);
+        (fast_keys.key_rotation.validity_epochs, fast_keys.key_rotation.initial_epoch_id) = (1, 0);
+        assert_eq!(epoch(5).objection(&fast_keys, 6 * 3600, true), Some("its keys rotate faster than its epochs pass"));
+        let mut later = epoch(5);
+        let first = nyxd_client::mixnet::contract::types::Interval::beginning(720, Duration::from_secs(3600), 60);
+        later.interval = (0..5).fold(first.unwrap(), |interval, _| interval.advanced());
+        assert_eq!(epoch(5).objection(&later, 5 * 3600, true), Some("its epoch has another start than before"));
+        assert_eq!(epoch(5).objection(&later, 5 * 3600, false), None);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use futures::future::join_all;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{KeyRotationInfo, NodeRole};
+use nyxd_client::redacted;
 
 use crate::asking::{identity, is_allowed};
 use crate::chain::Registry;
@@ -33,9 +34,9 @@ pub(crate) async fn topology(apis: &[NymApiClient], with_vpn: bool) -> Result<To
         let epoch = rotation.current_absolute_epoch_id;
         for api in apis {
             match api.nodes().await {
-                Ok(list) if list.nodes.data.is_empty() => failure = TopologyError::Empty(api.base().to_string()),
+                Ok(list) if list.nodes.data.is_empty() => failure = TopologyError::Empty(redacted(api.base())),
                 Ok(list) if list.metadata.absolute_epoch_id != epoch => {
-                    failure = TopologyError::OtherEpoch(api.base().to_string());
+                    failure = TopologyError::OtherEpoch(redacted(api.base()));
                 }
                 Ok(list) => {
                     let status = Status { epoch, confirmation: Confirmation::NymApi, read_at: now() };

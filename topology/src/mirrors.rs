@@ -22,7 +22,7 @@ use crate::{Asker, Node, Settings, TopologyError};
 const GATEWAYS: usize = 3;
 /// If more than one in so many nodes of a group are missing, the next server is asked.
 const DOUBTFUL: usize = 10;
-/// If more than one in so many are, and no gateway confirms it, the list is refused.
+/// If more than one in so many are, and most gateways do not confirm it, the list is refused.
 const UNACCEPTABLE: usize = 3;
 /// The score from which a node without a role is expected in the list.
 const WORKING: u8 = 50;
@@ -83,7 +83,7 @@ impl Mirrors {
     /// because their median is all there is.
     ///
     /// # Errors
-    /// If a third of some role is missing and `asks_gateways`, but none answers.
+    /// If a third of some role is missing and `asks_gateways`, but most do not answer.
     pub(crate) async fn describe(
         &mut self,
         descriptions: &mut Descriptions,
@@ -124,14 +124,15 @@ impl Mirrors {
                 break;
             }
         }
-        let is_unconfirmed = lists.len() == from_apis;
+        // One gateway may be the nym-api's accomplice.
+        let is_unconfirmed = 2 * (lists.len() - from_apis) <= self.gateways.len();
         if is_unconfirmed && lacks(descriptions, DOUBTFUL) {
             self.gateways.retain(|node_id, _| !silent.contains(node_id));
         }
         match self.apis.first() {
             Some((_, mirror)) if is_unconfirmed && from_apis > 0 && lacks(descriptions, UNACCEPTABLE) => {
                 let reason = "it lacks current descriptions of over a third of the nodes that the chain expects in some \
-                              role, and no gateway confirms that they are gone: use another nym-api";
+                              role, and too few gateways confirm that they are gone: use another nym-api";
                 Err(ClientError::Decode { url: mirror.name(), reason: reason.to_owned() }.into())
             }
             _ => Ok(()),

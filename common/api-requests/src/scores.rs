@@ -35,6 +35,8 @@ pub const WINDOW: u32 = 24;
 
 /// Epochs for which a monitor's last word says whether a node is down.
 const DOWN_FOR: u32 = 6;
+/// Nodes of the shortest route: a gateway and three layers.
+const ROUTE: usize = 4;
 
 /// The epochs whose reports count in `epoch`, given the newest one up to it that has any. When all monitors were away for a
 /// whole window, what they knew last goes on counting.
@@ -55,6 +57,7 @@ pub struct Scores {
     typical: Option<Hundredths>,
     /// Monitors have reported for a whole window, and have seen no node work.
     is_all_void: bool,
+    down: BTreeSet<u32>,
     findings: Vec<Finding>,
 }
 
@@ -121,7 +124,15 @@ impl Scores {
         let nodes: BTreeMap<_, _> = measured.into_iter().filter_map(score).collect();
         findings.extend(control::deviations(counted.keys().zip(&votes), &nodes));
         let typical = Hundredths::median(nodes.values().map(|node| node.score));
-        Self { epoch, hashes, counted, nodes, typical, is_all_void, findings }
+        let latest = counted.values().filter_map(|reports| reports.last());
+        let recent = latest.filter(|report| epoch.saturating_sub(report.epoch) < DOWN_FOR);
+        let is_down = |node_id: &u32| {
+            let misses = |report: &&Arc<Report>| report.measurement(*node_id).is_some_and(Measurement::is_unreachable);
+            2 * recent.clone().filter(misses).count() > counted.len()
+        };
+        let down: BTreeSet<_> = nodes.keys().copied().filter(is_down).collect();
+        let down = if nodes.len() - down.len() < ROUTE { BTreeSet::new() } else { down };
+        Self { epoch, hashes, counted, nodes, typical, is_all_void, down, findings }
     }
 
     /// The epoch that they are of.
@@ -152,11 +163,9 @@ impl Scores {
     }
 
     /// Whether most monitors could not reach a node in their latest round. It then gets no role, whatever its mean still is.
+    /// If too few nodes for a route would remain, none is down: the monitors may be at fault.
     pub fn is_down(&self, node_id: u32) -> bool {
-        let latest = self.counted.values().filter_map(|reports| reports.last());
-        let recent = latest.filter(|report| self.epoch.saturating_sub(report.epoch) < DOWN_FOR);
-        let down = recent.clone().filter(|report| report.measurement(node_id).is_some_and(Measurement::is_unreachable));
-        2 * down.count() > recent.count()
+        self.down.contains(&node_id)
     }
 
     /// What a node is paid by: what it is listed with.

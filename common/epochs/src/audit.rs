@@ -2,6 +2,8 @@
 
 mod result;
 
+use std::collections::BTreeSet;
+
 use async_trait::async_trait;
 use cosmwasm_std::Decimal;
 use futures::future::BoxFuture;
@@ -19,8 +21,9 @@ const OLDEST_SHEET: u64 = 1000;
 const USUAL_SHEET: u64 = 60;
 /// By how much a score may differ from a member's own: more than one epoch of 24 makes, whose reports may still be under way.
 const SCORE_TOLERANCE: Decimal = Decimal::percent(5);
-/// Of so many nodes, one may have answered one member and not the other.
-const ONE_IN: usize = 10;
+/// Of so many parts of a role's weight, one may have answered one member and not the other.
+const ONE_IN: u64 = 10;
+const LENIENT_ONE_IN: u64 = 3;
 /// Cases that a finding spells out.
 const CASES: usize = 5;
 
@@ -101,7 +104,8 @@ pub(crate) fn audit_reward(
     Ok(audit)
 }
 
-/// Why a member must not approve a sheet, given the `scores` of its reports and the `stakes` of its block.
+/// Why a member must not approve a sheet, given the `scores` of its reports and the `stakes` of its block. It `is_lenient` about
+/// offers once no proposal has won: a node can tell each member something else.
 pub(crate) fn objection(
     epoch: EpochId,
     holder: &Holder,
@@ -109,16 +113,16 @@ pub(crate) fn objection(
     scores: &Scores,
     stakes: &Stakes,
     own: &dyn Observer,
+    is_lenient: bool,
 ) -> Option<String> {
     if sheet.epoch != epoch || stakes.epoch != epoch || holder.height.saturating_sub(sheet.height) > OLDEST_SHEET {
         return Some(untimely(sheet));
     }
     let (seen, offers) = (own.scores_for(sheet, holder), own.offers());
-    // Rounded down: in a small network one node is a whole layer.
     let mut cases = wrong_scores(sheet, scores)
         .chain(wrong_stakes(sheet, stakes))
         .chain(omitted_reports(sheet, &seen))
-        .chain(other_offers(sheet, &seen, &offers, offers.len() / ONE_IN));
+        .chain(other_offers(sheet, &seen, &offers, if is_lenient { LENIENT_ONE_IN } else { ONE_IN }));
     cases.next()
 }
 
@@ -193,7 +197,8 @@ impl Check<'_> {
     /// The roles are those that sheet and seed give.
     async fn roles(&mut self, sheet: &Sheet, mixnet: &Mixnet, history: &dyn History) -> Result<(), EpochError> {
         let Some((height, sizes)) = &self.term.assigned else { return Ok(()) };
-        let drawn = sheet.roles(mixnet, history, &self.term.holder, sizes, *height).await?;
+        let [drawn, earlier] = sheet.draws(mixnet, history, &self.term.holder, sizes, *height).await?;
+        let drawn = if earlier.starts_with(&self.term.roles) { earlier } else { drawn };
         let wrong = self.term.roles.iter().zip(&drawn).filter(|(given, drawn)| given != drawn);
         self.find(
             Verdict::Wrong,
@@ -207,7 +212,9 @@ impl Check<'_> {
     fn omissions(&mut self, sheet: &Sheet, own: &dyn Observer) {
         let (scores, offers) = (own.scores_for(sheet, &self.term.holder), own.offers());
         self.find(Verdict::Doubtful, omitted_reports(sheet, &scores));
-        self.find(Verdict::Doubtful, other_offers(sheet, &scores, &offers, offers.len().div_ceil(ONE_IN)));
+        // A single node may have changed since.
+        let cases = other_offers(sheet, &scores, &offers, ONE_IN);
+        self.find(Verdict::Doubtful, if cases.len() > 1 { cases } else { Vec::new() });
     }
 
     /// One finding for all these cases, if there are any.
@@ -246,14 +253,33 @@ fn omitted_reports(sheet: &Sheet, scores: &Scores) -> impl Iterator<Item = Strin
         .map(move |node_id| format!("the score of node {node_id} changes when {left_out} omitted reports are included"))
 }
 
-/// Nothing, unless more than `tolerated` nodes differ.
-fn other_offers(sheet: &Sheet, scores: &Scores, offers: &Offers, tolerated: usize) -> Vec<String> {
-    let differs = |(node_id, offer): &(&NodeId, &SupportedRoles)| {
-        sheet.nodes.get(node_id).is_some_and(|row| row.offers != Some(**offer).filter(|_| !scores.is_down(**node_id)))
-    };
-    let case = |(node_id, _)| format!("node {node_id} offers different roles than the reward inputs list");
-    let cases: Vec<_> = offers.iter().filter(differs).map(case).collect();
-    if cases.len() > tolerated { cases } else { Vec::new() }
+/// The nodes whose offers differ, if they have more than `one_in` so many parts of the weight in the draw of some role. By
+/// weight, because bonds without stake or score cost next to nothing.
+fn other_offers(sheet: &Sheet, scores: &Scores, offers: &Offers, one_in: u64) -> Vec<String> {
+    let roles: [fn(SupportedRoles) -> bool; 3] =
+        [|offer| offer.mixnode, |offer| offer.entry, |offer| offer.exit_nr && offer.exit_ipr];
+    let mut cases = BTreeSet::new();
+    for can in roles {
+        let (mut all, mut disputed, mut nodes) = (Decimal::zero(), Decimal::zero(), Vec::new());
+        for (&node_id, offer) in offers {
+            let Some(row) = sheet.nodes.get(&node_id) else { continue };
+            let (said, seen) = (row.offers.is_some_and(can), can(*offer) && !scores.is_down(node_id));
+            // Nodes without weight are drawn as well, if there are no others.
+            let weight = row.candidate(node_id, *offer).weight().clamp(Decimal::raw(1), Decimal::one());
+            all += if said || seen { weight } else { Decimal::zero() };
+            if said != seen {
+                disputed += weight;
+                nodes.push(node_id);
+            }
+        }
+        if disputed * Decimal::from_ratio(one_in, 1_u64) > all {
+            cases.extend(nodes);
+        }
+    }
+    cases
+        .into_iter()
+        .map(|node_id| format!("node {node_id} offers different roles than the reward inputs list"))
+        .collect()
 }
 
 /// The nodes of which a sheet has other scores.

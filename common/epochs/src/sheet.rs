@@ -7,7 +7,7 @@ use futures::TryStreamExt as _;
 use nym_api_requests::directory::SupportedRoles;
 use nym_api_requests::scores::{ReportHash, Scores};
 use nym_mixnet_contract::directory::encode_scores;
-use nym_mixnet_contract::selection::{Candidate, select_rewarded_set};
+use nym_mixnet_contract::selection::{Candidate, select_gateways_first, select_rewarded_set};
 use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Performance, RewardedSetParams, RoleAssignment};
 use nyxd_client::Ledger as _;
 use rand_chacha::ChaCha20Rng;
@@ -100,15 +100,15 @@ impl Sheet {
         encode_scores(&self.nodes.iter().map(|(node_id, row)| (*node_id, score(row))).collect())
     }
 
-    /// The roles that the holder of this sheet has to assign in the block of this height.
-    pub(crate) async fn roles(
+    /// The roles that the holder of this sheet has to assign in the block of this height, and those that earlier releases draw.
+    pub(crate) async fn draws(
         &self,
         mixnet: &Mixnet,
         history: &dyn History,
         holder: &Holder,
         sizes: &RewardedSetParams,
         height: u64,
-    ) -> Result<Vec<RoleAssignment>, EpochError> {
+    ) -> Result<[Vec<RoleAssignment>; 2], EpochError> {
         let seed = seed(&mixnet.ledger().chain_id().await?, self.epoch, &history.block_hash(holder.height).await?);
         let mut bonded: BTreeSet<NodeId> = mixnet.nodes().map_ok(|bond| bond.node_id).try_collect().await?;
         // Who has left since was there all the same. The contract remembers that for ever.
@@ -123,21 +123,27 @@ impl Sheet {
         Ok(self.draw(seed, sizes, &bonded))
     }
 
-    fn draw(&self, seed: [u8; 32], sizes: &RewardedSetParams, bonded: &BTreeSet<NodeId>) -> Vec<RoleAssignment> {
+    fn draw(&self, seed: [u8; 32], sizes: &RewardedSetParams, bonded: &BTreeSet<NodeId>) -> [Vec<RoleAssignment>; 2] {
         let candidate = |&node_id: &NodeId| {
             let row = self.nodes.get(&node_id)?;
-            let offers = row.offers?;
-            Some(Candidate {
-                node_id,
-                saturation: row.saturation,
-                performance: row.choosing,
-                entry_gateway: offers.entry,
-                exit_gateway: offers.exit_nr && offers.exit_ipr,
-                mixnode: offers.mixnode,
-            })
+            Some(row.candidate(node_id, row.offers?))
         };
         let candidates: Vec<_> = bonded.iter().filter_map(candidate).collect();
-        select_rewarded_set(&candidates, sizes, &mut ChaCha20Rng::from_seed(seed))
+        [select_rewarded_set, select_gateways_first]
+            .map(|select| select(&candidates, sizes, &mut ChaCha20Rng::from_seed(seed)))
+    }
+}
+
+impl Row {
+    pub(crate) fn candidate(&self, node_id: NodeId, offers: SupportedRoles) -> Candidate {
+        Candidate {
+            node_id,
+            saturation: self.saturation,
+            performance: self.choosing,
+            entry_gateway: offers.entry,
+            exit_gateway: offers.exit_nr && offers.exit_ipr,
+            mixnode: offers.mixnode,
+        }
     }
 }
 
@@ -159,7 +165,8 @@ mod tests {
         let offers = (1..=12).map(|node_id| (node_id, any)).collect();
         let sheet = Sheet::new(9, &Stakes { epoch: 7, saturation }, &Scores::compute(7, &[]), &offers);
         let sizes = RewardedSetParams { entry_gateways: 2, exit_gateways: 2, mixnodes: 3, standby: 1 };
-        let drawn = sheet.draw(seed("nyx", 7, &[1; 32]), &sizes, &(1..=12).collect());
+        let [drawn, earlier] = sheet.draw(seed("nyx", 7, &[1; 32]), &sizes, &(1..=12).collect());
+        assert_eq!(drawn, earlier);
         let drawn: Vec<_> = drawn.into_iter().map(|assignment| assignment.nodes).collect();
         assert_eq!(format!("{drawn:?}"), "[[10, 11], [8, 12], [7], [5], [3], [6]]");
     }

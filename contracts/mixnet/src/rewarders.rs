@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::rewards::{cost_epochs, fix_funding, funded_params, note_work_due};
+use crate::rewards::{fix_funding, funded_params, note_work_due};
 use crate::state::{ADMIN, EPOCH_STATUS, HOLDER, INTERVAL, LAST_TURNED_AT, REWARDERS, REWARDING_PARAMS, STATE};
 use crate::types::{EpochId, EpochRecord, EpochState, EpochStatus, EpochTransition, Holder, Rewarders, Role, Turn};
 use crate::{approvals, epochs};
@@ -104,7 +104,10 @@ pub(crate) fn hold(
     }
     EPOCH_STATUS.save(deps.storage, &EpochStatus { being_advanced_by, state })?;
     HOLDER.save(deps.storage, &holder)?;
-    fix_funding(deps.branch(), env)?;
+    // A transition that went on without approvals has paid nothing, and its epoch stays unpaid.
+    if matches!(standing.state, EpochState::InProgress | EpochState::Rewarding { .. }) {
+        fix_funding(deps.branch(), env)?;
+    }
     Ok(response.add_event(record_term(deps.as_ref(), env, holder)?))
 }
 
@@ -112,7 +115,7 @@ pub(crate) fn hold(
 #[inline(never)]
 pub(crate) fn record_term(deps: Deps, env: &Env, holder: Holder) -> StdResult<Event> {
     let (interval, params) = (INTERVAL.load(deps.storage)?, funded_params(deps, env)?);
-    let epochs_in_interval = cost_epochs(deps.storage, &interval)?;
+    let epochs_in_interval = interval.epochs_in_interval();
     record(interval.current_epoch_absolute_id(), &EpochRecord::Taken { holder, params, epochs_in_interval })
 }
 

@@ -43,15 +43,36 @@ pub fn select_rewarded_set<R: Rng + ?Sized>(
     sizes: &RewardedSetParams,
     random: &mut R,
 ) -> Vec<RoleAssignment> {
+    select(candidates, sizes, true, random)
+}
+
+/// The draw of rewarders before contract 1.6.0, for audits of their epochs: gateways may take all nodes of a small network.
+pub fn select_gateways_first<R: Rng + ?Sized>(
+    candidates: &[Candidate],
+    sizes: &RewardedSetParams,
+    random: &mut R,
+) -> Vec<RoleAssignment> {
+    select(candidates, sizes, false, random)
+}
+
+fn select<R: Rng + ?Sized>(
+    candidates: &[Candidate],
+    sizes: &RewardedSetParams,
+    shares_out: bool,
+    random: &mut R,
+) -> Vec<RoleAssignment> {
     let mut left = candidates.to_vec();
     let mut entry = draw(&mut left, sizes.entry_gateways, |node| node.entry_gateway, random);
     let mut exit = draw(&mut left, sizes.exit_gateways, |node| node.exit_gateway, random);
     let mut mixnodes = draw(&mut left, sizes.mixnodes, |node| node.mixnode, random);
-    share_out(candidates, sizes, [&mut entry, &mut exit, &mut mixnodes], random);
-    // Places that this has freed go to nodes that cannot mix.
-    let free = |places: u32, taken: &[NodeId]| places.saturating_sub(u32::try_from(taken.len()).unwrap_or(u32::MAX));
-    entry.extend(draw(&mut left, free(sizes.entry_gateways, &entry), |node| node.entry_gateway, random));
-    exit.extend(draw(&mut left, free(sizes.exit_gateways, &exit), |node| node.exit_gateway, random));
+    if shares_out {
+        share_out(candidates, sizes, [&mut entry, &mut exit, &mut mixnodes], random);
+        // Places that this has freed go to nodes that cannot mix.
+        let free =
+            |places: u32, taken: &[NodeId]| places.saturating_sub(u32::try_from(taken.len()).unwrap_or(u32::MAX));
+        entry.extend(draw(&mut left, free(sizes.entry_gateways, &entry), |node| node.entry_gateway, random));
+        exit.extend(draw(&mut left, free(sizes.exit_gateways, &exit), |node| node.exit_gateway, random));
+    }
     let standby = draw(&mut left, sizes.standby, |_| true, random);
 
     mixnodes.shuffle(random);

@@ -74,7 +74,10 @@ pub async fn no_server_steers_a_client(network: &mut Localnet, honest: Sources) 
         node.stop().await;
     }
     let error = read(through(thinned.clone())).await.unwrap_err().to_string();
-    assert!(error.contains("over a third of the nodes") && error.contains(&thinned.port().unwrap().to_string()), "{error}");
+    assert!(
+        error.contains("over a third of the nodes") && error.contains(&thinned.port().unwrap().to_string()),
+        "{error}"
+    );
     assert_eq!(read(through(whole)).await.unwrap().nodes.len(), 5, "a client needs no node for an honest list");
 }
 

@@ -58,7 +58,9 @@ async fn a_sole_endpoint_or_a_server_that_forges_is_detected_on_nyxd() {
         }
         Some(answer)
     });
-    let described = Network::local(chain.as_str(), network.signers[0].url().as_str()).unwrap().with_contracts(network.details().unwrap().contracts);
+    let described = Network::local(chain.as_str(), network.signers[0].url().as_str())
+        .unwrap()
+        .with_contracts(network.details().unwrap().contracts);
     let node = QueryClient::connect(Config::new(endpoint.url.clone())).unwrap();
     let proven = Proven::new(Arc::new(node.clone()), node.clone(), LightClient::new(anchor, None), &described).unwrap();
     let trusting = QuorumContracts::of(&described, node).unwrap();

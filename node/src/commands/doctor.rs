@@ -95,9 +95,9 @@ pub(super) async fn check_up(instance: &Instance, env_file: Option<&Path>, outpu
     check_addresses(&settings, &mut checks).await;
     let mut is_answered = false;
     for url in &settings.mixnet.nym_api_urls {
-        let api = NymApiClient::new(url.clone())?;
+        let (api, url) = (NymApiClient::new(url.clone())?, nyxd_client::redacted(url));
         match api.time().await {
-            Ok(time) => check_clock(url.as_str(), time.map(|time| time.unix_timestamp()), &mut checks),
+            Ok(time) => check_clock(&url, time.map(|time| time.unix_timestamp()), &mut checks),
             Err(error) => {
                 checks.doubtful("nym-api", error);
                 continue;
@@ -273,7 +273,7 @@ async fn check_ports_from_outside(settings: &Settings, key: &SigningKey, checks:
         let request = PortCheckRequest::sign(key, unix_time().cast_signed());
         match NymApiClient::new(url.clone())?.check_ports(&request).await {
             Ok(ports) => {
-                ports.into_iter().for_each(|port| report_port(url.as_str(), port, checks));
+                ports.into_iter().for_each(|port| report_port(&nyxd_client::redacted(url), port, checks));
                 return Ok(());
             }
             Err(error) => refusal = error.into(),

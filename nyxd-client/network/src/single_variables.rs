@@ -12,8 +12,8 @@ const OTHER_NAMES: [(&str, &str); 3] =
 const COMPANIONS: [(&str, &str); 3] = [(v::NYXD, v::NYXD_WS), (v::NYXD, v::NYXDS), (v::NYM_API, v::NYM_APIS)];
 /// They count even where the file lacks them.
 const OPTIONAL: [&str; 4] = [v::NYXD_WS, v::NYXDS, v::NYM_APIS, v::REWARDING_VALIDATOR_ADDRESS];
-/// They say which chain may be signed for, and so guard against a stray `NYXD`: only the file's count.
-const GUARDS: [&str; 2] = [v::NYXD_CHAIN_ID, v::NETWORK_NAME];
+/// They say which chain may be signed for or believed, and so guard against a stray `NYXD`: only the file's count.
+const GUARDS: [&str; 3] = [v::NYXD_CHAIN_ID, v::NETWORK_NAME, v::NYXD_TRUST_ANCHOR];
 
 impl NetworkChoice {
     /// As [`NetworkChoice::resolve`], but variables win over an env file, and flags over both. With the network comes a

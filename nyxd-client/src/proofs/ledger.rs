@@ -29,6 +29,7 @@ const MOST_ANSWERS: usize = 4096;
 /// For the header that commits to the state which the node has answered from.
 const NEXT_BLOCK_PATIENCE: Duration = Duration::from_secs(20);
 
+type Hash = [u8; 32];
 type QueryCode = fn(Deps<'_>, Env, &[u8]) -> Result<Binary, String>;
 
 /// A ledger on which the answers of the ecash, DKG, group and multisig contracts are proved. All else goes to the inner ledger.
@@ -39,8 +40,8 @@ pub struct Proven {
     light: LightClient,
     contracts: Arc<Contracts>,
     state: Mutex<Option<(Instant, Arc<ProvedState>)>>,
-    /// When a query and its answer were proved, by their hash.
-    answers: Mutex<HashMap<[u8; 32], Instant>>,
+    /// By the hash of a query: that of its last proved answer, and when it was proved.
+    answers: Mutex<HashMap<Hash, (Hash, Instant)>>,
 }
 
 #[derive(Debug)]
@@ -88,10 +89,10 @@ impl Proven {
     /// The node's answer only says whether anything has changed, and which block to wait for.
     async fn prove(&self, contract: &AccountId, query: Vec<u8>) -> Result<Vec<u8>, ProofError> {
         let (claimed, height) = self.node.query_and_height(contract, query.clone()).await?;
-        let name = |answer: &[u8]| -> [u8; 32] {
-            Sha256::digest([contract.as_ref().as_bytes(), &Sha256::digest(&query), answer].concat()).into()
-        };
-        if lock(&self.answers).get(&name(&claimed)).is_some_and(|at| at.elapsed() < ANSWER_VALIDITY) {
+        let hash = |bytes: &[u8]| -> Hash { Sha256::digest(bytes).into() };
+        let name = hash(&[contract.as_ref().as_bytes(), &query].concat());
+        let is_known = |(answer, at): &(Hash, Instant)| *answer == hash(&claimed) && at.elapsed() < ANSWER_VALIDITY;
+        if lock(&self.answers).get(&name).is_some_and(is_known) {
             return Ok(claimed);
         }
         let (end, mut state) = (Instant::now() + NEXT_BLOCK_PATIENCE, self.state().await?);
@@ -112,7 +113,7 @@ impl Proven {
         if answers.len() >= MOST_ANSWERS {
             answers.clear();
         }
-        answers.insert(name(&proved), Instant::now());
+        answers.insert(name, (hash(&proved), Instant::now()));
         Ok(proved)
     }
 

@@ -54,9 +54,10 @@ struct Health {
 pub(super) enum Silence {
     #[error("{0}")]
     Failed(String),
-    /// The endpoint answered, but not with JSON-RPC.
-    #[error("{0}")]
-    Rejected(String),
+    #[error("its answer is not JSON-RPC")]
+    NotRpc,
+    #[error("it answers with HTTP status {0}")]
+    Rejected(StatusCode),
     #[error("it limits the rate of requests (HTTP status 429) and asks for a pause of {} s", .0.as_secs_f32().ceil())]
     Limited(Duration),
     /// Another backend of the same address may be further.
@@ -126,16 +127,18 @@ impl Endpoint {
             return Err(Silence::Limited(pause));
         }
         let tries_get = cacheable && !self.refuses_get.load(Ordering::Relaxed);
-        let get = tries_get.then(|| uri_form(&self.url, request)).flatten();
-        if let Some(url) = get.clone() {
+        let mut refuses_get = false;
+        if let Some(url) = tries_get.then(|| uri_form(&self.url, request)).flatten() {
             match self.exchange(method, self.http.get(url)).await {
-                Err(Silence::Rejected(_)) => {}
+                // CometBFT answers a GET that it refuses with this status, and a POST with the reason.
+                Err(Silence::Rejected(StatusCode::INTERNAL_SERVER_ERROR)) => {}
+                Err(Silence::Rejected(_) | Silence::NotRpc) => refuses_get = true,
                 answer => return answer,
             }
         }
         let post = self.http.post(self.url.clone()).header(CONTENT_TYPE, "application/json").body(request.to_owned());
         let answer = self.exchange(method, post).await?;
-        self.refuses_get.fetch_or(get.is_some(), Ordering::Relaxed);
+        self.refuses_get.fetch_or(refuses_get, Ordering::Relaxed);
         Ok(answer)
     }
 
@@ -188,7 +191,7 @@ impl Endpoint {
         }
         // A proxy's error page may have status 200 too.
         if !bytes.trim_ascii_start().starts_with(b"{") {
-            return Err(Silence::Rejected("its answer is not JSON-RPC".into()));
+            return Err(Silence::NotRpc);
         }
         let (mut status, mut height) = (None, None);
         match method {
@@ -223,7 +226,7 @@ impl Endpoint {
             None if (502..=504).contains(&status.as_u16()) => {
                 Silence::Failed(format!("it answers with HTTP status {status}"))
             }
-            None => Silence::Rejected(format!("it answers with HTTP status {status}")),
+            None => Silence::Rejected(status),
         }
     }
 

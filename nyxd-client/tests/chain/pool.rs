@@ -100,7 +100,8 @@ async fn a_bad_endpoint_is_passed_over_and_then_left_alone() {
     let chain = chain(Mining::OnDemand);
     let node = chain.rpc_url().to_string();
     let statuses = [429, 500, 502, 403].map(Mode::Status);
-    let modes = statuses.into_iter().chain([Mode::Hang, Mode::Endless, Mode::ErrorPage, Mode::CatchingUp, Mode::Lagging]);
+    let modes =
+        statuses.into_iter().chain([Mode::Hang, Mode::Endless, Mode::ErrorPage, Mode::CatchingUp, Mode::Lagging]);
     for (sent, mode) in (1..).zip(modes) {
         let front = Front::start(&node, Mode::Pass).await;
         assert_eq!(balance(&front.client(None)).await, Ok(sent - 1));

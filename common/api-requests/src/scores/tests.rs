@@ -140,16 +140,18 @@ fn a_monitor_whose_line_is_down_docks_nobody() {
 
 #[test]
 fn a_node_is_down_as_soon_as_most_monitors_miss_it() {
-    let day = (1..=3).flat_map(|monitor| (0..23).map(move |epoch| report(monitor, epoch, &[gives(1, 50)])));
-    let mut reports: Vec<_> = day.collect();
-    for (monitor, is_down) in [(1, false), (2, true)] {
-        reports.push(report(monitor, 23, &[fails(1, Fault::MixPort)]));
-        let scores = Scores::compute(23, &reports);
-        assert_eq!((scores.is_down(1), scores.listing(1).get() > 90), (is_down, true));
-    }
-    assert!(!Scores::compute(29, &reports).is_down(1), "old reports do not say so");
-    reports.push(report(2, 24, &[gives(1, 50)]));
-    assert!(!Scores::compute(24, &reports).is_down(1));
+    let with_failed = |monitor, epoch, failed| {
+        let line = |node| if node <= failed { fails(node, Fault::MixPort) } else { gives(node, 50) };
+        report(monitor, epoch, &[1, 2, 3, 4, 5].map(line))
+    };
+    let day: Vec<_> = (1..=3).flat_map(|monitor| (0..23).map(move |epoch| with_failed(monitor, epoch, 0))).collect();
+    let after = |epoch, more: &[Arc<Report>]| Scores::compute(epoch, &[&day[..], more].concat());
+    let two = [with_failed(1, 23, 1), with_failed(2, 23, 1)];
+    assert!(after(23, &two).is_down(1) && after(23, &two).listing(1).get() > 90 && !after(23, &two).is_down(2));
+    assert!(!after(23, &two[..1]).is_down(1) && !after(28, &two[..1]).is_down(1), "one monitor does not decide");
+    assert!(!after(29, &two).is_down(1), "old reports do not");
+    assert!(!after(24, &[&two[..], &[with_failed(2, 24, 0)]].concat()).is_down(1), "it is back");
+    assert!(!after(23, &[with_failed(1, 23, 2), with_failed(2, 23, 2)]).is_down(1), "no route would remain");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! A rewarder's part in an epoch that needs a threshold of approvals (`docs/protocol/epochs.md` §2, §5).
 
 use std::collections::BTreeMap;
+use std::mem::{Discriminant, discriminant};
 
 use cosmwasm_std::Addr;
 use nym_mixnet_contract::msg::{ApprovalMsg, EpochApprovals, EpochProposal};
@@ -12,12 +13,15 @@ use crate::audit::objection;
 use crate::plan::Action;
 use crate::{EpochError, Sheet};
 
+/// Refusals of a proposal after which a member tolerates more difference in offers, if all have had their turn.
+const STRICT_REVIEWS: u32 = 5;
+
 /// What a driver remembers of the current epoch. It loses nothing but time if it forgets.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     epoch: EpochId,
-    /// The state that it saw last, and the block time at which it first did.
-    seen: Option<(EpochState, u64)>,
+    /// The stage that it saw last, and the block time at which it first did.
+    seen: Option<(Discriminant<EpochState>, u64)>,
     /// How often it has refused each proposal, and the block time at which it looks again.
     refused: BTreeMap<Addr, (u32, u64)>,
     roles: Option<ApprovalMsg>,
@@ -40,8 +44,10 @@ impl Driver {
             self.progress = Progress { epoch: facts.epoch, ..Progress::default() };
             (self.rewards_at_once, self.requests_at_once) = (REWARDS_AT_ONCE, REQUESTS_AT_ONCE);
         }
-        let since = self.progress.seen.filter(|(state, _)| *state == facts.state).map_or(facts.now, |(_, since)| since);
-        self.progress.seen = Some((facts.state, since));
+        // Progress within a stage buys no time: a proposer could pay one node at a time while all stakers wait.
+        let stage = discriminant(&facts.state);
+        let since = self.progress.seen.filter(|(seen, _)| *seen == stage).map_or(facts.now, |(_, since)| since);
+        self.progress.seen = Some((stage, since));
 
         let approval = match (facts.state, &facts.holder) {
             (EpochState::InProgress, _) => self.approve_or_propose(facts, approvals, rank).await,
@@ -118,7 +124,9 @@ impl Driver {
             due.min_by_key(|(refusals, _)| *refusals).filter(|((count, _), _)| *count == 0 || !may_propose)
         {
             let proposer = proposal.proposer.clone();
-            let Some(reason) = self.review(facts, proposal).await.unwrap_or_else(|error| Some(error.to_string()))
+            let is_lenient = count >= STRICT_REVIEWS && facts.turns.iter().all(|turn| facts.now > turn.from);
+            let Some(reason) =
+                self.review(facts, proposal, is_lenient).await.unwrap_or_else(|error| Some(error.to_string()))
             else {
                 return Ok(Some(ApprovalMsg::ApproveEpoch { epoch, proposer }));
             };
@@ -136,7 +144,12 @@ impl Driver {
     }
 
     /// Recomputes a proposal, and says what speaks against it. It keeps the inputs of one that it can approve.
-    async fn review(&self, facts: &EpochTransition, proposal: &EpochProposal) -> Result<Option<String>, EpochError> {
+    async fn review(
+        &self,
+        facts: &EpochTransition,
+        proposal: &EpochProposal,
+        is_lenient: bool,
+    ) -> Result<Option<String>, EpochError> {
         let (rewarder, hash) = (proposal.proposer.clone(), proposal.sheet.clone());
         let holder = Holder { rewarder, since: facts.now, height: facts.height.max(proposal.height), sheet: hash };
         let stakes = self.history.stakes(self.mixnet.address(), proposal.height).await?;
@@ -150,8 +163,9 @@ impl Driver {
             }
             _ => return Ok(Some("no nym-api serves its reward inputs".into())),
         };
-        let found =
-            scores.map(|scores| objection(facts.epoch, &holder, &sheet, &scores, &stakes, self.observer.as_ref()));
+        let found = scores.map(|scores| {
+            objection(facts.epoch, &holder, &sheet, &scores, &stakes, self.observer.as_ref(), is_lenient)
+        });
         if let Ok(Some(reason)) | Err(reason) = found {
             return Ok(Some(reason));
         }
@@ -180,7 +194,7 @@ impl Driver {
         };
         let Some(sheet) = sheet else { return Ok(None) };
         let sizes = self.mixnet.rewarding_params().await?.rewarded_set;
-        let roles = sheet.roles(&self.mixnet, self.history.as_ref(), holder, &sizes, u64::MAX).await?;
+        let [roles, _] = sheet.draws(&self.mixnet, self.history.as_ref(), holder, &sizes, u64::MAX).await?;
         let message = ApprovalMsg::ApproveRoles { epoch, roles, scores: sheet.score_table().into() };
         Ok(Some(message).filter(|message| self.progress.roles.as_ref() != Some(message)))
     }

@@ -53,7 +53,13 @@ async fn approved_epochs_pay_what_one_member_would_and_survive_restarts() {
 #[tokio::test]
 async fn one_member_that_proposes_zero_rewards_no_roles_or_its_own_nodes_changes_nothing() {
     type Forgery = fn(&mut Sheet);
-    let cheats: [(Forgery, Option<u8>); 4] = [
+    let cheats: [(Forgery, Option<u8>); 5] = [
+        (
+            |sheet| {
+                sheet.nodes.values_mut().skip(1).flat_map(|row| &mut row.offers).for_each(|can| can.exit_nr = false)
+            },
+            None,
+        ),
         (|_| {}, Some(0)),
         (|sheet| sheet.nodes.values_mut().for_each(|row| row.paying = Default::default()), None),
         (|sheet| sheet.nodes.values_mut().for_each(|row| row.offers = None), None),
@@ -125,4 +131,33 @@ async fn nodes_that_are_down_get_no_role() {
     world.turn().await;
     let roles = world.mixnet.rewarded_set().await.unwrap().roles();
     assert!(roles.into_keys().eq([1, 3, 5, 7, 8]));
+}
+
+#[tokio::test]
+async fn a_node_that_tells_each_member_something_else_does_not_stop_the_epochs() {
+    let mut world = world().await;
+    // Node 4 has a sixth of the weight, and node 8 none.
+    let mut view = world.view.clone();
+    view.offers.get_mut(&4).unwrap().mixnode = false;
+    view.offers.get_mut(&8).unwrap().entry = false;
+    world.restart_as(0, view.clone(), |_| {});
+    world.restart_as(1, view, |_| {});
+    assert_eq!(world.run().await.rewards.len(), 7);
+}
+
+#[tokio::test]
+async fn a_proposer_that_pays_one_node_at_a_time_is_overtaken() {
+    let mut world = world().await;
+    propose(&world, |_| {}, None).await;
+    for _ in 0..6 {
+        for index in [0, 2, 3] {
+            world.step(index).await;
+        }
+        if !matches!(world.facts().await.state, EpochState::Rewarding { .. }) {
+            return assert!(world.facts().await.holder.is_some());
+        }
+        world.members[1].mixnet.send_approval(&ApprovalMsg::AdvanceEpoch { epoch: 1, limit: 1 }, "").await.unwrap();
+        world.act(|mixnet| nym_contract_scenarios::Engine::advance_time(&mut *mixnet.engine, 10)).await;
+    }
+    panic!("the others have waited for it");
 }

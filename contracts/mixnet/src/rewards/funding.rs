@@ -3,14 +3,14 @@
 //! The limit lowers the epoch's budget once, before the first reward. Every node then loses the same share, and the
 //! reward formula still explains every amount.
 
-use cosmwasm_std::{Decimal, Deps, DepsMut, Env, StdResult, Storage};
+use cosmwasm_std::{Decimal, Deps, DepsMut, Env, StdResult};
 
 use super::due::sizes_of;
 use crate::approvals::unpaid_epochs;
 use crate::payments::whole;
 use crate::roles::active_metadata;
 use crate::state::{EPOCH_FUNDING, OWED, PENDING_POOL_CHANGE, REWARDING_PARAMS, STATE};
-use crate::types::{Interval, RewardingParams};
+use crate::types::RewardingParams;
 
 /// Fixes the funding for the rest of the transition, unless it is fixed already. Returns whether this call fixed it.
 #[inline(never)]
@@ -49,9 +49,4 @@ fn current_funding(deps: Deps, env: &Env) -> StdResult<(Decimal, Decimal)> {
     let limit = PENDING_POOL_CHANGE.load(deps.storage)?.removed.saturating_add(available);
     let epochs = Decimal::from_ratio(unpaid_epochs(deps.storage)? + 1, 1_u32);
     Ok((params.interval.epoch_reward_budget.saturating_mul(epochs).min(affordable), limit))
-}
-
-/// What an interval's operating cost is divided by in this transition, which may pay for several epochs.
-pub(crate) fn cost_epochs(storage: &dyn Storage, interval: &Interval) -> StdResult<u32> {
-    Ok((interval.epochs_in_interval() / (unpaid_epochs(storage)? + 1)).max(1))
 }

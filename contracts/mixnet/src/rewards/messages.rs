@@ -4,7 +4,8 @@ use cosmwasm_std::{Coin, Decimal, DepsMut, Env, Event, MessageInfo, Response, St
 
 use super::due;
 use super::formula::{ArithmeticError, RewardDistribution};
-use super::funding::{cost_epochs, fix_funding};
+use super::funding::fix_funding;
+use crate::approvals::unpaid_epochs;
 use crate::epochs::ensure_advancing_epoch;
 use crate::error::ContractError;
 use crate::events::{self, attributes, no_reward};
@@ -144,11 +145,14 @@ fn earn(
     let mut change = PENDING_POOL_CHANGE.load(storage)?;
     // The budget keeps the rewarded set within this, but a sole rewarder can also name nodes outside the set.
     let available = most_removed.saturating_sub(change.removed);
-    let (before, cost_epochs) = (limits.applied_to(node.clone()), cost_epochs(storage, interval)?);
+    let mut before = limits.applied_to(node.clone());
+    // The budget is that of all epochs that are paid now, and so is the cost.
+    let cost = &mut before.cost_params.interval_operating_cost.amount;
+    *cost = cost.saturating_mul((unpaid_epochs(storage)? + 1).into());
     let compute = || -> Result<_, ArithmeticError> {
         let mut after = node.clone();
         let reward = node.epoch_reward(&params, performance, work_factor)?.min(available);
-        let distribution = before.divide(reward, performance, cost_epochs)?;
+        let distribution = before.divide(reward, performance, interval.epochs_in_interval())?;
         after.earn(distribution, interval.current_epoch_absolute_id())?;
         Ok((after, reward, distribution))
     };

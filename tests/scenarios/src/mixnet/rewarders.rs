@@ -202,7 +202,11 @@ pub(super) fn a_new_contract_needs_three_of_four<E: Engine>(engine: &mut E) {
     let advance = ApprovalMsg::AdvanceEpoch { epoch: 1, limit: 10 };
     let roles = |nodes: &[NodeId]| {
         let list = |role| RoleAssignment { role, nodes: if role == Role::Layer1 { nodes.to_vec() } else { vec![] } };
-        ApprovalMsg::ApproveRoles { epoch: 1, roles: Role::IN_ORDER_OF_ASSIGNMENT.map(list).into(), scores: [1, 90].into() }
+        ApprovalMsg::ApproveRoles {
+            epoch: 1,
+            roles: Role::IN_ORDER_OF_ASSIGNMENT.map(list).into(),
+            scores: [1, 90].into(),
+        }
     };
     refused(&mut mixnet, &members[1], &ApprovalMsg::RequireEpochApprovals { required: false }, "not admin");
     refused(&mut mixnet, &members[1], &propose(&[100, 0]), NOT_YET);
