@@ -46,8 +46,8 @@ impl KeySchedule {
         let last = self.last.replace((now, current));
         self.keys.retain(|number, _| held.contains(number));
         for &number in held {
-            // Keys from the disk are taken for true ones.
-            let served = if last.is_none() { AFTER_A_JUMP } else { Duration::ZERO };
+            // Keys from the disk rank before those of a passing wrong answer, and after those in use.
+            let served = if last.is_none() { self.grace } else { Duration::ZERO };
             let key = self.keys.entry(number).or_insert(Key { served, expiry: None });
             if let (None, Some((then, _))) = (key.expiry, last) {
                 key.served += now.saturating_duration_since(then);
@@ -58,7 +58,7 @@ impl KeySchedule {
             key.expiry = (!wanted.contains(&number)).then(|| key.expiry.unwrap_or(expiry));
         }
         let mut spare: Vec<_> = self.keys.iter().filter(|(_, key)| key.expiry.is_some_and(|end| now < end)).collect();
-        spare.sort_by_key(|(_, key)| Reverse(key.served));
+        spare.sort_by_key(|(number, key)| Reverse((key.served, **number)));
         spare.into_iter().take(MOST_SPARE).map(|(number, _)| *number).chain(wanted).collect()
     }
 }
@@ -116,6 +116,15 @@ mod tests {
             let held = schedule.keep(&epoch(11), &held, 11 * HOUR, start + 2 * AFTER_A_JUMP);
             assert!(held.into_iter().eq([3, 4]));
         }
+    }
+
+    #[test]
+    fn old_keys_from_the_disk_do_not_displace_the_one_in_use() {
+        let (mut schedule, start) = (KeySchedule::new(GRACE), Instant::now());
+        let held = Vec::from_iter(schedule.keep(&epoch(19), &[0, 1, 2, 3, 4], 19 * HOUR, start));
+        assert_eq!(held, [1, 2, 3, 4, 6]);
+        schedule.keep(&epoch(19), &held, 19 * HOUR, start + 2 * GRACE);
+        assert!(schedule.keep(&epoch(901), &held, 19 * HOUR, start + 3 * GRACE).contains(&6));
     }
 
     #[test]

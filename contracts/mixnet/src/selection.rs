@@ -67,11 +67,14 @@ fn select<R: Rng + ?Sized>(
     let mut mixnodes = draw(&mut left, sizes.mixnodes, |node| node.mixnode, random);
     if shares_out {
         share_out(candidates, sizes, [&mut entry, &mut exit, &mut mixnodes], random);
-        // Places that this has freed go to nodes that cannot mix.
-        let free =
-            |places: u32, taken: &[NodeId]| places.saturating_sub(u32::try_from(taken.len()).unwrap_or(u32::MAX));
-        entry.extend(draw(&mut left, free(sizes.entry_gateways, &entry), |node| node.entry_gateway, random));
-        exit.extend(draw(&mut left, free(sizes.exit_gateways, &exit), |node| node.exit_gateway, random));
+        // Places that this has freed go to nodes that cannot mix, first to a role that has none.
+        for most in [1, u32::MAX] {
+            let free = |places: u32, taken: &[NodeId]| {
+                places.min(most).saturating_sub(u32::try_from(taken.len()).unwrap_or(u32::MAX))
+            };
+            exit.extend(draw(&mut left, free(sizes.exit_gateways, &exit), |node| node.exit_gateway, random));
+            entry.extend(draw(&mut left, free(sizes.entry_gateways, &entry), |node| node.entry_gateway, random));
+        }
     }
     let standby = draw(&mut left, sizes.standby, |_| true, random);
 
@@ -254,7 +257,7 @@ mod tests {
         let gateway = |node_id| Candidate { mixnode: false, ..any(node_id) };
         let networks = [[1, 2, 3, 4, 5].map(any), [any(1), any(2), any(3), gateway(4), gateway(5)]];
         let sizes = [(50, 70, 120), (1, 1, 3), (1, 500, 3), (500, 1, 3), (1, 1, 300), (2, 2, 6), (80, 100, 60)];
-        for (seed, (entry_gateways, exit_gateways, mixnodes)) in (0..70).zip(sizes.into_iter().cycle()) {
+        for (seed, (entry_gateways, exit_gateways, mixnodes)) in (0..700).zip(sizes.into_iter().cycle()) {
             for candidates in &networks {
                 let sizes = RewardedSetParams { entry_gateways, exit_gateways, mixnodes, standby: 5 };
                 let set = select_rewarded_set(candidates, &sizes, &mut StdRng::seed_from_u64(seed));

@@ -124,8 +124,8 @@ async fn packet_keys_change_with_the_rotation() {
     let (first, second) = (described[0].0, described[2].0);
     assert_eq!([first.rotation_id, second.rotation_id], [1, 2]);
     assert_eq!(described, [(first, None), (first, Some(second)), (second, None), (second, None)]);
-    // Two files each for the identity, for links, and for the packet key in use.
-    assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 6);
+    // Two files each for the identity, for links, for the packet key in use, and for the one before: one answer erases none.
+    assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 8);
 }
 
 #[tokio::test]
