@@ -91,7 +91,10 @@ pub async fn check_trust(
     queries: &QueryClient,
     second: Option<&QueryClient>,
 ) -> Check {
-    let Some(light) = light_client(config, network) else { return check(queries, second).await };
+    let Some(light) = light_client(config, network) else {
+        let Check { name, result, detail } = check(queries, second).await;
+        return Check { name, result, detail: format!("answers are not proved; {detail}") };
+    };
     let proved = async {
         let (state, contract) = (light.latest_state(queries).await?, dkg_contract(network)?);
         state.stored(&contract, b"state").await.map(|_| state.block().height)

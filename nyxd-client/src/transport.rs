@@ -53,6 +53,25 @@ pub fn innermost(error: &dyn std::error::Error) -> String {
     error.source().map_or_else(|| error.to_string(), innermost)
 }
 
+/// Refuses a malformed proxy variable that applies to `url`. HTTP clients would ignore it, and connect directly.
+pub(crate) fn check_proxy(url: &Url, variable: impl Fn(&str) -> Option<String>) -> Result<(), String> {
+    let read = |name: &'static str| {
+        let value = variable(name).or_else(|| variable(&name.to_lowercase()));
+        value.filter(|value| !value.is_empty()).map(|value| (name, value))
+    };
+    let own = if url.scheme() == "https" { "HTTPS_PROXY" } else { "HTTP_PROXY" };
+    let Some((name, value)) = read(own).or_else(|| read("ALL_PROXY")) else { return Ok(()) };
+    let exempt = read("NO_PROXY").map(|(_, hosts)| hosts).unwrap_or_default();
+    let any_proxy = Matcher::builder().all("http://proxy").no(exempt).build();
+    let applies = url.as_str().parse::<Uri>().is_ok_and(|destination| any_proxy.intercept(&destination).is_some());
+    let proxy = Url::parse(&if value.contains("://") { value } else { format!("http://{value}") });
+    let schemes = ["http", "https", "socks4", "socks4a", "socks5", "socks5h"];
+    if applies && !proxy.is_ok_and(|proxy| proxy.has_host() && schemes.contains(&proxy.scheme())) {
+        return Err(format!("{name} is not a proxy's URL: write http://HOST:PORT or socks5h://HOST:PORT"));
+    }
+    Ok(())
+}
+
 /// The proxy that the environment names for one destination. WebSockets use it; HTTP clients find it by themselves.
 #[derive(Debug)]
 pub struct Proxy {
@@ -164,5 +183,27 @@ impl ServerCertVerifier for SystemRoots {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         VERIFIER.supported_verify_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use super::*;
+
+    #[test]
+    fn a_malformed_proxy_is_refused_where_it_applies() {
+        let check = |variables: &[(&str, &str)]| {
+            let variable =
+                |name: &str| variables.iter().find(|(set, _)| *set == name).map(|(_, value)| (*value).into());
+            check_proxy(&"https://rpc.example/#trust=1".parse().unwrap(), variable)
+        };
+        for wrong in ["socks://proxy:1080", "http://proxy:312800", "ftp://proxy"] {
+            assert!(check(&[("https_proxy", wrong)]).unwrap_err().starts_with("HTTPS_PROXY"));
+            assert!(check(&[("ALL_PROXY", wrong)]).unwrap_err().starts_with("ALL_PROXY"));
+            assert_eq!(check(&[("ALL_PROXY", wrong), ("NO_PROXY", "rpc.example")]), Ok(()));
+            assert_eq!(check(&[("ALL_PROXY", wrong), ("HTTP_PROXY", wrong), ("HTTPS_PROXY", "proxy:3128")]), Ok(()));
+        }
     }
 }

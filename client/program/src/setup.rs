@@ -213,8 +213,33 @@ fn network(Config { client, .. }: &Config) -> Result<NymNetworkDetails> {
     }
     if !client.nyxd_urls.is_empty() {
         let endpoints = client.nyxd_urls.iter().map(|url| ValidatorDetails::parse(url.as_str(), None, None));
+        let anchor = network.trust_anchor();
         network.endpoints = endpoints.collect::<Result<_, _>>()?;
+        if let Some(anchor) = anchor {
+            network = network.with_trust_anchor(anchor);
+        }
     }
     network.endpoints.iter_mut().for_each(|endpoint| endpoint.api_url = None);
     Ok(network.with_nym_api_urls(apis.into_iter().map(ApiUrl::plain).collect()))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use nym_network::{Network, TrustAnchor};
+
+    use super::*;
+
+    #[test]
+    fn other_endpoints_keep_the_trust_anchor() {
+        let (folder, anchor) = (tempfile::tempdir().unwrap(), TrustAnchor::new(12, [1; 32]));
+        let mut described = Network::local("http://127.0.0.1:1", "http://127.0.0.1:2").unwrap();
+        described.details = described.details.with_trust_anchor(anchor);
+        let (file, mut config) = (folder.path().join("network.env"), Config::default());
+        described.write_env_file(&file).unwrap();
+        (config.client.env_file, config.client.nyxd_urls) = (Some(file), vec!["http://127.0.0.1:3".parse().unwrap()]);
+        let used = network(&config).unwrap();
+        assert_eq!((used.endpoints[0].nyxd_url.port(), used.trust_anchor()), (Some(3), Some(anchor)));
+    }
 }

@@ -13,6 +13,7 @@ use ed25519_dalek::SigningKey;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, PortPurpose};
 use nym_mixnet_contract::constants::CONTRACT_VERSION;
+use nym_network::TrustAnchor;
 use nym_node::standing::{Standing, be_asked};
 use nym_node::{COMPATIBLE_RELEASE, unix_time};
 use nym_program::{COMMIT, Exit, Format};
@@ -87,7 +88,8 @@ pub(super) async fn check_up(instance: &Instance, env_file: Option<&Path>, outpu
         }
     }
     if let Err(error) = check_chain(&settings, &data(instance)?, &mut checks).await {
-        checks.doubtful("chain", error);
+        let has_anchor = settings.mixnet.nyxd_urls.iter().any(|url| matches!(TrustAnchor::of(url), Ok(Some(_))));
+        if has_anchor { checks.bad("chain", error) } else { checks.doubtful("chain", error) }
     }
     for mistake in settings.host.mistakes() {
         checks.doubtful("settings", mistake);

@@ -31,8 +31,8 @@ pub struct TrustAnchor {
 /// Text that is no [`TrustAnchor`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "expected HEIGHT:HASH with a hash of 64 hex digits, optionally followed by a trusting period such as :14d; \
-     `nym-cli block trust-anchor` prints one"
+    "expected HEIGHT:HASH with a height from 1 and 64 hex digits, optionally followed by a trusting period from :1s to \
+     :366d; with the value left empty, `nym-cli block trust-anchor` prints one"
 )]
 #[non_exhaustive]
 pub struct InvalidTrustAnchor;

@@ -9,6 +9,7 @@ use serde_json::json;
 use url::Url;
 
 use crate::env_file::{line, parse_variables};
+use crate::error::without_passwords;
 use crate::{
     ApiUrl, ChainDetails, DenomDetails, KnownNetwork, NetworkError, NymContracts, NymNetworkDetails, ValidatorDetails,
     variable as v,
@@ -266,6 +267,9 @@ pub(crate) fn read_variables(path: &Path) -> Result<BTreeMap<String, String>, Ne
 
 /// To the library `localhost:26657` is a URL, too, whose scheme is `localhost`.
 fn url_with_host(text: &str) -> Result<Url, &'static str> {
+    if Url::parse(text) == Err(url::ParseError::InvalidPort) {
+        return Err("its port must be a number up to 65535");
+    }
     let advice = "write a URL, which begins with http:// or https:// (that of a websocket with ws:// or wss://)";
     Url::parse(text).ok().filter(Url::has_host).ok_or(advice)
 }
@@ -318,7 +322,10 @@ impl Reader<'_> {
 
     fn json<T: DeserializeOwned>(&mut self, variable: &'static str) -> Result<Option<T>, NetworkError> {
         let Some(value) = self.take(variable) else { return Ok(None) };
-        serde_json::from_str(&value).map(Some).map_err(|reason| self.invalid(variable, value, &reason))
+        let form = if variable == v::NYXDS { r#"; write a JSON list, such as ["https://rpc.example"]"# } else { "" };
+        // The reason may repeat a part of the value.
+        let explain = |error: serde_json::Error| without_passwords(&error.to_string()) + form;
+        serde_json::from_str(&value).map(Some).map_err(|error| self.invalid(variable, value, &explain(error)))
     }
 
     fn invalid(&self, variable: &'static str, value: String, reason: &impl ToString) -> NetworkError {
@@ -363,6 +370,19 @@ mod tests {
         let mainnet = KnownNetwork::Mainnet.network().to_env_text().replace("NYXD_CHAIN_ID=nyx\n", "");
         assert!(!mainnet.contains("NYXD_CHAIN_ID"));
         assert_eq!(id(&mainnet).as_deref(), Some("nyx"));
+    }
+
+    #[test]
+    fn a_malformed_url_is_reported_without_its_password() {
+        let lines = [
+            ("NYXD=http://bob:secret@rpc.example:266570", "its port must be"),
+            ("NYXDS=http://bob:secret@rpc.example", "write a JSON list"),
+            (r#"NYXDS=["http://bob:secret@rpc.example:x"]"#, "invalid port"),
+        ];
+        for (line, reason) in lines {
+            let error = Network::from_env_text(&format!("{line}\n{}", local().to_env_text())).unwrap_err().to_string();
+            assert!(error.contains(reason) && error.contains("rpc.example") && !error.contains("secret"), "{error}");
+        }
     }
 
     #[test]

@@ -111,6 +111,7 @@ impl Endpoint {
         if !matches!(url.scheme(), "http" | "https") || !url.has_host() {
             return Err("it must begin with http:// or https://".into());
         }
+        crate::transport::check_proxy(&url, |name| std::env::var(name).ok())?;
         // The other redirects turn a POST into a GET.
         let redirects = Policy::custom(|attempt| match attempt.status().as_u16() {
             307 | 308 if attempt.previous().len() <= MOST_REDIRECTS => attempt.follow(),

@@ -58,7 +58,8 @@ impl GasPolicy {
     /// `None` if they need more than a transaction may use.
     pub(super) fn limit(&self, messages: &[Any], gas: u64) -> Option<u64> {
         let widest = messages.iter().map(|message| self.margin_of(message)).max();
-        let limit = widest.unwrap_or(self.margin).of(gas).min(MAX_TRANSACTION_GAS);
+        let spare: u64 = messages.iter().map(gas_of_deciding).sum();
+        let limit = widest.unwrap_or(self.margin).of(gas).saturating_add(spare).min(MAX_TRANSACTION_GAS);
         (LEAST_MARGIN.of(gas) <= MAX_TRANSACTION_GAS).then_some(limit)
     }
 
@@ -72,6 +73,17 @@ impl GasPolicy {
         let kind = kind_of(message);
         let own = contract_message(message).and_then(|name| self.margins.get(&format!("{kind}/{name}")));
         own.or_else(|| self.margins.get(kind)).copied().unwrap_or(self.margin)
+    }
+}
+
+/// What an approval costs beyond its dry run if others land before it, so that it reaches the threshold.
+fn gas_of_deciding(message: &Any) -> u64 {
+    match contract_message(message).as_deref() {
+        // It notes the work of each rewarded node; this is enough for about 300.
+        Some("approve_epoch") => 1_400_000,
+        // It stores the roles and scores that it carries.
+        Some("approve_roles") => 700_000 + 200 * message.value.len() as u64,
+        _ => 0,
     }
 }
 
@@ -97,6 +109,18 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
     use super::{GasPolicy, Margin};
     use crate::{bank_send, execute_contract, parse_address};
+
+    #[test]
+    fn an_approval_has_gas_for_reaching_the_threshold() {
+        let account = parse_address("n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6", "n").unwrap();
+        let limit = |message| {
+            let execute = execute_contract(&account, &account, &message, &[]).unwrap();
+            GasPolicy::default().limit(&[execute], 100_000).unwrap()
+        };
+        assert_eq!(limit(serde_json::json!({"advance_epoch": {}})), 150_000);
+        assert_eq!(limit(serde_json::json!({"approve_epoch": {}})), 1_550_000);
+        assert!(limit(serde_json::json!({"approve_roles": {"scores": "A".repeat(1000)}})) > 1_050_000);
+    }
 
     #[test]
     fn the_widest_margin_counts_and_fees_round_up() {

@@ -76,9 +76,13 @@ impl Report {
 impl Stage {
     fn remedy(self) -> &'static str {
         match self {
-            Self::Chain => "check this machine's connection, or set other endpoints with --nyxd-urls",
+            Self::Chain => {
+                "check this machine's connection and any trust anchor, or set other endpoints with --nyxd-urls"
+            }
             Self::NymApi => "check this machine's connection, or set other URLs with --nym-apis",
-            Self::Nodes => "try again after the next epoch has begun, or with other endpoints",
+            Self::Nodes => {
+                "renew an expired trust anchor; otherwise try again in the next epoch, or with other endpoints"
+            }
             Self::Gateway => "choose another with --gateway, or pass --credentials-store if it requires tickets",
             Self::Layer(_) => "if every layer fails, choose another gateway; otherwise wait for the next epoch's nodes",
             Self::Route => "the nodes are up but cannot reach each other; wait for the next epoch's nodes",

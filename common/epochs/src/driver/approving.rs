@@ -6,7 +6,6 @@ use std::mem::{Discriminant, discriminant};
 use cosmwasm_std::Addr;
 use nym_mixnet_contract::msg::{ApprovalMsg, EpochApprovals, EpochProposal};
 use nym_mixnet_contract::types::{EpochId, EpochState, EpochTransition, Holder};
-use nyxd_client::ChainFailure;
 
 use super::{Driver, REQUESTS_AT_ONCE, REWARDS_AT_ONCE, Step};
 use crate::audit::objection;
@@ -27,7 +26,6 @@ pub(super) struct Progress {
     roles: Option<ApprovalMsg>,
     /// It has sent `advance_epoch`, and goes on without waiting for others.
     leads: bool,
-    ran_out_of_gas: bool,
 }
 
 impl Driver {
@@ -81,20 +79,12 @@ impl Driver {
                 }
                 tracing::info!(epoch, state = %facts.state, height = sent.height, "advancing the epoch");
                 self.progress.leads |= is_advance;
-                self.progress.ran_out_of_gas = false;
                 if matches!(message, ApprovalMsg::ApproveRoles { .. }) {
                     self.progress.roles = Some(message);
                 }
                 Ok(Step::Sent(Box::new(sent)))
             }
             Err(error) if self.has_moved_on(facts).await || self.shrink(batch, &error) => Ok(Step::Again),
-            // The approval that reaches the threshold costs more than its dry run, if others came in between.
-            Err(error)
-                if error.chain_failure().is_some_and(ChainFailure::is_out_of_gas)
-                    && !std::mem::replace(&mut self.progress.ran_out_of_gas, true) =>
-            {
-                Ok(Step::Again)
-            }
             Err(error) => Err(error.into()),
         }
     }
