@@ -3,9 +3,9 @@
 mod scores;
 
 use anyhow::{Context, Result, ensure};
+use futures::TryStreamExt as _;
 use localnet::{Localnet, Setup};
-use nym_epochs::History as _;
-use nym_mixnet_contract::events::epoch_record;
+use nym_mixnet_contract::types::Rewarders;
 
 use crate::Options;
 use crate::row::{Goal, Row};
@@ -15,31 +15,41 @@ const NODES: u32 = 240;
 
 /// All rows about epochs and scores.
 pub async fn measure(options: &Options) -> Result<Vec<Row>> {
-    let mut rows = turning(options).await?;
+    let network = seven_members(options).await?;
+    let (seconds, gas) = turn(&network).await?;
+    network.discard().await?;
+    let mut rows = vec![
+        Row::new("epoch of 240 nodes, 7 members, turned and audited", seconds, "s", Goal::Below(3.0)),
+        Row::new("gas of that epoch, with its approvals", gas, "M", Goal::Below(25.0)),
+    ];
     rows.extend(scores::measure(options).await?);
     Ok(rows)
 }
 
-/// From the end of an epoch's time until an outsider has recomputed it, with seven members.
-async fn turning(options: &Options) -> Result<Vec<Row>> {
+/// A network with a full rewarded set, whose epochs seven members turn.
+pub async fn seven_members(options: &Options) -> Result<Localnet> {
     let contracts = options.contracts.clone();
     let mut network =
         Localnet::deploy(Setup { nodes: Some(NODES), signers: 7, warp: true, contracts, ..Setup::default() }).await?;
     network.start_signers().await?;
     localnet::appoint_rewarders(&network, true).await?;
+    // A busy machine must not let a deadline pass.
+    let rewarders = Rewarders { term_secs: 600, ..network.mixnet.rewarders().await? };
+    network.mixnet_of(network.accounts.admin("mixnet")).update_rewarders(rewarders).await?;
     // The first has nothing to reward.
     localnet::next_epoch(&network).await?;
-    let turned = localnet::next_epoch(&network).await?;
+    Ok(network)
+}
+
+/// Seconds from the end of an epoch's time until an outsider has recomputed it, and the millions of gas of all transactions in
+/// that time. Approvals have no event, and those that come too late fail and still cost gas.
+pub async fn turn(network: &Localnet) -> Result<(f64, f64)> {
+    let before = network.queries().latest_block().await?.height;
+    let turned = localnet::next_epoch(network).await?;
     let step = network.steps().pop().context("an epoch is a step")?;
     ensure!(step.ok && u32::try_from(turned.rewards().count())? == NODES, "{}", step.detail);
-
-    let (chain, mixnet) = (network.queries(), network.mixnet.address());
-    let mut sent = chain.transactions(mixnet, &format!("wasm-{}", epoch_record(turned.epoch))).await?;
-    sent.extend(chain.transactions(mixnet, "wasm-v2_reconcile_pending_events").await?.pop());
+    let sent: Vec<_> = network.queries().search_transactions(&format!("tx.height>{before}")).try_collect().await?;
+    ensure!(!sent.is_empty(), "the chain finds no transaction of the epoch");
     let gas = u32::try_from(sent.iter().map(|sent| sent.gas_used).sum::<u64>())?;
-    network.discard().await?;
-    Ok(vec![
-        Row::new("epoch of 240 nodes, 7 members, turned and audited", step.seconds, "s", Goal::Below(3.0)),
-        Row::new("gas of that epoch", f64::from(gas) / 1e6, "M", Goal::Below(20.0)),
-    ])
+    Ok((step.seconds, f64::from(gas) / 1e6))
 }

@@ -13,6 +13,7 @@ mod peer;
 mod process;
 mod quorum;
 mod row;
+mod topology;
 mod vpn;
 
 use std::fs;
@@ -35,7 +36,7 @@ pub struct Options {
     /// Folder of the built contracts.
     #[arg(long, default_value = "target/contracts")]
     contracts: PathBuf,
-    /// A program to measure as well: `scripts/nyxd` for the chain; `wireguard-go` for the VPN, in a network namespace.
+    /// A program to measure as well: `scripts/nyxd` for chain and topology; `wireguard-go` for the VPN, in a network namespace.
     #[arg(long)]
     peer: Option<PathBuf>,
     /// For the payouts: tickets through a gateway. A tenth as many are measured for comparison.
@@ -66,6 +67,8 @@ enum Group {
     Vpn,
     /// A gateway's tickets, and a long payout table.
     Payouts,
+    /// What clients read of the topology, and the gas of approvals.
+    Topology,
 }
 
 #[tokio::main]
@@ -82,6 +85,7 @@ async fn main() -> Result<ExitCode> {
             rows
         }
         Group::Payouts => payouts::measure(&options).await?,
+        Group::Topology => topology::measure(&options).await?,
         Group::Vpn => vpn::measure(&options).await?,
     };
     println!("{}\n{}", row::machine(), row::table(&rows));

@@ -9,6 +9,8 @@ use serde::Serialize;
 pub enum Goal {
     /// Ours has to stay below this figure.
     Below(f64),
+    /// Ours may reach this figure.
+    AtMost(f64),
     /// Ours has to exceed this figure.
     Above(f64),
 }
@@ -39,9 +41,15 @@ impl Row {
     pub fn new(work: impl Into<String>, ours: f64, unit: &'static str, goal: Goal) -> Self {
         let (goal, holds) = match goal {
             Goal::Below(most) => (format!("< {most}"), ours < most),
+            Goal::AtMost(most) => (format!("<= {most}"), ours <= most),
             Goal::Above(least) => (format!("> {least}"), ours > least),
         };
         Self { work: work.into(), ours, peer: None, unit, ratio: None, goal, holds, machine: machine() }
+    }
+
+    /// A row without a goal of its own.
+    pub fn figure(work: impl Into<String>, ours: f64, unit: &'static str) -> Self {
+        Self { goal: "-".to_owned(), ..Self::new(work, ours, unit, Goal::Below(f64::INFINITY)) }
     }
 
     /// Adds the peer's figure, where there is one; more is better.

@@ -1,0 +1,342 @@
+//! A client's day in a large network. The follower, the server's cache and the signatures are real; the nodes and the two chain
+//! endpoints are simulated, and no time passes between two looks.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv6Addr};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::routing::get;
+use axum::{Json, Router};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use cosmrs::AccountId;
+use cosmrs::proto::cosmwasm::wasm::v1::QueryRawContractStateResponse;
+use cosmrs::proto::traits::Message as _;
+use cosmrs::tendermint::Time;
+use ed25519_dalek::SigningKey;
+use nym_api_requests::directory::AnnouncedNode;
+use nym_mixnet_contract::directory::{digest, encode_scores};
+use nym_mixnet_contract::types::{Interval, KeyRotationState, NodeId, NymNode, Performance, Role, RoleAssignment};
+use nym_node_requests::{
+    Announcement, Exits, HostInformation, HostKeys, NoiseKey, Roles, Signed, SignedDescription, SphinxPublicKey, Vpn,
+    Websockets,
+};
+use nym_topology::{Cache, ChainSource, Confirmation, Follower, Settings, Sources};
+use nyxd_client::machine_time;
+use rand::rngs::StdRng;
+use rand::seq::IteratorRandom as _;
+use rand::{Rng as _, SeedableRng as _};
+use reqwest::Url;
+use serde_json::{Value, json};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use tokio::net::{TcpListener, TcpStream};
+
+use crate::Options;
+use crate::node::Node;
+use crate::row::{Goal, Row};
+
+/// The SDK looks every five minutes, and asks for descriptions each time.
+const LOOKS: u32 = 12;
+/// Packet keys last a day. All descriptions change in its last epoch, which announces the next keys, and in the one after it.
+const ROTATION: KeyRotationState = KeyRotationState { validity_epochs: 24, initial_epoch_id: 0 };
+/// The hours that are measured, and how many hours of a day each stands for.
+const HOURS: [(u32, f64); 3] = [(22, 22.0), (23, 1.0), (24, 1.0)];
+
+pub async fn measure(options: &Options) -> Result<Vec<Row>> {
+    let status = Node::nyxlet(&options.programs.join("nyxlet"), &[]).await?.call("status", json!({})).await?;
+    let (small, large) = (day(1000, &status).await?, day(10_000, &status).await?);
+    let mut rows = Vec::new();
+    for (nodes, cost) in [("1,000", &small), ("10,000", &large)] {
+        let bytes = |work: &str, bytes: f64, most| match nodes {
+            "1,000" => Row::new(work, bytes / 1e6, "MB", Goal::AtMost(most)),
+            _ => Row::figure(work, bytes / 1e6, "MB"),
+        };
+        let work = format!("{nodes} nodes: a client's chain requests, two endpoints");
+        rows.extend([
+            Row::new(work, cost.chain_requests.into(), "/epoch", Goal::AtMost(5.0)),
+            Row::figure("  its requests to a nym-api", cost.api_requests, "/day"),
+            bytes("  its traffic in a day with a key rotation", cost.day, 10.0),
+            Row::figure("  of that, in the hour in which the keys change", cost.last_hour / 1e6, "MB"),
+            bytes("  its cold start", cost.start, 1.0),
+        ]);
+    }
+    rows.push(Row::new(
+        "a day with 10,000 nodes by one with 1,000",
+        large.day / small.day,
+        "times",
+        Goal::AtMost(10.0),
+    ));
+    Ok(rows)
+}
+
+/// Bytes are those of HTTP in both directions, with headers and without TLS.
+#[derive(Default)]
+struct Cost {
+    start: f64,
+    day: f64,
+    last_hour: f64,
+    /// In the worst epoch.
+    chain_requests: u32,
+    api_requests: f64,
+}
+
+async fn day(count: u32, status: &Value) -> Result<Cost> {
+    let servers = Arc::new(Servers { status: status.clone(), ..Servers::default() });
+    let mut network = Network::new(count)?;
+    network.begin_epoch(HOURS[0].0 - 1);
+    network.publish(&servers);
+
+    let url = servers.clone().serve().await?;
+    let contract = AccountId::new("n", &[1; 32]).map_err(anyhow::Error::msg)?;
+    let chain = Some(ChainSource { endpoints: vec![url.clone(), url.clone()], contract, monitors: None });
+    // A refresh is due at each of the SDK's looks, because five minutes have passed.
+    let (look, refresh, request_timeout) = (Duration::from_secs(300), Duration::ZERO, Duration::from_secs(120));
+    let settings = Settings { look, refresh, request_timeout, ..Settings::default() };
+    let mut client = Follower::new(Sources { nym_apis: vec![url], chain }, settings)?;
+    client.read().await?;
+    let mut cost = Cost { start: servers.take().0, ..Cost::default() };
+
+    for (epoch, weight) in HOURS {
+        network.begin_epoch(epoch);
+        for look in 0..LOOKS {
+            // One percent an hour, spread over the looks: each diff repeats roles and scores.
+            let until = |look| count / 100 * look / LOOKS;
+            let moved = network.move_nodes(until(look + 1) - until(look));
+            network.publish(&servers);
+            let seen = client.look().await?.context("a refresh was due")?;
+            let usable = seen.nodes.iter().filter(|node| node.packet_key.is_some()).count();
+            let has_moved = |(node_id, ip): &(NodeId, IpAddr)| {
+                seen.nodes.iter().any(|node| node.node_id == *node_id && node.ip_addresses.contains(ip))
+            };
+            ensure!(usable == network.nodes.len() && moved.iter().all(has_moved), "the client lacks descriptions");
+            let is_current = seen.status.epoch == epoch && seen.status.confirmation == Confirmation::TwoEndpoints;
+            ensure!(is_current, "in epoch {epoch} the client has {}", seen.status);
+        }
+        let (bytes, chain_requests, api_requests) = servers.take();
+        (cost.day, cost.last_hour) = (cost.day + weight * bytes, bytes);
+        cost.chain_requests = cost.chain_requests.max(chain_requests);
+        cost.api_requests += weight * f64::from(api_requests);
+    }
+    Ok(cost)
+}
+
+struct Network {
+    random: StdRng,
+    interval: Interval,
+    bonds: BTreeMap<NodeId, NymNode>,
+    nodes: Vec<(NodeId, SigningKey, Signed<Announcement>)>,
+    roles: Vec<RoleAssignment>,
+    scores: Vec<u8>,
+}
+
+impl Network {
+    fn new(count: u32) -> Result<Self> {
+        let (mut random, mut bonds, mut nodes) = (StdRng::seed_from_u64(1), BTreeMap::new(), Vec::new());
+        for node_id in 1..=count {
+            let identity = SigningKey::from_bytes(&random.r#gen());
+            // Three of four, as in mainnet's rewarded set.
+            let said = announcement(&identity, node_id % 4 != 0, &mut random);
+            let identity_key = bs58::encode(identity.verifying_key()).into_string();
+            let host = said.host.ip_address[0].to_string();
+            bonds.insert(node_id, NymNode { host, custom_http_port: None, identity_key });
+            nodes.push((node_id, identity.clone(), Signed::new(said, &identity)));
+        }
+        let interval = Interval::beginning(720, Duration::from_secs(3600), machine_time().try_into()?)?;
+        Ok(Self { random, interval, bonds, nodes, roles: Vec::new(), scores: Vec::new() })
+    }
+
+    /// Draws all roles and scores anew.
+    fn begin_epoch(&mut self, epoch: u32) {
+        let Self { random, interval, bonds, nodes, .. } = self;
+        while interval.current_epoch_absolute_id() < epoch {
+            *interval = interval.advanced();
+        }
+        let mut drawn = bonds.keys().copied().choose_multiple(random, 240).into_iter();
+        let roles = Role::IN_ORDER_OF_ASSIGNMENT.map(|role| {
+            let size = match role {
+                Role::EntryGateway => 80,
+                Role::ExitGateway => 100,
+                Role::Standby => 0,
+                _ => 20,
+            };
+            RoleAssignment { role, nodes: drawn.by_ref().take(size).collect() }
+        });
+        self.roles = roles.into();
+        self.scores = encode_scores(&bonds.keys().map(|node_id| (*node_id, random.gen_range(70..=100))).collect());
+        for (_, identity, said) in nodes {
+            let keys = &mut said.data.host.keys;
+            if let Some(next) = keys.pre_announced_x25519_sphinx_key.take() {
+                (keys.primary_x25519_sphinx_key, keys.x25519_sphinx) = (next, next.public_key);
+            } else if epoch + 1 == ROTATION.validity_epochs {
+                keys.pre_announced_x25519_sphinx_key =
+                    Some(SphinxPublicKey { rotation_id: 1, public_key: random.r#gen() });
+            } else {
+                continue;
+            }
+            sign_again(said, identity);
+        }
+    }
+
+    /// Gives so many nodes a new address.
+    fn move_nodes(&mut self, count: u32) -> Vec<(NodeId, IpAddr)> {
+        let mut moved = Vec::new();
+        for (node_id, identity, said) in self.nodes.iter_mut().choose_multiple(&mut self.random, count as usize) {
+            said.data.host.ip_address = addresses(&mut self.random);
+            sign_again(said, identity);
+            moved.push((*node_id, said.data.host.ip_address[0]));
+        }
+        moved
+    }
+
+    fn publish(&self, servers: &Servers) {
+        let Self { interval, bonds, roles, scores, .. } = self;
+        let digest = hex::encode(digest(bonds, roles, scores));
+        let commitment = json!({"interval": interval, "key_rotation": ROTATION, "digest": digest});
+        *servers.commitment.lock().expect("no holder panics") = commitment.to_string().into_bytes();
+        let announced = |(node_id, _, said): &(NodeId, _, Signed<Announcement>)| AnnouncedNode {
+            node_id: *node_id,
+            said: SignedDescription::Whole(said.clone()),
+            answered_from: Some(said.data.host.ip_address[0]),
+            performance: Performance::hundred(),
+        };
+        let announced: Vec<_> = self.nodes.iter().map(announced).collect();
+        let at = (interval.current_epoch_absolute_id(), 1);
+        servers.cache.publish(at, bonds.clone(), roles.clone(), scores.clone(), &announced);
+    }
+}
+
+fn sign_again(said: &mut Signed<Announcement>, identity: &SigningKey) {
+    *said = Signed::new(Announcement { signed_at: said.data.signed_at + 1, ..said.data.clone() }, identity);
+}
+
+/// They compress as badly as real ones. Nothing is sent to them.
+fn addresses(random: &mut StdRng) -> Vec<IpAddr> {
+    let [a, b, c, d] = random.r#gen::<[u16; 4]>();
+    vec![
+        random.gen_range(0x2000_0000..0x6000_0000_u32).to_be_bytes().into(),
+        Ipv6Addr::new(0x2a01, a, b, c, 0, 0, 0, d).into(),
+    ]
+}
+
+/// A gateway has everything: a host name, both exits and the VPN.
+fn announcement(identity: &SigningKey, is_gateway: bool, random: &mut StdRng) -> Announcement {
+    let (ed25519_identity, ip_address) = (identity.verifying_key().to_bytes(), addresses(random));
+    let (operator, signed_at) =
+        (format!("{:08x}", random.r#gen::<u32>()), random.gen_range(1_790_000_000..1_790_086_400));
+    let mut key = || random.r#gen::<[u8; 32]>();
+    let mut recipient = || {
+        let [own, encryption, gateway] = [key(), key(), ed25519_identity].map(|key| bs58::encode(key).into_string());
+        format!("{own}.{encryption}@{gateway}")
+    };
+    let location = Some("CH".to_owned());
+    let exits =
+        Exits { network_requester: Some(recipient()), ip_packet_router: Some(recipient()), location: location.clone() };
+    let vpn = Vpn {
+        tunnel_port: 51822,
+        metadata_port: 51830,
+        control_port: 41264,
+        authenticator: recipient(),
+        wireguard_key: key(),
+        lp_key: key(),
+        kem_digest: key(),
+        is_exit: true,
+        demands_tickets: true,
+        location,
+        operator: Some(operator.clone()),
+    };
+    let public_key = key();
+    let keys = HostKeys {
+        ed25519_identity,
+        x25519_sphinx: public_key,
+        primary_x25519_sphinx_key: SphinxPublicKey { rotation_id: 0, public_key },
+        pre_announced_x25519_sphinx_key: None,
+        x25519_versioned_noise: Some(NoiseKey { supported_version: 1, x25519_pubkey: key() }),
+    };
+    Announcement {
+        host: HostInformation { ip_address, hostname: is_gateway.then(|| format!("gateway.{operator}.example")), keys },
+        mix_port: 1789,
+        websockets: Websockets { ws_port: 9000, wss_port: is_gateway.then_some(9001) },
+        roles: Roles {
+            mixnode_enabled: !is_gateway,
+            gateway_enabled: is_gateway,
+            network_requester_enabled: is_gateway,
+            ip_packet_router_enabled: is_gateway,
+        },
+        signed_at,
+        exits: if is_gateway { exits } else { Exits::default() },
+        vpn: is_gateway.then_some(vpn),
+    }
+}
+
+/// A chain endpoint and a nym-api at one address, which count what they are asked.
+#[derive(Default)]
+struct Servers {
+    /// As a real node has reported it.
+    status: Value,
+    commitment: Mutex<Vec<u8>>,
+    cache: Cache,
+    bytes: AtomicU32,
+    chain_requests: AtomicU32,
+    api_requests: AtomicU32,
+}
+
+impl Servers {
+    /// Bytes, chain requests and nym-api requests since the last time.
+    fn take(&self) -> (f64, u32, u32) {
+        let take = |counter: &AtomicU32| counter.swap(0, Ordering::SeqCst);
+        (take(&self.bytes).into(), take(&self.chain_requests), take(&self.api_requests))
+    }
+
+    async fn serve(self: Arc<Self>) -> Result<Url> {
+        let file = async |State(servers): State<Arc<Self>>, Path(path): Path<String>| {
+            servers.api_requests.fetch_add(1, Ordering::SeqCst);
+            let file = tokio::task::block_in_place(|| servers.cache.file(&path)).ok_or(StatusCode::NOT_FOUND)?;
+            Ok::<_, StatusCode>(([(CONTENT_TYPE, file.content_type), (CACHE_CONTROL, file.cache_control)], file.bytes))
+        };
+        let rpc = async |State(servers): State<Arc<Self>>, uri: axum::http::Uri| Json(servers.answer(uri.path()));
+        let routes = Router::new().route("/v1/topology/{*path}", get(file)).fallback(rpc).with_state(self.clone());
+        let (inner, outer) = (TcpListener::bind("127.0.0.1:0").await?, TcpListener::bind("127.0.0.1:0").await?);
+        let (target, url) = (inner.local_addr()?, format!("http://{}", outer.local_addr()?).parse()?);
+        tokio::spawn(axum::serve(inner, routes).into_future());
+        tokio::spawn(async move {
+            while let (Ok((mut client, _)), Ok(mut server)) = (outer.accept().await, TcpStream::connect(target).await) {
+                let servers = self.clone();
+                tokio::spawn(async move {
+                    let ((request, to_client), (answer, to_server)) = (client.split(), server.split());
+                    tokio::try_join!(servers.relay(request, to_server), servers.relay(answer, to_client))
+                });
+            }
+        });
+        Ok(url)
+    }
+
+    fn answer(&self, path: &str) -> Value {
+        self.chain_requests.fetch_add(1, Ordering::SeqCst);
+        let result = if path == "/status" {
+            let mut status = self.status.clone();
+            status["sync_info"]["latest_block_time"] = json!(Time::from_unix_timestamp(machine_time(), 0).ok());
+            status
+        } else {
+            let data = self.commitment.lock().expect("no holder panics").clone();
+            let value = BASE64_STANDARD.encode(QueryRawContractStateResponse { data }.encode_to_vec());
+            json!({"response": {"code": 0, "log": "", "info": "", "index": "0", "key": null, "value": value,
+                "proofOps": null, "height": "1", "codespace": ""}})
+        };
+        json!({"jsonrpc": "2.0", "id": -1, "result": result})
+    }
+
+    /// Counts bytes before it passes them on, so a client's are counted when it has its answer.
+    async fn relay(&self, mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> Result<()> {
+        let mut buffer = vec![0; 1 << 16];
+        while let length @ 1.. = from.read(&mut buffer).await? {
+            self.bytes.fetch_add(length.try_into()?, Ordering::SeqCst);
+            to.write_all(&buffer[..length]).await?;
+        }
+        Ok(to.shutdown().await?)
+    }
+}
