@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::mixnet::NodeIdentity;
 
 /// The JSON of each `"execute"` or `"query"` message of the contract in a folder of `schema/`, with the members that are
-/// required. Numbers are 1, keys are the identity 1, and all other texts are `account`.
+/// required. Numbers are 1, bytes are empty, keys are the identity 1, and all other texts are `account`.
 #[must_use]
 pub fn samples(folder: &str, entry_point: &str, account: &Addr) -> Vec<String> {
     let file = format!("{}/../../schema/{folder}/api.json", env!("CARGO_MANIFEST_DIR"));
@@ -36,6 +36,7 @@ fn sample(root: &Value, schema: &Value, name: &str, account: &Addr) -> Value {
         Some("array") => json!([]),
         Some("boolean") => json!(false),
         Some("integer") => json!(1),
+        _ if name == "Binary" => json!(""),
         _ if name != "Addr" && name.starts_with(char::is_uppercase) => json!("1"),
         _ if name.contains("identity") || name.ends_with("bs58") => json!(NodeIdentity::number(1).to_base58()),
         _ => json!(account),
