@@ -26,7 +26,9 @@ pub use accounts::Account;
 pub use connection::QueryClient;
 pub use gas::{GasPolicy, MAX_TRANSACTION_GAS, Margin};
 pub use http::HttpClient;
-pub use messages::{Instantiation, bank_send, execute_contract, multi_send};
+pub use messages::{
+    Instantiation, bank_send, execute_contract, instantiate2, migrate, multi_send, store_code, update_admin,
+};
 pub use outcome::Outcome;
 pub use pending::PendingTransaction;
 pub use signed::SignedTransaction;

@@ -77,7 +77,10 @@ pub fn multi_send(from: &AccountId, outputs: &[(AccountId, Vec<Coin>)]) -> Resul
 }
 
 /// An upload; the code is zipped unless it already is.
-pub(super) fn store_code(sender: &AccountId, wasm: &[u8]) -> Result<Any, ClientError> {
+///
+/// # Errors
+/// [`ClientError::Message`] when it cannot be zipped.
+pub fn store_code(sender: &AccountId, wasm: &[u8]) -> Result<Any, ClientError> {
     const GZIP: [u8; 2] = [0x1f, 0x8b];
     let wasm_byte_code = if wasm.starts_with(&GZIP) { wasm.to_vec() } else { gzip(wasm)? };
     Ok(packed(&MsgStoreCode { sender: sender.to_string(), wasm_byte_code, instantiate_permission: None }))
@@ -98,7 +101,11 @@ pub(super) fn instantiate(
     }))
 }
 
-pub(super) fn instantiate2(
+/// An instantiation at the address that [`crate::contract_address`] computes from the salt.
+///
+/// # Errors
+/// [`ClientError::Message`] when the message cannot be serialised.
+pub fn instantiate2(
     sender: &AccountId,
     new: &Instantiation,
     message: &impl Serialize,
@@ -116,7 +123,11 @@ pub(super) fn instantiate2(
     }))
 }
 
-pub(super) fn migrate(
+/// A migration of a contract to another code.
+///
+/// # Errors
+/// [`ClientError::Message`] when the message cannot be serialised.
+pub fn migrate(
     sender: &AccountId,
     contract: &AccountId,
     code_id: u64,
@@ -130,7 +141,8 @@ pub(super) fn migrate(
     }))
 }
 
-pub(super) fn update_admin(sender: &AccountId, contract: &AccountId, new_admin: &AccountId) -> Any {
+/// A handover of the right to migrate a contract.
+pub fn update_admin(sender: &AccountId, contract: &AccountId, new_admin: &AccountId) -> Any {
     packed(&MsgUpdateAdmin {
         sender: sender.to_string(),
         contract: contract.to_string(),
