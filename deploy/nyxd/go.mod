@@ -1,6 +1,6 @@
 // The chain binary of production networks: wasmd with Nyx's address prefix and names, set
-// by linker flags (scripts/nyxd). There is no Go code here. The replace directives are
-// wasmd's own, which Go does not take over from a dependency.
+// by linker flags (scripts/nyxd), and the upgrade handlers of upgrades.go. The replace
+// directives are wasmd's own, which Go does not take over from a dependency.
 module nyxd
 
 go 1.25.0
