@@ -25,6 +25,8 @@ pub const TICKET_LIFE_SECS: u64 = (7 + REDEEMABLE_DAYS as u64 + 1) * 86_400;
 pub const SWEEP_SECS: u64 = EXCHANGE_SECS + TICKET_LIFE_SECS + 7 * 86_400;
 /// Past default prices that are remembered one by one.
 pub const PAST_PRICES_KEPT: usize = 32;
+/// Most falls of the tickets' worth within [`TICKET_LIFE_SECS`]. Each is remembered for the tickets served before it.
+pub const MAX_RECENT_FALLS: usize = 32;
 /// By how much changes may divide what tickets are worth. More is taken for a slip, which would cost all providers weeks of
 /// income.
 pub const LARGEST_FALL: u128 = 10;

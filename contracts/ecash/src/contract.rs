@@ -2,24 +2,28 @@
 
 #[cfg(feature = "entry-points")]
 use cosmwasm_std::entry_point;
-use cosmwasm_std::{Binary, Coin, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128};
+use cosmwasm_std::{Binary, Coin, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128, to_json_binary};
 use cw4::Cw4Contract;
 use nym_contracts_common::quorum::proposal_id_of;
 use nym_contracts_common::{administration, check_and_bump_contract_version, store_build_information};
 
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, PACKAGE_NAME, TICKETBOOK_SIZE};
 use crate::error::ContractError;
-use crate::msg::{AnyExecuteMsg, ExecuteMsg, InstantiateMsg, MigrateMsg, PayeeMsg, QueryMsg};
+use crate::msg::{
+    AnyExecuteMsg, AnyQueryMsg, ExecuteMsg, InstantiateMsg, MigrateMsg, PayeeMsg, PayoutMsg, PayoutQuery,
+    PayoutRestrictionResponse, QueryMsg,
+};
+use crate::payouts::Terms;
 use crate::prices::{ensure_possible, ensure_reduced};
 use crate::proposals::PROPOSAL_REPLY;
 use crate::state::{
     ADMIN, CONFIG, Config, DEFAULT_PRICE_AMOUNTS, DEFAULT_PRICE_DEPOSITS, EXPECTED_INVARIANTS, Invariants, MULTISIG,
-    NEXT_DEPOSIT, PENDING_PROPOSAL, POOL_COUNTERS, PendingProposal, REDUCED_DEPOSITS, RecordedProposal,
-    UNRECORDED_WORTH,
+    NEXT_DEPOSIT, PAYOUT_RESTRICTION, PENDING_PROPOSAL, POOL_COUNTERS, PendingProposal, REDUCED_DEPOSITS,
+    RecordedProposal, UNRECORDED_WORTH,
 };
 use crate::types::{PoolCounters, ProposalKind};
 use crate::worth::value_older_deposits;
-use crate::{blacklist, deposits, docket, forfeits, pardons, payouts, prices, proposals, queries, sweeps};
+use crate::{blacklist, deposits, docket, forfeits, pardons, payouts, prices, proposals, queries, restriction, sweeps};
 
 /// Begins a contract (`docs/protocol/quorum-contracts.md` §3.1).
 ///
@@ -66,29 +70,55 @@ pub fn instantiate(
 /// # Errors
 /// When the message is refused; each reason is a [`ContractError`].
 pub fn execute_any(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
-    let msg = match msg {
-        AnyExecuteMsg::Base(msg) => return execute(deps, env, info, msg),
-        AnyExecuteMsg::Payee(msg) => msg,
-    };
-    ensure_no_coins(&info)?;
+    match msg {
+        AnyExecuteMsg::Base(msg) => execute(deps, env, info, msg),
+        AnyExecuteMsg::Payee(msg) => execute_payee(deps, &env, &info, msg),
+        AnyExecuteMsg::Payout(msg) => execute_payout(deps, &env, &info, msg),
+    }
+}
+
+#[inline(never)]
+fn execute_payee(deps: DepsMut, env: &Env, info: &MessageInfo, msg: PayeeMsg) -> Result<Response, ContractError> {
+    ensure_no_coins(info)?;
+    let terms = |payee| Terms { payee: Some(payee), served_by: None };
     match msg {
         PayeeMsg::RequestPayoutTo { commitment_bs58, number_of_tickets, payee } => {
-            payouts::request_payout(deps, &env, &info, commitment_bs58, number_of_tickets, Some(&payee))
+            payouts::request_payout(deps, env, info, commitment_bs58, number_of_tickets, &terms(payee))
         }
         PayeeMsg::PayForTicketsTo { n, gw, commitment_bs58, payee } => {
-            payouts::pay_for_tickets(deps, &env, &info, n, &gw, &commitment_bs58, Some(&payee))
+            payouts::pay_for_tickets(deps, env, info, n, &gw, &commitment_bs58, &terms(payee))
         }
     }
 }
 
-/// Exports [`execute_any`] under the name that chains call.
+#[inline(never)]
+fn execute_payout(deps: DepsMut, env: &Env, info: &MessageInfo, msg: PayoutMsg) -> Result<Response, ContractError> {
+    ensure_no_coins(info)?;
+    let terms = |payee, served_by| Terms { payee, served_by: Some(served_by) };
+    match msg {
+        PayoutMsg::RequestDatedPayout { commitment_bs58, number_of_tickets, payee, served_by } => {
+            payouts::request_payout(deps, env, info, commitment_bs58, number_of_tickets, &terms(payee, served_by))
+        }
+        PayoutMsg::PayForDatedTickets { n, gw, commitment_bs58, payee, served_by } => {
+            payouts::pay_for_tickets(deps, env, info, n, &gw, &commitment_bs58, &terms(payee, served_by))
+        }
+        PayoutMsg::RestrictPayouts { mixnet_contract } => restriction::restrict(deps, info, mixnet_contract.as_deref()),
+    }
+}
+
+/// Exports [`execute_any`] and [`query_any`] under the names that chains call.
 #[cfg(all(feature = "entry-points", target_arch = "wasm32"))]
 mod export {
-    use super::{AnyExecuteMsg, ContractError, DepsMut, Env, MessageInfo, Response};
+    use super::{AnyExecuteMsg, AnyQueryMsg, Binary, ContractError, Deps, DepsMut, Env, MessageInfo, Response};
 
     #[cosmwasm_std::entry_point]
     fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
         super::execute_any(deps, env, info, msg)
+    }
+
+    #[cosmwasm_std::entry_point]
+    fn query(deps: Deps, env: Env, msg: AnyQueryMsg) -> Result<Binary, ContractError> {
+        super::query_any(deps, env, msg)
     }
 }
 
@@ -113,10 +143,10 @@ pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> R
         }
         ExecuteMsg::RedeemTickets { n, gw: _ } => payouts::redeem_tickets(deps, &info, n),
         ExecuteMsg::RequestPayout { commitment_bs58, number_of_tickets } => {
-            payouts::request_payout(deps, env, &info, commitment_bs58, number_of_tickets, None)
+            payouts::request_payout(deps, env, &info, commitment_bs58, number_of_tickets, &Terms::default())
         }
         ExecuteMsg::PayForTickets { n, gw, commitment_bs58 } => {
-            payouts::pay_for_tickets(deps, env, &info, n, &gw, &commitment_bs58, None)
+            payouts::pay_for_tickets(deps, env, &info, n, &gw, &commitment_bs58, &Terms::default())
         }
         ExecuteMsg::ProposeSweep { recipient } => sweeps::propose_sweep(deps, env, &info, recipient),
         ExecuteMsg::BeginSweep { recipient, changes, until } => {
@@ -180,7 +210,21 @@ pub fn reply(deps: DepsMut, env: Env, reply: Reply) -> Result<Response, Contract
 ///
 /// # Errors
 /// When an address or commitment is malformed, or storage contradicts itself.
-#[cfg_attr(feature = "entry-points", entry_point)]
+pub fn query_any(deps: Deps, env: Env, msg: AnyQueryMsg) -> Result<Binary, ContractError> {
+    match msg {
+        AnyQueryMsg::Base(msg) => query(deps, env, msg),
+        AnyQueryMsg::Payout(PayoutQuery::GetPayoutRestriction {}) => {
+            let mixnet_contract = PAYOUT_RESTRICTION.may_load(deps.storage)?;
+            Ok(to_json_binary(&PayoutRestrictionResponse { mixnet_contract })?)
+        }
+    }
+}
+
+/// As [`query_any`], for a [`QueryMsg`].
+///
+/// # Errors
+/// When the query is refused.
+#[inline(never)]
 pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> Result<Binary, ContractError> {
     queries::answer(deps, &env, msg)
 }

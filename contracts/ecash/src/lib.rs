@@ -29,6 +29,7 @@ mod payouts;
 mod prices;
 mod proposals;
 mod queries;
+mod restriction;
 mod sweeps;
 mod worth;
 

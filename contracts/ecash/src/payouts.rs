@@ -1,20 +1,30 @@
 //! Redemption: tickets that gateways of the old kind have counted (`docs/protocol/quorum-contracts.md` §3.5), and
 //! payments for tickets (§15.1).
 
-use cosmwasm_std::{Addr, BankMsg, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp};
+use cosmwasm_std::{Addr, BankMsg, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp, WasmMsg};
 use nym_contracts_common::quorum::{Proposed, is_alive, is_undecided, to_itself};
 
 use crate::constants::{COMMITMENT_LENGTH, PAYOUT_PROPOSAL_TITLE, REDEMPTION_PROPOSAL_TITLE, events};
 use crate::deposits::sum;
 use crate::error::ContractError;
-use crate::msg::{ExecuteMsg, PayeeMsg};
+use crate::msg::{ExecuteMsg, PayeeMsg, PayoutMsg};
 use crate::proposals::{made_before, send, status};
+use crate::restriction::ensure_may_be_paid;
 use crate::state::{
     LAST_PAYOUT_OF, LAST_REDEMPTION_OF, MULTISIG, PAID_COMMITMENTS, PAYOUTS, POOL_COUNTERS, PendingProposal,
     RedemptionRequest, TICKETS_PAID,
 };
 use crate::types::{Payment, Payout, ProposalId};
 use crate::worth::ensure_payable;
+
+/// What a payout may name besides its tickets.
+#[derive(Default)]
+pub(crate) struct Terms {
+    /// Who is paid instead of the account that asks.
+    pub(crate) payee: Option<String>,
+    /// When all its tickets had been served.
+    pub(crate) served_by: Option<Timestamp>,
+}
 
 /// Proposes to count tickets, without a payment.
 #[inline(never)]
@@ -74,13 +84,13 @@ pub(crate) fn request_payout(
     info: &MessageInfo,
     commitment_bs58: String,
     number_of_tickets: u16,
-    payee: Option<&str>,
+    terms: &Terms,
 ) -> Result<Response, ContractError> {
     let gateway = info.sender.clone();
     let commitment = decode_commitment(&commitment_bs58)?;
     ensure_unpaid(deps.storage, &commitment, &commitment_bs58)?;
     // What cannot be paid now need not be voted on.
-    ensure_payable(deps.storage, number_of_tickets, env.block.time)?;
+    ensure_payable(deps.storage, number_of_tickets, env.block.time, terms.served_by)?;
     // The same tickets are asked for once, as long as that request can have an effect.
     if let Some(earlier) = PAYOUTS.may_load(deps.storage, (&gateway, &commitment))?
         && is_alive(status(deps.as_ref(), env, earlier.proposal_id)?)
@@ -97,16 +107,25 @@ pub(crate) fn request_payout(
     {
         return Err(ContractError::PayoutPending { gateway, proposal_id: last });
     }
-    let (n, gw, description) = (number_of_tickets, gateway.to_string(), commitment_bs58.clone());
-    let message = match payee {
-        None => to_itself(env, &ExecuteMsg::PayForTickets { n, gw, commitment_bs58 })?,
-        Some(payee) => {
-            let payee = deps.api.addr_validate(payee)?.into_string();
-            to_itself(env, &PayeeMsg::PayForTicketsTo { n, gw, commitment_bs58, payee })?
-        }
-    };
+    // Checked here only: signers keep the tickets of a passed proposal claimed, so refusing its payment would strand them.
+    let payee = terms.payee.as_deref().map(|payee| deps.api.addr_validate(payee)).transpose()?;
+    ensure_may_be_paid(deps.as_ref(), payee.as_ref().unwrap_or(&gateway))?;
+    let description = commitment_bs58.clone();
+    let message = payment_message(env, number_of_tickets, gateway.to_string(), commitment_bs58, terms)?;
     let proposed = Proposed { title: PAYOUT_PROPOSAL_TITLE, description, message, latest: None };
     send(deps, proposed, &PendingProposal::Payout { gateway, commitment, number_of_tickets })
+}
+
+/// The oldest message that can express the terms, so that as many signers as possible understand it.
+#[inline(never)]
+fn payment_message(env: &Env, n: u16, gw: String, commitment_bs58: String, terms: &Terms) -> StdResult<WasmMsg> {
+    match (terms.payee.clone(), terms.served_by) {
+        (None, None) => to_itself(env, &ExecuteMsg::PayForTickets { n, gw, commitment_bs58 }),
+        (Some(payee), None) => to_itself(env, &PayeeMsg::PayForTicketsTo { n, gw, commitment_bs58, payee }),
+        (payee, Some(served_by)) => {
+            to_itself(env, &PayoutMsg::PayForDatedTickets { n, gw, commitment_bs58, payee, served_by })
+        }
+    }
 }
 
 /// Remembers a proposal to pay for tickets that the multisig has made.
@@ -133,7 +152,7 @@ pub(crate) fn pay_for_tickets(
     n: u16,
     gw: &str,
     commitment_bs58: &str,
-    payee: Option<&str>,
+    terms: &Terms,
 ) -> Result<Response, ContractError> {
     MULTISIG.assert_admin(deps.as_ref(), &info.sender)?;
     let gateway = deps.api.addr_validate(gw)?;
@@ -143,7 +162,8 @@ pub(crate) fn pay_for_tickets(
         return Err(ContractError::NoSuchPayout { gateway, commitment: commitment_bs58.to_owned() });
     };
     // Of a request without a time nobody knows how cheap its tickets may have been.
-    let amount = ensure_payable(deps.storage, n, payout.requested_at.unwrap_or(Timestamp::from_nanos(0)))?;
+    let amount =
+        ensure_payable(deps.storage, n, payout.requested_at.unwrap_or(Timestamp::from_nanos(0)), terms.served_by)?;
 
     let tickets_paid = TICKETS_PAID.may_load(deps.storage)?.unwrap_or_default();
     TICKETS_PAID.save(deps.storage, &(tickets_paid + u64::from(n)))?;
@@ -151,7 +171,7 @@ pub(crate) fn pay_for_tickets(
         counters.total_redeemed = sum(&counters.total_redeemed, &amount)?;
         Ok(counters)
     })?;
-    if let Some(payee) = payee {
+    if let Some(payee) = &terms.payee {
         payout.gateway = deps.api.addr_validate(payee)?;
     }
     PAID_COMMITMENTS.save(deps.storage, &commitment, &payout.gateway)?;

@@ -8,7 +8,7 @@ use crate::error::ContractError;
 use crate::msg::{DEFAULT_PRICE, reduced_price_of};
 use crate::state::{ADMIN, CONFIG, EXPECTED_INVARIANTS, LAST_FALL, PAST_PRICES, REDUCED_DEPOSITS};
 use crate::types::PastPrice;
-use crate::worth::{end_older_rate, paid_per_ticketbook, replace_price};
+use crate::worth::{end_older_rate, paid_per_ticketbook, remember_fall, replace_price};
 
 /// Changes the default price. It stays above every reduced one, or the reduced ones would no longer be reductions.
 #[inline(never)]
@@ -41,7 +41,7 @@ pub(crate) fn update_default(
     Ok(Response::new().add_attribute("updated_deposit", text))
 }
 
-/// Whoever means NYM and writes base units makes the tickets of everybody worthless for five weeks, and raising the price
+/// Whoever means NYM and writes base units makes all unspent tickets worthless for five weeks, and raising the price
 /// again does not help. That takes more than one message, and more than a day: falls that follow each other sooner count as
 /// one, so that people see what happens.
 fn note_fall(storage: &mut dyn Storage, env: &Env, new: &Coin) -> Result<(), ContractError> {
@@ -58,6 +58,7 @@ fn note_fall(storage: &mut dyn Storage, env: &Env, new: &Coin) -> Result<(), Con
     }
     if new.amount < worth {
         LAST_FALL.save(storage, &PastPrice { amount: before, until: now })?;
+        remember_fall(storage, worth, now)?;
     }
     Ok(())
 }

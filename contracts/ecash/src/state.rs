@@ -74,6 +74,8 @@ pub const REDUCED_DEPOSITS: Map<&Addr, Coin> = Map::new("reduced_deposits");
 pub const PAST_PRICES: Item<Vec<PastPrice>> = Item::new("past_prices");
 /// What tickets were worth before the price last fell, and when it did. Falls within a day of each other count as one.
 pub const LAST_FALL: Item<PastPrice> = Item::new("last_fall");
+/// What a ticketbook was paid with before each recent fall of its worth, and when that fell; ascending in time.
+pub const PRICE_FALLS: Item<Vec<PastPrice>> = Item::new("price_falls");
 /// What deposits have brought in.
 pub const DEPOSIT_TERMS: Map<DepositId, DepositTerms> = Map::new("deposit_terms");
 /// The same for deposits of older code, which has not recorded it.
@@ -121,6 +123,8 @@ pub const PAYOUTS: Map<(&Addr, &[u8]), Payout> = Map::new("payouts");
 pub const LAST_PAYOUT_OF: Map<&Addr, Vec<u8>> = Map::new("last_payout_of");
 /// Commitments whose tickets were paid for, with the account that was paid.
 pub const PAID_COMMITMENTS: Map<&[u8], Addr> = Map::new("paid_commitments");
+/// The mixnet contract in which a payee must own a node; absent if any account may be paid.
+pub const PAYOUT_RESTRICTION: Item<Addr> = Item::new("payout_restriction");
 /// Tickets that were paid for.
 pub const TICKETS_PAID: Item<u64> = Item::new("tickets_paid");
 

@@ -8,17 +8,22 @@
 //! For that to hold, a deposit from before a rise of the price buys a ticketbook for a limited time only. Afterwards
 //! something is missing from it.
 //!
+//! A ticket that was served before a fall of the price cannot have been bought at the new one, so it keeps its worth. Only
+//! the signers know when a ticket was served; they vouch for the time that a request names.
+//!
 //! Of deposits that older code took nobody knows who paid what: all have the same worth, which is what the pool has for
 //! them. As long as the price does not rise nothing is missing from them, and tickets are worth no more than that.
 
 use cosmwasm_std::{Coin, StdError, StdResult, Storage, Timestamp, Uint128};
 
-use crate::constants::{EXCHANGE_SECS, PAST_PRICES_KEPT, PRICE_NOTICE_SECS, TICKET_LIFE_SECS, TICKETBOOK_SIZE};
+use crate::constants::{
+    EXCHANGE_SECS, MAX_RECENT_FALLS, PAST_PRICES_KEPT, PRICE_NOTICE_SECS, TICKET_LIFE_SECS, TICKETBOOK_SIZE,
+};
 use crate::error::ContractError;
 use crate::prices::ensure_possible;
 use crate::state::{
-    CONFIG, DEPOSIT_TERMS, LAST_SWEEP, NEXT_DEPOSIT, OLDER_RATE, OlderRate, PAST_PRICES, POOL_COUNTERS, REVIVED,
-    SUPPLEMENTS, SWEEP, TICKETS_PAID, TOTAL_SWEPT, UNRECORDED_WORTH,
+    CONFIG, DEPOSIT_TERMS, LAST_SWEEP, NEXT_DEPOSIT, OLDER_RATE, OlderRate, PAST_PRICES, POOL_COUNTERS, PRICE_FALLS,
+    REVIVED, SUPPLEMENTS, SWEEP, TICKETS_PAID, TOTAL_SWEPT, UNRECORDED_WORTH,
 };
 use crate::types::{DepositId, PastPrice};
 
@@ -122,6 +127,30 @@ pub(crate) fn paid_per_ticketbook(storage: &dyn Storage, requested_at: Timestamp
     lowest_price_since(storage, before(requested_at, EXCHANGE_SECS + TICKET_LIFE_SECS))
 }
 
+/// Remembers what tickets were worth until now.
+#[inline(never)]
+pub(crate) fn remember_fall(storage: &mut dyn Storage, worth: Uint128, now: Timestamp) -> StdResult<()> {
+    let mut falls = PRICE_FALLS.may_load(storage)?.unwrap_or_default();
+    falls.retain(|fall| fall.until >= before(now, TICKET_LIFE_SECS));
+    // Forgetting one instead would devalue the tickets that it protects.
+    if falls.len() >= MAX_RECENT_FALLS {
+        let next = falls[0].until.plus_seconds(TICKET_LIFE_SECS + 1).seconds();
+        return Err(StdError::generic_err(format!(
+            "the price has fallen {MAX_RECENT_FALLS} times recently: it can fall again from {next} (Unix time) on"
+        )));
+    }
+    falls.push(PastPrice { amount: worth, until: now });
+    PRICE_FALLS.save(storage, &falls)
+}
+
+/// What tickets were worth before the first fall from `served_by` on; zero without one. A fall after the request does not
+/// count: its five weeks begin too late to include every price at which these tickets may have been bought.
+fn worth_when_served(storage: &dyn Storage, served_by: Timestamp, requested_at: Timestamp) -> StdResult<Uint128> {
+    let falls = PRICE_FALLS.may_load(storage)?.unwrap_or_default();
+    let fall = falls.iter().find(|fall| (served_by..=requested_at).contains(&fall.until));
+    Ok(fall.map(|fall| fall.amount).unwrap_or_default())
+}
+
 fn before(time: Timestamp, seconds: u64) -> Timestamp {
     Timestamp::from_nanos(time.nanos().saturating_sub(Timestamp::from_seconds(seconds).nanos()))
 }
@@ -154,7 +183,13 @@ pub(crate) fn payable_tickets(storage: &dyn Storage, now: Timestamp) -> StdResul
 }
 
 /// The payment for `n` tickets that was asked for at that time, if there is enough for it.
-pub(crate) fn ensure_payable(storage: &dyn Storage, n: u16, requested_at: Timestamp) -> Result<Coin, ContractError> {
+#[inline(never)]
+pub(crate) fn ensure_payable(
+    storage: &dyn Storage,
+    n: u16,
+    requested_at: Timestamp,
+    served_by: Option<Timestamp>,
+) -> Result<Coin, ContractError> {
     if n == 0 {
         return Err(ContractError::NoTickets);
     }
@@ -162,7 +197,10 @@ pub(crate) fn ensure_payable(storage: &dyn Storage, n: u16, requested_at: Timest
     if requested > payable {
         return Err(ContractError::MoreTicketsThanDeposits { requested, payable });
     }
-    let per_ticketbook = paid_per_ticketbook(storage, requested_at)?;
+    let mut per_ticketbook = paid_per_ticketbook(storage, requested_at)?;
+    if let Some(served_by) = served_by {
+        per_ticketbook = per_ticketbook.max(worth_when_served(storage, served_by, requested_at)?);
+    }
     let amount = per_ticketbook.checked_multiply_ratio(n, TICKETBOOK_SIZE).map_err(overflow)?;
     let left = deposits_left(storage)?;
     let payment = Coin { denom: left.denom.clone(), amount };

@@ -10,11 +10,12 @@ use nym_ecash_contract::msg::{
     PagedOpenProposalsResponse, PayoutResponse, PoolResponse, QueryMsg, SubsidyResponse, SweepResponse,
     WhitelistedAccountsResponse,
 };
-use nym_ecash_contract::state::LAST_PAYOUT_OF;
+use nym_ecash_contract::state::{LAST_PAYOUT_OF, PAYOUT_RESTRICTION, PRICE_FALLS};
 use nym_ecash_contract::types::{
-    BlacklistProposal, Blacklisting, Deposit, DepositId, ForfeitProposal, ForfeitedDeposit, OpenProposal, Payout,
-    ProposalId, ProposalKind, WhitelistedAccount,
+    BlacklistProposal, Blacklisting, Deposit, DepositId, ForfeitProposal, ForfeitedDeposit, OpenProposal, PastPrice,
+    Payout, ProposalId, ProposalKind, WhitelistedAccount,
 };
+use serde::de::DeserializeOwned;
 
 use super::Ecash;
 use crate::paging::paged;
@@ -154,11 +155,17 @@ impl<L: Ledger> Ecash<L> {
     /// The commitment of an account's latest request to be paid.
     pub async fn last_payout_commitment(&self, gateway: &AccountId) -> Result<Option<Vec<u8>>, ClientError> {
         let key = LAST_PAYOUT_OF.key(&Addr::unchecked(gateway.to_string())).to_vec();
-        let stored = self.ledger().stored(self.address(), &key).await?;
-        if stored.is_empty() {
-            return Ok(None);
-        }
-        serde_json::from_slice(&stored).map_err(|reason| ClientError::answer("the last payout request", reason))
+        self.stored_value(&key, "the last payout request").await
+    }
+
+    /// What a ticketbook was paid with before each recent fall of its worth, oldest first. Empty before version 0.1.2.
+    pub async fn price_falls(&self) -> Result<Vec<PastPrice>, ClientError> {
+        Ok(self.stored_value(PRICE_FALLS.as_slice(), "the falls of the price").await?.unwrap_or_default())
+    }
+
+    /// The mixnet contract in which a payee must own a node; `None` if any account may be paid.
+    pub async fn payout_restriction(&self) -> Result<Option<AccountId>, ClientError> {
+        self.stored_value(PAYOUT_RESTRICTION.as_slice(), "the payout restriction").await
     }
 
     /// Whether the contract has [`Ecash::request_payout_to`], which version 0.1.0 lacks.
@@ -177,5 +184,14 @@ impl<L: Ledger> Ecash<L> {
     /// The sweep that runs, and what sweeps have taken.
     pub async fn sweep(&self) -> Result<SweepResponse, ClientError> {
         self.ask(&QueryMsg::GetSweep {}).await
+    }
+
+    /// Unlike a query, this also works with a version of the contract that does not know the value.
+    async fn stored_value<T: DeserializeOwned>(&self, key: &[u8], what: &str) -> Result<Option<T>, ClientError> {
+        let stored = self.ledger().stored(self.address(), key).await?;
+        if stored.is_empty() {
+            return Ok(None);
+        }
+        serde_json::from_slice(&stored).map_err(|reason| ClientError::answer(what, reason))
     }
 }

@@ -1,8 +1,10 @@
 //! Messages to the contract, each as one transaction.
 
 use cosmrs::proto::cosmwasm::wasm::v1::MsgExecuteContractResponse;
-use cosmwasm_std::Coin;
-use nym_ecash_contract::msg::{AdminAction, ExecuteMsg, Pardon, PayeeMsg, deposit_id_from_data, proposal_id_from_data};
+use cosmwasm_std::{Coin, Timestamp};
+use nym_ecash_contract::msg::{
+    AdminAction, ExecuteMsg, Pardon, PayeeMsg, PayoutMsg, deposit_id_from_data, proposal_id_from_data,
+};
 use nym_ecash_contract::types::{DepositId, DoubleSpendEvidence, ForfeitEvidence, ProposalId};
 use serde::Serialize;
 
@@ -85,6 +87,26 @@ impl<L: Ledger> Ecash<L> {
         let (commitment_bs58, payee) = (commitment_bs58.into(), payee.to_string());
         let message = PayeeMsg::RequestPayoutTo { commitment_bs58, number_of_tickets, payee };
         self.propose(&message, "requesting payment for tickets").await
+    }
+
+    /// Asks for tickets that were served before one of the [`Ecash::price_falls`] to be paid at their earlier worth.
+    pub async fn request_dated_payout(
+        &self,
+        commitment_bs58: &str,
+        number_of_tickets: u16,
+        payee: Option<&AccountId>,
+        served_by: Timestamp,
+    ) -> Proposed {
+        let (commitment_bs58, payee) = (commitment_bs58.into(), payee.map(ToString::to_string));
+        let message = PayoutMsg::RequestDatedPayout { commitment_bs58, number_of_tickets, payee, served_by };
+        self.propose(&message, "requesting payment for tickets").await
+    }
+
+    /// Restricts payouts to accounts that own a node in a mixnet contract, or lifts the restriction. Admin only.
+    pub async fn restrict_payouts(&self, mixnet_contract: Option<&AccountId>) -> Sent {
+        let message = PayoutMsg::RestrictPayouts { mixnet_contract: mixnet_contract.map(ToString::to_string) };
+        let message = Execution::new(self.address(), &message, vec![])?;
+        self.ledger().execute(vec![message], "changing who may be paid for tickets", Terms::default()).await
     }
 
     /// Proposes to blacklist a double spender. Members of the group only.

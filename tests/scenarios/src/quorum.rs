@@ -11,6 +11,7 @@ mod deposits;
 mod failures;
 mod large;
 mod leading;
+mod payout_terms;
 mod payouts;
 mod settings;
 mod sweeps;
@@ -89,6 +90,10 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         payouts::one_open_request_per_account,
         payouts::nobody_is_locked_out,
         payouts::refusals,
+        payout_terms::served_tickets_keep_their_worth,
+        payout_terms::no_date_earns_more_than_a_ticket_cost,
+        payout_terms::no_recent_fall_is_forgotten,
+        payout_terms::only_owners_of_nodes_are_paid,
         sweeps::only_what_no_ticket_can_claim_is_swept,
         sweeps::the_quorum_decides_where_it_goes,
         sweeps::a_mistake_is_refused_or_called_off,

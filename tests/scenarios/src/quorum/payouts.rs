@@ -12,7 +12,7 @@ use super::deposits::{deposit_for, set_price};
 use crate::Engine;
 use crate::mixnet::{attributes_of, nym};
 
-fn commitment(number: u8) -> String {
+pub(super) fn commitment(number: u8) -> String {
     bs58::encode([number; 32]).into_string()
 }
 

@@ -211,11 +211,12 @@ pub(super) fn storage<E: Engine>(engine: &mut E) {
         key.extend_from_slice(last);
         key
     };
-    for (contract, cw2, package) in
-        [(&dkg, "crate:nym-coconut-dkg", "nym-dkg-contract"), (&ecash, "crate:nym-ecash", "nym-ecash-contract")]
-    {
+    for (contract, cw2, package, version) in [
+        (&dkg, "crate:nym-coconut-dkg", "nym-dkg-contract", "0.1.1"),
+        (&ecash, "crate:nym-ecash", "nym-ecash-contract", "0.1.2"),
+    ] {
         let info = raw(&mut quorum, contract, b"contract_info").expect("it is stored");
-        assert_eq!(info, format!(r#"{{"contract":"{cw2}","version":"0.1.1"}}"#));
+        assert_eq!(info, format!(r#"{{"contract":"{cw2}","version":"{version}"}}"#));
         let build = raw(&mut quorum, contract, b"contract_build_info").expect("it is stored");
         assert!(build.contains(&format!(r#""contract_name":"{package}""#)), "{build}");
     }
