@@ -14,6 +14,7 @@ use nym_api_requests::quorum::{KeyGeneration, KeyGenerationError, announced_api,
 use nyxd_client::dkg::contract::types::{DealerDetails, KeyGeneration as Listed};
 use nyxd_client::{ClientError, Ledger, QuorumContracts};
 use parking_lot::Mutex;
+pub(crate) use proposals::PayoutTerms;
 pub use proposals::{Matter, Proposal};
 use url::Url;
 

@@ -141,12 +141,22 @@ pub struct Verdicts {
     pub tickets: Vec<TicketVerdict>,
     /// Whether the signer would now vote for a batch of fewer than 1,000 tickets.
     pub takes_small_batch: bool,
+    /// For each ticket on record, the earliest `served_by` of a dated payout that the signer votes for, in Unix seconds.
+    /// Empty if the signer votes for no dated payout.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub served_by: Vec<Option<u64>>,
 }
 
 impl Verdicts {
     /// A response.
     pub fn new(tickets: Vec<TicketVerdict>, takes_small_batch: bool) -> Self {
-        Self { tickets, takes_small_batch }
+        Self { tickets, takes_small_batch, served_by: Vec::new() }
+    }
+
+    /// The same with a time for each ticket.
+    #[must_use]
+    pub fn with_times(self, served_by: Vec<Option<u64>>) -> Self {
+        Self { served_by, ..self }
     }
 }
 

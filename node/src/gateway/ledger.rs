@@ -16,7 +16,7 @@ use nym_ecash::{EcashDay, PayInfo, SerialNumber};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-pub(crate) use self::batches::{Batch, Candidates, Offer, choose};
+pub(crate) use self::batches::{Batch, Candidates, Offer, choose_of_equal_worth};
 pub(crate) use self::changes::{Changes, Document};
 pub(crate) use self::signers::{Committee, Opinion, SignerId};
 use crate::Earnings;

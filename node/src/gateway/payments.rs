@@ -1,5 +1,6 @@
 //! Taking tickets for bandwidth, and the tasks that turn them into payouts (`docs/protocol/payouts.md`).
 
+mod falls;
 mod keys;
 mod payouts;
 mod presenting;

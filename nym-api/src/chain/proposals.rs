@@ -8,7 +8,7 @@ use nyxd_client::ClientError;
 use nyxd_client::ecash::contract::constants::{
     BLACKLIST_PROPOSAL_TITLE, FORFEIT_PROPOSAL_TITLE, PAYOUT_PROPOSAL_TITLE, REDEMPTION_PROPOSAL_TITLE,
 };
-use nyxd_client::ecash::contract::msg::{AnyExecuteMsg, ExecuteMsg, PayeeMsg};
+use nyxd_client::ecash::contract::msg::{AnyExecuteMsg, ExecuteMsg, PayeeMsg, PayoutMsg};
 use nyxd_client::ecash::contract::types::ProposalKind;
 use nyxd_client::multisig::Proposal as MultisigProposal;
 
@@ -16,6 +16,8 @@ use super::QuorumChain;
 
 /// Most proposals looked at in a round.
 const PROPOSALS: usize = 2000;
+/// Most proposals of anybody that are searched for those of the ecash contract.
+const SEARCHED: usize = 50 * PROPOSALS;
 
 /// What an open proposal of the quorum is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,6 +68,15 @@ pub struct Proposal {
     pub voted: bool,
 }
 
+/// What a payout proposal names besides its tickets.
+#[derive(Debug, Default)]
+pub(crate) struct PayoutTerms {
+    /// Who is paid instead of the account that asked.
+    pub(crate) payee: Option<String>,
+    /// Unix seconds by which every ticket must have been served.
+    pub(crate) served_by: Option<u64>,
+}
+
 impl Proposal {
     /// Whether it can never have an effect any more: it was voted down, or its time is over. That is final.
     pub fn is_rejected(&self) -> bool {
@@ -79,20 +90,25 @@ impl QuorumChain {
     /// # Errors
     /// [`ClientError`], as below.
     pub async fn proposal(&self, id: u64) -> Result<Option<Proposal>, ClientError> {
-        Ok(self.proposal_and_payee(id).await?.map(|(proposal, _)| proposal))
+        Ok(self.proposal_and_terms(id).await?.map(|(proposal, _)| proposal))
     }
 
-    /// The same, with the payee if the proposal names one.
-    pub(crate) async fn proposal_and_payee(&self, id: u64) -> Result<Option<(Proposal, Option<String>)>, ClientError> {
+    /// The same, with the terms of a payout.
+    pub(crate) async fn proposal_and_terms(&self, id: u64) -> Result<Option<(Proposal, PayoutTerms)>, ClientError> {
         let proposal = match self.contracts.multisig.proposal(id).await {
             Err(ClientError::Chain(_)) => return Ok(None),
             other => other?,
         };
-        let payee = match self.only_message(&proposal.msgs) {
-            Some(AnyExecuteMsg::Payee(PayeeMsg::PayForTicketsTo { payee, .. })) => Some(payee),
-            _ => None,
+        let terms = match self.only_message(&proposal.msgs) {
+            Some(AnyExecuteMsg::Payee(PayeeMsg::PayForTicketsTo { payee, .. })) => {
+                PayoutTerms { payee: Some(payee), served_by: None }
+            }
+            Some(AnyExecuteMsg::Payout(PayoutMsg::PayForDatedTickets { payee, served_by, .. })) => {
+                PayoutTerms { payee, served_by: Some(served_by.seconds()) }
+            }
+            _ => PayoutTerms::default(),
         };
-        Ok(self.read(proposal).await?.map(|proposal| (proposal, payee)))
+        Ok(self.read(proposal).await?.map(|proposal| (proposal, terms)))
     }
 
     /// The total weight of the members who can vote on a proposal.
@@ -171,18 +187,21 @@ impl QuorumChain {
     async fn searched(&self) -> Result<Vec<MultisigProposal>, ClientError> {
         let mut undecided = Vec::new();
         let now = self.ledger().latest_block().await?.time;
-        let mut latest = self.contracts.multisig.latest_proposals().take(PROPOSALS);
+        // Members' own proposals do not count against the limit, or they could push the contract's out of view.
+        let is_ours = |proposal: &MultisigProposal| {
+            std::future::ready(proposal.proposer.as_str() == self.contracts.ecash.address().as_ref())
+        };
+        let mut latest = self.contracts.multisig.latest_proposals().take(SEARCHED).try_filter(is_ours).take(PROPOSALS);
         while let Some(proposal) = latest.next().await {
             let proposal = proposal?;
             let expired = |end: Timestamp| end.seconds() <= now;
             let voting_is_over = matches!(proposal.expires, Expiration::AtTime(end) if expired(end));
-            let is_ours = proposal.proposer.as_str() == self.contracts.ecash.address().as_ref();
             // One that has passed may be executed later than that.
-            if is_ours && voting_is_over && proposal.status != Status::Passed {
+            if voting_is_over && proposal.status != Status::Passed {
                 break;
             }
             let is_payment = [REDEMPTION_PROPOSAL_TITLE, PAYOUT_PROPOSAL_TITLE].contains(&proposal.title.as_str());
-            if is_ours && !is_payment && is_undecided(&proposal) {
+            if !is_payment && is_undecided(&proposal) {
                 undecided.push(proposal);
             }
         }
@@ -217,9 +236,10 @@ impl QuorumChain {
         }
         let message = match self.only_message(&proposal.msgs) {
             Some(AnyExecuteMsg::Base(message)) => message,
-            Some(AnyExecuteMsg::Payee(PayeeMsg::PayForTicketsTo { n, gw, commitment_bs58, .. })) => {
-                ExecuteMsg::PayForTickets { n, gw, commitment_bs58 }
-            }
+            Some(
+                AnyExecuteMsg::Payee(PayeeMsg::PayForTicketsTo { n, gw, commitment_bs58, .. })
+                | AnyExecuteMsg::Payout(PayoutMsg::PayForDatedTickets { n, gw, commitment_bs58, .. }),
+            ) => ExecuteMsg::PayForTickets { n, gw, commitment_bs58 },
             _ => return Ok(None),
         };
         Ok(match (proposal.title.as_str(), message) {

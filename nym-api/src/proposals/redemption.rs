@@ -10,7 +10,7 @@ use nym_api_requests::ecash::BatchRedeemTicketsBody;
 use nym_api_requests::payouts::{Approval, MAX_BATCH};
 
 use super::{Agenda, Patience, Proposals};
-use crate::chain::{Matter, Proposal};
+use crate::chain::{Matter, PayoutTerms, Proposal};
 use crate::error::{ApiError, ApiResult};
 use crate::storage::{Batch, Obstacle, PAGE, Promise, Terms};
 
@@ -53,14 +53,24 @@ impl Proposals {
         if body.digest != digest {
             return Err(refused("the digest does not match the included serial numbers".into()));
         }
-        let (proposal, payee) = self
+        let (proposal, PayoutTerms { payee, served_by }) = self
             .chain
-            .proposal_and_payee(proposal_id)
+            .proposal_and_terms(proposal_id)
             .await?
             .ok_or_else(|| refused(format!("proposal {proposal_id} was not created by the ecash contract")))?;
         check_proposal(&proposal, &body, &digest)?;
         if payee.is_some() && provider.is_none() {
             return Err(refused("a proposal that names a payee needs the provider's approval".into()));
+        }
+        if let Some(served_by) = served_by {
+            // An unknown ticket is refused here too: it could be recorded before the batch is claimed.
+            let records = self.storage.recorded(&serials).await?;
+            let is_early = |serial: &[u8; 48]| records.get(serial).is_some_and(|ticket| ticket.served_by <= served_by);
+            if !serials.iter().all(is_early) {
+                return Err(refused(
+                    "this signer had not recorded every ticket by the time that the proposal names".into(),
+                ));
+            }
         }
         // Up to n − t signers never hear of a payout. They must not be enough to pass a second one.
         let votes = self.chain.voting_weight(proposal_id).await?.saturating_mul(2).div_ceil(3);

@@ -58,7 +58,10 @@ impl Proposals {
             Some(outcome) => *outcome,
             None => terms.verdict(serial, &records),
         });
-        Ok(Verdicts::new(verdicts.collect(), takes_small_batch))
+        // Only its own provider learns when a ticket was spent.
+        let own = |serial: &SerialNumber| records.get(serial).filter(|ticket| *ticket.pay_info.provider() == provider);
+        let times = serials.iter().map(|serial| own(serial).map(|ticket| ticket.served_by)).collect();
+        Ok(Verdicts::new(verdicts.collect(), takes_small_batch).with_times(times))
     }
 
     /// Lists the tickets that a provider can still be paid for, as far as this signer knows.

@@ -12,6 +12,9 @@ use super::deposits::{array, signed, unsigned};
 use super::redemptions::{Batch, Promise, SERIALS};
 use super::{Result, Storage, damaged};
 
+/// Seconds by which this signer's clock may be behind the chain's without dating a ticket too early.
+const CLOCK_MARGIN: u64 = 60;
+
 /// A ticket on record, without its proof.
 #[derive(Clone, Debug)]
 pub(crate) struct Recorded {
@@ -19,6 +22,8 @@ pub(crate) struct Recorded {
     pub(crate) spent: EcashDay,
     /// The proposal that claims it.
     pub(crate) proposal: Option<u64>,
+    /// Unix seconds by which it had certainly been served.
+    pub(crate) served_by: u64,
     is_paid: bool,
     is_proven: bool,
     is_revoked: bool,
@@ -126,7 +131,7 @@ pub(super) async fn recorded(
     let rows = sqlx::query(&format!(
         "{SERIALS} SELECT serial, substr(t.ticket_data, -84, 72), t.spending_date, t.redemption, r.state IS ?2,
             t.coin_index_proof, substr(t.ticket_data, -8) IN (SELECT epoch FROM ended_generation),
-            COALESCE(t.spending_date <= (SELECT votes_after FROM own_memory), 0), p.account
+            COALESCE(t.spending_date <= (SELECT votes_after FROM own_memory), 0), p.account, t.verified_at
          FROM asked CROSS JOIN verified_tickets t ON t.serial_number = serial
          LEFT JOIN provider p ON p.id = t.provider_id LEFT JOIN redemption r ON r.proposal_id = t.redemption"
     ))
@@ -140,6 +145,7 @@ pub(super) async fn recorded(
             pay_info: PayInfo(array(row, 1, "payment info")?),
             spent: day(row.try_get(2)?)?,
             proposal: row.try_get::<Option<i64>, _>(3)?.map(i64::unsigned_abs),
+            served_by: unsigned(row, 9)?.saturating_add(CLOCK_MARGIN),
             is_paid: row.try_get(4)?,
             is_proven: row.try_get(5)?,
             is_revoked: row.try_get(6)?,

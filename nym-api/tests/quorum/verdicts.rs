@@ -13,6 +13,7 @@ use nym_api_requests::{ErrorCode, PayeeStatement, SignedMessage};
 use nym_contract_scenarios::MultiTest;
 use nym_contract_scenarios::quorum::PRICE;
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, SerialNumber, TicketType, Wallet};
+use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use rand::rngs::OsRng;
 
 use crate::chain::CHAIN;
@@ -72,6 +73,36 @@ async fn spent_six_days_apart(network: &DealtQuorum) -> [CredentialSpendingData;
     let first = book.spend(network.today());
     book.wallet = Wallet::new(book.wallet.signatures().clone(), 0);
     [first, book.spend(network.today().default_expiration().unwrap())]
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_tickets_recorded_before_a_fall_are_paid_at_the_earlier_price() {
+    let network = DealtQuorum::start(2).await;
+    let spent = spent(&network, 4).await;
+    present(&network, &spent[..2]).await;
+    pass_days(&network, 1).await;
+    let new_deposit = coin(PRICE / 5, "unym");
+    network.chain.as_ecash_admin(EcashMsg::UpdateDefaultDepositValue { new_deposit }).await;
+    let ecash = network.chain.of(&Addr::unchecked(GATEWAY)).ecash;
+    let fall = ecash.price_falls().await.unwrap()[0].until;
+    // This signer's clock is half a minute behind the chain's.
+    network.clock.set(fall.seconds().cast_signed() - 30);
+    present(&network, &spent[2..3]).await;
+    let told = network.api(1).payout_verdicts(&query(spent.iter().map(serial).collect(), &provider())).await.unwrap();
+    let in_time = told.served_by.iter().map(|time| time.map(|time| time <= fall.seconds()));
+    assert_eq!(in_time.collect::<Vec<_>>(), [Some(true), Some(true), Some(false), None]);
+
+    let refused = Err(ErrorCode::Redemption);
+    for (second, expected) in [(2, refused), (3, refused), (1, Ok(true))] {
+        // The previous proposal expires.
+        network.chain.pass(DAY).await;
+        let mut batch = BatchRedeemTicketsBody::new(serials(&[spent[0].clone(), spent[second].clone()]), 0, GATEWAY);
+        batch.proposal_id = ecash.request_dated_payout(&batch.commitment(), 2, None, fall).await.unwrap().0;
+        for index in 1..=2 {
+            assert_eq!(asked(&network, index, &batch).await, expected, "ticket {second}");
+        }
+    }
+    eventually("the payment at the earlier price", async || network.chain.paid(GATEWAY).await == 2).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,5 +1,6 @@
 //! The steps of a payout: verdicts, the proposal, votes, and the outcome on the chain. A batch is its ordered serial numbers.
 
+use cosmwasm_std::Timestamp;
 use nym_ecash::SerialNumber;
 use nyxd_client::ecash::contract::types::Payment;
 use nyxd_client::{Ledger, parse_address};
@@ -45,15 +46,17 @@ impl ProviderClient {
     /// When the signer gives no complete answer, or there is no payee yet.
     pub async fn verdicts(&self, serials: &[SerialNumber], signer: &Signer) -> Result<Option<Verdicts>, ProviderError> {
         let (api, statement) = (self.api(signer), self.required_statement().await?);
-        let mut tickets = Vec::with_capacity(serials.len());
+        let (mut tickets, mut times) = (Vec::with_capacity(serials.len()), Vec::with_capacity(serials.len()));
         loop {
             let part = serials.iter().skip(tickets.len()).take(MAX_QUERY).copied().collect();
             let query =
                 SignedMessage::sign(VerdictsQuery::new(statement.clone(), self.account(), part), &self.identity);
             let Some(verdicts) = if_served(api.payout_verdicts(&query).await)? else { return Ok(None) };
             tickets.extend(verdicts.tickets);
+            times.extend(verdicts.served_by);
+            times.resize(tickets.len(), None);
             if tickets.len() == serials.len() {
-                return Ok(Some(Verdicts::new(tickets, verdicts.takes_small_batch)));
+                return Ok(Some(Verdicts::new(tickets, verdicts.takes_small_batch).with_times(times)));
             }
         }
     }
@@ -81,14 +84,27 @@ impl ProviderClient {
     /// # Errors
     /// When the transaction fails, for instance for lack of fee money or because of a [`Self::pending_proposal`].
     pub async fn propose_batch(&self, serials: &[SerialNumber]) -> Result<u64, nyxd_client::ClientError> {
+        self.propose_dated_batch(serials, None).await
+    }
+
+    /// As [`Self::propose_batch`]. With a time, the tickets are paid what they were worth then; signers vote only if their
+    /// [`Verdicts::served_by`] is no later.
+    ///
+    /// # Errors
+    /// As [`Self::propose_batch`].
+    pub async fn propose_dated_batch(
+        &self,
+        serials: &[SerialNumber],
+        served_by: Option<Timestamp>,
+    ) -> Result<u64, nyxd_client::ClientError> {
         let (ecash, payee) = (&self.quorum.ecash, self.required_statement().await?.account);
         let commitment = self.batch(serials, 0).commitment();
         let tickets = u16::try_from(serials.len()).unwrap_or(u16::MAX);
-        let (proposal_id, _) = if payee == self.account() {
-            ecash.request_payout(&commitment, tickets).await?
-        } else {
-            let payee = parse_address(&payee, Ledger::prefix(ecash.ledger()))?;
-            ecash.request_payout_to(&commitment, tickets, &payee).await?
+        let payee = (payee != self.account()).then(|| parse_address(&payee, Ledger::prefix(ecash.ledger())));
+        let (proposal_id, _) = match (payee.transpose()?, served_by) {
+            (None, None) => ecash.request_payout(&commitment, tickets).await?,
+            (Some(payee), None) => ecash.request_payout_to(&commitment, tickets, &payee).await?,
+            (payee, Some(time)) => ecash.request_dated_payout(&commitment, tickets, payee.as_ref(), time).await?,
         };
         Ok(proposal_id)
     }

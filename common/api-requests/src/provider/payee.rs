@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use nyxd_client::{AccountId, ClientError as ChainError, Ledger, chain_time, machine_time};
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::{
+    AccountId, ClientError as ChainError, Ledger, SigningClient, chain_time, machine_time, parse_address,
+};
 use reqwest::Method;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -30,7 +33,7 @@ pub struct PayeeRecord {
     /// The operator's choice. While the contract or the signers are too old to pay it, the provider's own account is paid
     /// instead, so that no ticket expires.
     pub wanted: String,
-    /// The configured payee, or the provider's own account, at the last refresh.
+    /// The configured payee, or the default one, at the last refresh.
     pub setting: String,
     /// Another payee that signers knew when there was neither a record nor a setting. It is not adopted, because it may be
     /// an earlier account of the provider whose key was lost with the record.
@@ -54,7 +57,8 @@ impl ProviderClient {
     }
 
     /// Determines the payee and renews its statement. The operator's latest act counts: a change of `setting`, or a newer
-    /// statement at the signers. Call it before each payout, and store the result.
+    /// statement at the signers. Without either, the provider's own account is paid, or its node's owner if the network
+    /// pays only owners of bonded nodes. Call it before each payout, and store the result.
     ///
     /// # Errors
     /// When the chain does not answer, or the payee is new and too few signers say which one they hold.
@@ -77,7 +81,8 @@ impl ProviderClient {
 
         let setting = setting.map(ToString::to_string);
         let stated = latest.as_ref().map(|statement| statement.account.as_str());
-        let (wanted, replaced) = choose(setting.as_deref(), &own, stored.as_ref(), stated);
+        let default = self.default_payee().await?;
+        let (wanted, replaced) = choose(setting.as_deref(), &default, stored.as_ref(), stated);
         let account = if wanted == own || self.can_pay_others(probe, in_service).await? { &wanted } else { &own };
         let statement = match latest {
             Some(latest) if latest.account == *account && latest.issued_at > now - RENEW_AFTER => latest,
@@ -91,12 +96,36 @@ impl ProviderClient {
                 PayeeStatement::sign(&self.identity, &chain_id, account, earliest.max(now - BACKDATED))
             }
         };
-        let record = PayeeRecord { statement, wanted, setting: setting.unwrap_or(own), replaced };
+        let record = PayeeRecord { statement, wanted, setting: setting.unwrap_or(default), replaced };
         if stored.as_ref() != Some(&record) {
             record.log();
         }
         *self.payee.lock() = Payee::Recorded(Some(record.clone()));
         Ok(record)
+    }
+
+    /// The payee, if the network pays only owners of bonded nodes and it owns none.
+    ///
+    /// # Errors
+    /// When the chain does not answer, or there is no payee yet.
+    pub async fn unbonded_payee(&self) -> Result<Option<String>, ChainError> {
+        let Some(mixnet) = self.required_bonds().await? else { return Ok(None) };
+        let payee = self.required_statement().await?.account;
+        let node = mixnet.owned_node(&parse_address(&payee, Ledger::prefix(mixnet.ledger()))?).await?;
+        Ok(node.is_none().then_some(payee))
+    }
+
+    /// A bond carries the signature of the node's identity key, so its owner is the operator's choice.
+    async fn default_payee(&self) -> Result<String, ChainError> {
+        let Some(mixnet) = self.required_bonds().await? else { return Ok(self.account()) };
+        let node = mixnet.node_by_identity(&bs58::encode(self.identity()).into_string()).await?;
+        Ok(node.map_or_else(|| self.account(), |node| node.bond_information.owner.into_string()))
+    }
+
+    /// The contract in which a payee must own a node, if there is one.
+    async fn required_bonds(&self) -> Result<Option<Mixnet<SigningClient>>, ChainError> {
+        let ecash = &self.quorum.ecash;
+        Ok(ecash.payout_restriction().await?.map(|address| Mixnet::new(ecash.ledger().clone(), address)))
     }
 
     /// The statement to send to signers; `None` before the first [`Self::refresh_payee`].
@@ -198,13 +227,13 @@ impl PayeeRecord {
 /// The `wanted` and `replaced` of the next record. `stated` is the account of the latest known statement.
 fn choose(
     setting: Option<&str>,
-    own: &str,
+    default: &str,
     stored: Option<&PayeeRecord>,
     stated: Option<&str>,
 ) -> (String, Option<String>) {
-    let configured = setting.unwrap_or(own);
+    let configured = setting.unwrap_or(default);
     let Some(stored) = stored else {
-        return (configured.into(), stated.filter(|stated| setting.is_none() && *stated != own).map(Into::into));
+        return (configured.into(), stated.filter(|stated| setting.is_none() && *stated != default).map(Into::into));
     };
     if setting.is_some() && configured != stored.setting {
         return (configured.into(), None);

@@ -43,6 +43,8 @@ pub(crate) struct Offer {
     /// For each candidate.
     pub(crate) payable: Vec<bool>,
     pub(crate) takes_small_batch: bool,
+    /// For each candidate, the earliest time that a dated payout may name. Empty if the signer votes for none.
+    pub(crate) served_by: Vec<Option<u64>>,
 }
 
 impl Ledger {
@@ -84,7 +86,7 @@ impl Ledger {
                 && self.totals.today.is_none_or(|today| ticket.age(today) <= OLD_SIGNER_DAYS)
         };
         let payable = serials.iter().map(|serial| votes && self.ticket(serial).is_some_and(is_payable)).collect();
-        Offer { payable, takes_small_batch: true }
+        Offer { payable, takes_small_batch: true, served_by: Vec::new() }
     }
 
     /// Forms the batch from those of the tickets that still wait, unless there is one.
@@ -148,11 +150,48 @@ impl Ledger {
     }
 }
 
+impl Offer {
+    /// Whether the signer would vote for a candidate in a payout that names this time, or none.
+    pub(crate) fn includes(&self, index: usize, time: Option<u64>) -> bool {
+        let served_by = self.served_by.get(index).copied().flatten();
+        self.payable[index] && time.is_none_or(|time| served_by.is_some_and(|served_by| served_by <= time))
+    }
+}
+
+/// As [`choose`], but never mixes tickets from before and after a fall of the price, since a batch is paid at one rate.
+/// `falls` are in Unix seconds, ascending.
+pub(crate) fn choose_of_equal_worth(
+    candidates: &Candidates,
+    offers: &[Offer],
+    falls: &[u64],
+    threshold: usize,
+    after_rejection: bool,
+) -> Vec<SerialNumber> {
+    let next_fall = |index: usize| {
+        let voters = |fall: u64| offers.iter().filter(|offer| offer.includes(index, Some(fall))).count();
+        falls.iter().copied().find(|fall| voters(*fall) >= threshold)
+    };
+    let dates: Vec<_> = (0..candidates.serials.len()).map(next_fall).collect();
+    let batch = |time: Option<u64>| {
+        let narrowed = |offer: &Offer| Offer {
+            payable: dates
+                .iter()
+                .enumerate()
+                .map(|(index, date)| *date == time && offer.includes(index, time))
+                .collect(),
+            takes_small_batch: offer.takes_small_batch,
+            served_by: Vec::new(),
+        };
+        choose(candidates, &offers.iter().map(narrowed).collect::<Vec<_>>(), threshold, after_rejection)
+    };
+    falls.iter().copied().map(Some).chain([None]).map(batch).find(|batch| !batch.is_empty()).unwrap_or_default()
+}
+
 /// The candidates to propose; none if no batch is possible or worth its fee.
 ///
 /// A signer votes for all of a batch or for none of it, so the same `threshold` signers must offer every ticket. They are chosen
 /// from those that offer the oldest one. `after_rejection` asks for as many signers as possible, since one has not kept its offer.
-pub(crate) fn choose(
+pub(super) fn choose(
     candidates: &Candidates,
     offers: &[Offer],
     threshold: usize,

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use nym_api_requests::payouts::{BatchStatus, Delay, LARGE_BATCH, MAX_BATCH, TicketVerdict, Unpayable};
 use nyxd_client::ecash::contract::types::Payment;
 
+use super::batches::choose;
 use super::*;
 
 const DAY: i64 = 86_400;
@@ -201,11 +202,33 @@ fn a_batch_holds_what_the_same_signers_offer() {
     let mut ledger = ledger(4, "abcd");
     ledger.schedule(0);
     let candidates = ledger.candidates(0).unwrap();
-    let offers = ["-xxx", "-xxx", "x-xx", "xx-x"]
-        .map(|offer| Offer { payable: offer.chars().map(|mark| mark == 'x').collect(), takes_small_batch: true });
+    let offers = ["-xxx", "-xxx", "x-xx", "xx-x"].map(|offer| Offer {
+        payable: offer.chars().map(|mark| mark == 'x').collect(),
+        takes_small_batch: true,
+        served_by: Vec::new(),
+    });
     assert_eq!(choose(&candidates, &offers, 3, false), [serial(1), serial(3)]);
     assert_eq!(choose(&candidates, &offers, 3, true), [serial(3)], "one that never votes is not needed again");
     assert!(choose(&candidates, &offers[..2], 3, false).is_empty());
+}
+
+#[test]
+fn tickets_from_before_a_fall_of_the_price_are_batched_apart() {
+    let mut ledger = ledger(4, "abc");
+    ledger.schedule(0);
+    let candidates = ledger.candidates(0).unwrap();
+    let offer = |times: &[u64]| Offer {
+        payable: vec![true; 4],
+        takes_small_batch: true,
+        served_by: times.iter().copied().map(Some).collect(),
+    };
+    // The third signer is of a release that tells no times.
+    let offers = [offer(&[10, 20, 20, 40]), offer(&[10, 20, 35, 40]), offer(&[])];
+    for (falls, tickets) in [(&[][..], 4), (&[5], 4), (&[10, 30], 1), (&[30], 2), (&[35], 3), (&[40], 4)] {
+        let expected: Vec<_> = (0..tickets).map(serial).collect();
+        assert_eq!(choose_of_equal_worth(&candidates, &offers, falls, 2, false), expected, "{falls:?}");
+    }
+    assert_eq!(choose_of_equal_worth(&candidates, &offers, &[30], 3, false).len(), 4);
 }
 
 #[test]
@@ -213,8 +236,11 @@ fn the_limits_of_signers_are_respected_before_a_fee_is_spent() {
     for (tickets, expected) in [(LARGE_BATCH - 1, 0), (LARGE_BATCH, LARGE_BATCH)] {
         let mut ledger = ledger(tickets, "abc");
         ledger.schedule(0);
-        let offers =
-            [true, true, false].map(|takes_small_batch| Offer { payable: vec![true; tickets], takes_small_batch });
+        let offers = [true, true, false].map(|takes_small_batch| Offer {
+            payable: vec![true; tickets],
+            takes_small_batch,
+            served_by: Vec::new(),
+        });
         assert_eq!(choose(&ledger.candidates(0).unwrap(), &offers, 3, false).len(), expected);
     }
     let mut ledger = ledger(1, "abc");

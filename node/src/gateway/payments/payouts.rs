@@ -3,32 +3,42 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use cosmwasm_std::Timestamp;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use nym_api_requests::payouts::{BatchStatus, LARGE_BATCH, TicketVerdict, VoteAnswer};
 use nym_api_requests::{KeyGeneration, KeyGenerationError};
 use nym_ecash::{EcashDay, SerialNumber};
+use nyxd_client::ecash::contract::types::PastPrice;
 use nyxd_client::{ClientError, Ledger as Chain};
 use tokio::time::{sleep, timeout};
 
 use super::Payments;
-use crate::gateway::ledger::{Candidates, Offer, SignerId, Ticket, choose};
+use super::falls::offer;
+use crate::gateway::ledger::{Candidates, SignerId, Ticket, choose_of_equal_worth};
 
 /// Steps without progress, about a minute in all, that confirmations and votes may take before the operator is told.
 const USUAL_STEPS: u32 = 8;
 /// Steps for which a small batch waits for the other tickets, because signers take few small batches in a day.
 const HELD_STEPS: u32 = 3;
+/// Proposals in a row that signers may refuse before tickets are offered at the current price, so that they do not expire.
+const DATED_ATTEMPTS: u32 = 2;
 const TOO_SOON: &str = "this account has had its payouts for the day";
 
 /// Why a step has made no progress.
 #[derive(Debug, thiserror::Error)]
-enum Obstacle {
+pub(super) enum Obstacle {
     #[error("cannot query the chain: {0}")]
     Chain(#[from] ClientError),
     #[error("cannot read the quorum's keys: {0}")]
     Keys(#[from] KeyGenerationError),
     #[error("cannot check the payee: {0}")]
     Payee(ClientError),
+    #[error(
+        "this network pays only owners of bonded nodes, and the payee {0} owns none: bond this node, and if you have set \
+         or stated a payee, make it the node's owner"
+    )]
+    NotBonded(String),
     #[error("the network has no signers in service")]
     NoQuorum,
     #[error("the account {0} is empty: send it a few NYM for transaction fees")]
@@ -68,6 +78,8 @@ struct Task {
     held: u32,
     is_payee_checked: bool,
     was_rejected: bool,
+    /// Of [`DATED_ATTEMPTS`].
+    refusals: u32,
     last_proposal: Option<u64>,
     /// The votes that signers have promised, by proposal.
     promised: BTreeSet<(u64, SignerId)>,
@@ -84,6 +96,7 @@ pub(super) async fn run(payments: Arc<Payments>) {
         held: 0,
         is_payee_checked: false,
         was_rejected: false,
+        refusals: 0,
         last_proposal: None,
         promised,
         reported_losses,
@@ -140,7 +153,7 @@ impl Task {
         let Payments { provider, ledger, keys, .. } = &*payments;
         keys.refresh().await?;
         let generation = keys.in_service().ok_or(Obstacle::NoQuorum)?;
-        self.refresh_payee(&generation).await?;
+        self.require_payee(&generation).await?;
         let (mut from, mut obstacle) = (0, Obstacle::Unconfirmed);
         // Tickets that cannot be paid now are passed over, however many they are.
         loop {
@@ -177,6 +190,7 @@ impl Task {
         now: i64,
     ) -> Result<Vec<SerialNumber>, Obstacle> {
         let (Payments { provider, ledger, .. }, serials) = (&*self.payments, &candidates.serials);
+        let falls: Vec<_> = self.falls(serials).await?.iter().map(|fall| fall.until.seconds()).collect();
         let mut answers = FuturesUnordered::new();
         for signer in &generation.signers {
             answers.push(provider.verdicts(serials, signer).map(move |answer| (&signer.owner, answer)));
@@ -192,8 +206,7 @@ impl Task {
                     let objection = verdicts.tickets.iter().copied().find_map(objection);
                     let objection = objection.or_else(|| (!verdicts.takes_small_batch).then(|| TOO_SOON.to_owned()));
                     reasons.extend(objection.map(|objection| format!("{owner}: {objection}")));
-                    let payable = verdicts.tickets.iter().map(|verdict| *verdict == TicketVerdict::Payable).collect();
-                    offers.push(Offer { payable, takes_small_batch: verdicts.takes_small_batch });
+                    offers.push(offer(verdicts));
                 }
                 Ok(None) => {
                     reasons.push(format!("{owner}: its release votes once a day, for recent tickets"));
@@ -202,9 +215,13 @@ impl Task {
                 Err(error) => reasons.push(format!("{owner}: {error}")),
             }
             let is_waiting = |serial: &SerialNumber| ledger.ticket(serial).and_then(Ticket::waiting).is_some();
-            chosen = choose(candidates, &offers, generation.threshold, self.was_rejected);
+            chosen = choose_of_equal_worth(candidates, &offers, &falls, generation.threshold, self.was_rejected);
             chosen.retain(is_waiting);
-            if !self.was_rejected && chosen.len() == serials.iter().filter(|serial| is_waiting(serial)).count() {
+            // After a fall, a slower signer may be the one that had a ticket in time.
+            if !self.was_rejected
+                && falls.is_empty()
+                && chosen.len() == serials.iter().filter(|serial| is_waiting(serial)).count()
+            {
                 return Ok(chosen);
             }
         }
@@ -217,6 +234,7 @@ impl Task {
         let Payments { provider, ledger, .. } = &*payments;
         let status = provider.batch_status(serials).await?;
         let has_ended = ledger.lock().note_status(&status, now);
+        let promises = self.promised.len();
         if has_ended || self.stalled >= USUAL_STEPS {
             // A signer that was restored has forgotten its promise.
             self.promised.clear();
@@ -224,19 +242,23 @@ impl Task {
         match status {
             BatchStatus::Paid(payment) => {
                 tracing::info!(tickets = serials.len(), amount = %payment.amount, "tickets redeemed");
-                self.was_rejected = false;
+                (self.was_rejected, self.refusals) = (false, 0);
                 Ok(Step::Progress)
             }
             BatchStatus::NotRequested if has_ended => Ok(Step::Progress),
             BatchStatus::Rejected(_) if has_ended => {
                 self.was_rejected = true;
+                // Votes that were promised and not cast say nothing against the date.
+                let is_refused = payments.keys.in_service().is_some_and(|generation| promises < generation.threshold);
+                self.refusals = self.refusals.saturating_add(is_refused.into());
                 Err(Obstacle::Rejected)
             }
             BatchStatus::NotRequested | BatchStatus::Rejected(_) => {
                 // A proposal that names a replaced payee gets no votes, and bars the next one for an hour.
                 let generation = payments.keys.in_service().ok_or(Obstacle::NoQuorum)?;
-                self.refresh_payee(&generation).await?;
-                let proposal = self.propose(serials).await?;
+                self.require_payee(&generation).await?;
+                let served_by = payments.date(serials, &self.falls(serials).await?, &generation).await?;
+                let proposal = self.propose(serials, served_by).await?;
                 ledger.lock().note_status(&BatchStatus::Open(proposal), now);
                 Err(self.collect_votes(serials, proposal).await)
             }
@@ -256,13 +278,18 @@ impl Task {
         }
     }
 
+    /// The falls of the price that a request for these tickets may name.
+    async fn falls(&self, serials: &[SerialNumber]) -> Result<Vec<PastPrice>, ClientError> {
+        if self.refusals < DATED_ATTEMPTS { self.payments.falls_since(serials).await } else { Ok(Vec::new()) }
+    }
+
     /// Safe to repeat after an unknown outcome: the contract makes one proposal for a commitment.
-    async fn propose(&mut self, serials: &[SerialNumber]) -> Result<u64, Obstacle> {
+    async fn propose(&mut self, serials: &[SerialNumber], served_by: Option<Timestamp>) -> Result<u64, Obstacle> {
         let Payments { provider, ledger, store, .. } = &*self.payments;
         if !store.write(Vec::new()).await {
             return Err(Obstacle::Storage);
         }
-        let proposal = provider.propose_batch(serials).await.map_err(|error| {
+        let proposal = provider.propose_dated_batch(serials, served_by).await.map_err(|error| {
             let account = &ledger.lock().account;
             match &account.balance {
                 Some(balance) if balance.amount.is_zero() => Obstacle::NoFunds(account.address.clone()),
@@ -324,13 +351,24 @@ impl Task {
         Ok(())
     }
 
+    /// Refreshes the payee, and fails if the contract would refuse it.
+    async fn require_payee(&mut self, generation: &KeyGeneration) -> Result<(), Obstacle> {
+        self.refresh_payee(generation).await?;
+        let unbonded = self.payments.provider.unbonded_payee().await.map_err(Obstacle::Payee)?;
+        unbonded.map_or(Ok(()), |payee| Err(Obstacle::NotBonded(payee)))
+    }
+
     /// Tells the operator about new losses, and about an obstacle that is more than the usual wait.
     fn report(&mut self, obstacle: Option<&Obstacle>) {
         let is_problem = |obstacle: &&Obstacle| {
             self.stalled >= USUAL_STEPS
                 || matches!(
                     obstacle,
-                    Obstacle::NoFunds(_) | Obstacle::Request(_) | Obstacle::Storage | Obstacle::Rejected
+                    Obstacle::NoFunds(_)
+                        | Obstacle::NotBonded(_)
+                        | Obstacle::Request(_)
+                        | Obstacle::Storage
+                        | Obstacle::Rejected
                 )
         };
         let (problem, mut ledger) = (obstacle.filter(is_problem).map(ToString::to_string), self.payments.ledger.lock());
