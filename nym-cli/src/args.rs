@@ -8,6 +8,8 @@ mod cosmwasm;
 mod delegators;
 mod ecash;
 mod init_messages;
+mod instantiate_messages;
+mod keys;
 mod leases;
 mod operators;
 mod query;
@@ -27,7 +29,7 @@ use nym_network::{NetworkChoice, Overrides};
 use nym_program::Common;
 use zeroize::Zeroizing;
 
-use crate::invocation::Invocation;
+use crate::invocation::{Invocation, Mode};
 use crate::mixnet::NodeName;
 use crate::output::Output;
 use crate::{CliError, Format, SecretSource, Session};
@@ -50,6 +52,18 @@ pub struct Cli {
 
 #[derive(Args)]
 struct Global {
+    /// Stored key to sign with; any address for --dry-run and --generate-only
+    #[arg(long = "from", global = true, value_name = "NAME")]
+    from_key: Option<String>,
+    /// File with the stored key's passphrase [default: $NYM_KEY_PASSPHRASE, or a prompt]
+    #[arg(long, global = true, value_name = "FILE")]
+    passphrase_file: Option<PathBuf>,
+    /// Simulate the transaction and show its messages and fee, but send nothing
+    #[arg(long, global = true)]
+    dry_run: bool,
+    /// Print the unsigned transaction for `tx sign` or `nyxd tx sign`, and send nothing
+    #[arg(long, global = true)]
+    generate_only: bool,
     /// Mnemonic, visible to other users; prefer $MNEMONIC
     #[arg(long, global = true, value_name = "MNEMONIC", conflicts_with = "mnemonic_file")]
     mnemonic: Option<String>,
@@ -93,6 +107,9 @@ enum Command {
     /// Create accounts, query balances and send tokens
     #[command(subcommand)]
     Account(account::Command),
+    /// Store keys under a name and a passphrase, for --from
+    #[command(subcommand)]
+    Keys(keys::Command),
     /// Sign messages and verify signatures
     #[command(subcommand)]
     Signature(signature::Command),
@@ -105,7 +122,7 @@ enum Command {
     /// Query blocks
     #[command(subcommand)]
     Block(chain::BlockCommand),
-    /// Query transactions, and list those of interrupted commands
+    /// Sign, broadcast and query transactions, and list those of interrupted commands
     #[command(subcommand)]
     Tx(chain::TxCommand),
     /// Upload, instantiate, execute and query contracts
@@ -192,7 +209,7 @@ pub fn run(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
 /// # Errors
 /// As [`run`].
 pub async fn run_with<T>(cli: Cli, print: impl FnOnce(String) -> T) -> Result<T, CliError> {
-    let shows_progress = cli.common().output == Format::Text || std::io::stderr().is_terminal();
+    let invocation = cli.global.invocation()?;
     let command = async {
         let printed = print(execute(cli).await?);
         if let Some(journal) = Invocation::current().as_ref().and_then(|invocation| invocation.journal.get()) {
@@ -200,7 +217,7 @@ pub async fn run_with<T>(cli: Cli, print: impl FnOnce(String) -> T) -> Result<T,
         }
         Ok(printed)
     };
-    Invocation { shows_progress, ..Invocation::default() }.scope(command).await
+    invocation.scope(command).await
 }
 
 fn execute(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
@@ -211,6 +228,7 @@ fn execute(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
         session.log_single_variables();
         let output = match cli.command {
             Command::Account(command) => command.run(&session).await,
+            Command::Keys(command) => command.run(&session),
             Command::Signature(command) => command.run(&session).await,
             Command::Ecash(command) => command.run(&session).await,
             Command::Quorum(command) => command.run(&session).await,
@@ -226,7 +244,7 @@ fn execute(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
             Command::Mixnet(Mixnet::Operators(command)) => command.run(&session).await,
             Command::GenerateFig => Ok(fig_completions()),
         };
-        output.map(|output| output.print(format))
+        crate::tx::offline::previewed(output).map(|output| output.print(format))
     }
     .boxed_local()
 }
@@ -238,6 +256,30 @@ fn fig_completions() -> Output {
 }
 
 impl Global {
+    /// Conflicts are checked here, because clap misses those between options before and after a subcommand.
+    fn invocation(&self) -> Result<Invocation, CliError> {
+        let mode = match (self.dry_run, self.generate_only) {
+            (false, false) => Mode::Send,
+            (true, false) => Mode::DryRun,
+            (false, true) => Mode::GenerateOnly,
+            (true, true) => return Err(CliError::Usage("give either --dry-run or --generate-only")),
+        };
+        if self.from_key.is_some()
+            && (self.mnemonic.is_some() || self.mnemonic_file.is_some() || self.account_index != 0)
+        {
+            return Err(CliError::Usage(
+                "--from names the account: leave out --mnemonic, --mnemonic-file and --account-index",
+            ));
+        }
+        Ok(Invocation {
+            shows_progress: self.common.output == Format::Text || std::io::stderr().is_terminal(),
+            from: self.from_key.clone(),
+            passphrase_file: self.passphrase_file.clone(),
+            mode,
+            ..Invocation::default()
+        })
+    }
+
     fn session(self) -> Session {
         Session {
             network: NetworkChoice {

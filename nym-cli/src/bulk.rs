@@ -17,6 +17,7 @@ use tokio::time::{Instant, sleep};
 
 use self::log::Log;
 use self::plan::Plan;
+use crate::invocation::Mode;
 use crate::journal::{Intent, Journal};
 use crate::mixnet::moments;
 use crate::output::{can_ask, confirm, progress, say};
@@ -31,9 +32,6 @@ const PREVIEW: usize = 20;
 // Not a doc comment: clap would show it as the description of the commands.
 #[derive(Debug, Default, Args)]
 pub(crate) struct Options {
-    /// Check all rows and show the plan, but send nothing
-    #[arg(long)]
-    pub(crate) dry_run: bool,
     /// Skip the confirmation prompt
     #[arg(short = 'y', long)]
     pub(crate) yes: bool,
@@ -85,7 +83,7 @@ impl<'a> Run<'a> {
 
     /// Waits until no other process runs this command for this account. All records are then of interrupted runs.
     async fn lock(&self) -> Result<(), CliError> {
-        let Some(folder) = self.journal.folder() else { return Ok(()) };
+        let Some(folder) = self.journal.folder().filter(|_| Mode::sends()) else { return Ok(()) };
         let path = folder.path().join(format!("{}.lock", self.intent.key));
         let busy = format!("another {} is running for this account", self.intent.what);
         let (begun, mut is_said) = (Instant::now(), false);

@@ -1,5 +1,7 @@
 //! Codes and contracts of any kind.
 
+pub(crate) mod admin;
+
 use std::fmt;
 use std::path::Path;
 

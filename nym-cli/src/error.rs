@@ -43,7 +43,7 @@ pub enum CliError {
     },
     /// A command needs an account and none was named.
     #[error(
-        "this command needs an account: put its mnemonic into a file for --mnemonic-file, or into the variable MNEMONIC, or run it on a terminal"
+        "this command needs an account: name a stored key with --from, put its mnemonic into a file for --mnemonic-file, or into the variable MNEMONIC, or run it on a terminal"
     )]
     NoMnemonic,
     /// A mnemonic could not be read.

@@ -1,9 +1,13 @@
 //! What lasts for one run of the program. Code that calls the library's functions directly has none of it: it gets no
 //! progress lines, and nothing is written to disk.
 
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use nym_network::ChainDetails;
+use nyxd_client::Preview;
+use parking_lot::Mutex;
+use zeroize::Zeroizing;
 
 use crate::journal::Journal;
 
@@ -20,6 +24,34 @@ pub(crate) struct Invocation {
     pub(crate) chain: OnceLock<ChainDetails>,
     /// Set when the account is first needed for signing.
     pub(crate) journal: OnceLock<Arc<Journal>>,
+    /// `--from`: the name of a stored key, or an address.
+    pub(crate) from: Option<String>,
+    pub(crate) passphrase_file: Option<PathBuf>,
+    /// The mnemonic of that key, so that the passphrase is asked for once.
+    pub(crate) unlocked: OnceLock<Zeroizing<String>>,
+    pub(crate) mode: Mode,
+    /// The transactions that were held back because of the mode.
+    pub(crate) previews: Mutex<Vec<Preview>>,
+}
+
+/// What happens to a command's transaction.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Mode {
+    #[default]
+    Send,
+    DryRun,
+    GenerateOnly,
+}
+
+impl Mode {
+    pub(crate) fn current() -> Self {
+        Invocation::current().map(|invocation| invocation.mode).unwrap_or_default()
+    }
+
+    /// Whether the current run signs and sends.
+    pub(crate) fn sends() -> bool {
+        Self::current() == Self::Send
+    }
 }
 
 impl Invocation {

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::invocation::Invocation;
+use crate::invocation::{Invocation, Mode};
 use crate::output::{moment, once_sent, progress, say};
 use crate::{CliError, Receipt};
 
@@ -28,7 +28,7 @@ pub(crate) async fn once(
     payment: impl Future<Output = Result<Transaction, ClientError>>,
 ) -> Result<Transaction, CliError> {
     let journal = Journal::current()?;
-    if journal.folder().is_none() {
+    if journal.folder().is_none() || !Mode::sends() {
         return Ok(payment.await?);
     }
     let intent = Intent::new(client, &what).await?;
@@ -99,7 +99,8 @@ impl Journal {
         if let Some(journal) = invocation.journal.get() {
             return Ok(journal.clone());
         }
-        let journal = Self { folder: Folder::open()?, state: Mutex::default() };
+        let folder = if Mode::sends() { Folder::open()? } else { Folder::existing()? };
+        let journal = Self { folder, state: Mutex::default() };
         Ok(invocation.journal.get_or_init(|| Arc::new(journal)).clone())
     }
 

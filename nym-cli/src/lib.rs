@@ -1,9 +1,9 @@
 //! The command line of operators, delegators and custodians, as a library: every command is a function with a typed
 //! result, and the program `nym-cli` only reads arguments and prints.
 //!
-//! Only [`run`] and [`run_with`] keep state: a journal of payments, so that an interrupted command can be repeated
-//! without paying twice. Nothing runs in the background. Results go to standard output as text or JSON, everything
-//! else to standard error, and every failure has an exit code ([`Exit`]). Secrets are read from a file, the
+//! Only [`run`] and [`run_with`] keep state: named keys, and a journal of payments, so that an interrupted command
+//! can be repeated without paying twice. Nothing runs in the background. Results go to standard output as text or JSON,
+//! everything else to standard error, and every failure has an exit code ([`Exit`]). Secrets are read from a file, the
 //! environment or a prompt; they are never logged.
 //!
 //! ```
@@ -38,6 +38,7 @@ pub mod identity_key;
 pub mod init_messages;
 mod invocation;
 mod journal;
+mod keys;
 pub mod leases;
 mod message;
 pub mod mixnet;

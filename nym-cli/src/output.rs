@@ -33,6 +33,11 @@ impl Output {
         Ok(Self { text: escape_json(&format!("{json:#}")).into_owned(), json: json.to_string() })
     }
 
+    /// JSON whose keys must keep their order, in both formats.
+    pub(crate) fn verbatim(json: &str) -> Self {
+        Self { text: escape_json(json).into_owned(), json: json.to_owned() }
+    }
+
     /// A single value: itself in text, `{"data": …}` in JSON.
     pub(crate) fn value(value: impl Serialize + fmt::Display) -> Self {
         Self { text: value.to_string(), json: json!({"data": value}).to_string() }

@@ -1,5 +1,5 @@
-//! Where the mnemonic comes from. The first of these that is there counts: the flag, the file, the variable `MNEMONIC`,
-//! a question on the terminal.
+//! Where the mnemonic comes from. The first of these that is there counts: the stored key that `--from` names, the
+//! flag, the file, the variable `MNEMONIC`, a question on the terminal.
 
 use std::fmt;
 use std::io::IsTerminal;
@@ -7,10 +7,12 @@ use std::path::{Path, PathBuf};
 
 use nym_input::Kind;
 use nym_keyfiles::warn_if_others_can_read;
-use nyxd_client::AccountKey;
+use nyxd_client::{AccountId, AccountKey, PublicKey, parse_address};
 use zeroize::Zeroizing;
 
 use crate::CliError;
+use crate::invocation::Invocation;
+use crate::keys::Keyring;
 
 /// The variable that holds a mnemonic.
 const VARIABLE: &str = "MNEMONIC";
@@ -39,6 +41,10 @@ impl fmt::Debug for SecretSource {
 impl SecretSource {
     /// Whether an account is named without asking.
     pub fn is_given(&self) -> bool {
+        named_key().is_some() || self.has_words()
+    }
+
+    fn has_words(&self) -> bool {
         self.words.is_some() || self.file.is_some() || std::env::var_os(VARIABLE).is_some_and(|words| !words.is_empty())
     }
 
@@ -46,10 +52,35 @@ impl SecretSource {
     ///
     /// # Errors
     /// [`CliError::NoMnemonic`] when nothing is given and nobody can be asked; [`CliError::Mnemonic`] and
-    /// [`nyxd_client::ClientError::Mnemonic`] when what is given is unusable.
+    /// [`nyxd_client::ClientError::Mnemonic`] when what is given is unusable; [`CliError::KeyFile`] when a stored key
+    /// is missing or its passphrase wrong.
     pub fn signer(&self, prefix: &str) -> Result<AccountKey, CliError> {
-        let words = self.words()?;
-        Ok(AccountKey::from_mnemonic(&words, self.index, prefix)?)
+        let Some((name, invocation)) = named_key().zip(Invocation::current()) else {
+            return Ok(AccountKey::from_mnemonic(&self.words()?, self.index, prefix)?);
+        };
+        let key = Keyring::open()?.get(&name)?;
+        if let Some(words) = invocation.unlocked.get() {
+            return key.signer(words, prefix);
+        }
+        let words = key.unlock()?;
+        key.signer(invocation.unlocked.get_or_init(|| words), prefix)
+    }
+
+    /// The account and, unless `--from` is an address, its public key. A stored key is not unlocked.
+    pub(crate) fn account(&self, prefix: &str) -> Result<(AccountId, Option<PublicKey>), CliError> {
+        match named_key() {
+            Some(address) if address.parse::<AccountId>().is_ok() => Ok((parse_address(&address, prefix)?, None)),
+            Some(name) => {
+                let key = Keyring::open()?.get(&name)?;
+                Ok((key.address(prefix)?, Some(key.public_key())))
+            }
+            None => self.signer(prefix).map(|key| (key.address().clone(), Some(key.public_key()))),
+        }
+    }
+
+    /// The mnemonic, which may also be piped in, as for `nyxd keys add --recover`.
+    pub(crate) fn words_or_stdin(&self) -> Result<Zeroizing<String>, CliError> {
+        if self.has_words() || std::io::stdin().is_terminal() { self.words() } else { read_file(Path::new("-")) }
     }
 
     fn words(&self) -> Result<Zeroizing<String>, CliError> {
@@ -71,6 +102,10 @@ impl SecretSource {
             .map(Zeroizing::new)
             .map_err(|reason| CliError::Mnemonic { source_name: "the terminal".into(), reason: reason.to_string() })
     }
+}
+
+fn named_key() -> Option<String> {
+    Invocation::current()?.from.clone()
 }
 
 fn read_file(path: &Path) -> Result<Zeroizing<String>, CliError> {

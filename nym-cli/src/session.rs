@@ -12,7 +12,7 @@ use nyxd_client::mixnet::Mixnet;
 use nyxd_client::vesting::Vesting;
 use nyxd_client::{AccountId, Ledger, QueryClient, SigningClient, chain_time, machine_time};
 
-use crate::invocation::Invocation;
+use crate::invocation::{Invocation, Mode};
 use crate::journal::Journal;
 use crate::output::{display_number, say};
 use crate::{Amount, CliError, SecretSource};
@@ -121,15 +121,40 @@ impl Session {
         Ok(QueryClient::from_network(&self.network()?)?)
     }
 
-    /// A client that sends from the account.
+    /// A client that sends from the account. Under `--dry-run` and `--generate-only` it needs no secret, and fails at its
+    /// first transaction, which [`crate::run`] then prints.
     ///
     /// # Errors
     /// As [`Session::network`], and [`CliError::NoMnemonic`] without an account.
     pub fn signing(&self) -> Result<SigningClient, CliError> {
         let queries = self.queries()?;
+        if let Some(invocation) = Invocation::current().filter(|_| !Mode::sends()) {
+            let (address, public_key) = self.secret.account(queries.prefix())?;
+            let receive = move |preview| invocation.previews.lock().push(preview);
+            return Ok(SigningClient::previewing(queries, address, public_key, receive)?);
+        }
         let signer = self.secret.signer(queries.prefix())?;
         let journal = Journal::current()?;
         Ok(SigningClient::new(queries, signer).with_recorder(move |signed| journal.record(signed)))
+    }
+
+    /// Whether `--dry-run` was given.
+    pub(crate) fn is_dry_run(&self) -> bool {
+        Mode::current() == Mode::DryRun
+    }
+
+    /// Refuses `--dry-run` and `--generate-only`. A command calls this first if it has effects besides one transaction.
+    pub(crate) fn refuse_preview(&self, reason: &str) -> Result<(), CliError> {
+        if Mode::sends() {
+            return Ok(());
+        }
+        Err(CliError::value("the option", if self.is_dry_run() { "--dry-run" } else { "--generate-only" }, reason))
+    }
+
+    /// The prefix of addresses: the network's if one is named, else that of Nyx.
+    pub(crate) fn prefix(&self) -> Result<String, CliError> {
+        let chain = self.network_if_named()?.map_or_else(ChainDetails::nyx, |network| network.details.chain_details);
+        Ok(chain.bech32_account_prefix)
     }
 
     /// The mixnet contract, for reading.
@@ -172,7 +197,7 @@ impl Session {
         let prefix = self.network()?.details.chain_details.bech32_account_prefix;
         match given {
             Some(address) => Ok(nyxd_client::parse_address(address, &prefix)?),
-            None => Ok(self.secret.signer(&prefix)?.address().clone()),
+            None => Ok(self.secret.account(&prefix)?.0),
         }
     }
 

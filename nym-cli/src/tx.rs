@@ -1,5 +1,7 @@
 //! Transactions: those in blocks, and those of interrupted commands.
 
+pub(crate) mod offline;
+
 use futures::TryStreamExt;
 use nyxd_client::{ClientError, Hash, QueryClient, Transaction};
 use serde_json::json;

@@ -63,6 +63,7 @@ impl fmt::Display for ChainFailure {
 impl ChainFailure {
     // Codes of the codespace `sdk`.
     pub(crate) const INSUFFICIENT_FUNDS: u32 = 5;
+    pub(crate) const OUT_OF_GAS: u32 = 11;
     pub(crate) const INSUFFICIENT_FEE: u32 = 13;
     pub(crate) const TOO_MANY_BYTES: u32 = 21;
     pub(crate) const EXPIRED: u32 = 30;

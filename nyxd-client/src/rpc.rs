@@ -11,8 +11,11 @@ mod http;
 mod inclusion;
 mod ledger;
 mod messages;
+mod offline;
 mod outcome;
 mod pending;
+mod preview;
+mod sdk_json;
 mod signed;
 mod signing;
 mod simulation;
@@ -29,8 +32,10 @@ pub use http::HttpClient;
 pub use messages::{
     Instantiation, bank_send, execute_contract, instantiate2, migrate, multi_send, store_code, update_admin,
 };
+pub use offline::{Broadcasted, OfflineTransaction};
 pub use outcome::Outcome;
 pub use pending::PendingTransaction;
+pub use preview::Preview;
 pub use signed::SignedTransaction;
 pub use signing::{Gas, SigningClient};
 pub use simulation::{Estimate, MAX_TRANSACTION_BYTES};

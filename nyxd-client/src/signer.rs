@@ -35,6 +35,11 @@ impl AccountKey {
         Self::from_key(key.private_key().clone(), prefix)
     }
 
+    /// A key that nobody has had before.
+    pub(crate) fn random(prefix: &str) -> Result<Self, ClientError> {
+        Self::from_key(SigningKey::random(&mut OsRng), prefix)
+    }
+
     fn from_key(key: SigningKey, prefix: &str) -> Result<Self, ClientError> {
         let public_key = PublicKey::from(key.verifying_key());
         let address = public_key

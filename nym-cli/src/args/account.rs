@@ -70,12 +70,7 @@ pub(super) enum Command {
 impl Command {
     pub(super) async fn run(self, session: &Session) -> Ran {
         match self {
-            Self::Create { word_count } => {
-                // The prefix is the network's where one is named; making an account needs none.
-                let chain =
-                    session.network_if_named()?.map_or_else(ChainDetails::nyx, |network| network.details.chain_details);
-                Output::of(&account::create(word_count, &chain.bech32_account_prefix)?)
-            }
+            Self::Create { word_count } => Output::of(&account::create(word_count, &session.prefix()?)?),
             Self::Balance { address, denom, hide_denom, raw } => {
                 let address = session.address_or_own(address.as_deref())?;
                 let queries = session.queries()?;

@@ -1,3 +1,5 @@
+use std::path::PathBuf;
+
 use clap::Subcommand;
 
 use super::Ran;
@@ -34,6 +36,13 @@ pub(super) enum TxCommand {
         /// CometBFT event query
         query: String,
     },
+    /// Sign a transaction from --generate-only, and print it
+    Sign(tx::offline::Sign),
+    /// Send a signed transaction and wait for its block. It takes effect once, however often it is sent
+    Broadcast {
+        /// Transaction signed by `tx sign`, `nyxd tx sign` or `nyxd tx multisign`, or `-` for stdin
+        file: PathBuf,
+    },
     /// List payments whose command was interrupted or is still running
     Unfinished,
     /// Forget unfinished payments, so that the same command pays again. Check them with `tx get` first
@@ -61,7 +70,12 @@ impl BlockCommand {
 
 impl TxCommand {
     pub(super) async fn run(self, session: &Session) -> Ran {
+        if matches!(self, Self::Sign(_) | Self::Broadcast { .. } | Self::Forget { .. }) {
+            session.refuse_preview("this command builds no transaction")?;
+        }
         match self {
+            Self::Sign(command) => command.run(session).await,
+            Self::Broadcast { file } => tx::offline::broadcast(session, &file).await,
             Self::Unfinished => tx::unfinished(),
             Self::Forget { hashes, all } => tx::forget(if all { &[] } else { &hashes }),
             Self::Get { hash } => Output::json(&tx::get(&session.queries()?, &hash).await?),

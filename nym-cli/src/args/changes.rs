@@ -143,6 +143,7 @@ impl Operating {
 
 /// Gives all delegators of a node that has left their stake back, in as many transactions as that takes.
 pub(super) async fn return_delegations(session: &Session, node_id: u32) -> Ran {
+    session.refuse_preview("each transaction of this command depends on the one before; any account can send them")?;
     let (mixnet, mut receipts) = (session.mixnet_transactions()?, Vec::new());
     while mixnet.node_delegations(node_id).try_next().await?.is_some() {
         receipts.push(Receipt::from(&mixnet.return_delegations(node_id, None).await?));

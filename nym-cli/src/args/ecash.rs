@@ -160,6 +160,9 @@ pub(super) struct ImportKey {
 
 impl Command {
     pub(super) async fn run(self, session: &Session) -> Ran {
+        if !matches!(self, Self::TopUpDeposit { .. } | Self::ListTicketBooks(_)) {
+            session.refuse_preview("this command changes a ticket store or contacts the signers")?;
+        }
         match self {
             Self::IssueTicketBook(command) => command.run(session).await,
             Self::RecoverTicketBook(command) => {

@@ -6,7 +6,7 @@ use nym_dkg_contract::types::TimeConfiguration;
 use nym_network::{ChainDetails, NymContracts};
 
 use super::Ran;
-use super::cosmwasm::given_or;
+use super::instantiate_messages::given_or;
 use crate::output::Output;
 use crate::{Amount, CliError, Session};
 

@@ -206,6 +206,7 @@ impl Command {
                 Output::of(&identity_key::sign_contract_message(&key, &base58_msg)?)
             }
             Self::IdentityKey(IdentityKey::Generate { private_key, public_key }) => {
+                session.refuse_preview("this command sends no transaction, and writes a key file")?;
                 Output::of(&identity_key::generate(&private_key, public_key.as_deref())?)
             }
         }

@@ -16,6 +16,7 @@ use nyxd_client::{ClientError, Outcome, SigningClient, execute_contract};
 
 use super::plan::{Plan, is_refused, name_refused_row};
 use super::{Log, Options, Run, Step};
+use crate::invocation::Mode;
 use crate::mixnet::delegators::{Change, MultiDelegation, pending_requests};
 use crate::output::{Output, for_people, progress};
 use crate::table::{self, DecimalMark, Layout};
@@ -63,9 +64,9 @@ pub(crate) async fn run(
     let targets = read(input, &client.queries().config().chain, options.decimal_mark)?;
     let mut run = Run::new(client, COMMAND, memo, options, Log::open(options, input, false)?).await?;
     run.lock().await?;
-    if options.dry_run {
+    if !Mode::sends() {
         let (_, plan, changes) = difference(mixnet, &targets, memo).await?;
-        return plan.dry_run("changes", &changes);
+        return plan.preview(client, memo, "changes", &changes).await;
     }
     Output::of(&reach(&mut run, mixnet, &targets).await?)
 }

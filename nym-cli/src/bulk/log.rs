@@ -9,6 +9,7 @@ use nym_keyfiles::failed;
 use nyxd_client::QueryClient;
 
 use super::Options;
+use crate::invocation::Mode;
 use crate::output::once_sent;
 use crate::{CliError, Receipt};
 
@@ -27,7 +28,7 @@ pub(super) struct Log {
 impl Log {
     /// Fails now if the file cannot be written: a failure after paying invites a second payment.
     pub(super) fn open(options: &Options, input: &Path, with_time: bool) -> Result<Self, CliError> {
-        let Some(path) = options.output_file.clone().filter(|_| !options.dry_run) else { return Ok(Self::default()) };
+        let Some(path) = options.output_file.clone().filter(|_| Mode::sends()) else { return Ok(Self::default()) };
         if path.is_file() && path.canonicalize().ok() == input.canonicalize().ok() {
             return Err(CliError::Usage("--output-file names the input table: choose another file"));
         }

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::plan::{Plan, name_refused_row};
 use super::{Log, Options, Run, Step, count};
 use crate::account::{Sent, Transfer};
+use crate::invocation::Mode;
 use crate::journal::{self, RETRY_WINDOW, Record};
 use crate::output::{Output, can_ask, for_people, moment, once_sent, progress, say};
 use crate::table::{self, DecimalMark, Layout};
@@ -64,7 +65,7 @@ pub(crate) async fn run(
     options: &Options,
 ) -> Result<Output, CliError> {
     let rows = read(input, &client.queries().config().chain, options.decimal_mark)?;
-    if !options.yes && !options.dry_run && !can_ask() {
+    if !options.yes && Mode::sends() && !can_ask() {
         return Err(CliError::NotConfirmed);
     }
     let mut run = Run::new(client, "send-multiple", memo, options, Log::open(options, input, true)?).await?;
@@ -83,14 +84,14 @@ pub(crate) async fn run(
     } else if !repeat.again
         && let Some(finished) = finished
     {
-        finished.check_repeat(before_lock.as_ref() != Some(&finished), options.dry_run)?;
+        finished.check_repeat(before_lock.as_ref() != Some(&finished), Mode::current() == Mode::DryRun)?;
     }
 
     let steps = unpaid.iter().map(|row| step(client.address(), row)).collect();
     let plan = Plan::new(client, steps, memo, MAX_ROWS).await.inspect_err(name_refused_row);
     let mut plan = plan.map_err(|cause| run.stopped(already_paid, cause))?;
-    if options.dry_run {
-        return plan.dry_run("transfers", &unpaid.into_iter().map(transfer).collect::<Vec<_>>());
+    if !Mode::sends() {
+        return plan.preview(client, memo, "transfers", &unpaid.into_iter().map(transfer).collect::<Vec<_>>()).await;
     }
     run.approve(&plan)?;
     let sent = run.send(&mut plan, None).await;
@@ -107,7 +108,7 @@ pub(crate) async fn run(
 
 /// Settles the transactions of interrupted runs that concern this table, and returns the rows that are still unpaid.
 async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row], repeat: Repeat) -> Result<Vec<&'a Row>, CliError> {
-    let (queries, is_dry) = (run.client.queries(), run.options.dry_run);
+    let (queries, is_dry) = (run.client.queries(), !Mode::sends());
     let (mut unpaid, mut paid) = (Unpaid::new(rows), Vec::new());
     for (entry, record) in run.journal.earlier(&run.intent)? {
         let Record { intent, signed, .. } = &record;
@@ -125,6 +126,7 @@ async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row], repeat: Repeat) -> Resul
             receipt = journal::effect(signed, outcome)?.as_ref().map(Receipt::from);
         }
         match (receipt, difference) {
+            (None, _) if is_dry => {}
             (None, _) => entry.remove()?,
             (Some(receipt), None) => {
                 unpaid.remove(&intent.rows);

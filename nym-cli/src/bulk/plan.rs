@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::{Step, count};
 use crate::CliError;
+use crate::invocation::Mode;
 use crate::mixnet::moments;
 use crate::output::{Output, for_people, progress, say};
 
@@ -101,8 +102,15 @@ impl Plan {
         Ok(Self { steps, batches, sent: 0, summary })
     }
 
-    /// The result of `--dry-run`. In JSON, `rows` are listed under `key`, as in the result of a real run.
-    pub(super) fn dry_run<T: Serialize>(&self, key: &str, rows: &[T]) -> Result<Output, CliError> {
+    /// The result of `--dry-run` or `--generate-only`. In a dry run's JSON, `rows` are listed under `key`, as in the
+    /// result of a real run.
+    pub(super) async fn preview<T: Serialize>(
+        &self,
+        client: &SigningClient,
+        memo: &str,
+        key: &str,
+        rows: &[T],
+    ) -> Result<Output, CliError> {
         #[derive(Serialize)]
         struct DryRun<'a, T> {
             dry_run: bool,
@@ -110,6 +118,18 @@ impl Plan {
             summary: &'a Summary,
             #[serde(flatten)]
             rows: BTreeMap<&'a str, &'a [T]>,
+        }
+        match (Mode::current(), self.batches.len()) {
+            // The client hands the transaction over and fails.
+            (Mode::GenerateOnly, 1) => {
+                _ = moments::send(|| client.execute_messages(messages(&self.steps), memo)).await?
+            }
+            (Mode::GenerateOnly, needed @ 2..) => {
+                let reason =
+                    format!("the table needs {needed} transactions, and one can be generated: split the table");
+                return Err(CliError::value("the option", "--generate-only", reason));
+            }
+            _ => {}
         }
         let listed: String = self.steps.iter().flat_map(|step| [step.description.as_str(), "\n"]).collect();
         let text = format!("{listed}{}\ndry run: nothing was sent", self.summary);

@@ -39,11 +39,11 @@ pub(crate) struct Folder {
 impl Folder {
     /// `$NYM_CLI_FOLDER`, which has to work; otherwise a folder in the home folder, a temporary one, or none.
     pub(super) fn open() -> Result<Option<Self>, FileError> {
-        if let Some(path) = std::env::var_os(VARIABLE).filter(|path| !path.is_empty()).map(PathBuf::from) {
+        if let Some(path) = configured() {
             prepare(&path)?;
             return Ok(Some(Self { candidates: vec![path.clone()], path }));
         }
-        let home = std::env::home_dir().filter(|home| home.is_dir()).map(|home| home.join(".nym/nym-cli"));
+        let home = in_home();
         let (path, temporary) = match usable(home.as_ref())? {
             Some(path) => (Some(path), temporary(false)),
             None => {
@@ -59,6 +59,22 @@ impl Folder {
             return Ok(None);
         };
         Ok(Some(Self { path, candidates: home.into_iter().chain(temporary).collect() }))
+    }
+
+    /// For reading only: nothing is created.
+    pub(super) fn existing() -> Result<Option<Self>, FileError> {
+        let candidates: Vec<_> =
+            configured().map_or_else(|| in_home().into_iter().chain(temporary(false)).collect(), |path| vec![path]);
+        let Some(path) = candidates.iter().find(|path| path.join(UNFINISHED).is_dir()).cloned() else {
+            return Ok(None);
+        };
+        FORMAT.check(&path)?;
+        Ok(Some(Self { path, candidates }))
+    }
+
+    /// The folder of nym-cli that outlasts a reboot. It may not exist yet.
+    pub(crate) fn permanent() -> Option<PathBuf> {
+        configured().or_else(in_home)
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -174,6 +190,14 @@ fn usable(path: Option<&PathBuf>) -> Result<Option<PathBuf>, FileError> {
         }
         _ => Ok(None),
     }
+}
+
+fn configured() -> Option<PathBuf> {
+    std::env::var_os(VARIABLE).filter(|path| !path.is_empty()).map(PathBuf::from)
+}
+
+fn in_home() -> Option<PathBuf> {
+    std::env::home_dir().filter(|home| home.is_dir()).map(|home| home.join(".nym/nym-cli"))
 }
 
 fn prepare(path: &Path) -> Result<(), FileError> {

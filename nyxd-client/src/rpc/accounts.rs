@@ -5,7 +5,7 @@ use cosmrs::crypto::PublicKey;
 use cosmrs::proto::cosmos::auth::v1beta1::{BaseAccount, ModuleAccount, QueryAccountRequest, QueryAccountResponse};
 use cosmrs::proto::traits::{Message, Name};
 
-use crate::{ClientError, QueryClient};
+use crate::{Any, ClientError, QueryClient};
 
 const ACCOUNT: &str = "/cosmos.auth.v1beta1.Query/Account";
 
@@ -18,7 +18,7 @@ pub struct Account {
     pub number: u64,
     /// How many transactions it has sent.
     pub sequence: u64,
-    /// Its key, known to the chain since its first transaction.
+    /// Its key, known to the chain since its first transaction. `None` also for a multisig account.
     pub public_key: Option<PublicKey>,
 }
 
@@ -49,7 +49,20 @@ impl QueryClient {
         }
     }
 
+    /// The account's key, of any kind, if the chain knows it.
+    pub(super) async fn account_key(&self, address: &AccountId) -> Result<Option<Any>, ClientError> {
+        Ok(self.base_account(address).await?.and_then(|(base, _)| base.pub_key))
+    }
+
     async fn read_account(&self, address: &AccountId) -> Result<Option<(Account, u64)>, ClientError> {
+        Ok(self.base_account(address).await?.map(|(base, height)| {
+            let public_key = base.pub_key.and_then(|key| PublicKey::try_from(key).ok());
+            let (number, sequence) = (base.account_number, base.sequence);
+            (Account { address: address.clone(), number, sequence, public_key }, height)
+        }))
+    }
+
+    async fn base_account(&self, address: &AccountId) -> Result<Option<(BaseAccount, u64)>, ClientError> {
         let request = QueryAccountRequest { address: address.to_string() };
         let (answer, height) = match self.service_and_height::<QueryAccountResponse>(ACCOUNT, &request).await {
             Err(ClientError::Chain(failure)) if failure.is_not_found() => return Ok(None),
@@ -65,9 +78,6 @@ impl QueryClient {
         } else {
             return Err(ClientError::answer(ACCOUNT, format!("unknown kind of account {}", any.type_url)));
         };
-        let public_key =
-            base.pub_key.map(PublicKey::try_from).transpose().map_err(|reason| ClientError::answer(ACCOUNT, reason))?;
-        let (number, sequence) = (base.account_number, base.sequence);
-        Ok(Some((Account { address: address.clone(), number, sequence, public_key }, height)))
+        Ok(Some((base, height)))
     }
 }

@@ -124,10 +124,13 @@ impl Search {
 }
 
 pub(super) fn still_valid(signed: &SignedTransaction) -> String {
-    format!("it is in no block yet, and valid until block {}", signed.last_block)
+    match signed.last_block {
+        u64::MAX => "it is in no block yet, and valid until its sequence is used".into(),
+        last_block => format!("it is in no block yet, and valid until block {last_block}"),
+    }
 }
 
 /// A transaction that fails before its fee is taken leaves the sequence unused, and a later block can still execute it.
-fn used_sequence(found: &Transaction) -> bool {
+pub(super) fn used_sequence(found: &Transaction) -> bool {
     found.is_ok() || found.events_of("tx").any(|event| event.attribute("acc_seq").is_some())
 }

@@ -42,21 +42,27 @@ pub(super) struct Position<'a> {
 impl SignedTransaction {
     /// The signature is randomised, so two programs that make the same payment never produce the same hash.
     pub(super) fn new(key: &AccountKey, body: Body, fee: Fee, position: &Position<'_>) -> Result<Self, ClientError> {
-        let &Position { chain_id, account_number, sequence, height } = position;
         let last_block = body.timeout_height.value();
-        let mut raw = unsigned(key.public_key(), body, fee, sequence)?;
-        raw.signatures = vec![key.sign_randomized(&sign_doc(&raw, chain_id, account_number))?];
-        let bytes = raw.encode_to_vec();
-        Ok(Self {
+        let auth_info: AuthInfo =
+            SignerInfo::single_direct(Some(key.public_key()), position.sequence).auth_info(fee).into();
+        let mut raw =
+            TxRaw { body_bytes: body_bytes(body), auth_info_bytes: auth_info.encode_to_vec(), signatures: Vec::new() };
+        raw.signatures = vec![key.sign_randomized(&sign_doc(&raw, position.chain_id, position.account_number))?];
+        Ok(Self::from_bytes(raw.encode_to_vec(), key.address().clone(), last_block, position))
+    }
+
+    pub(super) fn from_bytes(bytes: Vec<u8>, sender: AccountId, last_block: u64, position: &Position<'_>) -> Self {
+        let &Position { chain_id, account_number, sequence, height } = position;
+        Self {
             hash: hash_of(&bytes),
             chain_id: chain_id.into(),
-            sender: key.address().clone(),
+            sender,
             sequence,
             first_block: height + 1,
             last_block,
             account_number,
             bytes: bytes.into(),
-        })
+        }
     }
 
     /// Whether `other` is a different transaction that the same key signed for the same sequence. No node can forge one.
@@ -74,21 +80,15 @@ impl SignedTransaction {
     }
 }
 
-/// A transaction with an empty signature, which is what a dry run takes.
-pub(super) fn unsigned(key: PublicKey, body: Body, fee: Fee, sequence: u64) -> Result<TxRaw, ClientError> {
-    let auth_info: AuthInfo = SignerInfo::single_direct(Some(key), sequence).auth_info(fee).into();
-    Ok(TxRaw {
-        body_bytes: body.into_bytes().map_err(|reason| ClientError::message("a transaction", reason))?,
-        auth_info_bytes: auth_info.encode_to_vec(),
-        signatures: vec![Vec::new()],
-    })
+pub(super) fn body_bytes(body: Body) -> Vec<u8> {
+    body.into_proto().encode_to_vec()
 }
 
 pub(super) fn hash_of(transaction: &[u8]) -> Hash {
     Hash::Sha256(Sha256::digest(transaction).into())
 }
 
-fn sign_doc(raw: &TxRaw, chain_id: &str, account_number: u64) -> Vec<u8> {
+pub(super) fn sign_doc(raw: &TxRaw, chain_id: &str, account_number: u64) -> Vec<u8> {
     let (body_bytes, auth_info_bytes) = (raw.body_bytes.clone(), raw.auth_info_bytes.clone());
     SignDoc { body_bytes, auth_info_bytes, chain_id: chain_id.into(), account_number }.encode_to_vec()
 }

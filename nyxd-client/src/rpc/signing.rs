@@ -11,6 +11,7 @@ use cosmwasm_std::Coin;
 use serde::Serialize;
 use tokio::sync::Mutex;
 
+use super::preview::Keyless;
 use super::tracker::Until;
 use super::{Instantiation, PendingTransaction, QueryClient, SignedTransaction, Transaction, messages};
 use crate::{AccountKey, ClientError, Terms};
@@ -41,13 +42,15 @@ pub struct SigningClient {
     pub(super) gas_price_checked: Arc<tokio::sync::OnceCell<()>>,
     pub(super) only_sequence: Option<u64>,
     pub(super) recorder: Option<Arc<Recorder>>,
+    /// Set if the client only previews. `signer` is then a placeholder.
+    pub(super) keyless: Option<Arc<Keyless>>,
 }
 
 impl fmt::Debug for SigningClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("SigningClient")
             .field("queries", &self.queries)
-            .field("signer", &self.signer)
+            .field("address", &self.address().as_ref())
             .finish_non_exhaustive()
     }
 }
@@ -62,6 +65,7 @@ impl SigningClient {
             gas_price_checked: Arc::default(),
             only_sequence: None,
             recorder: None,
+            keyless: None,
         }
     }
 
@@ -87,10 +91,10 @@ impl SigningClient {
 
     /// The account.
     pub fn address(&self) -> &AccountId {
-        self.signer.address()
+        self.keyless.as_ref().map_or(self.signer.address(), |keyless| &keyless.address)
     }
 
-    /// The account's key.
+    /// The account's key. A client from [`SigningClient::previewing`] has none, and returns a random one.
     pub fn signer(&self) -> &AccountKey {
         &self.signer
     }

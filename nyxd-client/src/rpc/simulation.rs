@@ -2,13 +2,13 @@
 
 use cosmrs::proto::cosmos::tx::v1beta1::{SimulateRequest, SimulateResponse};
 use cosmrs::proto::traits::Message;
-use cosmrs::tx::{Body, Fee};
+use cosmrs::tx::Body;
 use cosmwasm_std::{Coin, coin};
 use tokio::time::Instant;
 
 use super::gas::{MAX_TRANSACTION_GAS, kind_of};
-use super::signed::unsigned;
-use crate::{Any, ChainFailure, ClientError, SigningClient, Stage, bank_send};
+use super::signed::body_bytes;
+use crate::{Any, ChainFailure, ClientError, QueryClient, SigningClient, Stage, bank_send};
 
 /// The largest transaction that is sent: CometBFT's default `max_tx_bytes`. A node's limit on requests may be lower.
 pub const MAX_TRANSACTION_BYTES: usize = 1_048_576;
@@ -118,19 +118,32 @@ impl SigningClient {
     }
 
     async fn dry_run(&self, draft: &Draft, sequence: u64) -> Result<u64, ClientError> {
-        let no_fee = Fee { amount: Vec::new(), gas_limit: 0, payer: None, granter: None };
-        let raw = unsigned(self.signer().public_key(), draft.body.clone(), no_fee, sequence)?;
-        let request = SimulateRequest { tx_bytes: raw.encode_to_vec(), ..SimulateRequest::default() };
-        let answer: SimulateResponse =
-            self.queries().service(SIMULATE, &request).await.map_err(|error| match error {
-                ClientError::Chain(failure) => {
-                    ChainFailure { stage: Stage::Simulation, what: draft.what.clone(), ..failure }.into()
-                }
-                other => other,
-            })?;
+        let raw = self.for_simulation(body_bytes(draft.body.clone()), sequence).await?;
+        self.queries().simulate_bytes(raw.encode_to_vec(), &draft.what).await
+    }
+}
+
+impl QueryClient {
+    /// The gas that an encoded transaction uses. The node does not check its signatures.
+    pub(super) async fn simulate_bytes(&self, tx_bytes: Vec<u8>, what: &str) -> Result<u64, ClientError> {
+        let request = SimulateRequest { tx_bytes, ..SimulateRequest::default() };
+        let answer: SimulateResponse = self.service(SIMULATE, &request).await.map_err(|error| match error {
+            ClientError::Chain(failure) => {
+                ChainFailure { stage: Stage::Simulation, what: what.into(), ..failure }.into()
+            }
+            other => other,
+        })?;
         let gas = answer.gas_info.ok_or_else(|| ClientError::answer(SIMULATE, "it has no gas information"))?;
         Ok(gas.gas_used)
     }
+}
+
+/// The kinds of a transaction's messages, for errors.
+pub(super) fn kinds(messages: &[Any]) -> String {
+    let mut kinds: Vec<_> = messages.iter().map(kind_of).collect();
+    kinds.dedup();
+    let kinds = kinds.join(", ");
+    if messages.len() > 1 { format!("{kinds} ({} messages)", messages.len()) } else { kinds }
 }
 
 /// Messages and a memo that fit into one transaction.
@@ -143,12 +156,7 @@ pub(super) struct Draft {
 
 impl Draft {
     pub(super) fn new(messages: Vec<Any>, memo: &str) -> Result<Self, ClientError> {
-        let mut kinds: Vec<_> = messages.iter().map(kind_of).collect();
-        kinds.dedup();
-        let mut what = kinds.join(", ");
-        if messages.len() > 1 {
-            what.push_str(&format!(" ({} messages)", messages.len()));
-        }
+        let what = kinds(&messages);
         let body = Body::new(messages, memo, 0u32);
         let bytes = body.clone().into_proto().encoded_len() + ENVELOPE_BYTES;
         let draft = Self { body, what, bytes };

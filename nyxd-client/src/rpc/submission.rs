@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use cosmrs::proto::cosmos::base::node::v1beta1::{ConfigRequest, ConfigResponse};
+use cosmrs::proto::cosmos::tx::v1beta1::AuthInfo;
 use cosmrs::tx::{Body, Fee};
 use cosmwasm_std::{Coin, Decimal};
 use futures::future::{BoxFuture, join};
@@ -10,10 +11,13 @@ use tokio::time::Instant;
 
 use super::blocks::read_height;
 use super::outcome::End;
-use super::signed::Position;
+use super::signed::{Position, body_bytes};
 use super::simulation::Draft;
 use super::tracker::{Tracker, Until};
-use crate::{Any, ChainFailure, ClientError, Gas, PendingTransaction, SignedTransaction, SigningClient, Terms};
+use crate::{
+    Any, ChainFailure, ClientError, Gas, OfflineTransaction, PendingTransaction, Preview, QueryClient,
+    SignedTransaction, SigningClient, Terms,
+};
 
 /// Blocks for which a transaction is valid, unless its terms name the last one.
 const VALIDITY: u64 = 100;
@@ -32,6 +36,10 @@ impl SigningClient {
     ) -> BoxFuture<'a, Result<PendingTransaction, ClientError>> {
         Box::pin(async move {
             let draft = Draft::new(messages, memo)?;
+            if let Some(keyless) = &self.keyless {
+                (keyless.receive)(self.preview(&draft, terms).await?);
+                return Err(ClientError::ReadOnly { what: draft.what });
+            }
             let attempts = self.queries().config().sequence_attempts;
             for _ in 0..attempts {
                 // A node takes an account's transactions only in order, so the next sender waits until it has this one.
@@ -60,14 +68,25 @@ impl SigningClient {
         ClientError::SequenceContended { address: self.address().clone(), attempts }
     }
 
+    async fn sign(&self, draft: &Draft, terms: &mut Terms, guess: u64) -> Result<SignedTransaction, ClientError> {
+        let (fee, position) = self.prepare(draft, terms, guess).await?;
+        let body = draft.until(Some(terms.last_block.unwrap_or(position.height + VALIDITY)))?;
+        SignedTransaction::new(self.signer(), body, fee, &position)
+    }
+
+    /// It gets no timeout height by default, because collecting signatures can take days.
+    async fn preview(&self, draft: &Draft, mut terms: Terms) -> Result<Preview, ClientError> {
+        let (fee, Position { chain_id, account_number, sequence, .. }) = self.prepare(draft, &mut terms, 0).await?;
+        let auth_info = AuthInfo { fee: Some(fee.into()), ..AuthInfo::default() };
+        let transaction = OfflineTransaction::new(body_bytes(draft.until(terms.last_block)?), &auth_info)?;
+        Ok(Preview { transaction, chain_id: chain_id.into(), account_number, sequence })
+    }
+
     /// Leaves the gas limit in `terms`. A full dry run before each attempt would give a busy program on the same account
     /// the time to take every sequence first.
-    async fn sign(&self, draft: &Draft, terms: &mut Terms, guess: u64) -> Result<SignedTransaction, ClientError> {
+    async fn prepare(&self, draft: &Draft, terms: &mut Terms, guess: u64) -> Result<(Fee, Position<'_>), ClientError> {
         let (queries, address) = (self.queries(), self.address());
-        if let Some(expected) = &queries.config().chain_id {
-            queries.require_chain(expected).await?;
-        }
-        let chain_id = queries.chain_id().await?.as_str();
+        let chain_id = queries.checked_chain_id().await?;
         self.gas_price_checked.get_or_try_init(|| self.check_gas_price(draft)).await?;
         let start = Instant::now();
         let (account, balance) =
@@ -90,20 +109,15 @@ impl SigningClient {
         let sequence = sequence.max(account.sequence);
         self.require_sequence(sequence)?;
         let sequence = self.only_sequence.unwrap_or(sequence);
-        // To the chain, a timeout height of zero means none.
-        let timeout_height = read_height(terms.last_block.unwrap_or(height + VALIDITY).max(1))?;
-        let body = Body { timeout_height, ..draft.body.clone() };
         let position = Position { chain_id, account_number: account.number, sequence, height };
-        SignedTransaction::new(self.signer(), body, self.fee(draft, gas, &balance)?, &position)
+        Ok((self.fee(draft, gas, &balance)?, position))
     }
 
     /// Checked before signing, because after one node's "insufficient fee" another may still have taken the transaction.
     async fn check_gas_price(&self, draft: &Draft) -> Result<(), ClientError> {
         let queries = self.queries();
-        // Older nodes lack this service.
-        let Ok(node) = queries.service::<ConfigResponse>(NODE_CONFIG, &ConfigRequest {}).await else { return Ok(()) };
         let (price, denom) = (queries.config().gas.price, queries.mix_denom());
-        match node.minimum_gas_price.split(',').find_map(|coin| coin.strip_suffix(denom)?.parse::<Decimal>().ok()) {
+        match queries.minimum_gas_price().await {
             Some(minimum) if price < minimum => {
                 let log = format!("insufficient fee: the gas price is {price}{denom}, the minimum {minimum}{denom}");
                 Err(ChainFailure::check(&draft.what, ChainFailure::INSUFFICIENT_FEE, log).into())
@@ -138,5 +152,32 @@ impl SigningClient {
         let SignedTransaction { hash, sequence, last_block, .. } = signed;
         tracing::debug!(%hash, sequence, last_block, "broadcasting a transaction");
         Ok(())
+    }
+}
+
+impl QueryClient {
+    /// The node's chain id, which must be the configured one if there is any.
+    ///
+    /// # Errors
+    /// [`ClientError::OtherChain`] if it differs; when the node does not answer.
+    pub async fn checked_chain_id(&self) -> Result<&str, ClientError> {
+        if let Some(expected) = &self.config().chain_id {
+            self.require_chain(expected).await?;
+        }
+        Ok(self.chain_id().await?.as_str())
+    }
+
+    /// The node's minimum in the mix denom. Older nodes do not tell.
+    pub(super) async fn minimum_gas_price(&self) -> Option<Decimal> {
+        let node = self.service::<ConfigResponse>(NODE_CONFIG, &ConfigRequest {}).await.ok()?;
+        node.minimum_gas_price.split(',').find_map(|coin| coin.strip_suffix(self.mix_denom())?.parse().ok())
+    }
+}
+
+impl Draft {
+    fn until(&self, last_block: Option<u64>) -> Result<Body, ClientError> {
+        // To the chain, a timeout height of zero means none.
+        let timeout_height = read_height(last_block.map_or(0, |height| height.max(1)))?;
+        Ok(Body { timeout_height, ..self.body.clone() })
     }
 }

@@ -1,0 +1,152 @@
+//! Named keys: one encrypted file each, in the folder `keys` of nym-cli (`docs/keys.md`).
+
+mod passphrase;
+mod sealed;
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+use nym_input::Kind;
+use nym_keyfiles::failed;
+use nyxd_client::{AccountId, AccountKey, PublicKey};
+use zeroize::Zeroizing;
+
+use self::sealed::Sealed;
+use crate::CliError;
+use crate::journal::Folder;
+use crate::output::say;
+
+const EXTENSION: &str = ".key";
+
+/// The folder of keys.
+pub(crate) struct Keyring(PathBuf);
+
+/// A stored key. Only its mnemonic needs the passphrase.
+pub(crate) struct StoredKey {
+    pub(crate) name: String,
+    pub(crate) path: PathBuf,
+    sealed: Sealed,
+}
+
+impl Keyring {
+    /// Creates nothing. Unlike the journal, keys never fall back to a temporary folder.
+    pub(crate) fn open() -> Result<Self, CliError> {
+        let folder = Folder::permanent().ok_or(CliError::Usage("there is no home folder for keys: set NYM_CLI_FOLDER"));
+        Ok(Self(folder?.join("keys")))
+    }
+
+    /// Asks for a new passphrase and stores an account of a mnemonic. The file appears whole or not at all.
+    pub(crate) fn add(&self, name: &str, words: &str, index: u32) -> Result<StoredKey, CliError> {
+        let path = self.unused(name)?;
+        let public_key = AccountKey::from_mnemonic(words, index, "n")?.public_key();
+        let unusable = |reason| CliError::KeyFile { path: path.clone(), reason };
+        let passphrase = passphrase::for_new_key().map_err(unusable)?;
+        let sealed = Sealed::new(words, index, public_key, &passphrase).map_err(unusable)?;
+        self.write(&path, &sealed).map_err(failed("write", &path))?;
+        Ok(StoredKey { name: name.into(), path, sealed })
+    }
+
+    /// The file that a new key of this name would get.
+    pub(crate) fn unused(&self, name: &str) -> Result<PathBuf, CliError> {
+        let path = self.path(name)?;
+        if path.symlink_metadata().is_ok() {
+            return Err(CliError::value("the key name", name, "a key has it already; choose another name"));
+        }
+        Ok(path)
+    }
+
+    /// The file of an existing key, which may be damaged.
+    pub(crate) fn existing(&self, name: &str) -> Result<PathBuf, CliError> {
+        let path = self.path(name)?;
+        if path.try_exists().map_err(failed("read", &path))? {
+            return Ok(path);
+        }
+        let reason = "there is no such key; `nym-cli keys list` shows the stored ones".into();
+        Err(CliError::KeyFile { path, reason })
+    }
+
+    /// The key with this name or address.
+    pub(crate) fn get(&self, name: &str) -> Result<StoredKey, CliError> {
+        if let Ok(address) = name.parse::<AccountId>() {
+            let is_it = |key: &StoredKey| key.address(address.prefix()).is_ok_and(|own| own == address);
+            return self.list()?.into_iter().find(is_it).ok_or_else(|| CliError::KeyFile {
+                path: self.0.clone(),
+                reason: format!(
+                    "no stored key has the address {address}; without one, only --dry-run and --generate-only work"
+                ),
+            });
+        }
+        let path = self.existing(name)?;
+        let text = Kind::Key.read_text(&path).map_err(failed("read", &path))?;
+        match Sealed::parse(&text) {
+            Ok(sealed) => Ok(StoredKey { name: name.into(), path, sealed }),
+            Err(reason) => Err(CliError::KeyFile { path, reason }),
+        }
+    }
+
+    /// All keys, ordered by name. One that cannot be read is reported and skipped.
+    pub(crate) fn list(&self) -> Result<Vec<StoredKey>, CliError> {
+        let files = match fs::read_dir(&self.0) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+            files => files.map_err(failed("read", &self.0))?,
+        };
+        let mut keys = Vec::new();
+        for file in files {
+            let file = file.map_err(failed("read", &self.0))?.file_name();
+            let Some(name) = file.to_str().and_then(|file| file.strip_suffix(EXTENSION)) else { continue };
+            match self.path(name).and_then(|_| self.get(name)) {
+                Ok(key) => keys.push(key),
+                Err(error) => say(&format!("warning: {error}")),
+            }
+        }
+        keys.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(keys)
+    }
+
+    fn write(&self, path: &Path, sealed: &Sealed) -> io::Result<()> {
+        let mut folder = fs::DirBuilder::new();
+        #[cfg(unix)]
+        std::os::unix::fs::DirBuilderExt::mode(&mut folder, 0o700);
+        folder.recursive(true).create(&self.0)?;
+        // A temporary file has mode 0600.
+        let mut file = tempfile::NamedTempFile::new_in(&self.0)?;
+        file.write_all(&serde_json::to_vec_pretty(sealed)?)?;
+        file.as_file().sync_all()?;
+        file.persist_noclobber(path)?;
+        File::open(&self.0)?.sync_all()
+    }
+
+    fn path(&self, name: &str) -> Result<PathBuf, CliError> {
+        let is_allowed = |character: char| character.is_ascii_alphanumeric() || "-_.".contains(character);
+        let is_word = name.starts_with(|first: char| first.is_ascii_alphanumeric()) && name.chars().all(is_allowed);
+        if !is_word || name.len() > 64 || name.parse::<AccountId>().is_ok() {
+            // The name is not repeated: it may be a mnemonic that was pasted in the wrong place.
+            return Err(CliError::Usage(
+                "a key name has up to 64 letters, digits, '-', '_' and '.', starts with a letter or digit, and is no address",
+            ));
+        }
+        Ok(self.0.join(format!("{name}{EXTENSION}")))
+    }
+}
+
+impl StoredKey {
+    pub(crate) fn public_key(&self) -> PublicKey {
+        self.sealed.public_key
+    }
+
+    pub(crate) fn address(&self, prefix: &str) -> Result<AccountId, CliError> {
+        self.public_key().account_id(prefix).map_err(|reason| CliError::value("the address prefix", prefix, reason))
+    }
+
+    /// Asks for the passphrase and returns the mnemonic.
+    pub(crate) fn unlock(&self) -> Result<Zeroizing<String>, CliError> {
+        let unusable = |reason| CliError::KeyFile { path: self.path.clone(), reason };
+        self.sealed.open(&passphrase::existing(&self.name).map_err(unusable)?).map_err(unusable)
+    }
+
+    /// The key, from the result of [`StoredKey::unlock`].
+    pub(crate) fn signer(&self, words: &str, prefix: &str) -> Result<AccountKey, CliError> {
+        Ok(AccountKey::from_mnemonic(words, self.sealed.account_index, prefix)?)
+    }
+}

@@ -1,0 +1,162 @@
+//! Transactions in files: what `--dry-run` and `--generate-only` print, `tx sign` and `tx broadcast`.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use cosmwasm_std::Coin;
+use nym_input::Kind;
+use nym_keyfiles::failed;
+use nyxd_client::{AccountId, ClientError, OfflineTransaction, Preview};
+use serde::Serialize;
+use serde_json::value::RawValue;
+
+use crate::invocation::{Invocation, Mode};
+use crate::output::{Output, for_people, progress, say};
+use crate::{CliError, Receipt, Session};
+
+// Not a doc comment: clap would show it as the description of the command.
+#[derive(Debug, Args)]
+pub(crate) struct Sign {
+    /// Unsigned transaction from --generate-only, or `-` for stdin
+    file: PathBuf,
+    /// Do not contact the chain
+    #[arg(long, requires_all = ["account_number", "sequence"])]
+    offline: bool,
+    /// The sender's account number, as printed by --generate-only and --dry-run
+    #[arg(long, value_name = "N", requires = "offline")]
+    account_number: Option<u64>,
+    /// The sender's sequence [default: its next on the chain]
+    #[arg(long, value_name = "N")]
+    sequence: Option<u64>,
+    /// Chain to sign for [default: the network's]
+    #[arg(long, value_name = "ID")]
+    chain_id: Option<String>,
+}
+
+/// The result of a command that ran with `--dry-run` or `--generate-only`. Its client has put the transaction into the
+/// invocation and then failed, which ended the command before anything that depends on the transaction.
+pub(crate) fn previewed(result: Result<Output, CliError>) -> Result<Output, CliError> {
+    let previews = Invocation::current().map(|invocation| std::mem::take(&mut *invocation.previews.lock()));
+    match (previews.as_deref().unwrap_or_default(), Mode::current()) {
+        ([], Mode::GenerateOnly) => result.and(Err(CliError::Usage("this command has no transaction to generate"))),
+        ([], _) => result,
+        ([Preview { transaction, chain_id, account_number, sequence, .. }], Mode::GenerateOnly) => {
+            let chain_id = nym_input::shell_word(chain_id);
+            progress(&format!(
+                "note: to sign offline, pass --offline --chain-id {chain_id} --account-number {account_number} \
+                 --sequence {sequence}"
+            ));
+            Ok(Output::verbatim(&transaction.to_json()))
+        }
+        ([preview], _) => dry_run(preview),
+        _ => Err(CliError::Usage("this command needs several transactions, so they cannot be shown in advance")),
+    }
+}
+
+impl Sign {
+    pub(crate) async fn run(self, session: &Session) -> Result<Output, CliError> {
+        let transaction = read(&self.file)?;
+        let sender = transaction.sender();
+        if transaction.is_signed() {
+            return Err(CliError::value("the transaction", self.file.display(), "it is signed already"));
+        }
+        let (known_chain, account_number, sequence) = match self.account_number.zip(self.sequence) {
+            Some((number, sequence)) => {
+                let queries = session.network_if_named()?.map(|_| session.queries()).transpose()?;
+                (queries.and_then(|queries| queries.config().chain_id.clone()), number, sequence)
+            }
+            None => {
+                let queries = session.queries()?;
+                let chain_id = queries.checked_chain_id().await?.to_owned();
+                let account = queries.existing_account(&queries.address(sender.as_ref())?).await?;
+                (Some(chain_id), account.number, self.sequence.unwrap_or(account.sequence))
+            }
+        };
+        let chain_id = match (self.chain_id, known_chain) {
+            (Some(given), Some(known)) if given != known => {
+                return Err(CliError::value("the chain ID", given, format!("the network's is {known}")));
+            }
+            (given, known) => given.or(known).ok_or(CliError::Usage("give --chain-id, or a network that has one"))?,
+        };
+        // Before the passphrase prompt, so that there is still time to stop.
+        say("signing this transaction:");
+        review(&transaction, &chain_id, account_number, sequence).iter().for_each(|line| say(line));
+        let key = session.secret.signer(sender.prefix())?;
+        Ok(Output::verbatim(&transaction.sign(&key, &chain_id, account_number, sequence)?.to_json()))
+    }
+}
+
+/// Needs no journal: the file itself takes effect at most once.
+pub(crate) async fn broadcast(session: &Session, file: &Path) -> Result<Output, CliError> {
+    #[derive(Serialize)]
+    struct Broadcast {
+        already_sent: bool,
+        #[serde(flatten)]
+        receipt: Receipt,
+    }
+    let (queries, transaction) = (session.queries()?, read(file)?);
+    if !transaction.is_signed() {
+        return Err(CliError::value("the transaction", file.display(), "it is not signed: use `tx sign` first"));
+    }
+    let sent = queries.broadcast_offline(&transaction).await?;
+    let receipt = Receipt::from(&sent.transaction);
+    let note = if sent.was_known { "this transaction was already sent; it took effect once\n" } else { "" };
+    let text = format!("{note}{receipt}");
+    Output::large(&Broadcast { already_sent: sent.was_known, receipt }, text)
+}
+
+fn read(path: &Path) -> Result<OfflineTransaction, CliError> {
+    let text = Kind::Message.read_text_or_stdin(path).map_err(failed("read", path))?;
+    let unusable = |reason| CliError::value("the transaction", path.display(), reason);
+    // A repeated key would let a reader see another message than the one that is signed.
+    let json = crate::message::parse(&text).map_err(unusable)?;
+    OfflineTransaction::from_json(json.get()).map_err(|error| match error {
+        ClientError::Message { reason, .. } => unusable(reason),
+        other => other.into(),
+    })
+}
+
+fn dry_run(preview: &Preview) -> Result<Output, CliError> {
+    #[derive(Serialize)]
+    struct DryRun<'a> {
+        dry_run: bool,
+        chain_id: &'a str,
+        sender: &'a AccountId,
+        account_number: u64,
+        sequence: u64,
+        messages: Vec<Box<RawValue>>,
+        memo: &'a str,
+        gas_limit: u64,
+        fee: Option<&'a Coin>,
+    }
+    let &Preview { ref transaction, ref chain_id, account_number, sequence, .. } = preview;
+    let messages = transaction.messages().into_iter().map(RawValue::from_string).collect::<Result<_, _>>();
+    let result = DryRun {
+        dry_run: true,
+        chain_id,
+        sender: transaction.sender(),
+        account_number,
+        sequence,
+        messages: messages.map_err(|reason| CliError::value("the result", "", reason))?,
+        memo: transaction.memo(),
+        gas_limit: transaction.gas_limit(),
+        fee: transaction.fee().first(),
+    };
+    let lines = review(transaction, chain_id, account_number, sequence);
+    Output::large(&result, format!("{}\ndry run: nothing was sent", lines.join("\n")))
+}
+
+/// Everything that a signature approves, for people.
+fn review(transaction: &OfflineTransaction, chain_id: &str, account_number: u64, sequence: u64) -> Vec<String> {
+    let fee: Vec<_> = transaction.fee().iter().map(for_people).collect();
+    let fee = if fee.is_empty() { "none".into() } else { fee.join(" and ") };
+    let mut lines = vec![
+        format!("chain: {chain_id}"),
+        format!("sender: {}, account number {account_number}, sequence {sequence}", transaction.sender()),
+    ];
+    lines.extend(transaction.messages().iter().map(|message| format!("message: {message}")));
+    lines.push(format!("memo: {:?}", transaction.memo()));
+    lines.extend(transaction.last_block().map(|height| format!("valid until block {height}")));
+    lines.push(format!("fee: {fee} for {} gas", transaction.gas_limit()));
+    lines
+}
