@@ -2,7 +2,7 @@
 //!
 //! [`Multisig`] asks and tells it. Messages and answers are those of cw3.
 
-use cosmwasm_std::Empty;
+use cosmwasm_std::{CosmosMsg, Empty};
 use cw_utils::ThresholdResponse;
 use cw3::{
     ProposalListResponse, ProposalResponse, Vote, VoteInfo, VoteListResponse, VoteResponse, VoterDetail,
@@ -10,14 +10,15 @@ use cw3::{
 };
 use futures::stream::BoxStream;
 pub use nym_multisig_contract as contract;
-use nym_multisig_contract::msg::{ExecuteMsg, QueryMsg};
-use nym_multisig_contract::state::Config;
+use nym_multisig_contract::msg::{AnyExecuteMsg, ExecuteMsg, QueryMsg};
+use nym_multisig_contract::state::{Config, LAST_SCHEDULED, RULES, Rules, SCHEDULES, Schedule};
+use serde::de::DeserializeOwned;
 
-use crate::contract::Sent;
+use crate::contract::{Sent, number};
 #[allow(deprecated, reason = "kept for programs written against earlier releases")]
 pub use crate::deprecated::{MultisigQueries, MultisigTransactions};
 use crate::paging::{CW_PAGE, cw_page, paged};
-use crate::{AccountId, ClientError, Contract, Ledger, QueryClient};
+use crate::{AccountId, ClientError, Contract, Execution, Ledger, QueryClient, Terms, Transaction};
 
 /// A proposal as the contract tells it; its status is the one at the time of the question.
 pub type Proposal = ProposalResponse<Empty>;
@@ -89,6 +90,38 @@ impl<L: Ledger> Multisig<L> {
             let voters = self.ask::<VoterListResponse>(&question).await?.voters;
             Ok(cw_page(voters, |voter| voter.addr.clone()))
         })
+    }
+
+    /// The periods of governance proposals, if they were ever set.
+    pub async fn rules(&self) -> Result<Option<Rules>, ClientError> {
+        self.read(RULES.as_slice()).await
+    }
+
+    /// When a governance proposal can be executed; `None` for other proposals.
+    pub async fn schedule(&self, proposal_id: u64) -> Result<Option<Schedule>, ClientError> {
+        self.read(&SCHEDULES.key(proposal_id)).await
+    }
+
+    /// The latest governance proposal. Its schedule names the one before.
+    pub async fn last_governance_proposal(&self) -> Result<Option<u64>, ClientError> {
+        self.read(LAST_SCHEDULED.as_slice()).await
+    }
+
+    async fn read<T: DeserializeOwned>(&self, key: &[u8]) -> Result<Option<T>, ClientError> {
+        let stored = self.ledger().stored(self.address(), key).await?;
+        let read = (!stored.is_empty()).then(|| serde_json::from_slice(&stored)).transpose();
+        read.map_err(|reason| ClientError::answer(format!("the storage of {}", self.address()), reason))
+    }
+
+    /// Proposes that the multisig sends messages, and votes yes. Returns the proposal's id.
+    pub async fn propose_governance(
+        &self,
+        description: String,
+        msgs: Vec<CosmosMsg>,
+    ) -> Result<(u64, Transaction), ClientError> {
+        let message = Execution::new(self.address(), &AnyExecuteMsg::ProposeGovernance { description, msgs }, vec![])?;
+        let sent = self.ledger().execute(vec![message], "governance proposal", Terms::default()).await?;
+        Ok((number(&sent, "proposal_id")?, sent))
     }
 
     /// Votes on a proposal.

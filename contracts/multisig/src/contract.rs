@@ -10,8 +10,9 @@ use cw3_flex_multisig::{ContractError as StockError, contract as stock};
 use nym_contracts_common::{check_and_bump_contract_version, store_build_information};
 
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION};
-use crate::error::MultisigError;
-use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
+use crate::error::{GovernanceError, MultisigError};
+use crate::governance;
+use crate::msg::{AnyExecuteMsg, ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
 use crate::propose::propose;
 use crate::state::{CONFIG, Config, MIXNET};
 
@@ -44,11 +45,66 @@ pub fn instantiate(
     Ok(response)
 }
 
-/// Proposes, votes, executes or closes.
+/// Executes any message.
+///
+/// # Errors
+/// When the sender has no right to send it, or the proposal's status or delay forbids it.
+pub fn execute_any(
+    mut deps: DepsMut,
+    env: Env,
+    info: MessageInfo,
+    msg: AnyExecuteMsg,
+) -> Result<Response, GovernanceError> {
+    if !matches!(msg, AnyExecuteMsg::Propose { .. }) {
+        nonpayable(&info).map_err(|error| MultisigError::Stock(error.into()))?;
+    }
+    match msg {
+        AnyExecuteMsg::Propose { title, description, msgs, latest } => {
+            let delay = governance::delay_of_admin_action(deps.storage, &env, &msgs)?;
+            let response = propose(deps.branch(), &env, &info, title, description, msgs, latest)?;
+            if let Some(delay) = delay {
+                governance::schedule_latest(deps.storage, &env, delay)?;
+            }
+            Ok(response)
+        }
+        AnyExecuteMsg::Vote { proposal_id, vote } => {
+            let response = execute(deps.branch(), env.clone(), info, ExecuteMsg::Vote { proposal_id, vote })?;
+            governance::note_if_passed(deps.storage, &env, proposal_id)?;
+            Ok(response)
+        }
+        AnyExecuteMsg::Execute { proposal_id } => {
+            let last = governance::before_execution(deps.as_ref(), &env, proposal_id)?;
+            Ok(execute(deps, env, info, ExecuteMsg::Execute { proposal_id })?.add_messages(last))
+        }
+        AnyExecuteMsg::Close { proposal_id } => Ok(execute(deps, env, info, ExecuteMsg::Close { proposal_id })?),
+        AnyExecuteMsg::MemberChangedHook(hook) => Ok(execute(deps, env, info, ExecuteMsg::MemberChangedHook(hook))?),
+        AnyExecuteMsg::ProposeGovernance { description, msgs } => {
+            governance::propose(deps, &env, &info, description, msgs)
+        }
+        AnyExecuteMsg::UpdateRules { voting_period_secs, delay_secs, threshold } => {
+            governance::update_rules(deps, &env, &info.sender, (voting_period_secs, delay_secs), threshold)
+        }
+        AnyExecuteMsg::Cancel { proposal_id } => governance::cancel(deps, &env, &info.sender, proposal_id),
+        AnyExecuteMsg::EnsureGovernable {} => governance::ensure_governable(deps.as_ref()),
+    }
+}
+
+/// Exports [`execute_any`] under the name that chains call.
+#[cfg(all(feature = "entry-points", target_arch = "wasm32"))]
+mod export {
+    use super::{AnyExecuteMsg, DepsMut, Env, GovernanceError, MessageInfo, Response};
+
+    #[cosmwasm_std::entry_point]
+    fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, GovernanceError> {
+        super::execute_any(deps, env, info, msg)
+    }
+}
+
+/// Proposes, votes, executes or closes, without the rules of governance. Chains call [`execute_any`].
 ///
 /// # Errors
 /// When the sender has no right to, or the proposal's status forbids it.
-#[cfg_attr(feature = "entry-points", entry_point)]
+#[inline(never)]
 pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> Result<Response, MultisigError> {
     match msg {
         ExecuteMsg::Propose { title, description, msgs, latest } => {

@@ -27,3 +27,57 @@ impl From<StdError> for MultisigError {
         MultisigError::Stock(error.into())
     }
 }
+
+/// Why an [`AnyExecuteMsg`](crate::msg::AnyExecuteMsg) was refused.
+#[derive(Debug, Error, PartialEq)]
+#[non_exhaustive]
+pub enum GovernanceError {
+    /// A rule that holds for all proposals.
+    #[error(transparent)]
+    Multisig(#[from] MultisigError),
+    /// The proposer has no vote.
+    #[error("only voting members of the group can propose")]
+    NotAMember,
+    /// The proposal is empty, or too large for voters to read.
+    #[error("a proposal has 1 to 16 messages of 8192 bytes in all, and a description of at most 1024 bytes")]
+    Size,
+    /// A kind of message that voters could not be shown.
+    #[error("a proposal can only execute or migrate a contract, change its wasm admin, or send coins")]
+    Unsupported,
+    /// A handover that could leave a contract without a working admin.
+    #[error("this could leave a contract without an admin for good: hand over with 'offer_admin' instead")]
+    Irreversible,
+    /// The delay has not passed.
+    #[error("this proposal can be executed from {from} (Unix time), after the delay in which stakers can leave")]
+    TooEarly {
+        /// The first second.
+        from: u64,
+    },
+    /// The time to execute it has passed.
+    #[error("this proposal could be executed until {until} (Unix time): propose it again if it is still wanted")]
+    TooLate {
+        /// The last second.
+        until: u64,
+    },
+    /// Members or threshold have changed since the vote.
+    #[error("the votes of today's members do not reach today's threshold: propose it again if it is still wanted")]
+    VotesOutdated,
+    /// The sender is neither the multisig nor, where that is enough, its wasm admin.
+    #[error("this needs a vote of the group")]
+    NeedsVote,
+    /// A period is out of range.
+    #[error("the voting period is 60 seconds to 30 days, and the delay at most 30 days")]
+    Period,
+    /// The proposal is over, or is no governance proposal.
+    #[error("only a governance proposal that is open or has passed can be cancelled")]
+    NotCancellable,
+    /// No proposal could pass any more.
+    #[error("the group could not reach the threshold any more")]
+    Ungovernable,
+}
+
+impl From<StdError> for GovernanceError {
+    fn from(error: StdError) -> Self {
+        Self::Multisig(error.into())
+    }
+}

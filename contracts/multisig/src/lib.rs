@@ -1,8 +1,8 @@
-//! The multisig contract: proposals of the ecash, the DKG and the mixnet contract, voted on by the group.
+//! The multisig contract: the group votes on proposals of the ecash, DKG and mixnet contracts, and on its members' own.
 //!
 //! It is a layer over the published cw3-flex-multisig 2.0. Voting, execution, closing and all
-//! queries are the published ones; who may propose, the configuration and the migration are
-//! its own (`docs/protocol/quorum-contracts.md` §6).
+//! queries are the published ones; who may propose, governance, the configuration and the
+//! migration are its own (`docs/protocol/quorum-contracts.md` §6).
 //!
 //! ```
 //! use cw_utils::{Duration, Threshold};
@@ -25,8 +25,9 @@
 pub mod constants;
 pub mod contract;
 pub mod error;
+mod governance;
 pub mod msg;
 mod propose;
 pub mod state;
 
-pub use error::MultisigError;
+pub use error::{GovernanceError, MultisigError};

@@ -1,10 +1,12 @@
 //! The messages: the published ones with the addresses of who may propose.
 
 use cosmwasm_schema::cw_serde;
-use cw_utils::{Duration, Threshold};
-use cw3::UncheckedDepositInfo;
+use cosmwasm_std::CosmosMsg;
+use cw_utils::{Duration, Expiration, Threshold};
+use cw3::{UncheckedDepositInfo, Vote};
 pub use cw3_flex_multisig::msg::{ExecuteMsg, QueryMsg};
 use cw3_flex_multisig::state::Executor;
+use cw4::MemberChangedHookMsg;
 
 /// Sets up the multisig (`docs/protocol/quorum-contracts.md` §6.2).
 #[cw_serde]
@@ -39,4 +41,30 @@ pub struct MigrateMsg {
     /// The mixnet contract; it stays as it is when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mixnet_contract_address: Option<String>,
+}
+
+/// Any message that the contract executes: those of [`ExecuteMsg`], which is the stock contract's type, and those of
+/// governance (`docs/protocol/governance.md`).
+#[cw_serde]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the fields are cw3's, or explained with their message")]
+pub enum AnyExecuteMsg {
+    /// Open a proposal. Only the ecash, DKG and mixnet contracts may send it.
+    Propose { title: String, description: String, msgs: Vec<CosmosMsg>, latest: Option<Expiration> },
+    /// Vote once on a proposal.
+    Vote { proposal_id: u64, vote: Vote },
+    /// Send the messages of a proposal that has passed, after its delay if it has one.
+    Execute { proposal_id: u64 },
+    /// Close a proposal that has expired.
+    Close { proposal_id: u64 },
+    /// The group's hook, which does nothing.
+    MemberChangedHook(MemberChangedHookMsg),
+    /// Propose that the multisig sends these messages, and vote yes. Voting members only.
+    ProposeGovernance { description: String, msgs: Vec<CosmosMsg> },
+    /// Change the given rules for new proposals. Only the multisig itself or its wasm admin.
+    UpdateRules { voting_period_secs: Option<u64>, delay_secs: Option<u64>, threshold: Option<Threshold> },
+    /// Reject a governance proposal that has not been executed. Only the multisig itself.
+    Cancel { proposal_id: u64 },
+    /// Fail unless the group can reach the threshold. It follows the messages of every governance proposal.
+    EnsureGovernable {},
 }

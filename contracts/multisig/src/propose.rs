@@ -4,7 +4,7 @@
 
 use std::cmp::Ordering;
 
-use cosmwasm_std::{BlockInfo, CosmosMsg, DepsMut, Env, MessageInfo, Response};
+use cosmwasm_std::{BlockInfo, CosmosMsg, DepsMut, Env, MessageInfo, Response, StdResult, Storage};
 use cw_utils::{Duration, Expiration};
 use cw3::{Ballot, Proposal, Status, Vote, Votes};
 use cw3_fixed_multisig::state::{BALLOTS, PROPOSALS, next_id};
@@ -41,7 +41,7 @@ pub(crate) fn propose(
         None => vec![],
     };
 
-    let mut proposal = Proposal {
+    let proposal = Proposal {
         title,
         description,
         start_height: env.block.height,
@@ -54,16 +54,18 @@ pub(crate) fn propose(
         proposer: info.sender.clone(),
         deposit: config.proposal_deposit,
     };
-    proposal.update_status(&env.block);
-    let id = next_id(deps.storage)?;
-    PROPOSALS.save(deps.storage, id, &proposal)?;
-    let ballot = Ballot { weight: PROPOSER_WEIGHT, vote: Vote::Yes };
-    BALLOTS.save(deps.storage, (id, &info.sender), &ballot)?;
+    Ok(open(deps.storage, &env.block, proposal)?.add_messages(take_deposit))
+}
 
+/// Stores a new proposal, whose only vote so far is its proposer's yes.
+pub(crate) fn open(storage: &mut dyn Storage, block: &BlockInfo, mut proposal: Proposal) -> StdResult<Response> {
+    proposal.update_status(block);
+    let id = next_id(storage)?;
+    PROPOSALS.save(storage, id, &proposal)?;
+    BALLOTS.save(storage, (id, &proposal.proposer), &Ballot { weight: proposal.votes.yes, vote: Vote::Yes })?;
     Ok(Response::new()
-        .add_messages(take_deposit)
         .add_attribute("action", "propose")
-        .add_attribute("sender", &info.sender)
+        .add_attribute("sender", &proposal.proposer)
         .add_attribute("proposal_id", id.to_string())
         .add_attribute("status", format!("{:?}", proposal.status)))
 }

@@ -2,12 +2,13 @@
 
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::Addr;
-use cw_storage_plus::Item;
+use cw_storage_plus::{Item, Map};
 use cw_utils::{Duration, Threshold};
 use cw3::DepositInfo;
 pub use cw3_fixed_multisig::state::{BALLOTS, PROPOSAL_COUNT, PROPOSALS};
 use cw3_flex_multisig::state::{Config as StockConfig, Executor};
 use cw4::Cw4Contract;
+use nym_contracts_common::admin_actions::ADMIN_ACTION_SECS;
 
 /// The published configuration and two addresses. It lies under the key that the published code
 /// reads, which ignores the fields it does not know.
@@ -55,3 +56,56 @@ impl Config {
 pub const CONFIG: Item<Config> = Item::new("config");
 /// The mixnet contract, if it may propose. It is not in the configuration, whose members published clients know.
 pub const MIXNET: Item<Addr> = Item::new("mixnet");
+
+/// The periods of governance proposals; absent until they are first set.
+pub const RULES: Item<Rules> = Item::new("governance_rules");
+/// The timing of each governance proposal.
+pub const SCHEDULES: Map<u64, Schedule> = Map::new("governance_schedules");
+/// The latest governance proposal. Each [`Schedule`] names the one before.
+pub const LAST_SCHEDULED: Item<u64> = Item::new("governance_last");
+
+/// The periods of governance proposals.
+#[cw_serde]
+#[derive(Copy, Eq)]
+#[non_exhaustive]
+pub struct Rules {
+    /// How long members can vote.
+    pub voting_period_secs: u64,
+    /// How long a proposal that has passed waits before it can be executed.
+    pub delay_secs: u64,
+}
+
+impl Rules {
+    /// The shortest voting period.
+    pub const SHORTEST_VOTE_SECS: u64 = 60;
+    /// The longest voting period and delay. A mistyped one must not end governance.
+    pub const LONGEST_SECS: u64 = 30 * 86_400;
+}
+
+impl Default for Rules {
+    fn default() -> Self {
+        Self { voting_period_secs: 7 * 86_400, delay_secs: 3 * 86_400 }
+    }
+}
+
+/// When a governance proposal can be executed.
+#[cw_serde]
+#[derive(Copy, Eq)]
+#[non_exhaustive]
+pub struct Schedule {
+    /// Its delay; 0 for what needs none.
+    pub delay_secs: u64,
+    /// When it passed, in Unix seconds.
+    pub passed_at: Option<u64>,
+    /// The governance proposal before it.
+    pub previous: Option<u64>,
+}
+
+impl Schedule {
+    /// The first and the last second in which it can be executed, once it has passed.
+    #[must_use]
+    pub fn window(&self) -> Option<(u64, u64)> {
+        let from = self.passed_at?.saturating_add(self.delay_secs);
+        Some((from, from.saturating_add(ADMIN_ACTION_SECS)))
+    }
+}

@@ -2,6 +2,9 @@
 //! the configuration, the migration.
 #![allow(clippy::unwrap_used, missing_docs, reason = "a failed unwrap is a failed test")]
 
+#[path = "proposals/governance.rs"]
+mod governance;
+
 use cosmwasm_std::{Addr, CosmosMsg, Empty, from_json};
 use cw_multi_test::{App, Contract, ContractWrapper, Executor, next_block};
 use cw_utils::{Duration, Expiration, Threshold, ThresholdResponse};

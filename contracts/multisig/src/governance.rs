@@ -1,0 +1,234 @@
+//! Members' own proposals, through which the multisig administers any contract (`docs/protocol/governance.md`).
+
+use cosmwasm_schema::cw_serde;
+use cosmwasm_std::{
+    Addr, BankMsg, CosmosMsg, Deps, DepsMut, Env, MessageInfo, Order, Response, StdResult, Storage, WasmMsg, from_json,
+    to_json_vec,
+};
+use cw_utils::{Expiration, Threshold};
+use cw3::{Proposal, Status, Votes};
+use cw3_flex_multisig::ContractError as StockError;
+use nym_contracts_common::quorum::{MAX_DESCRIPTION_LENGTH, is_alive, to_itself};
+
+use crate::constants::GOVERNANCE_PROPOSAL_TITLE;
+use crate::error::{GovernanceError, MultisigError};
+use crate::msg::AnyExecuteMsg;
+use crate::propose::open;
+use crate::state::{
+    BALLOTS, CONFIG, Config, LAST_SCHEDULED, PROPOSAL_COUNT, PROPOSALS, RULES, Rules, SCHEDULES, Schedule,
+};
+
+const MOST_MESSAGES: usize = 16;
+const MOST_BYTES: usize = 8192;
+
+/// The messages of other contracts that are treated specially. All others wait out the delay.
+#[cw_serde]
+enum Known {
+    UpdateMembers {},
+    InitiateDkg {},
+    TriggerReset {},
+    TriggerResharing {},
+    CancelCeremony {},
+    AcceptAdmin {},
+    Cancel {},
+    UpdateAdmin {},
+}
+
+/// What the ecash and DKG contracts propose for a member's `propose_admin_action`.
+#[cw_serde]
+enum AdminAction<Action> {
+    CarryOutAdminAction { action: Action },
+}
+
+#[inline(never)]
+pub(crate) fn propose(
+    deps: DepsMut,
+    env: &Env,
+    info: &MessageInfo,
+    description: String,
+    msgs: Vec<CosmosMsg>,
+) -> Result<Response, GovernanceError> {
+    let config = CONFIG.load(deps.storage)?;
+    let weight = config.group_addr.is_voting_member(&deps.querier, &info.sender, None)?;
+    let weight = weight.ok_or(GovernanceError::NotAMember)?;
+    if !(1..=MOST_MESSAGES).contains(&msgs.len())
+        || to_json_vec(&msgs)?.len() > MOST_BYTES
+        || description.len() > MAX_DESCRIPTION_LENGTH
+    {
+        return Err(GovernanceError::Size);
+    }
+    let mut waits = false;
+    for message in &msgs {
+        waits |= must_wait(&config, env, message)?;
+    }
+    let rules = RULES.may_load(deps.storage)?.unwrap_or_default();
+    let proposal = Proposal {
+        title: GOVERNANCE_PROPOSAL_TITLE.to_owned(),
+        description,
+        start_height: env.block.height,
+        expires: Expiration::AtTime(env.block.time.plus_seconds(rules.voting_period_secs)),
+        msgs,
+        status: Status::Open,
+        total_weight: config.group_addr.total_weight(&deps.querier)?,
+        threshold: config.threshold,
+        votes: Votes::yes(weight),
+        proposer: info.sender.clone(),
+        deposit: None,
+    };
+    let response = open(deps.storage, &env.block, proposal)?;
+    schedule_latest(deps.storage, env, if waits { rules.delay_secs } else { 0 })?;
+    Ok(response)
+}
+
+fn must_wait(config: &Config, env: &Env, message: &CosmosMsg) -> Result<bool, GovernanceError> {
+    match message {
+        CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, funds }) => match from_json(msg) {
+            Ok(Known::UpdateAdmin {}) => Err(GovernanceError::Irreversible),
+            Ok(known) => Ok(!funds.is_empty() || !is_urgent(config, env, contract_addr, &known)),
+            Err(_) => Ok(true),
+        },
+        CosmosMsg::Wasm(WasmMsg::ClearAdmin { .. }) => Err(GovernanceError::Irreversible),
+        CosmosMsg::Wasm(WasmMsg::Migrate { .. } | WasmMsg::UpdateAdmin { .. })
+        | CosmosMsg::Bank(BankMsg::Send { .. }) => Ok(true),
+        _ => Err(GovernanceError::Unsupported),
+    }
+}
+
+/// A signer whose key was stolen has to be replaced at once, and none of these can touch a stake.
+fn is_urgent(config: &Config, env: &Env, contract: &str, message: &Known) -> bool {
+    match message {
+        Known::UpdateMembers {} => contract == config.group_addr.0.as_str(),
+        Known::InitiateDkg {} | Known::TriggerReset {} | Known::TriggerResharing {} | Known::CancelCeremony {} => {
+            contract == config.coconut_dkg_addr.as_str()
+        }
+        Known::Cancel {} => contract == env.contract.address.as_str(),
+        Known::AcceptAdmin {} => true,
+        Known::UpdateAdmin {} => false,
+    }
+}
+
+/// The delay of a contract's proposal, if it is an admin's action. Without it, `propose_admin_action` would be a way around the
+/// delay. A multisig whose rules were never set executes these at once, as programs written for it expect.
+#[inline(never)]
+pub(crate) fn delay_of_admin_action(storage: &dyn Storage, env: &Env, msgs: &[CosmosMsg]) -> StdResult<Option<u64>> {
+    let [CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, .. })] = msgs else { return Ok(None) };
+    if from_json::<AdminAction<cosmwasm_std::Empty>>(msg).is_err() {
+        return Ok(None);
+    }
+    let Some(rules) = RULES.may_load(storage)? else { return Ok(None) };
+    let config = CONFIG.load(storage)?;
+    let urgent = from_json(msg)
+        .is_ok_and(|AdminAction::CarryOutAdminAction { action }| is_urgent(&config, env, contract_addr, &action));
+    Ok(Some(if urgent { 0 } else { rules.delay_secs }))
+}
+
+/// Makes the proposal that was just opened a governance proposal.
+pub(crate) fn schedule_latest(storage: &mut dyn Storage, env: &Env, delay_secs: u64) -> StdResult<()> {
+    let (id, previous) = (PROPOSAL_COUNT.load(storage)?, LAST_SCHEDULED.may_load(storage)?);
+    SCHEDULES.save(storage, id, &Schedule { delay_secs, passed_at: None, previous })?;
+    LAST_SCHEDULED.save(storage, &id)?;
+    note_if_passed(storage, env, id)
+}
+
+/// Starts the delay of a governance proposal that has just passed.
+#[inline(never)]
+pub(crate) fn note_if_passed(storage: &mut dyn Storage, env: &Env, id: u64) -> StdResult<()> {
+    match SCHEDULES.may_load(storage, id)? {
+        Some(schedule @ Schedule { passed_at: None, .. }) if PROPOSALS.load(storage, id)?.status == Status::Passed => {
+            SCHEDULES.save(storage, id, &Schedule { passed_at: Some(env.block.time.seconds()), ..schedule })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Refuses a governance proposal that cannot be executed now. Returns the message that has to follow its own.
+#[inline(never)]
+pub(crate) fn before_execution(deps: Deps, env: &Env, id: u64) -> Result<Option<WasmMsg>, GovernanceError> {
+    let Some(mut schedule) = SCHEDULES.may_load(deps.storage, id)? else { return Ok(None) };
+    let proposal = PROPOSALS.load(deps.storage, id)?;
+    if let Expiration::AtTime(end) = proposal.expires {
+        // With a quorum threshold, a proposal can pass by the end of its voting period.
+        schedule.passed_at.get_or_insert(end.seconds());
+    }
+    let window = schedule.window().filter(|_| proposal.current_status(&env.block) == Status::Passed);
+    let (from, until) = window.ok_or(MultisigError::Stock(StockError::WrongExecuteStatus {}))?;
+    let now = env.block.time.seconds();
+    if now < from {
+        return Err(GovernanceError::TooEarly { from });
+    }
+    if now > until {
+        return Err(GovernanceError::TooLate { until });
+    }
+    if !passes_today(deps, env, id, proposal)? {
+        return Err(GovernanceError::VotesOutdated);
+    }
+    Ok(Some(to_itself(env, &AnyExecuteMsg::EnsureGovernable {})?))
+}
+
+/// Votes count by the weights at the proposal's start, so members who were removed since could otherwise still decide.
+#[inline(never)]
+fn passes_today(deps: Deps, env: &Env, id: u64, proposal: Proposal) -> StdResult<bool> {
+    let Config { group_addr: group, threshold, .. } = CONFIG.load(deps.storage)?;
+    let mut votes = Votes::yes(0);
+    for ballot in BALLOTS.prefix(id).range(deps.storage, None, None, Order::Ascending) {
+        let (voter, ballot): (Addr, _) = ballot?;
+        votes.add_vote(ballot.vote, group.is_voting_member(&deps.querier, &voter, None)?.unwrap_or(0));
+    }
+    let total_weight = group.total_weight(&deps.querier)?;
+    Ok(votes.yes > 0 && Proposal { votes, threshold, total_weight, ..proposal }.is_passed(&env.block))
+}
+
+#[inline(never)]
+pub(crate) fn update_rules(
+    deps: DepsMut,
+    env: &Env,
+    sender: &Addr,
+    (voting_period_secs, delay_secs): (Option<u64>, Option<u64>),
+    threshold: Option<Threshold>,
+) -> Result<Response, GovernanceError> {
+    let own = &env.contract.address;
+    // The wasm admin could do the same by a migration.
+    if sender != own && deps.querier.query_wasm_contract_info(own)?.admin.as_ref() != Some(sender) {
+        return Err(GovernanceError::NeedsVote);
+    }
+    let old = RULES.may_load(deps.storage)?.unwrap_or_default();
+    let rules = Rules {
+        voting_period_secs: voting_period_secs.unwrap_or(old.voting_period_secs),
+        delay_secs: delay_secs.unwrap_or(old.delay_secs),
+    };
+    if !(Rules::SHORTEST_VOTE_SECS..=Rules::LONGEST_SECS).contains(&rules.voting_period_secs)
+        || rules.delay_secs > Rules::LONGEST_SECS
+    {
+        return Err(GovernanceError::Period);
+    }
+    RULES.save(deps.storage, &rules)?;
+    if let Some(threshold) = threshold {
+        let config = CONFIG.load(deps.storage)?;
+        let total_weight = config.group_addr.total_weight(&deps.querier)?;
+        threshold.validate(total_weight).map_err(|error| MultisigError::Stock(error.into()))?;
+        CONFIG.save(deps.storage, &Config { threshold, ..config })?;
+    }
+    Ok(Response::new().add_attribute("action", "update_rules"))
+}
+
+#[inline(never)]
+pub(crate) fn cancel(deps: DepsMut, env: &Env, sender: &Addr, id: u64) -> Result<Response, GovernanceError> {
+    if sender != env.contract.address {
+        return Err(GovernanceError::NeedsVote);
+    }
+    let proposal = PROPOSALS.may_load(deps.storage, id)?;
+    let proposal = proposal.filter(|proposal| is_alive(proposal.status) && SCHEDULES.has(deps.storage, id));
+    let proposal = proposal.ok_or(GovernanceError::NotCancellable)?;
+    PROPOSALS.save(deps.storage, id, &Proposal { status: Status::Rejected, ..proposal })?;
+    Ok(Response::new().add_attribute("action", "cancel").add_attribute("cancelled", id.to_string()))
+}
+
+#[inline(never)]
+pub(crate) fn ensure_governable(deps: Deps) -> Result<Response, GovernanceError> {
+    let config = CONFIG.load(deps.storage)?;
+    let total_weight = config.group_addr.total_weight(&deps.querier)?;
+    if total_weight == 0 || config.threshold.validate(total_weight).is_err() {
+        return Err(GovernanceError::Ungovernable);
+    }
+    Ok(Response::new())
+}

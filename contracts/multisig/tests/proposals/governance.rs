@@ -1,0 +1,172 @@
+//! Members' own proposals: the delay, and what must not lock the contracts.
+
+use cosmwasm_std::{BankMsg, WasmMsg, coins, to_json_binary};
+use nym_multisig_contract::GovernanceError;
+use nym_multisig_contract::msg::AnyExecuteMsg;
+
+use super::*;
+
+const DAY: u64 = 86_400;
+
+impl VotingGroup {
+    /// Three members, whose multisig administers their group and itself.
+    fn governing() -> Self {
+        let mut quorum = Self::new(3, "0.666666666");
+        let (admin, multisig) = (quorum.admin.clone(), quorum.multisig.to_string());
+        let code = ContractWrapper::new(contract::execute_any, contract::instantiate, contract::query);
+        quorum.code_id = quorum.app.store_code(Box::new(code.with_migrate(contract::migrate)));
+        quorum
+            .app
+            .migrate_contract(admin.clone(), quorum.multisig.clone(), &quorum.same_links(), quorum.code_id)
+            .unwrap();
+        let handover = GroupExecuteMsg::UpdateAdmin { admin: Some(multisig.clone()) };
+        quorum.app.execute_contract(admin.clone(), quorum.group.clone(), &handover, &[]).unwrap();
+        let handover = WasmMsg::UpdateAdmin { contract_addr: multisig.clone(), admin: multisig };
+        quorum.app.execute(admin, handover.into()).unwrap();
+        quorum
+    }
+
+    fn same_links(&self) -> MigrateMsg {
+        MigrateMsg {
+            coconut_bandwidth_address: self.ecash.to_string(),
+            coconut_dkg_address: self.dkg.to_string(),
+            mixnet_contract_address: None,
+        }
+    }
+
+    fn send(&mut self, sender: &Addr, msg: &AnyExecuteMsg) -> Result<(), GovernanceError> {
+        let sent = self.app.execute_contract(sender.clone(), self.multisig.clone(), msg, &[]);
+        self.app.update_block(|block| block.height += 1);
+        sent.map(drop).map_err(|error| error.downcast().unwrap())
+    }
+
+    fn submit(&mut self, signer: usize, msgs: Vec<CosmosMsg>) -> Result<u64, GovernanceError> {
+        self.send(
+            &self.signers[signer].clone(),
+            &AnyExecuteMsg::ProposeGovernance { description: String::new(), msgs },
+        )?;
+        Ok(self.raw("proposal_count"))
+    }
+
+    fn second(&mut self, signer: usize, proposal_id: u64) {
+        self.send(&self.signers[signer].clone(), &AnyExecuteMsg::Vote { proposal_id, vote: Vote::Yes }).unwrap();
+    }
+
+    fn pass(&mut self, message: CosmosMsg) -> u64 {
+        let id = self.submit(0, vec![message]).unwrap();
+        self.second(1, id);
+        id
+    }
+
+    fn run(&mut self, proposal_id: u64) -> Result<(), GovernanceError> {
+        self.send(&self.admin.clone(), &AnyExecuteMsg::Execute { proposal_id })
+    }
+
+    fn wait(&mut self, seconds: u64) -> u64 {
+        self.app.update_block(|block| block.time = block.time.plus_seconds(seconds));
+        self.app.block_info().time.seconds()
+    }
+
+    fn migration(&self) -> CosmosMsg {
+        let msg = to_json_binary(&self.same_links()).unwrap();
+        WasmMsg::Migrate { contract_addr: self.multisig.to_string(), new_code_id: self.code_id, msg }.into()
+    }
+
+    fn removal(&self, signers: &[usize]) -> CosmosMsg {
+        let remove = signers.iter().map(|signer| self.signers[*signer].to_string()).collect();
+        call(&self.group, &GroupExecuteMsg::UpdateMembers { remove, add: vec![] })
+    }
+}
+
+fn call(contract: &Addr, message: &impl serde::Serialize) -> CosmosMsg {
+    WasmMsg::Execute { contract_addr: contract.to_string(), msg: to_json_binary(message).unwrap(), funds: vec![] }
+        .into()
+}
+
+fn rules(delay_secs: u64) -> AnyExecuteMsg {
+    AnyExecuteMsg::UpdateRules { voting_period_secs: None, delay_secs: Some(delay_secs), threshold: None }
+}
+
+#[test]
+fn the_delay_runs_from_the_deciding_vote_and_the_window_ends() {
+    let mut quorum = VotingGroup::governing();
+    let [first, second] = [(); 2].map(|()| quorum.submit(0, vec![quorum.migration(), quorum.removal(&[])]).unwrap());
+    let passed = quorum.wait(5 * DAY);
+    assert_eq!(quorum.run(first), Err(MultisigError::Stock(StockError::WrongExecuteStatus {}).into()));
+    quorum.second(1, first);
+    quorum.second(1, second);
+    quorum.wait(DAY);
+    quorum.second(2, first);
+    quorum.wait(2 * DAY - 1);
+    assert_eq!(quorum.run(first), Err(GovernanceError::TooEarly { from: passed + 3 * DAY }));
+    quorum.wait(1);
+    quorum.run(first).unwrap();
+    quorum.wait(7 * DAY + 1);
+    assert_eq!(quorum.run(second), Err(GovernanceError::TooLate { until: passed + 10 * DAY }));
+}
+
+#[test]
+fn a_member_is_removed_at_once_and_its_votes_end_with_it() {
+    let mut quorum = VotingGroup::governing();
+    let migration = quorum.pass(quorum.migration());
+    let removal = quorum.pass(quorum.removal(&[1]));
+    quorum.run(removal).unwrap();
+    assert_eq!(quorum.submit(1, vec![quorum.migration()]), Err(GovernanceError::NotAMember));
+    quorum.wait(3 * DAY);
+    assert_eq!(quorum.run(migration), Err(GovernanceError::VotesOutdated));
+    quorum.second(2, migration);
+    quorum.run(migration).unwrap();
+}
+
+#[test]
+fn a_proposal_can_be_cancelled_during_its_delay_but_only_by_vote() {
+    let mut quorum = VotingGroup::governing();
+    let proposal_id = quorum.pass(quorum.migration());
+    for message in [AnyExecuteMsg::Cancel { proposal_id }, rules(0)] {
+        assert_eq!(quorum.send(&quorum.signers[0].clone(), &message), Err(GovernanceError::NeedsVote));
+    }
+    let cancellation = quorum.pass(call(&quorum.multisig, &AnyExecuteMsg::Cancel { proposal_id }));
+    quorum.run(cancellation).unwrap();
+    quorum.second(2, proposal_id);
+    quorum.wait(3 * DAY);
+    assert_eq!(quorum.run(proposal_id), Err(MultisigError::Stock(StockError::WrongExecuteStatus {}).into()));
+}
+
+#[test]
+fn nothing_that_would_end_governance_is_taken() {
+    let mut quorum = VotingGroup::governing();
+    let everybody = quorum.pass(quorum.removal(&[0, 1, 2]));
+    assert_eq!(quorum.run(everybody), Err(GovernanceError::Ungovernable));
+    let for_ever = quorum.pass(call(&quorum.multisig, &rules(31 * DAY)));
+    quorum.wait(3 * DAY);
+    assert_eq!(quorum.run(for_ever), Err(GovernanceError::Period));
+    for (messages, refusal) in [
+        (vec![call(&quorum.group, &GroupExecuteMsg::UpdateAdmin { admin: None })], GovernanceError::Irreversible),
+        (vec![WasmMsg::ClearAdmin { contract_addr: quorum.group.to_string() }.into()], GovernanceError::Irreversible),
+        (vec![BankMsg::Burn { amount: coins(1, "unym") }.into()], GovernanceError::Unsupported),
+        (vec![], GovernanceError::Size),
+        (vec![quorum.migration(); 17], GovernanceError::Size),
+    ] {
+        assert_eq!(quorum.submit(0, messages), Err(refusal));
+    }
+}
+
+#[test]
+fn an_urgent_name_or_a_contracts_proposal_is_no_way_around_the_delay() {
+    let mut quorum = VotingGroup::governing();
+    let elsewhere = quorum.pass(call(&quorum.ecash, &GroupExecuteMsg::UpdateMembers { remove: vec![], add: vec![] }));
+    assert!(matches!(quorum.run(elsewhere), Err(GovernanceError::TooEarly { .. })));
+
+    let one_day = quorum.pass(call(&quorum.multisig, &rules(DAY)));
+    let now = quorum.wait(3 * DAY);
+    quorum.run(one_day).unwrap();
+    let msg =
+        br#"{"carry_out_admin_action":{"action":{"update_default_deposit_value":{"new_deposit":{}}},"changes":0}}"#;
+    let msgs =
+        vec![WasmMsg::Execute { contract_addr: quorum.ecash.to_string(), msg: msg.into(), funds: vec![] }.into()];
+    let propose = AnyExecuteMsg::Propose { title: String::new(), description: String::new(), msgs, latest: None };
+    quorum.send(&quorum.ecash.clone(), &propose).unwrap();
+    quorum.second(0, one_day + 1);
+    quorum.second(1, one_day + 1);
+    assert_eq!(quorum.run(one_day + 1), Err(GovernanceError::TooEarly { from: now + DAY }));
+}
