@@ -2,7 +2,16 @@
 # shellcheck shell=bash
 
 # program_version PROGRAM
-program_version() { "$1" --version | cut -d' ' -f2; }
+program_version() {
+    if [ "${1##*/}" = nyxd ]; then homeless "$1" version; else "$1" --version | cut -d' ' -f2; fi
+}
+
+# homeless COMMAND…: every command of nyxd writes a configuration into its home.
+homeless() (
+    home=$(mktemp -d)
+    trap 'rm -r "$home"' EXIT
+    HOME=$home "$@"
+)
 
 # install_program FILE DESTINATION. target/release may hold links to unoptimised builds, which only tests package.
 install_program() {
@@ -16,13 +25,10 @@ install_help() {
     local program=$1 name=$2 share=$3
     mkdir -p "$share"/{bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
     if [ "$name" = nyxd ]; then
-        # It has no man pages, and every command writes a configuration into its home.
-        local home
-        home=$(mktemp -d)
-        HOME=$home "$program" completion bash >"$share/bash-completion/completions/$name"
-        HOME=$home "$program" completion zsh >"$share/zsh/vendor-completions/_$name"
-        HOME=$home "$program" completion fish >"$share/fish/vendor_completions.d/$name.fish"
-        rm -r "$home"
+        # It has no man pages.
+        homeless "$program" completion bash >"$share/bash-completion/completions/$name"
+        homeless "$program" completion zsh >"$share/zsh/vendor-completions/_$name"
+        homeless "$program" completion fish >"$share/fish/vendor_completions.d/$name.fish"
         return
     fi
     "$program" completions bash >"$share/bash-completion/completions/$name"
