@@ -6,6 +6,7 @@ use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce};
 use cosmwasm_std::Binary;
 use nyxd_client::PublicKey;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 use zeroize::{Zeroize, Zeroizing};
 
 /// The version fixes the algorithms and their costs, so a file cannot ask for weaker or ruinous ones.
@@ -18,6 +19,8 @@ const NONCE_BYTES: usize = 24;
 pub(super) struct Sealed {
     version: u32,
     pub(super) public_key: PublicKey,
+    /// Of the public key, so that a damaged file never shows an address that nobody can spend from.
+    checksum: Binary,
     pub(super) account_index: u32,
     salt: Binary,
     nonce: Binary,
@@ -32,7 +35,8 @@ impl Sealed {
         passphrase: &str,
     ) -> Result<Self, String> {
         let (salt, nonce) = (rand::random::<[u8; 16]>().into(), rand::random::<[u8; NONCE_BYTES]>().into());
-        let sealed = Self { version: VERSION, public_key, account_index, salt, nonce, ciphertext: Binary::default() };
+        let (checksum, ciphertext) = (checksum(&public_key), Binary::default());
+        let sealed = Self { version: VERSION, public_key, checksum, account_index, salt, nonce, ciphertext };
         let payload = Payload { msg: words.as_bytes(), aad: &sealed.associated_data() };
         let ciphertext = sealed.cipher(passphrase)?.encrypt(XNonce::from_slice(&sealed.nonce), payload);
         Ok(Self { ciphertext: ciphertext.map_err(|error| error.to_string())?.into(), ..sealed })
@@ -50,7 +54,8 @@ impl Sealed {
             Versioned { version: VERSION } => {}
             Versioned { version } => return Err(format!("it has version {version}; upgrade nym-cli")),
         }
-        serde_json::from_str::<Self>(text).ok().filter(|sealed| sealed.nonce.len() == NONCE_BYTES).ok_or_else(damaged)
+        let is_whole = |file: &Self| file.nonce.len() == NONCE_BYTES && file.checksum == checksum(&file.public_key);
+        serde_json::from_str(text).ok().filter(is_whole).ok_or_else(damaged)
     }
 
     pub(super) fn open(&self, passphrase: &str) -> Result<Zeroizing<String>, String> {
@@ -75,4 +80,8 @@ impl Sealed {
         derived.map_err(|error| error.to_string())?;
         XChaCha20Poly1305::new_from_slice(&*key).map_err(|error| error.to_string())
     }
+}
+
+fn checksum(key: &PublicKey) -> Binary {
+    Sha256::digest(key.to_bytes())[..4].to_vec().into()
 }

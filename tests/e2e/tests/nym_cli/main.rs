@@ -6,7 +6,9 @@ mod advice;
 mod bulk;
 mod documented;
 mod interrupted;
+mod keys;
 mod leases;
+mod offline;
 mod typing;
 
 use std::path::{Path, PathBuf};
