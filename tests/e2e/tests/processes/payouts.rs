@@ -5,11 +5,14 @@ mod month;
 use std::fs;
 use std::path::Path;
 
+use cosmwasm_std::{Addr, coin};
 use localnet::command;
 use month::{HOUR, Month};
 use nym_api::{Config, instance};
 use nym_api_requests::payouts::PAYABLE_DAYS;
-use nym_ecash::VALIDITY_DAYS;
+use nym_contract_scenarios::mixnet::instantiation;
+use nym_ecash::{TICKETBOOK_SIZE, VALIDITY_DAYS};
+use nyxd_client::{AccountId, Instantiation, Ledger};
 
 /// Two votes are too few among four signers, so the new signers must vote for tickets of older keys.
 #[tokio::test(flavor = "multi_thread")]
@@ -21,6 +24,69 @@ async fn every_ticket_of_a_month_is_paid_once() {
 #[ignore = "as with up to four signers, only longer: scripts/test --all"]
 async fn every_ticket_is_paid_once_with_up_to_seven_signers() {
     Box::pin(a_month_with_signers(4, 7, 5)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tickets_keep_their_worth_through_a_fall_and_wait_for_a_bond() {
+    let month = &mut Box::pin(Month::start(2, 2)).await;
+    let ecash = month.network.quorum_of(month.network.accounts.admin("ecash")).ecash;
+    let price = ecash.default_deposit().await.unwrap().amount.u128();
+    month.begin("the price falls while tickets wait for fee money");
+    month.skip_days(1).await;
+    month.take(3).await;
+    month.all_confirmed().await;
+    month.warp_past_noon(HOUR / 2).await;
+    ecash.update_default_deposit(coin(price / 5, "unym")).await.unwrap();
+    month.take(2).await;
+    month.all_confirmed().await;
+
+    month.begin("the payee owns no node");
+    let restriction = async || {
+        let query = br#"{"get_payout_restriction":{}}"#.to_vec();
+        String::from_utf8(Ledger::query(ecash.ledger(), ecash.address(), query).await.unwrap()).unwrap()
+    };
+    let mixnet = deploy_mixnet_contract(month).await;
+    assert_eq!(restriction().await, r#"{"mixnet_contract":null}"#);
+    ecash.restrict_payouts(Some(&mixnet)).await.unwrap();
+    assert_eq!(restriction().await, format!(r#"{{"mixnet_contract":"{mixnet}"}}"#));
+    month.skip_days(1).await;
+    month.fund(100_000_000).await;
+    month
+        .until("`earnings` names the cause", async || {
+            let said = month.gateway.earnings().await;
+            said["waiting"] == 5 && said["problem"].as_str().is_some_and(|problem| problem.contains("bond this node"))
+        })
+        .await;
+
+    month.begin("the node is bonded, and has no payee setting");
+    let (owner, folder) = (month.network.accounts.users[1].clone(), month.gateway.folder().to_owned());
+    let (env_file, network) = (month.network.path("mixnet.env"), fs::read_to_string(month.network.env_file()).unwrap());
+    let others: String = network.split_inclusive('\n').filter(|line| !line.starts_with("MIXNET_CONTRACT")).collect();
+    fs::write(&env_file, format!("MIXNET_CONTRACT_ADDRESS={mixnet}\n{others}")).unwrap();
+    let mut bond = command("nym-cli").unwrap();
+    bond.arg("-c").arg(env_file).args(["--mnemonic", &owner.mnemonic.to_string()]);
+    bond.args(["mixnet", "operators", "nymnode", "bond", "--host", "203.0.113.7", "--amount", "100000000"]);
+    let bonded = bond.arg("--private-key").arg(folder.join("data/ed25519_identity")).output().unwrap();
+    assert!(bonded.status.success(), "{bonded:?}");
+    let before = month.balance(&owner.address).await;
+    month.gateway.kill().await;
+    let config = folder.join("config/config.toml");
+    fs::write(&config, fs::read_to_string(&config).unwrap().replace("gateway_tasks.payee", "# payee")).unwrap();
+    month.gateway.start().await;
+    month.until("all tickets are paid", async || month.gateway.tickets().await.paid == 5).await;
+    let income = month.balance(&owner.address).await - before;
+    assert_eq!(income, (3 * price + 2 * price / 5) / u128::from(TICKETBOOK_SIZE));
+    month.network.nobody_panicked();
+}
+
+/// A localnet without nodes has none.
+async fn deploy_mixnet_contract(month: &Month) -> AccountId {
+    let wasm = fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/contracts/mixnet_contract.wasm")).unwrap();
+    let client = month.network.client(&month.network.accounts.users[1]);
+    let (code_id, _) = client.upload(&wasm, "").await.unwrap();
+    let new = Instantiation { code_id, label: "mixnet".into(), admin: None, funds: Vec::new() };
+    let account = Addr::unchecked(client.address().to_string());
+    client.instantiate(&new, &instantiation(&account, &account), "").await.unwrap().0
 }
 
 async fn a_month_with_signers(first: usize, grown: usize, shrunk: usize) {

@@ -217,7 +217,7 @@ impl Month {
         self.network.quorum.ecash.pool().await.unwrap().tickets_paid
     }
 
-    async fn balance(&self, account: &AccountId) -> u128 {
+    pub async fn balance(&self, account: &AccountId) -> u128 {
         self.network.queries().balance(account, DENOM).await.unwrap().amount.u128()
     }
 
