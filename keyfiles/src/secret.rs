@@ -1,7 +1,12 @@
 //! Secrets in files of settings, and settings that may be left empty.
 
+use std::path::Path;
+
+use nym_input::Kind;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
+
+use crate::{FileError, read_text};
 
 /// Text that never shows in debug output and is wiped.
 #[derive(Clone, PartialEq, Eq)]
@@ -23,6 +28,17 @@ impl Secret {
     /// Wraps a secret.
     pub fn new(text: impl Into<String>) -> Self {
         Self(Zeroizing::new(text.into()))
+    }
+
+    /// The systemd credential of this name (`systemd.exec(5)`), without surrounding white space. A blank one counts as
+    /// missing: that is how a unit makes it optional.
+    ///
+    /// # Errors
+    /// It is there and cannot be read.
+    pub fn credential(name: &str) -> Result<Option<Self>, FileError> {
+        let Some(folder) = std::env::var_os("CREDENTIALS_DIRECTORY") else { return Ok(None) };
+        let text = read_text(&Path::new(&folder).join(name), Kind::Mnemonic)?;
+        Ok(text.filter(|text| !text.trim().is_empty()).map(|text| Self::new(text.trim())))
     }
 
     /// The secret.

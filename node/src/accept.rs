@@ -4,13 +4,26 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
 use std::time::Duration;
 
-use nym_admission::{Peer, Places};
+use nym_admission::{AddressRange, Peer, Places};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
 /// Serves every connection in a task of its own, `most` at a time, of which each address gets its fair share.
 /// After `until` it closes the port and returns when the connections have ended. When the future is dropped, so are they.
 pub(crate) async fn accept<F>(
+    listener: TcpListener,
+    most: usize,
+    until: impl Future<Output = ()>,
+    serve: impl Fn(TcpStream, SocketAddr) -> F,
+) where
+    F: Future<Output = ()> + Send + 'static,
+{
+    accept_as(peer, listener, most, until, serve).await;
+}
+
+/// As [`accept`], where `peer` says which addresses are proxies.
+pub(crate) async fn accept_as<F>(
+    peer: impl Fn(IpAddr) -> Peer,
     listener: TcpListener,
     most: usize,
     until: impl Future<Output = ()>,
@@ -52,8 +65,14 @@ pub(crate) async fn accept<F>(
 
 /// Who is at an address. What comes from `localhost` is taken for a proxy's, which speaks for many.
 pub(crate) fn peer(address: IpAddr) -> Peer {
-    match address.to_canonical() {
-        IpAddr::V4(Ipv4Addr::LOCALHOST) | IpAddr::V6(Ipv6Addr::LOCALHOST) => Peer::Proxy,
-        address => Peer::at(address),
-    }
+    peer_among(&localhost(), address)
+}
+
+/// The same where these are the proxies.
+pub(crate) fn peer_among(proxies: &[AddressRange], address: IpAddr) -> Peer {
+    if proxies.iter().any(|range| range.contains(address)) { Peer::Proxy } else { Peer::at(address) }
+}
+
+pub(crate) fn localhost() -> [AddressRange; 2] {
+    [IpAddr::V4(Ipv4Addr::LOCALHOST).into(), IpAddr::V6(Ipv6Addr::LOCALHOST).into()]
 }

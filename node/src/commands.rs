@@ -2,6 +2,7 @@
 //! the published node.
 
 mod arguments;
+mod bonding;
 mod doctor;
 mod earnings;
 mod endpoints;
@@ -20,7 +21,7 @@ use std::process::ExitCode;
 use anyhow::{Context, bail};
 use clap::{Args, Parser, Subcommand};
 use exits::{Alone, Kind};
-use identity::{Sign, bonding_information, node_details};
+use identity::{Sign, node_details};
 use nym_program::{COMMIT, Common, VERSION};
 use run::Run;
 use serde_json::{Value, json};
@@ -62,7 +63,12 @@ enum Command {
     /// Run a stand-alone exit for IP packets; needs no bond or open port
     IpPacketRouter(Box<Alone>),
     /// Print the identity key and the command that bonds this node
-    BondingInformation(Instance),
+    BondingInformation {
+        #[command(flatten)]
+        instance: Instance,
+        #[command(flatten)]
+        terms: bonding::Terms,
+    },
     /// Print the node's public keys, accounts, modes and description as JSON
     NodeDetails(Instance),
     /// Sign a text or a bonding payload with the node's identity key
@@ -112,7 +118,9 @@ impl Cli {
             Command::Run(run) => run.run(env_file, output).await?,
             Command::NetworkRequester(exit) => exit.run(Kind::NetworkRequester, env_file.as_deref(), output).await?,
             Command::IpPacketRouter(exit) => exit.run(Kind::IpPacketRouter, env_file.as_deref(), output).await?,
-            Command::BondingInformation(instance) => bonding_information(&instance, env_file.as_deref(), output)?,
+            Command::BondingInformation { instance, terms } => {
+                bonding::show(&instance, &terms, env_file.as_deref(), output).await?;
+            }
             Command::NodeDetails(instance) => {
                 let accounts = payment::Accounts::of(&instance.settings()?, &identity::data(&instance)?, None)?;
                 print_document(accounts.added_to(node_details(&instance)?));

@@ -4,11 +4,12 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use nym_admission::AddressRange;
 use nym_api_requests::KeyGeneration;
 use nym_keyfiles::Secret;
 use nym_node_requests::NodeDescription;
 use nym_topology::ChainSource;
-use nyxd_client::{QuorumContracts, SigningClient};
+use nyxd_client::{AccountId, QuorumContracts, SigningClient};
 use url::Url;
 
 /// What a node does with packets.
@@ -72,6 +73,23 @@ pub struct Config {
     pub local: bool,
     /// What its operator has it say.
     pub about: About,
+}
+
+/// Further settings of a gateway, for [`Node::start_with`](crate::Node::start_with).
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct GatewayOptions {
+    /// The account that receives ticket payouts. The one in [`Config::tickets`] then only pays the fees.
+    pub payee: Option<AccountId>,
+    /// Reverse proxies in front of [`Config::clients_address`]; by default `127.0.0.1` and `::1`. For their connections, the
+    /// limits per address apply to the last entry of `X-Forwarded-For`.
+    pub trusted_proxies: Vec<AddressRange>,
+}
+
+impl Default for GatewayOptions {
+    fn default() -> Self {
+        Self { payee: None, trusted_proxies: crate::accept::localhost().into() }
+    }
 }
 
 /// What an operator has a node say, beside what follows from its work.

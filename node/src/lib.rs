@@ -41,7 +41,7 @@ mod router;
 pub mod standing;
 mod vpn;
 
-pub use config::{About, Config, Mode, Shown, Tickets, Vpn};
+pub use config::{About, Config, GatewayOptions, Mode, Shown, Tickets, Vpn};
 pub use counters::{Counters, DropReason, LoopCounts};
 pub use description::COMPATIBLE_RELEASE;
 pub use earnings::Earnings;

@@ -16,7 +16,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::config::Config;
+use crate::config::{Config, GatewayOptions};
 use crate::counters::Counters;
 use crate::data_plane::DataPlane;
 use crate::description::Description;
@@ -96,11 +96,24 @@ impl Node {
         keys: NodeKeys,
         payee: Option<AccountId>,
     ) -> BoxFuture<'static, Result<Self, NodeError>> {
-        // Boxed: so all of a node is compiled here, optimised, and not once more in every program and test that starts one.
-        Box::pin(Self::set_up(config, keys, payee))
+        Self::start_with(config, keys, GatewayOptions { payee, ..GatewayOptions::default() })
     }
 
-    async fn set_up(config: Config, keys: NodeKeys, payee: Option<AccountId>) -> Result<Self, NodeError> {
+    /// Starts a node with further settings for its gateway.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_with(
+        config: Config,
+        keys: NodeKeys,
+        options: GatewayOptions,
+    ) -> BoxFuture<'static, Result<Self, NodeError>> {
+        // Boxed: so all of a node is compiled here, optimised, and not once more in every program and test that starts one.
+        Box::pin(Self::set_up(config, keys, options))
+    }
+
+    async fn set_up(config: Config, keys: NodeKeys, options: GatewayOptions) -> Result<Self, NodeError> {
+        let GatewayOptions { payee, trusted_proxies } = options;
         if config.public_ips.is_empty() {
             return Err(NodeError::NoPublicIp);
         }
@@ -211,7 +224,7 @@ impl Node {
                 enforces_tickets,
                 registrations: Gateway::registration_limit(),
             });
-            sources.spawn(connection::listen(listener, gateway, data_plane.clone(), config.local));
+            sources.spawn(connection::listen(listener, gateway, data_plane.clone(), config.local, trusted_proxies));
         }
         let told = http::Told {
             description,

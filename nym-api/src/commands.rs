@@ -16,11 +16,12 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 use failure::Missing;
 pub(crate) use failure::exit_of;
-use nym_api::config::{Config, ConfigError, Secret, default_folder};
+use nym_api::config::{Config, ConfigError, MonitorPurchases, Secret, default_folder};
 use nym_api::dkg::doctor::{CheckResult, Checkup, check_contract_versions, check_up};
 use nym_api::dkg::{Reader, Store, status};
 use nym_api::{Service, identity, instance, node, openapi_json};
 use nym_api_requests::scores::MonitorId;
+use nym_input::Kind;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
 use nym_program::{COMMIT, Common, Exit, Format, VERSION, end_of_stdin, stop_signal};
 use nyxd_client::AccountKey;
@@ -158,7 +159,9 @@ impl Instance {
         }
         let mut config = Config::load(&file)?;
         instance::check_formats(&config).await?;
-        config.base.mnemonic = std::env::var(MNEMONIC).ok().map(Secret::new).or(config.base.mnemonic.take());
+        let given = std::env::var(MNEMONIC).ok().map(Secret::new);
+        let credential = Secret::credential("mnemonic").map_err(ConfigError::File)?;
+        config.base.mnemonic = given.or(credential).or(config.base.mnemonic.take());
         Ok(config)
     }
 }
@@ -170,6 +173,12 @@ struct Init {
     /// Sign ticketbooks and take part in distributed key generation
     #[arg(long, alias = "enable-coconut", alias = "enable_coconut", env = "NYMAPI_ENABLE_ZK_NYM_ARG")]
     enable_zk_nym: bool,
+    /// File with the account's mnemonic, or - for standard input; the mnemonic is stored in config.toml
+    #[arg(long, value_name = "FILE", conflicts_with = "mnemonic")]
+    mnemonic_file: Option<PathBuf>,
+    /// Most that the monitor may spend on ticketbooks in a day, in base units; 0 buys none
+    #[arg(long, value_name = "UNYM", default_value_t = MonitorPurchases::USUAL_DAILY_LIMIT)]
+    monitor_daily_limit: u64,
     #[command(flatten)]
     settings: Settings,
 }
@@ -239,6 +248,10 @@ impl Init {
         config.base.metrics_address = Some(METRICS_ADDRESS);
         self.settings.apply(&mut config);
         config.ecash_signer.enabled = self.enable_zk_nym;
+        if let Some(file) = &self.mnemonic_file {
+            let words = Kind::Mnemonic.read_text_or_stdin(file).map_err(nym_keyfiles::failed("read", file));
+            config.base.mnemonic = Some(Secret::new(words.map_err(ConfigError::File)?.trim()));
+        }
         config.check_settings()?;
         check_words(&config)?;
         if let Some(file) = env_file {
@@ -247,6 +260,7 @@ impl Init {
         }
         instance::check_formats(&config).await?;
         let identity = identity::load_or_create(&config.base.storage_paths)?;
+        MonitorPurchases::with_daily_limit(self.monitor_daily_limit).store(&config)?;
         config.store(&path)?;
         let (path, identity) = (path.to_string_lossy(), upkeep::words(&identity));
         output.print(format!("wrote {path}\nidentity {identity}"), &json!({ "config": path, "identity": identity }));
@@ -290,6 +304,7 @@ async fn check(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> 
     let config = instance.load().await?;
     config.check()?;
     check_words(&config)?;
+    MonitorPurchases::load(&config)?;
     output.print("the configuration is complete", &json!({ "ok": true }));
     Ok(ExitCode::SUCCESS)
 }
@@ -327,6 +342,7 @@ async fn doctor(instance: &Instance, env_file: Option<PathBuf>, output: Format) 
     }
     if config.network_monitor.enabled {
         checks.push(score::check(&config, &queries, &network, MonitorId(key.to_bytes())).await);
+        checks.push(nym_api::check_purchases(&config, &queries, &network, &account).await);
     }
     checks.extend(nym_api::epochs::check(&queries, &network, &account, config.rewarding.enabled).await);
     checks.extend(nym_api::solvency::check(&queries, &network).await);

@@ -3,10 +3,10 @@
 //! An empty string means "none" for URLs, secrets and `metrics_address`; durations are human-readable. Unknown keys are
 //! warned of, so that a file of another release still starts; a misspelt one is an error.
 
-mod addresses;
 mod directory;
 mod ecash;
 mod monitor;
+mod purchases;
 mod rewarding;
 mod validator_rewarder;
 mod validators;
@@ -14,13 +14,14 @@ mod validators;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-pub use addresses::AddressRange;
 pub use directory::{DescribeCache, DescribeCacheDebug};
 pub use ecash::{EcashDebug, EcashPaths, EcashSigner};
 pub use monitor::{MonitorDebug, NetworkMonitor};
+pub use nym_admission::AddressRange;
 pub use nym_keyfiles::Secret;
 use nym_keyfiles::settings::{self, SettingsError, wipe};
 use nym_keyfiles::{FileError, empty_is_none, folder_of, write_private};
+pub use purchases::MonitorPurchases;
 pub use rewarding::{Rewarding, RewardingDebug};
 use serde::{Deserialize, Serialize};
 use url::Url;
@@ -281,7 +282,7 @@ impl Config {
         if (self.ecash_signer.enabled || self.rewarding.enabled || self.validator_rewarder.enabled)
             && self.base.mnemonic.is_none()
         {
-            let advice = "set base.mnemonic, or NYMAPI_MNEMONIC_ARG to keep the mnemonic out of the file";
+            let advice = "set base.mnemonic, NYMAPI_MNEMONIC_ARG or the systemd credential `mnemonic`";
             return Err(ConfigError::Invalid(format!("a signer needs an account: {advice}")));
         }
         self.check_settings()

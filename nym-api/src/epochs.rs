@@ -55,6 +55,10 @@ impl Rewarder {
     }
 
     async fn drive(self: &Arc<Self>) {
+        // Before the contract is deployed there is no epoch that this member could fail to advance.
+        while self.mixnet.current_interval().await.is_err() {
+            tokio::time::sleep(self.look).await;
+        }
         let directory = async {
             while self.roles.directory.snapshot().is_err() {
                 tokio::time::sleep(self.look).await;

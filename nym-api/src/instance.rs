@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use futures::future::BoxFuture;
 use nym_keyfiles::{FileError, failed, read, write_private, write_public};
 
-use crate::config::{Config, ConfigError};
+use crate::config::{Config, ConfigError, MonitorPurchases};
 use crate::format;
 pub use crate::format::{check_config_format, check_formats};
 use crate::storage::{self, StorageError};
@@ -116,6 +116,8 @@ fn fill<'a>(config: &'a Config, to: Config, folder: &'a Path) -> BoxFuture<'a, R
         copy_shares(&from_signer.ecash_key_path, &to_signer.ecash_key_path)?;
         copy_folder(&config.dkg_folder(), &to.dkg_folder())?;
         copy_folder(&from_base.persistent_cache_directory, &to_base.persistent_cache_directory)?;
+        // Not the tickets themselves: a restored copy would spend them again.
+        copy_secret(&MonitorPurchases::file(config), &MonitorPurchases::file(&to))?;
         format::record(&to)?;
         to.store(&config_file(folder))?;
         Ok(to)

@@ -43,6 +43,7 @@
 //! # }
 //! ```
 
+mod availability;
 pub mod chain;
 pub mod config;
 mod context;
@@ -83,6 +84,7 @@ pub use config::{Config, Secret};
 pub use deprecated::{clock, ecash};
 pub use error::{ApiError, ApiResult};
 pub use http::openapi_json;
+pub use monitor::check_purchases;
 pub use nym_api_requests::Clock;
 pub use service::{Handle, Service, ServiceError};
 

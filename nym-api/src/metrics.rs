@@ -56,6 +56,10 @@ pub struct Metrics {
     /// Answers in which the two nodes of the chain differ.
     pub node_disagreements: IntCounter,
     pub(crate) solvency: crate::solvency::Gauges,
+    pub(crate) availability: crate::availability::Gauges,
+    /// Ticketbooks that the monitor has bought, and attempts that gave none.
+    pub(crate) monitor_purchases: IntCounter,
+    pub(crate) monitor_purchase_failures: IntCounter,
     /// What is looked at once in a while.
     pub vitals: Vitals,
 }
@@ -261,6 +265,12 @@ impl Metrics {
             refused_connections: counter("connections_refused_total", "refusals due to per-address limits"),
             node_disagreements: counter("node_disagreements_total", "responses in which the two RPC nodes differ"),
             solvency: crate::solvency::Gauges::new(&registry),
+            availability: crate::availability::Gauges::new(&registry),
+            monitor_purchases: counter("monitor_purchases_total", "ticketbooks that the monitor has bought"),
+            monitor_purchase_failures: counter(
+                "monitor_purchase_failures_total",
+                "times that the monitor needed a ticketbook and got none",
+            ),
             vitals: Vitals::new(&registry),
             registry,
         }

@@ -3,9 +3,11 @@
 //! A round has two parts that run side by side: [`direct`] tests of each node at a moment that nobody knows, and [`loops`] among
 //! the network's packets all the time. The monitor only calls out: it needs no open port.
 
+mod budget;
 mod direct;
 mod loops;
 mod probes;
+mod purchases;
 mod services;
 
 use std::sync::Arc;
@@ -22,9 +24,11 @@ use nyxd_client::mixnet::contract::types::{ConfigScoreParams, HistoricalNymNodeV
 use nyxd_client::{ClientError, Ledger};
 use parking_lot::Mutex;
 use probes::Probes;
+use purchases::Purchases;
+pub use purchases::check_purchases;
 use tokio::time::{Instant, sleep};
 
-use crate::config::{MonitorDebug, NetworkMonitor};
+use crate::config::{Config, MonitorDebug, MonitorPurchases};
 use crate::context::Context;
 use crate::directory::{Directory, Snapshot};
 use crate::metrics::{self, Metrics};
@@ -44,6 +48,7 @@ pub(crate) struct Monitor {
     /// The clients of tests, and those of loops, which have bandwidth.
     listeners: Probes,
     senders: Probes,
+    purchases: Option<Arc<Purchases>>,
     /// Its secret and pre-shared key at every VPN gateway, so that it takes one place there.
     wireguard_keys: [[u8; 32]; 2],
     /// How long the tests of the last round took.
@@ -72,22 +77,27 @@ enum RoundError {
 }
 
 impl Monitor {
-    pub(crate) fn new(roles: &Roles, metrics: &Metrics, config: &NetworkMonitor, network: &Network) -> Self {
-        let has_tickets = !config.ticketbooks.as_os_str().is_empty();
+    pub(crate) fn new(
+        roles: &Roles,
+        metrics: &Metrics,
+        config: &Config,
+        purchases: MonitorPurchases,
+        network: &Network,
+    ) -> Self {
+        let tickets = purchases.ticketbooks(config).map(|store| Tickets::new(store, network.details.clone()));
         Self {
             identity: MonitorId(roles.context.identity.verifying_key().to_bytes()),
             context: roles.context.clone(),
             directory: roles.directory.clone(),
             scores: roles.scores.clone(),
-            stress: config.use_stress_testing_data.then(|| roles.stress.clone()),
+            stress: config.network_monitor.use_stress_testing_data.then(|| roles.stress.clone()),
             metrics: metrics.scores.clone(),
-            settings: config.debug.clone(),
+            settings: config.network_monitor.debug.clone(),
             wireguard_keys: rand::random(),
             tests_took: Mutex::default(),
             listeners: Probes::new(None),
-            senders: Probes::new(
-                has_tickets.then(|| Tickets::new(config.ticketbooks.clone(), network.details.clone())),
-            ),
+            senders: Probes::new(tickets),
+            purchases: Purchases::new(roles, metrics, config, purchases).map(Arc::new),
         }
     }
 
@@ -114,8 +124,15 @@ impl Monitor {
                 sleep(pause).await;
             }
         };
+        let purchases = async {
+            match &self.purchases {
+                Some(purchases) => purchases.clone().run(self.settings.retry_pause).await,
+                None => std::future::pending().await,
+            }
+        };
         tokio::select! {
             () = rounds => {}
+            () = purchases => {}
             () = shutdown.triggered() => {}
         }
     }

@@ -49,6 +49,17 @@ pub fn connect_second(config: &Config, network: &Network) -> Result<Option<Query
     client(second, network).transpose()
 }
 
+/// A client of each node that this signer or the network names, without failover. Invalid addresses are left out.
+pub(crate) fn connect_each(config: &Config, network: &Network) -> Vec<QueryClient> {
+    let public = network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone());
+    let mut urls: Vec<Url> =
+        public.chain(config.base.local_validator.clone()).chain(config.base.second_validators()).collect();
+    urls.iter_mut().for_each(|url| url.set_fragment(None));
+    urls.sort();
+    urls.dedup();
+    urls.into_iter().filter_map(|url| client(vec![url], network)?.ok()).collect()
+}
+
 /// What this signer knows of the chain, in the name of its account if it has one. With a second node, an answer counts only
 /// if both give it: deposits, keys, ceremonies and proposals alike.
 ///

@@ -18,7 +18,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
 use crate::chain::QuorumChain;
-use crate::config::{Config, ConfigError};
+use crate::config::{Config, ConfigError, MonitorPurchases};
 use crate::context::Context;
 #[doc(hidden)]
 #[allow(deprecated, reason = "its old path")]
@@ -38,7 +38,7 @@ use crate::status::Status;
 use crate::storage::{Storage, StorageError};
 use crate::validator_rewarder::{RewarderError, ValidatorRewarder};
 use crate::vitals::Vitals;
-use crate::{Clock, format, node, tasks};
+use crate::{Clock, availability, format, node, tasks};
 
 /// Rounds of looking at the chain after which the signers' addresses are read again.
 const ADDRESSES_EVERY: u32 = 6;
@@ -60,8 +60,8 @@ pub enum ServiceError {
     /// Database.
     #[error(transparent)]
     Storage(#[from] StorageError),
-    /// The chain, at a first start.
-    #[error("the chain does not answer: {0}")]
+    /// The node belongs to another chain, at a first start.
+    #[error("cannot use the chain: {0}")]
     Silence(ClientError),
     /// The chain's client or the account.
     #[error(transparent)]
@@ -108,7 +108,7 @@ pub struct Handle {
 
 impl Service {
     /// Starts a nym-api of a network: HTTP, the signer with its background tasks, and its part in key generations, as the
-    /// configuration says. A signer that knows keys from earlier starts without the chain, too, and serves what it can.
+    /// configuration says. It starts without the chain or its contracts, too, and serves what it can until they answer.
     ///
     /// # Errors
     /// [`ServiceError`]; nothing is left running.
@@ -120,7 +120,6 @@ impl Service {
             let ledger = node::ledger(&config, network, &metrics)?;
             let contracts = QuorumContracts::of(network, ledger.clone())?;
             let clock = if config.base.chain_time { Clock::of_chain(ledger.clone()) } else { Clock::system() };
-            // The only questions that a start depends on: once it serves, the chain may go away at any moment.
             let answer = if config.ecash_signer.enabled {
                 ledger.latest_block().and_then(|_| ledger.chain_id()).await.map(Some)
             } else {
@@ -129,12 +128,12 @@ impl Service {
             let chain_id = answer.as_ref().ok().cloned().flatten();
             let mut handle = Self::open(config.clone(), contracts, clock, metrics, Some(network)).await?;
             if let Err(error) = answer {
-                // What it knows from earlier it serves while the chain is away; without that, something is set wrongly.
-                if handle.generations().in_service().is_none() {
+                let has_keys = handle.generations().in_service().is_some();
+                if !has_keys && matches!(error, ClientError::OtherChain { .. }) {
                     handle.stop().await;
                     return Err(ServiceError::Silence(error));
                 }
-                tracing::warn!(%error, "the chain does not answer; serving with the stored keys");
+                tracing::warn!(%error, has_keys, "waiting for the chain");
             }
             if let Some(address) = &network.details.contracts.network_monitors_contract_address {
                 let contract = NetworkMonitors::new(ledger.clone(), parse_address(address, ledger.prefix())?);
@@ -196,6 +195,7 @@ impl Service {
     ) -> BoxFuture<'_, Result<Handle, ServiceError>> {
         Box::pin(async move {
             format::check_formats(&config).await?;
+            let purchases = MonitorPurchases::load(&config)?;
             let ledger = contracts.dkg.ledger().clone();
             let chain = QuorumChain::new(contracts, ADDRESSES_EVERY * config.ecash_signer.debug.quorum_polling_rate);
             let generations =
@@ -248,9 +248,8 @@ impl Service {
                 let (look, monitor) = (settings.quorum_polling_rate, &config.network_monitor);
                 tasks.push(tasks::spawn(roles.scores.clone().run(look, monitor.debug.exchange_rate, shutdown.clone())));
                 if monitor.enabled {
-                    tasks.push(tasks::spawn(
-                        Monitor::new(&roles, &metrics, monitor, network).run(look, shutdown.clone()),
-                    ));
+                    let monitor = Monitor::new(&roles, &metrics, &config, purchases, network);
+                    tasks.push(tasks::spawn(monitor.run(look, shutdown.clone())));
                 }
             }
             let vitals = Vitals {
@@ -262,6 +261,9 @@ impl Service {
             };
             let rate = VITALS_EVERY * settings.quorum_polling_rate;
             tasks.push(tasks::spawn(vitals.watch(rate, shutdown.clone())));
+            let nodes = network.map(|network| node::connect_each(&config, network)).unwrap_or_default();
+            let watch = availability::watch(context, nodes, metrics.availability.clone(), rate, shutdown.clone());
+            tasks.push(tasks::spawn(watch));
             tracing::info!(%address, "nym-api serves");
             Ok(Handle { address, metrics_address, roles, metrics, storage, shutdown, servers, tasks })
         })

@@ -2,9 +2,11 @@
 //! often it may ask ([`RateLimit`]). No sockets, no clock.
 
 mod places;
+mod range;
 mod rate;
 
 pub use places::{Peer, Places, Taken};
+pub use range::AddressRange;
 pub use rate::RateLimit;
 
 /// The files that a process may open, by the text of Linux's `/proc/self/limits`; `None` if that names no limit.

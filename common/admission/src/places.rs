@@ -2,7 +2,7 @@
 //! therefore take half of them, two a third each, and there is always room for one that has none.
 
 use std::collections::HashMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -23,6 +23,18 @@ impl Peer {
             IpAddr::V6(address) => IpAddr::V6((address.to_bits() & !u128::from(u64::MAX)).into()),
             address => address,
         })
+    }
+
+    /// Who sent a request that came from this peer, given its last `X-Forwarded-For` header. Only a proxy is believed, and only
+    /// the entry that it appended: the client wrote the others. Without a valid entry it is the proxy itself.
+    #[must_use]
+    pub fn forwarding(self, forwarded_for: Option<&[u8]>) -> Self {
+        let client = || {
+            let last = str::from_utf8(forwarded_for?.rsplit(|byte| *byte == b',').next()?).ok()?.trim();
+            // Some proxies write the port, too.
+            last.parse().ok().or_else(|| Some(last.parse::<SocketAddr>().ok()?.ip()))
+        };
+        if self == Self::Proxy { client().map_or(self, Self::at) } else { self }
     }
 }
 

@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use clap::error::ErrorKind;
 use clap::{Args, ValueEnum};
+use nym_admission::AddressRange;
 use nym_keyfiles::Secret;
 use url::Url;
 
@@ -60,7 +61,7 @@ pub(super) struct Arguments {
         hide_env_values = true,
         value_name = "TOKEN"
     )]
-    http_access_token: Option<Secret>,
+    pub(super) http_access_token: Option<Secret>,
     /// Publish the operating system and kernel version in the HTTP API
     #[arg(long, env = "NYMNODE_HTTP_EXPOSE_SYSTEM_INFO", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     expose_system_info: Option<bool>,
@@ -89,6 +90,9 @@ pub(super) struct Arguments {
     /// Secure WebSocket port to announce, if a reverse proxy provides TLS
     #[arg(long, env = "NYMNODE_ENTRY_ANNOUNCE_WSS_PORT", value_name = "PORT")]
     announce_wss_port: Option<u16>,
+    /// Addresses or ranges of the reverse proxies whose X-Forwarded-For header names the client [default: 127.0.0.1,::1]
+    #[arg(long, env = "NYMNODE_TRUSTED_PROXIES", value_delimiter = ',', value_name = "IP[/BITS],…")]
+    trusted_proxies: Vec<AddressRange>,
     /// The exits that run in this gateway [default: both with --mode exit-gateway, else none]
     #[arg(long, env = "NYMNODE_EXITS", value_enum, value_delimiter = ',')]
     exits: Vec<Kind>,
@@ -164,6 +168,7 @@ impl Arguments {
         set(&mut gateway_tasks.payee, self.payee.map(|payee| Some(payee).filter(|payee| !payee.is_empty())));
         set(&mut gateway_tasks.announce_ws_port, self.announce_ws_port);
         set(&mut gateway_tasks.announce_wss_port, self.announce_wss_port);
+        set(&mut gateway_tasks.trusted_proxies, Some(self.trusted_proxies).filter(|proxies| !proxies.is_empty()));
         set(&mut service_providers.exits, Some(self.exits).filter(|exits| !exits.is_empty()));
         self.exit.apply(service_providers)?;
         self.vpn.apply(wireguard, lp);

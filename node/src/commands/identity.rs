@@ -1,4 +1,4 @@
-//! What the node's keys are for, outside of the node: bonding it, and looking at them.
+//! What the node's keys are for, outside of the node: signing with them, and looking at them.
 
 use std::path::{Path, PathBuf};
 
@@ -7,14 +7,9 @@ use clap::Args;
 use ed25519_dalek::{Signer, SigningKey};
 use nym_keyfiles::ED25519;
 use nym_node::NodeKeys;
-use nym_program::{Format, quoted};
 use serde_json::{Value, json};
 
 use super::Instance;
-use super::settings::{Settings, USUAL_HTTP_PORT};
-
-/// What a node has to pledge at least, unless the network's admin has changed it.
-const PLEDGE: &str = "100nym";
 
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false, args = ["text", "contract_msg"])]
@@ -56,39 +51,6 @@ impl Sign {
         let signature = bs58::encode(key.sign(&bytes).to_bytes()).into_string();
         Ok(json!({ "encoded_message": message, "encoded_signature": signature }))
     }
-}
-
-pub(super) fn bonding_information(instance: &Instance, env_file: Option<&Path>, output: Format) -> anyhow::Result<()> {
-    let (settings, data) = (instance.settings()?, data(instance)?);
-    output.print(bonding_command(&settings, &data, env_file)?, &bonding_json(&settings, &data)?);
-    Ok(())
-}
-
-/// The published members; wallets read them.
-pub(super) fn bonding_json(settings: &Settings, data: &Path) -> anyhow::Result<Value> {
-    let identity = identity(data)?.verifying_key();
-    Ok(json!({ "host": settings.bonded_host(), "identity_key": identity.as_bytes() }))
-}
-
-/// What an operator types to bond the node.
-pub(super) fn bonding_command(settings: &Settings, data: &Path, env_file: Option<&Path>) -> anyhow::Result<String> {
-    let key = data.join("ed25519_identity");
-    let identity = bs58::encode(identity(data)?.verifying_key()).into_string();
-    let host = settings.bonded_host().context("the node has no address: set host.public_ips")?;
-    let host = nym_input::shell_word(&host);
-    let network = match env_file {
-        Some(file) => format!("-c {} ", quoted(&std::path::absolute(file)?)),
-        None => String::new(),
-    };
-    let port = match settings.http.bind_address.port() {
-        USUAL_HTTP_PORT | 0 => String::new(),
-        port => format!(" --http-api-port {port}"),
-    };
-    Ok(format!(
-        "its identity is {identity}\nto bond it, run this with the owner's account:\n\n  nym-cli \
-         {network}mixnet operators nymnode bond --host {host}{port} --private-key {} --amount {PLEDGE}\n",
-        quoted(&key)
-    ))
 }
 
 /// The published members.

@@ -18,6 +18,9 @@ use super::settings::Settings;
 
 /// The words of the account; the published node has the same file.
 const MNEMONIC_FILE: &str = "cosmos_mnemonic";
+/// The address of an account whose mnemonic is a systemd credential. It keeps a run without that credential from making
+/// another account.
+const ADDRESS_FILE: &str = "cosmos_address";
 
 /// A gateway's accounts.
 pub(super) struct Accounts {
@@ -40,7 +43,7 @@ impl Accounts {
             let words = (settings.modes.entry && data.join(MNEMONIC_FILE).exists()).then(|| words(data))?.ok()?;
             Some(AccountKey::from_mnemonic(&words, 0, prefix).ok()?.address().clone())
         };
-        Ok(Self { own: own.or_else(stored), payee })
+        Ok(Self { own: own.or_else(stored).or_else(|| recorded(data).ok()?), payee })
     }
 
     /// Lines to append to what `run` prints.
@@ -62,11 +65,13 @@ impl Accounts {
     }
 }
 
-/// What the node is told of tickets; nothing on a network without a quorum. `given` are the words of its own account.
+/// What the node is told of tickets; nothing on a network without a quorum. Its own account has the words that are
+/// `given`, which are stored, or those of the `credential`, which are not.
 pub(super) fn tickets(
     settings: &Settings,
     env_file: Option<&Path>,
     given: Option<&Secret>,
+    credential: Option<&Secret>,
     data: &Path,
 ) -> anyhow::Result<Option<Tickets>> {
     if let Some(given) = given {
@@ -92,8 +97,7 @@ pub(super) fn tickets(
         }
         None => QueryClient::from_network(&network)?,
     };
-    let account = AccountKey::from_mnemonic(&words(data)?, 0, chain.prefix())
-        .with_context(|| format!("{} does not hold a valid mnemonic", data.join(MNEMONIC_FILE).display()))?;
+    let account = account(credential, data, chain.prefix())?;
     let debug = settings.debug;
     if !debug.testnet && (debug.chain_time || debug.accept_payments_without_coin_index_proof) {
         bail!("debug.chain_time and debug.accept_payments_without_coin_index_proof are for test networks: remove them");
@@ -107,23 +111,70 @@ pub(super) fn tickets(
     }))
 }
 
-/// Nobody may have another copy of the words that are there.
+/// Whether only a systemd credential has the mnemonic of the node's account.
+pub(super) fn needs_credential(data: &Path) -> bool {
+    data.join(ADDRESS_FILE).exists() && !data.join(MNEMONIC_FILE).exists()
+}
+
+fn account(credential: Option<&Secret>, data: &Path, prefix: &str) -> anyhow::Result<AccountKey> {
+    let (file, record) = (data.join(MNEMONIC_FILE), data.join(ADDRESS_FILE));
+    let account = match credential {
+        Some(words) => AccountKey::from_mnemonic(words.expose(), 0, prefix)
+            .context("the credential `mnemonic` is not a valid mnemonic")?,
+        None if needs_credential(data) => {
+            bail!("this node's mnemonic is a systemd credential: start it with systemctl, or set NYMNODE_MNEMONIC")
+        }
+        None => AccountKey::from_mnemonic(&words(data)?, 0, prefix)
+            .with_context(|| format!("{} does not hold a valid mnemonic", file.display()))?,
+    };
+    let recorded = recorded(data)?;
+    if let Some(other) = recorded.as_ref().filter(|recorded| *recorded != account.address()) {
+        bail!(
+            "this node's account is {other}: give its mnemonic, or remove {} to change the account",
+            record.display()
+        );
+    }
+    if let Some(words) = credential {
+        set_aside_other(words.expose(), &file, "the credential `mnemonic`")?;
+        if recorded.is_none() {
+            write_private(&record, account.address().as_ref().as_bytes())?;
+        }
+    }
+    Ok(account)
+}
+
+fn recorded(data: &Path) -> anyhow::Result<Option<AccountId>> {
+    let file = data.join(ADDRESS_FILE);
+    let address = |text: Zeroizing<String>| {
+        text.trim().parse().ok().with_context(|| format!("{} does not hold an address: remove it", file.display()))
+    };
+    read_text(&file, Kind::Key)?.map(address).transpose()
+}
+
 fn keep(words: &str, file: &Path) -> anyhow::Result<()> {
-    let given = nym_input::mnemonic(words).ok();
     AccountKey::from_mnemonic(words, 0, "n").context("--mnemonic is not a valid mnemonic")?;
+    set_aside_other(words, file, "--mnemonic")?;
+    if !file.exists() {
+        let plain = nym_input::mnemonic(words).map_or_else(|_| words.to_owned(), |given| given.to_string());
+        write_private(file, Zeroizing::new(plain).as_bytes())?;
+    }
+    Ok(())
+}
+
+/// Afterwards the file has these words or is gone. Other words are never deleted: there may be no copy of them.
+fn set_aside_other(words: &str, file: &Path, source: &str) -> anyhow::Result<()> {
     let earlier = file.with_extension("replaced");
     match read_text(file, Kind::Mnemonic)? {
-        Some(known) if nym_input::mnemonic(&known).ok() == given => return Ok(()),
+        Some(known) if nym_input::mnemonic(&known).ok() == nym_input::mnemonic(words).ok() => {}
         // `--init-only` generates an account, and the first start may still name another.
         Some(_) if !file.with_file_name("clients.redb").exists() && !earlier.exists() => {
             std::fs::rename(file, &earlier).map_err(nym_keyfiles::failed("rename", file))?;
-            tracing::warn!("--mnemonic replaces the node's account; its earlier mnemonic is in {}", earlier.display());
+            tracing::warn!("{source} replaces the node's account; its earlier mnemonic is in {}", earlier.display());
         }
-        Some(_) => bail!("{} has another account than --mnemonic: move the file to a safe place first", file.display()),
+        Some(_) => bail!("{} has another account than {source}: move the file to a safe place first", file.display()),
         None => {}
     }
-    let plain = Zeroizing::new(given.map_or_else(|| words.to_owned(), |given| given.to_string()));
-    Ok(write_private(file, plain.as_bytes())?)
+    Ok(())
 }
 
 /// The account's words; a node that has none makes some.
@@ -161,9 +212,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let mut settings = Settings::default();
         settings.modes.entry = true;
-        assert!(tickets(&settings, None, None, folder.path()).unwrap().is_none());
+        assert!(tickets(&settings, None, None, None, folder.path()).unwrap().is_none());
         settings.gateway_tasks.enforce_zk_nyms = true;
-        assert!(tickets(&settings, None, None, folder.path()).unwrap_err().to_string().contains("--config-env-file"));
+        assert!(
+            tickets(&settings, None, None, None, folder.path()).unwrap_err().to_string().contains("--config-env-file")
+        );
 
         let somebody = AccountKey::from_mnemonic(&format!("{}about", "abandon ".repeat(11)), 0, "n").unwrap();
         let (file, contract) = (folder.path().join("network.env"), Some(somebody.address().to_string()));
@@ -179,20 +232,20 @@ mod tests {
             .write_env_file(&file)
             .unwrap();
         let account = || {
-            let told = tickets(&settings, Some(&file), None, folder.path()).unwrap().unwrap();
+            let told = tickets(&settings, Some(&file), None, None, folder.path()).unwrap().unwrap();
             assert!(told.enforce_zk_nyms);
             told.quorum.ecash.ledger().address().to_string()
         };
         assert_eq!(account(), account());
         let other = Secret::new(format!("{}about", "abandon ".repeat(11)));
         std::fs::write(folder.path().join("clients.redb"), []).unwrap();
-        let refused = tickets(&settings, Some(&file), Some(&other), folder.path()).unwrap_err();
+        let refused = tickets(&settings, Some(&file), Some(&other), None, folder.path()).unwrap_err();
         assert!(refused.to_string().contains("another account"), "{refused}");
 
         // Before the first start it can be replaced, and its words are kept.
         std::fs::remove_file(folder.path().join("clients.redb")).unwrap();
         let generated = words(folder.path()).unwrap();
-        tickets(&settings, Some(&file), Some(&other), folder.path()).unwrap();
+        tickets(&settings, Some(&file), Some(&other), None, folder.path()).unwrap();
         assert_eq!(account(), somebody.address().to_string());
         assert_eq!(std::fs::read_to_string(folder.path().join("cosmos_mnemonic.replaced")).unwrap(), *generated);
     }

@@ -4,27 +4,34 @@ use std::fs::create_dir_all;
 use std::net::IpAddr;
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
+use std::pin::pin;
+use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use nym_exits::policy::source_addresses;
-use nym_keyfiles::FileLock;
+use nym_keyfiles::{FileLock, Secret};
 use nym_network::Network;
-use nym_node::{Config, Node, NodeKeys};
+use nym_node::{Config, GatewayOptions, Node, NodeError, NodeKeys};
 use nym_program::{Format, end_of_stdin, stop_signal};
+use nym_topology::TopologyError;
+use nyxd_client::ClientError;
 use serde_json::json;
 
 use super::Instance;
 use super::arguments::Arguments;
+use super::bonding::{Terms, bonding_json, instructions};
 use super::endpoints::Endpoints;
-use super::identity::{bonding_command, bonding_json};
 use super::ignored::Ignored;
-use super::payment::{Accounts, tickets};
+use super::payment::{Accounts, needs_credential, tickets};
 use super::settings::{Settings, description};
 
 /// What an operator is told who has not accepted the terms.
 pub(super) const NO_TERMS: &str = "this node's score is 0 and it earns nothing until it runs with --accept-operator-terms-and-conditions; add \
      --write-changes to save the setting";
+
+/// Between two attempts of a first start to reach the network.
+const START_PAUSE: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Args)]
 pub(super) struct Run {
@@ -32,6 +39,8 @@ pub(super) struct Run {
     instance: Instance,
     #[command(flatten)]
     arguments: Arguments,
+    #[command(flatten)]
+    terms: Terms,
     /// Create the keys and configuration, print the bonding command and exit
     #[arg(long)]
     pub(super) init_only: bool,
@@ -67,6 +76,7 @@ impl Run {
         if is_new || self.init_only {
             self.arguments.check_host().unwrap_or_else(|error| error.exit());
         }
+        let offer = self.terms.offer(env_file.as_deref())?;
         let data = folder.join("data");
         create_dir_all(&data).with_context(|| format!("cannot create {}", data.display()))?;
         let _lock = lock(&data)?;
@@ -74,6 +84,8 @@ impl Run {
 
         let mut settings = if is_new { Settings::default() } else { Settings::load(&file)? };
         let mnemonic = self.arguments.mnemonic.clone();
+        let credential = Secret::credential("mnemonic")?.filter(|_| mnemonic.is_none());
+        let access_token = Secret::credential("access-token")?.filter(|_| self.arguments.http_access_token.is_none());
         let stored = settings.clone();
         self.arguments.apply(&mut settings)?;
         let has_changes = settings != stored;
@@ -87,7 +99,8 @@ impl Run {
         let (exits, vpn) = (settings.exits()?, settings.vpn()?);
         let tickets = match env_file.as_deref() {
             None if self.init_only => None,
-            env_file => tickets(&settings, env_file, mnemonic.as_ref(), &data)?,
+            _ if self.init_only && mnemonic.is_none() && needs_credential(&data) => None,
+            env_file => tickets(&settings, env_file, mnemonic.as_ref(), credential.as_ref(), &data)?,
         };
         let accounts = Accounts::of(&settings, &data, tickets.as_ref())?;
         if is_new || self.write_changes {
@@ -109,10 +122,12 @@ impl Run {
         // A program gets one object: of a node that serves, its addresses.
         if output == Format::Text || self.init_only {
             let mut text = format!("the node's folder is {}", folder.display());
-            if is_new {
-                text = format!("{text}\n{}", bonding_command(&settings, &data, env_file.as_deref())?);
+            let mut json = bonding_json(&settings, &data)?;
+            if is_new || offer.is_some() {
+                let bonding = instructions(&settings, &data, offer.as_ref(), env_file.as_deref()).await?;
+                (text, json) = (format!("{text}\n{}", bonding.0), bonding.1);
             }
-            output.print(format!("{text}{}", accounts.advice()), &accounts.added_to(bonding_json(&settings, &data)?));
+            output.print(format!("{text}{}", accounts.advice()), &accounts.added_to(json));
         }
         if !settings.host.accepted_operator_terms_and_conditions {
             tracing::warn!("{NO_TERMS}");
@@ -123,13 +138,24 @@ impl Run {
             return Ok(());
         }
 
+        // Only now, so that it is not stored.
+        settings.http.access_token = access_token.or(settings.http.access_token.take());
+        let mut options = GatewayOptions::default();
+        (options.payee, options.trusted_proxies) = (accounts.payee, settings.gateway_tasks.trusted_proxies.clone());
         let config = Config { tickets, exits, vpn, ..settings.config(&data)? };
-        let mut node = Node::start_with_payee(config, keys, accounts.payee).await?;
-        // From here on a signal is a stop in good order.
-        let stop = stop_signal()?;
-        if let Err(error) = notify_systemd() {
-            tracing::warn!(%error, "cannot notify systemd that the node is ready");
-        }
+        let (signal, until_stdin_ends) = (stop_signal()?, self.until_stdin_ends);
+        let mut stop = pin!(async {
+            tokio::select! {
+                () = signal => {}
+                () = end_of_stdin(), if until_stdin_ends => {}
+            }
+        });
+        let mut node = tokio::select! {
+            biased;
+            node = start(config, keys, options, &data) => node?,
+            () = &mut stop => return Ok(()),
+        };
+        notify_systemd();
         let identity = bs58::encode(node.identity()).into_string();
         // For whoever started it: ports may have been chosen by the system.
         output.print(
@@ -138,13 +164,42 @@ impl Run {
         );
         tokio::select! {
             () = stop => {}
-            () = end_of_stdin(), if self.until_stdin_ends => {}
             () = node.ended() => bail!("a node task stopped unexpectedly: see the log"),
         }
         tracing::info!("stopping");
         node.stop().await;
         Ok(())
     }
+}
+
+/// Starts the node. One that has no Sphinx key yet has to learn the key rotation first, and waits until the network exists.
+async fn start(config: Config, mut keys: NodeKeys, options: GatewayOptions, data: &Path) -> anyhow::Result<Node> {
+    let mut attempts = 0_u64;
+    loop {
+        let error = match Node::start_with(config.clone(), keys, options.clone()).await {
+            Err(NodeError::Topology(error)) if may_pass(&error) => error,
+            started => return Ok(started?),
+        };
+        attempts += 1;
+        if attempts.is_power_of_two() {
+            tracing::warn!(%error, attempts, "waiting for the chain and its contracts");
+            // Otherwise `systemctl start` would block, and then end the node.
+            notify_systemd();
+        }
+        tokio::time::sleep(START_PAUSE).await;
+        keys = NodeKeys::load_or_create(data, &mut rand::rngs::OsRng)?;
+    }
+}
+
+/// False for mistakes in the settings.
+fn may_pass(error: &TopologyError) -> bool {
+    !matches!(
+        error,
+        TopologyError::NoSource
+            | TopologyError::Chain(
+                ClientError::Endpoint { .. } | ClientError::Address { .. } | ClientError::OtherChain { .. }
+            )
+    )
 }
 
 /// Two nodes with the same keys would take each other's packets.
@@ -179,8 +234,10 @@ pub(super) fn is_public(ip: IpAddr) -> bool {
     nym_topology::is_allowed(ip, false)
 }
 
-/// Says that the node serves, if systemd has started it (`sd_notify(3)`).
-fn notify_systemd() -> std::io::Result<()> {
-    let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return Ok(()) };
-    UnixDatagram::unbound()?.send_to(b"READY=1", socket).map(drop)
+/// Says that the start is done, if systemd has started the node (`sd_notify(3)`).
+fn notify_systemd() {
+    let Some(address) = std::env::var_os("NOTIFY_SOCKET") else { return };
+    if let Err(error) = UnixDatagram::unbound().and_then(|socket| socket.send_to(b"READY=1", address)) {
+        tracing::warn!(%error, "cannot notify systemd that the node is ready");
+    }
 }

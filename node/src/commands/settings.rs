@@ -5,10 +5,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::bail;
+use nym_admission::AddressRange;
 use nym_input::{check_host, country, quote};
 use nym_keyfiles::settings::{self, SettingsError, Unknown};
 use nym_keyfiles::{Secret, empty_is_none, write_private};
-use nym_node::{About, Config, Mode, Shown};
+use nym_node::{About, Config, GatewayOptions, Mode, Shown};
 use nym_node_requests::NodeDescription;
 use nym_topology::ChainSource;
 use serde::{Deserialize, Serialize};
@@ -100,6 +101,8 @@ pub(super) struct GatewayTasks {
     pub(super) ws_bind_address: SocketAddr,
     pub(super) announce_ws_port: u16,
     pub(super) announce_wss_port: u16,
+    /// Reverse proxies whose `X-Forwarded-For` is believed.
+    pub(super) trusted_proxies: Vec<AddressRange>,
     /// The account that receives ticket payouts, if not the node's own.
     #[serde(with = "empty_is_none")]
     pub(super) payee: Option<String>,
@@ -160,6 +163,7 @@ impl Default for GatewayTasks {
             ws_bind_address: everywhere(9000),
             announce_ws_port: 0,
             announce_wss_port: 0,
+            trusted_proxies: GatewayOptions::default().trusted_proxies,
             payee: None,
         }
     }

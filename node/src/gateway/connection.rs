@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{SinkExt, StreamExt};
+use nym_admission::{AddressRange, Peer, Places};
 use nym_node_requests::GatewayMessage;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
@@ -18,7 +19,7 @@ use tokio_tungstenite::{WebSocketStream, accept_hdr_async_with_config};
 use url::Url;
 
 use super::session::{Gateway, Incoming, Reaction, Session};
-use crate::accept::{accept, peer};
+use crate::accept::{accept_as, peer_among};
 use crate::data_plane::DataPlane;
 use crate::mixing::egress::Load;
 
@@ -37,25 +38,47 @@ const PATIENCE: Duration = Duration::from_secs(10);
 const IDLE: Duration = Duration::from_secs(120);
 /// For answers and messages that the client does not read.
 const WRITE_PATIENCE: Duration = Duration::from_secs(30);
+/// Where a proxy names its client.
+const FORWARDED_FOR: &str = "x-forwarded-for";
 
 /// Has clients for ever. A `local` gateway takes no web pages of other machines: a browser lets every page open a websocket,
 /// and the exits of a test network lead to all that listens on loopback.
-pub(crate) async fn listen(listener: TcpListener, gateway: Arc<Gateway>, data_plane: Arc<DataPlane>, local: bool) {
-    accept(listener, MOST_CONNECTIONS, std::future::pending(), |stream, address| {
-        serve(stream, address, gateway.clone(), data_plane.clone(), local)
+pub(crate) async fn listen(
+    listener: TcpListener,
+    gateway: Arc<Gateway>,
+    data_plane: Arc<DataPlane>,
+    local: bool,
+    proxies: Vec<AddressRange>,
+) {
+    // Who is behind a proxy is known only after the upgrade, so the connections are shared out once more then.
+    let (peer, clients) = (|address| peer_among(&proxies, address), Places::new(MOST_CONNECTIONS));
+    accept_as(peer, listener, MOST_CONNECTIONS, std::future::pending(), |stream, address| {
+        serve(stream, address, peer(address.ip()), clients.clone(), gateway.clone(), data_plane.clone(), local)
     })
     .await;
 }
 
 #[allow(clippy::result_large_err, reason = "the library says what a refusal is")]
-async fn serve(stream: TcpStream, address: SocketAddr, gateway: Arc<Gateway>, data_plane: Arc<DataPlane>, local: bool) {
+async fn serve(
+    stream: TcpStream,
+    address: SocketAddr,
+    mut peer: Peer,
+    clients: Places,
+    gateway: Arc<Gateway>,
+    data_plane: Arc<DataPlane>,
+    local: bool,
+) {
+    let mut place = None;
     let check = |request: &Request, response: Response| {
-        if !local || request.headers().get(ORIGIN).is_none_or(is_of_this_machine) {
-            return Ok(response);
+        if local && !request.headers().get(ORIGIN).is_none_or(is_of_this_machine) {
+            return Err(refusal(StatusCode::FORBIDDEN, "this is a test network: serve the page from localhost"));
         }
-        let mut refusal = ErrorResponse::new(Some("this is a test network: serve the page from localhost".to_owned()));
-        *refusal.status_mut() = StatusCode::FORBIDDEN;
-        Err(refusal)
+        peer = peer.forwarding(request.headers().get_all(FORWARDED_FOR).iter().next_back().map(HeaderValue::as_bytes));
+        place = clients.take(peer, 1);
+        if place.is_none() {
+            return Err(refusal(StatusCode::TOO_MANY_REQUESTS, "this address has too many connections"));
+        }
+        Ok(response)
     };
     let config = WebSocketConfig::default()
         .read_buffer_size(READ_BUFFER)
@@ -66,12 +89,18 @@ async fn serve(stream: TcpStream, address: SocketAddr, gateway: Arc<Gateway>, da
         tracing::debug!(%address, "WebSocket handshake failed");
         return;
     };
-    let session = Session::new(gateway.clone(), peer(address.ip()));
+    let session = Session::new(gateway.clone(), peer);
     let mut connection = Connection { socket, session, gateway, data_plane, payment: None };
     match connection.converse().await {
         Ok(()) => tracing::debug!(%address, "client connection closed"),
         Err(error) => tracing::debug!(%address, %error, "client connection failed"),
     }
+}
+
+fn refusal(status: StatusCode, reason: &str) -> ErrorResponse {
+    let mut refusal = ErrorResponse::new(Some(reason.to_owned()));
+    *refusal.status_mut() = status;
+    refusal
 }
 
 /// `null` is not: any page gets that origin by a sandboxed frame.

@@ -17,6 +17,7 @@ use nym_packets::{
 use rand::rngs::OsRng;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio_tungstenite::tungstenite::Message as Frame;
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
@@ -61,9 +62,14 @@ impl Client {
 
     /// The same from an address of this machine, or the gateway's reason for refusing.
     pub async fn register_from(own: Ipv4Addr, nodes: &[SkimmedNode]) -> Result<Self, String> {
+        Self::register_for(own, None, nodes).await
+    }
+
+    /// The same with an `X-Forwarded-For` header.
+    pub async fn register_for(own: Ipv4Addr, forwarded: Option<String>, nodes: &[SkimmedNode]) -> Result<Self, String> {
         let rng = &mut OsRng;
         let (gateway, address) = gateway(nodes);
-        let mut socket = Socket::connect(own, address).await;
+        let mut socket = Socket::connect_for(own, forwarded, address).await;
 
         let identity = SigningKey::from_bytes(SecretKey::generate(rng).as_bytes());
         let gateway_identity = VerifyingKey::from_bytes(&gateway.ed25519_identity_pubkey).unwrap();
@@ -207,6 +213,14 @@ impl Connection {
 
 impl Socket {
     pub async fn connect(own: Ipv4Addr, gateway: SocketAddr) -> Self {
+        Self::connect_for(own, None, gateway).await
+    }
+
+    async fn connect_for(own: Ipv4Addr, forwarded: Option<String>, gateway: SocketAddr) -> Self {
+        let mut request = format!("ws://{gateway}/").into_client_request().unwrap();
+        if let Some(forwarded) = forwarded {
+            request.headers_mut().insert("x-forwarded-for", forwarded.parse().unwrap());
+        }
         let socket = TcpSocket::new_v4().unwrap();
         if own != Ipv4Addr::LOCALHOST {
             socket.bind((own, 0).into()).unwrap();
@@ -214,7 +228,7 @@ impl Socket {
         let stream = socket.connect(gateway).await.unwrap();
         stream.set_nodelay(true).unwrap();
         let config = WebSocketConfig::default().read_buffer_size(4096);
-        Self(client_async_with_config(format!("ws://{gateway}/"), stream, Some(config)).await.unwrap().0)
+        Self(client_async_with_config(request, stream, Some(config)).await.unwrap().0)
     }
 
     /// Returns once the gateway has closed.

@@ -54,7 +54,7 @@ async fn a_node_with_an_invalid_stored_location_or_hostname_starts_with_a_warnin
         fs::write(folder.join("config/config.toml"), settings).unwrap();
         let log = init(folder, &[], 0);
         assert!(log.contains("invalid hostname") && log.contains("invalid location") == announced.is_none(), "{log}");
-        assert!(ok(folder, &["bonding-information"]).contains("--host 'my node; echo hi' "));
+        assert!(ok(folder, &["bonding-information"]).contains("its host 'my node; echo hi'\n"));
         let node = Process::start(folder, Mode::Mixnode).await;
         let details: Value = mixnet_rig::directory::ask(node.http_address, "auxiliary-details").await;
         assert_eq!(details["location"].as_str(), announced);

@@ -40,10 +40,8 @@ fn a_new_node_says_how_to_bond_it() {
     let folder = folder.path().join("it's mine");
     assert!(refused(&folder, &["bonding-information"]).contains("create one with `nym-node run`"));
     let said = ok(&folder, &[&NEW[..], &["--http-bind-address", "127.0.0.1:8081", "--wireguard-userspace"]].concat());
-    let key = folder.join("data/ed25519_identity").display().to_string().replace('\'', r"'\''");
-    let command = format!(
-        "nym-cli mixnet operators nymnode bond --host 127.0.0.1 --http-api-port 8081 --private-key '{key}' --amount 100nym"
-    );
+    let quoted = folder.display().to_string().replace('\'', r"'\''");
+    let command = format!("nym-node bonding-information --folder '{quoted}' --owner ADDRESS --amount 100nym");
     assert!(said.contains(&command), "{said}");
     assert!(ok(&folder, &["bonding-information"]).contains(&command));
 
@@ -53,7 +51,7 @@ fn a_new_node_says_how_to_bond_it() {
     assert_eq!(details["ed25519_identity_key"], bs58::encode(identity).into_string());
     assert_eq!(details["current_modes"], json!({ "mixnode": true, "entry": true, "exit": false }));
     // What is given once is kept, what is given later only on demand.
-    assert!(!ok(&folder, &[&NEW[..], &["--mode", "mixnode"]].concat()).contains("nym-cli"));
+    assert!(!ok(&folder, &[&NEW[..], &["--mode", "mixnode"]].concat()).contains("--owner"));
     let modes = |folder: &Path| {
         let details: Value = serde_json::from_str(&ok(folder, &["node-details"])).unwrap();
         details["current_modes"]["entry"].clone()
@@ -61,6 +59,22 @@ fn a_new_node_says_how_to_bond_it() {
     assert_eq!(modes(&folder), true);
     ok(&folder, &[&NEW[..], &["--mode", "mixnode", "--write-changes"]].concat());
     assert_eq!(modes(&folder), false);
+}
+
+#[test]
+fn a_bonding_that_cannot_work_is_refused_before_anything_is_created() {
+    let folder = tempfile::tempdir().unwrap();
+    let owner = "n1s9wg6u5swwyejfxwac3c6gg025m3ke73r2kw7y";
+    for (options, reason) in [
+        (&["--owner", &owner[..20]][..], "invalid --owner"),
+        (&["--owner", owner, "--amount", "100"], "give it in nym or unym"),
+        (&["--owner", owner, "--amount", "100nyx"], "give it in nym or unym"),
+        (&["--owner", owner, "--profit-margin-percent", "101"], "101"),
+        (&["--amount", "100nym"], "--owner"),
+    ] {
+        let error = refused(folder.path(), &[&NEW[..], options].concat());
+        assert!(error.contains(reason) && !folder.path().join("data").exists(), "{error}");
+    }
 }
 
 #[test]

@@ -51,8 +51,9 @@ fn a_node_keeps_its_keys_and_settings_also_after_an_interrupted_upgrade() {
     ok(folder, &["run", "--init-only", "--write-changes"]);
     expected.extend([("data/lock".into(), Vec::new()), ("data/node.version".into(), b"2\n".to_vec())]);
     let settings = expected.get_mut(Path::new("config/config.toml")).unwrap();
+    let added = "trusted_proxies = [\"127.0.0.1\", \"::1\"]\npayee = \"\"\n";
     let last = "announce_wss_port = 9001\n";
-    *settings = String::from_utf8_lossy(settings).replace(last, &format!("{last}payee = \"\"\n")).into_bytes();
+    *settings = String::from_utf8_lossy(settings).replace(last, &format!("{last}{added}")).into_bytes();
     assert_eq!(files(folder), expected);
 
     let details: Value = serde_json::from_str(&ok(folder, &["node-details"])).unwrap();

@@ -17,7 +17,9 @@ pub(super) enum Missing {
     Configuration(PathBuf),
     #[error("no network specified: pass its env file with --config-env-file, or set NYMAPI_CONFIG_ENV_FILE_ARG")]
     Network,
-    #[error("this needs the signer's account: set base.mnemonic or NYMAPI_MNEMONIC_ARG")]
+    #[error(
+        "this needs the signer's account: set base.mnemonic, NYMAPI_MNEMONIC_ARG or the systemd credential `mnemonic`"
+    )]
     Account,
 }
 

@@ -53,10 +53,7 @@ pub(super) async fn check(config: &Config, queries: &QueryClient, network: &Netw
             anyhow::bail!("this monitor {}", found.misconduct);
         }
         let loops = report.confidence.loops;
-        anyhow::ensure!(
-            loops.1 > 0,
-            "no loop packets are sent: if gateways require tickets, set network_monitor.ticketbooks"
-        );
+        anyhow::ensure!(loops.1 > 0, "no loop packets are sent: if gateways require tickets, see the check `tickets`");
         Ok(format!("epoch {}: {} nodes, {loops} loops came back", report.epoch, report.nodes.len()))
     };
     match examine.await {

@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize};
 pub struct NetworkMonitor {
     /// Whether this process measures. It collects the others' reports and serves scores in any case.
     pub enabled: bool,
-    /// A client's store with ticketbooks for entry gateways. While it is empty, loops start only at gateways that give
-    /// bandwidth for nothing.
+    /// A client's store with ticketbooks for entry gateways. If it is empty, a monitor that [buys its
+    /// own](super::MonitorPurchases) keeps them beside the database; others send loops only through free gateways.
     pub ticketbooks: PathBuf,
     /// Whether its reports take up the stress tests of monitors from outside, which can then cost a node a fifth of its score.
     pub use_stress_testing_data: bool,

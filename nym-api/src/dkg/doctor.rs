@@ -10,6 +10,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use cosmwasm_std::{Decimal, Uint128};
 use cw_utils::{Duration as VotingPeriod, ThresholdResponse};
 use ed25519_dalek::VerifyingKey;
+use futures::{StreamExt as _, TryStreamExt as _};
 use nym_api_requests::issued::SignerStatusBody;
 use nym_api_requests::signed::SignedMessage;
 use nyxd_client::dkg::Dkg;
@@ -30,6 +31,8 @@ const STALLED: u64 = 5 * 60;
 const REACH_DEADLINE: Duration = Duration::from_secs(10);
 /// Bytes of its answer that are read.
 const MOST_ANSWER: usize = 64 * 1024;
+/// Members of the group that are read.
+const MOST_MEMBERS: usize = 1024;
 
 /// Whose setup is checked.
 #[derive(Clone, Debug)]
@@ -111,7 +114,7 @@ pub async fn check_chain(ledger: Arc<dyn Ledger>, checkup: &Checkup) -> Vec<Chec
             versions::check(reader.dkg().ledger().as_ref(), &[(versions::DKG, Some(checkup.dkg_contract.as_ref()))])
                 .await,
             check_membership(&group, &checkup.account).await,
-            check_voting(&multisig, reader.dkg()).await,
+            check_voting(&multisig, &group, reader.dkg()).await,
         ]),
         (Err(error), _) | (_, Err(error)) => {
             checks.push(bad("contracts", format!("{error}; check the address of the DKG contract")));
@@ -164,13 +167,22 @@ async fn check_membership(group: &Group<Arc<dyn Ledger>>, account: &AccountId) -
             let group = group.address();
             let message = format!(r#"{{"update_members":{{"add":[{{"addr":"{account}","weight":1}}],"remove":[]}}}}"#);
             let command = format!("nym-cli cosmwasm execute {group} '{message}'");
-            bad(name, format!("{account} is not a voting member of group {group}: its admin can add it with {command}"))
+            bad(
+                name,
+                format!(
+                    "{account} is not a voting member of group {group}: its admin can add it with {command}, or the quorum by a vote (docs/governance.md)"
+                ),
+            )
         }
         Err(error) => bad(name, error.to_string()),
     }
 }
 
-async fn check_voting(multisig: &Multisig<Arc<dyn Ledger>>, dkg: &Dkg<Arc<dyn Ledger>>) -> Check {
+async fn check_voting(
+    multisig: &Multisig<Arc<dyn Ledger>>,
+    group: &Group<Arc<dyn Ledger>>,
+    dkg: &Dkg<Arc<dyn Ledger>>,
+) -> Check {
     let name = "voting";
     let (threshold, config, epoch) =
         match (multisig.threshold().await, multisig.config().await, dkg.current_epoch().await) {
@@ -181,6 +193,14 @@ async fn check_voting(multisig: &Multisig<Arc<dyn Ledger>>, dkg: &Dkg<Arc<dyn Le
     if config.coconut_dkg_addr.as_str() != dkg.as_ref() {
         let trusted = &config.coconut_dkg_addr;
         return bad(name, format!("the multisig trusts {trusted} as DKG contract and not {dkg}: migrate it"));
+    }
+    let weights = match group.members().take(MOST_MEMBERS).map_ok(|member| member.weight).try_collect().await {
+        Ok(weights) => weights,
+        Err(error) => return bad(name, error.to_string()),
+    };
+    let votes = check_votes(&threshold, weights);
+    if votes.result == CheckResult::Bad {
+        return votes;
     }
     let times = epoch.time_configuration;
     let needed =
@@ -200,12 +220,39 @@ async fn check_voting(multisig: &Multisig<Arc<dyn Ledger>>, dkg: &Dkg<Arc<dyn Le
         }
         VotingPeriod::Time(_) => {}
     }
-    match threshold {
+    votes
+}
+
+/// Any set of members that can sign must also be able to pass a proposal. Otherwise a failure that the key tolerates stops
+/// payouts and key generations.
+fn check_votes(threshold: &ThresholdResponse, mut weights: Vec<u64>) -> Check {
+    let name = "voting";
+    let (votes, total) = match *threshold {
         ThresholdResponse::AbsolutePercentage { percentage, total_weight } if percentage <= Decimal::one() => {
-            good(name, format!("{} of {total_weight} votes decide", Uint128::from(total_weight).mul_ceil(percentage)))
+            (Uint128::from(total_weight).mul_ceil(percentage).u128(), total_weight)
         }
-        other => doubtful(name, format!("gateways require a percentage threshold, but the multisig has {other:?}")),
+        _ => {
+            return doubtful(
+                name,
+                format!("gateways require a percentage threshold, but the multisig has {threshold:?}"),
+            );
+        }
+    };
+    weights.retain(|weight| *weight > 0);
+    weights.sort_unstable();
+    // The DKG contract's threshold when all members deal.
+    let (members, shares) = (weights.len(), (2 * weights.len()).div_ceil(3));
+    let fewest: u128 = weights[..shares].iter().copied().map(u128::from).sum();
+    if fewest < votes {
+        return bad(
+            name,
+            format!(
+                "{shares} of {members} members can sign, but a proposal needs {votes} of {total} votes: give all members \
+                 the same weight, and the multisig a threshold of 0.666666666 (docs/governance.md)"
+            ),
+        );
     }
+    good(name, format!("{votes} of {total} votes decide"))
 }
 
 /// Asks this signer's own nym-api under the address that others will use.
@@ -292,6 +339,23 @@ mod tests {
             has_signing_keys: false,
         };
         serde_json::to_string(&SignedMessage::sign(body, &SigningKey::from_bytes(&key))).unwrap()
+    }
+
+    #[test]
+    fn members_who_can_sign_must_be_able_to_decide() {
+        for (percentage, weights, expected) in [
+            ("0.67", &[1, 1, 1][..], CheckResult::Bad),
+            ("0.67", &[1; 6], CheckResult::Bad),
+            ("0.67", &[1; 4], CheckResult::Good),
+            ("0.666666666", &[1, 1, 1, 0], CheckResult::Good),
+            ("0.666666666", &[1], CheckResult::Good),
+            ("0.666666666", &[5, 1, 1], CheckResult::Bad),
+        ] {
+            let (percentage, total_weight) = (percentage.parse().unwrap(), weights.iter().sum());
+            let check =
+                check_votes(&ThresholdResponse::AbsolutePercentage { percentage, total_weight }, weights.to_vec());
+            assert_eq!(check.result, expected, "{percentage} of {weights:?}: {check}");
+        }
     }
 
     #[tokio::test]

@@ -2,7 +2,6 @@
 //! each, and deadlines. A body is read before its request counts as handled, so that those who send theirs slowly or never
 //! take nobody's turn.
 
-use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -104,20 +103,8 @@ impl Limits {
 
 /// Who asks: behind a proxy, whom it names last.
 fn peer(request: &Request) -> Peer {
-    match request.extensions().get::<Peer>() {
-        Some(Peer::Proxy) | None => {
-            let named =
-                request.headers().get_all(FORWARDED_FOR).iter().next_back().and_then(|value| value.to_str().ok());
-            let last = named.and_then(|list| address(list.rsplit(',').next()?.trim()));
-            last.map_or(Peer::Proxy, Peer::at)
-        }
-        Some(peer) => *peer,
-    }
-}
-
-/// Some proxies write the port, too.
-fn address(text: &str) -> Option<IpAddr> {
-    text.parse().ok().or_else(|| Some(text.parse::<SocketAddr>().ok()?.ip()))
+    let forwarded_for = request.headers().get_all(FORWARDED_FOR).iter().next_back().map(HeaderValue::as_bytes);
+    request.extensions().get::<Peer>().unwrap_or(&Peer::Proxy).forwarding(forwarded_for)
 }
 
 /// The place is held for as long as a long body is in memory.

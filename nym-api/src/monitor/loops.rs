@@ -9,6 +9,7 @@ use futures::future::join_all;
 use nym_api_requests::scores::Loop;
 use nym_packets::KeyRotation;
 use nym_sdk::mixnet::probe::{Probe, Session};
+use nym_sdk::{BandwidthControllerError, GatewayClientError};
 use rand::Rng as _;
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom as _;
@@ -63,7 +64,19 @@ impl Round<'_> {
 
     async fn loops_from(&self, gateway: &Target, layers: &Layers, count: usize, end: Instant) -> Vec<Loop> {
         let mut probe = self.monitor.senders.take(gateway);
-        let loops = match probe.enter(gateway.websocket).await {
+        let mut entered = probe.enter(gateway.websocket).await;
+        let lacks_tickets = matches!(
+            entered,
+            Err(GatewayClientError::BandwidthControllerError(BandwidthControllerError::NoCredentialsAvailable))
+        );
+        if lacks_tickets
+            && let Some(purchases) = &self.monitor.purchases
+            && purchases.request(end).await
+        {
+            drop(entered);
+            entered = probe.enter(gateway.websocket).await;
+        }
+        let loops = match entered {
             Ok(session) => self.circulate(session, gateway, layers, moments(count, end)).await,
             Err(error) => {
                 tracing::debug!(gateway.node_id, %error, "cannot send loop packets through a gateway");

@@ -1,8 +1,11 @@
 //! Accusations: of whom, on what evidence, and that bad ones stand in nobody's way.
 
+use std::time::Duration;
+
 use cw3::Status;
 use ed25519_dalek::Signer;
 use futures::TryStreamExt;
+use nym_api::chain::QuorumChain;
 use nym_api_requests::ErrorCode;
 use nym_api_requests::ecash::{BlindSignRequestBody, TicketRejection};
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType, Wallet, WithdrawalRequest};
@@ -57,6 +60,33 @@ async fn ticketbooks_that_share_their_secret_convict_who_bought_them_and_no_inve
     assert_eq!(accused.len(), 1);
     let refused = network.api(1).blind_sign(&network.request(&other, TYPE).await.body).await.unwrap_err();
     assert_eq!(refused.server().unwrap().code, Some(ErrorCode::Blacklisted));
+}
+
+/// A member proposes by itself the very message that the ecash contract would, and many more around a real accusation.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn members_own_proposals_are_left_alone_and_hide_nothing() {
+    let network = DealtQuorum::start(3).await;
+    let [first, second] = [0, 1].map(|member| network.chain.of(&network.dealers[member].account));
+    network.hold_votes().await;
+    let accusation =
+        network.chain.accuse(0, &SecretKeyUser::random(&mut OsRng).public_key().to_base58(), [vec![1], vec![2]]).await;
+    let messages = first.multisig.proposal(accusation).await.unwrap().msgs;
+    let mut own = Vec::new();
+    for _ in 0..40 {
+        own.push(first.multisig.propose_governance("blacklist".into(), messages.clone()).await.unwrap().0);
+    }
+    second.multisig.vote_many(&[(own[0], cw3::Vote::Yes)]).await.unwrap();
+    network.resume_votes();
+    eventually("the vote on the accusation", async || network.chain.status(accusation).await == Status::Rejected).await;
+    for index in network.running() {
+        network.round(index).await;
+    }
+    assert_eq!(network.chain.status(own[0]).await, Status::Passed);
+    for id in own.iter().copied() {
+        assert_eq!(network.chain.votes(id).await.len(), if id == own[0] { 2 } else { 1 });
+        let seen = QuorumChain::new(first.clone(), Duration::ZERO).proposal(id).await.unwrap();
+        assert_eq!(seen, None, "a gateway could pass it off as its payout");
+    }
 }
 
 /// One member accuses its friend with worthless evidence, again and again; then the friend spends twice.

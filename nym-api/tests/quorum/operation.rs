@@ -132,6 +132,21 @@ async fn what_would_stop_a_signer_shows_before_it_does() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_signer_counts_those_that_answer_and_those_that_sign() {
+    let mut network = DealtQuorum::start(4).await;
+    network.stop_signer(3).await;
+    network.stop_signer(4).await;
+    network.start_signer_with(3, |config| config.ecash_signer.enabled = false).await;
+    network.announce().await;
+    eventually("a look at the quorum", async || {
+        let metrics = network.signer(1).metrics().render();
+        let expected = ["signers 4", "signers_answering 3", "signers_serving 2", "threshold 3"];
+        expected.iter().all(|line| metrics.contains(&format!("\nnym_api_quorum_{line}\n")))
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn metrics_with_an_address_of_their_own_are_nowhere_else() {
     let mut network = DealtQuorum::start(1).await;
     let get = async |url: url::Url| reqwest::get(url).await.unwrap();

@@ -95,6 +95,27 @@ async fn one_address_cannot_register_clients_without_end() {
 }
 
 #[tokio::test]
+async fn only_a_trusted_proxy_names_the_address_that_registers() {
+    let folder = tempfile::tempdir().unwrap();
+    let options = "run --init-only --local --public-ips 127.0.0.1 --trusted-proxies 127.0.0.8/30";
+    crate::operator::ok(folder.path(), &options.split(' ').collect::<Vec<_>>());
+    let gateway = crate::process::Process::start(folder.path(), nym_node::Mode::EntryGateway).await;
+    let mut nodes = Mixnet::start(3, 1).await.directory.nodes.clone();
+    let identity = crate::operator::ok(folder.path(), &["bonding-information", "-o", "json"]);
+    let identity = serde_json::from_str::<serde_json::Value>(&identity).unwrap()["identity_key"].take();
+    nodes[GATEWAY].ed25519_identity_pubkey = serde_json::from_value(identity).unwrap();
+    nodes[GATEWAY].ip_addresses = vec![gateway.http_address.ip()];
+    let refusals = async |own: u8, forwarded: fn(u8) -> String| {
+        let register = |n| Client::register_for(Ipv4Addr::new(127, 0, 0, own), Some(forwarded(n)), &nodes);
+        let results: Vec<_> = futures::stream::iter(0..203).map(register).buffered(8).collect().await;
+        results.into_iter().filter(Result::is_err).count()
+    };
+    assert_eq!(refusals(9, |n| format!("198.51.100.{n}")).await, 0, "each client of a proxy has its own limit");
+    assert_eq!(refusals(9, |n| format!("198.51.100.{n}, 203.0.113.9")).await, 3, "only the last entry counts");
+    assert_eq!(refusals(1, |n| format!("198.51.100.{n}")).await, 3, "the setting replaces localhost");
+}
+
+#[tokio::test]
 async fn a_client_whose_clock_is_ten_minutes_off_is_told_to_set_it() {
     let mixnet = Mixnet::start(3, 1).await;
     let client = Client::register(&mixnet.directory.nodes).await;

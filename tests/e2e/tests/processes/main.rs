@@ -18,5 +18,6 @@ mod operators;
 mod payouts;
 mod programs;
 mod readme;
+mod services;
 mod tickets;
 mod vpn;

@@ -1,4 +1,4 @@
-//! Addresses of machines that a signer is told of.
+//! Ranges of addresses, such as those of trusted proxies.
 
 use std::fmt;
 use std::net::IpAddr;

@@ -1,0 +1,171 @@
+//! The command that bonds this node. The node signs the bonding here, and the owner sends it from another machine, so neither
+//! key has to move.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use clap::Args;
+use clap::error::ErrorKind;
+use ed25519_dalek::Signer;
+use nym_input::{Notation, base_units, quote, shell_word, split_amount};
+use nym_network::{ChainDetails, Network};
+use nym_program::{Format, quoted};
+use nyxd_client::mixnet::{Bonding, Mixnet};
+use nyxd_client::{AccountId, Config, QueryClient, parse_address};
+use serde_json::{Value, json};
+
+use super::Instance;
+use super::identity::{data, identity};
+use super::payment::Accounts;
+use super::settings::{Settings, USUAL_HTTP_PORT};
+
+/// For the chain to tell the owner's nonce.
+const NONCE_TIMEOUT: Duration = Duration::from_secs(5);
+/// In whole tokens: the usual minimum pledge, and the operating cost that `nym-cli` has by default.
+const PLEDGE: u32 = 100;
+const OPERATING_COST: u32 = 40;
+
+/// What the node signs.
+#[derive(Debug, Args)]
+pub(super) struct Terms {
+    /// Address of the account that will bond this node; prints the signed bonding command for it
+    #[arg(long, value_name = "ADDRESS")]
+    owner: Option<String>,
+    /// Amount to pledge [default: 100nym]
+    #[arg(long, requires = "owner")]
+    amount: Option<String>,
+    /// Percentage of the rewards that the operator keeps after the operating cost
+    #[arg(long, requires = "owner", default_value_t = 20, value_name = "PERCENT", value_parser = clap::value_parser!(u64).range(..=100))]
+    profit_margin_percent: u64,
+    /// Operating cost per interval, paid to the operator before rewards are shared [default: 40nym]
+    #[arg(long, requires = "owner", value_name = "AMOUNT")]
+    interval_operating_cost: Option<String>,
+}
+
+/// [`Terms`] that fit the network.
+pub(super) struct Offer {
+    owner: AccountId,
+    pledge: u128,
+    profit_margin_percent: u64,
+    operating_cost: u128,
+    denom: String,
+    /// The same as options of `nym-cli`.
+    options: String,
+}
+
+pub(super) async fn show(
+    instance: &Instance,
+    terms: &Terms,
+    env_file: Option<&Path>,
+    output: Format,
+) -> anyhow::Result<()> {
+    let (settings, data) = (instance.settings_on(env_file)?, data(instance)?);
+    let offer = terms.offer(env_file)?;
+    let (text, json) = instructions(&settings, &data, offer.as_ref(), env_file).await?;
+    output.print(format!("{text}{}", Accounts::of(&settings, &data, None)?.advice()), &json);
+    Ok(())
+}
+
+/// The published members; wallets read them.
+pub(super) fn bonding_json(settings: &Settings, data: &Path) -> anyhow::Result<Value> {
+    let identity = identity(data)?.verifying_key();
+    Ok(json!({ "host": settings.bonded_host(), "identity_key": identity.as_bytes() }))
+}
+
+/// How to bond the node, as text and as JSON. Without an offer, how to get the command.
+pub(super) async fn instructions(
+    settings: &Settings,
+    data: &Path,
+    offer: Option<&Offer>,
+    env_file: Option<&Path>,
+) -> anyhow::Result<(String, Value)> {
+    let (key, mut json) = (identity(data)?, bonding_json(settings, data)?);
+    let name = bs58::encode(key.verifying_key()).into_string();
+    let host = settings.bonded_host().context("the node has no address: set host.public_ips")?;
+    let introduction = format!("its identity is {name}, and its host {}", shell_word(&host));
+    let network = |file: Option<&Path>| file.map(|file| format!("-c {} ", quoted(file))).unwrap_or_default();
+    let Some(offer) = offer else {
+        let text = format!(
+            "{introduction}\nthis prints the command with which its owner bonds it from another computer:\n\n  nym-node \
+             {}bonding-information --folder {} --owner ADDRESS --amount {PLEDGE}nym\n",
+            network(env_file.map(std::path::absolute).transpose()?.as_deref()),
+            quoted(data.parent().unwrap_or(data)),
+        );
+        return Ok((text, json));
+    };
+    let Offer { owner, options, .. } = offer;
+    let port = Some(settings.http.bind_address.port()).filter(|port| ![USUAL_HTTP_PORT, 0].contains(port));
+    let nonce = tokio::time::timeout(NONCE_TIMEOUT, nonce(settings, owner)).await.ok().flatten();
+    let bonding = Bonding {
+        host: host.clone(),
+        custom_http_port: port,
+        profit_margin_percent: offer.profit_margin_percent,
+        interval_operating_cost: offer.operating_cost,
+        pledge: offer.pledge,
+    };
+    let payload = bonding.unsigned(owner, nonce.unwrap_or(0), &name, &offer.denom)?.to_bytes()?;
+    let signature = bs58::encode(key.sign(&payload).to_bytes()).into_string();
+    let port = port.map(|port| format!(" --http-api-port {port}")).unwrap_or_default();
+    let arguments = format!(
+        "mixnet operators nymnode bond --host {}{port} --identity-key {name} {options} --signature {signature}",
+        shell_word(&host)
+    );
+    let caveat = match nonce {
+        Some(_) => "",
+        None => "\nthe chain does not answer yet, so the signature assumes that this account has never bonded a node",
+    };
+    let text = format!(
+        "{introduction}\nto bond it, run this on the computer that has the owner's key:\n\n  nym-cli \
+         {}{arguments} --from {owner}\n{caveat}",
+        network(env_file.and_then(Path::file_name).map(Path::new)),
+    );
+    json["bond_arguments"] = arguments.into();
+    Ok((text, json))
+}
+
+/// How often the owner has bonded. A wrong one costs nothing: `nym-cli` checks the signature before it sends.
+async fn nonce(settings: &Settings, owner: &AccountId) -> Option<u32> {
+    let (contract, urls) = (settings.mixnet.mixnet_contract_address.as_ref()?, &settings.mixnet.nyxd_urls);
+    let chain = QueryClient::connect_with_fallbacks(Config::new(urls.first()?.clone()), urls.clone()).ok()?;
+    Mixnet::new(chain, contract.parse().ok()?).signing_nonce(owner).await.ok()
+}
+
+impl Terms {
+    /// `None` without an owner. An invalid value ends the program as a usage error.
+    pub(super) fn offer(&self, env_file: Option<&Path>) -> anyhow::Result<Option<Offer>> {
+        let Some(owner) = &self.owner else { return Ok(None) };
+        let network = env_file.map(Network::read_env_file).transpose()?;
+        let chain = network.map_or_else(ChainDetails::nyx, |network| network.details.chain_details);
+        let invalid = |error| clap::Error::raw(ErrorKind::InvalidValue, format!("{error:#}\n"));
+        Ok(Some(self.on(&chain, owner).unwrap_or_else(|error| invalid(error).exit())))
+    }
+
+    fn on(&self, chain: &ChainDetails, owner: &str) -> anyhow::Result<Offer> {
+        let amount = |option: &str, given: Option<&str>, tokens: u32| {
+            let text =
+                given.map_or_else(|| format!("{tokens}{}", chain.mix_denom.display), |text| text.replace(' ', ""));
+            let units = in_base_units(&text, chain).with_context(|| format!("invalid {option} {}", quote(&text)))?;
+            anyhow::Ok((units, format!("{option} {text}")))
+        };
+        let (pledge, amount_option) = amount("--amount", self.amount.as_deref(), PLEDGE)?;
+        let (operating_cost, cost_option) =
+            amount("--interval-operating-cost", self.interval_operating_cost.as_deref(), OPERATING_COST)?;
+        let profit_margin_percent = self.profit_margin_percent;
+        Ok(Offer {
+            owner: parse_address(owner.trim(), &chain.bech32_account_prefix).context("invalid --owner")?,
+            pledge,
+            profit_margin_percent,
+            operating_cost,
+            denom: chain.mix_denom.base.clone(),
+            options: format!("{amount_option} --profit-margin-percent {profit_margin_percent} {cost_option}"),
+        })
+    }
+}
+
+fn in_base_units(text: &str, chain: &ChainDetails) -> anyhow::Result<u128> {
+    let (number, unit) = split_amount(text)?;
+    let (denom, exponent) = chain.unit(unit.unwrap_or_default());
+    ensure!(denom == chain.mix_denom.base, "give it in {} or {}", chain.mix_denom.display, chain.mix_denom.base);
+    Ok(base_units(number, exponent, Notation::Plain)?)
+}

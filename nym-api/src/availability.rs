@@ -1,0 +1,125 @@
+//! How many signers, RPC nodes and validators this signer sees working. An operator can scrape only their own signer, so alerts
+//! about the others rest on these gauges.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ed25519_dalek::VerifyingKey;
+use futures::future::join_all;
+use nym_api_requests::quorum::Signer;
+use nyxd_client::{QueryClient, redacted};
+use prometheus::{IntGauge, Registry};
+use tokio::time::timeout;
+
+use crate::context::{Context, PEER_TIMEOUT};
+use crate::metrics::register;
+use crate::shutdown::Shutdown;
+
+/// Every signer asks every other, so test networks that poll the chain often must not do this as often.
+const SHORTEST_PAUSE: Duration = Duration::from_secs(2);
+/// An RPC node whose latest block is this many seconds older than another's does not count.
+const MOST_LAG: u64 = 60;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Gauges {
+    signers: IntGauge,
+    answering: IntGauge,
+    serving: IntGauge,
+    threshold: IntGauge,
+    rpc_nodes: IntGauge,
+    rpc_nodes_answering: IntGauge,
+    validators: IntGauge,
+    validators_absent: IntGauge,
+}
+
+/// Looks until the end, and logs who is missing whenever that changes.
+pub(crate) async fn watch(
+    context: Arc<Context>,
+    nodes: Vec<QueryClient>,
+    gauges: Gauges,
+    every: Duration,
+    shutdown: Shutdown,
+) {
+    let mut logged = Vec::new();
+    while shutdown.sleep(every.max(SHORTEST_PAUSE)).await {
+        let look = futures::future::join(gauges.look_at_signers(&context), gauges.look_at_chain(&nodes));
+        let missing = tokio::select! {
+            (signers, nodes) = look => [signers, nodes].concat(),
+            () = shutdown.triggered() => return,
+        };
+        if missing != logged {
+            match missing.join(", ") {
+                missing if missing.is_empty() => tracing::info!("all signers and RPC nodes work again"),
+                missing => tracing::warn!(missing, "some signers or RPC nodes do not work"),
+            }
+            logged = missing;
+        }
+    }
+}
+
+impl Gauges {
+    pub(crate) fn new(registry: &Registry) -> Self {
+        let gauge = |name: &str, help: &str| register(registry, IntGauge::new(format!("nym_api_{name}"), help));
+        Self {
+            signers: gauge("quorum_signers", "signers of the key in service, including this one"),
+            answering: gauge("quorum_signers_answering", "signers that answer at their announced address"),
+            serving: gauge("quorum_signers_serving", "signers that answer and sign with the same key as this one"),
+            threshold: gauge("quorum_threshold", "signers needed for a ticketbook"),
+            rpc_nodes: gauge("rpc_nodes", "RPC nodes in the network file and this signer's settings"),
+            rpc_nodes_answering: gauge("rpc_nodes_answering", "RPC nodes that answer and keep up with the others"),
+            validators: gauge("validators", "validators of the latest block's commit"),
+            validators_absent: gauge("validators_absent", "validators without a vote in that commit"),
+        }
+    }
+
+    /// Returns those that do not sign.
+    async fn look_at_signers(&self, context: &Context) -> Vec<String> {
+        let Some(generation) = context.generations.in_service() else { return Vec::new() };
+        let signers = &generation.public.signers;
+        let answers = join_all(signers.iter().map(|signer| serves(context, signer, generation.epoch_id()))).await;
+        set(&self.signers, signers.len());
+        set(&self.answering, answers.iter().flatten().count());
+        set(&self.serving, answers.iter().flatten().filter(|serves| **serves).count());
+        set(&self.threshold, generation.public.threshold);
+        let missing = signers.iter().zip(answers).filter(|(_, serves)| *serves != Some(true));
+        missing.map(|(signer, _)| format!("signer {}", signer.api)).collect()
+    }
+
+    /// Returns the nodes that are down or behind.
+    async fn look_at_chain(&self, nodes: &[QueryClient]) -> Vec<String> {
+        let times = join_all(nodes.iter().map(block_time)).await;
+        let latest = times.iter().flatten().max().copied().unwrap_or_default();
+        let (mut working, mut missing) = (Vec::new(), Vec::new());
+        for (node, time) in nodes.iter().zip(times) {
+            match time.filter(|time| latest - time <= MOST_LAG) {
+                Some(_) => working.push(node),
+                None => missing.push(format!("RPC node {}", redacted(&node.config().rpc_url))),
+            }
+        }
+        set(&self.rpc_nodes, nodes.len());
+        set(&self.rpc_nodes_answering, working.len());
+        if let Some(node) = working.first()
+            && let Ok(Ok(latest)) = timeout(PEER_TIMEOUT, node.block(None)).await
+            && let Some(commit) = latest.block.last_commit
+        {
+            set(&self.validators, commit.signatures.len());
+            set(&self.validators_absent, commit.signatures.iter().filter(|vote| vote.is_absent()).count());
+        }
+        missing
+    }
+}
+
+/// Whether it signs with the key of this DKG epoch; `None` if there is no answer, or one from somebody else.
+async fn serves(context: &Context, signer: &Signer, epoch_id: u64) -> Option<bool> {
+    let key = VerifyingKey::from_bytes(&signer.identity?).ok()?;
+    let status = context.peer(&signer.api).signer_status().await.ok().filter(|status| status.is_signed_by(&key))?.body;
+    Some(!status.signer_disabled && status.has_signing_keys && status.dkg_ecash_epoch_id == epoch_id)
+}
+
+async fn block_time(node: &QueryClient) -> Option<u64> {
+    Some(timeout(PEER_TIMEOUT, node.latest_block()).await.ok()?.ok()?.time)
+}
+
+fn set(gauge: &IntGauge, count: usize) {
+    gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
+}
