@@ -1,4 +1,5 @@
-# Alerts of a quorum. Checked with `promtool check rules`; the job names are those of prometheus.yml.
+# Alerts for the operator of one signer or more; each signer reports what it sees of the others.
+# Checked with `promtool check rules`; the job names are those of prometheus.yml.
 groups:
   - name: quorum
     rules:
@@ -9,21 +10,34 @@ groups:
         annotations:
           summary: "signer {{ $labels.instance }} does not answer"
           what_to_do: "read its log (journalctl -u nym-api) and restart it; the quorum issues as long as the threshold of signers answers"
+      - alert: SignersMissing
+        expr: nym_api_quorum_signers - nym_api_quorum_signers_answering > 0
+        for: 90s
+        labels: { severity: notice }
+        annotations:
+          summary: "{{ $value }} of the signers do not answer {{ $labels.instance }}"
+          what_to_do: "its log names them: tell their operators; if it names this signer, check the proxy and the certificate"
       - alert: QuorumAtItsThreshold
-        # Two thirds, rounded up, have to sign: one more failure than this and no ticketbook is issued.
-        expr: count(up{job="nym-api"} == 1) <= ceil(count(up{job="nym-api"}) * 2 / 3)
-        for: 5m
+        expr: nym_api_quorum_signers_serving == nym_api_quorum_threshold and nym_api_quorum_signers_serving < nym_api_quorum_signers
+        for: 90s
         labels: { severity: page }
         annotations:
-          summary: "only {{ $value }} signers answer: one more failure stops issuance"
+          summary: "{{ $labels.instance }} sees only {{ $value }} signers sign: one more failure stops issuance"
           what_to_do: "bring the missing signers back before anything else"
+      - alert: QuorumBelowThreshold
+        expr: nym_api_quorum_signers_serving < nym_api_quorum_threshold
+        for: 90s
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} sees only {{ $value }} signers sign: too few for a ticketbook"
+          what_to_do: "check this machine's connection, then bring the missing signers back"
       - alert: SignersServeDifferentKeys
-        expr: max(nym_api_keys_in_service_epoch) != min(nym_api_keys_in_service_epoch)
+        expr: nym_api_quorum_signers_answering - nym_api_quorum_signers_serving > 0
         for: 15m
         labels: { severity: page }
         annotations:
-          summary: "signers serve with keys of different generations"
-          what_to_do: "nym-api dkg status on the signer with the lower number says what it lacks"
+          summary: "{{ $value }} of the signers answer {{ $labels.instance }} but do not sign with its key"
+          what_to_do: "its log names them; nym-api dkg status on each says what it lacks"
       - alert: NoKeysInService
         expr: nym_api_keys_in_service_epoch < 0
         for: 30m
@@ -192,6 +206,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} signs no reports that count"
           what_to_do: "nym-api doctor says why; most often outgoing connections are blocked"
+      - alert: MonitorCannotBuyTickets
+        expr: increase(nym_api_monitor_purchase_failures_total[2h]) > 1
+        for: 30m
+        labels: { severity: notice }
+        annotations:
+          summary: "the monitor of {{ $labels.instance }} needs tickets and gets none"
+          what_to_do: "nym-api doctor and its log say why: the daily limit, the balance or the quorum"
       - alert: MonitorNamed
         expr: nym_api_monitors_named{kind!="deviation"} > 0
         for: 5m
@@ -215,17 +236,17 @@ groups:
           what_to_do: "its log and nym-api doctor say why; what is owed is paid later"
   - name: chain
     rules:
-      - alert: ChainHalted
-        expr: increase(cometbft_consensus_height{job="nyxd"}[5m]) == 0
-        for: 2m
-        labels: { severity: page }
+      - alert: RpcNodesMissing
+        expr: nym_api_rpc_nodes - nym_api_rpc_nodes_answering > 0
+        for: 90s
+        labels: { severity: notice }
         annotations:
-          summary: "no block in five minutes on {{ $labels.instance }}"
-          what_to_do: "more than two thirds of the voting power have to run; nothing is lost, blocks go on when they are back"
-      - alert: ValidatorsMissing
-        expr: cometbft_consensus_missing_validators_power{job="nyxd"} / cometbft_consensus_validators_power{job="nyxd"} > 0.2
-        for: 5m
-        labels: { severity: page }
+          summary: "{{ $value }} of the RPC nodes are down or behind, as seen by {{ $labels.instance }}"
+          what_to_do: "its log names them: restart your own, or tell their operators"
+      - alert: ValidatorsAbsent
+        expr: nym_api_validators_absent / nym_api_validators > 0.2
+        for: 90s
+        labels: { severity: notice }
         annotations:
-          summary: "a fifth of the voting power does not sign"
-          what_to_do: "at a third the chain halts"
+          summary: "{{ $labels.instance }} sees blocks without the votes of over a fifth of the validators"
+          what_to_do: "tell their operators: the chain halts without a third of the voting power"

@@ -78,12 +78,6 @@ tests:
         values: "1x20"
       - series: 'up{job="nym-api", instance="four"}'
         values: "1x5 0x14"
-      - series: 'nym_api_keys_in_service_epoch{instance="one"}'
-        values: "0x20"
-      - series: 'nym_api_keys_in_service_epoch{instance="two"}'
-        values: "0x20"
-      - series: 'cometbft_consensus_height{job="nyxd", instance="node"}'
-        values: "0+10x8 80x11"
     alert_rule_test:
       - eval_time: 5m
         alertname: SignerDown
@@ -95,26 +89,79 @@ tests:
             exp_annotations:
               summary: "signer four does not answer"
               what_to_do: "read its log (journalctl -u nym-api) and restart it; the quorum issues as long as the threshold of signers answers"
-      - eval_time: 15m
+  # One signer of four is scraped. At minute 20 another signer, an RPC node and a validator are lost; at minute 30 a third
+  # signer stops signing. `pair` is a signer of a healthy quorum that needs both its members.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="nym-api", instance="one"}', values: "1x60" }
+      - { series: 'nym_api_quorum_signers{instance="one"}', values: "4x60" }
+      - { series: 'nym_api_quorum_threshold{instance="one"}', values: "3x60" }
+      - { series: 'nym_api_quorum_signers_answering{instance="one"}', values: "4x19 3x40" }
+      - { series: 'nym_api_quorum_signers_serving{instance="one"}', values: "4x19 3x9 2x30" }
+      - { series: 'nym_api_quorum_signers{instance="pair"}', values: "2x60" }
+      - { series: 'nym_api_quorum_threshold{instance="pair"}', values: "2x60" }
+      - { series: 'nym_api_quorum_signers_answering{instance="pair"}', values: "2x60" }
+      - { series: 'nym_api_quorum_signers_serving{instance="pair"}', values: "2x60" }
+      - { series: 'nym_api_rpc_nodes{instance="one"}', values: "3x60" }
+      - { series: 'nym_api_rpc_nodes_answering{instance="one"}', values: "3x19 2x40" }
+      - { series: 'nym_api_validators{instance="one"}', values: "4x60" }
+      - { series: 'nym_api_validators_absent{instance="one"}', values: "0x19 1x40" }
+      - { series: 'nym_api_monitor_purchase_failures_total{instance="one"}', values: "0x19 1+1x40" }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 19m, exp_samples: [] }
+    alert_rule_test:
+      - { eval_time: 21m, alertname: SignersMissing, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: SignersMissing
+        exp_alerts:
+          - exp_labels: { severity: notice, instance: one }
+            exp_annotations:
+              summary: "1 of the signers do not answer one"
+              what_to_do: "its log names them: tell their operators; if it names this signer, check the proxy and the certificate"
+      - eval_time: 22m
         alertname: QuorumAtItsThreshold
         exp_alerts:
-          - exp_labels: { severity: page }
+          - exp_labels: { severity: page, instance: one }
             exp_annotations:
-              summary: "only 3 signers answer: one more failure stops issuance"
+              summary: "one sees only 3 signers sign: one more failure stops issuance"
               what_to_do: "bring the missing signers back before anything else"
-      - eval_time: 15m
-        alertname: SignersServeDifferentKeys
-        exp_alerts: []
-      - eval_time: 7m
-        alertname: ChainHalted
-        exp_alerts: []
-      - eval_time: 17m
-        alertname: ChainHalted
+      - eval_time: 22m
+        alertname: RpcNodesMissing
         exp_alerts:
-          - exp_labels: { severity: page, job: nyxd, instance: node }
+          - exp_labels: { severity: notice, instance: one }
             exp_annotations:
-              summary: "no block in five minutes on node"
-              what_to_do: "more than two thirds of the voting power have to run; nothing is lost, blocks go on when they are back"
+              summary: "1 of the RPC nodes are down or behind, as seen by one"
+              what_to_do: "its log names them: restart your own, or tell their operators"
+      - eval_time: 22m
+        alertname: ValidatorsAbsent
+        exp_alerts:
+          - exp_labels: { severity: notice, instance: one }
+            exp_annotations:
+              summary: "one sees blocks without the votes of over a fifth of the validators"
+              what_to_do: "tell their operators: the chain halts without a third of the voting power"
+      - { eval_time: 29m, alertname: QuorumBelowThreshold, exp_alerts: [] }
+      - eval_time: 32m
+        alertname: QuorumBelowThreshold
+        exp_alerts:
+          - exp_labels: { severity: page, instance: one }
+            exp_annotations:
+              summary: "one sees only 2 signers sign: too few for a ticketbook"
+              what_to_do: "check this machine's connection, then bring the missing signers back"
+      - { eval_time: 44m, alertname: SignersServeDifferentKeys, exp_alerts: [] }
+      - eval_time: 45m
+        alertname: SignersServeDifferentKeys
+        exp_alerts:
+          - exp_labels: { severity: page, instance: one }
+            exp_annotations:
+              summary: "1 of the signers answer one but do not sign with its key"
+              what_to_do: "its log names them; nym-api dkg status on each says what it lacks"
+      - eval_time: 55m
+        alertname: MonitorCannotBuyTickets
+        exp_alerts:
+          - exp_labels: { severity: notice, instance: one }
+            exp_annotations:
+              summary: "the monitor of one needs tickets and gets none"
+              what_to_do: "nym-api doctor and its log say why: the daily limit, the balance or the quorum"
   # What would stop a signer is told before it does.
   - interval: 1m
     input_series:

@@ -1,4 +1,4 @@
-# What to collect: put the quorum's and the chain's addresses here. Nodes need `prometheus = true` in the section
+# What to collect: keep the jobs of the programs that you run. nyxd needs `prometheus = true` in the section
 # [instrumentation] of config.toml. Signers serve their metrics at base.metrics_address, which only Prometheus should reach.
 global:
   scrape_interval: 15s
@@ -6,6 +6,7 @@ global:
 rule_files:
   - nym-api.rules.yml
   - nym-node.rules.yml
+  - nyxd.rules.yml
 scrape_configs:
   - job_name: nym-api
     metrics_path: /metrics
@@ -20,3 +21,7 @@ scrape_configs:
   - job_name: nyxd
     static_configs:
       - targets: ["127.0.0.1:26660"]
+  # Free disk space, from Prometheus's node exporter.
+  - job_name: node-exporter
+    static_configs:
+      - targets: ["127.0.0.1:9100"]

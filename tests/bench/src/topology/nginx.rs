@@ -36,7 +36,9 @@ impl Nginx {
         let rewrite = |line: &str| match line.trim() {
             "listen 443 ssl;" => format!("listen 127.0.0.1:{port};\n"),
             "listen 80;" => format!("listen 127.0.0.1:{unused_port};\n"),
-            line if ["listen ", "ssl_", "limit_"].iter().any(|start| line.starts_with(start)) => String::new(),
+            line if ["listen ", "ssl_", "limit_", "access_log "].iter().any(|start| line.starts_with(start)) => {
+                String::new()
+            }
             line if line.starts_with("server 127.0.0.1:") => format!("server {};\n", upstream.authority()),
             line => line.replace("/var/cache", &home.to_string()) + "\n",
         };

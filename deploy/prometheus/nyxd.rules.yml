@@ -1,0 +1,56 @@
+# Alerts for the operator of a validator or an RPC node. Checked with `promtool check rules`; the job names are those of
+# prometheus.yml.
+groups:
+  - name: nyxd
+    rules:
+      - alert: NyxdDown
+        expr: up{job="nyxd"} == 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "nyxd {{ $labels.instance }} does not answer"
+          what_to_do: "journalctl -u nyxd says why; never start a second validator with the same key"
+      - alert: ChainHalted
+        expr: changes(cometbft_consensus_height{job="nyxd"}[90s]) == 0 and on (instance) up{job="nyxd"} == 1
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "no new block on {{ $labels.instance }}"
+          what_to_do: "if other nodes advance, this one is cut off or still syncing; otherwise over two thirds of the voting power have to run"
+      - alert: ValidatorsMissing
+        expr: cometbft_consensus_missing_validators_power{job="nyxd"} / cometbft_consensus_validators_power{job="nyxd"} > 0.2
+        for: 90s
+        labels: { severity: page }
+        annotations:
+          summary: "a fifth of the voting power does not sign"
+          what_to_do: "at a third the chain halts"
+      - alert: ValidatorMissesBlocks
+        expr: delta(cometbft_consensus_validator_missed_blocks{job="nyxd"}[2m]) > 5
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "validator {{ $labels.instance }} misses blocks"
+          what_to_do: "check its clock, peers, load and signer before it is jailed"
+      - alert: ValidatorNotSigning
+        # A jailed validator has left the set, so it misses no blocks.
+        expr: cometbft_consensus_height{job="nyxd"} - on (instance) group_right cometbft_consensus_validator_last_signed_height{job="nyxd"} > 20
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "validator {{ $labels.instance }} has signed none of the last {{ $value }} blocks"
+          what_to_do: "if it is jailed, remove the cause and unjail it (docs/validator.md)"
+      - alert: FewPeers
+        expr: cometbft_p2p_peers{job="nyxd"} < 2
+        for: 10m
+        labels: { severity: notice }
+        annotations:
+          summary: "nyxd {{ $labels.instance }} has fewer than two peers"
+          what_to_do: "check p2p.persistent_peers, and that port 26656 is open"
+      - alert: DiskFillingUp
+        # nyxd exports nothing about its disk.
+        expr: node_filesystem_avail_bytes{job="node-exporter", fstype=~"ext4|xfs|btrfs|zfs", mountpoint!~"/boot.*"} < 0.1 * node_filesystem_size_bytes
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: "less than a tenth of {{ $labels.mountpoint }} is free on {{ $labels.instance }}"
+          what_to_do: "prune or enlarge the disk: nyxd stops when it cannot write"
