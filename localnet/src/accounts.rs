@@ -4,10 +4,10 @@
 use std::sync::Arc;
 
 use bip39::{Language, Mnemonic};
+use nym_founding::CONTRACTS;
 use nyxd_client::{AccountId, AccountKey, QueryClient, SigningClient};
 use sha2::{Digest, Sha256};
 
-use crate::contracts::CONTRACTS;
 use crate::error::LocalnetError;
 
 /// Address prefix of the chain.

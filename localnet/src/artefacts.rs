@@ -8,11 +8,10 @@ use std::{env, fs};
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
+use nym_founding::{CONTRACTS, Wasm};
 use nym_keyfiles::{FileLock, failed};
-use sha2::{Digest, Sha256};
 use tokio::process::{Child, Command};
 
-use crate::contracts::CONTRACTS;
 use crate::error::LocalnetError;
 use crate::network::LOOK;
 
@@ -22,12 +21,6 @@ const BUILT: &str = "target/contracts";
 /// Where the toolchain was at installation. Its defaults depend on `HOME`, which may be different now.
 const TOOLCHAIN: [(&str, Option<&str>); 2] =
     [("CARGO_HOME", option_env!("CARGO_HOME")), ("RUSTUP_HOME", option_env!("RUSTUP_HOME"))];
-
-/// One contract's code.
-pub struct Wasm {
-    pub bytes: Vec<u8>,
-    pub checksum: [u8; 32],
-}
 
 /// The default of `--contracts`.
 pub fn default_folder() -> PathBuf {
@@ -53,15 +46,14 @@ fn cached() -> Option<PathBuf> {
 /// Reads a contract. Installed and cached files must match their checksums; any other folder is the user's to change.
 pub fn read(folder: &Path, name: &str) -> Result<Wasm, LocalnetError> {
     let file = folder.join(name);
-    let bytes = read_file(&file)?;
-    let checksum = Sha256::digest(&bytes).into();
+    let wasm = Wasm::new(read_file(&file)?);
     if [installed(), cached()].iter().flatten().any(|managed| managed == folder) {
-        let (listed, expected) = (read_file(&folder.join("checksums.txt"))?, hex::encode(checksum));
+        let (listed, expected) = (read_file(&folder.join("checksums.txt"))?, hex::encode(wasm.checksum));
         if !String::from_utf8_lossy(&listed).lines().any(|line| line.split_whitespace().eq([expected.as_str(), name])) {
             return Err(LocalnetError::Checksum { file });
         }
     }
-    Ok(Wasm { bytes, checksum })
+    Ok(wasm)
 }
 
 fn read_file(file: &Path) -> Result<Vec<u8>, LocalnetError> {

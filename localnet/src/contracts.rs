@@ -4,58 +4,33 @@
 
 use std::collections::BTreeMap;
 
-use cw2::ContractVersion;
 use futures::TryStreamExt;
 use nym_contracts_common::compare_contract_versions;
-use nyxd_client::leases::{names, services};
-use nyxd_client::{
-    AccountId, ChainFailure, Code, ContractInfo, QueryClient, contract_address, dkg, ecash, group, mixnet, multisig,
-    network_monitors, vesting,
-};
+use nym_founding::{Addresses, CONTRACTS, Contract, Wasm, deployed, version};
+use nyxd_client::{AccountId, Code, ContractInfo, QueryClient, contract_address};
 
 use crate::accounts::Accounts;
-use crate::artefacts::{self, Wasm};
+use crate::artefacts;
 use crate::error::LocalnetError;
 use crate::setup::Setup;
 
 /// Salt of every address; the creator and the first code make the difference.
 pub const SALT: &[u8] = b"localnet";
 
-/// A contract as this release knows it.
-pub struct Contract {
-    pub name: &'static str,
-    pub file: &'static str,
-    pub version: &'static str,
-}
-
-pub const CONTRACTS: [Contract; 9] = [
-    Contract::new("mixnet", "mixnet_contract.wasm", mixnet::contract::constants::CONTRACT_VERSION),
-    Contract::new("vesting", "vesting_contract.wasm", vesting::contract::constants::CONTRACT_VERSION),
-    Contract::new("monitors", "network_monitors.wasm", network_monitors::contract::constants::CONTRACT_VERSION),
-    Contract::new("names", "nym_name_service.wasm", names::constants::CONTRACT_VERSION),
-    Contract::new("services", "nym_service_provider_directory.wasm", services::constants::CONTRACT_VERSION),
-    Contract::new("group", "cw4_group.wasm", group::contract::constants::CONTRACT_VERSION),
-    Contract::new("multisig", "cw3_flex_multisig.wasm", multisig::contract::constants::CONTRACT_VERSION),
-    Contract::new("ecash", "nym_ecash.wasm", ecash::contract::constants::CONTRACT_VERSION),
-    Contract::new("dkg", "nym_coconut_dkg.wasm", dkg::contract::constants::CONTRACT_VERSION),
-];
-
-impl Contract {
-    const fn new(name: &'static str, file: &'static str, version: &'static str) -> Self {
-        Self { name, file, version }
+/// Fails unless this release can migrate from the deployed version.
+pub fn check_version(contract: &Contract, deployed: &str) -> Result<(), LocalnetError> {
+    if compare_contract_versions(deployed, contract.version).is_ok_and(|order| order.is_le()) {
+        return Ok(());
     }
-
-    /// Fails unless this release can migrate from the deployed version.
-    pub fn check_version(&self, deployed: &str) -> Result<(), LocalnetError> {
-        if compare_contract_versions(deployed, self.version).is_ok_and(|order| order.is_le()) {
-            return Ok(());
-        }
-        Err(LocalnetError::NewerContract { name: self.name, deployed: deployed.to_owned(), supported: self.version })
-    }
+    Err(LocalnetError::NewerContract {
+        name: contract.name,
+        deployed: deployed.to_owned(),
+        supported: contract.version,
+    })
 }
 
 /// Addresses of contracts by name. Accounts stand for those that are left out.
-pub type Contracts = BTreeMap<String, AccountId>;
+pub type Contracts = Addresses;
 
 /// Code by the name of its contract.
 pub type Codes = BTreeMap<&'static str, Wasm>;
@@ -76,7 +51,7 @@ pub async fn locate(chain: &QueryClient, accounts: &Accounts, codes: &Codes) -> 
         let (creator, wasm) = (&accounts.admin(contract.name).address, codes.get(contract.name));
         if let Some(found) = first_instance(chain, creator, &stored).await? {
             if wasm.and_then(|wasm| code_id(&stored, wasm)) != Some(found.code_id) {
-                contract.check_version(&version(chain, &found.address).await?)?;
+                check_version(contract, &version(chain, &found.address).await?)?;
             }
             contracts.insert(contract.name.to_owned(), found.address);
         } else if let Some(wasm) = wasm {
@@ -109,20 +84,6 @@ pub async fn stored_codes(chain: &QueryClient, accounts: &Accounts) -> Result<Ve
 /// The id of the latest upload of this code.
 pub fn code_id(stored: &[Code], wasm: &Wasm) -> Option<u64> {
     stored.iter().rfind(|code| code.checksum == wasm.checksum).map(|code| code.id)
-}
-
-/// The contract at an address, if there is one.
-pub async fn deployed(chain: &QueryClient, address: &AccountId) -> Result<Option<ContractInfo>, LocalnetError> {
-    match chain.contract_info(address).await {
-        Err(error) if error.chain_failure().is_some_and(ChainFailure::is_not_found) => Ok(None),
-        found => Ok(Some(found?)),
-    }
-}
-
-/// A deployed contract's cw2 version.
-pub async fn version(chain: &QueryClient, address: &AccountId) -> Result<String, LocalnetError> {
-    let stored = chain.raw_query(address, cw2::CONTRACT.as_slice()).await?;
-    Ok(serde_json::from_slice(&stored).map_or_else(|_| "unknown".to_owned(), |info: ContractVersion| info.version))
 }
 
 #[cfg(test)]

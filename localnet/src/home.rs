@@ -5,10 +5,11 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use nym_founding::CONTRACTS;
 use nym_keyfiles::{FolderFormat, write_public};
 use serde::{Deserialize, Serialize};
 
-use crate::contracts::CONTRACTS;
+use crate::contracts::check_version;
 use crate::error::LocalnetError;
 use crate::setup::Setup;
 use crate::signer;
@@ -56,12 +57,12 @@ pub async fn check(setup: &Setup) -> Result<(), LocalnetError> {
         signer::check_format(home, &format!("signer-{number}")).await?;
     }
     let versions = Deployment::load(home)?.contract_versions;
-    CONTRACTS.iter().try_for_each(|known| versions.get(known.name).map_or(Ok(()), |found| known.check_version(found)))
+    CONTRACTS.iter().try_for_each(|known| versions.get(known.name).map_or(Ok(()), |found| check_version(known, found)))
 }
 
 /// Marks the folder as this release's. Comes before the first migration, since there is no way back from there.
 pub fn record(folder: &Path) -> Result<(), LocalnetError> {
-    let versions = CONTRACTS.map(|contract| (contract.name.to_owned(), contract.version.to_owned()));
+    let versions = CONTRACTS.each_ref().map(|contract| (contract.name.to_owned(), contract.version.to_owned()));
     Deployment::update(folder, |deployment| deployment.contract_versions = versions.into())?;
     FORMAT.record(folder).map_err(LocalnetError::Home)
 }

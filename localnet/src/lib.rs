@@ -33,7 +33,6 @@ mod deprecated;
 mod error;
 mod funds;
 mod home;
-mod migration;
 mod monitors;
 mod network;
 mod node;

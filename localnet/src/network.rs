@@ -131,7 +131,7 @@ impl Localnet {
     /// All steps up to nodes that are bonded and delegated to.
     pub(crate) async fn fill(&mut self) -> Result<(), LocalnetError> {
         self.steps.run("fund accounts", funds::fund(self)).await?;
-        let resumes = contracts::deployed(self.queries(), self.mixnet.address()).await?.is_some();
+        let resumes = nym_founding::deployed(self.queries(), self.mixnet.address()).await?.is_some();
         deploy::contracts(self).await?;
         self.description()?.write_env_file(&self.env_file())?;
         if !self.accounts.operators.is_empty() {

@@ -1,28 +1,13 @@
 //! What the mixnet contract is instantiated with, and who has how much.
 
-use std::time::Duration;
+use nym_founding::LEAST_NODES;
+use nym_mixnet_contract::types::RewardedSetParams;
 
-use cosmwasm_std::Decimal;
-use nym_contracts_common::Percent;
-use nym_mixnet_contract::msg::InstantiateMsg;
-use nym_mixnet_contract::types::{InitialRewardingParams, RewardedSetParams};
-use nyxd_client::AccountId;
-use nyxd_client::dkg::contract as dkg;
-use nyxd_client::ecash::contract::msg as ecash;
-
-use crate::accounts::Account;
-use crate::chain::{DENOM, coin};
 use crate::error::LocalnetError;
-use crate::setup::Parameters;
+use crate::setup::{Parameters, Setup};
 
 /// A NYM in base units.
 pub const NYM: u128 = 1_000_000;
-/// The least number of nodes that fills every role.
-pub const LEAST_NODES: u32 = 5;
-/// Scalars of an e-cash signing key, which is the number of dealings per signer.
-pub const SCALARS_OF_A_KEY: u32 = 5;
-/// Epochs in an interval.
-const EPOCHS_IN_INTERVAL: u32 = 720;
 
 /// How many nodes get each role: all that there are, or the live network's set sizes.
 pub fn rewarded_set(parameters: Parameters, nodes: u32) -> Result<RewardedSetParams, LocalnetError> {
@@ -31,88 +16,26 @@ pub fn rewarded_set(parameters: Parameters, nodes: u32) -> Result<RewardedSetPar
     }
     Ok(match parameters {
         Parameters::Mainnet => RewardedSetParams { entry_gateways: 80, exit_gateways: 100, mixnodes: 60, standby: 0 },
-        Parameters::Local => {
-            // A third of the nodes mix, in three equal layers; what is left over stands by. One of the gateways has the role
-            // of an exit. One place is spare, for a node of somebody who tries the network.
-            let mixnodes = (nodes / 9).max(1) * 3;
-            let gateways = 2 * (nodes - mixnodes).div_ceil(3).min((nodes - mixnodes) / 2);
-            let standby = nodes - mixnodes - gateways + 1;
-            RewardedSetParams { entry_gateways: gateways - 1, exit_gateways: 1, mixnodes, standby }
-        }
+        Parameters::Local => nym_founding::places(nodes),
     })
 }
 
-/// The message that makes the mixnet contract.
-pub fn mixnet(
-    parameters: Parameters,
-    set: RewardedSetParams,
-    epoch: Duration,
-    key_validity: u32,
-    rewarder: &AccountId,
-    vesting: &AccountId,
-) -> InstantiateMsg {
-    let (pool, supply, scale) = match parameters {
-        Parameters::Local => (whole(250_000_000_000_000), whole(100_000_000_000_000), "0.5"),
+/// What the contracts are instantiated with.
+pub fn of_contracts(setup: &Setup) -> Result<nym_founding::Parameters, LocalnetError> {
+    let mut parameters = nym_founding::Parameters::default();
+    if setup.node_count() > 0 {
+        parameters.places = rewarded_set(setup.params, setup.node_count())?;
+    }
+    parameters.epoch = setup.epoch_length();
+    parameters.key_validity = setup.key_validity();
+    parameters.ceremony_phase = setup.phase;
+    if matches!(setup.params, Parameters::Mainnet) {
         // The live network's snapshot (docs/protocol/mixnet-contract.md §2.4).
-        Parameters::Mainnet => {
-            (decimal("166613455567357.391753168447944888"), decimal("61194672938727.325886595653401629"), "0.07342892")
-        }
-    };
-    InstantiateMsg {
-        rewarding_validator_address: rewarder.to_string(),
-        vesting_contract_address: vesting.to_string(),
-        node_families_contract_address: None,
-        rewarding_denom: DENOM.to_owned(),
-        epochs_in_interval: EPOCHS_IN_INTERVAL,
-        epoch_duration: epoch,
-        initial_rewarding_params: InitialRewardingParams {
-            initial_reward_pool: pool,
-            initial_staking_supply: supply,
-            staking_supply_scale_factor: percent(scale),
-            sybil_resistance: percent("0.3"),
-            active_set_work_factor: whole(10),
-            interval_pool_emission: percent("0.02"),
-            rewarded_set_params: set,
-        },
-        current_nym_node_version: nym_node::COMPATIBLE_RELEASE.to_owned(),
-        version_score_weights: Default::default(),
-        version_score_params: Default::default(),
-        profit_margin: Default::default(),
-        interval_operating_cost: Default::default(),
-        key_validity_in_epochs: Some(key_validity),
-        multisig_address: None,
+        let snapshot = ["166613455567357.391753168447944888", "61194672938727.325886595653401629", "0.07342892"];
+        [parameters.reward_pool, parameters.staking_supply, parameters.staking_supply_growth] =
+            snapshot.map(|text| text.parse().expect("a constant of this file"));
     }
-}
-
-/// The message that makes the ecash contract: a ticketbook costs 75 NYM, as on the live network.
-pub fn ecash(holder: &Account, multisig: &AccountId, group: &AccountId) -> ecash::InstantiateMsg {
-    ecash::InstantiateMsg {
-        holding_account: holder.address.to_string(),
-        multisig_addr: multisig.to_string(),
-        group_addr: group.to_string(),
-        deposit_amount: coin(75 * NYM),
-    }
-}
-
-/// The message that makes the key generation contract. A phase ends when all have acted; `phase` only bounds how long
-/// the others wait for one that does not. Two thirds of the signers are enough for a key.
-pub fn dkg(multisig: &AccountId, group: &AccountId, phase: Duration) -> dkg::msg::InstantiateMsg {
-    let seconds = phase.as_secs();
-    dkg::msg::InstantiateMsg {
-        group_addr: group.to_string(),
-        multisig_addr: multisig.to_string(),
-        time_configuration: Some(dkg::types::TimeConfiguration {
-            public_key_submission_time_secs: seconds,
-            dealing_exchange_time_secs: seconds,
-            verification_key_submission_time_secs: seconds,
-            verification_key_validation_time_secs: seconds,
-            verification_key_finalization_time_secs: seconds,
-            ..Default::default()
-        }),
-        mix_denom: DENOM.to_owned(),
-        key_size: SCALARS_OF_A_KEY,
-        ceremony_rules: None,
-    }
+    Ok(parameters)
 }
 
 /// What operator number `index` (from 0) pledges, in base units: 100 to 500 NYM.
@@ -130,21 +53,14 @@ pub fn delegation(parameters: Parameters, index: usize) -> u128 {
     }
 }
 
-fn whole(amount: u128) -> Decimal {
-    Decimal::from_atomics(amount, 0).expect("amounts of a token fit")
-}
-
-fn decimal(text: &str) -> Decimal {
-    text.parse().expect("a constant of this file")
-}
-
-fn percent(text: &str) -> Percent {
-    Percent::new(decimal(text)).expect("a constant of this file, at most 1")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn new_networks_expect_the_release_that_our_nodes_announce() {
+        assert_eq!(nym_founding::Parameters::default().node_version, nym_node::COMPATIBLE_RELEASE);
+    }
 
     #[test]
     fn every_number_of_nodes_fills_every_role() {

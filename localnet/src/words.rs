@@ -1,8 +1,9 @@
 //! Figures as people read them.
 
+use nym_founding::SCALARS_OF_A_KEY;
 use nyxd_client::dkg::contract::types::{Epoch, EpochState};
 
-use crate::parameters::{NYM, SCALARS_OF_A_KEY};
+use crate::parameters::NYM;
 
 /// Base units as NYM with two decimals.
 pub fn nym(units: impl Into<u128>) -> String {

@@ -11,6 +11,7 @@ mod init_messages;
 mod instantiate_messages;
 mod keys;
 mod leases;
+mod network;
 mod operators;
 mod query;
 mod quorum;
@@ -119,6 +120,9 @@ enum Command {
     /// Create, vote on and execute proposals of the signers' multisig
     #[command(subcommand)]
     Quorum(quorum::Command),
+    /// Found a network with other operators, and check that one is safe
+    #[command(subcommand)]
+    Network(network::Command),
     /// Query blocks
     #[command(subcommand)]
     Block(chain::BlockCommand),
@@ -232,6 +236,7 @@ fn execute(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
             Command::Signature(command) => command.run(&session).await,
             Command::Ecash(command) => command.run(&session).await,
             Command::Quorum(command) => command.run(&session).await,
+            Command::Network(command) => command.run(&session).await,
             Command::Block(command) => command.run(&session).await,
             Command::Tx(command) => command.run(&session).await,
             Command::Cosmwasm(command) => command.run(&session).await,

@@ -127,7 +127,11 @@ impl Session {
     /// # Errors
     /// As [`Session::network`], and [`CliError::NoMnemonic`] without an account.
     pub fn signing(&self) -> Result<SigningClient, CliError> {
-        let queries = self.queries()?;
+        self.signing_on(self.queries()?)
+    }
+
+    /// As [`Session::signing`], on a chain that the options need not name.
+    pub(crate) fn signing_on(&self, queries: QueryClient) -> Result<SigningClient, CliError> {
         if let Some(invocation) = Invocation::current().filter(|_| !Mode::sends()) {
             let (address, public_key) = self.secret.account(queries.prefix())?;
             let receive = move |preview| invocation.previews.lock().push(preview);

@@ -1,15 +1,20 @@
 //! What the members of the quorum decide by hand. Their programs vote only on what they can verify.
 
+mod changes;
+mod explanation;
+mod governance;
+
 use clap::{Subcommand, ValueEnum};
 use cw3::{Status, Vote};
 use futures::{StreamExt, TryStreamExt};
 use nyxd_client::ecash::contract::msg::Pardon;
 use nyxd_client::multisig::{Multisig, Proposal};
-use nyxd_client::{Ledger, QuorumContracts, SigningClient};
+use nyxd_client::{ClientError, Ledger, QuorumContracts, SigningClient};
 use serde::Serialize;
 
+use self::explanation::{Explanation, standing};
 use super::{NodeArgs, Ran};
-use crate::output::{Output, once_sent, table};
+use crate::output::{Output, once_sent, progress, table};
 use crate::{CliError, Done, Receipt, Session};
 
 #[derive(Debug, Subcommand)]
@@ -19,10 +24,23 @@ pub(super) enum Command {
         /// Maximum number of proposals
         #[arg(long, value_name = "N", default_value_t = 20)]
         limit: usize,
+        /// Only governance proposals, each with what it does and when
+        #[arg(long)]
+        governance: bool,
+    },
+    /// Show what a proposal does, its votes, and when it can be executed
+    Show {
+        /// Proposal ID
+        proposal: u64,
     },
     /// Create a proposal (multisig members only)
-    #[command(subcommand)]
-    Propose(Matter),
+    Propose {
+        /// Explanation of a governance proposal for the other members
+        #[arg(long, global = true, value_name = "TEXT")]
+        description: Option<String>,
+        #[command(subcommand)]
+        matter: Matter,
+    },
     /// Vote on a proposal
     Vote {
         /// Proposal ID
@@ -71,6 +89,8 @@ pub(super) enum Matter {
     },
     /// Propose to cancel a pending or approved sweep, so that its deposits stay valid
     NoSweep,
+    #[command(flatten)]
+    Change(Box<changes::Change>),
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -83,7 +103,11 @@ impl Command {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let (reading, signing) = (|| contracts(session, session.queries()?), || contracts(session, session.signing()?));
         let sent = match self {
-            Self::Proposals { limit } => {
+            Self::Proposals { limit, governance: true } => return governance::list(session, limit).await,
+            Self::Show { proposal } => {
+                return Output::of(&Explanation::read(session, known(&reading()?.multisig, proposal).await?).await?);
+            }
+            Self::Proposals { limit, .. } => {
                 let found: Vec<_> = reading()?.multisig.latest_proposals().take(limit).try_collect().await?;
                 return Output::list(
                     &found,
@@ -91,14 +115,11 @@ impl Command {
                 );
             }
             Self::Sweep => return Output::json(&reading()?.ecash.sweep().await?),
-            Self::Propose(matter) => return matter.propose(session).await,
-            Self::Vote { proposal, ballot: Ballot::Yes } => {
-                return vote(&signing()?.multisig, proposal, Vote::Yes).await;
-            }
-            Self::Vote { proposal, ballot: Ballot::No } => return vote(&signing()?.multisig, proposal, Vote::No).await,
+            Self::Propose { description, matter } => return matter.propose(session, description).await,
+            Self::Vote { proposal, ballot } => return vote(session, &signing()?.multisig, proposal, ballot).await,
             Self::Execute { proposal } => {
                 let multisig = signing()?.multisig;
-                ensure_known(&multisig, proposal).await?;
+                known(&multisig, proposal).await?;
                 multisig.execute_proposal(proposal).await?
             }
             Self::FinishSweep => signing()?.ecash.finish_sweep().await?,
@@ -107,23 +128,31 @@ impl Command {
     }
 }
 
-async fn vote(multisig: &Multisig<SigningClient>, proposal: u64, ballot: Vote) -> Ran {
-    ensure_known(multisig, proposal).await?;
-    let sent = multisig.vote(proposal, ballot).await?;
-    let found = once_sent("the proposal cannot be read back", multisig.proposal(proposal).await);
-    let outcome = match found.map(|found| found.status) {
-        Some(Status::Passed) => format!("proposal {proposal} has passed: nym-cli quorum execute {proposal}"),
-        Some(status) => format!("the vote is counted, and proposal {proposal} is {status:?}").to_lowercase(),
+async fn vote(session: &Session, multisig: &Multisig<SigningClient>, id: u64, ballot: Ballot) -> Ran {
+    for action in explanation::actions(session, &known(multisig, id).await?.msgs).await? {
+        progress(&format!("voting on: {action}"));
+    }
+    let sent = multisig.vote(id, if matches!(ballot, Ballot::Yes) { Vote::Yes } else { Vote::No }).await?;
+    let read = async { Ok::<_, ClientError>((multisig.proposal(id).await?, multisig.schedule(id).await?)) };
+    let outcome = match once_sent("the proposal cannot be read back", read.await) {
+        Some((proposal, Some(schedule))) if proposal.status == Status::Passed && schedule.delay_secs > 0 => {
+            format!("proposal {id} has {}: nym-cli quorum execute {id}", standing(&proposal, Some(&schedule)))
+        }
+        Some((proposal, _)) if proposal.status == Status::Passed => {
+            format!("proposal {id} has passed: nym-cli quorum execute {id}")
+        }
+        Some((proposal, _)) => format!("the vote is counted, and proposal {id} is {}", standing(&proposal, None)),
         None => "the vote is counted".to_owned(),
     };
     Output::of(&Done::new(outcome, &sent))
 }
 
 /// Of an unknown proposal the contract names only the key in its storage.
-async fn ensure_known(multisig: &Multisig<SigningClient>, proposal: u64) -> Result<(), CliError> {
-    let Err(error) = multisig.proposal(proposal).await else { return Ok(()) };
-    let is_unknown = error.chain_failure().is_some_and(|failure| failure.log.contains("] not found"));
-    Err(if is_unknown { CliError::NoProposal(proposal) } else { error.into() })
+async fn known(multisig: &Multisig<impl Ledger>, id: u64) -> Result<Proposal, CliError> {
+    multisig.proposal(id).await.map_err(|error| {
+        let is_unknown = error.chain_failure().is_some_and(|failure| failure.log.contains("] not found"));
+        if is_unknown { CliError::NoProposal(id) } else { error.into() }
+    })
 }
 
 #[derive(Serialize)]
@@ -134,9 +163,13 @@ struct Proposed {
 }
 
 impl Matter {
-    async fn propose(self, session: &Session) -> Ran {
+    async fn propose(self, session: &Session, description: Option<String>) -> Ran {
         let ecash = || contracts(session, session.signing()?).map(|quorum| quorum.ecash);
         let (proposal_id, sent) = match self {
+            Self::Change(change) => {
+                return governance::propose(session, *change, description.unwrap_or_default()).await;
+            }
+            _ if description.is_some() => return Err(CliError::Usage("this kind of proposal takes no --description")),
             Self::RemoveNode { node, reason } => {
                 let mixnet = session.mixnet_transactions()?;
                 mixnet.propose_node_removal(node.name()?.resolve(&mixnet).await?, &reason).await?

@@ -74,8 +74,10 @@ impl Engine for MultiTest {
                 Box::new(ContractWrapper::new(execute, instantiate, query).with_migrate(migrate).with_reply(reply))
             }
             Contract::Ecash => {
-                use nym_ecash_contract::contract::{execute_any, instantiate, migrate, query, reply};
-                Box::new(ContractWrapper::new(execute_any, instantiate, query).with_migrate(migrate).with_reply(reply))
+                use nym_ecash_contract::contract::{execute_any, instantiate, migrate, query_any, reply};
+                Box::new(
+                    ContractWrapper::new(execute_any, instantiate, query_any).with_migrate(migrate).with_reply(reply),
+                )
             }
         };
         self.chain.store_code(code)

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::Path;
 
 use cosmwasm_schema::schemars::r#gen::SchemaGenerator;
-use cosmwasm_schema::schemars::schema::SchemaObject;
+use cosmwasm_schema::schemars::schema::{RootSchema, SchemaObject};
 use cosmwasm_schema::schemars::visit::{Visitor, visit_schema_object};
 use cosmwasm_schema::{Api, generate_api, schema_for};
 use nym_dkg_contract::types::{ChunkSubmissionStatus, DealingStatus, SubmittedChunk};
@@ -40,30 +40,38 @@ fn interfaces() -> Vec<(&'static str, String)> {
 
 fn render(version: &str, mut api: Api) -> String {
     api.contract_version = version.to_owned();
-    if api.contract_name == "nym-ecash-contract" {
-        // Its entry point takes the messages of two enums.
-        let more = schema_for!(nym_ecash_contract::msg::PayeeMsg).schema.subschemas.unwrap().one_of.unwrap();
-        api.execute.as_mut().unwrap().schema.subschemas().one_of.as_mut().unwrap().extend(more);
-    }
     let answers = api.responses.as_mut().unwrap();
+    if api.contract_name == "nym-ecash-contract" {
+        use nym_ecash_contract::msg::{PayeeMsg, PayoutMsg, PayoutQuery, PayoutRestrictionResponse};
+        extend(&mut api.execute, schema_for!(PayeeMsg));
+        extend(&mut api.execute, schema_for!(PayoutMsg));
+        extend(&mut api.query, schema_for!(PayoutQuery));
+        answers.insert("get_payout_restriction".to_owned(), schema_for!(PayoutRestrictionResponse));
+    }
     if api.contract_name == "nym-mixnet-contract" {
         use nym_mixnet_contract::msg::{ApprovalMsg, ApprovalQuery, EpochApprovals};
-        for (all, more) in [(&mut api.execute, schema_for!(ApprovalMsg)), (&mut api.query, schema_for!(ApprovalQuery))]
-        {
-            let all = all.as_mut().unwrap();
-            all.schema.subschemas().one_of.as_mut().unwrap().extend(more.schema.subschemas.unwrap().one_of.unwrap());
-            all.definitions.extend(more.definitions);
-        }
+        extend(&mut api.execute, schema_for!(ApprovalMsg));
+        extend(&mut api.query, schema_for!(ApprovalQuery));
         answers.insert("get_epoch_approvals".to_owned(), schema_for!(EpochApprovals));
     }
     if api.contract_name == "nym-multisig-contract" {
         // The queries are the stock contract's, but this answer has two members more.
         answers.insert("config".to_owned(), schema_for!(nym_multisig_contract::state::Config));
+        let mut messages = schema_for!(nym_multisig_contract::msg::AnyExecuteMsg);
+        messages.schema.metadata().title = Some("ExecuteMsg".to_owned());
+        api.execute = Some(messages);
     }
     for answer in answers.values_mut() {
         Maps.visit_root_schema(answer);
     }
     api.render().to_string().unwrap()
+}
+
+/// For an entry point that takes the messages of several enums.
+fn extend(all: &mut Option<RootSchema>, more: RootSchema) {
+    let all = all.as_mut().unwrap();
+    all.schema.subschemas().one_of.as_mut().unwrap().extend(more.schema.subschemas.unwrap().one_of.unwrap());
+    all.definitions.extend(more.definitions);
 }
 
 /// Gives maps their values back. `cosmwasm-schema` forbids unknown members in every object, which allows only empty maps.

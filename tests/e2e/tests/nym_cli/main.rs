@@ -5,6 +5,7 @@
 mod advice;
 mod bulk;
 mod documented;
+mod founding;
 mod interrupted;
 mod keys;
 mod leases;

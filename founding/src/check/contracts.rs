@@ -1,0 +1,244 @@
+//! The contracts: who controls them, and whether they are solvent and at work.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use cosmrs::proto::cosmos::tx::v1beta1::{TxBody, TxRaw};
+use cosmrs::proto::traits::Message;
+use cw_utils::ThresholdResponse;
+use futures::future::join_all;
+use futures::{StreamExt, TryStreamExt};
+use nym_contracts_common::compare_contract_versions;
+use nyxd_client::dkg::Dkg;
+use nyxd_client::group::Group;
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::mixnet::contract::types::Role;
+use nyxd_client::multisig::Multisig;
+use nyxd_client::{AccountId, ClientError, Code, Contract, Hash, http_builder, innermost, redacted};
+use serde_json::json;
+use sha2::{Digest, Sha256};
+use url::Url;
+
+use super::{Checked, Checker, Report};
+use crate::contracts::{CONTRACTS, deployed, stored, version};
+use crate::deployment::{Deployment, broken_links};
+use crate::parameters::{DENOM, TOKEN, shares_needed, votes_needed};
+
+/// The first multisig through which members can administer every contract.
+const GOVERNING_MULTISIG: &str = "2.0.0+nym.0.2.0";
+const OPTIONAL: [&str; 3] = ["monitors", "names", "services"];
+const LEAST_SIGNER_BALANCE: u128 = 10 * TOKEN;
+
+impl Checker<'_> {
+    fn contract<M>(&self, name: &str) -> Contract<M> {
+        Contract::new(self.chain.clone(), self.addresses[name].clone())
+    }
+
+    fn named(&self) -> impl Iterator<Item = (&'static crate::Contract, &AccountId)> {
+        CONTRACTS.iter().filter_map(|contract| Some((contract, self.addresses.get(contract.name)?)))
+    }
+
+    pub(super) async fn code(&self) -> Checked {
+        let (mut report, mut found) = (Report::default(), Vec::new());
+        let codes: Vec<Code> = self.chain.codes().try_collect().await?;
+        for name in CONTRACTS.iter().map(|contract| contract.name) {
+            let Some(address) = self.addresses.get(name) else {
+                report.fail_if(!OPTIONAL.contains(&name), format!("the env file has no {name} contract"));
+                continue;
+            };
+            match deployed(&self.chain, address).await? {
+                None => report.failures.push(format!("{name} is not deployed")),
+                Some(info) => {
+                    let checksum =
+                        codes.iter().find(|code| code.id == info.code_id).map(|code| hex::encode(&code.checksum));
+                    found.push(format!("{name} {:.12}", checksum.unwrap_or_default()));
+                }
+            }
+        }
+        report.or(found.join(", "))
+    }
+
+    /// An address does not depend on the message that its contract was instantiated with, so the deployer could have sent others,
+    /// or more. Only the transaction itself shows that it has not.
+    pub(super) async fn founding(&self, deployer: &AccountId, planned: &Deployment) -> Checked {
+        let mut report = Report::default();
+        if self.addresses != planned.addresses {
+            report.failures.push("the env file names other contracts than the genesis".to_owned());
+            return Ok(report);
+        }
+        let (mut code_ids, mut height, mut migrated) = (BTreeMap::new(), None, Vec::new());
+        for (contract, address) in self.named() {
+            let history: Vec<_> = self.chain.contract_history(address).take(2).try_collect().await?;
+            code_ids.insert(contract.name, history.first().map_or(0, |first| first.code_id));
+            height = height.or(history.first().and_then(|first| first.height));
+            migrated.extend((history.len() > 1).then_some(contract.name));
+        }
+        let messages = planned.at_once(deployer, &code_ids)?;
+        let is_planned = |bytes: &&Vec<u8>| {
+            let body = TxRaw::decode(bytes.as_slice()).and_then(|raw| TxBody::decode(raw.body_bytes.as_slice()));
+            body.is_ok_and(|body| body.messages == messages)
+        };
+        let unknown = format!("ask a node that has block {} and indexes transactions", height.unwrap_or(0));
+        let block = match self.chain.block(height).await {
+            Err(ClientError::Refused { .. }) => return Ok(Report { failures: vec![unknown], ..report }),
+            block => block?.block,
+        };
+        let mut has_succeeded = Some(false);
+        for bytes in block.data.iter().filter(is_planned) {
+            let found = self.chain.find_transaction(Hash::Sha256(Sha256::digest(bytes).into())).await?;
+            has_succeeded = found.map(|found| found.is_ok());
+            if has_succeeded != Some(false) {
+                break;
+            }
+        }
+        report.fail_if(has_succeeded.is_none(), unknown);
+        report.fail_if(has_succeeded == Some(false), "the contracts were not created by the planned transaction");
+        report.warn_if(!migrated.is_empty(), format!("migrated since the founding: {}", migrated.join(", ")));
+        report.or("the deployer has sent exactly the planned transaction")
+    }
+
+    pub(super) async fn links(&self) -> Checked {
+        let mut report = Report::default();
+        for (contract, _) in self.named() {
+            for link in broken_links(&self.chain, &self.addresses, contract.name).await? {
+                report.failures.push(format!("{} does not have the address of {}", contract.name, link.to));
+            }
+        }
+        report.or("the contracts have each other's addresses")
+    }
+
+    pub(super) async fn admins(&self) -> Checked {
+        let (mut report, multisig) = (Report::default(), &self.addresses["multisig"]);
+        for (contract, address) in self.named() {
+            let name = contract.name;
+            match self.chain.contract_info(address).await?.admin {
+                None => report.warnings.push(format!("{name} can never be migrated")),
+                Some(admin) => report.fail_if(admin != *multisig, format!("{admin} can replace the code of {name}")),
+            }
+            let Some(key) = contract.admin_key else { continue };
+            let admin = stored(&self.chain, address, key).await?;
+            report.fail_if(
+                admin != json!(multisig),
+                format!("the admin of {name} is {}", admin.as_str().unwrap_or("nobody")),
+            );
+            if let Some(offered) = stored(&self.chain, address, "offered_admin").await?.as_str() {
+                report.warnings.push(format!("{name} is offered to {offered}"));
+            }
+        }
+        report.or("only the quorum can administer or migrate the contracts")
+    }
+
+    pub(super) async fn governance(&self) -> Checked {
+        let (multisig, mixnet): (Multisig, Mixnet) = (self.contract("multisig"), self.contract("mixnet"));
+        let (mut report, version) = (Report::default(), version(&self.chain, multisig.address()).await?);
+        if !compare_contract_versions(&version, GOVERNING_MULTISIG).is_ok_and(|order| order.is_ge()) {
+            report
+                .failures
+                .push(format!("members cannot propose in multisig {version}: migrate it before it becomes an admin"));
+            return Ok(report);
+        }
+        let rules = multisig.rules().await?;
+        report.warn_if(
+            rules.is_none(),
+            "no delay is set for `propose_admin_action`: run `nym-cli quorum propose periods`",
+        );
+        let delay = Duration::from_secs(rules.unwrap_or_default().delay_secs);
+        let (epoch, shown) =
+            (mixnet.current_interval().await?.interval.epoch_length(), humantime::format_duration(delay));
+        report.fail_if(
+            delay < 2 * epoch,
+            format!("the delay of {shown} is shorter than the two epochs that stakers need to leave"),
+        );
+        report.or(format!("migrations and changes to money wait {shown}"))
+    }
+
+    pub(super) async fn threshold(&self) -> Checked {
+        let multisig: Multisig = self.contract("multisig");
+        let (votes, members) = match multisig.threshold().await? {
+            ThresholdResponse::AbsoluteCount { weight, total_weight } => (weight, total_weight),
+            ThresholdResponse::AbsolutePercentage { percentage, total_weight }
+            | ThresholdResponse::ThresholdQuorum { threshold: percentage, total_weight, .. } => {
+                (votes_needed(total_weight, percentage), total_weight)
+            }
+        };
+        let (mut report, shares) = (Report::default(), shares_needed(members));
+        report.fail_if(votes > shares, format!("a vote needs {votes} of {members} members, but tickets only {shares}"));
+        report.fail_if(2 * votes <= members, format!("{votes} of {members} members decide, which is no majority"));
+        report.warn_if(members < 3, "with fewer than three members, the quorum stops when one does");
+        report.or(format!("{votes} of {members} members decide"))
+    }
+
+    pub(super) async fn solvency(&self) -> Checked {
+        let mixnet: Mixnet = self.contract("mixnet");
+        let (mut report, solvency) = (Report::default(), mixnet.solvency().await?);
+        let missing = solvency.shortfall();
+        report.fail_if(
+            missing > 0,
+            format!("the mixnet contract lacks {missing}{DENOM}: send them to {}", mixnet.address()),
+        );
+        report.or(format!("{} NYM and all stakes are covered", solvency.reward_pool.amount.u128() / TOKEN))
+    }
+
+    pub(super) async fn epochs(&self) -> Checked {
+        let (mut report, mixnet): (_, Mixnet) = (Report::default(), self.contract("mixnet"));
+        let is_group =
+            mixnet.rewarders().await?.group.is_some_and(|group| group.as_str() == self.addresses["group"].as_ref());
+        let approvals = mixnet.epoch_approvals().await?;
+        let is_shared = is_group && approvals.as_ref().is_some_and(|approvals| approvals.required);
+        report.fail_if(!is_shared, "one account decides rewards and roles");
+        let unpaid = approvals.map_or(0, |approvals| approvals.unpaid_epochs);
+        report.warn_if(unpaid > 0, format!("{unpaid} epochs have ended without enough approvals"));
+        let (interval, now) = (mixnet.current_interval().await?.interval, self.chain.latest_block().await?.time);
+        let late = now.saturating_sub(interval.epoch_end_unix().unsigned_abs());
+        report.fail_if(late > 600, format!("the epoch should have ended {late} s ago"));
+        report.or(format!("epoch {}, approved by the quorum", interval.current_epoch_absolute_id()))
+    }
+
+    pub(super) async fn roles(&self) -> Checked {
+        let mixnet: Mixnet = self.contract("mixnet");
+        let (mut report, set) = (Report::default(), mixnet.rewarded_set().await?);
+        let empty = set
+            .by_role()
+            .filter(|(role, nodes)| nodes.is_empty() && ![Role::Standby, Role::ExitGateway].contains(role));
+        let empty: Vec<_> = empty.map(|(role, _)| role.to_string()).collect();
+        let text =
+            format!("no node has the role {}: five nodes must run and be bonded when an epoch ends", empty.join(", "));
+        report.fail_if(!empty.is_empty(), text);
+        report.warn_if(set.exit_gateways.is_empty(), "no node is an exit, so clients cannot reach the internet");
+        report.or(format!("{} nodes fill all layers and gateways", set.roles().len()))
+    }
+
+    pub(super) async fn signers(&self) -> Checked {
+        let (dkg, group): (Dkg, Group) = (self.contract("dkg"), self.contract("group"));
+        let mut report = Report::default();
+        let Some(keys) = dkg.in_service().await? else {
+            report.failures.push("there are no keys yet: `nym-api dkg status` on a signer says why".to_owned());
+            return Ok(report);
+        };
+        let shares: Vec<_> = dkg.verification_keys(keys.epoch_id).try_collect().await?;
+        let shares: Vec<_> = shares.into_iter().filter(|share| share.verified).collect();
+        for member in group.members().try_collect::<Vec<_>>().await? {
+            let has_share = shares.iter().any(|share| share.owner.as_str() == member.addr);
+            report.warn_if(!has_share, format!("{} has no key share: `nym-cli quorum propose ceremony`", member.addr));
+            let balance = self.chain.balance(&self.chain.address(&member.addr)?, DENOM).await?;
+            report.warn_if(
+                balance.amount.u128() < LEAST_SIGNER_BALANCE,
+                format!("{} has only {balance} for fees", member.addr),
+            );
+        }
+        let silent = join_all(shares.iter().map(|share| ping(&share.announce_address))).await;
+        let silent: Vec<_> = silent.into_iter().filter_map(Result::err).collect();
+        let (answering, needed) = ((shares.len() - silent.len()) as u64, keys.threshold);
+        report.fail_if(answering < needed, format!("{answering} signers answer, and tickets need {needed}"));
+        report.warnings.extend(silent);
+        report.or(format!("{answering} answer, {needed} are needed"))
+    }
+}
+
+async fn ping(address: &str) -> Result<(), String> {
+    let base: Url = address.parse().map_err(|_| format!("{} is not a URL", nym_input::quote(address)))?;
+    let url = format!("{}/v1/api-status/health", base.as_str().trim_end_matches('/'));
+    let answer =
+        async { http_builder().timeout(Duration::from_secs(10)).build()?.get(url).send().await?.error_for_status() };
+    answer.await.map(drop).map_err(|error| format!("{} does not answer: {}", redacted(&base), innermost(&error)))
+}

@@ -1,0 +1,136 @@
+//! The home folder of a `nyxd` node.
+
+use std::fs;
+use std::os::unix::fs::{MetadataExt, lchown};
+use std::path::{Path, PathBuf};
+
+use cosmwasm_std::Binary;
+use ed25519_dalek::SigningKey;
+use nym_input::Kind;
+use nym_keyfiles::{create_private, failed, read_text, write_public};
+use rand::RngCore;
+use rand::rngs::OsRng;
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+use toml_edit::{DocumentMut, Item, Table, value};
+use zeroize::Zeroizing;
+
+use crate::error::{Result, invalid};
+use crate::genesis::Founding;
+
+const CONSENSUS_KEY: &str = "config/priv_validator_key.json";
+const NODE_KEY: &str = "config/node_key.json";
+const SIGNING_STATE: &str = "data/priv_validator_state.json";
+const GENESIS: &str = "config/genesis.json";
+
+/// A `nyxd` home. Files that are written into it belong to its owner, so root can prepare it for a service's user.
+#[derive(Clone, Debug)]
+pub struct Home(PathBuf);
+
+impl Home {
+    /// The home in this folder, which need not exist yet.
+    pub fn new(folder: impl Into<PathBuf>) -> Self {
+        Self(folder.into())
+    }
+
+    /// The node's id and its public consensus key. Keys are made if there are none, and never replaced.
+    pub(crate) fn keys(&self) -> Result<(String, Binary)> {
+        // Only for a new key: with an empty record, a key that has signed blocks could sign them again.
+        if !self.0.join(CONSENSUS_KEY).exists() && !self.0.join(SIGNING_STATE).exists() {
+            self.write(SIGNING_STATE, br#"{"height": "0", "round": 0, "step": 0}"#, create_private)?;
+        }
+        Ok((hex::encode(address(&self.key(NODE_KEY)?)), self.key(CONSENSUS_KEY)?.into()))
+    }
+
+    /// Installs the genesis, the founding validators as peers, and settings. Settings that the founding does not determine stay
+    /// as they are.
+    ///
+    /// # Errors
+    /// When the home holds blocks of another genesis, or a file cannot be read or written.
+    pub fn install(&self, founding: &Founding, genesis: &[u8]) -> Result<()> {
+        let is_same = fs::read(self.0.join(GENESIS)).is_ok_and(|present| present == genesis);
+        if !is_same && self.0.join("data/blockstore.db").exists() {
+            return Err(invalid("the home", self.0.display(), "it has run with another genesis: use a new folder"));
+        }
+        let (own_id, consensus_key) = self.keys()?;
+        let validators = || founding.operators().filter_map(|operator| Some((operator, operator.validator.as_ref()?)));
+        let own = validators().find(|(_, validator)| validator.consensus_key == consensus_key);
+        let peers: Vec<_> =
+            validators().map(|(_, validator)| &*validator.peer).filter(|peer| !peer.starts_with(&own_id)).collect();
+
+        let mut config = self.settings("config/config.toml", include_str!("../../deploy/config/nyxd-config.toml"))?;
+        config["p2p"]["persistent_peers"] = value(peers.join(","));
+        config["consensus"]["timeout_commit"] = value(String::from(founding.plan.chain.block_time));
+        if let Some((operator, _)) = own {
+            config["moniker"] = value(&operator.name);
+        }
+        let app = self.settings("config/app.toml", include_str!("../../deploy/config/nyxd-app.toml"))?;
+        self.write("config/config.toml", config.to_string().as_bytes(), write_public)?;
+        self.write("config/app.toml", app.to_string().as_bytes(), write_public)?;
+        self.write(GENESIS, genesis, write_public)
+    }
+
+    /// The home's file with the recommended values in it.
+    fn settings(&self, name: &str, recommended: &str) -> Result<DocumentMut> {
+        let (path, recommended) =
+            (self.0.join(name), recommended.parse::<DocumentMut>().expect("the shipped file is TOML"));
+        let Some(text) = read_text(&path, Kind::Settings)? else { return Ok(recommended) };
+        let mut present: DocumentMut = text.parse().map_err(|error| invalid("the settings", path.display(), error))?;
+        merge(&mut present, &recommended);
+        Ok(present)
+    }
+
+    /// The public half of an ed25519 key in CometBFT's JSON.
+    fn key(&self, name: &str) -> Result<[u8; 32]> {
+        let path = self.0.join(name);
+        if let Some(text) = read_text(&path, Kind::Key)? {
+            let file: Value = serde_json::from_str(&text).unwrap_or_default();
+            let pair = file["priv_key"]["value"].as_str().and_then(|text| Binary::from_base64(text).ok());
+            let public = pair.and_then(|pair| pair.get(32..)?.try_into().ok());
+            return public.ok_or_else(|| invalid("the key", path.display(), "it is not an ed25519 key of CometBFT"));
+        }
+        let mut seed = Zeroizing::new([0; 32]);
+        OsRng.fill_bytes(&mut *seed);
+        let key = SigningKey::from_bytes(&seed);
+        let public = key.verifying_key().to_bytes();
+        let file = json!({
+            "address": hex::encode_upper(address(&public)),
+            "pub_key": {"type": "tendermint/PubKeyEd25519", "value": Binary::from(public)},
+            "priv_key": {"type": "tendermint/PrivKeyEd25519", "value": Binary::from(key.to_keypair_bytes())},
+        });
+        self.write(name, Zeroizing::new(format!("{file:#}")).as_bytes(), create_private)?;
+        Ok(public)
+    }
+
+    fn write(
+        &self,
+        name: &str,
+        content: &[u8],
+        write: fn(&Path, &[u8]) -> std::result::Result<(), nym_keyfiles::FileError>,
+    ) -> Result<()> {
+        let path = self.0.join(name);
+        let folder = nym_keyfiles::folder_of(&path);
+        fs::create_dir_all(folder).map_err(failed("create", folder))?;
+        write(&path, content)?;
+        let home = fs::metadata(&self.0).map_err(failed("read", &self.0))?;
+        for path in [folder, &path] {
+            if fs::symlink_metadata(path).map_err(failed("read", path))?.uid() != home.uid() {
+                lchown(path, Some(home.uid()), Some(home.gid())).map_err(failed("change the owner of", path))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn address(public_key: &[u8; 32]) -> Vec<u8> {
+    Sha256::digest(public_key)[..20].to_vec()
+}
+
+fn merge(present: &mut Table, recommended: &Table) {
+    for (key, item) in recommended {
+        match (present.get_mut(key), item) {
+            (Some(Item::Table(present)), Item::Table(recommended)) => merge(present, recommended),
+            _ => present[key] = item.clone(),
+        }
+    }
+}

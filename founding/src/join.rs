@@ -1,0 +1,182 @@
+//! Join files: an operator's signed statement of what it will run. They hold no secret.
+
+use std::path::Path;
+
+use cosmwasm_std::Binary;
+use nym_input::Kind;
+use nym_keyfiles::failed;
+use nyxd_client::{AccountId, AccountKey, PublicKey, verify_signature};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use url::Url;
+
+use crate::error::{FoundingError, Result, invalid};
+use crate::home::Home;
+use crate::parameters::PREFIX;
+use crate::plan::{NAME_RULE, Plan, canonical, is_name};
+use crate::validator::{Gentx, Validator};
+
+const P2P_PORT: u16 = 26656;
+
+/// What an operator will run.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Roles {
+    /// A validator: its `HOST` or `HOST:PORT` for peers, and its home, in which missing keys are made.
+    pub validator: Option<(String, Home)>,
+    /// A public RPC endpoint.
+    pub rpc: Option<Url>,
+    /// A signer's public address.
+    pub signer: Option<Url>,
+    /// A node.
+    pub node: bool,
+}
+
+/// A join file.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Join {
+    pub(crate) operator: Operator,
+    signature: Binary,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Operator {
+    plan: String,
+    pub(crate) name: String,
+    pub(crate) address: AccountId,
+    public_key: Binary,
+    pub(crate) validator: Option<Validator>,
+    pub(crate) rpc: Option<Url>,
+    pub(crate) signer: Option<Url>,
+    pub(crate) node: bool,
+}
+
+impl Join {
+    /// Signs an operator's roles for one plan.
+    ///
+    /// # Errors
+    /// When a role is malformed or there is none, or the validator's keys cannot be read or made.
+    pub fn new(plan: &Plan, name: &str, roles: Roles, key: &AccountKey) -> Result<Self> {
+        let Roles { validator, rpc, signer, node } = roles;
+        let (address, public_key) = (key.address().clone(), key.public_key().to_bytes().into());
+        let mut operator = Operator {
+            plan: plan.hash(),
+            name: name.to_owned(),
+            address,
+            public_key,
+            validator: None,
+            rpc,
+            signer,
+            node,
+        };
+        if let Some((host, home)) = validator {
+            let endpoint = if is_endpoint(&host) { host.clone() } else { format!("{host}:{P2P_PORT}") };
+            if !is_endpoint(&endpoint) {
+                return Err(invalid(
+                    "the validator's host",
+                    host,
+                    "write HOST or HOST:PORT, an IPv6 address in brackets",
+                ));
+            }
+            let (node_id, consensus_key) = home.keys()?;
+            let mut validator =
+                Validator { peer: format!("{node_id}@{endpoint}"), consensus_key, signature: Binary::default() };
+            validator.signature = key.sign(&operator.gentx(plan, &validator)?.sign_bytes())?.into();
+            operator.validator = Some(validator);
+        }
+        let join = Self { signature: key.sign(&operator.sign_bytes())?.into(), operator };
+        join.verify(plan)?;
+        Ok(join)
+    }
+
+    /// Reads a join file. [`Founding::new`](crate::Founding::new) verifies it.
+    ///
+    /// # Errors
+    /// When the file is unreadable or holds something else.
+    pub fn read(path: &Path) -> Result<Self> {
+        let text = Kind::Settings.read_text(path).map_err(failed("read", path))?;
+        serde_json::from_str(&text).map_err(|error| {
+            invalid("the join file", path.display(), format!("{error}; `nym-cli network join` makes one"))
+        })
+    }
+
+    pub(crate) fn verify(&self, plan: &Plan) -> Result<()> {
+        let operator = &self.operator;
+        let key = operator.key()?;
+        let is_signed = |bytes: &[u8], signature: &Binary| verify_signature(&key, bytes, signature).unwrap_or(false);
+        if !is_signed(&operator.sign_bytes(), &self.signature) {
+            return Err(operator.refused("its signature is wrong, so the file was changed: ask for it again"));
+        }
+        if operator.plan != plan.hash() {
+            return Err(
+                operator.refused("it has joined another plan, or this one before an edit: it has to join again")
+            );
+        }
+        if !is_name(&operator.name) {
+            return Err(operator.refused(format!("as its name, {NAME_RULE}")));
+        }
+        if operator.validator.is_none() && operator.rpc.is_none() && operator.signer.is_none() && !operator.node {
+            return Err(operator.refused("it has no role: pass --validator, --rpc, --signer or --node"));
+        }
+        if let Some(url) = operator.rpc.iter().chain(&operator.signer).find(|url| !is_public(url)) {
+            let reason =
+                format!("{} must be http or https, without user, query or fragment", nyxd_client::redacted(url));
+            return Err(operator.refused(reason));
+        }
+        if let Some(validator) = &operator.validator {
+            let is_peer = |(id, endpoint)| hex::decode(id).is_ok_and(|id| id.len() == 20) && is_endpoint(endpoint);
+            if !validator.peer.split_once('@').is_some_and(is_peer)
+                || validator.consensus_key.len() != 32
+                || !is_signed(&operator.gentx(plan, validator)?.sign_bytes(), &validator.signature)
+            {
+                return Err(operator.refused("its validator's address, key or signature is malformed"));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Operator {
+    pub(crate) fn gentx<'a>(&'a self, plan: &'a Plan, validator: &'a Validator) -> Result<Gentx<'a>> {
+        Ok(Gentx { plan, moniker: &self.name, account: &self.address, key: self.key()?, validator })
+    }
+
+    pub(crate) fn refused(&self, reason: impl ToString) -> FoundingError {
+        invalid("the operator", &self.name, reason)
+    }
+
+    fn key(&self) -> Result<PublicKey> {
+        let key = json!({"@type": PublicKey::SECP256K1_TYPE_URL, "key": self.public_key});
+        let is_own = |key: &PublicKey| key.account_id(PREFIX).is_ok_and(|address| address == self.address);
+        PublicKey::from_json(&key.to_string())
+            .ok()
+            .filter(is_own)
+            .ok_or_else(|| self.refused("its key is not its address's"))
+    }
+
+    /// The prefix is no protobuf, so the signature is valid for no transaction.
+    fn sign_bytes(&self) -> Vec<u8> {
+        [b"\0nym network join\0".as_slice(), &canonical(self)].concat()
+    }
+}
+
+fn is_public(url: &Url) -> bool {
+    matches!(url.scheme(), "http" | "https")
+        && url.as_str().len() <= 200
+        && url.username().is_empty()
+        && url.password().is_none()
+        && url.query().is_none()
+        && url.fragment().is_none()
+}
+
+/// `HOST:PORT`. It goes into every validator's list of peers, so nothing else may hide in it.
+fn is_endpoint(text: &str) -> bool {
+    let Some((host, port)) = text.rsplit_once(':') else { return false };
+    let is_host = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
+        Some(address) => address.parse::<std::net::Ipv6Addr>().is_ok(),
+        None => !host.is_empty() && host.chars().all(|letter| letter.is_ascii_alphanumeric() || "-.".contains(letter)),
+    };
+    is_host && text.len() <= 200 && port.parse::<u16>().is_ok_and(|port| port != 0)
+}

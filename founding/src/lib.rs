@@ -1,0 +1,26 @@
+//! Founding a network by several parties (`docs/founding.md`).
+//!
+//! A coordinator writes a [`Plan`]. Each operator answers with a signed [`Join`]. Together they are a [`Founding`], from which
+//! everybody derives the same genesis, env file and [`Deployment`] of the contracts. [`check`] compares a running network with
+//! what is safe. `nym-cli network` and `localnet` are the users of this crate.
+
+mod check;
+mod contracts;
+mod deployment;
+mod error;
+mod genesis;
+mod home;
+mod join;
+mod parameters;
+mod plan;
+mod validator;
+
+pub use check::{Finding, Verdict, check};
+pub use contracts::{Addresses, CONTRACTS, Contract, Wasm, addresses_of, deployed, version};
+pub use deployment::{Deployment, migrate_message};
+pub use error::FoundingError;
+pub use genesis::Founding;
+pub use home::Home;
+pub use join::{Join, Roles};
+pub use parameters::{LEAST_NODES, Parameters, SCALARS_OF_A_KEY, places};
+pub use plan::{Draft, Plan};

@@ -1,0 +1,357 @@
+//! The plan: what the founders agree on before anybody joins.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::time::{Duration, SystemTime};
+
+use cosmwasm_std::Decimal;
+use nyxd_client::mixnet::contract::types::RewardedSetParams;
+use nyxd_client::multisig::contract::state::Rules;
+use nyxd_client::{AccountId, parse_address};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use url::Url;
+
+use crate::contracts::{CONTRACTS, Wasm};
+use crate::error::{FoundingError, Result, invalid};
+use crate::parameters::{LEAST_NODES, PREFIX, Parameters, TOKEN, places, shares_needed, votes_needed, whole};
+
+/// Of plans, join files and the genesis that follows from them. Whatever changes a byte of that genesis needs a new one.
+pub(crate) const FORMAT: u32 = 1;
+const DAY: u64 = 86_400;
+/// Keeps every sum of amounts within the contracts' decimals.
+const MOST_TOKENS: u64 = 10_000_000_000;
+/// NYM that the deployer gets for the fee of its transaction.
+pub(crate) const DEPLOYER_FEES: u64 = 10;
+
+/// A checked plan. Amounts are whole tokens.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Plan {
+    format: u32,
+    pub(crate) name: String,
+    pub(crate) deployer: String,
+    pub(crate) operators: Operators,
+    pub(crate) chain: Chain,
+    pub(crate) funds: Funds,
+    pub(crate) mixnet: Mixnet,
+    pub(crate) quorum: Quorum,
+    pub(crate) contracts: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Operators {
+    pub(crate) validators: u32,
+    pub(crate) signers: u32,
+    pub(crate) nodes: u32,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Chain {
+    pub(crate) id: String,
+    pub(crate) genesis_time: String,
+    pub(crate) block_time: Period,
+    pub(crate) voting_period: Period,
+    pub(crate) unbonding_period: Period,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Funds {
+    pub(crate) reward_pool: u64,
+    pub(crate) validator_stake: u64,
+    pub(crate) validator: u64,
+    pub(crate) signer: u64,
+    pub(crate) node: u64,
+    #[serde(default)]
+    pub(crate) accounts: BTreeMap<String, u64>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Mixnet {
+    epoch: Period,
+    key_validity_epochs: u32,
+    entry_gateways: u32,
+    exit_gateways: u32,
+    mixnodes: u32,
+    standby: u32,
+    staking_supply: u64,
+    node_version: String,
+    pub(crate) exit_policy: Option<Url>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Quorum {
+    threshold: Decimal,
+    pub(crate) voting_period: Period,
+    pub(crate) delay: Period,
+    ceremony_phase: Period,
+    ticketbook_price: u64,
+    pub(crate) pay_only_bonded_gateways: bool,
+}
+
+/// Whole seconds, written like `90s` or `3days`.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub(crate) struct Period(pub(crate) u64);
+
+impl TryFrom<String> for Period {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> std::result::Result<Self, Self::Error> {
+        let period = humantime::parse_duration(&text).ok().filter(|period| period.subsec_nanos() == 0);
+        period.map(|period| Self(period.as_secs())).ok_or("write whole seconds with a unit, such as 90s, 1h or 3days")
+    }
+}
+
+impl From<Period> for String {
+    fn from(Period(seconds): Period) -> Self {
+        format!("{seconds}s")
+    }
+}
+
+/// What a new plan is made from.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Draft {
+    name: String,
+    deployer: AccountId,
+    /// How many validators found the chain.
+    pub validators: u32,
+    /// How many signers found the quorum.
+    pub signers: u32,
+    /// How many nodes are funded in the genesis.
+    pub nodes: u32,
+}
+
+impl Draft {
+    /// A network of four validators, four signers and six nodes.
+    pub fn new(name: &str, deployer: AccountId) -> Self {
+        Self { name: name.to_owned(), deployer, validators: 4, signers: 4, nodes: 6 }
+    }
+
+    /// The commented text of a plan with safe values, for the contracts in a folder.
+    ///
+    /// # Errors
+    /// When a contract cannot be read, or no network can work with these numbers.
+    pub fn write(&self, contracts: &Path, now: SystemTime) -> Result<String> {
+        let Self { name, deployer, validators, signers, nodes } = self;
+        require_name("name", name)?;
+        let RewardedSetParams { entry_gateways, exit_gateways, mixnodes, standby } = places((*nodes).min(1000));
+        let Parameters { node_version, threshold, .. } = Parameters::default();
+        let mut checksums = String::new();
+        for contract in &CONTRACTS {
+            let checksum = hex::encode(Wasm::read(&contracts.join(contract.file))?.checksum);
+            checksums += &format!("{} = \"{checksum}\"\n", contract.name);
+        }
+        let text = format!(
+            include_str!("plan.toml.in"),
+            format = FORMAT,
+            name = name,
+            deployer = deployer,
+            validators = validators,
+            signers = signers,
+            nodes = nodes,
+            now = humantime::format_rfc3339_seconds(now),
+            entry_gateways = entry_gateways,
+            exit_gateways = exit_gateways,
+            mixnodes = mixnodes,
+            standby = standby,
+            node_version = node_version,
+            threshold = threshold,
+            checksums = checksums,
+        );
+        let plan: Plan = toml_edit::de::from_str(&text).map_err(|error| invalid("the plan", name, error.message()))?;
+        plan.validate()?;
+        Ok(text)
+    }
+}
+
+impl Plan {
+    /// Reads and checks a plan.
+    ///
+    /// # Errors
+    /// When the file is unreadable, or a network founded by it could not work.
+    pub fn read(path: &Path) -> Result<Self> {
+        #[derive(Deserialize)]
+        struct Versioned {
+            format: u32,
+        }
+        let syntax = |error| match error {
+            nym_keyfiles::settings::SettingsError::File(error) => FoundingError::File(error),
+            nym_keyfiles::settings::SettingsError::Syntax { reason, .. } => invalid("the plan", path.display(), reason),
+        };
+        require_format(nym_keyfiles::settings::read::<Versioned>(path).map_err(syntax)?.format)?;
+        let plan: Self = nym_keyfiles::settings::read(path).map_err(syntax)?;
+        plan.validate()?;
+        Ok(plan)
+    }
+
+    /// SHA-256 of its values, in hex. Comments, order and spelling do not count.
+    pub fn hash(&self) -> String {
+        hex::encode(Sha256::digest(canonical(self)))
+    }
+
+    pub(crate) fn deployer(&self) -> Result<AccountId> {
+        parse_address(&self.deployer, PREFIX).map_err(|error| field("deployer", error))
+    }
+
+    pub(crate) fn parameters(&self) -> Parameters {
+        let Self { funds, mixnet, quorum, .. } = self;
+        let &Mixnet { entry_gateways, exit_gateways, mixnodes, standby, .. } = mixnet;
+        Parameters {
+            epoch: Duration::from_secs(mixnet.epoch.0),
+            key_validity: mixnet.key_validity_epochs,
+            places: RewardedSetParams { entry_gateways, exit_gateways, mixnodes, standby },
+            reward_pool: whole(base_units(funds.reward_pool)),
+            staking_supply: whole(base_units(mixnet.staking_supply)),
+            node_version: mixnet.node_version.clone(),
+            threshold: quorum.threshold,
+            ticketbook_price: base_units(quorum.ticketbook_price),
+            ceremony_phase: Duration::from_secs(quorum.ceremony_phase.0),
+            ..Parameters::default()
+        }
+    }
+
+    pub(crate) fn validate(&self) -> Result<()> {
+        let Self { operators, chain, funds, mixnet, quorum, .. } = self;
+        require_format(self.format)?;
+        require_name("name", &self.name)?;
+        require_name("chain.id", &chain.id)?;
+        if self.name.parse::<nym_network::KnownNetwork>().is_ok() {
+            return Err(field("name", "it is the name of a public network"));
+        }
+        if let Some(warning) = nym_network::warning_of_live_id(&chain.id) {
+            return Err(field("chain.id", warning));
+        }
+        humantime::parse_rfc3339(&chain.genesis_time)
+            .map_err(|_| field("chain.genesis_time", "write a time in UTC, such as 2030-01-31T12:00:00Z"))?;
+        semver::Version::parse(&mixnet.node_version).map_err(|error| field("mixnet.node_version", error))?;
+        self.deployer()?;
+
+        let (block, epoch) = (chain.block_time.0.clamp(1, 30), mixnet.epoch.0.min(DAY));
+        let number = |name, value: u32, range, why| (name, u64::from(value), range, "", why);
+        let seconds = |name, value: Period, range, why| (name, value.0, range, " seconds", why);
+        let tokens = |name, value, least, why| (name, value, least..=MOST_TOKENS, "", why);
+        let limits: [(&str, u64, RangeInclusive<u64>, &str, &str); _] = [
+            number("operators.validators", operators.validators, 1..=100, ""),
+            number("operators.signers", operators.signers, 1..=50, ""),
+            number("operators.nodes", operators.nodes, LEAST_NODES.into()..=1000, ": a route needs five nodes"),
+            seconds("chain.block_time", chain.block_time, 1..=30, ""),
+            seconds("chain.voting_period", chain.voting_period, 10 * block..=30 * DAY, ": at least ten blocks"),
+            seconds(
+                "chain.unbonding_period",
+                chain.unbonding_period,
+                (15 * DAY).max(chain.voting_period.0)..=365 * DAY,
+                ": it must outlast a vote, and the 14 days for which clients trust a block",
+            ),
+            tokens("funds.reward_pool", funds.reward_pool, 1, ""),
+            tokens("funds.validator_stake", funds.validator_stake, 1000, ""),
+            tokens("funds.validator", funds.validator, 10, ": a validator pays fees for its votes"),
+            tokens("funds.signer", funds.signer, 1000, ": a signer pays fees in every epoch and ceremony"),
+            tokens("funds.node", funds.node, 120, ": a pledge is at least 100 NYM, and there are fees"),
+            seconds("mixnet.epoch", mixnet.epoch, 20 * block..=DAY, ": at least twenty blocks"),
+            number("mixnet.key_validity_epochs", mixnet.key_validity_epochs, 3..=720, ""),
+            number("mixnet.entry_gateways", mixnet.entry_gateways, 1..=1000, ""),
+            number("mixnet.exit_gateways", mixnet.exit_gateways, 1..=1000, ""),
+            number("mixnet.mixnodes", mixnet.mixnodes, 3..=999, ""),
+            number("mixnet.standby", mixnet.standby, 0..=1000, ""),
+            tokens("mixnet.staking_supply", mixnet.staking_supply, 1000, ""),
+            seconds("quorum.voting_period", quorum.voting_period, Rules::SHORTEST_VOTE_SECS..=Rules::LONGEST_SECS, ""),
+            seconds(
+                "quorum.delay",
+                quorum.delay,
+                2 * epoch..=Rules::LONGEST_SECS,
+                ": stakers need two epochs to leave",
+            ),
+            seconds("quorum.ceremony_phase", quorum.ceremony_phase, 10 * block..=DAY, ": at least ten blocks"),
+            tokens("quorum.ticketbook_price", quorum.ticketbook_price, 1, ""),
+        ];
+        if let Some((name, value, range, unit, why)) = limits.iter().find(|limit| !limit.2.contains(&limit.1)) {
+            return Err(field(
+                name,
+                format!("it is {value}{unit}, and must be {} to {}{why}", range.start(), range.end()),
+            ));
+        }
+        if !mixnet.mixnodes.is_multiple_of(3) {
+            return Err(field("mixnet.mixnodes", "it must be a multiple of 3, for three equal layers"));
+        }
+        self.validate_threshold()?;
+        self.validate_lists()
+    }
+
+    fn validate_threshold(&self) -> Result<()> {
+        let (threshold, signers) = (self.quorum.threshold, u64::from(self.operators.signers));
+        if threshold <= Decimal::percent(50) || threshold > Decimal::one() {
+            return Err(field("quorum.threshold", "it must be more than 0.5 and at most 1"));
+        }
+        let (votes, shares) = (votes_needed(signers, threshold), shares_needed(signers));
+        if votes > shares {
+            let reason = format!(
+                "it needs {votes} of {signers} votes, while {shares} signers issue tickets, so the quorum could sell what it \
+                 cannot pay for; write \"{}\"",
+                Parameters::default().threshold
+            );
+            return Err(field("quorum.threshold", reason));
+        }
+        Ok(())
+    }
+
+    fn validate_lists(&self) -> Result<()> {
+        for (address, amount) in &self.funds.accounts {
+            let name = format!("funds.accounts.{address}");
+            let account = parse_address(address, PREFIX).map_err(|error| field(&name, error))?;
+            if account.as_ref() != address || !(1..=MOST_TOKENS).contains(amount) {
+                return Err(field(&name, format!("write the address in lower case, and 1 to {MOST_TOKENS} NYM")));
+            }
+        }
+        if let Some(name) = self.contracts.keys().find(|name| CONTRACTS.iter().all(|known| known.name != *name)) {
+            return Err(field(&format!("contracts.{name}"), "there is no such contract"));
+        }
+        CONTRACTS.iter().try_for_each(|contract| self.checksum(contract.name).map(drop))
+    }
+
+    pub(crate) fn checksum(&self, name: &str) -> Result<[u8; 32]> {
+        let checksum = self.contracts.get(name).and_then(|text| hex::decode(text).ok()?.try_into().ok());
+        checksum.ok_or_else(|| field(&format!("contracts.{name}"), "write the SHA-256 of its wasm file, 64 hex digits"))
+    }
+}
+
+/// JSON with sorted keys, whichever features `serde_json` was built with.
+pub(crate) fn canonical(value: &impl Serialize) -> Vec<u8> {
+    let mut value = serde_json::to_value(value).expect("all keys are strings");
+    value.sort_all_objects();
+    value.to_string().into_bytes()
+}
+
+pub(crate) fn base_units(tokens: u64) -> u128 {
+    u128::from(tokens) * TOKEN
+}
+
+pub(crate) fn is_name(text: &str) -> bool {
+    (1..=40).contains(&text.len())
+        && text.starts_with(|first: char| first.is_ascii_alphanumeric())
+        && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter))
+}
+
+pub(crate) const NAME_RULE: &str = "write 1 to 40 letters, digits, dots, hyphens or underscores";
+
+fn require_name(name: &str, value: &str) -> Result<()> {
+    if is_name(value) { Ok(()) } else { Err(field(name, NAME_RULE)) }
+}
+
+fn require_format(format: u32) -> Result<()> {
+    if format == FORMAT {
+        return Ok(());
+    }
+    Err(field("format", format!("this release reads format {FORMAT}, not {format}: install the coordinator's release")))
+}
+
+pub(crate) fn field(name: &str, reason: impl ToString) -> FoundingError {
+    invalid("the plan's field", name, reason)
+}

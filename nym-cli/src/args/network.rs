@@ -1,0 +1,333 @@
+//! Founding a network, and checking one.
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant, SystemTime};
+
+use clap::{Args, Subcommand};
+use nym_founding::{Draft, Finding, Founding, FoundingError, Home, Join, Plan, Roles, Verdict, Wasm};
+use nym_input::Kind;
+use nym_keyfiles::{failed, write_public};
+use nym_network::Network;
+use nyxd_client::{AccountKey, ClientError, QueryClient, http_builder, innermost, redacted};
+use serde_json::json;
+use sha2::{Digest, Sha256};
+use url::Url;
+
+use super::Ran;
+use crate::keys::Keyring;
+use crate::output::{Output, progress, say, table};
+use crate::{CliError, Receipt, Session, account};
+
+const PREFIX: &str = "n";
+const LARGEST_DOWNLOAD: usize = 64 << 20;
+const NO_TRANSACTION: &str = "this command sends no transaction, and writes files";
+
+#[derive(Debug, Subcommand)]
+pub(super) enum Command {
+    /// Print the plan of a new network, with safe values. The account becomes its deployer
+    Plan {
+        /// Name of the network
+        #[arg(long)]
+        name: String,
+        /// Number of founding validators
+        #[arg(long, value_name = "N", default_value_t = 4)]
+        validators: u32,
+        /// Number of founding signers
+        #[arg(long, value_name = "N", default_value_t = 4)]
+        signers: u32,
+        /// Number of founding nodes
+        #[arg(long, value_name = "N", default_value_t = 6)]
+        nodes: u32,
+        #[command(flatten)]
+        contracts: Contracts,
+    },
+    /// Print a signed join file for a plan. It holds no secret
+    Join(Joining),
+    /// Verify the join files, write genesis.json and network.env, and print the genesis hash
+    Genesis {
+        /// The plan
+        plan: PathBuf,
+        /// All join files
+        #[arg(required = true, value_name = "JOIN")]
+        joins: Vec<PathBuf>,
+        #[command(flatten)]
+        contracts: Contracts,
+        #[command(flatten)]
+        files: Files,
+    },
+    /// Create the contracts, fund the reward pool and hand over to the quorum. Safe to repeat
+    Deploy {
+        /// The network's genesis
+        #[arg(default_value = "genesis.json")]
+        genesis: PathBuf,
+    },
+    /// Check that a network is safe and works. Needs no account
+    Check {
+        /// The network's genesis, to check the deployment against its plan too
+        genesis: Option<PathBuf>,
+        /// Repeat until all checks pass, for at most this long, like 90m
+        #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+        wait: Option<Duration>,
+    },
+    /// Verify a published genesis against its hash, and write genesis.json and network.env
+    Env {
+        /// URL or path of the genesis
+        source: String,
+        /// Its SHA-256, from somebody whom you trust
+        #[arg(long, value_name = "HEX")]
+        hash: String,
+        #[command(flatten)]
+        files: Files,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Joining {
+    /// The plan
+    plan: PathBuf,
+    /// Your name among the operators
+    #[arg(long)]
+    name: String,
+    /// Run a validator, which peers reach at HOST or HOST:PORT
+    #[arg(long, value_name = "HOST", requires = "home")]
+    validator: Option<String>,
+    /// The validator's home. Its keys are made there, unless it has some
+    #[arg(long, value_name = "DIR", requires = "validator")]
+    home: Option<PathBuf>,
+    /// Run a public RPC endpoint at this URL
+    #[arg(long, value_name = "URL")]
+    rpc: Option<Url>,
+    /// Run a signer at this URL. Its server needs this account's mnemonic
+    #[arg(long, value_name = "URL")]
+    signer: Option<Url>,
+    /// Run a node
+    #[arg(long)]
+    node: bool,
+    /// Create the account first, as `keys add` does, under your --name
+    #[arg(long)]
+    new_key: bool,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Contracts {
+    /// Folder of the contracts' wasm files [default: those installed with this program]
+    #[arg(long, value_name = "DIR")]
+    contracts: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Files {
+    /// Folder for genesis.json and network.env
+    #[arg(long, value_name = "DIR", default_value = ".")]
+    out: PathBuf,
+    /// Also set up this home of a validator or RPC node: genesis, peers and settings
+    #[arg(long, value_name = "DIR")]
+    home: Option<PathBuf>,
+}
+
+impl Command {
+    pub(super) async fn run(self, session: &Session) -> Ran {
+        match self {
+            Self::Plan { name, validators, signers, nodes, contracts } => {
+                let mut draft = Draft::new(&name, session.secret.account(PREFIX)?.0);
+                (draft.validators, draft.signers, draft.nodes) = (validators, signers, nodes);
+                Ok(Output::value(draft.write(&contracts.folder(), SystemTime::now())?.trim_end()))
+            }
+            Self::Join(joining) => joining.run(session),
+            Self::Genesis { plan, joins, contracts, files } => {
+                session.refuse_preview(NO_TRANSACTION)?;
+                let plan = Plan::read(&plan)?;
+                let joins = joins.iter().map(|file| Join::read(file)).collect::<Result<_, _>>()?;
+                let founding = Founding::new(plan, joins)?;
+                files.write(&founding, &founding.genesis(&contracts.folder())?)
+            }
+            Self::Deploy { genesis } => deploy(session, &read_genesis(&genesis)?).await,
+            Self::Check { genesis, wait } => {
+                let founding = genesis.as_deref().map(read_genesis).transpose()?;
+                check(&network(session, founding.as_ref())?, founding.as_ref(), wait.unwrap_or_default()).await
+            }
+            Self::Env { source, hash, files } => {
+                session.refuse_preview(NO_TRANSACTION)?;
+                if hex::decode(hash.trim()).map(|bytes| bytes.len()) != Ok(32) {
+                    return Err(CliError::value("the hash", hash, "write 64 hex digits"));
+                }
+                let (genesis, name) = fetch(&source).await?;
+                if !hex::encode(Sha256::digest(&genesis)).eq_ignore_ascii_case(hash.trim()) {
+                    return Err(CliError::value(
+                        "the genesis",
+                        name,
+                        "it does not have this hash: get it from another source",
+                    ));
+                }
+                files.write(&Founding::from_genesis(&genesis, &name)?, &genesis)
+            }
+        }
+    }
+}
+
+impl Joining {
+    fn run(self, session: &Session) -> Ran {
+        session.refuse_preview(NO_TRANSACTION)?;
+        let plan = Plan::read(&self.plan)?;
+        let mut roles = Roles::default();
+        roles.validator = self.validator.zip(self.home.map(Home::new));
+        (roles.rpc, roles.signer, roles.node) = (self.rpc, self.signer, self.node);
+        if !self.new_key {
+            return Output::json(&Join::new(&plan, &self.name, roles, &session.secret.signer(PREFIX)?)?);
+        }
+        if session.secret.is_given() {
+            return Err(CliError::Usage("--new-key creates the account: leave out --from and the mnemonic"));
+        }
+        let (keyring, words) = (Keyring::open()?, account::create(24, PREFIX)?.mnemonic);
+        keyring.unused(&self.name)?;
+        // The key is stored last, so that the same command can be repeated after a mistake.
+        let join = Join::new(&plan, &self.name, roles, &AccountKey::from_mnemonic(&words, 0, PREFIX)?)?;
+        keyring.add(&self.name, &words, 0)?;
+        say(&format!("Write down the mnemonic of the key {}. It is not shown again:", self.name));
+        say(&words);
+        Output::json(&join)
+    }
+}
+
+impl Contracts {
+    fn folder(self) -> PathBuf {
+        let program = std::env::current_exe().and_then(std::fs::canonicalize).unwrap_or_default();
+        let beside = program.ancestors().nth(2).map(|prefix| prefix.join("share/nym/contracts"));
+        let installed = beside.into_iter().chain(["/usr/share/nym/contracts".into()]).find(|folder| folder.is_dir());
+        self.contracts.or(installed).unwrap_or_else(|| "target/contracts".into())
+    }
+
+    /// A contract's code in this folder.
+    pub(super) fn read(self, contract: &nym_founding::Contract) -> Result<Wasm, CliError> {
+        Ok(Wasm::read(&self.folder().join(contract.file))?)
+    }
+}
+
+impl Files {
+    fn write(self, founding: &Founding, genesis: &[u8]) -> Ran {
+        let (env_file, genesis_file) = (self.out.join("network.env"), self.out.join("genesis.json"));
+        let network = founding.network()?;
+        // Its owner may have added endpoints or a trust anchor.
+        let keeps_env = env_file.exists();
+        if keeps_env && Network::read_env_file(&env_file).ok().is_none_or(|present| !is_same(&present, &network)) {
+            return Err(CliError::value(
+                "the file",
+                env_file.display(),
+                "it describes another network: move it away, or pass --out",
+            ));
+        }
+        if let Some(home) = &self.home {
+            Home::new(home).install(founding, genesis)?;
+        }
+        write_public(&genesis_file, genesis)?;
+        if !keeps_env {
+            write_public(&env_file, network.to_env_text().as_bytes())?;
+        }
+        let hash = hex::encode(Sha256::digest(genesis));
+        let text = format!(
+            "{}\nwrote {} and {}\ngenesis hash {hash}",
+            table(&["Operator", "Account", "Runs"], founding.roster()),
+            genesis_file.display(),
+            env_file.display()
+        );
+        Ok(Output::json(&json!({"genesis_hash": hash, "genesis": genesis_file, "env": env_file}))?.with_text(text))
+    }
+}
+
+fn is_same(one: &Network, other: &Network) -> bool {
+    one.chain_id == other.chain_id && one.details.contracts == other.details.contracts
+}
+
+fn read_genesis(path: &Path) -> Result<Founding, CliError> {
+    let genesis = Kind::ChainState.read_bytes(path).map_err(failed("read", path))?;
+    Ok(Founding::from_genesis(&genesis, &path.display().to_string())?)
+}
+
+/// The bytes, and a name for them that holds no password.
+async fn fetch(source: &str) -> Result<(Vec<u8>, String), CliError> {
+    let Some(url) = Url::parse(source).ok().filter(|url| matches!(url.scheme(), "http" | "https")) else {
+        let path = Path::new(source);
+        return Ok((Kind::ChainState.read_bytes(path).map_err(failed("read", path))?.to_vec(), source.to_owned()));
+    };
+    let unreachable = |error| ClientError::Rpc { what: "the download", url: redacted(&url), reason: innermost(&error) };
+    let client = http_builder().read_timeout(Duration::from_secs(30)).timeout(Duration::from_secs(900)).build();
+    let answer =
+        client.map_err(unreachable)?.get(url.clone()).send().await.and_then(|answer| answer.error_for_status());
+    let (mut answer, mut bytes) = (answer.map_err(unreachable)?, Vec::new());
+    while let Some(chunk) = answer.chunk().await.map_err(unreachable)? {
+        bytes.extend_from_slice(&chunk);
+        if bytes.len() > LARGEST_DOWNLOAD {
+            return Err(CliError::value("the genesis", redacted(&url), "it is larger than 64 MiB"));
+        }
+    }
+    Ok((bytes, redacted(&url)))
+}
+
+/// The network that the options name, or else the founding's. `--nyxd-url` replaces its endpoints.
+fn network(session: &Session, founding: Option<&Founding>) -> Result<Network, CliError> {
+    let Some(founding) = founding.filter(|_| session.network.env_file.is_none() && session.network.network.is_none())
+    else {
+        return session.network();
+    };
+    let mut network = founding.network()?;
+    if let Some(url) = &session.network.overrides.nyxd_url {
+        network.details.endpoints = vec![nym_network::ValidatorDetails::parse(url, None, None)?];
+    }
+    Ok(network)
+}
+
+async fn deploy(session: &Session, founding: &Founding) -> Ran {
+    let (chain, deployer) = (QueryClient::from_network(&network(session, Some(founding))?)?, founding.deployer()?);
+    let done = "the contracts are deployed and belong to the quorum: `nym-cli network check` verifies them";
+    let already = || Ok(Output::json(&json!({"outcome": done}))?.with_text(done.to_owned()));
+    let Some(messages) = founding.deployment_messages(&chain).await? else { return already() };
+    let client = session.signing_on(chain.clone())?;
+    if *client.address() != deployer {
+        return Err(CliError::value("the account", client.address(), format!("the plan's deployer is {deployer}")));
+    }
+    progress(&format!("deploying in one transaction of {} messages", messages.len()));
+    match client.execute_messages(messages, "founding").await {
+        Ok(sent) => Output::of(&crate::Done { outcome: done.to_owned(), receipt: Receipt::from(&sent) }),
+        // The transaction of an interrupted run came first.
+        Err(_) if matches!(founding.deployment_messages(&chain).await, Ok(None)) => already(),
+        Err(error) => Err(error.into()),
+    }
+}
+
+async fn check(network: &Network, founding: Option<&Founding>, patience: Duration) -> Ran {
+    let (start, mut awaited) = (Instant::now(), String::new());
+    loop {
+        let findings = nym_founding::check(network, founding).await?;
+        let failed: Vec<_> =
+            findings.iter().filter(|one| one.verdict == Verdict::Failed).map(|one| one.check).collect();
+        if failed.is_empty() || start.elapsed() >= patience {
+            let text = findings.iter().map(line).collect::<Vec<_>>().join("\n");
+            return Output::list(&findings, text)?.if_it_holds(failed.is_empty());
+        }
+        if awaited != failed.join(", ") {
+            awaited = failed.join(", ");
+            progress(&format!("waiting for: {awaited}"));
+        }
+        tokio::time::sleep(Duration::from_secs(2)).await;
+    }
+}
+
+fn line(finding: &Finding) -> String {
+    let verdict = match finding.verdict {
+        Verdict::Ok => "ok",
+        Verdict::Warning => "warning",
+        _ => "FAILED",
+    };
+    format!("{verdict:8} {:14} {}", finding.check, nym_input::escape(&finding.detail))
+}
+
+impl From<FoundingError> for CliError {
+    fn from(error: FoundingError) -> Self {
+        match error {
+            FoundingError::Invalid { what, name, reason } => Self::Value { what, value: name, reason },
+            FoundingError::File(error) => error.into(),
+            FoundingError::Chain(error) => error.into(),
+            other => Self::Refused(other.to_string()),
+        }
+    }
+}

@@ -1,0 +1,365 @@
+//! The changes that members can propose, and the messages that the multisig would send for them.
+
+use std::time::Duration;
+
+use clap::builder::PossibleValuesParser;
+use clap::{Args, Subcommand, ValueEnum};
+use cosmwasm_std::{BankMsg, Binary, CosmosMsg, Decimal, WasmMsg};
+use futures::TryStreamExt;
+use nym_founding::{Addresses, CONTRACTS, addresses_of, migrate_message};
+use nyxd_client::dkg::contract::types::EpochState;
+use nyxd_client::{AccountId, Code, QueryClient, QuorumContracts};
+use serde_json::{Value, json};
+
+use crate::args::network::Contracts;
+use crate::output::progress;
+use crate::{Amount, CliError, Session, message};
+
+#[derive(Debug, Subcommand)]
+pub(in crate::args) enum Change {
+    /// Propose to add a signer, and to reshare the key
+    AddMember {
+        /// Its account
+        address: String,
+    },
+    /// Propose to remove a signer, and to reshare the key
+    RemoveMember {
+        /// Its account
+        address: String,
+    },
+    /// Propose to replace a signer, and to reshare the key
+    ReplaceMember {
+        /// The account that leaves
+        old: String,
+        /// The account that joins
+        new: String,
+    },
+    /// Propose the share of the members that passes a proposal
+    Threshold {
+        /// More than 0.5 and at most 1; 0.666666666 is two thirds
+        share: Decimal,
+    },
+    /// Propose how long votes last, and how long migrations and changes to money wait
+    #[group(required = true, multiple = true)]
+    Periods {
+        /// Like 7days
+        #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+        voting_period: Option<Duration>,
+        /// Like 3days
+        #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+        delay: Option<Duration>,
+    },
+    /// Propose a key ceremony
+    Ceremony {
+        /// What it does
+        #[arg(value_enum, default_value = "reshare")]
+        kind: Ceremony,
+    },
+    /// Propose to replace a contract's code. Uploads the code first, unless the chain has it
+    Migrate {
+        /// The contract
+        #[arg(value_parser = contract_names())]
+        contract: String,
+        /// Code that is uploaded already
+        #[arg(long, value_name = "ID", conflicts_with = "contracts")]
+        code_id: Option<u64>,
+        #[command(flatten)]
+        contracts: Contracts,
+    },
+    /// Propose the price of a ticketbook
+    Price {
+        /// Like 75nym
+        amount: Amount,
+    },
+    /// Propose who can be paid for tickets
+    Payouts {
+        /// Who
+        #[arg(value_enum)]
+        to: Payees,
+    },
+    /// Propose how many nodes get each role, from the next interval on
+    Places(Places),
+    /// Propose the release that nodes are expected to be compatible with
+    NodeVersion {
+        /// Like 1.31.0
+        version: semver::Version,
+    },
+    /// Propose parameters of the mixnet contract
+    Parameters(Parameters),
+    /// Propose that the quorum accepts the administration of contracts that were offered to it
+    AcceptAdmin {
+        /// The contracts
+        #[arg(required = true, value_parser = contract_names())]
+        contracts: Vec<String>,
+    },
+    /// Propose to offer a contract's administration to an account; nothing changes until that accepts
+    OfferAdmin {
+        /// The contract
+        #[arg(value_parser = contract_names())]
+        contract: String,
+        /// The account; omit to withdraw the offer
+        address: Option<String>,
+    },
+    /// Propose to send coins that the multisig holds
+    Send {
+        /// The recipient
+        address: String,
+        /// Like 100nym
+        amount: Amount,
+    },
+    /// Propose to cancel a proposal that has not been executed
+    Cancel {
+        /// Proposal ID
+        proposal: u64,
+    },
+    /// Propose any other message of a contract's admin
+    Message {
+        /// The contract
+        #[arg(value_parser = contract_names())]
+        contract: String,
+        /// JSON, or @FILE
+        message: String,
+    },
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(in crate::args) enum Ceremony {
+    /// New shares of the same key, for today's members
+    Reshare,
+    /// A new key
+    NewKey,
+    /// End the running ceremony
+    Cancel,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(in crate::args) enum Payees {
+    /// Only owners of bonded nodes
+    Bonded,
+    /// Any account
+    Anyone,
+}
+
+#[derive(Debug, Args)]
+#[group(required = true, multiple = true)]
+pub(in crate::args) struct Places {
+    /// Entry gateways
+    #[arg(long, value_name = "N")]
+    entry_gateways: Option<u32>,
+    /// Exit gateways
+    #[arg(long, value_name = "N")]
+    exit_gateways: Option<u32>,
+    /// Mixnodes, a multiple of 3
+    #[arg(long, value_name = "N")]
+    mixnodes: Option<u32>,
+    /// Standby nodes
+    #[arg(long, value_name = "N")]
+    standby: Option<u32>,
+    /// From the next epoch on
+    #[arg(long)]
+    immediately: bool,
+}
+
+#[derive(Debug, Args)]
+#[group(required = true, multiple = true)]
+pub(in crate::args) struct Parameters {
+    /// Length of an epoch from the next interval on, like 1h
+    #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+    epoch: Option<Duration>,
+    /// Epochs for which a Sphinx key is valid
+    #[arg(long, value_name = "EPOCHS")]
+    key_validity: Option<u32>,
+    /// The least that a node can be bonded with
+    #[arg(long, value_name = "AMOUNT")]
+    minimum_pledge: Option<Amount>,
+    /// The reward pool from the next interval on. Send the contract the coins too
+    #[arg(long, value_name = "AMOUNT")]
+    reward_pool: Option<Amount>,
+    /// The stake that saturates all places, from the next interval on
+    #[arg(long, value_name = "AMOUNT")]
+    staking_supply: Option<Amount>,
+    /// Share of the pool that an interval pays, like 0.02, from the next interval on
+    #[arg(long, value_name = "SHARE")]
+    emission: Option<Decimal>,
+}
+
+fn contract_names() -> PossibleValuesParser {
+    PossibleValuesParser::new(CONTRACTS.iter().map(|contract| contract.name))
+}
+
+type Messages = Result<Vec<CosmosMsg>, CliError>;
+
+struct Builder<'a> {
+    session: &'a Session,
+    chain: QueryClient,
+    quorum: QuorumContracts<QueryClient>,
+    addresses: Addresses,
+}
+
+impl Change {
+    pub(super) async fn messages(self, session: &Session) -> Messages {
+        let (network, chain) = (session.network()?, session.queries()?);
+        let quorum = QuorumContracts::of(&network, chain.clone())?;
+        let builder = Builder { session, chain, quorum, addresses: addresses_of(&network)? };
+        let one = |contract: &str, message: Value| Ok(vec![builder.execute(contract, &message)?]);
+        let account = |address: &str| session.address_or_own(Some(address));
+        match self {
+            Self::AddMember { address } => builder.members(None, Some(account(&address)?)).await,
+            Self::RemoveMember { address } => builder.members(Some(account(&address)?), None).await,
+            Self::ReplaceMember { old, new } => builder.members(Some(account(&old)?), Some(account(&new)?)).await,
+            Self::Threshold { share } if share <= Decimal::percent(50) || share > Decimal::one() => {
+                Err(CliError::value("the threshold", share, "it must be more than 0.5 and at most 1"))
+            }
+            Self::Threshold { share } => {
+                one("multisig", json!({"update_rules": {"threshold": {"absolute_percentage": {"percentage": share}}}}))
+            }
+            Self::Periods { voting_period, delay } => {
+                let [voting, delay] = [voting_period, delay].map(|period| period.map(|period| period.as_secs()));
+                one("multisig", json!({"update_rules": {"voting_period_secs": voting, "delay_secs": delay}}))
+            }
+            Self::Ceremony { kind } => {
+                let is_first = builder.quorum.dkg.current_epoch().await?.state == EpochState::WaitingInitialisation;
+                let name = match kind {
+                    Ceremony::Cancel => "cancel_ceremony",
+                    _ if is_first => "initiate_dkg",
+                    Ceremony::Reshare => "trigger_resharing",
+                    Ceremony::NewKey => "trigger_reset",
+                };
+                one("dkg", json!({name: {}}))
+            }
+            Self::Migrate { contract, code_id, contracts } => builder.migration(&contract, code_id, contracts).await,
+            Self::Price { amount } => {
+                one("ecash", json!({"update_default_deposit_value": {"new_deposit": session.coin(&amount)?}}))
+            }
+            Self::Payouts { to } => {
+                let mixnet = matches!(to, Payees::Bonded).then(|| builder.address("mixnet")).transpose()?;
+                one("ecash", json!({"restrict_payouts": {"mixnet_contract": mixnet}}))
+            }
+            Self::Places(Places { entry_gateways, exit_gateways, mixnodes, standby, immediately }) => {
+                let now = session.mixnet()?.rewarding_params().await?.rewarded_set;
+                let places = json!({"rewarded_set_params": {
+                    "entry_gateways": entry_gateways.unwrap_or(now.entry_gateways),
+                    "exit_gateways": exit_gateways.unwrap_or(now.exit_gateways),
+                    "mixnodes": mixnodes.unwrap_or(now.mixnodes),
+                    "standby": standby.unwrap_or(now.standby),
+                }});
+                one(
+                    "mixnet",
+                    json!({"update_rewarding_params": {"updated_params": places, "force_immediately": immediately}}),
+                )
+            }
+            Self::NodeVersion { version } => {
+                one("mixnet", json!({"update_current_nym_node_semver": {"current_version": version.to_string()}}))
+            }
+            Self::Parameters(parameters) => builder.parameters(parameters).await,
+            Self::AcceptAdmin { contracts } => {
+                contracts.iter().map(|contract| builder.execute(contract, &json!({"accept_admin": {}}))).collect()
+            }
+            Self::OfferAdmin { contract, address } => {
+                one(&contract, json!({"offer_admin": {"admin": address.as_deref().map(account).transpose()?}}))
+            }
+            Self::Send { address, amount } => Ok(vec![
+                BankMsg::Send { to_address: account(&address)?.to_string(), amount: vec![session.coin(&amount)?] }
+                    .into(),
+            ]),
+            Self::Cancel { proposal } => one("multisig", json!({"cancel": {"proposal_id": proposal}})),
+            Self::Message { contract, message } => Ok(vec![builder.execute(&contract, &message::read(&message)?)?]),
+        }
+    }
+}
+
+impl Builder<'_> {
+    fn address(&self, contract: &str) -> Result<&AccountId, CliError> {
+        self.addresses
+            .get(contract)
+            .ok_or_else(|| CliError::value("the contract", contract, "the env file has no address for it"))
+    }
+
+    fn execute(&self, contract: &str, message: &impl ToString) -> Result<CosmosMsg, CliError> {
+        let (contract_addr, msg) =
+            (self.address(contract)?.to_string(), Binary::from(message.to_string().into_bytes()));
+        Ok(WasmMsg::Execute { contract_addr, msg, funds: vec![] }.into())
+    }
+
+    async fn members(&self, leaving: Option<AccountId>, joining: Option<AccountId>) -> Messages {
+        let QuorumContracts { group, dkg, .. } = &self.quorum;
+        if let Some(leaving) = &leaving
+            && group.member(leaving).await?.is_none()
+        {
+            return Err(CliError::value("the account", leaving, "it is not a member"));
+        }
+        if let Some(joining) = &joining {
+            if group.member(joining).await?.is_some() {
+                return Err(CliError::value("the account", joining, "it is a member already"));
+            }
+            if self.chain.balance(joining, self.chain.mix_denom()).await?.amount.is_zero() {
+                return Err(CliError::value(
+                    "the account",
+                    joining,
+                    "it could not pay fees in the ceremony: send it NYM first",
+                ));
+            }
+        }
+        let add: Vec<_> = joining.iter().map(|address| json!({"addr": address, "weight": 1})).collect();
+        let mut messages =
+            vec![self.execute("group", &json!({"update_members": {"remove": leaving.as_slice(), "add": add}}))?];
+        let keys = dkg.key_generations().await?;
+        if keys.in_service.is_some() && keys.ceremony.is_none() {
+            messages.push(self.execute("dkg", &json!({"trigger_resharing": {}}))?);
+        } else {
+            progress("note: the key cannot be reshared now; afterwards run `nym-cli quorum propose ceremony`");
+        }
+        Ok(messages)
+    }
+
+    async fn migration(&self, name: &str, code_id: Option<u64>, folder: Contracts) -> Messages {
+        let address = self.address(name)?;
+        let new_code_id = match code_id {
+            Some(code_id) => code_id,
+            None => {
+                let contract =
+                    CONTRACTS.iter().find(|contract| contract.name == name).expect("clap has checked the name");
+                let (wasm, stored) = (folder.read(contract)?, self.chain.codes().try_collect::<Vec<Code>>().await?);
+                match stored.iter().find(|code| code.checksum == wasm.checksum) {
+                    Some(code) => code.id,
+                    None => {
+                        self.session
+                            .refuse_preview("the code is not on the chain yet: `nym-cli cosmwasm upload` it first")?;
+                        progress(&format!("uploading {}", contract.file));
+                        self.session.signing()?.upload(&wasm.bytes, "contract upload").await?.0
+                    }
+                }
+            }
+        };
+        // Only a migration links these two to other contracts, so theirs can be useful with the same code.
+        if !["mixnet", "multisig"].contains(&name) && self.chain.contract_info(address).await?.code_id == new_code_id {
+            return Err(CliError::Refused(format!("the {name} contract runs this code already")));
+        }
+        let msg = Binary::from(migrate_message(name, &self.addresses).to_string().into_bytes());
+        Ok(vec![WasmMsg::Migrate { contract_addr: address.to_string(), new_code_id, msg }.into()])
+    }
+
+    async fn parameters(&self, given: Parameters) -> Messages {
+        let (session, mut messages) = (self.session, Vec::new());
+        if let Some(epoch) = given.epoch {
+            let epochs = session.mixnet()?.current_interval().await?.interval.epochs_in_interval();
+            let config = json!({"epochs_in_interval": epochs, "epoch_duration_secs": epoch.as_secs(), "force_immediately": false});
+            messages.push(json!({"update_interval_config": config}));
+        }
+        messages.extend(given.key_validity.map(|epochs| json!({"update_key_validity": {"epochs": epochs}})));
+        if let Some(pledge) = &given.minimum_pledge {
+            let update = json!({"operators_params": {"minimum_pledge": session.coin(pledge)?}});
+            messages.push(json!({"update_contract_state_params": {"update": update}}));
+        }
+        let units = |amount: Option<Amount>| {
+            amount.map(|amount| session.stake(&amount).map(|units| units.to_string())).transpose()
+        };
+        let (pool, supply) = (units(given.reward_pool)?, units(given.staking_supply)?);
+        if pool.is_some() || supply.is_some() || given.emission.is_some() {
+            let update =
+                json!({"reward_pool": pool, "staking_supply": supply, "interval_pool_emission": given.emission});
+            messages.push(json!({"update_rewarding_params": {"updated_params": update, "force_immediately": false}}));
+        }
+        messages.iter().map(|message| self.execute("mixnet", message)).collect()
+    }
+}

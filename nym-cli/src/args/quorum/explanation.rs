@@ -1,0 +1,225 @@
+//! A proposal in plain text. It is made from the messages that would be sent, never from the proposer's words, and leaves no
+//! field out.
+
+use std::time::Duration;
+
+use cosmwasm_std::{BankMsg, Coin, CosmosMsg, WasmMsg};
+use cw3::{Status, Vote};
+use futures::TryStreamExt;
+use nym_founding::{Addresses, addresses_of};
+use nym_input::escape;
+use nyxd_client::multisig::Proposal;
+use nyxd_client::multisig::contract::state::Schedule;
+use nyxd_client::{Code, QueryClient, QuorumContracts};
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::output::{for_people, moment};
+use crate::{CliError, Session};
+
+/// What messages do, by contract and name. Others are shown by their name.
+const MEANINGS: [(&str, &str, &str); 15] = [
+    ("group", "update_members", "change the members"),
+    ("multisig", "update_rules", "change the rules of voting"),
+    ("multisig", "cancel", "cancel a proposal"),
+    ("dkg", "initiate_dkg", "make the first key"),
+    ("dkg", "trigger_resharing", "give the members new shares of the same key"),
+    ("dkg", "trigger_reset", "make a new key"),
+    ("dkg", "cancel_ceremony", "end the running ceremony"),
+    ("ecash", "update_default_deposit_value", "set the price of a ticketbook"),
+    (
+        "ecash",
+        "restrict_payouts",
+        "pay for tickets only to owners of nodes in the named contract, or to anyone if none is named",
+    ),
+    ("mixnet", "update_rewarding_params", "change the rewards or places; amounts are in base units"),
+    ("mixnet", "update_interval_config", "change the length of epochs"),
+    ("mixnet", "update_key_validity", "change how long Sphinx keys are valid"),
+    ("mixnet", "update_contract_state_params", "change the limits for operators and delegators"),
+    ("mixnet", "update_current_nym_node_semver", "set the release that nodes are scored against"),
+    ("mixnet", "carry_out_node_removal", "unbond a node"),
+];
+
+#[derive(Serialize)]
+pub(super) struct Explanation {
+    #[serde(flatten)]
+    proposal: Proposal,
+    actions: Vec<String>,
+    yes: Vec<String>,
+    no: Vec<String>,
+    schedule: Option<Schedule>,
+}
+
+impl Explanation {
+    pub(super) async fn read(session: &Session, proposal: Proposal) -> Result<Self, CliError> {
+        let multisig = QuorumContracts::of(&session.network()?, session.queries()?)?.multisig;
+        let votes: Vec<_> = multisig.votes(proposal.id).try_collect().await?;
+        let voters = |votes_for: fn(Vote) -> bool| {
+            votes.iter().filter(|vote| vote.weight > 0 && votes_for(vote.vote)).map(|vote| vote.voter.clone()).collect()
+        };
+        Ok(Self {
+            actions: actions(session, &proposal.msgs).await?,
+            yes: voters(|vote| vote == Vote::Yes),
+            no: voters(|vote| matches!(vote, Vote::No | Vote::Veto)),
+            schedule: multisig.schedule(proposal.id).await?,
+            proposal,
+        })
+    }
+}
+
+impl std::fmt::Display for Explanation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self { proposal, actions, yes, no, schedule } = self;
+        writeln!(f, "proposal {} by {}: {}", proposal.id, proposal.proposer, standing(proposal, schedule.as_ref()))?;
+        for action in actions {
+            writeln!(f, "  {action}")?;
+        }
+        if !proposal.description.is_empty() {
+            writeln!(f, "the proposer says: {}", escape(&proposal.description))?;
+        }
+        let list = |voters: &[String]| if voters.is_empty() { "nobody".to_owned() } else { voters.join(", ") };
+        write!(f, "yes: {}\nno: {}", list(yes), list(no))
+    }
+}
+
+/// The status, and when the proposal takes effect.
+pub(super) fn standing(proposal: &Proposal, schedule: Option<&Schedule>) -> String {
+    let status = format!("{:?}", proposal.status).to_lowercase();
+    match (proposal.status, schedule, schedule.and_then(Schedule::window)) {
+        (Status::Passed, _, Some((from, until))) => {
+            format!("passed, can be executed from {} to {}", moment(from.cast_signed()), moment(until.cast_signed()))
+        }
+        (Status::Open, Some(Schedule { delay_secs: delay @ 1.., .. }), _) => {
+            format!("open, waits {} after it passes", period(*delay))
+        }
+        _ => status,
+    }
+}
+
+/// One line for each message.
+pub(super) async fn actions(session: &Session, messages: &[CosmosMsg]) -> Result<Vec<String>, CliError> {
+    let (chain, addresses) = (session.queries()?, addresses_of(&session.network()?)?);
+    let mut lines = Vec::new();
+    for message in messages {
+        lines.push(escape(&action(&chain, &addresses, message).await?).into_owned());
+    }
+    Ok(lines)
+}
+
+async fn action(chain: &QueryClient, addresses: &Addresses, message: &CosmosMsg) -> Result<String, CliError> {
+    let name = |address: &str| {
+        let known = addresses.iter().find(|(_, known)| known.as_ref() == address);
+        known.map_or_else(|| format!("UNKNOWN CONTRACT {address:?}"), |(name, _)| name.clone())
+    };
+    let coins = |coins: &[Coin]| coins.iter().map(for_people).collect::<Vec<_>>().join(" and ");
+    Ok(match message {
+        CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, funds }) => {
+            let paid = if funds.is_empty() { String::new() } else { format!(", and pay it {}", coins(funds)) };
+            let contract = name(contract_addr);
+            format!("{contract}: {}{paid}", execution(&contract, msg))
+        }
+        CosmosMsg::Wasm(WasmMsg::Migrate { contract_addr, new_code_id, msg }) => {
+            let codes: Vec<Code> = chain.codes().try_collect().await?;
+            let code = match codes.iter().find(|code| code.id == *new_code_id) {
+                Some(code) => format!("SHA-256 {}, uploaded by {}", hex::encode(&code.checksum), code.creator),
+                None => "which DOES NOT EXIST YET, so it could become anything".to_owned(),
+            };
+            let fields = parsed(msg).map_or_else(|| unreadable(msg), |message| fields(&message));
+            format!("{}: replace its code by code {new_code_id}, {code}{fields}", name(contract_addr))
+        }
+        CosmosMsg::Wasm(WasmMsg::UpdateAdmin { contract_addr, admin }) => {
+            format!("{}: give {admin:?} the right to replace its code, and with it all its funds", name(contract_addr))
+        }
+        CosmosMsg::Bank(BankMsg::Send { to_address, amount }) => format!("send {} to {to_address:?}", coins(amount)),
+        other => format!("UNKNOWN MESSAGE {other:?}"),
+    })
+}
+
+fn execution(contract: &str, message: &[u8]) -> String {
+    let parsed = parsed(message);
+    let only_entry = parsed.as_ref().and_then(Value::as_object).filter(|object| object.len() == 1);
+    let Some((name, arguments)) = only_entry.and_then(|object| object.iter().next()) else {
+        return format!("execute{}", unreadable(message));
+    };
+    let meaning = MEANINGS.iter().find(|known| (known.0, known.1) == (contract, name.as_str()));
+    format!("{}{}", meaning.map_or_else(|| words(name), |known| known.2.to_owned()), fields(arguments))
+}
+
+/// `None` also if a key is repeated: a voter might be shown another value than the contract takes.
+fn parsed(message: &[u8]) -> Option<Value> {
+    nym_program::plain_value(crate::message::parse(str::from_utf8(message).ok()?).ok()?.get().as_bytes())
+}
+
+fn unreadable(message: &[u8]) -> String {
+    format!(" {:?}", String::from_utf8_lossy(message))
+}
+
+fn fields(arguments: &Value) -> String {
+    Some(shown(arguments)).filter(|text| !text.is_empty()).map(|text| format!(" ({text})")).unwrap_or_default()
+}
+
+fn shown(value: &Value) -> String {
+    let nested = |value: &Value| match value {
+        Value::Object(_) if coin(value).is_none() => format!("({})", shown(value)),
+        _ => shown(value),
+    };
+    match value {
+        Value::Object(entries) => coin(value).map_or_else(
+            || {
+                let entries = entries.iter().map(|(key, value)| match (key.strip_suffix("_secs"), value.as_u64()) {
+                    (Some(key), Some(seconds)) => format!("{}: {}", words(key), period(seconds)),
+                    (key_without_unit, _) => format!("{}: {}", words(key_without_unit.unwrap_or(key)), nested(value)),
+                });
+                entries.collect::<Vec<_>>().join(", ")
+            },
+            |coin| for_people(&coin),
+        ),
+        Value::Array(items) => format!("[{}]", items.iter().map(nested).collect::<Vec<_>>().join(", ")),
+        Value::Null => "not given".to_owned(),
+        Value::String(text) if is_word(text) => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+fn coin(value: &Value) -> Option<Coin> {
+    let is_coin = value.as_object()?.len() == 2 && value["denom"].as_str().is_some_and(is_word);
+    is_coin.then(|| serde_json::from_value(value.clone()).ok())?
+}
+
+/// Anything else is quoted, so that no text can pass for further fields.
+fn is_word(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-/".contains(letter))
+}
+
+fn words(name: &str) -> String {
+    if is_word(name) { name.replace('_', " ") } else { format!("{name:?}") }
+}
+
+fn period(seconds: u64) -> String {
+    humantime::format_duration(Duration::from_secs(seconds)).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::execution;
+
+    #[test]
+    fn every_field_is_shown_and_no_text_passes_for_one() {
+        for (contract, message, expected) in [
+            (
+                "ecash",
+                r#"{"update_default_deposit_value":{"new_deposit":{"denom":"unym","amount":"1500000"}}}"#,
+                "set the price of a ticketbook (new deposit: 1.5 nym)",
+            ),
+            ("multisig", r#"{"update_rules":{"delay_secs":90}}"#, "change the rules of voting (delay: 1m 30s)"),
+            (
+                "vesting",
+                r#"{"update_members":{"add":[{"addr":"a), remove: (b"}]}}"#,
+                r#"update members (add: [(addr: "a), remove: (b")])"#,
+            ),
+            ("dkg", r#"{"a":{},"a":{}}"#, r#"execute "{\"a\":{},\"a\":{}}""#),
+        ] {
+            assert_eq!(execution(contract, message.as_bytes()), expected);
+        }
+    }
+}

@@ -1,0 +1,228 @@
+//! A network is founded and governed with the program, on nyxlet. `scripts/testnet` does it on nyxd, with signers and nodes.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use nym_network::Network;
+use nyxlet::chain::Moment;
+use nyxlet::mnemonic::PUBLIC_MNEMONIC;
+use nyxlet::{Config, Handle, Nyxlet};
+use serde_json::{Value, json};
+
+use crate::{nym_cli, only_for_owner, text};
+
+const DEPLOYER: u32 = 0;
+const SIGNERS: [u32; 3] = [2, 3, 4];
+const LARGER_POOL: &str =
+    r#"{"update_rewarding_params":{"updated_params":{"reward_pool":"260000000000000"},"force_immediately":true}}"#;
+const JOINS: &str = "1.join 2.join 3.join 4.join 5.join 6.join 7.join 8.join 9.join";
+
+/// The founders are accounts of one mnemonic: the deployer, a validator, three signers and five nodes.
+struct Founders(tempfile::TempDir);
+
+impl Founders {
+    fn new() -> Self {
+        let founders = Self(tempfile::tempdir().unwrap());
+        founders.write("words", PUBLIC_MNEMONIC);
+        only_for_owner(&founders.path("words"));
+        let contracts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/contracts");
+        fs::create_dir(founders.path("target")).unwrap();
+        std::os::unix::fs::symlink(contracts, founders.path("target/contracts")).unwrap();
+        let plan = "network plan --name test --validators 1 --signers 3 --nodes 5 --contracts target/contracts";
+        founders.write("plan.toml", &founders.types(DEPLOYER, plan, 0, "[funds]"));
+        for index in 1..=9 {
+            let role = match index {
+                1 => "--validator v.test --home home --rpc http://127.0.0.1:1/".to_owned(),
+                2..=4 => format!("--signer http://127.0.0.1:{index}/"),
+                _ => "--node".to_owned(),
+            };
+            let join = founders.types(index, &format!("network join plan.toml --name o{index} {role}"), 0, "signature");
+            founders.write(&format!("{index}.join"), &join);
+        }
+        founders
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap()
+    }
+
+    fn write(&self, name: &str, content: &str) {
+        fs::write(self.path(name), content).unwrap();
+    }
+
+    /// Runs a line as an account, expects an exit code and words, and returns standard output.
+    #[track_caller]
+    fn types(&self, index: u32, line: &str, code: i32, words: &str) -> String {
+        let line = format!("--mnemonic-file words --account-index {index} {line}");
+        let mut command = nym_cli(&line.split(' ').collect::<Vec<_>>());
+        let output = command.current_dir(self.0.path()).env("HOME", self.0.path()).output().unwrap();
+        let all = text(&output.stdout) + &text(&output.stderr);
+        assert!(output.status.code() == Some(code) && all.contains(words), "{line}: {}\n{all}", output.status);
+        text(&output.stdout)
+    }
+
+    #[track_caller]
+    fn genesis(&self, arguments: &str, code: i32, words: &str) -> String {
+        self.types(DEPLOYER, &format!("network genesis {arguments} --contracts target/contracts"), code, words)
+    }
+
+    fn address(&self, index: u32) -> String {
+        nyxd_client::AccountKey::from_mnemonic(PUBLIC_MNEMONIC, index, "n").unwrap().address().to_string()
+    }
+
+    /// Starts a chain from the genesis, and points the env file at it.
+    fn start_chain(&self) -> Handle {
+        self.genesis(&format!("plan.toml {JOINS}"), 0, "genesis hash");
+        let config = Config { load_state: Some(self.path("genesis.json")), accounts: 0, ..Config::default() };
+        let chain = Nyxlet::start(config).unwrap();
+        self.write("network.env", &self.read("network.env").replace("http://127.0.0.1:1/", &chain.rpc_url()));
+        chain
+    }
+
+    #[track_caller]
+    fn on_chain(&self, index: u32, line: &str, code: i32, words: &str) -> String {
+        self.types(index, &format!("-c network.env {line}"), code, words)
+    }
+
+    /// Proposes and seconds a change. Returns the command that executes it.
+    #[track_caller]
+    fn pass(&self, change: &str, shown: &str) -> String {
+        let made = self.on_chain(SIGNERS[0], &format!("-o json quorum propose {change}"), 0, shown);
+        let id = &serde_json::from_str::<Value>(&made).unwrap()["proposal_id"];
+        self.on_chain(SIGNERS[1], &format!("quorum vote {id} yes"), 0, shown);
+        format!("quorum execute {id}")
+    }
+
+    /// The names of the checks that fail, besides those that need running nodes and signers.
+    fn failures(&self, genesis: &str) -> Vec<String> {
+        let mut command =
+            nym_cli(&format!("-c network.env network check {genesis}").split_whitespace().collect::<Vec<_>>());
+        let output = command.current_dir(self.0.path()).output().unwrap();
+        assert_eq!(output.status.code(), Some(11), "{output:?}");
+        let report = text(&output.stderr);
+        let failed =
+            report.lines().filter_map(|line| Some(line.strip_prefix("FAILED")?.trim_start()[..14].trim().to_owned()));
+        failed.filter(|name| !["roles", "signers"].contains(&name.as_str())).collect()
+    }
+}
+
+#[test]
+fn everybody_derives_one_genesis_and_bad_input_is_named() {
+    let founders = Founders::new();
+    let hash = |printed: String| printed.split_whitespace().last().unwrap().to_owned();
+    let first = hash(founders.genesis(&format!("plan.toml {JOINS} --home home"), 0, "o9"));
+    let (plan, join) = (founders.read("plan.toml"), founders.read("2.join"));
+    founders.write("retyped.toml", &format!("# mine\n{plan}").replace("\"1h\"", "\"60m\"").replace('\n', "\r\n"));
+    let reversed: Vec<_> = JOINS.split(' ').rev().collect();
+    assert_eq!(hash(founders.genesis(&format!("retyped.toml {} --out other", reversed.join(" ")), 0, "")), first);
+    assert!(founders.read("home/config/config.toml").contains(r#"moniker = "o1""#));
+    let secret: Value = serde_json::from_str(&founders.read("home/config/priv_validator_key.json")).unwrap();
+    assert!(founders.read("genesis.json").contains(secret["pub_key"]["value"].as_str().unwrap()));
+    assert!(!founders.read("genesis.json").contains(secret["priv_key"]["value"].as_str().unwrap()));
+
+    founders.types(0, &format!("network env genesis.json --hash {first} --out newcomer"), 0, "o9");
+    assert_eq!(founders.read("newcomer/network.env"), founders.read("network.env"));
+    founders.types(0, &format!("network env genesis.json --hash {} --out x", "0".repeat(64)), 9, "not have this hash");
+
+    for (from, to, words) in [
+        ("\"0.666666666\"", "\"0.67\"", "\"quorum.threshold\" cannot be used: it needs 3 of 3 votes"),
+        ("mixnodes = 3", "mixnodes = 4", "\"mixnet.mixnodes\""),
+        ("node = 100000", "node = 100", "\"funds.node\""),
+        ("delay = \"3days\"", "delay = \"1h\"", "\"quorum.delay\""),
+        ("nodes = 5", "nodes = 4", "\"operators.nodes\""),
+        ("id = \"test-1\"", "id = \"nyx\"", "\"chain.id\""),
+        ("standby", "stand_by", "unknown field `stand_by`"),
+        ("ticketbook_price = 75", "ticketbook_price = 76", "\"o1\" cannot be used: it has joined another plan"),
+    ] {
+        founders.write("bad.toml", &plan.replace(from, to));
+        founders.genesis(&format!("bad.toml {JOINS} --out x"), 9, words);
+    }
+    founders.write("bad.join", &join.replace("127.0.0.1:2", "127.0.0.9:2"));
+    founders.genesis(
+        &format!("plan.toml {} --out x", JOINS.replace("2.join", "bad.join")),
+        9,
+        "\"o2\" cannot be used: its signature",
+    );
+    founders.genesis(&format!("plan.toml {JOINS} 5.join --out x"), 9, "the same account as o5");
+    founders.genesis(&format!("plan.toml {} --out x", JOINS.replace("3.join ", "")), 9, "it is 3, but 2 have joined");
+    founders.types(5, "network join plan.toml --name o5", 9, "it has no role");
+    founders.types(5, "network join plan.toml --name o5 --validator a,b --home x", 9, "write HOST");
+    assert!(!founders.path("x").exists());
+
+    fs::create_dir(founders.path("home/data/blockstore.db")).unwrap();
+    founders.write("home/config/genesis.json", "{}");
+    founders.genesis(&format!("plan.toml {JOINS} --home home"), 9, "it has run with another genesis");
+}
+
+#[tokio::test]
+async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
+    let founders = Founders::new();
+    let chain = founders.start_chain();
+    assert_eq!(founders.failures("genesis.json"), ["contracts"]);
+    founders.on_chain(5, "network deploy", 9, "the plan's deployer is");
+    founders.on_chain(DEPLOYER, "network deploy --dry-run", 0, "fee");
+    founders.on_chain(DEPLOYER, "network deploy", 0, "in block");
+    assert!(!founders.on_chain(DEPLOYER, "network deploy", 0, "are deployed").contains("in block"));
+    assert_eq!(founders.failures("genesis.json"), [""; 0]);
+    founders.on_chain(DEPLOYER, "quorum propose price 1nym", 6, "not a voting member");
+
+    founders.on_chain(SIGNERS[0], "quorum propose places --mixnodes 0", 6, "could not execute");
+    let mut code = fs::read(founders.path("target/contracts/cw4_group.wasm")).unwrap();
+    code.extend(b"\0\x02\x01x");
+    fs::write(founders.path("cw4_group.wasm"), code).unwrap();
+    let delayed = [
+        founders.pass("migrate group --contracts .", "group: replace its code by code 10, SHA-256"),
+        founders.pass("price 60nym --description cheaper", "set the price of a ticketbook (new deposit: 60 nym)"),
+        founders.pass("payouts anyone", "mixnet contract: not given"),
+        founders.pass("places --standby 7 --immediately", "standby: 7"),
+        founders.pass("node-version 1.32.0", "current version: 1.32.0"),
+        founders.pass(
+            "parameters --key-validity 12 --minimum-pledge 200nym --emission 0.01 --epoch 2h",
+            "epoch duration: 2h",
+        ),
+        founders.pass(&format!("offer-admin names {}", founders.address(5)), "names: offer admin"),
+        founders.pass(r#"message mixnet {"update_multisig":{"address":null}}"#, "update multisig"),
+        founders.pass(&format!("message mixnet {LARGER_POOL}"), "reward pool: 260000000000000"),
+        founders.pass("periods --delay 1m", "delay: 1m"),
+        founders.pass("threshold 0.67", "percentage: 0.67"),
+    ];
+    founders.on_chain(5, &delayed[0], 6, "after the delay");
+    founders.on_chain(5, "quorum proposals --governance", 0, "proposal 3: passed, can be executed from");
+    founders.on_chain(5, "quorum show 3", 0, "the proposer says: cheaper");
+    founders.on_chain(5, &founders.pass("ceremony cancel", "end the running ceremony"), 0, "");
+    let replacement = format!("replace-member {} {}", founders.address(SIGNERS[2]), founders.address(6));
+    founders.on_chain(5, &founders.pass(&replacement, "change the members"), 0, "");
+    founders.on_chain(SIGNERS[2], "quorum propose ceremony", 6, "not a voting member");
+
+    chain.chain().warp(Moment::By(Duration::from_secs(3 * 86_400))).await.unwrap();
+    for execute in &delayed {
+        founders.on_chain(5, execute, 0, "");
+    }
+    let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
+    let [ecash, names] =
+        [contracts.ecash_contract_address, contracts.name_service_contract_address].map(Option::unwrap);
+    founders.on_chain(5, &format!(r#"cosmwasm query {ecash} {{"get_default_deposit_amount":{{}}}}"#), 0, "60000000");
+    founders.on_chain(5, &format!(r#"cosmwasm execute {names} {{"accept_admin":{{}}}}"#), 0, "");
+    assert_eq!(founders.failures(""), ["links", "admins", "governance", "threshold", "reward pool", "epochs"]);
+}
+
+#[test]
+fn a_deployer_that_sends_more_than_was_planned_is_found_out() {
+    let founders = Founders::new();
+    let _chain = founders.start_chain();
+    let mut transaction: Value =
+        serde_json::from_str(&founders.on_chain(DEPLOYER, "network deploy --generate-only", 0, "")).unwrap();
+    let messages = transaction["body"]["messages"].as_array_mut().unwrap();
+    let place = messages.iter().position(|message| message["msg"].get("restrict_payouts").is_some()).unwrap();
+    messages[place]["msg"] =
+        json!({"update_default_deposit_value": {"new_deposit": {"denom": "unym", "amount": "74000000"}}});
+    founders.write("unsigned.json", &transaction.to_string());
+    founders.write("signed.json", &founders.on_chain(DEPLOYER, "tx sign unsigned.json", 0, ""));
+    founders.on_chain(DEPLOYER, "tx broadcast signed.json", 0, "in block");
+    assert_eq!(founders.failures("genesis.json"), ["founding"]);
+}

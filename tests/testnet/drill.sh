@@ -1,0 +1,181 @@
+# What a network has to survive, while a paying client sends. Sourced by scripts/testnet.
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # hosts.sh and stages.sh set the variables
+
+# Operators who watch only their own service.
+declare -A watched=([s1]=nym-api [v1]=nyxd [n1]=nym-node)
+
+# background HOST NAME COMMAND…
+background() { on "$1" setsid --fork "${@:3}" </dev/null >"$lab/$1/$2.log" 2>&1; }
+contract() { sed -n "s/^$1_CONTRACT_ADDRESS=//p" "$(home coordinator)/network.env"; }
+ask() { nym user cosmwasm query "$(contract "$1")" "$2"; }
+holds() { "${@:2}" | jq -e "$1"; }
+messages() { cat "$(home user)/messages.json"; }
+supply() { on r1 nyxd query bank total --output json | jq -c .supply; }
+
+firing() {
+    local host
+    for host in "$@"; do
+        on "$host" curl -fsS http://127.0.0.1:9099/api/v1/alerts |
+            jq -r '.data.alerts[] | select(.state == "firing") | .labels.alertname' || echo "no answer from $host"
+    done | sort -u
+}
+is_silent() { ! firing "${!watched[@]}" | grep .; }
+fires() { firing "$1" | grep -x "$2"; }
+
+# The shipped files, with the one job that this operator has.
+start_prometheus() {
+    local host job
+    for host in "${!watched[@]}"; do
+        job=${watched[$host]}
+        cp deploy/prometheus/*.rules.yml "$(home "$host")"
+        awk -v job="$job" '/job_name:/ { skips = $3 != job } !skips' deploy/prometheus/prometheus.yml |
+            sed 's/credentials: .*/credentials: testnet/' >"$(home "$host")/prometheus.yml"
+        # nyxd's gRPC has the default port.
+        background "$host" prometheus prometheus --config.file=prometheus.yml --storage.tsdb.path=prometheus \
+            --web.listen-address=127.0.0.1:9099
+    done
+}
+
+start_client() {
+    local node_js
+    node_js=$(command -v node)
+    supply >"$lab/supply"
+    on r1 install -D -m 644 -t /var/www/html/.well-known/acme-challenge /etc/nym/genesis.json
+    type_block user "newcomer: env" GENESIS_URL=http://r1.test/.well-known/acme-challenge/genesis.json \
+        HASH="$(sed -n 's/^genesis hash //p' "$lab/coordinator/typed.log")"
+    on user nym-client -c network.env websocket init --id drill --force-tls-gateway --enabled-credentials-mode --no-cover >/dev/null
+    nym user ecash issue-ticket-book --client-config "$(find "$(home user)/.nym" -name config.toml)" >/dev/null
+    background user client nym-client websocket run --id drill
+    eventually 120 "the client" on user bash -c ': </dev/tcp/127.0.0.1/1977'
+    background user sender "$node_js" --experimental-websocket "$repo/tests/testnet/sender.mjs"
+    goes_on
+}
+
+goes_on() {
+    eventually 120 "the sender" messages
+    eventually 300 "ten more messages" holds ".received > $(messages | jq .received) + 10" messages
+}
+
+deployer_is_powerless() {
+    local own refusal name
+    own=$(on coordinator nym-cli keys show deployer --address)
+    refused() {
+        if refusal=$(on coordinator nym-cli -c network.env --from deployer "${@:2}" 2>&1) || [[ ${refusal,,} != *"$1"* ]]; then
+            fail "the deployer's '${*:2}' was not refused as expected: $refusal"
+        fi
+    }
+    for name in MIXNET GROUP ECASH COCONUT_DKG VESTING; do
+        refused admin cosmwasm execute "$(contract "$name")" "{\"offer_admin\":{\"admin\":\"$own\"}}"
+    done
+    refused unauthorized cosmwasm migrate "$(contract MIXNET)" --code-id 1 --init-message '{}'
+    refused unauthorized cosmwasm upload --wasm-path /usr/share/nym/contracts/cw4_group.wasm
+    refused "needs a vote" cosmwasm execute "$(contract MULTISIG)" '{"update_rules":{"delay_secs":0}}'
+    refused "not a voting member" quorum propose price 1nym
+}
+
+# pass ARGUMENT…: s1 proposes, s2 and s3 vote. Prints the proposal's id.
+pass() {
+    local id
+    id=$(nym s1 quorum propose "$@" | jq -e .proposal_id)
+    nym s2 quorum vote "$id" yes >/dev/null
+    nym s3 quorum vote "$id" yes >/dev/null
+    echo "$id"
+}
+
+propose_migration() {
+    mkdir -p "$(home s1)/next"
+    # The same contract with an empty custom section, so that it has another checksum.
+    { cat target/contracts/mixnet_contract.wasm && printf '\0\x02\x01x'; } >"$(home s1)/next/mixnet_contract.wasm"
+    pass migrate mixnet --contracts next >"$lab/migration"
+    if nym user quorum execute "$(cat "$lab/migration")" >/dev/null 2>&1; then fail "the migration did not wait"; fi
+}
+
+migrate() {
+    local checksum
+    checksum=$(sha256sum <"$(home s1)/next/mixnet_contract.wasm" | cut -c1-64)
+    holds ".actions[0] | contains(\"$checksum\")" nym user quorum show "$(cat "$lab/migration")" >/dev/null
+    eventually 300 "the migration" nym user quorum execute "$(cat "$lab/migration")"
+    nym user network check | grep -q "mixnet ${checksum:0:12}" || fail "the mixnet contract does not run the new code"
+}
+
+lose_and_return() {
+    is_silent || fail "alerts fire on the healthy network"
+    on v4 systemctl kill nyxd
+    on r1 systemctl kill nyxd
+    on s4 systemctl kill nym-api
+    nym user ecash issue-ticket-book --client-config "$(find "$(home user)/.nym" -name config.toml)" >/dev/null
+    eventually 420 "the alert of the lost validator" fires s1 ValidatorsAbsent
+    eventually 420 "the alert of the lost RPC node" fires s1 RpcNodesMissing
+    eventually 420 "the alert of the lost signer" fires s1 SignersMissing
+    goes_on
+    on v4 systemctl start nyxd
+    on r1 systemctl start nyxd
+    on s4 systemctl start nym-api
+    eventually 420 "the alerts to end" is_silent
+}
+
+replace_signer() {
+    local before
+    before=$(ask COCONUT_DKG '{"get_key_generations":{}}' | jq .in_service.epoch_id)
+    on s5 nym-cli keys add s5 >>"$lab/s5/typed.log" 2>&1
+    nym user account send "$(account_of s5)" 10000nym >/dev/null
+    cp "$(home coordinator)"/{plan.toml,*.join} "$(home s5)"
+    mnemonic_of s5 | type_block s5 "signer: start"
+    nym user quorum execute "$(pass replace-member "$(account_of s4)" "$(account_of s5)")" >/dev/null
+    eventually 600 "the new key shares" holds ".in_service | .epoch_id > $before and .verified_keys == 4" \
+        ask COCONUT_DKG '{"get_key_generations":{}}'
+    on s4 systemctl stop nym-api
+}
+
+upgrade_chain() {
+    local host package at version=99.0.0
+    local tx=(--from operator --keyring-backend test --chain-id example-1 --gas 400000 --gas-prices 0.025unym --yes --output json)
+    package=$(deploy/debian/build --package nyxd "$(scripts/nyxd build --version $version)" "$lab/packages/next")
+    for host in "${validators[@]}" "${rpcs[@]}"; do on "$host" dpkg --install --force-depends "$package" >/dev/null; done
+    for host in v1 v2 v3; do mnemonic_of "$host" | on "$host" nyxd keys add operator --recover --keyring-backend test >/dev/null 2>&1; done
+    at=$(($(height) + 30))
+    holds '.code == 0' on v1 nyxd tx upgrade software-upgrade v$version --upgrade-height $at --no-validate --title v$version \
+        --summary "Upgrade to $version" --deposit 1000000000unyx "${tx[@]}" >/dev/null
+    for host in v1 v2 v3; do
+        eventually 60 "the proposal" on "$host" nyxd query gov proposal 1
+        holds '.code == 0' on "$host" nyxd tx gov vote 1 yes "${tx[@]}" >/dev/null
+    done
+    eventually 400 "blocks after the upgrade" has_height $((at + 3))
+    for host in "${validators[@]}" "${rpcs[@]}"; do
+        eventually 120 "the new version on $host" holds ".result.response.version == \"$version\"" \
+            on "$host" curl -fsS http://127.0.0.1:26657/abci_info
+    done
+}
+
+pool_adds_up() {
+    local held
+    held=$(nym user account balance "$(contract ECASH)" --denom unym | jq -r '.balances[0].amount')
+    holds "(.total_deposited.amount | tonumber) - (.total_paid.amount | tonumber) == $held" ask ECASH '{"get_pool":{}}'
+}
+
+nothing_is_lost() {
+    nym user ecash issue-ticket-book --client-config "$(find "$(home user)/.nym" -name config.toml)" >/dev/null
+    goes_on
+    touch "$(home user)/stop"
+    eventually 300 "all messages" holds .isDone messages
+    eventually 300 "a payout to a gateway" holds '.tickets_paid > 0' ask ECASH '{"get_pool":{}}'
+    [ "$(supply)" = "$(cat "$lab/supply")" ] || fail "the supply has changed: $(supply)"
+    eventually 120 "the ecash contract to hold what was deposited and not paid" pool_adds_up
+    on coordinator nym-cli network check genesis.json --wait 5m >&2
+    say "$(messages | jq .received) messages were sent, and all came back"
+}
+
+drill() {
+    need prometheus prometheus && need node nodejs
+    stage "Prometheus" start_prometheus
+    stage "a paying client" start_client
+    stage "the deployer has no rights" deployer_is_powerless
+    stage "a migration is voted" propose_migration
+    stage "the migration, after its delay" migrate
+    stage "a validator, an RPC node and a signer are lost" lose_and_return
+    stage "a signer is replaced" replace_signer
+    stage "the chain is upgraded" upgrade_chain
+    stage "nothing is lost" nothing_is_lost
+    print_stages
+}
