@@ -42,14 +42,16 @@ impl Home {
         Ok((hex::encode(address(&self.key(NODE_KEY)?)), self.key(CONSENSUS_KEY)?.into()))
     }
 
-    /// Installs the genesis, the founding validators as peers, and settings. Settings that the founding does not determine stay
-    /// as they are.
+    /// Installs the genesis, the founding validators as peers, and the recommended settings. A home that has this genesis is
+    /// left as it is: its operator may have set up a remote signer or sentries.
     ///
     /// # Errors
     /// When the home holds blocks of another genesis, or a file cannot be read or written.
     pub fn install(&self, founding: &Founding, genesis: &[u8]) -> Result<()> {
-        let is_same = fs::read(self.0.join(GENESIS)).is_ok_and(|present| present == genesis);
-        if !is_same && self.0.join("data/blockstore.db").exists() {
+        if fs::read(self.0.join(GENESIS)).is_ok_and(|present| present == genesis) {
+            return Ok(());
+        }
+        if self.0.join("data/blockstore.db").exists() {
             return Err(invalid("the home", self.0.display(), "it has run with another genesis: use a new folder"));
         }
         let (own_id, consensus_key) = self.keys()?;
@@ -67,6 +69,7 @@ impl Home {
         let app = self.settings("config/app.toml", include_str!("../../deploy/config/nyxd-app.toml"))?;
         self.write("config/config.toml", config.to_string().as_bytes(), write_public)?;
         self.write("config/app.toml", app.to_string().as_bytes(), write_public)?;
+        // Last, so that an interrupted run is repeated.
         self.write(GENESIS, genesis, write_public)
     }
 

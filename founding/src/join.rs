@@ -178,5 +178,5 @@ fn is_endpoint(text: &str) -> bool {
         Some(address) => address.parse::<std::net::Ipv6Addr>().is_ok(),
         None => !host.is_empty() && host.chars().all(|letter| letter.is_ascii_alphanumeric() || "-.".contains(letter)),
     };
-    is_host && text.len() <= 200 && port.parse::<u16>().is_ok_and(|port| port != 0)
+    is_host && text.len() <= 200 && !port.starts_with('+') && port.parse::<u16>().is_ok_and(|port| port != 0)
 }

@@ -22,5 +22,5 @@ pub use error::FoundingError;
 pub use genesis::Founding;
 pub use home::Home;
 pub use join::{Join, Roles};
-pub use parameters::{LEAST_NODES, Parameters, SCALARS_OF_A_KEY, places};
+pub use parameters::{LEAST_NODES, Parameters, SCALARS_OF_A_KEY, objection_to_threshold, places};
 pub use plan::{Draft, Plan};

@@ -68,6 +68,21 @@ pub fn places(nodes: u32) -> RewardedSetParams {
     RewardedSetParams { entry_gateways: gateways - 1, exit_gateways: 1, mixnodes, standby }
 }
 
+/// Why a quorum of this size must not have this threshold, if there is a reason.
+pub fn objection_to_threshold(threshold: Decimal, members: u64) -> Option<String> {
+    if threshold <= Decimal::percent(50) || threshold > Decimal::one() {
+        return Some("it must be more than 0.5 and at most 1".to_owned());
+    }
+    let (votes, shares) = (votes_needed(members, threshold), shares_needed(members));
+    (votes > shares).then(|| {
+        format!(
+            "it needs {votes} of {members} votes, while {shares} signers issue tickets, so the quorum could sell what it \
+             cannot pay for; write {}",
+            Parameters::default().threshold
+        )
+    })
+}
+
 /// The weight that passes a proposal, as cw3 rounds it.
 pub(crate) fn votes_needed(members: u64, threshold: Decimal) -> u64 {
     const PRECISION: u128 = 1_000_000_000;

@@ -15,7 +15,7 @@ use url::Url;
 
 use crate::contracts::{CONTRACTS, Wasm};
 use crate::error::{FoundingError, Result, invalid};
-use crate::parameters::{LEAST_NODES, PREFIX, Parameters, TOKEN, places, shares_needed, votes_needed, whole};
+use crate::parameters::{LEAST_NODES, PREFIX, Parameters, TOKEN, objection_to_threshold, places, whole};
 
 /// Of plans, join files and the genesis that follows from them. Whatever changes a byte of that genesis needs a new one.
 pub(crate) const FORMAT: u32 = 1;
@@ -281,25 +281,10 @@ impl Plan {
         if !mixnet.mixnodes.is_multiple_of(3) {
             return Err(field("mixnet.mixnodes", "it must be a multiple of 3, for three equal layers"));
         }
-        self.validate_threshold()?;
-        self.validate_lists()
-    }
-
-    fn validate_threshold(&self) -> Result<()> {
-        let (threshold, signers) = (self.quorum.threshold, u64::from(self.operators.signers));
-        if threshold <= Decimal::percent(50) || threshold > Decimal::one() {
-            return Err(field("quorum.threshold", "it must be more than 0.5 and at most 1"));
-        }
-        let (votes, shares) = (votes_needed(signers, threshold), shares_needed(signers));
-        if votes > shares {
-            let reason = format!(
-                "it needs {votes} of {signers} votes, while {shares} signers issue tickets, so the quorum could sell what it \
-                 cannot pay for; write \"{}\"",
-                Parameters::default().threshold
-            );
+        if let Some(reason) = objection_to_threshold(quorum.threshold, operators.signers.into()) {
             return Err(field("quorum.threshold", reason));
         }
-        Ok(())
+        self.validate_lists()
     }
 
     fn validate_lists(&self) -> Result<()> {

@@ -162,6 +162,8 @@ enum Mixnet {
     /// Administer the mixnet contract (contract admin only)
     #[command(subcommand)]
     Admin(admin::Command),
+    /// End an epoch that the signers have left overdue, so that undelegations and unbondings take effect. Any account may
+    AdvanceEpoch,
 }
 
 impl Cli {
@@ -244,6 +246,7 @@ fn execute(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
             Command::Name(command) => command.run(&session).await,
             Command::Service(command) => command.run(&session).await,
             Command::Mixnet(Mixnet::Query(command)) => command.run(&session).await,
+            Command::Mixnet(Mixnet::AdvanceEpoch) => admin::advance_epoch(&session).await,
             Command::Mixnet(Mixnet::Admin(command)) => command.run(&session).await,
             Command::Mixnet(Mixnet::Delegators(command)) => command.run(&session).await,
             Command::Mixnet(Mixnet::Operators(command)) => command.run(&session).await,

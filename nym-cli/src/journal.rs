@@ -28,10 +28,20 @@ pub(crate) async fn once(
     payment: impl Future<Output = Result<Transaction, ClientError>>,
 ) -> Result<Transaction, CliError> {
     let journal = Journal::current()?;
-    if journal.folder().is_none() || !Mode::sends() {
+    if journal.folder().is_none() {
         return Ok(payment.await?);
     }
     let intent = Intent::new(client, &what).await?;
+    if !Mode::sends() {
+        if let Some((_, record)) = journal.earlier(&intent)?.first() {
+            return Err(CliError::Refused(format!(
+                "an interrupted run may have made this payment, in transaction {0}: repeat it without this option to \
+                 finish it, or run `nym-cli tx forget {0}` to pay again",
+                record.signed.hash
+            )));
+        }
+        return Ok(payment.await?);
+    }
     if let Some(sent) = Box::pin(journal.resume(client, &intent)).await? {
         return Ok(sent);
     }

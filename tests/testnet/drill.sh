@@ -128,19 +128,24 @@ replace_signer() {
     on s4 systemctl stop nym-api
 }
 
+last_proposal() { on v1 nyxd query gov proposals --output json | jq '.proposals | length'; }
+
 upgrade_chain() {
-    local host package at version=99.0.0
+    local host package before at version=99.0.0
     local tx=(--from operator --keyring-backend test --chain-id example-1 --gas 400000 --gas-prices 0.025unym --yes --output json)
     package=$(deploy/debian/build --package nyxd "$(scripts/nyxd build --version $version)" "$lab/packages/next")
     for host in "${validators[@]}" "${rpcs[@]}"; do on "$host" dpkg --install --force-depends "$package" >/dev/null; done
-    for host in v1 v2 v3; do mnemonic_of "$host" | on "$host" nyxd keys add operator --recover --keyring-backend test >/dev/null 2>&1; done
-    at=$(($(height) + 30))
+    for host in v1 v2 v3; do
+        on "$host" rm -rf .nyxd/keyring-test
+        mnemonic_of "$host" | on "$host" nyxd keys add operator --recover --keyring-backend test >/dev/null 2>&1
+    done
+    before=$(last_proposal) at=$(($(height) + 50))
     holds '.code == 0' on v1 nyxd tx upgrade software-upgrade v$version --upgrade-height $at --no-validate --title v$version \
         --summary "Upgrade to $version" --deposit 1000000000unyx "${tx[@]}" >/dev/null
-    for host in v1 v2 v3; do
-        eventually 60 "the proposal" on "$host" nyxd query gov proposal 1
-        holds '.code == 0' on "$host" nyxd tx gov vote 1 yes "${tx[@]}" >/dev/null
-    done
+    eventually 60 "the proposal" on v1 nyxd query gov proposal $((before + 1))
+    for host in v1 v2 v3; do holds '.code == 0' on "$host" nyxd tx gov vote $((before + 1)) yes "${tx[@]}" >/dev/null & done
+    for host in v1 v2 v3; do wait -n || fail "a validator could not vote"; done
+    eventually 120 "the vote's end" holds ".plan.name == \"v$version\"" on v1 nyxd query upgrade plan --output json
     eventually 400 "blocks after the upgrade" has_height $((at + 3))
     for host in "${validators[@]}" "${rpcs[@]}"; do
         eventually 120 "the new version on $host" holds ".result.response.version == \"$version\"" \

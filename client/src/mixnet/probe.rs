@@ -22,7 +22,7 @@ use nym_service_providers_common::socks5::{
 use rand::rngs::OsRng;
 use rand::{RngCore, SeedableRng};
 use rand_chacha::ChaCha20Rng;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tokio_tungstenite::tungstenite::Message as Frame;
 
 use super::bandwidth::top_up;
@@ -47,6 +47,21 @@ pub struct Probe {
     account: Account,
     format: Sphinx,
     wallet: Option<Arc<Wallet>>,
+    payments: Allowance,
+}
+
+/// When a probe last paid. An honest gateway needs about a ticket a week; one that keeps asking would empty the monitor's account.
+#[derive(Debug, Default)]
+struct Allowance([Option<Instant>; 2]);
+
+impl Allowance {
+    fn is_left(&self, now: Instant) -> bool {
+        self.0[0].is_none_or(|older| now.duration_since(older) >= Duration::from_secs(86_400))
+    }
+
+    fn note(&mut self, now: Instant) {
+        self.0 = [self.0[1], Some(now)];
+    }
 }
 
 /// What probes pay with where gateways give nothing for free. Clones share the store.
@@ -82,7 +97,7 @@ impl Probe {
         let wallet = tickets.map(|Tickets(store, network)| Arc::new(Wallet::new(store, gateway.to_bytes(), network)));
         let gateway = Gateway { identity: gateway, addresses: Vec::new(), tls: None };
         let account = Account::new(identity, gateway, None, Access::new(PATIENCE));
-        Self { account, format, wallet }
+        Self { account, format, wallet, payments: Allowance::default() }
     }
 
     /// From now on the gateway is reached by `wss://` only, at this host and port.
@@ -99,7 +114,7 @@ impl Probe {
         Ok(Session::new(&self.format, self.account.connect().await?))
     }
 
-    /// The same with bandwidth for sending: for nothing if the gateway gives it, or else for a ticket.
+    /// The same with bandwidth for sending: for nothing if the gateway gives it, or else for a ticket, at most twice a day.
     ///
     /// # Errors
     /// As [`Self::listen`], and when there is no bandwidth to be had.
@@ -107,9 +122,13 @@ impl Probe {
         self.account.gateway.addresses = vec![websocket];
         let connection = self.account.connect().await?;
         let connection = match top_up(&self.account, connection, None, true).await {
-            Err(GatewayClientError::GatewayError(_)) if self.wallet.is_some() => {
+            Err(GatewayClientError::GatewayError(_))
+                if self.wallet.is_some() && self.payments.is_left(Instant::now()) =>
+            {
                 let connection = self.account.connect().await?;
-                top_up(&self.account, connection, self.wallet.as_ref(), true).await?
+                let connection = top_up(&self.account, connection, self.wallet.as_ref(), true).await?;
+                self.payments.note(Instant::now());
+                connection
             }
             entered => entered?,
         };
@@ -243,5 +262,20 @@ impl<'p> Session<'p> {
     /// The numbers of the packets that are not back.
     pub fn missing(&self) -> impl ExactSizeIterator<Item = usize> {
         self.awaited.values().copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_gateway_is_paid_at_most_twice_a_day() {
+        let (mut payments, start) = (Allowance::default(), Instant::now());
+        let paid = (0..49).filter(|hour| {
+            let now = start + Duration::from_secs(hour * 3600);
+            payments.is_left(now).then(|| payments.note(now)).is_some()
+        });
+        assert_eq!(paid.collect::<Vec<_>>(), [0, 1, 24, 25, 48]);
     }
 }

@@ -49,8 +49,10 @@ impl Accounts {
     /// Lines to append to what `run` prints.
     pub(super) fn advice(&self) -> String {
         let Some(own) = &self.own else { return String::new() };
-        let payee =
-            self.payee.as_ref().map_or_else(|| "that account unless you set a payee".to_owned(), ToString::to_string);
+        let payee = self.payee.as_ref().map_or_else(
+            || "that account, or to the node's owner if the network pays only bonded nodes".to_owned(),
+            ToString::to_string,
+        );
         format!("\nits account is {own}: keep a few NYM there for the fees of ticket payouts\npayouts go to {payee}")
     }
 
@@ -74,6 +76,8 @@ pub(super) fn tickets(
     credential: Option<&Secret>,
     data: &Path,
 ) -> anyhow::Result<Option<Tickets>> {
+    // A manual start must not write to the disk what the operator has taken off it.
+    let (given, credential) = if needs_credential(data) { (None, given.or(credential)) } else { (given, credential) };
     if let Some(given) = given {
         keep(given.expose().trim(), &data.join(MNEMONIC_FILE))?;
     }

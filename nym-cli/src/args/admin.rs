@@ -1,10 +1,12 @@
-//! What the mixnet contract's admin does.
+//! What the mixnet contract's admin does, and what anybody can do in the rewarders' place.
 
 use clap::Subcommand;
+use nym_mixnet_contract::msg::ApprovalMsg;
+use nym_mixnet_contract::types::EpochState;
 
 use super::{NodeArgs, Ran};
 use crate::Session;
-use crate::output::{Done, Output};
+use crate::output::{Done, Output, progress};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
@@ -41,5 +43,31 @@ impl Command {
             }
         };
         Output::of(&Done::new(outcome, &sent))
+    }
+}
+
+/// Rewards or queued requests in one transaction.
+const BATCH: u32 = 25;
+
+/// The contract refuses every step for which the rewarders still have time.
+pub(super) async fn advance_epoch(session: &Session) -> Ran {
+    session.refuse_preview("this command sends several transactions")?;
+    let mixnet = session.mixnet_transactions()?;
+    let epoch = mixnet.epoch_transition().await?.epoch;
+    loop {
+        let sent =
+            mixnet.send_approval(&ApprovalMsg::AdvanceEpoch { epoch, limit: BATCH }, "advancing the epoch").await?;
+        let transition = mixnet.epoch_transition().await?;
+        if transition.epoch != epoch {
+            return Output::of(&Done::new(format!("epoch {epoch} has ended"), &sent));
+        }
+        if let EpochState::RoleAssignment { .. } = transition.state
+            && mixnet.epoch_approvals().await?.is_some_and(|approvals| approvals.deadline > transition.now)
+        {
+            let outcome =
+                format!("the requests of epoch {epoch} are executed; the signers still have time to choose roles");
+            return Output::of(&Done::new(outcome, &sent));
+        }
+        progress(&format!("epoch {epoch}: {}", transition.state));
     }
 }

@@ -179,6 +179,10 @@ impl Joining {
             return Err(CliError::Usage("--new-key creates the account: leave out --from and the mnemonic"));
         }
         let (keyring, words) = (Keyring::open()?, account::create(24, PREFIX)?.mnemonic);
+        if keyring.existing(&self.name).is_ok() {
+            let reason = "it exists: to join again, pass --from with this name instead of --new-key";
+            return Err(CliError::value("the key", &self.name, reason));
+        }
         keyring.unused(&self.name)?;
         // The key is stored last, so that the same command can be repeated after a mistake.
         let join = Join::new(&plan, &self.name, roles, &AccountKey::from_mnemonic(&words, 0, PREFIX)?)?;
@@ -207,27 +211,33 @@ impl Files {
     fn write(self, founding: &Founding, genesis: &[u8]) -> Ran {
         let (env_file, genesis_file) = (self.out.join("network.env"), self.out.join("genesis.json"));
         let network = founding.network()?;
-        // Its owner may have added endpoints or a trust anchor.
-        let keeps_env = env_file.exists();
-        if keeps_env && Network::read_env_file(&env_file).ok().is_none_or(|present| !is_same(&present, &network)) {
+        let (earlier, present) = (std::fs::read(&genesis_file).ok(), Network::read_env_file(&env_file).ok());
+        // Its owner may have added endpoints or a trust anchor. That of another genesis may name an operator who was left out.
+        let keeps_env =
+            earlier.as_deref() == Some(genesis) && present.as_ref().is_some_and(|present| is_same(present, &network));
+        let derived = earlier.and_then(|earlier| Founding::from_genesis(&earlier, "").ok()?.network().ok());
+        let is_derived = present.is_some_and(|present| present == network || Some(present) == derived);
+        if env_file.exists() && !keeps_env && !is_derived {
             return Err(CliError::value(
                 "the file",
                 env_file.display(),
-                "it describes another network: move it away, or pass --out",
+                "it is not of this genesis: move it away, or pass --out",
             ));
         }
         if let Some(home) = &self.home {
             Home::new(home).install(founding, genesis)?;
         }
-        write_public(&genesis_file, genesis)?;
+        // First: beside this genesis, an earlier env file would be kept.
         if !keeps_env {
             write_public(&env_file, network.to_env_text().as_bytes())?;
         }
+        write_public(&genesis_file, genesis)?;
         let hash = hex::encode(Sha256::digest(genesis));
         let text = format!(
-            "{}\nwrote {} and {}\ngenesis hash {hash}",
+            "{}\nwrote {} and {} {}\ngenesis hash {hash}",
             table(&["Operator", "Account", "Runs"], founding.roster()),
             genesis_file.display(),
+            if keeps_env { "kept" } else { "wrote" },
             env_file.display()
         );
         Ok(Output::json(&json!({"genesis_hash": hash, "genesis": genesis_file, "env": env_file}))?.with_text(text))

@@ -24,7 +24,7 @@ pub(super) enum Command {
         /// Maximum number of proposals
         #[arg(long, value_name = "N", default_value_t = 20)]
         limit: usize,
-        /// Only governance proposals, each with what it does and when
+        /// Only governance proposals, each with what it does and when. Pending ones do not count towards the limit
         #[arg(long)]
         governance: bool,
     },
@@ -129,7 +129,11 @@ impl Command {
 }
 
 async fn vote(session: &Session, multisig: &Multisig<SigningClient>, id: u64, ballot: Ballot) -> Ran {
-    for action in explanation::actions(session, &known(multisig, id).await?.msgs).await? {
+    let messages = known(multisig, id).await?.msgs;
+    if matches!(ballot, Ballot::Yes) {
+        governance::require_code(session, &messages).await?;
+    }
+    for action in explanation::actions(session, &messages).await? {
         progress(&format!("voting on: {action}"));
     }
     let sent = multisig.vote(id, if matches!(ballot, Ballot::Yes) { Vote::Yes } else { Vote::No }).await?;

@@ -142,6 +142,14 @@ async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row], repeat: Repeat) -> Resul
         }
     }
     let unpaid = unpaid.into_rows();
+    if let (Mode::GenerateOnly, Some((_, _, receipt))) = (Mode::current(), paid.last()) {
+        // What is signed elsewhere leaves no record here, so the next run would pay those rows again.
+        return Err(CliError::Refused(format!(
+            "an interrupted run has paid some of these rows, last in transaction {}: finish it without --generate-only, \
+             or remove its records with `nym-cli tx forget`",
+            receipt.transaction_hash
+        )));
+    }
     if is_dry {
         return Ok(unpaid);
     }

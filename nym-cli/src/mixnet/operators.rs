@@ -110,6 +110,10 @@ async fn bond_with(
 pub async fn unbond(transactions: &Mixnet<SigningClient>) -> Result<Done, CliError> {
     let own = owned(transactions).await?;
     let sent = send(|| transactions.unbond_node()).await?;
+    crate::output::progress(
+        "note: some networks pay only bonded nodes for tickets; if `nym-node earnings` shows waiting ones, keep them with \
+         `nymnode cancel unbond`",
+    );
     let node_id = own.bond_information.node_id;
     let operator = own.rewarding_details.operator.to_uint_floor().u128();
     let (operator, when) = (in_display_units(transactions, operator), epoch_end(transactions).await);

@@ -14,15 +14,21 @@ use crate::gateway::ledger::Offer;
 
 /// Seconds by which a signer may have recorded a ticket before its spend date began.
 const EARLY: u64 = 86_400;
+/// Seconds after a batch's oldest spend date for which signers that do not answer are waited for. Later batches wait too.
+const PATIENCE: i64 = 3 * 86_400;
 
 impl Payments {
     /// The falls that some of these tickets may precede, oldest first.
     pub(super) async fn falls_since(&self, serials: &[SerialNumber]) -> Result<Vec<PastPrice>, ClientError> {
         let mut falls = self.provider.quorum().ecash.price_falls().await?;
-        let ledger = self.ledger.lock();
-        let oldest = serials.iter().filter_map(|serial| Some(ledger.ticket(serial)?.spent.timestamp())).min();
+        let oldest = self.oldest(serials);
         falls.retain(|fall| oldest.is_some_and(|oldest| fall.until.seconds() + EARLY >= u64::from(oldest)));
         Ok(falls)
+    }
+
+    fn oldest(&self, serials: &[SerialNumber]) -> Option<u32> {
+        let ledger = self.ledger.lock();
+        serials.iter().filter_map(|serial| Some(ledger.ticket(serial)?.spent.timestamp())).min()
     }
 
     /// The first of the falls before which a threshold of signers had the whole batch, if the pool covers that worth.
@@ -33,23 +39,35 @@ impl Payments {
         serials: &[SerialNumber],
         falls: &[PastPrice],
         generation: &KeyGeneration,
+        now: i64,
     ) -> Result<Option<Timestamp>, Obstacle> {
         if falls.is_empty() {
             return Ok(None);
         }
         let answers = join_all(generation.signers.iter().map(|signer| self.provider.verdicts(serials, signer))).await;
-        if answers.iter().flatten().count() < generation.threshold {
+        let silent = answers.iter().filter(|answer| answer.is_err()).count();
+        if answers.len() - silent < generation.threshold {
             return Err(Obstacle::NoVoters(Vec::new()));
         }
         let offers: Vec<_> = answers.into_iter().flatten().flatten().map(offer).collect();
         let left = self.provider.quorum().ecash.pool().await?.left.amount;
-        let is_possible = |fall: &&PastPrice| {
-            let time = Some(fall.until.seconds());
-            let voters = offers.iter().filter(|offer| (0..serials.len()).all(|index| offer.includes(index, time)));
+        let may_wait = self.oldest(serials).is_some_and(|oldest| now < i64::from(oldest) + PATIENCE);
+        for fall in falls {
             let amount = fall.amount.checked_multiply_ratio(serials.len() as u64, TICKETBOOK_SIZE);
-            voters.count() >= generation.threshold && amount.is_ok_and(|amount| amount <= left)
-        };
-        Ok(falls.iter().find(is_possible).map(|fall| fall.until))
+            if !amount.is_ok_and(|amount| amount <= left) {
+                continue;
+            }
+            let time = Some(fall.until.seconds());
+            let voters =
+                offers.iter().filter(|offer| (0..serials.len()).all(|index| offer.includes(index, time))).count();
+            if voters >= generation.threshold {
+                return Ok(Some(fall.until));
+            }
+            if may_wait && voters + silent >= generation.threshold {
+                return Err(Obstacle::NoVoters(Vec::new()));
+            }
+        }
+        Ok(None)
     }
 }
 

@@ -257,7 +257,7 @@ impl Task {
                 // A proposal that names a replaced payee gets no votes, and bars the next one for an hour.
                 let generation = payments.keys.in_service().ok_or(Obstacle::NoQuorum)?;
                 self.require_payee(&generation).await?;
-                let served_by = payments.date(serials, &self.falls(serials).await?, &generation).await?;
+                let served_by = payments.date(serials, &self.falls(serials).await?, &generation, now).await?;
                 let proposal = self.propose(serials, served_by).await?;
                 ledger.lock().note_status(&BatchStatus::Open(proposal), now);
                 Err(self.collect_votes(serials, proposal).await)

@@ -6,7 +6,7 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand, ValueEnum};
 use cosmwasm_std::{BankMsg, Binary, CosmosMsg, Decimal, WasmMsg};
 use futures::TryStreamExt;
-use nym_founding::{Addresses, CONTRACTS, addresses_of, migrate_message};
+use nym_founding::{Addresses, CONTRACTS, addresses_of, migrate_message, objection_to_threshold};
 use nyxd_client::dkg::contract::types::EpochState;
 use nyxd_client::{AccountId, Code, QueryClient, QuorumContracts};
 use serde_json::{Value, json};
@@ -36,7 +36,7 @@ pub(in crate::args) enum Change {
     },
     /// Propose the share of the members that passes a proposal
     Threshold {
-        /// More than 0.5 and at most 1; 0.666666666 is two thirds
+        /// More than 0.5, and no more members than sign a ticketbook; 0.666666666 is two thirds
         share: Decimal,
     },
     /// Propose how long votes last, and how long migrations and changes to money wait
@@ -172,7 +172,7 @@ pub(in crate::args) struct Parameters {
     /// The least that a node can be bonded with
     #[arg(long, value_name = "AMOUNT")]
     minimum_pledge: Option<Amount>,
-    /// The reward pool from the next interval on. Send the contract the coins too
+    /// The reward pool from the next interval on. The contract must hold the coins already
     #[arg(long, value_name = "AMOUNT")]
     reward_pool: Option<Amount>,
     /// The stake that saturates all places, from the next interval on
@@ -207,10 +207,10 @@ impl Change {
             Self::AddMember { address } => builder.members(None, Some(account(&address)?)).await,
             Self::RemoveMember { address } => builder.members(Some(account(&address)?), None).await,
             Self::ReplaceMember { old, new } => builder.members(Some(account(&old)?), Some(account(&new)?)).await,
-            Self::Threshold { share } if share <= Decimal::percent(50) || share > Decimal::one() => {
-                Err(CliError::value("the threshold", share, "it must be more than 0.5 and at most 1"))
-            }
             Self::Threshold { share } => {
+                if let Some(reason) = objection_to_threshold(share, builder.quorum.group.total_weight().await?) {
+                    return Err(CliError::value("the threshold", share, reason));
+                }
                 one("multisig", json!({"update_rules": {"threshold": {"absolute_percentage": {"percentage": share}}}}))
             }
             Self::Periods { voting_period, delay } => {
@@ -350,6 +350,15 @@ impl Builder<'_> {
         if let Some(pledge) = &given.minimum_pledge {
             let update = json!({"operators_params": {"minimum_pledge": session.coin(pledge)?}});
             messages.push(json!({"update_contract_state_params": {"update": update}}));
+        }
+        if let Some(pool) = &given.reward_pool {
+            let missing = session.stake(pool)?.saturating_sub(session.mixnet()?.solvency().await?.available());
+            if missing > 0 {
+                let (denom, contract) = (self.chain.mix_denom(), self.address("mixnet")?);
+                return Err(CliError::Refused(format!(
+                    "this pool is not funded: first send {missing}{denom} to {contract}"
+                )));
+            }
         }
         let units = |amount: Option<Amount>| {
             amount.map(|amount| session.stake(&amount).map(|units| units.to_string())).transpose()

@@ -10,8 +10,11 @@ use nym_founding::{Addresses, addresses_of};
 use nym_input::escape;
 use nyxd_client::multisig::Proposal;
 use nyxd_client::multisig::contract::state::Schedule;
-use nyxd_client::{Code, QueryClient, QuorumContracts};
+use nyxd_client::{
+    Code, QueryClient, QuorumContracts, dkg, ecash, group, leases, mixnet, multisig, network_monitors, vesting,
+};
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::output::{for_people, moment};
@@ -142,7 +145,50 @@ fn execution(contract: &str, message: &[u8]) -> String {
         return format!("execute{}", unreadable(message));
     };
     let meaning = MEANINGS.iter().find(|known| (known.0, known.1) == (contract, name.as_str()));
-    format!("{}{}", meaning.map_or_else(|| words(name), |known| known.2.to_owned()), fields(arguments))
+    let understood = understood(contract, message);
+    let warning = match parsed.as_ref().zip(understood.as_ref()) {
+        Some((sent, understood)) if has_only_fields_of(sent, understood) => "",
+        Some(_) => "; WARNING: the contract ignores some of these fields",
+        None => "; WARNING: this release does not know this message",
+    };
+    format!("{}{}{warning}", meaning.map_or_else(|| words(name), |known| known.2.to_owned()), fields(arguments))
+}
+
+/// The message as the contract's own types read it.
+fn understood(contract: &str, message: &[u8]) -> Option<Value> {
+    fn read<T: Serialize + DeserializeOwned>(message: &[u8]) -> Option<Value> {
+        serde_json::to_value(serde_json::from_slice::<T>(message).ok()?).ok()
+    }
+    type Reader = fn(&[u8]) -> Option<Value>;
+    let readers: &[Reader] = match contract {
+        "mixnet" => &[read::<mixnet::contract::msg::ExecuteMsg>, read::<mixnet::contract::msg::ApprovalMsg>],
+        "ecash" => &[
+            read::<ecash::contract::msg::ExecuteMsg>,
+            read::<ecash::contract::msg::PayeeMsg>,
+            read::<ecash::contract::msg::PayoutMsg>,
+        ],
+        "vesting" => &[read::<vesting::contract::msg::ExecuteMsg>],
+        "monitors" => &[read::<network_monitors::contract::msg::ExecuteMsg>],
+        "names" => &[read::<leases::names::msg::ExecuteMsg>],
+        "services" => &[read::<leases::services::msg::ExecuteMsg>],
+        "group" => &[read::<group::contract::msg::ExecuteMsg>],
+        "multisig" => &[read::<multisig::contract::msg::AnyExecuteMsg>],
+        "dkg" => &[read::<dkg::contract::msg::ExecuteMsg>],
+        _ => &[],
+    };
+    readers.iter().find_map(|read| read(message))
+}
+
+fn has_only_fields_of(sent: &Value, understood: &Value) -> bool {
+    match sent {
+        Value::Object(fields) => fields.iter().all(|(key, value)| {
+            value.is_null() || understood.get(key).is_some_and(|understood| has_only_fields_of(value, understood))
+        }),
+        Value::Array(items) => {
+            items.iter().enumerate().all(|(index, item)| has_only_fields_of(item, &understood[index]))
+        }
+        _ => true,
+    }
 }
 
 /// `None` also if a key is repeated: a voter might be shown another value than the contract takes.
@@ -168,7 +214,7 @@ fn shown(value: &Value) -> String {
             || {
                 let entries = entries.iter().map(|(key, value)| match (key.strip_suffix("_secs"), value.as_u64()) {
                     (Some(key), Some(seconds)) => format!("{}: {}", words(key), period(seconds)),
-                    (key_without_unit, _) => format!("{}: {}", words(key_without_unit.unwrap_or(key)), nested(value)),
+                    _ => format!("{}: {}", words(key), nested(value)),
                 });
                 entries.collect::<Vec<_>>().join(", ")
             },
@@ -215,7 +261,12 @@ mod tests {
             (
                 "vesting",
                 r#"{"update_members":{"add":[{"addr":"a), remove: (b"}]}}"#,
-                r#"update members (add: [(addr: "a), remove: (b")])"#,
+                r#"update members (add: [(addr: "a), remove: (b")]); WARNING: this release does not know this message"#,
+            ),
+            (
+                "multisig",
+                r#"{"update_rules":{"delay":"30days"}}"#,
+                "change the rules of voting (delay: 30days); WARNING: the contract ignores some of these fields",
             ),
             ("dkg", r#"{"a":{},"a":{}}"#, r#"execute "{\"a\":{},\"a\":{}}""#),
         ] {

@@ -1,15 +1,23 @@
 //! Making and listing governance proposals.
 
 use cosmwasm_std::{BankMsg, CosmosMsg, WasmMsg};
+use cw_utils::Expiration;
+use futures::TryStreamExt;
+use nym_contracts_common::admin_actions::ADMIN_ACTION_SECS;
+use nym_contracts_common::quorum::is_alive;
+use nyxd_client::multisig::Proposal;
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
-use nyxd_client::{AccountId, Any, ClientError, QuorumContracts, SigningClient, bank_send, execute_contract, migrate};
+use nyxd_client::multisig::contract::state::{Rules, Schedule};
+use nyxd_client::{
+    AccountId, Any, ClientError, Code, QuorumContracts, SigningClient, bank_send, execute_contract, migrate,
+};
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::changes::Change;
 use super::explanation::{actions, standing};
 use crate::args::Ran;
-use crate::output::{Output, once_sent};
+use crate::output::{Output, once_sent, say};
 use crate::{CliError, Receipt, Session};
 
 pub(super) async fn propose(session: &Session, change: Change, reason: String) -> Ran {
@@ -20,6 +28,7 @@ pub(super) async fn propose(session: &Session, change: Change, reason: String) -
     }
     let messages = change.messages(session).await?;
     simulate(session, multisig.address(), &messages).await?;
+    warn_of_rivals(session, &messages).await?;
     let actions = actions(session, &messages).await?;
     let (id, sent) = multisig.propose_governance(reason, messages).await?;
 
@@ -70,19 +79,77 @@ async fn simulate(session: &Session, multisig: &AccountId, messages: &[CosmosMsg
     })
 }
 
-/// The latest governance proposals, without the payouts between them.
-pub(super) async fn list(session: &Session, limit: usize) -> Ran {
+/// Every governance proposal that is open or can still be executed, and the latest `finished` others.
+async fn read(session: &Session, mut finished: usize) -> Result<Vec<(Proposal, Schedule, bool)>, CliError> {
     let multisig = QuorumContracts::of(&session.network()?, session.queries()?)?.multisig;
-    let (mut next, mut found, mut lines) =
-        (multisig.last_governance_proposal().await?, Vec::<Value>::new(), Vec::new());
-    while let Some(id) = next.filter(|_| found.len() < limit) {
-        let (proposal, schedule) = (multisig.proposal(id).await?, multisig.schedule(id).await?);
+    let (now, mut found) = (multisig.ledger().latest_block().await?.time, Vec::new());
+    let mut next = multisig.last_governance_proposal().await?;
+    while let Some(id) = next {
+        let (proposal, Some(schedule)) = (multisig.proposal(id).await?, multisig.schedule(id).await?) else { break };
+        let is_pending = is_alive(proposal.status) && schedule.window().is_none_or(|(_, until)| now <= until);
+        // An earlier one may have had the longest voting period, and the longest delay after it.
+        let is_old = matches!(proposal.expires, Expiration::AtTime(end)
+            if end.seconds() + 2 * Rules::LONGEST_SECS + ADMIN_ACTION_SECS < now);
+        next = schedule.previous.filter(|previous| *previous < id && (finished > 0 || !is_old));
+        if is_pending || finished > 0 {
+            finished -= usize::from(!is_pending);
+            found.push((proposal, schedule, is_pending));
+        }
+    }
+    Ok(found)
+}
+
+/// No number of later proposals hides one that is pending.
+pub(super) async fn list(session: &Session, finished: usize) -> Ran {
+    let (mut found, mut lines) = (Vec::<Value>::new(), Vec::new());
+    for (proposal, schedule, is_pending) in read(session, finished).await? {
         let actions = actions(session, &proposal.msgs).await?;
-        lines.push(format!("proposal {id}: {}\n  {}", standing(&proposal, schedule.as_ref()), actions.join("\n  ")));
+        lines.push(format!(
+            "proposal {}: {}\n  {}",
+            proposal.id,
+            standing(&proposal, Some(&schedule)),
+            actions.join("\n  ")
+        ));
         let mut entry = json!(proposal);
-        (entry["actions"], entry["schedule"]) = (actions.into(), json!(schedule));
+        (entry["actions"], entry["schedule"], entry["pending"]) = (actions.into(), json!(schedule), is_pending.into());
         found.push(entry);
-        next = schedule.and_then(|schedule| schedule.previous);
     }
     Output::list(&found, if lines.is_empty() { "No governance proposals".to_owned() } else { lines.join("\n") })
+}
+
+/// Anybody can execute what has passed, in any order, so a correction has to cancel what it corrects.
+async fn warn_of_rivals(session: &Session, messages: &[CosmosMsg]) -> Result<(), CliError> {
+    let subject = |message: &CosmosMsg| match message {
+        CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, .. }) => {
+            let name =
+                serde_json::from_slice::<Map<String, Value>>(msg).ok().and_then(|fields| fields.keys().next().cloned());
+            Some((contract_addr.clone(), name))
+        }
+        CosmosMsg::Wasm(WasmMsg::Migrate { contract_addr, .. }) => Some((contract_addr.clone(), None)),
+        CosmosMsg::Bank(BankMsg::Send { to_address, .. }) => Some((to_address.clone(), None)),
+        _ => None,
+    };
+    let subjects: Vec<_> = messages.iter().filter_map(subject).collect();
+    for (Proposal { id, msgs, .. }, ..) in read(session, 0).await? {
+        if msgs.iter().filter_map(subject).any(|other| subjects.contains(&other)) {
+            say(&format!(
+                "warning: proposal {id} is about the same and can still take effect; to withdraw it: nym-cli quorum propose \
+                 cancel {id}"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Whoever uploads next would choose the code.
+pub(super) async fn require_code(session: &Session, messages: &[CosmosMsg]) -> Result<(), CliError> {
+    for message in messages {
+        if let CosmosMsg::Wasm(WasmMsg::Migrate { new_code_id, .. }) = message {
+            let codes: Vec<Code> = session.queries()?.codes().try_collect().await?;
+            if codes.iter().all(|code| code.id != *new_code_id) {
+                return Err(CliError::Refused(format!("it migrates to code {new_code_id}, which does not exist yet")));
+            }
+        }
+    }
+    Ok(())
 }

@@ -16,6 +16,7 @@ const DEPLOYER: u32 = 0;
 const SIGNERS: [u32; 3] = [2, 3, 4];
 const LARGER_POOL: &str =
     r#"{"update_rewarding_params":{"updated_params":{"reward_pool":"260000000000000"},"force_immediately":true}}"#;
+const ALL_THREE: &str = r#"{"update_rules":{"threshold":{"absolute_percentage":{"percentage":"0.67"}}}}"#;
 const JOINS: &str = "1.join 2.join 3.join 4.join 5.join 6.join 7.join 8.join 9.join";
 
 /// The founders are accounts of one mnemonic: the deployer, a validator, three signers and five nodes.
@@ -154,6 +155,18 @@ fn everybody_derives_one_genesis_and_bad_input_is_named() {
     founders.types(5, "network join plan.toml --name o5 --validator a,b --home x", 9, "write HOST");
     assert!(!founders.path("x").exists());
 
+    founders.types(5, "network join plan.toml --name o5 --validator a:+1 --home x", 9, "write HOST");
+
+    // The same genesis keeps what the operator has changed. One with another operator replaces the endpoints.
+    let settings = founders.read("home/config/config.toml").replace("pex = true", "pex = false");
+    founders.write("home/config/config.toml", &settings);
+    founders.genesis(&format!("plan.toml {JOINS} --home home"), 0, "kept ./network.env");
+    assert_eq!(founders.read("home/config/config.toml"), settings);
+    founders
+        .write("2.join", &founders.types(2, "network join plan.toml --name o2 --signer https://moved.test/", 0, ""));
+    founders.genesis(&format!("plan.toml {JOINS}"), 0, "wrote ./network.env");
+    assert!(founders.read("network.env").contains("moved.test"));
+
     fs::create_dir(founders.path("home/data/blockstore.db")).unwrap();
     founders.write("home/config/genesis.json", "{}");
     founders.genesis(&format!("plan.toml {JOINS} --home home"), 9, "it has run with another genesis");
@@ -172,6 +185,8 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     founders.on_chain(DEPLOYER, "quorum propose price 1nym", 6, "not a voting member");
 
     founders.on_chain(SIGNERS[0], "quorum propose places --mixnodes 0", 6, "could not execute");
+    founders.on_chain(SIGNERS[0], "quorum propose threshold 0.67", 9, "it needs 3 of 3 votes");
+    founders.on_chain(SIGNERS[0], "quorum propose parameters --reward-pool 250000001nym", 6, "first send 1000000unym");
     let mut code = fs::read(founders.path("target/contracts/cw4_group.wasm")).unwrap();
     code.extend(b"\0\x02\x01x");
     fs::write(founders.path("cw4_group.wasm"), code).unwrap();
@@ -189,10 +204,17 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
         founders.pass(r#"message mixnet {"update_multisig":{"address":null}}"#, "update multisig"),
         founders.pass(&format!("message mixnet {LARGER_POOL}"), "reward pool: 260000000000000"),
         founders.pass("periods --delay 1m", "delay: 1m"),
-        founders.pass("threshold 0.67", "percentage: 0.67"),
+        founders.pass(&format!("message multisig {ALL_THREE}"), "percentage: 0.67"),
     ];
     founders.on_chain(5, &delayed[0], 6, "after the delay");
-    founders.on_chain(5, "quorum proposals --governance", 0, "proposal 3: passed, can be executed from");
+    founders.on_chain(5, "quorum proposals --governance --limit 1", 0, "proposal 3: passed, can be executed from");
+    founders.on_chain(SIGNERS[0], "quorum propose price 70nym --dry-run", 0, "proposal 3 is about the same");
+    let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
+    let multisig = contracts.multisig_contract_address.unwrap();
+    let future_code = json!({"wasm": {"migrate": {"contract_addr": multisig, "new_code_id": 11, "msg": "e30="}}});
+    let proposal = json!({"propose_governance": {"description": "", "msgs": [future_code]}});
+    founders.on_chain(SIGNERS[0], &format!("cosmwasm execute {multisig} {proposal}"), 0, "");
+    founders.on_chain(SIGNERS[1], &format!("quorum vote {} yes", delayed.len() + 2), 6, "does not exist yet");
     founders.on_chain(5, "quorum show 3", 0, "the proposer says: cheaper");
     founders.on_chain(5, &founders.pass("ceremony cancel", "end the running ceremony"), 0, "");
     let replacement = format!("replace-member {} {}", founders.address(SIGNERS[2]), founders.address(6));
@@ -203,12 +225,12 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     for execute in &delayed {
         founders.on_chain(5, execute, 0, "");
     }
-    let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
     let [ecash, names] =
         [contracts.ecash_contract_address, contracts.name_service_contract_address].map(Option::unwrap);
     founders.on_chain(5, &format!(r#"cosmwasm query {ecash} {{"get_default_deposit_amount":{{}}}}"#), 0, "60000000");
     founders.on_chain(5, &format!(r#"cosmwasm execute {names} {{"accept_admin":{{}}}}"#), 0, "");
     assert_eq!(founders.failures(""), ["links", "admins", "governance", "threshold", "reward pool", "epochs"]);
+    founders.on_chain(5, "mixnet advance-epoch", 0, "epoch 0 has ended");
 }
 
 #[test]

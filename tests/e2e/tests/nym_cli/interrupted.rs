@@ -50,6 +50,7 @@ async fn a_repeat_pays_only_if_the_first_run_was_not_interrupted() {
     let world = World::start();
     let (send, before) = (format!("account send {} 1nym", world.account(1)), world.balance(1));
     world.interrupt(&mut world.typed(0, &send)).await;
+    world.types(0, &format!("{send} --generate-only"), 6, "an interrupted run may have made this payment");
     let again = world.asks(&send.replace("1nym", "1000000unym"));
     assert_eq!(world.balance(1), before + 1_000_000);
     let log = fs::read_to_string(world.path(".nym/nym-cli/sent.log")).unwrap();
