@@ -66,7 +66,9 @@ impl Founding {
 
     /// Each operator's name, address and roles, for people to compare with whom they expect.
     pub fn roster(&self) -> impl Iterator<Item = [String; 3]> {
-        self.operators().map(|operator| {
+        let mut operators: Vec<_> = self.operators().collect();
+        operators.sort_by_key(|operator| operator.name.to_lowercase());
+        operators.into_iter().map(|operator| {
             let roles = [
                 operator.validator.as_ref().map(|validator| format!("validator {}", validator.peer)),
                 operator.rpc.as_ref().map(|url| format!("RPC {url}")),
@@ -204,7 +206,7 @@ impl Founding {
     }
 
     fn require_distinct(&self) -> Result<()> {
-        let mut taken = BTreeMap::from([(("account", self.deployer()?.to_string()), "the deployer")]);
+        let mut taken = BTreeMap::new();
         for operator in self.operators() {
             let validator = operator.validator.as_ref();
             let peer = validator.and_then(|validator| validator.peer.split_once('@'));
@@ -389,7 +391,7 @@ mod tests {
         assert_eq!(
             [founding.genesis(folder.path()).unwrap(), deployment]
                 .map(|bytes| hex::encode(&Sha256::digest(bytes)[..16])),
-            ["GENESISHASH", "DEPLOYHASH"]
+            ["743d48c2a2c86d36b4791a9077632f5c", "858edb5bc2dc5cb3d6d5f7ba33101adf"]
         );
     }
 }

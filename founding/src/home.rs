@@ -17,6 +17,7 @@ use zeroize::Zeroizing;
 
 use crate::error::{Result, invalid};
 use crate::genesis::Founding;
+use crate::join::Operator;
 
 const CONSENSUS_KEY: &str = "config/priv_validator_key.json";
 const NODE_KEY: &str = "config/node_key.json";
@@ -54,23 +55,34 @@ impl Home {
         if self.0.join("data/blockstore.db").exists() {
             return Err(invalid("the home", self.0.display(), "it has run with another genesis: use a new folder"));
         }
-        let (own_id, consensus_key) = self.keys()?;
-        let validators = || founding.operators().filter_map(|operator| Some((operator, operator.validator.as_ref()?)));
-        let own = validators().find(|(_, validator)| validator.consensus_key == consensus_key);
-        let peers: Vec<_> =
-            validators().map(|(_, validator)| &*validator.peer).filter(|peer| !peer.starts_with(&own_id)).collect();
+        let (own_id, _) = self.keys()?;
+        let peers = founding.operators().filter_map(|operator| Some(operator.validator.as_ref()?.peer.as_str()));
+        let peers: Vec<_> = peers.filter(|peer| !peer.starts_with(&own_id)).collect();
 
         let mut config = self.settings("config/config.toml", include_str!("../../deploy/config/nyxd-config.toml"))?;
         config["p2p"]["persistent_peers"] = value(peers.join(","));
         config["consensus"]["timeout_commit"] = value(String::from(founding.plan.chain.block_time));
-        if let Some((operator, _)) = own {
-            config["moniker"] = value(&operator.name);
+        if let Some(name) = self.validator(founding)? {
+            config["moniker"] = value(name);
         }
         let app = self.settings("config/app.toml", include_str!("../../deploy/config/nyxd-app.toml"))?;
         self.write("config/config.toml", config.to_string().as_bytes(), write_public)?;
         self.write("config/app.toml", app.to_string().as_bytes(), write_public)?;
         // Last, so that an interrupted run is repeated.
         self.write(GENESIS, genesis, write_public)
+    }
+
+    /// The name of the founding validator whose consensus key this home has.
+    ///
+    /// # Errors
+    /// When the key cannot be read.
+    pub fn validator<'a>(&self, founding: &'a Founding) -> Result<Option<&'a str>> {
+        if !self.0.join(CONSENSUS_KEY).exists() {
+            return Ok(None);
+        }
+        let key = self.key(CONSENSUS_KEY)?;
+        let has_key = |operator: &&Operator| operator.validator.as_ref().is_some_and(|one| one.consensus_key == key);
+        Ok(founding.operators().find(has_key).map(|operator| operator.name.as_str()))
     }
 
     /// The home's file with the recommended values in it.

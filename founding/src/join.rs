@@ -97,6 +97,9 @@ impl Join {
     /// When the file is unreadable or holds something else.
     pub fn read(path: &Path) -> Result<Self> {
         let text = Kind::Settings.read_text(path).map_err(failed("read", path))?;
+        if text.trim().is_empty() {
+            return Err(invalid("the join file", path.display(), "it is empty: its operator has to join again"));
+        }
         serde_json::from_str(&text).map_err(|error| {
             invalid("the join file", path.display(), format!("{error}; `nym-cli network join` makes one"))
         })
@@ -113,6 +116,9 @@ impl Join {
             return Err(
                 operator.refused("it has joined another plan, or this one before an edit: it has to join again")
             );
+        }
+        if operator.address == plan.deployer()? {
+            return Err(operator.refused("its account is the deployer's: join with another"));
         }
         if !is_name(&operator.name) {
             return Err(operator.refused(format!("as its name, {NAME_RULE}")));

@@ -226,8 +226,8 @@ impl Plan {
         if self.name.parse::<nym_network::KnownNetwork>().is_ok() {
             return Err(field("name", "it is the name of a public network"));
         }
-        if let Some(warning) = nym_network::warning_of_live_id(&chain.id) {
-            return Err(field("chain.id", warning));
+        if nym_network::warning_of_live_id(&chain.id).is_some() {
+            return Err(field("chain.id", "wallets would take it for a public network's: choose another"));
         }
         humantime::parse_rfc3339(&chain.genesis_time)
             .map_err(|_| field("chain.genesis_time", "write a time in UTC, such as 2030-01-31T12:00:00Z"))?;

@@ -212,7 +212,7 @@ fn refusal(failure: &ChainFailure) -> String {
 }
 
 /// The words of a module of the chain, without those that the RPC and the dry run put around them.
-fn unwrapped(log: &str) -> &str {
+pub(crate) fn unwrapped(log: &str) -> &str {
     let log = log.rsplit_once(" desc = ").map_or(log, |(_, rest)| rest);
     let log = log.strip_prefix("failed to execute message; message index: 0: ").unwrap_or(log);
     log.split_once(" with gas used: ").map_or(log, |(words, _)| words).trim().trim_end_matches(": unknown request")

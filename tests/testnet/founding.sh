@@ -88,7 +88,11 @@ start_services() {
     for host in "${nodes[@]}"; do
         on "$host" install -m 644 "$(home "o${host#n}")/network.env" /etc/nym/
         mode=()
-        [ "$host" != n6 ] || mode=(NYMNODE_MODE=exit-gateway NYMNODE_OPEN_PROXY=true)
+        if [ "$host" = n6 ]; then
+            # `*` does not cover the testnet's range.
+            echo 'ExitPolicy accept 203.0.113.0/24:*' | on n6 tee /etc/nym/policy.txt >/dev/null
+            mode=(NYMNODE_MODE=exit-gateway NYMNODE_EXIT_POLICY=/etc/nym/policy.txt)
+        fi
         type_block "$host" "node server: start" OWNER="$(account_of "o${host#n}")" NYMNODE_HTTP_ACCESS_TOKEN=testnet "${mode[@]}" </dev/null
     done
     for host in "${signers[@]}"; do mnemonic_of "$host" | type_block "$host" "signer: start"; done

@@ -3,12 +3,16 @@
 use std::future::Future;
 use std::time::Duration;
 
-use nym_api_requests::NymApiClient;
 use nym_api_requests::client::{ClientError, http_client};
 use nym_api_requests::ecash::BlindSignRequestBody;
 use nym_api_requests::filter::{ShardKind, SpentTicketsStatus};
+use nym_api_requests::{ErrorCode, NymApiClient};
 use nym_ecash::{BlindedSignature, CoinIndexSignature, EcashDay, ExpirationDateSignature};
 use url::Url;
+
+/// A signer's chain node may be a block or two behind the buyer's, and not know the deposit yet.
+const LAG_RETRIES: u32 = 8;
+const LAG_PAUSE: Duration = Duration::from_secs(1);
 
 /// The APIs of the signers. Errors are the reasons in words; they are kept beside the name of whom they came from.
 pub trait Apis: Sync {
@@ -72,7 +76,16 @@ impl HttpApis {
 
 impl Apis for HttpApis {
     async fn blind_sign(&self, api: &Url, request: &BlindSignRequestBody) -> Result<BlindedSignature, String> {
-        self.api(api).blind_sign(request).await.map_err(|reason| reason.to_string())
+        let (api, mut retries) = (self.api(api), LAG_RETRIES);
+        let lags =
+            |error: &ClientError| error.server().is_some_and(|error| error.code == Some(ErrorCode::UnknownDeposit));
+        loop {
+            match api.blind_sign(request).await {
+                Err(error) if retries > 0 && lags(&error) => retries -= 1,
+                answer => return answer.map_err(|reason| reason.to_string()),
+            }
+            tokio::time::sleep(LAG_PAUSE).await;
+        }
     }
 
     async fn expiration_date_signatures(

@@ -72,6 +72,22 @@ async fn a_deposit_belongs_to_its_first_request_and_key() {
     assert_eq!(refusal(api.blind_sign(&unknown).await), (Some(ErrorCode::UnknownDeposit), Some(Consumed::No)));
 }
 
+/// To the signer, a node that lags looks like a request that comes before its deposit.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_buyer_asks_again_while_the_signer_does_not_know_the_deposit() {
+    use nym_ticketbooks::{Apis, HttpApis};
+    let (network, user) = (DealtQuorum::start(1).await, SecretKeyUser::random(&mut OsRng));
+    let first = network.request(&user, TicketType::V1MixnetEntry).await;
+    let early = BlindSignRequestBody { deposit_id: first.body.deposit_id + 1, ..first.body };
+    let (apis, api) = (HttpApis::new(std::time::Duration::from_secs(60)).unwrap(), network.api(1));
+    let deposit = async {
+        assert_eq!(refusal(api.blind_sign(&early).await).0, Some(ErrorCode::UnknownDeposit));
+        network.request(&user, TicketType::V1MixnetEntry).await
+    };
+    let (answer, _) = tokio::join!(apis.blind_sign(api.base(), &early), deposit);
+    assert!(answer.unwrap_err().contains("not signed by the key of deposit"));
+}
+
 /// They have all found the deposit free before the first is on record.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn of_requests_that_race_for_a_deposit_one_is_signed() {

@@ -156,7 +156,7 @@ impl Command {
                     return Err(CliError::value(
                         "the genesis",
                         name,
-                        "it does not have this hash: get it from another source",
+                        "it does not have this hash: check the hash, or use another source",
                     ));
                 }
                 files.write(&Founding::from_genesis(&genesis, &name)?, &genesis)
@@ -224,8 +224,16 @@ impl Files {
                 "it is not of this genesis: move it away, or pass --out",
             ));
         }
-        if let Some(home) = &self.home {
-            Home::new(home).install(founding, genesis)?;
+        let mut role = String::new();
+        if let Some(folder) = &self.home {
+            let home = Home::new(folder);
+            home.install(founding, genesis)?;
+            role = match home.validator(founding)? {
+                Some(name) => format!("{} is the home of the validator {name}\n", folder.display()),
+                None => {
+                    format!("{} has no founding validator's key, so its node will not sign blocks\n", folder.display())
+                }
+            };
         }
         // First: beside this genesis, an earlier env file would be kept.
         if !keeps_env {
@@ -234,7 +242,7 @@ impl Files {
         write_public(&genesis_file, genesis)?;
         let hash = hex::encode(Sha256::digest(genesis));
         let text = format!(
-            "{}\nwrote {} and {} {}\ngenesis hash {hash}",
+            "{}\nwrote {} and {} {}\n{role}genesis hash {hash}",
             table(&["Operator", "Account", "Runs"], founding.roster()),
             genesis_file.display(),
             if keeps_env { "kept" } else { "wrote" },

@@ -119,7 +119,11 @@ impl Command {
             Self::Vote { proposal, ballot } => return vote(session, &signing()?.multisig, proposal, ballot).await,
             Self::Execute { proposal } => {
                 let multisig = signing()?.multisig;
-                known(&multisig, proposal).await?;
+                let found = known(&multisig, proposal).await?;
+                if let Some(schedule) = multisig.schedule(proposal).await? {
+                    let now = multisig.ledger().queries().latest_block().await?.time;
+                    progress(&format!("proposal {proposal}: {}", standing(&found, Some(&schedule), now)));
+                }
                 multisig.execute_proposal(proposal).await?
             }
             Self::FinishSweep => signing()?.ecash.finish_sweep().await?,
@@ -140,12 +144,12 @@ async fn vote(session: &Session, multisig: &Multisig<SigningClient>, id: u64, ba
     let read = async { Ok::<_, ClientError>((multisig.proposal(id).await?, multisig.schedule(id).await?)) };
     let outcome = match once_sent("the proposal cannot be read back", read.await) {
         Some((proposal, Some(schedule))) if proposal.status == Status::Passed && schedule.delay_secs > 0 => {
-            format!("proposal {id} has {}: nym-cli quorum execute {id}", standing(&proposal, Some(&schedule)))
+            format!("proposal {id} has {}: nym-cli quorum execute {id}", standing(&proposal, Some(&schedule), 0))
         }
         Some((proposal, _)) if proposal.status == Status::Passed => {
             format!("proposal {id} has passed: nym-cli quorum execute {id}")
         }
-        Some((proposal, _)) => format!("the vote is counted, and proposal {id} is {}", standing(&proposal, None)),
+        Some((proposal, _)) => format!("the vote is counted, and proposal {id} is {}", standing(&proposal, None, 0)),
         None => "the vote is counted".to_owned(),
     };
     Output::of(&Done::new(outcome, &sent))

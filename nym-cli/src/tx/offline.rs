@@ -81,9 +81,22 @@ impl Sign {
         // Before the passphrase prompt, so that there is still time to stop.
         say("signing this transaction:");
         review(&transaction, &chain_id, account_number, sequence).iter().for_each(|line| say(line));
+        transaction.messages().iter().flat_map(|message| proposed(message)).for_each(|line| say(&line));
         let key = session.secret.signer(sender.prefix())?;
         Ok(Output::verbatim(&transaction.sign(&key, &chain_id, account_number, sequence)?.to_json()))
     }
+}
+
+/// The messages inside a governance proposal, which its JSON has in base64.
+fn proposed(message: &str) -> Vec<String> {
+    let message: serde_json::Value = serde_json::from_str(message).unwrap_or_default();
+    let inner = message["msg"]["propose_governance"]["msgs"].as_array().into_iter().flatten();
+    let calls = inner.filter_map(|inner| inner["wasm"].as_object()?.iter().next());
+    let decoded = calls.filter_map(|(kind, call)| {
+        let json = cosmwasm_std::Binary::from_base64(call["msg"].as_str()?).ok()?;
+        Some(format!("it proposes to {kind} {} with {}", call["contract_addr"], String::from_utf8_lossy(&json)))
+    });
+    decoded.collect()
 }
 
 /// Needs no journal: the file itself takes effect at most once.

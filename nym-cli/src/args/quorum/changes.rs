@@ -214,6 +214,12 @@ impl Change {
                 one("multisig", json!({"update_rules": {"threshold": {"absolute_percentage": {"percentage": share}}}}))
             }
             Self::Periods { voting_period, delay } => {
+                let least = 2 * session.mixnet()?.current_interval().await?.interval.epoch_length();
+                if let Some(delay) = delay.filter(|delay| *delay < least) {
+                    let reason =
+                        format!("stakers need two epochs to leave, which is {}", humantime::format_duration(least));
+                    return Err(CliError::value("the delay", humantime::format_duration(delay), reason));
+                }
                 let [voting, delay] = [voting_period, delay].map(|period| period.map(|period| period.as_secs()));
                 one("multisig", json!({"update_rules": {"voting_period_secs": voting, "delay_secs": delay}}))
             }

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use cosmwasm_std::{BankMsg, Coin, CosmosMsg, WasmMsg};
+use cw_utils::Expiration;
 use cw3::{Status, Vote};
 use futures::TryStreamExt;
 use nym_founding::{Addresses, addresses_of};
@@ -30,11 +31,7 @@ const MEANINGS: [(&str, &str, &str); 15] = [
     ("dkg", "trigger_reset", "make a new key"),
     ("dkg", "cancel_ceremony", "end the running ceremony"),
     ("ecash", "update_default_deposit_value", "set the price of a ticketbook"),
-    (
-        "ecash",
-        "restrict_payouts",
-        "pay for tickets only to owners of nodes in the named contract, or to anyone if none is named",
-    ),
+    ("ecash", "restrict_payouts", "pay for tickets only to owners of bonded nodes"),
     ("mixnet", "update_rewarding_params", "change the rewards or places; amounts are in base units"),
     ("mixnet", "update_interval_config", "change the length of epochs"),
     ("mixnet", "update_key_validity", "change how long Sphinx keys are valid"),
@@ -51,6 +48,7 @@ pub(super) struct Explanation {
     yes: Vec<String>,
     no: Vec<String>,
     schedule: Option<Schedule>,
+    standing: String,
 }
 
 impl Explanation {
@@ -60,11 +58,13 @@ impl Explanation {
         let voters = |votes_for: fn(Vote) -> bool| {
             votes.iter().filter(|vote| vote.weight > 0 && votes_for(vote.vote)).map(|vote| vote.voter.clone()).collect()
         };
+        let (schedule, now) = (multisig.schedule(proposal.id).await?, multisig.ledger().latest_block().await?.time);
         Ok(Self {
+            standing: standing(&proposal, schedule.as_ref(), now),
             actions: actions(session, &proposal.msgs).await?,
             yes: voters(|vote| vote == Vote::Yes),
             no: voters(|vote| matches!(vote, Vote::No | Vote::Veto)),
-            schedule: multisig.schedule(proposal.id).await?,
+            schedule,
             proposal,
         })
     }
@@ -72,8 +72,8 @@ impl Explanation {
 
 impl std::fmt::Display for Explanation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Self { proposal, actions, yes, no, schedule } = self;
-        writeln!(f, "proposal {} by {}: {}", proposal.id, proposal.proposer, standing(proposal, schedule.as_ref()))?;
+        let Self { proposal, actions, yes, no, standing, .. } = self;
+        writeln!(f, "proposal {} by {}: {standing}", proposal.id, proposal.proposer)?;
         for action in actions {
             writeln!(f, "  {action}")?;
         }
@@ -85,15 +85,21 @@ impl std::fmt::Display for Explanation {
     }
 }
 
-/// The status, and when the proposal takes effect.
-pub(super) fn standing(proposal: &Proposal, schedule: Option<&Schedule>) -> String {
+/// The status at the chain's time `now`, and when the proposal takes effect.
+pub(super) fn standing(proposal: &Proposal, schedule: Option<&Schedule>, now: u64) -> String {
     let status = format!("{:?}", proposal.status).to_lowercase();
     match (proposal.status, schedule, schedule.and_then(Schedule::window)) {
+        (Status::Rejected, _, Some(_)) => "cancelled".to_owned(),
+        (Status::Passed, _, Some((_, until))) if until < now => "passed, but was not executed in time".to_owned(),
         (Status::Passed, _, Some((from, until))) => {
             format!("passed, can be executed from {} to {}", moment(from.cast_signed()), moment(until.cast_signed()))
         }
-        (Status::Open, Some(Schedule { delay_secs: delay @ 1.., .. }), _) => {
-            format!("open, waits {} after it passes", period(*delay))
+        (Status::Open, Some(Schedule { delay_secs, .. }), _) => {
+            let end = match proposal.expires {
+                Expiration::AtTime(end) => format!(" until {}", moment(end.seconds().cast_signed())),
+                _ => String::new(),
+            };
+            format!("open{end}, waits {} after it passes", period(*delay_secs))
         }
         _ => status,
     }
@@ -151,7 +157,14 @@ fn execution(contract: &str, message: &[u8]) -> String {
         Some(_) => "; WARNING: the contract ignores some of these fields",
         None => "; WARNING: this release does not know this message",
     };
-    format!("{}{}{warning}", meaning.map_or_else(|| words(name), |known| known.2.to_owned()), fields(arguments))
+    let meaning = match meaning {
+        Some((_, "restrict_payouts", _)) if arguments["mixnet_contract"].is_null() => {
+            "pay anyone for tickets".to_owned()
+        }
+        Some((.., meaning)) => (*meaning).to_owned(),
+        None => words(name),
+    };
+    format!("{meaning}{}{warning}", fields(arguments))
 }
 
 /// The message as the contract's own types read it.

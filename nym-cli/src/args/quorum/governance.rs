@@ -32,8 +32,9 @@ pub(super) async fn propose(session: &Session, change: Change, reason: String) -
     let actions = actions(session, &messages).await?;
     let (id, sent) = multisig.propose_governance(reason, messages).await?;
 
-    let read =
-        async { Ok::<_, ClientError>(standing(&multisig.proposal(id).await?, multisig.schedule(id).await?.as_ref())) };
+    let read = async {
+        Ok::<_, ClientError>(standing(&multisig.proposal(id).await?, multisig.schedule(id).await?.as_ref(), 0))
+    };
     let standing = once_sent("the proposal cannot be read back", read.await).unwrap_or_else(|| "made".to_owned());
     let receipt = Receipt::from(&sent);
     let text = format!(
@@ -72,8 +73,8 @@ async fn simulate(session: &Session, multisig: &AccountId, messages: &[CosmosMsg
     };
     Err(match error.chain_failure() {
         Some(failure) => {
-            let words = failure.contract_words().unwrap_or(&failure.log);
-            CliError::Refused(format!("the quorum could not execute this proposal now: {words}"))
+            let words = failure.contract_words().unwrap_or_else(|| crate::error::unwrapped(&failure.log));
+            CliError::Refused(format!("the multisig could not execute this proposal now: {words}"))
         }
         None => error.into(),
     })
@@ -102,12 +103,13 @@ async fn read(session: &Session, mut finished: usize) -> Result<Vec<(Proposal, S
 /// No number of later proposals hides one that is pending.
 pub(super) async fn list(session: &Session, finished: usize) -> Ran {
     let (mut found, mut lines) = (Vec::<Value>::new(), Vec::new());
+    let now = session.queries()?.latest_block().await?.time;
     for (proposal, schedule, is_pending) in read(session, finished).await? {
         let actions = actions(session, &proposal.msgs).await?;
         lines.push(format!(
             "proposal {}: {}\n  {}",
             proposal.id,
-            standing(&proposal, Some(&schedule)),
+            standing(&proposal, Some(&schedule), now),
             actions.join("\n  ")
         ));
         let mut entry = json!(proposal);

@@ -116,7 +116,7 @@ impl Founders {
 fn everybody_derives_one_genesis_and_bad_input_is_named() {
     let founders = Founders::new();
     let hash = |printed: String| printed.split_whitespace().last().unwrap().to_owned();
-    let first = hash(founders.genesis(&format!("plan.toml {JOINS} --home home"), 0, "o9"));
+    let first = hash(founders.genesis(&format!("plan.toml {JOINS} --home home"), 0, "home of the validator o1"));
     let (plan, join) = (founders.read("plan.toml"), founders.read("2.join"));
     founders.write("retyped.toml", &format!("# mine\n{plan}").replace("\"1h\"", "\"60m\"").replace('\n', "\r\n"));
     let reversed: Vec<_> = JOINS.split(' ').rev().collect();
@@ -151,6 +151,7 @@ fn everybody_derives_one_genesis_and_bad_input_is_named() {
     );
     founders.genesis(&format!("plan.toml {JOINS} 5.join --out x"), 9, "the same account as o5");
     founders.genesis(&format!("plan.toml {} --out x", JOINS.replace("3.join ", "")), 9, "it is 3, but 2 have joined");
+    founders.types(DEPLOYER, "network join plan.toml --name me --node", 9, "the deployer's");
     founders.types(5, "network join plan.toml --name o5", 9, "it has no role");
     founders.types(5, "network join plan.toml --name o5 --validator a,b --home x", 9, "write HOST");
     assert!(!founders.path("x").exists());
@@ -185,6 +186,10 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     founders.on_chain(DEPLOYER, "quorum propose price 1nym", 6, "not a voting member");
 
     founders.on_chain(SIGNERS[0], "quorum propose places --mixnodes 0", 6, "could not execute");
+    founders.on_chain(SIGNERS[0], "quorum propose periods --delay 1m", 9, "stakers need two epochs");
+    founders
+        .write("unsigned.json", &founders.on_chain(SIGNERS[0], "quorum propose price 50nym --generate-only", 0, ""));
+    founders.on_chain(SIGNERS[0], "tx sign unsigned.json", 0, r#""amount":"50000000""#);
     founders.on_chain(SIGNERS[0], "quorum propose threshold 0.67", 9, "it needs 3 of 3 votes");
     founders.on_chain(SIGNERS[0], "quorum propose parameters --reward-pool 250000001nym", 6, "first send 1000000unym");
     let mut code = fs::read(founders.path("target/contracts/cw4_group.wasm")).unwrap();
@@ -193,7 +198,7 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     let delayed = [
         founders.pass("migrate group --contracts .", "group: replace its code by code 10, SHA-256"),
         founders.pass("price 60nym --description cheaper", "set the price of a ticketbook (new deposit: 60 nym)"),
-        founders.pass("payouts anyone", "mixnet contract: not given"),
+        founders.pass("payouts anyone", "pay anyone for tickets"),
         founders.pass("places --standby 7 --immediately", "standby: 7"),
         founders.pass("node-version 1.32.0", "current version: 1.32.0"),
         founders.pass(
@@ -203,7 +208,8 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
         founders.pass(&format!("offer-admin names {}", founders.address(5)), "names: offer admin"),
         founders.pass(r#"message mixnet {"update_multisig":{"address":null}}"#, "update multisig"),
         founders.pass(&format!("message mixnet {LARGER_POOL}"), "reward pool: 260000000000000"),
-        founders.pass("periods --delay 1m", "delay: 1m"),
+        founders.pass("periods --delay 2h", "delay: 2h"),
+        founders.pass(r#"message multisig {"update_rules":{"delay_secs":60}}"#, "delay: 1m"),
         founders.pass(&format!("message multisig {ALL_THREE}"), "percentage: 0.67"),
     ];
     founders.on_chain(5, &delayed[0], 6, "after the delay");
