@@ -34,14 +34,14 @@ on() {
 # ends all others.
 boot() {
     local folder=$lab/$1
-    mkdir -p "$folder"/{home,changes/{etc,usr,opt,var},work/{etc,usr,opt,var}}
+    mkdir -p "$folder"/{home,changes/{etc,usr,opt,var},scratch/{etc,usr,opt,var}}
     # shellcheck disable=SC2016 # the inner shell expands it
     setsid --fork unshare --net --mount --uts --pid --fork bash -ec '
         read -r pid _ </proc/self/stat
         for part in etc usr opt var; do
             lower=/$part
             [ "$1" = image ] || lower=${0%/*}/image/changes/$part:$lower
-            mount -t overlay -o "lowerdir=$lower,upperdir=$0/changes/$part,workdir=$0/work/$part" overlay "/$part"
+            mount -t overlay -o "lowerdir=$lower,upperdir=$0/changes/$part,workdir=$0/scratch/$part" overlay "/$part"
         done
         mount -t tmpfs tmpfs /run
         mount -t proc proc /proc
