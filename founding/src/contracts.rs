@@ -17,6 +17,9 @@ use sha2::{Digest, Sha256};
 
 use crate::error::{Result, invalid};
 
+/// The first version of the multisig through which members can administer and migrate every contract.
+pub const GOVERNING_MULTISIG: &str = "2.0.0+nym.0.2.0";
+
 /// A contract as this release knows it.
 #[derive(Debug)]
 #[non_exhaustive]

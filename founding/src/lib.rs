@@ -16,11 +16,11 @@ mod plan;
 mod validator;
 
 pub use check::{Finding, Verdict, check};
-pub use contracts::{Addresses, CONTRACTS, Contract, Wasm, addresses_of, deployed, version};
+pub use contracts::{Addresses, CONTRACTS, Contract, GOVERNING_MULTISIG, Wasm, addresses_of, deployed, version};
 pub use deployment::{Deployment, migrate_message};
 pub use error::FoundingError;
 pub use genesis::Founding;
 pub use home::Home;
 pub use join::{Join, Roles};
-pub use parameters::{LEAST_NODES, Parameters, SCALARS_OF_A_KEY, objection_to_threshold, places};
+pub use parameters::{LEAST_NODES, PREFIX, Parameters, SCALARS_OF_A_KEY, objection_to_threshold, places};
 pub use plan::{Draft, Plan};

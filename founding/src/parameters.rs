@@ -13,7 +13,8 @@ pub const SCALARS_OF_A_KEY: u32 = 5;
 pub(crate) const TOKEN: u128 = 1_000_000;
 pub(crate) const DENOM: &str = "unym";
 pub(crate) const STAKE_DENOM: &str = "unyx";
-pub(crate) const PREFIX: &str = "n";
+/// The prefix of a founded network's addresses.
+pub const PREFIX: &str = "n";
 
 /// The values in which networks differ. Amounts are in base units.
 #[derive(Clone, Debug)]

@@ -142,17 +142,13 @@ impl Session {
         Ok(SigningClient::new(queries, signer).with_recorder(move |signed| journal.record(signed)))
     }
 
-    /// Whether `--dry-run` was given.
-    pub(crate) fn is_dry_run(&self) -> bool {
-        Mode::current() == Mode::DryRun
-    }
-
     /// Refuses `--dry-run` and `--generate-only`. A command calls this first if it has effects besides one transaction.
     pub(crate) fn refuse_preview(&self, reason: &str) -> Result<(), CliError> {
         if Mode::sends() {
             return Ok(());
         }
-        Err(CliError::value("the option", if self.is_dry_run() { "--dry-run" } else { "--generate-only" }, reason))
+        let option = if Mode::current() == Mode::DryRun { "--dry-run" } else { "--generate-only" };
+        Err(CliError::value("the option", option, reason))
     }
 
     /// The prefix of addresses: the network's if one is named, else that of Nyx.

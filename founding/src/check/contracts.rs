@@ -20,12 +20,10 @@ use sha2::{Digest, Sha256};
 use url::Url;
 
 use super::{Checked, Checker, Report};
-use crate::contracts::{CONTRACTS, deployed, stored, version};
+use crate::contracts::{CONTRACTS, GOVERNING_MULTISIG, deployed, stored, version};
 use crate::deployment::{Deployment, broken_links};
 use crate::parameters::{DENOM, TOKEN, shares_needed, votes_needed};
 
-/// The first multisig through which members can administer every contract.
-const GOVERNING_MULTISIG: &str = "2.0.0+nym.0.2.0";
 const OPTIONAL: [&str; 3] = ["monitors", "names", "services"];
 const LEAST_SIGNER_BALANCE: u128 = 10 * TOKEN;
 

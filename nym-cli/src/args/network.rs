@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use clap::{Args, Subcommand};
-use nym_founding::{Draft, Finding, Founding, FoundingError, Home, Join, Plan, Roles, Verdict, Wasm};
+use nym_founding::{Draft, Finding, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm};
 use nym_input::Kind;
 use nym_keyfiles::{failed, write_public};
 use nym_network::Network;
@@ -18,7 +18,6 @@ use crate::keys::Keyring;
 use crate::output::{Output, progress, say, table};
 use crate::{CliError, Receipt, Session, account};
 
-const PREFIX: &str = "n";
 const LARGEST_DOWNLOAD: usize = 64 << 20;
 const NO_TRANSACTION: &str = "this command sends no transaction, and writes files";
 

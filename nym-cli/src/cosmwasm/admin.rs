@@ -1,14 +1,12 @@
 //! Checks that a contract's new admin will be able to act. Nobody can undo a handover to one that cannot.
 
+use nym_founding::GOVERNING_MULTISIG;
 use nym_multisig_contract::constants::CONTRACT_NAME;
 use nyxd_client::{AccountId, QueryClient};
 use semver::Version;
 use serde::Deserialize;
 
 use crate::CliError;
-
-/// The first multisig whose members can propose migrations and handovers.
-const GOVERNING_MULTISIG: &str = "2.0.0+nym.0.2.0";
 
 /// What cw2 stores.
 #[derive(Deserialize)]

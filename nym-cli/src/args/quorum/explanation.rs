@@ -128,8 +128,7 @@ async fn action(chain: &QueryClient, addresses: &Addresses, message: &CosmosMsg)
             format!("{contract}: {}{paid}", execution(&contract, msg))
         }
         CosmosMsg::Wasm(WasmMsg::Migrate { contract_addr, new_code_id, msg }) => {
-            let codes: Vec<Code> = chain.codes().try_collect().await?;
-            let code = match codes.iter().find(|code| code.id == *new_code_id) {
+            let code = match stored_code(chain, *new_code_id).await? {
                 Some(code) => format!("SHA-256 {}, uploaded by {}", hex::encode(&code.checksum), code.creator),
                 None => "which DOES NOT EXIST YET, so it could become anything".to_owned(),
             };
@@ -142,6 +141,11 @@ async fn action(chain: &QueryClient, addresses: &Addresses, message: &CosmosMsg)
         CosmosMsg::Bank(BankMsg::Send { to_address, amount }) => format!("send {} to {to_address:?}", coins(amount)),
         other => format!("UNKNOWN MESSAGE {other:?}"),
     })
+}
+
+pub(super) async fn stored_code(chain: &QueryClient, id: u64) -> Result<Option<Code>, CliError> {
+    let codes: Vec<Code> = chain.codes().try_collect().await?;
+    Ok(codes.into_iter().find(|code| code.id == id))
 }
 
 fn execution(contract: &str, message: &[u8]) -> String {

@@ -2,20 +2,17 @@
 
 use cosmwasm_std::{BankMsg, CosmosMsg, WasmMsg};
 use cw_utils::Expiration;
-use futures::TryStreamExt;
 use nym_contracts_common::admin_actions::ADMIN_ACTION_SECS;
 use nym_contracts_common::quorum::is_alive;
 use nyxd_client::multisig::Proposal;
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
 use nyxd_client::multisig::contract::state::{Rules, Schedule};
-use nyxd_client::{
-    AccountId, Any, ClientError, Code, QuorumContracts, SigningClient, bank_send, execute_contract, migrate,
-};
+use nyxd_client::{AccountId, Any, ClientError, QuorumContracts, SigningClient, bank_send, execute_contract, migrate};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
 use super::changes::Change;
-use super::explanation::{actions, standing};
+use super::explanation::{actions, standing, stored_code};
 use crate::args::Ran;
 use crate::output::{Output, once_sent, say};
 use crate::{CliError, Receipt, Session};
@@ -80,10 +77,10 @@ async fn simulate(session: &Session, multisig: &AccountId, messages: &[CosmosMsg
     })
 }
 
-/// Every governance proposal that is open or can still be executed, and the latest `finished` others.
-async fn read(session: &Session, mut finished: usize) -> Result<Vec<(Proposal, Schedule, bool)>, CliError> {
+/// Every governance proposal that is open or can still be executed at the chain's time `now`, and the latest `finished` others.
+async fn read(session: &Session, now: u64, mut finished: usize) -> Result<Vec<(Proposal, Schedule, bool)>, CliError> {
     let multisig = QuorumContracts::of(&session.network()?, session.queries()?)?.multisig;
-    let (now, mut found) = (multisig.ledger().latest_block().await?.time, Vec::new());
+    let mut found = Vec::new();
     let mut next = multisig.last_governance_proposal().await?;
     while let Some(id) = next {
         let (proposal, Some(schedule)) = (multisig.proposal(id).await?, multisig.schedule(id).await?) else { break };
@@ -104,7 +101,7 @@ async fn read(session: &Session, mut finished: usize) -> Result<Vec<(Proposal, S
 pub(super) async fn list(session: &Session, finished: usize) -> Ran {
     let (mut found, mut lines) = (Vec::<Value>::new(), Vec::new());
     let now = session.queries()?.latest_block().await?.time;
-    for (proposal, schedule, is_pending) in read(session, finished).await? {
+    for (proposal, schedule, is_pending) in read(session, now, finished).await? {
         let actions = actions(session, &proposal.msgs).await?;
         lines.push(format!(
             "proposal {}: {}\n  {}",
@@ -132,7 +129,8 @@ async fn warn_of_rivals(session: &Session, messages: &[CosmosMsg]) -> Result<(),
         _ => None,
     };
     let subjects: Vec<_> = messages.iter().filter_map(subject).collect();
-    for (Proposal { id, msgs, .. }, ..) in read(session, 0).await? {
+    let now = session.queries()?.latest_block().await?.time;
+    for (Proposal { id, msgs, .. }, ..) in read(session, now, 0).await? {
         if msgs.iter().filter_map(subject).any(|other| subjects.contains(&other)) {
             say(&format!(
                 "warning: proposal {id} is about the same and can still take effect; to withdraw it: nym-cli quorum propose \
@@ -146,11 +144,10 @@ async fn warn_of_rivals(session: &Session, messages: &[CosmosMsg]) -> Result<(),
 /// Whoever uploads next would choose the code.
 pub(super) async fn require_code(session: &Session, messages: &[CosmosMsg]) -> Result<(), CliError> {
     for message in messages {
-        if let CosmosMsg::Wasm(WasmMsg::Migrate { new_code_id, .. }) = message {
-            let codes: Vec<Code> = session.queries()?.codes().try_collect().await?;
-            if codes.iter().all(|code| code.id != *new_code_id) {
-                return Err(CliError::Refused(format!("it migrates to code {new_code_id}, which does not exist yet")));
-            }
+        if let CosmosMsg::Wasm(WasmMsg::Migrate { new_code_id, .. }) = message
+            && stored_code(&session.queries()?, *new_code_id).await?.is_none()
+        {
+            return Err(CliError::Refused(format!("it migrates to code {new_code_id}, which does not exist yet")));
         }
     }
     Ok(())
