@@ -43,11 +43,15 @@ impl Terminal {
         self.until(|window| window.contains(words))
     }
 
-    /// The window, once it is so.
+    /// The window, once it is so. The deadline is for each step of a walk, since a slow machine needs long for all of them.
     pub fn until(&self, is_so: impl Fn(&str) -> bool) -> String {
-        let started = Instant::now();
+        let (mut started, mut last_step) = (Instant::now(), None);
         loop {
             let window = self.tmux(&["capture-pane", "-p"]);
+            let step = window.lines().rfind(|line| line.starts_with("ok  ")).map(str::to_owned);
+            if step != last_step {
+                (started, last_step) = (Instant::now(), step);
+            }
             if is_so(&window) {
                 return window;
             }
