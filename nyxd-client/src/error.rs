@@ -222,6 +222,11 @@ impl ClientError {
         })
     }
 
+    /// Whether a contract lacks the query or message, because it is upstream's or of an earlier release.
+    pub fn is_unknown_message(&self) -> bool {
+        self.chain_failure().is_some_and(|failure| failure.unknown_message().is_some())
+    }
+
     /// The chain's own failure, if that is what this is.
     pub fn chain_failure(&self) -> Option<&ChainFailure> {
         match self {

@@ -48,7 +48,12 @@ impl fmt::Display for ChainFailure {
             Stage::Check => "check",
             Stage::Delivery => "execution",
         };
-        write!(f, "{stage} of {} failed with code {} ({}): {}", self.what, self.code, self.codespace, self.log.trim())?;
+        write!(f, "{stage} of {} failed with code {} ({}): ", self.what, self.code, self.codespace)?;
+        // The log goes on to list every message that the contract has.
+        match self.unknown_message() {
+            Some(name) => write!(f, "the contract has no `{name}`")?,
+            None => f.write_str(self.log.trim())?,
+        }
         if let Some(hash) = self.hash {
             write!(f, " [transaction {hash}")?;
             if let Some(height) = self.height {
@@ -73,6 +78,10 @@ impl ChainFailure {
     pub fn advice(&self) -> &'static str {
         if self.is_sequence_mismatch() {
             return "another program uses the same account: send again";
+        }
+        if self.unknown_message().is_some() {
+            return "unless that is misspelt, the contract is upstream's or of an earlier release, and its admin has to \
+                    migrate it (docs/upgrade.md)";
         }
         match (self.codespace.as_str(), self.code) {
             ("sdk", 4) => "use an authorised account, and check the chain id and the mnemonic",
@@ -132,6 +141,12 @@ impl ChainFailure {
         matches!((self.codespace.as_str(), self.code), ("sdk", 22 | 38) | ("wasm", 8 | 22 | 28))
             // A gRPC query that the node passes on has one code for every failure of a module: only the words tell.
             || (self.stage == Stage::Query && self.log.contains("no such contract"))
+    }
+
+    /// The name of the query or message that a contract does not know. There is no code for that, only serde's words.
+    pub(crate) fn unknown_message(&self) -> Option<&str> {
+        let (_, rest) = self.log.split_once("unknown variant `")?;
+        Some(rest.split_once('`')?.0)
     }
 
     /// A refusal with the code that a node's check gives it.

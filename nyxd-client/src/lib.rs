@@ -42,6 +42,7 @@ mod quorum;
 mod rpc;
 mod signer;
 mod transport;
+mod upstream;
 pub mod vesting;
 
 pub use address::{contract_address, parse_address};

@@ -160,11 +160,11 @@ impl KeyGeneration {
     /// # Errors
     /// As [`Self::read`].
     pub async fn accepted(dkg: &Dkg<impl Ledger>) -> Result<Vec<Self>, KeyGenerationError> {
-        let (listed, mut generations) = (dkg.key_generations().await?, Vec::new());
-        if let Some(in_service) = &listed.in_service {
+        let ((in_service, outgoing), mut generations) = (dkg.accepted_keys().await?, Vec::new());
+        if let Some(in_service) = &in_service {
             generations.push(Self::read(dkg, in_service).await?);
         }
-        for outgoing in &listed.outgoing {
+        for outgoing in &outgoing {
             generations.extend(if_usable(Self::read(dkg, outgoing).await)?);
         }
         Ok(generations)

@@ -1,6 +1,5 @@
 //! Questions with one answer.
 
-use cosmwasm_std::Timestamp;
 use nym_dkg_contract::msg::{
     DealerDealingsStatusResponse, DealerDetailsResponse, DealingChunkResponse, DealingMetadataResponse,
     DealingResponse, DealingStatusResponse, KeyGenerationsResponse, QueryMsg, RegisteredDealerDetails,
@@ -57,27 +56,10 @@ impl<L: Ledger> Dkg<L> {
         self.ask(&QueryMsg::GetKeyGenerations {}).await
     }
 
-    /// The keys that sign now, also while other ones are made; `None` before the first. Contracts of networks that do not
-    /// know [`Dkg::key_generations`] yet are asked in the old way: it has no answer while a ceremony runs, and does not
-    /// tell since when the keys sign.
+    /// The keys that sign now, also while other ones are made; `None` before the first. Upstream's contract has none while a
+    /// ceremony runs, and does not tell since when the keys sign.
     pub async fn in_service(&self) -> Result<Option<KeyGeneration>, ClientError> {
-        match self.key_generations().await {
-            Err(ClientError::Chain(failure)) if failure.log.contains("unknown variant") => {}
-            answer => return Ok(answer?.in_service),
-        }
-        let epoch = self.current_epoch().await?;
-        if !epoch.state.is_in_progress() {
-            return Ok(None);
-        }
-        Ok(self.threshold(epoch.epoch_id).await?.map(|threshold| KeyGeneration {
-            epoch_id: epoch.epoch_id,
-            threshold,
-            verified_keys: epoch.state_progress.verified_keys,
-            resharing: false,
-            in_service_since: Timestamp::default(),
-            retired_at: None,
-            usable_until: None,
-        }))
+        Ok(self.accepted_keys().await?.0)
     }
 
     /// What a ceremony needs to go on, and when it is tried again.
