@@ -10,18 +10,25 @@ mod exits;
 mod identity;
 mod ignored;
 mod maintenance;
+mod network;
 mod payment;
 mod run;
 mod settings;
+mod upstream;
 mod vpn;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, ensure};
 use clap::{Args, Parser, Subcommand};
 use exits::{Alone, Kind};
 use identity::{Sign, node_details};
+use network::NetworkArguments;
+use nym_keyfiles::folder_of;
+use nym_network::Network;
+use nym_node::{NodeFiles, NodeKeys};
+use nym_node_requests::BuildInformation;
 use nym_program::{COMMIT, Common, VERSION};
 use run::Run;
 use serde_json::{Value, json};
@@ -32,8 +39,16 @@ use settings::Settings;
 pub(crate) enum Missing {
     #[error("there is no node in {}: create one with `nym-node run`, or select another with --id or --folder", .0.display())]
     Node(PathBuf),
-    #[error("no network is configured: pass --config-env-file or --nym-api-urls, or --local for a test network")]
+    #[error(
+        "no network is configured: pass --config-env-file, --network or --nym-api-urls, or --local for a test network"
+    )]
     Network,
+    #[error(
+        "{} does not exist, and a node that has a configuration gets no new identity: restore the key, or move the \
+         configuration away to create another node",
+        .0.display()
+    )]
+    Identity(PathBuf),
     #[error("an exit needs a policy: give --exit-policy FILE, --upstream-exit-policy-url URL or --open-proxy")]
     ExitPolicy,
 }
@@ -41,12 +56,12 @@ pub(crate) enum Missing {
 /// Run a Nym mixnode, gateway or exit.
 #[derive(Debug, Parser)]
 #[command(name = "nym-node", version = VERSION, arg_required_else_help = true)]
+#[command(mut_arg("output", |option| option.env("NYMNODE_OUTPUT")))]
 pub(crate) struct Cli {
-    /// Env file with the network's endpoints and contract addresses
-    #[arg(short, long, global = true, env = "NYMNODE_CONFIG_ENV_FILE_ARG", value_name = "FILE")]
-    config_env_file: Option<PathBuf>,
+    #[command(flatten)]
+    network: NetworkArguments,
     /// Kept for scripts; there is no banner
-    #[arg(long, global = true, hide = true)]
+    #[arg(long, global = true, env = "NYMNODE_NO_BANNER", hide = true)]
     no_banner: bool,
     #[command(flatten)]
     pub(crate) common: Common,
@@ -85,6 +100,8 @@ enum Command {
         #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u8).range(1..=30))]
         minutes: u8,
     },
+    /// Erase the stopped node's Sphinx keys; packets for them are lost until the network has learnt the new ones
+    UnsafeResetSphinxKeys(Instance),
     /// Print the OpenAPI document of the HTTP API
     Openapi,
     /// Print the version, commit and packet backend
@@ -100,7 +117,7 @@ struct Instance {
     /// Node folder; overrides --id
     #[arg(long, env = "NYMNODE_FOLDER", value_name = "DIR", conflicts_with = "config_file")]
     folder: Option<PathBuf>,
-    /// Path of `config/config.toml` in the node's folder
+    /// Path of `config/config.toml` in the node's folder, or of an upstream node's configuration
     #[arg(long, env = "NYMNODE_CONFIG", value_name = "FILE")]
     config_file: Option<PathBuf>,
 }
@@ -112,33 +129,37 @@ impl Cli {
             Command::NetworkRequester(_) | Command::IpPacketRouter(_) => self.common.start_service_log("info"),
             _ => self.common.start_log("warn"),
         }
-        let (env_file, output) = (self.config_env_file, self.common.output);
+        let (network, output) = (&self.network, self.common.output);
         let print_document = |document: Value| output.print(format!("{document:#}"), &document);
         match self.command {
-            Command::Run(run) => run.run(env_file, output).await?,
-            Command::NetworkRequester(exit) => exit.run(Kind::NetworkRequester, env_file.as_deref(), output).await?,
-            Command::IpPacketRouter(exit) => exit.run(Kind::IpPacketRouter, env_file.as_deref(), output).await?,
+            Command::Run(run) => run.run(network, output).await?,
+            Command::NetworkRequester(exit) => exit.run(Kind::NetworkRequester, network.named()?, output).await?,
+            Command::IpPacketRouter(exit) => exit.run(Kind::IpPacketRouter, network.named()?, output).await?,
             Command::BondingInformation { instance, terms } => {
-                bonding::show(&instance, &terms, env_file.as_deref(), output).await?;
+                bonding::show(&instance, &terms, network, output).await?
             }
             Command::NodeDetails(instance) => {
-                let accounts = payment::Accounts::of(&instance.settings()?, &identity::data(&instance)?, None)?;
-                print_document(accounts.added_to(node_details(&instance)?));
+                let settings = instance.settings()?;
+                print_document(payment::Accounts::of(&settings, None)?.added_to(node_details(settings)?));
             }
-            Command::Earnings(instance) => earnings::show(&instance, env_file.as_deref(), output).await?,
+            Command::Earnings(instance) => earnings::show(&instance.settings_on(network)?.0, output).await?,
             Command::Sign(sign) => print_document(sign.run()?),
-            Command::Doctor(instance) => return doctor::check_up(&instance, env_file.as_deref(), output).await,
+            Command::Doctor(instance) => return doctor::check_up(&instance, network, output).await,
             Command::Maintenance { instance, minutes } => {
-                maintenance::announce(&instance, env_file.as_deref(), minutes, output).await?;
+                maintenance::announce(&instance, network, minutes, output).await?
+            }
+            Command::UnsafeResetSphinxKeys(instance) => {
+                let files = instance.settings()?.files;
+                let _lock = run::lock(files.folder())?;
+                NodeKeys::erase_packet_keys(&files)?;
+                output
+                    .print("the Sphinx keys are erased; the next start generates new ones", &json!({ "erased": true }));
             }
             Command::Openapi => print_document(serde_json::from_str(&nym_node::openapi_json())?),
             Command::BuildInfo => {
-                let build = json!({
-                    "binary_name": env!("CARGO_PKG_NAME"),
-                    "build_version": env!("CARGO_PKG_VERSION"),
-                    "commit_sha": COMMIT,
-                    "packet_backend": nym_packets::BACKEND,
-                });
+                let build = BuildInformation::new(env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
+                let mut build = json!(BuildInformation { commit_sha: COMMIT.to_owned(), ..build });
+                build["packet_backend"] = nym_packets::BACKEND.into();
                 output.print(format!("{}\npacket backend: {}", own_version(), nym_packets::BACKEND), &build);
             }
         }
@@ -151,54 +172,64 @@ fn own_version() -> String {
 }
 
 impl Instance {
-    /// Every command finds its files through this, so none touches a folder in a newer format.
-    fn folder(&self) -> anyhow::Result<PathBuf> {
-        let folder = self.named_folder()?;
-        nym_node::FOLDER_FORMAT.check(&folder.join("data"))?;
-        Ok(folder)
-    }
-
-    fn named_folder(&self) -> anyhow::Result<PathBuf> {
-        if let Some(folder) = &self.folder {
-            return Ok(std::path::absolute(folder)?);
-        }
-        if let Some(file) = &self.config_file {
-            let file = std::path::absolute(file)?;
-            return match file.parent().and_then(|config| config.parent()) {
-                Some(folder) if file.ends_with("config/config.toml") => Ok(folder.to_owned()),
-                _ => {
-                    bail!(
-                        "the configuration must be config/config.toml in the node's folder: pass that folder with \
-                         --folder"
-                    )
-                }
-            };
-        }
-        let home = std::env::home_dir().context("cannot find the home directory: pass --folder")?;
-        Ok(home.join(".nym").join("nym-nodes").join(&self.id))
+    /// The data folder. Every command finds its files through this, so none touches a folder in a newer format.
+    fn data(&self) -> anyhow::Result<PathBuf> {
+        let file = self.config_file()?;
+        let data = match file.ancestors().nth(2) {
+            Some(folder) if file.ends_with("config/config.toml") => folder.join("data"),
+            _ => data_named_in(&file).context(
+                "the configuration must be config/config.toml in the node's folder: pass that folder with --folder",
+            )?,
+        };
+        nym_node::FOLDER_FORMAT.check(&data)?;
+        Ok(data)
     }
 
     fn config_file(&self) -> anyhow::Result<PathBuf> {
-        Ok(self.folder()?.join("config").join("config.toml"))
+        let folder = match (&self.folder, &self.config_file) {
+            (Some(folder), _) => std::path::absolute(folder)?,
+            (None, Some(file)) => return Ok(std::path::absolute(file)?),
+            (None, None) => {
+                let home = std::env::home_dir().context("cannot find the home directory: pass --folder")?;
+                home.join(".nym").join("nym-nodes").join(&self.id)
+            }
+        };
+        Ok(folder.join("config").join("config.toml"))
+    }
+
+    /// What is stored, and the defaults for a node that there is not.
+    fn stored_settings(&self) -> anyhow::Result<Settings> {
+        let (file, data) = (self.config_file()?, self.data()?);
+        match file.exists() {
+            true => Settings::load(&file, &data),
+            false => Ok(Settings { files: NodeFiles::new(data), ..Settings::default() }),
+        }
     }
 
     /// The settings of a node that there is.
     fn settings(&self) -> anyhow::Result<Settings> {
-        let file = self.config_file()?;
-        if !file.exists() {
-            bail!(Missing::Node(self.folder()?));
-        }
-        Settings::load(&file)
-    }
-
-    /// The same with the endpoints that the node uses: those of this env file, or of the last one that it ran with.
-    fn settings_on(&self, env_file: Option<&Path>) -> anyhow::Result<Settings> {
-        let (mut settings, network) =
-            (self.settings()?, env_file.map(nym_network::Network::read_env_file).transpose()?);
-        endpoints::Endpoints::read(&self.folder()?.join("data"), network.as_ref(), &settings.mixnet)
-            .apply(&mut settings.mixnet);
+        let mut settings = self.stored_settings()?;
+        ensure!(self.config_file()?.exists(), Missing::Node(folder_of(settings.files.folder()).to_owned()));
+        settings.adapt_modes();
         Ok(settings)
     }
+
+    /// The same with the node's network, and with the endpoints that it uses: that network's, or those of its last run.
+    fn settings_on(&self, network: &NetworkArguments) -> anyhow::Result<(Settings, Option<Network>)> {
+        let mut settings = self.settings()?;
+        let network = network.of(&settings)?;
+        endpoints::Endpoints::read(settings.files.folder(), network.as_ref(), &settings.mixnet)
+            .apply(&mut settings.mixnet);
+        network.iter().for_each(|network| settings.follow(network));
+        Ok((settings, network))
+    }
+}
+
+/// The folder of the Sphinx keys that an upstream node's configuration names, which its program writes to as well.
+fn data_named_in(file: &Path) -> Option<PathBuf> {
+    let written = nym_keyfiles::settings::read(file).ok()?;
+    let key = upstream::lookup(&written, "storage_paths.keys.primary_x25519_sphinx_key_file")?.as_str()?;
+    std::path::absolute(folder_of(key.as_ref())).ok()
 }
 
 #[cfg(test)]
@@ -210,5 +241,20 @@ mod tests {
     #[test]
     fn the_arguments_do_not_contradict_each_other() {
         Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn every_flag_and_variable_of_upstream_is_known() {
+        let mut command = Cli::command();
+        command.build();
+        let run =
+            || command.get_subcommands().filter(|run| run.get_name() == "run").flat_map(clap::Command::get_arguments);
+        for line in include_str!("../tests/upstream/1.31.0/flags.txt").lines() {
+            let has_flag =
+                run().any(|option| option.get_long().is_some_and(|long| line.starts_with(&format!("--{long} "))));
+            let has_variable = run()
+                .any(|option| option.get_env().is_some_and(|name| line.ends_with(&format!(" {}", name.display()))));
+            assert!(has_flag && has_variable, "{line}");
+        }
     }
 }

@@ -75,7 +75,7 @@ pub struct Config {
     pub about: About,
 }
 
-/// Further settings of a gateway, for [`Node::start_with`](crate::Node::start_with).
+/// Further settings, mostly of a gateway, for [`Node::start_with`](crate::Node::start_with).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct GatewayOptions {
@@ -84,11 +84,29 @@ pub struct GatewayOptions {
     /// Reverse proxies in front of [`Config::clients_address`]; by default `127.0.0.1` and `::1`. For their connections, the
     /// limits per address apply to the last entry of `X-Forwarded-For`.
     pub trusted_proxies: Vec<AddressRange>,
+    /// Upstream's `clients.sqlite`. What has changed in it since the last start is imported into [`Config::clients_file`].
+    pub upstream_database: Option<PathBuf>,
+    /// Where the node answers verloc's latency probes. With this it also measures the other nodes.
+    pub verloc_address: Option<SocketAddr>,
+    /// The port at which others reach that, where a router maps it.
+    pub verloc_port: Option<u16>,
+    /// A folder whose files are served at `/`, instead of the built-in page.
+    pub landing_page: Option<PathBuf>,
+    /// The attestation URL and attester key that `/network/upgrade-mode-status` shows. They are never used.
+    pub upgrade_mode: Option<(String, String)>,
 }
 
 impl Default for GatewayOptions {
     fn default() -> Self {
-        Self { payee: None, trusted_proxies: crate::accept::localhost().into() }
+        Self {
+            payee: None,
+            trusted_proxies: crate::accept::localhost().into(),
+            upstream_database: None,
+            verloc_address: None,
+            verloc_port: None,
+            landing_page: None,
+            upgrade_mode: None,
+        }
     }
 }
 

@@ -1,6 +1,12 @@
 //! What a node counts: packets that went their way, and why others did not.
 
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+
+use parking_lot::Mutex;
+
+use crate::sessions::Sessions;
 
 /// Why a packet goes no further.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,6 +88,25 @@ pub struct Counters {
     pub(crate) loops_lost: AtomicU64,
     pub(crate) loops_unexplained: AtomicU64,
     dropped: [AtomicU64; DropReason::ALL.len()],
+    /// Open connections.
+    pub(crate) from_nodes: Open,
+    pub(crate) from_clients: Open,
+    /// The wrapper keeps the auto traits that this type was released with.
+    pub(crate) sessions: AssertUnwindSafe<Mutex<Sessions>>,
+}
+
+/// Counts the guards that it has handed out and that still exist.
+#[derive(Debug, Default)]
+pub(crate) struct Open(Arc<()>);
+
+impl Open {
+    pub(crate) fn guard(&self) -> Arc<()> {
+        self.0.clone()
+    }
+
+    pub(crate) fn get(&self) -> u64 {
+        Arc::strong_count(&self.0) as u64 - 1
+    }
 }
 
 /// Packets that the node sent to itself.

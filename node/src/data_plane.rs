@@ -173,6 +173,12 @@ impl DataPlane {
         self.egress.send(self.router.inject(request))
     }
 
+    /// The numbers of delayed packets, of packets that wait for their next hop, and of connections to next hops.
+    pub(crate) fn levels(&self) -> [usize; 3] {
+        let (queued, links) = self.egress.levels();
+        [self.delays.count(), queued, links]
+    }
+
     pub(crate) fn router(&self) -> &Router {
         &self.router
     }

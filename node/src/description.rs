@@ -16,6 +16,7 @@ use parking_lot::Mutex;
 
 use crate::ExitAddresses;
 use crate::config::{Config, Shown};
+use crate::keys::ServiceKeys;
 use crate::packet_keys::{PacketKey, PacketKeys};
 
 /// The release of the published node whose behaviour this one has. Clients and directories compare versions with it.
@@ -34,6 +35,8 @@ pub(crate) struct Description {
     pub(crate) shown: Shown,
     pub(crate) network_requester: Option<(Recipient, Exit)>,
     pub(crate) ip_packet_router: Option<(Recipient, Exit)>,
+    /// Of a gateway. As upstream, it is announced also while the VPN is off.
+    pub(crate) authenticator: Option<Recipient>,
     pub(crate) vpn: Option<crate::vpn::Told>,
 }
 
@@ -107,11 +110,10 @@ impl Description {
     /// `mix_port` and `ws_port` are those that the node listens on.
     pub(crate) fn new(
         config: &Config,
-        identity: SigningKey,
+        keys: &ServiceKeys,
         link_key: PublicKey,
         packet_keys: Arc<PacketKeys>,
-        mix_port: u16,
-        ws_port: u16,
+        (mix_port, ws_port, verloc_port): (u16, u16, Option<u16>),
         vpn: Option<crate::vpn::Told>,
     ) -> Self {
         let (ip_address, hostname) = (config.public_ips.clone(), config.hostname.clone());
@@ -121,10 +123,10 @@ impl Description {
         });
         let about = &config.about;
         let mix_port = about.mix_port.unwrap_or(mix_port);
-        let announce_ports = AnnouncedPorts { verloc_port: None, mix_port: Some(mix_port) };
+        let announce_ports = AnnouncedPorts { verloc_port, mix_port: Some(mix_port) };
         let websockets = Websockets { ws_port: about.ws_port.unwrap_or(ws_port), wss_port: about.wss_port };
         let (mixnode_enabled, gateway_enabled) = (config.mode.mixes(), config.mode.has_clients());
-        let (addresses, mut network_requester, mut ip_packet_router) = (ExitAddresses::of(&identity), None, None);
+        let (addresses, mut network_requester, mut ip_packet_router) = (ExitAddresses::with(keys), None, None);
         for exit in &config.exits {
             match exit.service {
                 Service::NetworkRequester(_) => network_requester = Some((addresses.network_requester, exit.clone())),
@@ -144,7 +146,7 @@ impl Description {
             host: Host {
                 ip_address,
                 hostname,
-                identity,
+                identity: keys.identity.clone(),
                 link_key,
                 packet_keys,
                 mix_port,
@@ -167,6 +169,7 @@ impl Description {
             shown: about.shown,
             network_requester,
             ip_packet_router,
+            authenticator: gateway_enabled.then_some(addresses.authenticator),
             vpn,
         }
     }

@@ -33,8 +33,8 @@ pub enum NodeError {
     VpnWithoutGateway,
     /// Nobody shall serve for nothing by mistake.
     #[error(
-        "the VPN is paid with tickets: pass a network with an ecash contract in --config-env-file, or pass \
-         --wireguard-free"
+        "the VPN is paid with tickets: pass a network with an ecash contract in --config-env-file or --network, or \
+         pass --wireguard-free"
     )]
     VpnWithoutTickets,
     /// No way to ask for the network's nodes.

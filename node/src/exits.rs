@@ -25,6 +25,7 @@ use tokio::task::JoinSet;
 use crate::data_plane::DataPlane;
 use crate::gateway::clients::{Attachment, Clients};
 use crate::gateway::connection::BACKPRESSURE;
+use crate::keys::ServiceKeys;
 use crate::mixing::egress::Load;
 
 /// The name of the client that registers peers of the VPN.
@@ -50,12 +51,16 @@ struct Inside {
 }
 
 impl ExitAddresses {
-    /// They follow from the node's identity, so there is no further key to keep.
+    /// Those that follow from a node's identity. A folder of upstream's has other keys: see [`crate::NodeKeys::exit_addresses`].
     pub fn of(identity: &SigningKey) -> Self {
+        Self::with(&ServiceKeys::derived(identity.clone()))
+    }
+
+    pub(crate) fn with(keys: &ServiceKeys) -> Self {
         Self {
-            network_requester: derive(identity, Service::NetworkRequester(Default::default()).name()).1,
-            ip_packet_router: derive(identity, Service::IpPacketRouter(Default::default()).name()).1,
-            authenticator: derive(identity, AUTHENTICATOR).1,
+            network_requester: client_keys(keys, Service::NetworkRequester(Default::default()).name()).1,
+            ip_packet_router: client_keys(keys, Service::IpPacketRouter(Default::default()).name()).1,
+            authenticator: client_keys(keys, AUTHENTICATOR).1,
         }
     }
 }
@@ -63,23 +68,23 @@ impl ExitAddresses {
 /// Gives an exit its mailbox, and returns what serves it. That ends only if the exit fails.
 pub(crate) fn embed(
     exit: Exit,
-    identity: &SigningKey,
+    keys: &ServiceKeys,
     data_plane: Arc<DataPlane>,
     topology: watch::Receiver<Option<Arc<Topology>>>,
 ) -> impl Future<Output = ()> + use<> {
     let name = exit.service.name();
-    exit.serve_link(link(name, identity, data_plane, topology))
+    exit.serve_link(link(name, keys, data_plane, topology))
         .map(move |served| served.unwrap_or_else(|error| tracing::error!(name, %error, "an exit has failed")))
 }
 
 /// The mixnet for the service of that name.
 pub(crate) fn link(
     name: &'static str,
-    identity: &SigningKey,
+    keys: &ServiceKeys,
     data_plane: Arc<DataPlane>,
     topology: watch::Receiver<Option<Arc<Topology>>>,
 ) -> Link {
-    let (keys, address) = derive(identity, name);
+    let (keys, address) = client_keys(keys, name);
     let clients = &data_plane.router().clients;
     if !clients.register(client_of(address), SessionKey::from_bytes(rand::random()), crate::unix_time()) {
         tracing::error!(name, "an exit cannot receive messages: the gateway has reached its client limit");
@@ -161,11 +166,11 @@ async fn deliver(clients: Arc<Clients>, client: Identity, attachment: Attachment
     }
 }
 
-fn derive(node: &SigningKey, name: &str) -> (ClientKeys, Recipient) {
-    let secret = |purpose: &str| crate::keys::derive(node, &format!("exit {name} {purpose}"));
+fn client_keys(node: &ServiceKeys, name: &str) -> (ClientKeys, Recipient) {
+    let secret = |purpose: &str| node.secret(&format!("exit {name} {purpose}"));
     let identity = ed25519::KeyPair::from_private(&secret("identity"));
     let encryption = x25519::KeyPair::from_private(SecretKey::from_bytes(*secret("encryption")));
-    let gateway = *ed25519::KeyPair::from_private(node.as_bytes()).public_key();
+    let gateway = *ed25519::KeyPair::from_private(node.identity.as_bytes()).public_key();
     let address = Recipient::new(*identity.public_key(), *encryption.public_key(), gateway);
     (ClientKeys::new(identity, encryption, AckKey::generate(&mut OsRng)), address)
 }

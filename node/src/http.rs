@@ -5,12 +5,15 @@
 
 mod about;
 mod answer;
+mod landing;
 mod machine;
 mod metrics;
+mod prometheus;
 mod services;
 mod topology;
 
-use std::sync::Arc;
+use std::path::PathBuf;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use axum::Router;
@@ -34,9 +37,11 @@ use utoipa_swagger_ui::SwaggerUi;
 
 use crate::accept::accept;
 use crate::counters::Counters;
+use crate::data_plane::DataPlane;
 use crate::description::Description;
 use crate::gateway::ledger::SharedLedger;
 use crate::standing::Standing;
+use crate::verloc;
 
 /// Connections at a time.
 const MOST_CONNECTIONS: usize = 256;
@@ -74,6 +79,11 @@ pub(crate) struct Told {
     pub(crate) access_token: Option<Secret>,
     pub(crate) started: Instant,
     pub(crate) mixing: metrics::MixingClock,
+    pub(crate) rates: prometheus::Rates,
+    pub(crate) data_plane: Weak<DataPlane>,
+    pub(crate) distances: Arc<parking_lot::Mutex<verloc::Distances>>,
+    /// The attestation URL and the attester's key.
+    pub(crate) upgrade_mode: Option<(String, String)>,
 }
 
 type State = axum::extract::State<Arc<Told>>;
@@ -95,9 +105,9 @@ pub(crate) async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin, router: R
 }
 
 /// All routes.
-pub(crate) fn router(told: Told) -> Router {
+pub(crate) fn router(told: Told, landing_page: Option<PathBuf>) -> Router {
+    let mut router = landing::routes(&told.description, landing_page);
     let (api, document) = api().with_state(Arc::new(told)).split_for_parts();
-    let mut router = Router::new().route("/", get(async || Redirect::to(PAGE)));
     for (old, new) in OLD_ROUTES {
         router = router.route(old, get(async move || Redirect::to(new)));
     }
@@ -144,6 +154,6 @@ fn api() -> OpenApiRouter<Arc<Told>> {
         .routes(routes!(metrics::wireguard_stats))
         .routes(routes!(metrics::sessions))
         .routes(routes!(metrics::verloc))
-        .routes(routes!(metrics::prometheus));
+        .routes(routes!(prometheus::prometheus));
     OpenApiRouter::with_openapi(Document::openapi()).nest("/api/v1", routes)
 }

@@ -1,5 +1,7 @@
 //! The node's keys and their files (5.6).
 
+mod services;
+
 use std::fs;
 use std::path::Path;
 
@@ -8,11 +10,11 @@ use nym_keyfiles::{ED25519, KeyKind, X25519, create_private, write_public};
 use nym_packets::SecretKey;
 use rand::rngs::OsRng;
 use rand::{CryptoRng, RngCore};
-use sha2::{Digest, Sha256};
+pub(crate) use services::{ServiceKeys, WIREGUARD};
 use zeroize::Zeroizing;
 
 use crate::packet_keys::PacketKeys;
-use crate::{ExitAddresses, NodeError};
+use crate::{ExitAddresses, NodeError, NodeFiles};
 
 const IDENTITY_FILE: &str = "ed25519_identity";
 const LINK_FILE: &str = "x25519_noise";
@@ -24,6 +26,7 @@ pub struct NodeKeys {
     /// For encrypted links (2.2).
     pub(crate) link: SecretKey,
     pub(crate) packet_keys: PacketKeys,
+    pub(crate) services: ServiceKeys,
 }
 
 impl NodeKeys {
@@ -36,7 +39,8 @@ impl NodeKeys {
 
     /// The keys of a node that has an identity already.
     pub fn of(identity: SigningKey) -> Self {
-        Self { identity, link: SecretKey::generate(&mut OsRng), packet_keys: PacketKeys::default() }
+        let services = ServiceKeys::derived(identity.clone());
+        Self { identity, link: SecretKey::generate(&mut OsRng), packet_keys: PacketKeys::default(), services }
     }
 
     /// The public key for links to the node.
@@ -44,14 +48,15 @@ impl NodeKeys {
         self.link.public_key().to_bytes()
     }
 
-    /// Where the node's exits are reached if it runs them. Their keys follow from its identity.
+    /// Where the node's exits are reached if it runs them. Their keys follow from its identity, unless upstream's program
+    /// has left some in files.
     pub fn exit_addresses(&self) -> ExitAddresses {
-        ExitAddresses::of(&self.identity)
+        ExitAddresses::with(&self.services)
     }
 
     /// The public key of its VPN, if it runs one.
     pub fn wireguard_key(&self) -> [u8; 32] {
-        nym_tunnels::PublicKey::from(&crate::vpn::wireguard_secret(&self.identity)).to_bytes()
+        nym_tunnels::PublicKey::from(&crate::vpn::wireguard_secret(&self.services)).to_bytes()
     }
 
     /// The keys of a folder; those that are missing are made.
@@ -59,14 +64,48 @@ impl NodeKeys {
     /// # Errors
     /// Files that cannot be read or written, files that hold something else, and a folder in a newer format.
     pub fn load_or_create(folder: &Path, rng: &mut (impl RngCore + CryptoRng)) -> Result<Self, NodeError> {
+        Self::open(&NodeFiles::new(folder), rng)
+    }
+
+    /// The same for files that may lie elsewhere.
+    ///
+    /// # Errors
+    /// As [`Self::load_or_create`], and a key that is named and missing.
+    pub fn open(files: &NodeFiles, rng: &mut (impl RngCore + CryptoRng)) -> Result<Self, NodeError> {
+        let folder = files.folder();
         crate::FOLDER_FORMAT.check(folder)?;
         fs::create_dir_all(folder).map_err(nym_keyfiles::failed("create", folder))?;
-        let (identity_file, link_file) = (folder.join(IDENTITY_FILE), folder.join(LINK_FILE));
-        let identity = SigningKey::from_bytes(&*secret(&identity_file, ED25519, rng)?);
-        publish(&identity_file, &ED25519.public_pem(identity.verifying_key().as_bytes()))?;
-        let link = SecretKey::from_bytes(*secret(&link_file, X25519, rng)?);
-        publish(&link_file, &X25519.public_pem(&link.public_key().to_bytes()))?;
-        Ok(Self { identity, link, packet_keys: PacketKeys::load(folder)? })
+        for (name, kind) in [(IDENTITY_FILE, ED25519), (LINK_FILE, X25519)] {
+            if !files.is_named(name) && !files.path(name).exists() {
+                // Any 32 bytes are a secret of both kinds.
+                let mut secret = Zeroizing::new([0; 32]);
+                rng.fill_bytes(&mut *secret);
+                create_private(&files.path(name), kind.private_pem(&secret).as_bytes())?;
+            }
+        }
+        let keys = Self::read(files)?;
+        publish(&files.path(&format!("{IDENTITY_FILE}.pub")), ED25519, keys.identity.verifying_key().as_bytes())?;
+        publish(&files.path(&format!("{LINK_FILE}.pub")), X25519, &keys.link_key())?;
+        Ok(keys)
+    }
+
+    /// The keys that are there. Writes nothing.
+    ///
+    /// # Errors
+    /// Files that are missing, cannot be read or hold something else.
+    pub fn read(files: &NodeFiles) -> Result<Self, NodeError> {
+        let identity = SigningKey::from_bytes(&*ED25519.read_private(&files.path(IDENTITY_FILE))?);
+        let link = SecretKey::from_bytes(*X25519.read_private(&files.path(LINK_FILE))?);
+        let services = ServiceKeys::read(identity.clone(), files)?;
+        Ok(Self { identity, link, packet_keys: PacketKeys::load(files)?, services })
+    }
+
+    /// Erases a stopped node's Sphinx keys, damaged ones too. Its next start generates new ones.
+    ///
+    /// # Errors
+    /// A file that cannot be erased.
+    pub fn erase_packet_keys(files: &NodeFiles) -> Result<(), NodeError> {
+        PacketKeys::erase(files)
     }
 
     /// The public packet keys, each with the rotation that it serves, the current one first.
@@ -75,37 +114,18 @@ impl NodeKeys {
     }
 }
 
-/// A secret that follows from a node's identity, so that there is no further file to keep. It is made of the seed, which even the
-/// discrete logarithm of the public key does not give away.
-pub(crate) fn derive(identity: &SigningKey, purpose: &str) -> Zeroizing<[u8; 32]> {
-    Zeroizing::new(
-        Sha256::new_with_prefix(format!("nym-node {purpose}")).chain_update(identity.as_bytes()).finalize().into(),
-    )
-}
-
 /// Compares secrets, in a time that does not tell how much of it was right.
 pub(crate) fn is_same(given: &[u8], expected: &[u8]) -> bool {
     let difference = given.iter().zip(expected).fold(0, |difference, (one, other)| difference | (one ^ other));
     given.len() == expected.len() && difference == 0
 }
 
-/// Writes the public key beside a private one, unless it is there already.
-fn publish(private_file: &Path, pem: &str) -> Result<(), NodeError> {
-    let file = private_file.with_extension("pub");
-    if !matches!(nym_keyfiles::read(&file), Ok(Some(known)) if known.as_slice() == pem.as_bytes()) {
-        write_public(&file, pem.as_bytes())?;
+/// Writes a public key, unless it is there already.
+fn publish(file: &Path, kind: KeyKind, key: &[u8; 32]) -> Result<(), NodeError> {
+    if !kind.read_public(file).is_ok_and(|known| known == *key) {
+        write_public(file, kind.public_pem(key).as_bytes())?;
     }
     Ok(())
-}
-
-/// The secret of a file, which is made if there is none. Any 32 bytes are a secret of both kinds.
-fn secret(file: &Path, kind: KeyKind, rng: &mut (impl RngCore + CryptoRng)) -> Result<Zeroizing<[u8; 32]>, NodeError> {
-    if !file.exists() {
-        let mut secret = Zeroizing::new([0; 32]);
-        rng.fill_bytes(&mut *secret);
-        create_private(file, kind.private_pem(&secret).as_bytes())?;
-    }
-    Ok(kind.read_private(file)?)
 }
 
 #[cfg(test)]

@@ -31,6 +31,7 @@ fn exit_of(error: &anyhow::Error) -> Exit {
         _ if error.is::<SettingsError>() || error.is::<FileError>() => Exit::Input,
         _ => match error.downcast_ref() {
             Some(Missing::Node(_) | Missing::ExitPolicy) => Exit::Input,
+            Some(Missing::Identity(_)) => Exit::Secret,
             Some(Missing::Network) => Exit::Network,
             None => Exit::Other,
         },

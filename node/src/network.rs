@@ -21,6 +21,8 @@ use crate::standing::be_asked;
 
 /// Looks at the chain after which the agents of monitors are read again.
 const AGENTS_EVERY: u32 = 4;
+/// Looks at the chain after which the nodes' descriptions are read again within an epoch.
+const DESCRIPTIONS_EVERY: u32 = 20;
 /// Looks at the chain that must agree before the previous packet key is erased.
 const LOOKS_BEFORE_ERASING: u32 = 10;
 
@@ -43,8 +45,8 @@ impl NetworkListener {
         let sources = Sources { nym_apis: config.nym_apis.clone(), chain: config.chain.clone() };
         let apis: Vec<_> = sources.nym_apis.iter().cloned().map(NymApiClient::new).collect::<Result<_, _>>()?;
         let (look, file, local) = (config.look, config.topology_file.clone(), config.local);
-        let settings =
-            Settings { look, file, local, with_vpn: config.vpn.is_some(), asks_nodes: true, ..Settings::default() };
+        let (refresh, with_vpn) = (Settings::default().refresh.min(DESCRIPTIONS_EVERY * look), config.vpn.is_some());
+        let settings = Settings { look, refresh, file, local, with_vpn, asks_nodes: true, ..Settings::default() };
         let agents = config.chain.as_ref().map_or(Ok(None), |chain| Agents::new(chain, &settings))?;
         let mut follower = Follower::new(sources, settings)?;
         if config.mode.has_clients() {

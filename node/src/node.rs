@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, OptionFuture};
 use nym_api_requests::{NymApiClient, ProviderClient};
 use nym_topology::{Cache, Topology};
 use nyxd_client::AccountId;
@@ -24,7 +24,7 @@ use crate::gateway::clients::Clients;
 use crate::gateway::ledger::SharedLedger;
 use crate::gateway::payments::Payments;
 use crate::gateway::session::Gateway;
-use crate::gateway::store::{Item, Store};
+use crate::gateway::store::{Import, Item, Store};
 use crate::gateway::{acks, connection};
 use crate::mixing::egress::Egress;
 use crate::mixing::ingress::Ingress;
@@ -34,7 +34,7 @@ use crate::mixing::next_hops::NextHops;
 use crate::network::NetworkListener;
 use crate::packet_keys::{self, EVERY_ROTATION};
 use crate::router::Router;
-use crate::{Earnings, NodeError, NodeKeys, exits, http, standing, vpn};
+use crate::{Earnings, NodeError, NodeKeys, exits, http, standing, verloc, vpn};
 
 /// Between looks for messages that nobody has fetched.
 const SWEEP: Duration = Duration::from_secs(3600);
@@ -113,7 +113,15 @@ impl Node {
     }
 
     async fn set_up(config: Config, keys: NodeKeys, options: GatewayOptions) -> Result<Self, NodeError> {
-        let GatewayOptions { payee, trusted_proxies } = options;
+        let GatewayOptions {
+            payee,
+            trusted_proxies,
+            upstream_database,
+            verloc_address,
+            verloc_port,
+            landing_page,
+            upgrade_mode,
+        } = options;
         if config.public_ips.is_empty() {
             return Err(NodeError::NoPublicIp);
         }
@@ -126,6 +134,13 @@ impl Node {
             true => Some(listen("clients", config.clients_address).await?),
             false => None,
         };
+        let verloc = OptionFuture::from(verloc_address.map(|address| listen("verloc", address))).await.transpose()?;
+        let verloc_port = verloc.as_ref().map(|(_, address)| verloc_port.unwrap_or(address.port()));
+        let clients_file = config.clients_file.clone().filter(|_| config.mode.has_clients());
+        // Only now: upstream's program has stopped if its ports are free.
+        if let Some((source, file)) = upstream_database.as_ref().zip(clients_file.as_ref()) {
+            Import::run(source, file, crate::unix_time()).await?;
+        }
         // Directories want to know the port of mixnodes as well.
         let ws_port = clients_listener.as_ref().map_or(config.clients_address, |(_, address)| *address).port();
         let identity = keys.identity.verifying_key().to_bytes();
@@ -141,20 +156,18 @@ impl Node {
             Some(network.begin(&config).await?)
         };
         packet_keys.remember()?;
-        let vpn = vpn::Ports::open(&config, &keys.identity, next_hops.clone()).await?;
+        let vpn = vpn::Ports::open(&config, &keys.services, next_hops.clone()).await?;
         let peers = vpn.as_ref().map(|vpn| vpn.peers.clone());
         let description = Description::new(
             &config,
-            keys.identity.clone(),
+            &keys.services,
             keys.link.public_key(),
             packet_keys.clone(),
-            mixnet_address.port(),
-            ws_port,
+            (mixnet_address.port(), ws_port, verloc_port),
             vpn.as_ref().map(|vpn| vpn.told.clone()),
         );
 
-        let clients_file = config.clients_file.as_deref().filter(|_| config.mode.has_clients());
-        let (store, clients, ledger) = match clients_file {
+        let (store, clients, ledger) = match &clients_file {
             Some(path) => Store::open(path, peers.clone())?,
             None => Default::default(),
         };
@@ -179,8 +192,13 @@ impl Node {
         if let Some(following) = following {
             tasks.spawn(following);
         }
-        if !config.nym_apis.is_empty() {
-            let apis = config.nym_apis.into_iter().map(NymApiClient::new).collect::<Result<_, _>>()?;
+        let apis: Vec<_> = config.nym_apis.into_iter().map(NymApiClient::new).collect::<Result<_, _>>()?;
+        let distances = Arc::default();
+        if let Some((listener, _)) = verloc {
+            tasks.spawn(verloc::answer(listener, keys.identity.clone()));
+            tasks.spawn(verloc::measure(apis.clone(), keys.identity.clone(), config.local, Arc::clone(&distances)));
+        }
+        if !apis.is_empty() {
             tasks.spawn(standing::follow(apis, keys.identity.clone(), standing));
         }
         tasks.spawn(packet_keys::write_down(packet_keys));
@@ -191,7 +209,7 @@ impl Node {
             sources.spawn(loops::send(data_plane.clone(), average));
         }
         for exit in config.exits {
-            sources.spawn(exits::embed(exit, &keys.identity, data_plane.clone(), topology.clone()));
+            sources.spawn(exits::embed(exit, &keys.services, data_plane.clone(), topology.clone()));
         }
         let is_stopping = watch::Sender::new(false);
         let port = Ingress::new(keys.link, next_hops.clone(), data_plane.clone(), is_stopping.subscribe());
@@ -213,7 +231,7 @@ impl Node {
                 payments.spawn(&mut tasks);
             }
             if let Some(vpn) = vpn {
-                let link = exits::link(exits::AUTHENTICATOR, &keys.identity, data_plane.clone(), topology.clone());
+                let link = exits::link(exits::AUTHENTICATOR, &keys.services, data_plane.clone(), topology.clone());
                 sources.spawn(vpn.serve(store.clone(), payments.clone(), link, topology.clone()));
             }
             let gateway = Arc::new(Gateway {
@@ -236,8 +254,12 @@ impl Node {
             access_token: config.about.access_token,
             started: Instant::now(),
             mixing: Default::default(),
+            rates: Default::default(),
+            data_plane: Arc::downgrade(&data_plane),
+            distances,
+            upgrade_mode,
         };
-        tasks.spawn(http::listen(requests, http::router(told)));
+        tasks.spawn(http::listen(requests, http::router(told, landing_page)));
         Ok(Self {
             identity,
             http_address,

@@ -1,5 +1,7 @@
 //! The keys that packets are made for: one for each key rotation that is in use or near (2.6).
 
+mod files;
+
 use std::iter::once;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -7,21 +9,17 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, fs, io};
 
-use nym_keyfiles::{create_private, failed, pem, read, wipe};
+use nym_keyfiles::{create_private, failed, wipe};
 use nym_packets::{KeyRotation, SecretKey};
 use parking_lot::{Mutex, RwLock};
 use rand::{CryptoRng, RngCore};
-use zeroize::Zeroizing;
 
-use crate::NodeError;
 use crate::mixing::replay::{Journal, ReplayFilter};
+use crate::{NodeError, NodeFiles};
 
 /// The number of a key that serves all rotations, in networks that nobody turns.
 pub(crate) const EVERY_ROTATION: u32 = u32::MAX;
 
-const TAG: &str = "X25519 SPHINX PRIVATE KEY";
-/// What the files' names begin with. Those of the published node do as well, and hold the same.
-const FILE: &str = "x25519_sphinx_";
 /// What the names of the files begin with that hold the packets which have come for a key.
 const SEEN: &str = "seen_packets_";
 /// Between two times at which packets are written down: what a killed node forgets.
@@ -36,6 +34,8 @@ const REST: Duration = Duration::from_secs(60);
 pub struct PacketKeys {
     /// Where their files are, if they are to survive a restart.
     folder: Option<PathBuf>,
+    /// Where upstream's program looks for its primary and secondary key, if it has made the folder.
+    upstream: Option<[PathBuf; 2]>,
     keys: RwLock<Arc<[Arc<PacketKey>]>>,
 }
 
@@ -52,19 +52,20 @@ pub struct PacketKey {
 
 impl PacketKeys {
     /// The keys of a folder, of which nobody knows yet which one is current.
-    pub(crate) fn load(folder: &Path) -> Result<Self, NodeError> {
-        let mut keys = Vec::new();
-        for entry in fs::read_dir(folder).map_err(failed("list", folder))? {
-            let path = entry.map_err(failed("list", folder))?.path();
-            if begins_with(&path, FILE)
-                && let Some(text) = read(&path)?
-            {
-                keys.push(Arc::new(PacketKey::from_pem(&text, path)?));
-            }
+    pub(crate) fn load(node: &NodeFiles) -> Result<Self, NodeError> {
+        let (folder, mut secrets) = (node.folder(), std::collections::BTreeMap::new());
+        for path in files::all(node)? {
+            secrets.extend(files::read(&path)?);
         }
-        // Most likely the latest.
-        keys.sort_by_key(|key| std::cmp::Reverse(key.rotation));
-        Ok(Self { folder: Some(folder.to_owned()), keys: RwLock::new(keys.into()) })
+        // The latest is most likely the current one.
+        let key =
+            |(rotation, secret)| Arc::new(PacketKey::new(rotation, secret, Some(files::numbered(folder, rotation))));
+        let keys = RwLock::new(secrets.into_iter().rev().map(key).collect());
+        Ok(Self { folder: Some(folder.to_owned()), upstream: files::of_upstream(node), keys })
+    }
+
+    pub(crate) fn erase(node: &NodeFiles) -> Result<(), NodeError> {
+        Ok(files::all(node)?.iter().try_for_each(|file| wipe(file))?)
     }
 
     /// Reads which packets have come before, and has them written down from now on: for a node that starts, and nobody else.
@@ -113,6 +114,9 @@ impl PacketKeys {
         }
         *self.keys.write() = keys.into();
         let kept = self.all();
+        if let Some(upstream) = &self.upstream {
+            files::copy_for_upstream(&kept, upstream)?;
+        }
         for key in before.iter().filter(|key| kept.iter().all(|other| other.rotation != key.rotation)) {
             match (&mut *key.journal.lock(), key.journal_file()) {
                 (Some(journal), _) => journal.remove(),
@@ -153,10 +157,9 @@ impl PacketKey {
 
     fn create(rotation: u32, folder: Option<&Path>, rng: &mut (impl RngCore + CryptoRng)) -> Result<Self, NodeError> {
         let secret = SecretKey::generate(rng);
-        let file = folder.map(|folder| folder.join(format!("{FILE}{rotation}")));
+        let file = folder.map(|folder| files::numbered(folder, rotation));
         if let Some(file) = &file {
-            let content = Zeroizing::new([&rotation.to_be_bytes(), secret.as_bytes().as_slice()].concat());
-            create_private(file, pem::encode(TAG, &content).as_bytes())?;
+            create_private(file, files::encode(rotation, &secret).as_bytes())?;
         }
         let key = Self::new(rotation, secret, file);
         key.remember()?;
@@ -191,19 +194,6 @@ impl PacketKey {
             journal.append(&marks)?;
         }
         if syncs { journal.sync() } else { Ok(()) }
-    }
-
-    fn from_pem(text: &[u8], file: PathBuf) -> Result<Self, NodeError> {
-        let content = pem::decode(TAG, text).and_then(|content| {
-            let parts = content.split_first_chunk().and_then(|(rotation, key)| {
-                Some((u32::from_be_bytes(*rotation), SecretKey::from_bytes(key.try_into().ok()?)))
-            });
-            parts.ok_or_else(|| format!("it holds {} bytes, not 36", content.len()))
-        });
-        match content {
-            Ok((rotation, secret)) => Ok(Self::new(rotation, secret, Some(file))),
-            Err(reason) => Err(NodeError::PacketKey { path: file, reason }),
-        }
     }
 }
 
@@ -240,18 +230,18 @@ mod tests {
     #[test]
     fn keys_come_and_go_with_the_rotations_and_survive_restarts() {
         let folder = tempfile::tempdir().unwrap();
-        let keys = PacketKeys::load(folder.path()).unwrap();
+        let keys = PacketKeys::load(&NodeFiles::new(folder.path())).unwrap();
         keys.keep(7, 7..=8, &mut OsRng).unwrap();
         assert_eq!(rotations(&keys), [7, 8]);
         let next = keys.all()[1].secret.public_key();
 
-        let keys = PacketKeys::load(folder.path()).unwrap();
+        let keys = PacketKeys::load(&NodeFiles::new(folder.path())).unwrap();
         keys.keep(8, 7..=8, &mut OsRng).unwrap();
         assert_eq!((rotations(&keys), keys.all()[0].secret.public_key()), (vec![8, 7], next));
         keys.keep(8, 8..=8, &mut OsRng).unwrap();
         // The key and its journal.
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2);
-        assert_eq!(rotations(&PacketKeys::load(folder.path()).unwrap()), [8]);
+        assert_eq!(rotations(&PacketKeys::load(&NodeFiles::new(folder.path())).unwrap()), [8]);
     }
 
     #[test]
@@ -273,7 +263,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let first_of = |keys: &PacketKeys, tag| keys.all()[0].seen.lock().insert(&[tag; 32]);
         let start = || {
-            let keys = PacketKeys::load(folder.path()).unwrap();
+            let keys = PacketKeys::load(&NodeFiles::new(folder.path())).unwrap();
             keys.remember().unwrap();
             keys
         };
@@ -298,10 +288,37 @@ mod tests {
     }
 
     #[test]
+    fn upstreams_files_follow_the_rotations_and_win_after_it_has_run() {
+        let folder = tempfile::tempdir().unwrap();
+        let [primary, secondary] =
+            ["primary", "secondary"].map(|name| folder.path().join(format!("x25519_sphinx_{name}")));
+        let write = |file: &PathBuf, rotation| {
+            let secret = SecretKey::generate(&mut OsRng);
+            fs::write(file, files::encode(rotation, &secret).as_bytes()).unwrap();
+            secret.public_key()
+        };
+        let held =
+            |file: &PathBuf| files::read(file).unwrap().map(|(rotation, secret)| (rotation, secret.public_key()));
+        let load = || PacketKeys::load(&NodeFiles::new(folder.path())).unwrap();
+        let (first, keys) = (write(&primary, 7), load());
+        keys.keep(7, 7..=8, &mut OsRng).unwrap();
+        let second = keys.all()[1].secret.public_key();
+        assert_eq!([&primary, &secondary].map(held), [Some((7, first)), Some((8, second))]);
+        keys.keep(8, 7..=8, &mut OsRng).unwrap();
+        assert_eq!([&primary, &secondary].map(held), [Some((8, second)), Some((7, first))]);
+        keys.keep(8, 8..=8, &mut OsRng).unwrap();
+        assert_eq!([&primary, &secondary].map(held), [Some((8, second)), None]);
+
+        let (replaced, keys) = (write(&primary, 8), load());
+        keys.keep(8, 8..=8, &mut OsRng).unwrap();
+        assert_eq!((rotations(&keys), held(&files::numbered(folder.path(), 8))), (vec![8], Some((8, replaced))));
+    }
+
+    #[test]
     fn damaged_files_are_named() {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("x25519_sphinx_primary"), "hello").unwrap();
-        let error = PacketKeys::load(folder.path()).unwrap_err().to_string();
+        let error = PacketKeys::load(&NodeFiles::new(folder.path())).unwrap_err().to_string();
         assert!(error.contains("x25519_sphinx_primary is not a valid Sphinx key: it is not a PEM file"), "{error}");
     }
 }

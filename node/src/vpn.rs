@@ -16,13 +16,11 @@ use std::sync::Arc;
 
 use authenticator::Authenticator;
 use desk::{Desk, MOST_PAYING};
-use ed25519_dalek::SigningKey;
 use futures::future::OptionFuture;
 use listed::Listed;
 use nym_admission::Places;
 use nym_exits::{Counters, Link, Policy};
 use nym_node_requests::{Digest, Kem, LewesDetails, Signed, Vpn};
-use nym_sdk::mixnet::Recipient;
 use nym_topology::Topology;
 use nym_tunnels::{MetadataConnection, PublicKey, Settings, StaticSecret, Tunnels};
 use nym_vpn_requests::lp::{Digests, Keys};
@@ -32,7 +30,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::gateway::payments::Payments;
 use crate::gateway::store::Store;
-use crate::keys::derive;
+use crate::keys::{ServiceKeys, WIREGUARD};
 use crate::mixing::next_hops::NextHops;
 use crate::{Config, ExitAddresses, NodeError, config};
 
@@ -45,7 +43,7 @@ pub(crate) struct Ports {
     pub(crate) told: Told,
     control: TcpListener,
     metadata: mpsc::Receiver<MetadataConnection>,
-    identity: SigningKey,
+    secrets: ServiceKeys,
     keys: Keys,
     listed: Listed,
     policy: Option<Policy>,
@@ -56,7 +54,6 @@ pub(crate) struct Ports {
 pub(crate) struct Told {
     pub(crate) announced: Vpn,
     pub(crate) lewes: Signed<LewesDetails>,
-    pub(crate) authenticator: Recipient,
     pub(crate) counters: Counters,
 }
 
@@ -64,7 +61,7 @@ impl Ports {
     /// `None` for a node without a VPN.
     pub(crate) async fn open(
         config: &Config,
-        identity: &SigningKey,
+        secrets: &ServiceKeys,
         next_hops: Arc<NextHops>,
     ) -> Result<Option<Self>, NodeError> {
         let Some(settings) = &config.vpn else { return Ok(None) };
@@ -76,14 +73,13 @@ impl Ports {
         }
         let (control, control_address) =
             crate::node::listen("registration with the VPN", settings.control_address).await?;
-        let (tunnels, metadata) = start_tunnels(settings, identity)?;
-        let (keys, authenticator) =
-            (Keys::from_seed(&derive(identity, "vpn lp")), ExitAddresses::of(identity).authenticator);
+        let (tunnels, metadata) = start_tunnels(settings, secrets)?;
+        let (keys, authenticator) = (secrets.lp(), ExitAddresses::with(secrets).authenticator);
         let announced = Vpn {
             tunnel_port: settings.tunnel_port.unwrap_or(tunnels.address().port()),
             metadata_port: nym_wireguard::METADATA.port(),
             control_port: settings.control_port.unwrap_or(control_address.port()),
-            wireguard_key: PublicKey::from(&wireguard_secret(identity)).to_bytes(),
+            wireguard_key: PublicKey::from(&wireguard_secret(secrets)).to_bytes(),
             lp_key: keys.public().x25519,
             kem_digest: keys.public().kem_digest,
             authenticator: authenticator.to_string(),
@@ -92,13 +88,13 @@ impl Ports {
             location: config.about.location.clone(),
             operator: settings.operator.clone(),
         };
-        let lewes = Signed::new(published_record(&keys, announced.control_port), identity);
+        let lewes = Signed::new(published_record(&keys, announced.control_port), &secrets.identity);
         Ok(Some(Self {
             peers: Arc::new(Peers::new(tunnels, settings, config.clients_file.is_some())),
-            told: Told { announced, lewes, authenticator, counters: settings.counters.clone() },
+            told: Told { announced, lewes, counters: settings.counters.clone() },
             control,
             metadata,
-            identity: identity.clone(),
+            secrets: secrets.clone(),
             keys,
             listed: Listed::new(next_hops, config.public_ips.clone(), config.local),
             policy: settings.policy.clone(),
@@ -113,13 +109,13 @@ impl Ports {
         link: Link,
         topology: watch::Receiver<Option<Arc<Topology>>>,
     ) {
-        let Self { peers, told: Told { announced, .. }, control, metadata, identity, keys, listed, policy } = self;
+        let Self { peers, told: Told { announced, .. }, control, metadata, secrets, keys, listed, policy } = self;
         let payments = payments.filter(|_| announced.demands_tickets);
         let desk =
             Arc::new(Desk { peers, listed, store, payments, paying: Places::new(MOST_PAYING), policy, announced });
         tokio::select! {
             () = lp::listen(control, keys, desk.clone()) => {}
-            () = Authenticator::new(&identity, desk.clone()).serve(link) => {}
+            () = Authenticator::new(&secrets, desk.clone()).serve(link) => {}
             () = metadata::serve(metadata, desk.clone()) => {}
             () = desk.listed.follow(topology, &desk.peers.tunnels) => {}
             () = desk.peers.keep() => {}
@@ -129,16 +125,16 @@ impl Ports {
     }
 }
 
-pub(crate) fn wireguard_secret(identity: &SigningKey) -> StaticSecret {
-    StaticSecret::from(*derive(identity, "vpn wireguard"))
+pub(crate) fn wireguard_secret(secrets: &ServiceKeys) -> StaticSecret {
+    StaticSecret::from(*secrets.secret(WIREGUARD))
 }
 
 fn start_tunnels(
     vpn: &config::Vpn,
-    identity: &SigningKey,
+    secrets: &ServiceKeys,
 ) -> Result<(Tunnels, mpsc::Receiver<MetadataConnection>), NodeError> {
     let address = vpn.tunnel_address;
-    let mut settings = Settings::new(address, wireguard_secret(identity), vpn.policy.clone());
+    let mut settings = Settings::new(address, wireguard_secret(secrets), vpn.policy.clone());
     settings.counters = vpn.counters.clone();
     // Relays get as many as flows of datagrams.
     for limit in [&mut settings.limits.most_connections, &mut settings.limits.most_datagram_flows] {

@@ -20,6 +20,7 @@ use nym_api::config::{Config, ConfigError, MonitorPurchases, Secret, default_fol
 use nym_api::dkg::doctor::{CheckResult, Checkup, check_contract_versions, check_up};
 use nym_api::dkg::{Reader, Store, status};
 use nym_api::{Service, identity, instance, node, openapi_json};
+use nym_api_requests::directory::BuildInformation;
 use nym_api_requests::scores::MonitorId;
 use nym_input::Kind;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
@@ -228,7 +229,8 @@ impl Cli {
             }
             Command::BuildInfo => {
                 let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
-                let json = json!({ "binary_name": name, "build_version": version, "commit_sha": COMMIT });
+                let json =
+                    json!(BuildInformation { commit_sha: COMMIT.to_owned(), ..BuildInformation::new(name, version) });
                 output.print(format!("{name} {VERSION}"), &json);
                 Ok(ExitCode::SUCCESS)
             }

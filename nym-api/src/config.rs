@@ -269,6 +269,12 @@ impl Config {
         Ok(format::CONFIG.record(folder_of(path))?)
     }
 
+    /// The database that is used. If the configured one is upstream's, that is imported into another.
+    pub(crate) async fn own_database(&self) -> Result<PathBuf, crate::storage::StorageError> {
+        let retention = self.ecash_signer.debug.verified_tickets_retention_period_days;
+        crate::storage::upstream::prepare(&self.node_status_api.storage_paths.database_path, retention).await
+    }
+
     /// Where sheets and audits of epochs are kept: beside the database.
     pub fn epochs_folder(&self) -> PathBuf {
         self.node_status_api.storage_paths.database_path.with_file_name("epochs")
@@ -297,12 +303,6 @@ impl Config {
         let signer = &self.ecash_signer;
         if signer.enabled && signer.announce_address.is_none() {
             return invalid("a signer must be reachable: set ecash_signer.announce_address to its public URL");
-        }
-        if self.network_monitor.enabled && !signer.enabled {
-            return invalid(
-                "only signers can monitor the network: set ecash_signer.enabled to true, or network_monitor.enabled \
-                 to false",
-            );
         }
         if self.base.metrics_address == Some(self.base.bind_address) && self.base.bind_address.port() != 0 {
             return invalid(

@@ -29,6 +29,7 @@ use nym_api_requests::ErrorCode;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, RefreshRequest};
 use nym_api_requests::scores::Scores;
 use nym_network::{Network, variable};
+use nym_node_requests::{Announcement, USUAL_MIX_PORT};
 use nym_topology::Cache;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, NymNodeBond};
@@ -191,6 +192,16 @@ impl Directory {
         Ok(())
     }
 
+    /// Has the whole contract read at the next look.
+    pub(crate) fn read_soon(&self) {
+        self.registry.lock().iter_mut().for_each(|(_, due)| *due = Instant::now());
+    }
+
+    /// When the chain last confirmed the bonds and roles, in Unix seconds.
+    pub(crate) fn confirmed_at(&self) -> i64 {
+        self.confirmed_at.load(Ordering::Relaxed)
+    }
+
     /// Tries a node's ports from here, as it wishes.
     ///
     /// # Errors
@@ -199,8 +210,13 @@ impl Directory {
         let snapshot = self.snapshot()?;
         let node_id = requester(&snapshot.facts.registry, &request.0, request.is_signed()).await?.node_id;
         let description = snapshot.facts.described.get(&node_id);
-        let Some(announced) = description.and_then(|description| description.said.verified(&request.0.node_identity))
-        else {
+        let announced = description.and_then(|description| {
+            let mix_port = description.details.announce_ports.mix_port.unwrap_or(USUAL_MIX_PORT);
+            let (said, websockets, roles) = (&description.said, description.websockets, description.roles);
+            // `nym-node doctor` also asks for an upstream node, which signs no ports.
+            Some(Announcement { mix_port, websockets, roles, ..said.verified(&request.0.node_identity)? })
+        });
+        let Some(announced) = announced else {
             return Err(ApiError::refused(
                 ErrorCode::NodeSilent,
                 "this node has not announced its ports yet: is its HTTP port open?",
@@ -296,7 +312,14 @@ impl Directory {
         let registry = &facts.registry;
         let at = (registry.interval.current_epoch_absolute_id(), self.height.load(Ordering::Relaxed));
         let bonds = registry.bonds().map(|bond| (bond.node_id, bond.node.clone())).collect();
-        self.topology.publish(at, bonds, registry.roles(), registry.scores.clone(), &facts.announced());
+        self.topology.publish(
+            at,
+            bonds,
+            registry.roles(),
+            registry.scores.clone(),
+            &facts.announced(),
+            &facts.unsigned(),
+        );
         let snapshot = Arc::new(Snapshot::new(facts, self.confirmed_at.load(Ordering::Relaxed)));
         *self.snapshot.write() = Some(snapshot);
     }

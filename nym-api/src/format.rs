@@ -46,7 +46,7 @@ pub fn check_formats(config: &Config) -> BoxFuture<'_, Result<(), ConfigError>> 
         ] {
             DATA.check(folder)?;
         }
-        Ok(storage::check_version(database).await?)
+        Ok(storage::check_version(&storage::upstream::locate(database).await).await?)
     })
 }
 

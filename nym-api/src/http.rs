@@ -6,6 +6,7 @@ mod directory;
 mod ecash;
 mod epochs;
 mod handler;
+mod legacy;
 mod limits;
 mod lists;
 mod memory;
@@ -19,6 +20,7 @@ mod scores;
 mod server;
 mod status;
 mod topology;
+mod utility;
 mod wanted;
 
 use std::sync::{Arc, LazyLock};
@@ -36,6 +38,7 @@ use utoipa::OpenApi;
 use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouterExt};
 use utoipa_swagger_ui::SwaggerUi;
 
+use crate::config::Base;
 use crate::metrics::Metrics;
 use crate::service::Roles;
 use crate::status::Status;
@@ -55,13 +58,8 @@ fn longest_body(route: &str) -> usize {
 }
 
 /// All routes; `/metrics` among them unless it has an address of its own.
-pub(crate) fn router(
-    roles: Roles,
-    status: Status,
-    metrics: Metrics,
-    with_metrics: bool,
-    with_explorer: bool,
-) -> Router {
+pub(crate) fn router(roles: Roles, status: Status, metrics: Metrics, with_metrics: bool, base: &Base) -> Router {
+    let utility = utility::routes(roles.directory.clone(), base.utility_routes_bearer.clone());
     let api = Router::from(api().with_state(Arc::new(roles)));
     let metrics_route = if with_metrics { metrics_router(metrics.clone()) } else { Router::new() };
     let cors = CorsLayer::new().allow_origin(Any).allow_methods([Method::GET, Method::POST]).allow_headers(Any);
@@ -70,7 +68,8 @@ pub(crate) fn router(
         .merge(SwaggerUi::new("/swagger").config(DOCUMENT_PATH.into()))
         .route(DOCUMENT_PATH, get(async || ([(CONTENT_TYPE, "application/json")], DOCUMENT.as_str())))
         .merge(metrics_route)
-        .merge(pages::routes(with_explorer))
+        .merge(pages::routes(base.explorer))
+        .merge(utility)
         .merge(api.layer(Extension(Arc::new(status))))
         .layer(DefaultBodyLimit::max(MAX_BODY))
         .layer(middleware::from_fn_with_state(limits::Limits::new(metrics), limits::bound))
@@ -135,6 +134,7 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .nest("/v1/unstable/nym-nodes", OpenApiRouter::default().routes(route!(directory::by_addresses)))
         .routes(route!(topology::whole))
         .routes(route!(topology::diff))
+        .merge(legacy::routes())
         .merge(lists::routes())
         .merge(status::routes())
 }

@@ -102,7 +102,7 @@ fn fill<'a>(config: &'a Config, to: Config, folder: &'a Path) -> BoxFuture<'a, R
         for part in PARTS {
             make_folder(&folder.join(part))?;
         }
-        let database = &config.node_status_api.storage_paths.database_path;
+        let database = &config.own_database().await?;
         if database.exists() {
             storage::copy(database, &to.node_status_api.storage_paths.database_path).await?;
         }

@@ -110,7 +110,7 @@ impl Monitor {
                 sleep(look).await;
                 let Ok(snapshot) = self.directory.snapshot() else { continue };
                 let is_due = !self.has_reported(snapshot.registry().interval.current_epoch_absolute_id());
-                if !is_due || !self.scores.monitors().contains(self.identity) {
+                if !is_due || !self.scores.listed_monitors().contains(self.identity) {
                     continue;
                 }
                 let pause = match self.round(mixnet, &snapshot).await {
@@ -151,7 +151,7 @@ impl Monitor {
             releases: mixnet.node_version_history().map_ok(|entry| entry.version_information).try_collect().await?,
             earlier: self
                 .scores
-                .reports(begun_in)
+                .listed_reports(begun_in)
                 .into_iter()
                 .filter(|report| report.monitor == self.identity)
                 .collect(),

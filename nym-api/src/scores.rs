@@ -8,7 +8,6 @@ mod kept;
 mod stress;
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,6 +24,7 @@ use nyxd_client::machine_time;
 use parking_lot::Mutex;
 pub(crate) use stress::StressTests;
 
+use crate::config::Config;
 use crate::context::Context;
 use crate::directory::Directory;
 use crate::error::{ApiError, ApiResult};
@@ -46,6 +46,8 @@ type Witnessed = BTreeMap<(MonitorId, &'static str), (Misconduct, u32)>;
 pub(crate) struct Scoreboard {
     context: Arc<Context>,
     directory: Arc<Directory>,
+    /// This service, if it measures without being a signer. Its reports then count in its own lists, and nowhere else.
+    outsider: Option<MonitorId>,
     metrics: metrics::Scores,
     archive: Arc<Archive>,
     days: Kept<Days>,
@@ -63,9 +65,12 @@ pub(crate) struct Scoreboard {
 pub(crate) struct MissingReport(pub(crate) ReportHash);
 
 impl Scoreboard {
-    /// Restores what is in `folder`, and tells the directory. Damaged files are named in the log and left out.
-    pub(crate) fn open(context: Arc<Context>, directory: Arc<Directory>, metrics: &Metrics, folder: &Path) -> Self {
+    /// Restores what is on disk, and tells the directory. Damaged files are named in the log and left out.
+    pub(crate) fn open(context: Arc<Context>, directory: Arc<Directory>, metrics: &Metrics, config: &Config) -> Self {
+        let (folder, is_outsider) =
+            (config.scores_folder(), config.network_monitor.enabled && !config.ecash_signer.enabled);
         let board = Self {
+            outsider: is_outsider.then(|| MonitorId(context.identity.verifying_key().to_bytes())),
             context,
             directory,
             metrics: metrics.scores.clone(),
@@ -75,8 +80,8 @@ impl Scoreboard {
             complete: Mutex::default(),
             witnessed: Mutex::default(),
         };
-        let newest = board.index(u32::MAX).last().map_or(0, |entry| entry.epoch);
-        board.directory.set_scores(Arc::new(board.for_epoch(newest)));
+        let newest = board.archive.index(u32::MAX, &board.listed_monitors()).last().map_or(0, |entry| entry.epoch);
+        board.directory.set_scores(Arc::new(Scores::compute(newest, &board.listed_reports(newest))));
         board
     }
 
@@ -138,8 +143,22 @@ impl Scoreboard {
 
     /// The same with their content.
     pub(crate) fn reports(&self, epoch: u32) -> Vec<Arc<Report>> {
-        let monitors = self.monitors();
-        let reports = self.index(epoch).into_iter().filter_map(|entry| self.archive.report(entry.hash));
+        self.reports_of(epoch, &self.monitors())
+    }
+
+    /// The reports that this service's lists follow.
+    pub(crate) fn listed_reports(&self, epoch: u32) -> Vec<Arc<Report>> {
+        self.reports_of(epoch, &self.listed_monitors())
+    }
+
+    /// Their monitors.
+    pub(crate) fn listed_monitors(&self) -> Monitors {
+        self.outsider.into_iter().fold(self.monitors(), Monitors::with)
+    }
+
+    fn reports_of(&self, epoch: u32, monitors: &Monitors) -> Vec<Arc<Report>> {
+        let reports =
+            self.archive.index(epoch, monitors).into_iter().filter_map(|entry| self.archive.report(entry.hash));
         reports.filter(|report| monitors.check(report).is_ok()).collect()
     }
 
@@ -223,10 +242,10 @@ impl Scoreboard {
     /// Computes the scores anew if the epoch has changed, or the reports are no longer the `known` ones.
     async fn refresh(&self, known: &mut Vec<ReportEntry>) {
         let Some(epoch) = self.epoch() else { return };
-        let (index, before) = (self.index(epoch), self.directory.scores());
+        let (index, before) = (self.archive.index(epoch, &self.listed_monitors()), self.directory.scores());
         if before.epoch() != epoch || index != *known {
             *known = index;
-            let scores = Arc::new(self.for_epoch(epoch));
+            let scores = Arc::new(Scores::compute(epoch, &self.listed_reports(epoch)));
             for Finding { monitor, misconduct } in
                 scores.findings().iter().filter(|found| !before.findings().contains(found))
             {

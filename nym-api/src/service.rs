@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, OptionFuture};
 use futures::{FutureExt as _, TryFutureExt as _};
 use nym_epochs::mixnet_of;
 use nym_network::Network;
@@ -126,6 +126,7 @@ impl Service {
                 Ok(None)
             };
             let chain_id = answer.as_ref().ok().cloned().flatten();
+            require_own_contracts(&config, network, &contracts).await?;
             let mut handle = Self::open(config.clone(), contracts, clock, metrics, Some(network)).await?;
             if let Err(error) = answer {
                 let has_keys = handle.generations().in_service().is_some();
@@ -198,11 +199,13 @@ impl Service {
             let purchases = MonitorPurchases::load(&config)?;
             let ledger = contracts.dkg.ledger().clone();
             let chain = QuorumChain::new(contracts, ADDRESSES_EVERY * config.ecash_signer.debug.quorum_polling_rate);
+            let chain = if config.ecash_signer.enabled { chain } else { chain.for_non_signer() };
             let generations =
                 Generations::open(&config.ecash_signer.storage_paths.ecash_key_path, &config.generations_file())?;
             let database = &config.node_status_api.storage_paths.database_path;
             // Before the database is made.
             let identity = identity::open(&config.base.storage_paths, database)?;
+            let database = &config.own_database().await?;
             let storage = Storage::open(database).await?;
             format::record(&config).map_err(ConfigError::File)?;
             let shutdown = Shutdown::new();
@@ -234,7 +237,7 @@ impl Service {
             let own = base.metrics_address.map(|address| listen("base.metrics_address", address)).transpose()?;
             let chain_node = network.map(|network| node::connect(&config, network).map(|node| (network.clone(), node)));
             let status = Status::new(context.clone(), roles.directory.clone(), chain_node.transpose()?);
-            let router = http::router(roles.clone(), status, metrics.clone(), own.is_none(), base.explorer);
+            let router = http::router(roles.clone(), status, metrics.clone(), own.is_none(), base);
             // Routes are made together with their descriptions.
             crate::heap::trim();
             let mut servers = vec![tasks::spawn(http::serve(listener, router, access.clone()))];
@@ -342,6 +345,31 @@ impl Drop for Handle {
         self.shutdown.trigger();
         self.tasks.iter().for_each(JoinHandle::abort);
     }
+}
+
+/// Refuses the roles that upstream's contracts cannot carry. If the chain is silent, their first query says the same later.
+async fn require_own_contracts(
+    config: &Config,
+    network: &Network,
+    contracts: &QuorumContracts<Arc<dyn Ledger>>,
+) -> Result<(), ConfigError> {
+    let (signs, mixnet) = (config.ecash_signer.enabled, mixnet_of(network, contracts.dkg.ledger().clone()).ok());
+    let mixnet = mixnet.filter(|_| config.rewarding.enabled);
+    let (dkg, ecash, mixnet) = tokio::join!(
+        async { signs && contracts.dkg.is_upstream().await.unwrap_or(false) },
+        async { signs && contracts.ecash.is_upstream().await.unwrap_or(false) },
+        OptionFuture::from(mixnet.as_ref().map(|mixnet| mixnet.is_upstream())),
+    );
+    let found = [("DKG", dkg), ("ecash", ecash), ("mixnet", matches!(mixnet, Some(Ok(true))))];
+    let names: Vec<_> = found.into_iter().filter_map(|(name, is_upstream)| is_upstream.then_some(name)).collect();
+    if names.is_empty() {
+        return Ok(());
+    }
+    Err(ConfigError::Invalid(format!(
+        "this nym-api cannot sign or advance epochs on upstream's contracts ({}): have their admin migrate them first \
+         (docs/upgrade.md, \"From upstream's contracts\"), or run with --enable-zk-nym false --enable-rewarding false",
+        names.join(", ")
+    )))
 }
 
 /// Takes an address; port 0 becomes a free one.

@@ -20,6 +20,7 @@ mod redemptions;
 mod shards;
 mod tickets;
 mod upkeep;
+pub(crate) mod upstream;
 mod writer;
 
 use std::path::{Path, PathBuf};

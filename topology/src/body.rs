@@ -16,8 +16,11 @@ use nym_contracts_common::Percent;
 use nym_node_requests::SignedDescription;
 use nyxd_client::mixnet::contract::directory::{self, Hash, decode_scores, encode_scores};
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, RoleAssignment};
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
+
+use crate::UnsignedDetails;
 
 /// Nodes that a body may have.
 pub(crate) const MOST_NODES: usize = 20_000;
@@ -37,7 +40,15 @@ pub(crate) struct Committed {
 pub(crate) struct Contents {
     pub(crate) committed: Committed,
     pub(crate) digest: Hash,
+    pub(crate) list: List,
+}
+
+/// What one server says about the nodes.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct List {
     pub(crate) announced: Vec<AnnouncedNode>,
+    /// Of the nodes that sign only addresses and keys.
+    pub(crate) unsigned: BTreeMap<NodeId, UnsignedDetails>,
 }
 
 /// A body as it is hashed and sent. Versions share the lines that they have in common.
@@ -68,12 +79,14 @@ struct Head {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Line<Said> {
+struct Line<Said, Unsigned> {
     bond: NymNode,
     #[serde(skip_serializing_if = "Option::is_none")]
     answered_from: Option<IpAddr>,
     #[serde(skip_serializing_if = "Option::is_none")]
     said: Option<Said>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unsigned: Option<Unsigned>,
 }
 
 impl Committed {
@@ -83,7 +96,12 @@ impl Committed {
 }
 
 impl Body {
-    pub(crate) fn new(committed: &Committed, announced: &[AnnouncedNode], previous: Option<&Self>) -> Self {
+    pub(crate) fn new(
+        committed: &Committed,
+        announced: &[AnnouncedNode],
+        unsigned: &BTreeMap<NodeId, UnsignedDetails>,
+        previous: Option<&Self>,
+    ) -> Self {
         let hinted = announced.iter().filter(|_| committed.scores.is_empty());
         let hints = hinted.map(|node| (node.node_id, node.performance.round_to_integer())).collect();
         let (roles, scores) = (committed.roles.clone(), committed.scores.as_slice().into());
@@ -92,7 +110,7 @@ impl Body {
         let line = |(&node_id, bond): (&NodeId, &NymNode)| {
             let node = announced.get(&node_id);
             let (answered_from, said) = (node.and_then(|node| node.answered_from), node.map(|node| &node.said));
-            let line = json(&Line { bond: bond.clone(), answered_from, said });
+            let line = json(&Line { bond: bond.clone(), answered_from, said, unsigned: unsigned.get(&node_id) });
             let same = previous.and_then(|body| body.line(node_id)).filter(|known| ***known == *line);
             (node_id, same.cloned().unwrap_or_else(|| line.into()))
         };
@@ -137,18 +155,26 @@ impl Body {
     /// `None` if a bond or the first line is malformed. A description that cannot be parsed counts as missing.
     pub(crate) fn parse(&self) -> Option<Contents> {
         let Head { roles, scores, hints } = serde_json::from_str(&self.head).ok()?;
-        let (hints, mut bonds, mut announced) = (decode_scores(&hints), BTreeMap::new(), Vec::new());
+        let (hints, mut bonds, mut list) = (decode_scores(&hints), BTreeMap::new(), List::default());
         for (node_id, line) in &self.lines {
-            let Ok(Line::<SignedDescription> { bond, answered_from, said }) = serde_json::from_str(line) else {
-                bonds.insert(*node_id, serde_json::from_str::<Line<serde::de::IgnoredAny>>(line).ok()?.bond);
+            let Ok(Line::<SignedDescription, UnsignedDetails> { bond, answered_from, said, unsigned }) =
+                serde_json::from_str(line)
+            else {
+                bonds.insert(*node_id, serde_json::from_str::<Line<IgnoredAny, IgnoredAny>>(line).ok()?.bond);
                 continue;
             };
             bonds.insert(*node_id, bond);
             let performance = percent(hints.get(node_id).copied().unwrap_or(100));
-            announced.extend(said.map(|said| AnnouncedNode { node_id: *node_id, said, answered_from, performance }));
+            list.unsigned.extend(unsigned.map(|unsigned| (*node_id, unsigned)));
+            list.announced.extend(said.map(|said| AnnouncedNode {
+                node_id: *node_id,
+                said,
+                answered_from,
+                performance,
+            }));
         }
         let committed = Committed { bonds, roles, scores: scores.into() };
-        Some(Contents { digest: committed.digest(), committed, announced })
+        Some(Contents { digest: committed.digest(), committed, list })
     }
 
     pub(crate) fn node_count(&self) -> usize {

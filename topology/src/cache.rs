@@ -8,6 +8,7 @@ use nym_api_requests::directory::AnnouncedNode;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, RoleAssignment};
 use parking_lot::Mutex;
 
+use crate::UnsignedDetails;
 use crate::body::{Body, Committed, Latest};
 
 /// Versions from which there are diffs.
@@ -47,7 +48,8 @@ pub struct CachedFile {
 }
 
 impl Cache {
-    /// Serves what the chain had after block `height`, in this epoch, with these descriptions.
+    /// Serves what the chain had after block `height`, in this epoch, with these descriptions. `unsigned` is for the
+    /// nodes that sign only addresses and keys.
     pub fn publish(
         &self,
         (epoch, height): (u32, u64),
@@ -55,9 +57,10 @@ impl Cache {
         roles: Vec<RoleAssignment>,
         scores: Vec<u8>,
         announced: &[AnnouncedNode],
+        unsigned: &BTreeMap<NodeId, UnsignedDetails>,
     ) {
         let previous = self.state.lock().bodies.front().cloned();
-        let body = Body::new(&Committed { bonds, roles, scores }, announced, previous.as_deref());
+        let body = Body::new(&Committed { bonds, roles, scores }, announced, unsigned, previous.as_deref());
         let State { bodies, latest, files } = &mut *self.state.lock();
         *latest = Some(Latest { version: body.version.clone(), epoch, height });
         bodies.retain(|known| known.version != body.version);
@@ -115,7 +118,14 @@ mod tests {
             (*node_id, NymNode { host: (*host).into(), custom_http_port: None, identity_key: node_id.to_string() })
         };
         let unchanged = (100..110).map(|node_id| bond(&(node_id, "same")));
-        cache.publish((1, 1), hosts.iter().map(bond).chain(unchanged).collect(), Vec::new(), Vec::new(), &[]);
+        cache.publish(
+            (1, 1),
+            hosts.iter().map(bond).chain(unchanged).collect(),
+            Vec::new(),
+            Vec::new(),
+            &[],
+            &BTreeMap::new(),
+        );
         serde_json::from_slice::<Latest>(&cache.file("latest").unwrap().bytes).unwrap().version
     }
 

@@ -35,8 +35,6 @@ const SLOW: Duration = Duration::from_secs(3);
 const MOST_BEHIND: u64 = 20;
 /// Seconds by which an endpoint's latest block may be older than another's.
 const MOST_LAG: u64 = 60;
-/// Our contracts have this key, upstream's do not.
-const OWN_KEY: &[u8] = b"totals";
 
 /// The registry of nodes on the chain.
 #[derive(Debug)]
@@ -335,7 +333,7 @@ async fn read_epoch(mixnet: &Mixnet) -> Read<Epoch> {
 async fn read_registry(mixnet: Mixnet) -> Read<Registry> {
     let stored = |key| mixnet.ledger().raw_query(mixnet.address(), key);
     let (epoch, set) = (read_epoch(&mixnet).await?, mixnet.rewarded_set().await?);
-    let (scores, is_upstream) = (stored(SCORES_KEY).await?, stored(OWN_KEY).await?.is_empty());
+    let (scores, is_upstream) = (stored(SCORES_KEY).await?, mixnet.is_upstream().await?);
     let bonds = mixnet.nodes().take(MOST_NODES).map_ok(|bond| (bond.node_id, bond.node)).try_collect().await?;
     let roles = set.by_role().map(|(role, nodes)| RoleAssignment { role, nodes: nodes.clone() }).collect();
     Ok(Registry { is_upstream, ..Registry::new(epoch, Committed { bonds, roles, scores }) })

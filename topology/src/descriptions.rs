@@ -13,17 +13,17 @@ use nyxd_client::mixnet::contract::directory::decode_scores;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode};
 
 use crate::asking::identity;
-use crate::body::percent;
+use crate::body::{List, percent};
 use crate::chain::Registry;
 use crate::topology::{Node, packet_key};
-use crate::{Asker, AskingError};
+use crate::{Asker, AskingError, UnsignedDetails};
 
 /// Nodes that are asked at the same time, and at one reading.
 const AT_ONCE: usize = 64;
 const MOST_ASKED: usize = 1000;
 /// For all of them together.
 const PATIENCE: Duration = Duration::from_secs(15);
-/// Until a node that has answered is asked again, as published ones are, whose descriptions no nym-api passes on.
+/// Until a node that has answered with a short description is asked again, unless a server says something else of it.
 const REST: Duration = Duration::from_secs(3600);
 /// The same for one that has failed to, twice in a row.
 const SHORT_REST: Duration = Duration::from_secs(300);
@@ -33,6 +33,10 @@ const SHORT_REST: Duration = Duration::from_secs(300);
 pub(crate) struct Descriptions {
     said: BTreeMap<NodeId, (SignedDescription, Announcement)>,
     asked: HashMap<NodeId, Question>,
+    /// Of nodes with a short description: what they have said here, or else what most servers say.
+    pub(crate) unsigned: BTreeMap<NodeId, UnsignedDetails>,
+    /// The nodes for which no majority of the servers says the same.
+    disputed: BTreeSet<NodeId>,
     /// What each nym-api adds: where nodes answer, and how well they work.
     hints: Vec<HashMap<NodeId, (Option<IpAddr>, Percent)>>,
     /// The rotation that the chain is in, as far as that is known.
@@ -70,38 +74,88 @@ impl Descriptions {
         nodes.iter().filter(|node_id| matches!(self.said.get(node_id), Some((SignedDescription::Host(_), _)))).count()
     }
 
-    /// Takes lists of nym-apis. What is not signed by a bonded identity, or older than what is known, is passed over.
-    pub(crate) fn take(&mut self, lists: &[Vec<AnnouncedNode>], registry: &Registry, asker: &Asker) {
+    /// For how many of these nodes the servers disagree about ports or services.
+    pub(crate) fn count_disputed(&self, nodes: &BTreeSet<NodeId>) -> usize {
+        nodes.intersection(&self.disputed).count()
+    }
+
+    /// Takes lists of servers. What is not signed by a bonded identity, or older than what is known, is passed over.
+    pub(crate) fn take(&mut self, served: &[List], registry: &Registry, asker: &Asker) {
         // A bond can change its identity.
         let identity_of = |node_id: &NodeId| identity(&registry.bonds.get(node_id)?.identity_key);
         self.said.retain(|node_id, (_, said)| identity_of(node_id) == Some(said.host.keys.ed25519_identity));
         self.asked.retain(|node_id, _| registry.bonds.contains_key(node_id));
         // One entry of each node: a list shall not cost more signatures than there are nodes.
         let lists: Vec<HashMap<_, _>> =
-            lists.iter().map(|list| list.iter().map(|node| (node.node_id, node)).collect()).collect();
+            served.iter().map(|list| list.announced.iter().map(|node| (node.node_id, node)).collect()).collect();
         if lists.iter().any(|list| !list.is_empty()) {
             let hint = |node: &AnnouncedNode| (node.answered_from.map(|ip| ip.to_canonical()), node.performance);
             self.hints = lists.iter().map(|list| list.iter().map(|(id, node)| (*id, hint(node))).collect()).collect();
         }
-        for (node_id, node) in lists.into_iter().flatten() {
-            if let Some(bond) = registry.bonds.get(&node_id) {
-                self.learn(node_id, bond, &node.said, asker);
+        for (node_id, bond) in &registry.bonds {
+            let offered = || lists.iter().filter_map(|list| list.get(node_id)).map(|node| &node.said);
+            for said in offered() {
+                let is_withdrawn = self.said.get(node_id).is_some_and(|(known, _)| offered().all(|said| said != known));
+                if self.learn(*node_id, bond, said, is_withdrawn, asker) {
+                    self.doubt(*node_id);
+                }
+            }
+        }
+        self.take_unsigned(served);
+    }
+
+    /// Takes for each node with a short description what most servers say of it, and in a tie what the last one says.
+    fn take_unsigned(&mut self, served: &[List]) {
+        let short = self.said.iter().filter(|(_, (said, _))| matches!(said, SignedDescription::Host(_)));
+        let short: BTreeSet<NodeId> = short.map(|(node_id, _)| *node_id).collect();
+        self.unsigned.retain(|node_id, _| short.contains(node_id));
+        self.disputed.clear();
+        for node_id in short {
+            let votes: Vec<_> = served.iter().filter_map(|list| list.unsigned.get(&node_id)).collect();
+            let count = |vote: &UnsignedDetails| votes.iter().filter(|other| **other == vote).count();
+            let Some(winner) = votes.iter().copied().max_by_key(|vote| count(vote)) else { continue };
+            if 2 * count(winner) <= votes.len() {
+                self.disputed.insert(node_id);
+            }
+            if self.unsigned.insert(node_id, winner.clone()).as_ref() != Some(winner) {
+                self.doubt(node_id);
             }
         }
     }
 
-    pub(crate) fn learn(&mut self, node_id: NodeId, bond: &NymNode, said: &SignedDescription, asker: &Asker) {
+    /// A server has overruled what a node said here, so the node is due to be asked again.
+    fn doubt(&mut self, node_id: NodeId) {
+        if self.asked.get(&node_id).is_some_and(|last| !last.has_failed) {
+            self.asked.remove(&node_id);
+        }
+    }
+
+    /// Returns whether `said` counts from now on. A short description has no date, so between it and another one with the same
+    /// packet keys it decides whether the known one `is_withdrawn`: no source has it any more.
+    pub(crate) fn learn(
+        &mut self,
+        node_id: NodeId,
+        bond: &NymNode,
+        said: &SignedDescription,
+        is_withdrawn: bool,
+        asker: &Asker,
+    ) -> bool {
         let known = self.said.get(&node_id);
         if known.is_some_and(|(known, _)| known == said) {
-            return;
+            return false;
         }
-        match asker.verified(said, &bond.identity_key) {
-            Ok(new) if known.is_none_or(|(_, known)| rank(known, self.current) < rank(&new, self.current)) => {
-                self.said.insert(node_id, (said.clone(), new));
-            }
-            Ok(_) => {}
-            Err(error) => tracing::debug!(node_id, %error, "rejected a node's description"),
+        let new = asker.verified(said, &bond.identity_key);
+        let Ok(new) = new.inspect_err(|error| tracing::debug!(node_id, %error, "rejected a node's description")) else {
+            return false;
+        };
+        let counts = known.is_none_or(|(_, known)| {
+            let (known, new) = (rank(known, self.current), rank(&new, self.current));
+            known < new || is_withdrawn && known.0 == new.0 && matches!(said, SignedDescription::Host(_))
+        });
+        if counts {
+            self.said.insert(node_id, (said.clone(), new));
         }
+        counts
     }
 
     /// Asks those themselves of whom no nym-api has everything: first those that have a role, then whoever has been due for longest.
@@ -128,8 +182,12 @@ impl Descriptions {
             let answer = answers.remove(&node_id).unwrap_or(Err(AskingError::Slow));
             let has_failed = answer.is_err();
             let rest = match answer {
-                Ok(said) => {
-                    self.learn(node_id, bond, &said, asker);
+                Ok((said, unsigned)) => {
+                    self.learn(node_id, bond, &said, true, asker);
+                    match unsigned {
+                        Some(unsigned) => self.unsigned.insert(node_id, unsigned),
+                        None => self.unsigned.remove(&node_id),
+                    };
                     // One that has not heard of the rotation yet will tell its key in a moment.
                     if self.has_key(&node_id, rotation) { REST } else { Duration::ZERO }
                 }
@@ -221,10 +279,13 @@ impl Descriptions {
     }
 
     fn node(&self, node_id: NodeId, said: &Announcement, registry: &Registry, rotation: u32) -> Node {
+        let is_short = matches!(self.said.get(&node_id), Some((SignedDescription::Host(_), _)));
+        let completed = self.unsigned.get(&node_id).filter(|_| is_short).map(|unsigned| unsigned.complete(said));
+        let said = completed.as_ref().unwrap_or(said);
         let (host, role) = (&said.host, registry.roles.get(&node_id));
         let role = role.map_or(NodeRole::Inactive, |role| NodeRole::from(*role));
         let mut supported_roles = SupportedRoles::new(said.roles);
-        // Published nodes do not sign what they are able to do, but the chain knows what they are used for.
+        // Upstream's nodes do not sign what they are able to do, but the chain knows what they are used for.
         supported_roles.entry |= matches!(role, NodeRole::EntryGateway | NodeRole::ExitGateway);
         supported_roles.mixnode |= matches!(role, NodeRole::Mixnode { .. });
         let (ws_port, wss_port) = (said.websockets.ws_port, said.websockets.wss_port);
@@ -246,9 +307,16 @@ impl Descriptions {
     }
 }
 
-async fn ask(asker: &Asker, bond: &NymNode) -> Result<SignedDescription, AskingError> {
+async fn ask(asker: &Asker, bond: &NymNode) -> Result<(SignedDescription, Option<UnsignedDetails>), AskingError> {
     let found = asker.find(bond).await?;
-    asker.signed(&found, &bond.identity_key).await.map(|(said, _)| said)
+    let (said, announcement) = asker.signed(&found, &bond.identity_key).await?;
+    let unsigned = match said {
+        SignedDescription::Host(_) => {
+            Some(asker.unsigned(&found.base, &announcement.host.keys.ed25519_identity).await?)
+        }
+        SignedDescription::Whole(_) => None,
+    };
+    Ok((said, unsigned))
 }
 
 /// Which of two descriptions counts: the one with the later packet key, whatever a wrong clock has made of the time, then the later.
@@ -323,10 +391,64 @@ mod tests {
         AnnouncedNode { node_id, said, answered_from: Some(address(found_at)), performance }
     }
 
+    fn served(announced: Vec<AnnouncedNode>) -> List {
+        List { announced, ..List::default() }
+    }
+
+    /// An upstream node's list entry, at 203.0.113.`at` with this port.
+    fn upstream(at: u8, mix_port: u16) -> List {
+        let SignedDescription::Whole(whole) = said(1, at.into(), 0, 0) else { panic!("it is short") };
+        let short = SignedDescription::Host(Signed::new(whole.data.host, &key(1)));
+        let unsigned = serde_json::json!({
+            "roles": { "mixnode_enabled": false, "gateway_enabled": true,
+                "network_requester_enabled": true, "ip_packet_router_enabled": false },
+            "details": { "location": "CH", "announce_ports": { "verloc_port": null, "mix_port": mix_port },
+                "accepted_operator_terms_and_conditions": true },
+            "websockets": { "ws_port": 9100, "wss_port": 9101 },
+            "network_requester": "a.b@c",
+        });
+        List {
+            unsigned: [(1, serde_json::from_value(unsigned).unwrap())].into(),
+            ..served(vec![listed(1, short, at.into(), 100)])
+        }
+    }
+
+    #[test]
+    fn an_upstream_node_has_the_ports_and_services_that_most_servers_report() {
+        let (mut known, asker) = (Descriptions::default(), Asker::new("test", false));
+        let without_roles = Registry { roles: BTreeMap::new(), ..registry() };
+        known.take(&[upstream(1, 22), upstream(1, 1800)], &without_roles, &asker);
+        assert_eq!(known.count_disputed(&[1].into()), 1);
+        known.take(&[upstream(1, 1800), upstream(1, 1800), upstream(1, 22)], &without_roles, &asker);
+        let node = known.nodes(&without_roles, 0).remove(0);
+        assert_eq!((node.mix_port, known.count_disputed(&[1].into())), (1800, 0));
+        assert_eq!(node.entry.map(|entry| (entry.ws_port, entry.wss_port)), Some((9100, Some(9101))));
+        assert_eq!(node.exits.network_requester.as_deref(), Some("a.b@c"));
+    }
+
+    #[test]
+    fn a_move_or_a_return_to_upstream_counts_once_no_server_has_the_earlier_description() {
+        let (mut known, asker) = (Descriptions::default(), Asker::new("test", false));
+        let ours = || served(vec![listed(1, said(1, 3, 0, 10), 3, 100)]);
+        for (lists, expected) in [
+            (vec![upstream(1, 1800)], 1),
+            (vec![upstream(2, 1800), upstream(1, 1800)], 1),
+            (vec![upstream(2, 1800)], 2),
+            (vec![ours(), upstream(2, 1800)], 3),
+            (vec![upstream(2, 1800), ours()], 3),
+            (vec![], 3),
+            (vec![upstream(2, 1800)], 2),
+        ] {
+            known.take(&lists, &registry(), &asker);
+            let node = known.nodes(&registry(), 0).remove(0);
+            assert_eq!((node.ip_addresses[0], node.mix_port == 1800), (address(expected), expected != 3));
+        }
+    }
+
     fn known(lists: &[Vec<AnnouncedNode>]) -> Descriptions {
         let mut known = Descriptions::default();
         for list in lists {
-            known.take(std::slice::from_ref(list), &registry(), &Asker::new("test", false));
+            known.take(&[served(list.clone())], &registry(), &Asker::new("test", false));
         }
         known
     }
@@ -351,7 +473,7 @@ mod tests {
     fn a_key_from_the_far_future_does_not_outrank_the_current_one() {
         let mut known = Descriptions { current: Some(4), ..Descriptions::default() };
         for said in [said(1, 1, 900, 10), said(1, 1, 4, 20), said(1, 1, 900, 10)] {
-            known.take(&[vec![listed(1, said, 1, 100)]], &registry(), &Asker::new("test", false));
+            known.take(&[served(vec![listed(1, said, 1, 100)])], &registry(), &Asker::new("test", false));
         }
         assert_eq!(known.nodes(&registry(), 4)[0].packet_key, Some([20; 32]));
     }
@@ -369,7 +491,7 @@ mod tests {
         let honest = || vec![listed(1, said(1, 2, 0, 1), 1, 100), listed(2, said(2, 2, 0, 1), 2, 90)];
         let bribed = vec![listed(1, said(1, 2, 0, 1), 2, 100), listed(2, said(2, 2, 0, 1), 3, 0)];
         let mut known = Descriptions::default();
-        known.take(&[honest(), bribed, honest()], &registry(), &Asker::new("test", false));
+        known.take(&[honest(), bribed, honest()].map(served), &registry(), &Asker::new("test", false));
         let nodes = known.nodes(&registry(), 0);
         let [node] = &nodes[..] else { panic!("{nodes:?}") };
         assert_eq!((node.node_id, node.performance), (2, Percent::from_percentage_value(90).unwrap()));

@@ -16,7 +16,7 @@ use crate::descriptions::Descriptions;
 use crate::known::{Known, Stored};
 use crate::mirrors::{Mirrors, Search};
 use crate::topology::now;
-use crate::{Cache, Confirmation, Sources, Status, Topology, TopologyError, lists};
+use crate::{Cache, Confirmation, Node, Sources, Status, Topology, TopologyError, lists};
 
 /// Between two looks, however short epochs are.
 const SHORTEST_LOOK: Duration = Duration::from_millis(200);
@@ -44,10 +44,11 @@ pub struct Settings {
     pub local: bool,
     /// What nym-apis are told of the program, in the place of what all others tell.
     pub user_agent: Option<String>,
-    /// [`Node::vpn`] is wanted. Only in networks without the chain does that take a further question.
+    /// [`Node::vpn`] is wanted. That takes a further question without the chain, or on upstream's contracts.
     pub with_vpn: bool,
     /// Nodes that the nym-apis leave out are asked themselves, and so see who asks, and when. That suits nodes. Without it, up to
-    /// three entry gateways are asked for their lists instead, and other nodes only if there is no nym-api at all.
+    /// three entry gateways are asked for their lists instead, and other nodes only if there is no nym-api at all. On upstream's
+    /// contracts no node is asked while a nym-api answers.
     pub asks_nodes: bool,
 }
 
@@ -68,6 +69,8 @@ pub struct Follower {
     /// What one endpoint says now, while what two said earlier still counts.
     unconfirmed: Option<Epoch>,
     descriptions: Descriptions,
+    /// On upstream's contract, the last list of a nym-api and its key rotation.
+    upstream_list: Option<(u32, Vec<Node>)>,
     cache: Option<Arc<Cache>>,
     /// The epoch of the last list, where there is no chain.
     listed: Option<u32>,
@@ -127,6 +130,7 @@ impl Follower {
             has_digest: false,
             unconfirmed: None,
             descriptions: Descriptions::default(),
+            upstream_list: None,
             cache: None,
             listed: None,
             read: None,
@@ -373,23 +377,41 @@ impl Follower {
         self.descriptions.current = self.is_fresh.then_some(current);
         // The gateways of a contract without a digest are too old to serve the topology.
         let asks_gateways = !asks_nodes && (self.has_digest || !registry.scores.is_empty());
-        self.mirrors.describe(&mut self.descriptions, (registry, current), &self.asker, asks_gateways).await?;
+        let are_served =
+            self.mirrors.describe(&mut self.descriptions, (registry, current), &self.asker, asks_gateways).await?;
         let rotation = self.assumed_rotation(known);
         let current = rotation.progress.current_key_rotation_id;
-        if asks_nodes || self.apis.is_empty() {
+        let listed = match registry.is_upstream {
+            true => lists::of_rotation(&self.apis, current, self.settings.with_vpn).await,
+            false => None,
+        };
+        let is_listed = listed.is_some();
+        if !is_listed && (asks_nodes || self.apis.is_empty()) {
             self.descriptions.complete(registry, current, &self.asker).await;
         }
-        let mut nodes = self.descriptions.nodes(registry, current);
-        if registry.is_upstream {
-            lists::add_listed(&mut nodes, &self.apis, (registry, current), self.asker.is_local()).await;
+        // Signed descriptions that no server renews would hide the list's changes.
+        let mut nodes = if is_listed && !are_served { Vec::new() } else { self.descriptions.nodes(registry, current) };
+        let earlier = self.upstream_list.take().filter(|(rotation, _)| registry.is_upstream && *rotation == current);
+        self.upstream_list = listed.map(|listed| (current, listed)).or(earlier);
+        if let Some((_, listed)) = &self.upstream_list {
+            lists::add_listed(&mut nodes, listed, registry, self.asker.is_local());
         }
         let epoch = registry.epoch.interval.current_epoch_absolute_id();
         if let Some(cache) = &self.cache {
             let (bonds, roles, scores) = (registry.bonds.clone(), registry.lists.clone(), registry.scores.clone());
-            cache.publish((epoch, known.height), bonds, roles, scores, &self.descriptions.announced());
+            cache.publish(
+                (epoch, known.height),
+                bonds,
+                roles,
+                scores,
+                &self.descriptions.announced(),
+                &self.descriptions.unsigned,
+            );
         }
         if let (Some(file), Some((_, contract))) = (&self.settings.file, &self.chain) {
-            Stored::new(contract, known.clone(), self.descriptions.signed()).store(file.clone()).await;
+            let mut stored = Stored::new(contract, known.clone(), self.descriptions.signed());
+            stored.unsigned.clone_from(&self.descriptions.unsigned);
+            stored.store(file.clone()).await;
         }
         let status = Status { epoch, confirmation: known.confirmation, read_at: known.read_at };
         Ok(Topology { rotation, nodes, status })
@@ -424,10 +446,10 @@ impl Follower {
         let Some(stored) = self.settings.file.as_ref().and_then(|file| Stored::load(file, contract)) else { return };
         for (node_id, said) in &stored.said {
             if let Some(bond) = stored.known.registry.bonds.get(node_id) {
-                self.descriptions.learn(*node_id, bond, said, &self.asker);
+                self.descriptions.learn(*node_id, bond, said, false, &self.asker);
             }
         }
-        self.known = Some(stored.known);
+        (self.known, self.descriptions.unsigned) = (Some(stored.known), stored.unsigned);
     }
 }
 

@@ -10,9 +10,9 @@ use nym_node_requests::SignedDescription;
 use nyxd_client::mixnet::contract::types::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::Confirmation;
 use crate::chain::{Epoch, Registry};
 use crate::topology::now;
+use crate::{Confirmation, UnsignedDetails};
 
 /// For so long one endpoint of the chain does not overrule what two have said: whoever runs one and silences the other would
 /// otherwise decide who is there.
@@ -79,11 +79,13 @@ pub(crate) struct Stored {
     contract: String,
     pub(crate) known: Known,
     pub(crate) said: BTreeMap<NodeId, SignedDescription>,
+    #[serde(default)]
+    pub(crate) unsigned: BTreeMap<NodeId, UnsignedDetails>,
 }
 
 impl Stored {
     pub(crate) fn new(contract: &str, known: Known, said: BTreeMap<NodeId, SignedDescription>) -> Self {
-        Self { version: Some(VERSION), contract: contract.to_owned(), known, said }
+        Self { version: Some(VERSION), contract: contract.to_owned(), known, said, unsigned: BTreeMap::new() }
     }
 
     /// The file's content, if it is one of this network. A damaged one is as good as none.

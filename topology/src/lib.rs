@@ -35,6 +35,7 @@ pub mod provider_trait;
 mod routing;
 mod sources;
 mod topology;
+mod unsigned;
 
 pub use agents::Agents;
 pub use asking::{Asker, AskingError, Found, is_allowed, is_private};
@@ -50,3 +51,4 @@ pub use routing::{
 };
 pub use sources::{ChainSource, Sources};
 pub use topology::{Confirmation, Node, Status, Topology, packet_key};
+pub use unsigned::UnsignedDetails;

@@ -3,14 +3,15 @@
 use std::collections::HashMap;
 
 use futures::future::join_all;
-use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{KeyRotationInfo, NodeRole};
+use nym_api_requests::{ClientError, NymApiClient};
+use nym_node_requests::SignedDescription;
 use nyxd_client::redacted;
 
 use crate::asking::{identity, is_allowed};
 use crate::chain::Registry;
 use crate::topology::now;
-use crate::{Confirmation, Node, Status, Topology, TopologyError};
+use crate::{Confirmation, Node, Status, Topology, TopologyError, UnsignedDetails};
 
 /// The middle answer of all nym-apis, not that of one who lies or lags behind.
 pub(crate) async fn rotation(apis: &[NymApiClient]) -> Result<KeyRotationInfo, TopologyError> {
@@ -56,27 +57,30 @@ pub(crate) async fn topology(apis: &[NymApiClient], with_vpn: bool) -> Result<To
     Err(failure)
 }
 
-/// Adds the nodes that have no signed description from the first list of this rotation. Identities and roles are the chain's;
-/// addresses and keys are the nym-api's word.
-pub(crate) async fn add_listed(
-    nodes: &mut Vec<Node>,
-    apis: &[NymApiClient],
-    (registry, rotation): (&Registry, u32),
-    is_local: bool,
-) {
+/// The first list that has the keys of this rotation.
+pub(crate) async fn of_rotation(apis: &[NymApiClient], rotation: u32, with_vpn: bool) -> Option<Vec<Node>> {
     for api in apis {
         match api.nodes().await {
             Ok(list) if list.metadata.rotation_id == rotation => {
-                let listed = list.nodes.data.into_iter().map(Node::from);
-                nodes.extend(listed.filter_map(|node| checked(node, registry, is_local)));
-                // Of two entries the first stays, which is the signed one if it has a key.
-                nodes.sort_by_key(|node| (node.node_id, node.packet_key.is_none()));
-                return nodes.dedup_by_key(|node| node.node_id);
+                let mut nodes: Vec<_> = list.nodes.data.into_iter().map(Node::from).collect();
+                if with_vpn {
+                    add_vpn(&mut nodes, api).await;
+                }
+                return Some(nodes);
             }
             Ok(_) => tracing::warn!("a nym-api lists the keys of another rotation"),
             Err(error) => tracing::warn!(%error, "cannot fetch the list of nodes from a nym-api"),
         }
     }
+    None
+}
+
+/// Adds the nodes that have no signed description. Identities and roles are the chain's; addresses and keys are the nym-api's word.
+pub(crate) fn add_listed(nodes: &mut Vec<Node>, listed: &[Node], registry: &Registry, is_local: bool) {
+    nodes.extend(listed.iter().filter_map(|node| checked(node.clone(), registry, is_local)));
+    // Of two entries the first stays, which is the signed one if it has a key.
+    nodes.sort_by_key(|node| (node.node_id, node.packet_key.is_none()));
+    nodes.dedup_by_key(|node| node.node_id);
 }
 
 fn checked(mut node: Node, registry: &Registry, is_local: bool) -> Option<Node> {
@@ -86,14 +90,22 @@ fn checked(mut node: Node, registry: &Registry, is_local: bool) -> Option<Node> 
     (is_bonded && !node.ip_addresses.is_empty()).then_some(node)
 }
 
-/// Takes what the listed identities have signed. A nym-api that is silent, or does not have it, has nothing.
+/// Takes what the listed identities have signed, and for those that sign nothing about a VPN what the nym-api has heard of them.
 async fn add_vpn(nodes: &mut [Node], api: &NymApiClient) {
-    let announced = api.announced_nodes().await.unwrap_or_else(|error| {
-        tracing::debug!(%error, "cannot fetch node descriptions from a nym-api");
-        Vec::new()
-    });
-    let said: HashMap<_, _> = announced.iter().map(|node| (node.node_id, &node.said)).collect();
+    let failed = |error: &ClientError| tracing::debug!(%error, "cannot fetch node descriptions from a nym-api");
+    let announced = api.announced_nodes().await.inspect_err(failed).unwrap_or_default();
+    let whole = announced.iter().filter(|node| matches!(node.said, SignedDescription::Whole(_)));
+    let said: HashMap<_, _> = whole.map(|node| (node.node_id, &node.said)).collect();
+    let described = match nodes.iter().all(|node| said.contains_key(&node.node_id)) {
+        true => Vec::new(),
+        false => api.described_nodes().await.inspect_err(failed).unwrap_or_default(),
+    };
+    let unsigned: HashMap<_, _> =
+        described.into_iter().map(|node| (node.node_id, UnsignedDetails::from(node.description))).collect();
     for node in nodes {
-        node.vpn = said.get(&node.node_id).and_then(|said| said.verified(&node.identity)?.vpn);
+        node.vpn = match said.get(&node.node_id) {
+            Some(said) => said.verified(&node.identity).and_then(|said| said.vpn),
+            None => unsigned.get(&node.node_id).and_then(|unsigned| unsigned.vpn(&node.identity)),
+        };
     }
 }

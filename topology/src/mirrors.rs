@@ -5,14 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_api_requests::client::{USER_AGENT, http_client_as};
-use nym_api_requests::directory::AnnouncedNode;
 use nym_api_requests::{ClientError, NymApiClient};
 use nyxd_client::mixnet::contract::directory::{Hash, decode_scores};
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, Role};
 use rand::seq::{IteratorRandom as _, SliceRandom as _};
 use url::Url;
 
-use crate::body::{Contents, Latest};
+use crate::body::{Contents, Latest, List};
 use crate::chain::Registry;
 use crate::descriptions::Descriptions;
 use crate::mirror::{Mirror, MirrorError};
@@ -80,7 +79,7 @@ impl Mirrors {
     }
 
     /// Takes descriptions from one server after another until few are missing. Without approved scores it asks every nym-api,
-    /// because their median is all there is.
+    /// because their median is all there is. Returns whether a nym-api has served descriptions.
     ///
     /// # Errors
     /// If a third of some role is missing and `asks_gateways`, but most do not answer.
@@ -90,7 +89,7 @@ impl Mirrors {
         (registry, rotation): (&Registry, u32),
         asker: &Asker,
         asks_gateways: bool,
-    ) -> Result<(), TopologyError> {
+    ) -> Result<bool, TopologyError> {
         let (groups, mut lists) = (expected(registry), Vec::new());
         let lacks =
             |descriptions: &Descriptions, one_in| is_thin(&groups, &descriptions.nodes(registry, rotation), one_in);
@@ -109,7 +108,7 @@ impl Mirrors {
         // A node signs a short description too, which hides its exits. Only upstream's nodes have no other.
         let is_shortened = groups.iter().any(|group| DOUBTFUL * descriptions.count_short(group) > group.len());
         if !asks_gateways || !(is_shortened || lacks(descriptions, DOUBTFUL)) {
-            return Ok(());
+            return Ok(!lists.is_empty());
         }
         self.choose_gateways(registry, asker);
         let (from_apis, mut silent) = (lists.len(), Vec::new());
@@ -118,9 +117,11 @@ impl Mirrors {
                 silent.push(*node_id);
                 continue;
             };
-            lists.push(contents.announced.clone());
+            lists.push(contents.list.clone());
             descriptions.take(&lists, registry, asker);
-            if !lacks(descriptions, DOUBTFUL) {
+            // Wrong ports would cut nodes off as well as leaving them out does.
+            let is_disputed = groups.iter().any(|group| DOUBTFUL * descriptions.count_disputed(group) > group.len());
+            if !is_disputed && !lacks(descriptions, DOUBTFUL) {
                 break;
             }
         }
@@ -135,7 +136,7 @@ impl Mirrors {
                               role, and too few gateways confirm that they are gone: use another nym-api";
                 Err(ClientError::Decode { url: mirror.name(), reason: reason.to_owned() }.into())
             }
-            _ => Ok(()),
+            _ => Ok(from_apis > 0),
         }
     }
 
@@ -168,10 +169,10 @@ async fn fetch(mirror: &mut Mirror) -> Result<(Latest, Arc<Contents>), MirrorErr
 }
 
 /// Earlier releases serve the descriptions without a body.
-async fn list_of(api: &NymApiClient, mirror: &mut Mirror) -> Option<Vec<AnnouncedNode>> {
+async fn list_of(api: &NymApiClient, mirror: &mut Mirror) -> Option<List> {
     match fetch(mirror).await {
-        Ok((_, contents)) => Some(contents.announced.clone()),
-        Err(MirrorError::Missing) => api.announced_nodes().await.ok(),
+        Ok((_, contents)) => Some(contents.list.clone()),
+        Err(MirrorError::Missing) => Some(List { announced: api.announced_nodes().await.ok()?, ..List::default() }),
         Err(_) => None,
     }
 }

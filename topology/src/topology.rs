@@ -46,9 +46,9 @@ pub struct Node {
     pub noise_key: Option<NoiseKey>,
     /// Where clients connect, if it takes any.
     pub entry: Option<EntryDetails>,
-    /// The exits that it has signed for; published nodes sign for none.
+    /// Its exits. Upstream's nodes do not sign them, so theirs are the servers' word.
     pub exits: Exits,
-    /// What it has signed as a gateway of the VPN.
+    /// What it offers as a gateway of the VPN. Of this, upstream's nodes sign only the port and keys for registration.
     pub vpn: Option<Vpn>,
     /// How much of what it is given it delivers: the score that the rewarders approved, or else the median of what nym-apis say.
     pub performance: Percent,

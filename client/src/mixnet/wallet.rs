@@ -20,6 +20,7 @@ const MOST_IN_VAIN: u32 = 3;
 /// How often a payment is made again at once that the gateway refuses for reasons of its own.
 const MOST_REFUSALS: u32 = 3;
 const PATIENCE: Duration = Duration::from_secs(5);
+const SECONDS_PER_DAY: i64 = 86_400;
 
 /// Payments for one gateway.
 #[derive(Debug)]
@@ -127,6 +128,8 @@ impl Wallet {
     async fn now(&self) -> i64 {
         let Some(chain) = &self.chain else { return machine_time() };
         let now = timeout(PATIENCE, chain_time(chain)).await;
-        now.ok().and_then(Result::ok).unwrap_or_else(machine_time)
+        // Upstream's gateways allow 30 s of difference from their own clock, so the chain counts only on another day.
+        let is_another_day = |now: &i64| now.div_euclid(SECONDS_PER_DAY) != machine_time().div_euclid(SECONDS_PER_DAY);
+        now.ok().and_then(Result::ok).filter(is_another_day).unwrap_or_else(machine_time)
     }
 }

@@ -64,8 +64,8 @@ pub enum SignedDescription {
 }
 
 impl SignedDescription {
-    /// What the node with this identity has said; `None` if it was somebody else. Where a node signs no ports, it has the
-    /// usual ones: nobody may make up others for it.
+    /// What the node with this identity has said; `None` if it was somebody else. Where a node signs no ports, the
+    /// usual ones are filled in.
     pub fn verified(&self, identity: &[u8; 32]) -> Option<Announcement> {
         let key = VerifyingKey::from_bytes(identity).ok()?;
         let (is_signed, announcement) = match self {

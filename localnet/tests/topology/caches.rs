@@ -36,7 +36,7 @@ async fn serve(network: &Localnet, change: fn(&mut Contents)) -> Url {
     change(&mut contents);
     let epoch = network.mixnet.current_interval().await.unwrap().interval.current_epoch_absolute_id();
     let (cache, at) = (Arc::new(Cache::default()), (epoch, network.queries().height().await.unwrap()));
-    cache.publish(at, contents.bonds, contents.roles, contents.scores, &contents.announced);
+    cache.publish(at, contents.bonds, contents.roles, contents.scores, &contents.announced, &BTreeMap::new());
     let file = async |State(cache): State<Arc<Cache>>, Path(path): Path<String>| {
         cache.file(&path).map(|file| file.bytes).ok_or(StatusCode::NOT_FOUND)
     };

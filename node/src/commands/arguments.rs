@@ -1,6 +1,7 @@
 //! What may be set by arguments and variables.
 
 use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
 
 use clap::error::ErrorKind;
 use clap::{Args, ValueEnum};
@@ -15,8 +16,11 @@ use super::vpn::VpnArguments;
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
     /// Node mode; may be repeated [default: auto]
-    #[arg(long, visible_alias = "modes", env = "NYMNODE_MODE", value_enum, value_delimiter = ',')]
+    #[arg(long, env = "NYMNODE_MODE", value_enum, value_delimiter = ',', num_args = 1..)]
     mode: Vec<ModeName>,
+    /// The same as --mode
+    #[arg(long, env = "NYMNODE_MODES", value_enum, value_delimiter = ',', num_args = 1.., hide = true)]
+    modes: Vec<ModeName>,
     /// Public IP addresses; mixnet traffic uses the first [default: this machine's address, if public]
     #[arg(long, env = "NYMNODE_PUBLIC_IPS", value_delimiter = ',', value_name = "IP,…")]
     public_ips: Vec<IpAddr>,
@@ -27,7 +31,7 @@ pub(super) struct Arguments {
     #[arg(long, env = "NYMNODE_LOCATION", value_name = "COUNTRY")]
     location: Option<String>,
     /// Agree to the network's terms for operators; without this the node's score is 0
-    #[arg(long, env = "NYMNODE_ACCEPT_OPERATOR_TERMS")]
+    #[arg(long, alias = "accept-operator-terms", env = "NYMNODE_ACCEPT_OPERATOR_TERMS")]
     accept_operator_terms_and_conditions: bool,
     /// nym-api endpoints that serve the node directory [default: from the env file]
     #[arg(long, env = "NYMNODE_NYM_APIS", value_delimiter = ',', value_name = "URL,…")]
@@ -47,12 +51,24 @@ pub(super) struct Arguments {
     /// Disable Noise encryption on links between this node and others
     #[arg(long, env = "NYMNODE_UNSAFE_DISABLE_NOISE")]
     unsafe_disable_noise: bool,
+    /// The same under the name that upstream's variable has
+    #[arg(long, env = "UNSAFE_DISABLE_NOISE", hide = true)]
+    unsafe_disable_noise_upstream: bool,
     /// Loop packets per minute that the node sends to itself, as cover traffic and to detect loss [default: 60]
     #[arg(long, env = "NYMNODE_LOOPS_PER_MINUTE", value_name = "N")]
     loops_per_minute: Option<u32>,
     /// Listen address for the HTTP API [default: [::]:8080]
     #[arg(long, env = "NYMNODE_HTTP_BIND_ADDRESS", value_name = "IP:PORT")]
     http_bind_address: Option<SocketAddr>,
+    /// Folder with an index.html to serve at /; everybody can read all files in it [default: a short notice]
+    #[arg(long, env = "NYMNODE_HTTP_LANDING_ASSETS", value_name = "DIR")]
+    landing_page_assets_path: Option<PathBuf>,
+    /// Listen address for verloc, usually [::]:1790; with it the node also measures its latency to others [default: off]
+    #[arg(long, env = "NYMNODE_VERLOC_BIND_ADDRESS", value_name = "IP:PORT")]
+    verloc_bind_address: Option<SocketAddr>,
+    /// Verloc port to announce, if NAT changes it
+    #[arg(long, env = "NYMNODE_VERLOC_ANNOUNCE_PORT", value_name = "PORT")]
+    verloc_announce_port: Option<u16>,
     /// Bearer token for Prometheus metrics. Prefer the variable or config.toml: other users can see arguments
     #[arg(
         long,
@@ -115,7 +131,7 @@ enum ModeName {
     /// Entry gateway that also forwards traffic to the internet, subject to its exit policy
     #[value(alias = "exit")]
     ExitGateway,
-    /// Refused with advice: directories list only the exits of gateways
+    /// Runs as an exit gateway: directories list only the exits of gateways
     #[value(hide = true)]
     ExitProvidersOnly,
 }
@@ -136,11 +152,13 @@ impl Arguments {
     }
 
     pub(super) fn apply(self, settings: &mut Settings) -> anyhow::Result<()> {
-        let Settings { modes, host, mixnet, http, gateway_tasks, service_providers, wireguard, lp, debug } = settings;
-        if !self.mode.is_empty() {
-            let has = |names: &[ModeName]| self.mode.iter().any(|mode| names.contains(mode));
+        let Settings {
+            modes, host, mixnet, http, gateway_tasks, service_providers, wireguard, lp, verloc, debug, ..
+        } = settings;
+        if !self.mode.is_empty() || !self.modes.is_empty() {
+            let has = |names: &[ModeName]| self.mode.iter().chain(&self.modes).any(|mode| names.contains(mode));
             // Whoever names a mode without exits shall not go on being one.
-            if !has(&[ModeName::ExitGateway]) {
+            if !has(&[ModeName::ExitGateway, ModeName::ExitProvidersOnly]) {
                 service_providers.exits.clear();
             }
             *modes = Modes {
@@ -156,10 +174,13 @@ impl Arguments {
         set(&mut mixnet.announce_port, self.mixnet_announce_port);
         set(&mut mixnet.nym_api_urls, Some(self.nym_api_urls).filter(|urls| !urls.is_empty()));
         set(&mut mixnet.nyxd_urls, Some(self.nyxd_urls).filter(|urls| !urls.is_empty()));
-        mixnet.debug.unsafe_disable_noise |= self.unsafe_disable_noise;
+        mixnet.debug.unsafe_disable_noise |= self.unsafe_disable_noise || self.unsafe_disable_noise_upstream;
         set(&mut mixnet.loops_per_minute, self.loops_per_minute);
         set(&mut http.bind_address, self.http_bind_address);
         set(&mut http.access_token, self.http_access_token.map(Some));
+        set(&mut http.landing_page_assets_path, self.landing_page_assets_path.map(std::path::absolute).transpose()?);
+        set(&mut verloc.bind_address, self.verloc_bind_address.map(Some));
+        set(&mut verloc.announce_port, self.verloc_announce_port);
         set(&mut http.expose_system_info, self.expose_system_info);
         set(&mut http.expose_system_hardware, self.expose_system_hardware);
         set(&mut http.expose_crypto_hardware, self.expose_crypto_hardware);

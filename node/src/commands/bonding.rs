@@ -1,7 +1,6 @@
 //! The command that bonds this node. The node signs the bonding here, and the owner sends it from another machine, so neither
 //! key has to move.
 
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -16,7 +15,8 @@ use nyxd_client::{AccountId, Config, QueryClient, parse_address};
 use serde_json::{Value, json};
 
 use super::Instance;
-use super::identity::{data, identity};
+use super::identity::identity;
+use super::network::NetworkArguments;
 use super::payment::Accounts;
 use super::settings::{Settings, USUAL_HTTP_PORT};
 
@@ -57,40 +57,41 @@ pub(super) struct Offer {
 pub(super) async fn show(
     instance: &Instance,
     terms: &Terms,
-    env_file: Option<&Path>,
+    choice: &NetworkArguments,
     output: Format,
 ) -> anyhow::Result<()> {
-    let (settings, data) = (instance.settings_on(env_file)?, data(instance)?);
-    let offer = terms.offer(env_file)?;
-    let (text, json) = instructions(&settings, &data, offer.as_ref(), env_file).await?;
-    output.print(format!("{text}{}", Accounts::of(&settings, &data, None)?.advice()), &json);
+    let (settings, network) = instance.settings_on(choice)?;
+    let (text, json) = instructions(&settings, terms.offer(network.as_ref()).as_ref(), choice).await?;
+    // Upstream's installer reads these two lines.
+    let (key, host) =
+        (bs58::encode(identity(&settings.files)?.verifying_key()), settings.bonded_host().unwrap_or_default());
+    let labelled = format!("Identity Key: {}\nHost: {}", key.into_string(), shell_word(&host));
+    output.print(format!("{labelled}\n{text}{}", Accounts::of(&settings, None)?.advice()), &json);
     Ok(())
 }
 
 /// The published members; wallets read them.
-pub(super) fn bonding_json(settings: &Settings, data: &Path) -> anyhow::Result<Value> {
-    let identity = identity(data)?.verifying_key();
+pub(super) fn bonding_json(settings: &Settings) -> anyhow::Result<Value> {
+    let identity = identity(&settings.files)?.verifying_key();
     Ok(json!({ "host": settings.bonded_host(), "identity_key": identity.as_bytes() }))
 }
 
 /// How to bond the node, as text and as JSON. Without an offer, how to get the command.
 pub(super) async fn instructions(
     settings: &Settings,
-    data: &Path,
     offer: Option<&Offer>,
-    env_file: Option<&Path>,
+    network: &NetworkArguments,
 ) -> anyhow::Result<(String, Value)> {
-    let (key, mut json) = (identity(data)?, bonding_json(settings, data)?);
+    let (key, mut json) = (identity(&settings.files)?, bonding_json(settings)?);
     let name = bs58::encode(key.verifying_key()).into_string();
     let host = settings.bonded_host().context("the node has no address: set host.public_ips")?;
     let introduction = format!("its identity is {name}, and its host {}", shell_word(&host));
-    let network = |file: Option<&Path>| file.map(|file| format!("-c {} ", quoted(file))).unwrap_or_default();
     let Some(offer) = offer else {
         let text = format!(
             "{introduction}\nthis prints the command with which its owner bonds it from another computer:\n\n  nym-node \
              {}bonding-information --folder {} --owner ADDRESS --amount {PLEDGE}nym\n",
-            network(env_file.map(std::path::absolute).transpose()?.as_deref()),
-            quoted(data.parent().unwrap_or(data)),
+            network.as_options(|file| std::path::absolute(file).ok()),
+            quoted(nym_keyfiles::folder_of(settings.files.folder())),
         );
         return Ok((text, json));
     };
@@ -118,7 +119,7 @@ pub(super) async fn instructions(
     let text = format!(
         "{introduction}\nto bond it, run this on the computer that has the owner's key:\n\n  nym-cli \
          {}{arguments} --from {owner}\n{caveat}",
-        network(env_file.and_then(Path::file_name).map(Path::new)),
+        network.as_options(|file| file.file_name().map(Into::into)),
     );
     json["bond_arguments"] = arguments.into();
     Ok((text, json))
@@ -133,12 +134,10 @@ async fn nonce(settings: &Settings, owner: &AccountId) -> Option<u32> {
 
 impl Terms {
     /// `None` without an owner. An invalid value ends the program as a usage error.
-    pub(super) fn offer(&self, env_file: Option<&Path>) -> anyhow::Result<Option<Offer>> {
-        let Some(owner) = &self.owner else { return Ok(None) };
-        let network = env_file.map(Network::read_env_file).transpose()?;
-        let chain = network.map_or_else(ChainDetails::nyx, |network| network.details.chain_details);
+    pub(super) fn offer(&self, network: Option<&Network>) -> Option<Offer> {
+        let chain = network.map_or_else(ChainDetails::nyx, |network| network.details.chain_details.clone());
         let invalid = |error| clap::Error::raw(ErrorKind::InvalidValue, format!("{error:#}\n"));
-        Ok(Some(self.on(&chain, owner).unwrap_or_else(|error| invalid(error).exit())))
+        Some(self.on(&chain, self.owner.as_ref()?).unwrap_or_else(|error| invalid(error).exit()))
     }
 
     fn on(&self, chain: &ChainDetails, owner: &str) -> anyhow::Result<Offer> {

@@ -1,6 +1,7 @@
 //! `nym-node doctor`: why a node is not listed, has no role, or is not paid.
 
 mod payouts;
+mod switch;
 
 use std::cmp::Ordering;
 use std::net::{IpAddr, SocketAddr};
@@ -26,7 +27,8 @@ use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
 use super::earnings::{self, in_nym};
-use super::identity::{data, identity};
+use super::identity::identity;
+use super::network::NetworkArguments;
 use super::run::{NO_TERMS, is_public};
 use super::settings::{Settings, USUAL_HTTP_PORT};
 use super::{Instance, own_version};
@@ -37,6 +39,9 @@ const CLOCK_TOLERANCE: i64 = 30;
 const GOOD_SCORE: u8 = 97;
 /// For a connection to this machine.
 const PATIENCE: Duration = Duration::from_secs(3);
+
+const UPSTREAM_CONTRACTS: &str =
+    "upstream's: node keys are the nym-api's word, and tickets are redeemed without payment";
 
 /// What was found out.
 #[derive(Default)]
@@ -71,10 +76,16 @@ impl Checks {
 }
 
 /// Checks one thing after another; each answers for itself, whatever becomes of the others.
-pub(super) async fn check_up(instance: &Instance, env_file: Option<&Path>, output: Format) -> anyhow::Result<ExitCode> {
-    let (settings, key) = (instance.settings_on(env_file)?, identity(&data(instance)?)?);
+pub(super) async fn check_up(
+    instance: &Instance,
+    network: &NetworkArguments,
+    output: Format,
+) -> anyhow::Result<ExitCode> {
+    let (settings, network) = instance.settings_on(network)?;
+    let key = identity(&settings.files)?;
     let name = bs58::encode(key.verifying_key()).into_string();
     let mut checks = Checks { output, ..Checks::default() };
+    switch::report(&settings, network.as_ref(), &mut checks).await;
     if let Err(error) = check_version(&settings, &mut checks).await {
         checks.doubtful(
             "version",
@@ -83,11 +94,12 @@ pub(super) async fn check_up(instance: &Instance, env_file: Option<&Path>, outpu
     }
     if let Ok(contract) = contract(&settings) {
         match contract.contract_version().await {
+            Ok(_) if contract.is_upstream().await.unwrap_or(false) => checks.good("contract", UPSTREAM_CONTRACTS),
             Ok(deployed) => report_contract(&deployed.version, &mut checks),
             Err(error) => checks.doubtful("contract", format!("cannot read the mixnet contract's version: {error}")),
         }
     }
-    if let Err(error) = check_chain(&settings, &data(instance)?, &mut checks).await {
+    if let Err(error) = check_chain(&settings, settings.files.folder(), &mut checks).await {
         let has_anchor = settings.mixnet.nyxd_urls.iter().any(|url| matches!(TrustAnchor::of(url), Ok(Some(_))));
         if has_anchor { checks.bad("chain", error) } else { checks.doubtful("chain", error) }
     }
@@ -134,7 +146,7 @@ pub(super) async fn check_up(instance: &Instance, env_file: Option<&Path>, outpu
     if settings.wireguard.enabled {
         check_vpn(&settings, &mut checks).await;
     }
-    match earnings::read(instance, &settings).await {
+    match earnings::read(&settings).await {
         Ok(earnings) => payouts::report(&earnings, &mut checks),
         Err(error) => checks.bad("tickets", format!("{error:#}")),
     }

@@ -8,30 +8,23 @@ use nym_program::Format;
 use nyxd_client::{Config, Ledger, QueryClient};
 use tokio::time::timeout;
 
-use super::Instance;
-use super::identity::data;
 use super::payment::Accounts;
 use super::settings::Settings;
 
 /// For the chain to tell the balance; after that the last known one is shown.
 const BALANCE_TIMEOUT: Duration = Duration::from_secs(3);
 
-pub(super) async fn show(
-    instance: &Instance,
-    env_file: Option<&std::path::Path>,
-    output: Format,
-) -> anyhow::Result<()> {
-    let earnings = read(instance, &instance.settings_on(env_file)?).await?;
+pub(super) async fn show(settings: &Settings, output: Format) -> anyhow::Result<()> {
+    let earnings = read(settings).await?;
     output.print(table(&earnings), &serde_json::to_value(&earnings)?);
     Ok(())
 }
 
 /// With the current fee balance if the chain answers.
-pub(super) async fn read(instance: &Instance, settings: &Settings) -> anyhow::Result<Earnings> {
-    let data = data(instance)?;
-    let mut earnings = Earnings::read(&data.join("clients.redb"))?;
+pub(super) async fn read(settings: &Settings) -> anyhow::Result<Earnings> {
+    let mut earnings = Earnings::read(&settings.files.path("clients.redb"))?;
     if earnings.account.is_empty()
-        && let Accounts { own: Some(own), payee } = Accounts::of(settings, &data, None)?
+        && let Accounts { own: Some(own), payee } = Accounts::of(settings, None)?
     {
         earnings.account = own.to_string();
         earnings.payee = payee.unwrap_or(own).to_string();

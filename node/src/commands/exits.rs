@@ -1,7 +1,7 @@
 //! What an operator says about exits, and each of them on its own: `nym-node network-requester`, `nym-node ip-packet-router`.
 
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
@@ -68,6 +68,9 @@ pub(super) struct ExitArguments {
     /// URL of the exit policy, fetched hourly [default: EXIT_POLICY from the env file]
     #[arg(long, env = "NYMNODE_UPSTREAM_EXIT_POLICY_URL", value_name = "URL")]
     upstream_exit_policy_url: Option<Url>,
+    /// The same under the name that upstream's variable has
+    #[arg(long, env = "NYMNODE_UPSTREAM_EXIT_POLICY", hide = true, value_name = "URL")]
+    upstream_exit_policy: Option<Url>,
     /// Let the network requester reach this machine and private networks
     #[arg(long, env = "NYMNODE_NR_ALLOW_LOCAL_IPS", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     nr_allow_local_ips: Option<bool>,
@@ -104,14 +107,14 @@ pub(super) struct Alone {
 }
 
 impl Alone {
-    pub(super) async fn run(self, kind: Kind, env_file: Option<&Path>, output: Format) -> anyhow::Result<()> {
-        let network = env_file.map_or_else(Network::from_process_env, Network::read_env_file)?;
+    pub(super) async fn run(self, kind: Kind, network: Option<Network>, output: Format) -> anyhow::Result<()> {
+        let network = network.map_or_else(Network::from_process_env, Ok)?;
         let mut providers = Providers::default();
         self.arguments.apply(&mut providers)?;
         providers.complete(&network);
         let exit = providers.exit(kind, &self.public_ips)?;
 
-        let folder = self.instance.folder()?.join("data").join(exit.service.name());
+        let folder = self.instance.data()?.join(exit.service.name());
         let mut builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?)
             .await?
             .network_details(network.details.into())
@@ -143,12 +146,13 @@ impl Alone {
 impl ExitArguments {
     pub(super) fn apply(self, providers: &mut Providers) -> std::io::Result<()> {
         // A policy that is given replaces one that was stored, of whichever kind.
-        if self.open_proxy == Some(true) || self.upstream_exit_policy_url.is_some() {
+        let url = self.upstream_exit_policy_url.or(self.upstream_exit_policy);
+        if self.open_proxy == Some(true) || url.is_some() {
             (providers.exit_policy_file, providers.open_proxy) = Default::default();
         }
         set(&mut providers.exit_policy_file, self.exit_policy.map(std::path::absolute).transpose()?);
         set(&mut providers.open_proxy, self.open_proxy);
-        set(&mut providers.upstream_exit_policy_url, self.upstream_exit_policy_url.map(Some));
+        set(&mut providers.upstream_exit_policy_url, url.map(Some));
         set(&mut providers.network_requester.allow_local_ips, self.nr_allow_local_ips);
         set(&mut providers.network_requester.anonymous_only, self.nr_anonymous_only);
         set(&mut providers.ip_packet_router.allow_local_ips, self.ipr_allow_local_ips);

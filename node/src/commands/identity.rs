@@ -1,15 +1,16 @@
 //! What the node's keys are for, outside of the node: signing with them, and looking at them.
 
-use std::path::{Path, PathBuf};
-
 use anyhow::{Context, bail};
 use clap::Args;
 use ed25519_dalek::{Signer, SigningKey};
 use nym_keyfiles::ED25519;
-use nym_node::NodeKeys;
+use nym_node::{NodeFiles, NodeKeys};
 use serde_json::{Value, json};
 
 use super::Instance;
+use super::settings::Settings;
+
+pub(super) const IDENTITY_FILE: &str = "ed25519_identity";
 
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false, args = ["text", "contract_msg"])]
@@ -26,7 +27,7 @@ pub(super) struct Sign {
 
 impl Sign {
     pub(super) fn run(self) -> anyhow::Result<Value> {
-        let key = identity(&data(&self.instance)?)?;
+        let key = identity(&self.instance.stored_settings()?.files)?;
         let is_document = |bytes: &[u8]| serde_json::from_slice::<Value>(bytes).is_ok_and(|value| value.is_object());
         let (message, bytes) = match (self.text, self.contract_msg) {
             // The node's description is such a document: whoever gets a signature of one speaks for the node.
@@ -54,12 +55,10 @@ impl Sign {
 }
 
 /// The published members.
-pub(super) fn node_details(instance: &Instance) -> anyhow::Result<Value> {
-    let (settings, data) = (instance.settings()?, data(instance)?);
-    let identity = bs58::encode(identity(&data)?.verifying_key()).into_string();
-    let modes = settings.modes;
-    let config = settings.config(&data)?;
-    let keys = NodeKeys::load_or_create(&data, &mut rand::rngs::OsRng)?;
+pub(super) fn node_details(settings: Settings) -> anyhow::Result<Value> {
+    let identity = bs58::encode(identity(&settings.files)?.verifying_key()).into_string();
+    let keys = NodeKeys::open(&settings.files, &mut rand::rngs::OsRng)?;
+    let (modes, config) = (settings.modes, settings.config()?);
     let link_key = bs58::encode(keys.link_key()).into_string();
     let wireguard_key = bs58::encode(keys.wireguard_key()).into_string();
     let exits = keys.exit_addresses();
@@ -82,10 +81,6 @@ pub(super) fn node_details(instance: &Instance) -> anyhow::Result<Value> {
     }))
 }
 
-pub(super) fn identity(data: &Path) -> anyhow::Result<SigningKey> {
-    Ok(SigningKey::from_bytes(&*ED25519.read_private(&data.join("ed25519_identity"))?))
-}
-
-pub(super) fn data(instance: &Instance) -> anyhow::Result<PathBuf> {
-    Ok(instance.folder()?.join("data"))
+pub(super) fn identity(files: &NodeFiles) -> anyhow::Result<SigningKey> {
+    Ok(SigningKey::from_bytes(&*ED25519.read_private(&files.path(IDENTITY_FILE))?))
 }

@@ -3,29 +3,26 @@
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command, Error, FromArgMatches};
 
-/// Whoever builds one of these things takes its arguments out.
-const NAMES: [&str; 11] = [
-    "landing-page-assets-path",
-    "enable-console-logging",
-    "unsafe-disable-replay-protection",
-    "wireguard-private-network-prefix",
-    "wireguard-userspace",
-    "verloc-bind-address",
-    "verloc-announce-port",
-    "upgrade-mode-attestation-url",
-    "upgrade-mode-attester-public-key",
-    "lp-data-bind-address",
-    "lp-data-announce-port",
+/// Flags with their variables. Whoever builds one of these things takes its arguments out.
+const NAMES: [(&str, &str); 8] = [
+    ("enable-console-logging", "NYMNODE_ENABLE_CONSOLE_LOGGING"),
+    ("unsafe-disable-replay-protection", "UNSAFE_DISABLE_REPLAY_PROTECTION"),
+    ("wireguard-private-network-prefix", "NYMNODE_WG_PRIVATE_NETWORK_PREFIX"),
+    ("wireguard-userspace", "NYMNODE_WG_USERSPACE"),
+    ("upgrade-mode-attestation-url", "NYMNODE_UPGRADE_MODE_ATTESTATION_URL"),
+    ("upgrade-mode-attester-public-key", "NYMNODE_UPGRADE_MODE_ATTESTER_PUBKEY"),
+    ("lp-data-bind-address", "NYMNODE_LP_DATA_BIND_ADDRESS"),
+    ("lp-data-announce-port", "NYMNODE_LP_DATA_ANNOUNCE_PORT"),
 ];
 
-/// Those that were given.
+/// The flags and variables that were given.
 #[derive(Debug)]
-pub(super) struct Ignored(pub(super) Vec<&'static str>);
+pub(super) struct Ignored(pub(super) Vec<String>);
 
 impl Args for Ignored {
     fn augment_args(command: Command) -> Command {
         // Some take a value, some do not.
-        command.args(NAMES.map(|name| Arg::new(name).long(name).hide(true).num_args(0..=1)))
+        command.args(NAMES.map(|(name, variable)| Arg::new(name).long(name).env(variable).hide(true).num_args(0..=1)))
     }
 
     fn augment_args_for_update(command: Command) -> Command {
@@ -35,8 +32,11 @@ impl Args for Ignored {
 
 impl FromArgMatches for Ignored {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
-        let is_given = |name: &&str| matches.value_source(name) == Some(ValueSource::CommandLine);
-        Ok(Self(NAMES.into_iter().filter(is_given).collect()))
+        let given = NAMES.into_iter().filter_map(|(name, variable)| match matches.value_source(name)? {
+            ValueSource::EnvVariable => Some(variable.to_owned()),
+            _ => Some(format!("--{name}")),
+        });
+        Ok(Self(given.collect()))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), Error> {

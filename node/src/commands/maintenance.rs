@@ -1,28 +1,27 @@
 //! `nym-node maintenance`: tells every monitor that the node will be away (`docs/scores.md`).
 
-use std::path::Path;
-
 use anyhow::{Context, ensure};
 use futures::future::join_all;
 use nym_api_requests::scores::Maintenance;
 use nym_api_requests::{KeyGeneration, NymApiClient, SignedMessage};
-use nym_network::Network;
 use nym_program::Format;
 use nyxd_client::{QueryClient, QuorumContracts, machine_time};
 use serde_json::json;
 
 use super::Instance;
-use super::identity::{data, identity};
+use super::identity::identity;
+use super::network::NetworkArguments;
 
 /// Fails unless at least half of the members grant it: then the others cannot lower the median.
 pub(super) async fn announce(
     instance: &Instance,
-    env_file: Option<&Path>,
+    network: &NetworkArguments,
     minutes: u8,
     output: Format,
 ) -> anyhow::Result<()> {
-    let key = identity(&data(instance)?)?;
-    let network = Network::read_env_file(env_file.context("pass --config-env-file to find the network's monitors")?)?;
+    let settings = instance.stored_settings()?;
+    let key = identity(&settings.files)?;
+    let network = network.of(&settings)?.context("pass --config-env-file to find the network's monitors")?;
     let dkg = QuorumContracts::of(&network, QueryClient::from_network(&network)?)?.dkg;
     let generation = KeyGeneration::in_service(&dkg).await?;
     let members = generation.context("this network has no quorum yet, so nodes are not monitored")?.signers;

@@ -1,8 +1,6 @@
 //! How a gateway is paid (`docs/protocol/payouts.md`): its quorum and its accounts.
 
-use std::path::Path;
-
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use bip39::{Language, Mnemonic};
 use nym_input::Kind;
 use nym_keyfiles::{Secret, read_text, write_private};
@@ -32,7 +30,7 @@ pub(super) struct Accounts {
 
 impl Accounts {
     /// Writes nothing. Without `tickets` the network is not known, and addresses have the payee's prefix or the usual one.
-    pub(super) fn of(settings: &Settings, data: &Path, tickets: Option<&Tickets>) -> anyhow::Result<Self> {
+    pub(super) fn of(settings: &Settings, tickets: Option<&Tickets>) -> anyhow::Result<Self> {
         let own = tickets.map(|tickets| tickets.quorum.ecash.ledger().address().clone());
         let payee = settings.gateway_tasks.payee.as_deref().map(str::trim);
         let example = own.clone().or_else(|| payee?.parse().ok());
@@ -40,10 +38,11 @@ impl Accounts {
         let payee = payee.map(|payee| parse_address(payee, prefix)).transpose();
         let payee = payee.context("correct --payee or gateway_tasks.payee")?;
         let stored = || {
-            let words = (settings.modes.entry && data.join(MNEMONIC_FILE).exists()).then(|| words(data))?.ok()?;
+            let words =
+                (settings.modes.entry && settings.files.path(MNEMONIC_FILE).exists()).then(|| words(settings))?.ok()?;
             Some(AccountKey::from_mnemonic(&words, 0, prefix).ok()?.address().clone())
         };
-        Ok(Self { own: own.or_else(stored).or_else(|| recorded(data).ok()?), payee })
+        Ok(Self { own: own.or_else(stored).or_else(|| recorded(settings).ok()?), payee })
     }
 
     /// Lines to append to what `run` prints.
@@ -71,19 +70,18 @@ impl Accounts {
 /// `given`, which are stored, or those of the `credential`, which are not.
 pub(super) fn tickets(
     settings: &Settings,
-    env_file: Option<&Path>,
+    network: Option<&Network>,
     given: Option<&Secret>,
     credential: Option<&Secret>,
-    data: &Path,
 ) -> anyhow::Result<Option<Tickets>> {
     // A manual start must not write to the disk what the operator has taken off it.
-    let (given, credential) = if needs_credential(data) { (None, given.or(credential)) } else { (given, credential) };
+    let (given, credential) =
+        if needs_credential(settings) { (None, given.or(credential)) } else { (given, credential) };
     if let Some(given) = given {
-        keep(given.expose().trim(), &data.join(MNEMONIC_FILE))?;
+        keep(given.expose().trim(), settings)?;
     }
     let enforce_zk_nyms = settings.gateway_tasks.enforce_zk_nyms;
-    let network = env_file.map(Network::read_env_file).transpose()?;
-    let has_quorum = |network: &Network| network.details.contracts.ecash_contract_address.is_some();
+    let has_quorum = |network: &&Network| network.details.contracts.ecash_contract_address.is_some();
     let network = match network.filter(has_quorum) {
         Some(network) if settings.modes.entry => network,
         None if settings.modes.entry && enforce_zk_nyms => {
@@ -96,18 +94,18 @@ pub(super) fn tickets(
     };
     let chain = match settings.mixnet.nyxd_urls.split_first() {
         Some((first, others)) => {
-            let config = Config { rpc_url: first.clone(), websocket_url: None, ..Config::from_network(&network)? };
+            let config = Config { rpc_url: first.clone(), websocket_url: None, ..Config::from_network(network)? };
             QueryClient::connect_with_fallbacks(config, others.iter().cloned())?
         }
-        None => QueryClient::from_network(&network)?,
+        None => QueryClient::from_network(network)?,
     };
-    let account = account(credential, data, chain.prefix())?;
+    let account = account(credential, settings, chain.prefix())?;
     let debug = settings.debug;
     if !debug.testnet && (debug.chain_time || debug.accept_payments_without_coin_index_proof) {
         bail!("debug.chain_time and debug.accept_payments_without_coin_index_proof are for test networks: remove them");
     }
     Ok(Some(Tickets {
-        quorum: QuorumContracts::of(&network, SigningClient::new(chain, account))?,
+        quorum: QuorumContracts::of(network, SigningClient::new(chain, account))?,
         enforce_zk_nyms,
         chain_time: debug.chain_time,
         known_keys: Vec::new(),
@@ -116,22 +114,22 @@ pub(super) fn tickets(
 }
 
 /// Whether only a systemd credential has the mnemonic of the node's account.
-pub(super) fn needs_credential(data: &Path) -> bool {
-    data.join(ADDRESS_FILE).exists() && !data.join(MNEMONIC_FILE).exists()
+pub(super) fn needs_credential(Settings { files, .. }: &Settings) -> bool {
+    files.path(ADDRESS_FILE).exists() && !files.path(MNEMONIC_FILE).exists()
 }
 
-fn account(credential: Option<&Secret>, data: &Path, prefix: &str) -> anyhow::Result<AccountKey> {
-    let (file, record) = (data.join(MNEMONIC_FILE), data.join(ADDRESS_FILE));
+fn account(credential: Option<&Secret>, settings: &Settings, prefix: &str) -> anyhow::Result<AccountKey> {
+    let (file, record) = (settings.files.path(MNEMONIC_FILE), settings.files.path(ADDRESS_FILE));
     let account = match credential {
         Some(words) => AccountKey::from_mnemonic(words.expose(), 0, prefix)
             .context("the credential `mnemonic` is not a valid mnemonic")?,
-        None if needs_credential(data) => {
+        None if needs_credential(settings) => {
             bail!("this node's mnemonic is a systemd credential: start it with systemctl, or set NYMNODE_MNEMONIC")
         }
-        None => AccountKey::from_mnemonic(&words(data)?, 0, prefix)
+        None => AccountKey::from_mnemonic(&words(settings)?, 0, prefix)
             .with_context(|| format!("{} does not hold a valid mnemonic", file.display()))?,
     };
-    let recorded = recorded(data)?;
+    let recorded = recorded(settings)?;
     if let Some(other) = recorded.as_ref().filter(|recorded| *recorded != account.address()) {
         bail!(
             "this node's account is {other}: give its mnemonic, or remove {} to change the account",
@@ -139,7 +137,7 @@ fn account(credential: Option<&Secret>, data: &Path, prefix: &str) -> anyhow::Re
         );
     }
     if let Some(words) = credential {
-        set_aside_other(words.expose(), &file, "the credential `mnemonic`")?;
+        set_aside_other(words.expose(), settings, "the credential `mnemonic`")?;
         if recorded.is_none() {
             write_private(&record, account.address().as_ref().as_bytes())?;
         }
@@ -147,17 +145,18 @@ fn account(credential: Option<&Secret>, data: &Path, prefix: &str) -> anyhow::Re
     Ok(account)
 }
 
-fn recorded(data: &Path) -> anyhow::Result<Option<AccountId>> {
-    let file = data.join(ADDRESS_FILE);
+fn recorded(settings: &Settings) -> anyhow::Result<Option<AccountId>> {
+    let file = settings.files.path(ADDRESS_FILE);
     let address = |text: Zeroizing<String>| {
         text.trim().parse().ok().with_context(|| format!("{} does not hold an address: remove it", file.display()))
     };
     read_text(&file, Kind::Key)?.map(address).transpose()
 }
 
-fn keep(words: &str, file: &Path) -> anyhow::Result<()> {
+fn keep(words: &str, settings: &Settings) -> anyhow::Result<()> {
+    let file = &settings.files.path(MNEMONIC_FILE);
     AccountKey::from_mnemonic(words, 0, "n").context("--mnemonic is not a valid mnemonic")?;
-    set_aside_other(words, file, "--mnemonic")?;
+    set_aside_other(words, settings, "--mnemonic")?;
     if !file.exists() {
         let plain = nym_input::mnemonic(words).map_or_else(|_| words.to_owned(), |given| given.to_string());
         write_private(file, Zeroizing::new(plain).as_bytes())?;
@@ -166,12 +165,14 @@ fn keep(words: &str, file: &Path) -> anyhow::Result<()> {
 }
 
 /// Afterwards the file has these words or is gone. Other words are never deleted: there may be no copy of them.
-fn set_aside_other(words: &str, file: &Path, source: &str) -> anyhow::Result<()> {
+fn set_aside_other(words: &str, settings: &Settings, source: &str) -> anyhow::Result<()> {
+    let file = &settings.files.path(MNEMONIC_FILE);
+    let has_run = settings.review.is_upstream || settings.files.path("clients.redb").exists();
     let earlier = file.with_extension("replaced");
     match read_text(file, Kind::Mnemonic)? {
         Some(known) if nym_input::mnemonic(&known).ok() == nym_input::mnemonic(words).ok() => {}
         // `--init-only` generates an account, and the first start may still name another.
-        Some(_) if !file.with_file_name("clients.redb").exists() && !earlier.exists() => {
+        Some(_) if !has_run && !earlier.exists() => {
             std::fs::rename(file, &earlier).map_err(nym_keyfiles::failed("rename", file))?;
             tracing::warn!("{source} replaces the node's account; its earlier mnemonic is in {}", earlier.display());
         }
@@ -182,11 +183,12 @@ fn set_aside_other(words: &str, file: &Path, source: &str) -> anyhow::Result<()>
 }
 
 /// The account's words; a node that has none makes some.
-fn words(data: &Path) -> anyhow::Result<Zeroizing<String>> {
-    let file = data.join(MNEMONIC_FILE);
+fn words(settings: &Settings) -> anyhow::Result<Zeroizing<String>> {
+    let file = settings.files.path(MNEMONIC_FILE);
     if let Some(words) = read_text(&file, Kind::Mnemonic)? {
         return Ok(words);
     }
+    ensure!(!settings.review.is_upstream, "{} does not exist: restore it, or set NYMNODE_MNEMONIC", file.display());
     let mut entropy = Zeroizing::new([0; 32]);
     OsRng.fill_bytes(&mut *entropy);
     let words = Zeroizing::new(Mnemonic::from_entropy_in(Language::English, &*entropy)?.to_string());
@@ -202,54 +204,53 @@ mod tests {
 
     use super::*;
 
+    fn settings_in(folder: &tempfile::TempDir) -> Settings {
+        Settings { files: nym_node::NodeFiles::new(folder.path()), ..Settings::default() }
+    }
+
     #[test]
     fn a_released_gateway_keeps_its_payout_account() {
         let folder = tempfile::tempdir().unwrap();
         let released = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/96829f30/node/data/cosmos_mnemonic");
         std::fs::copy(released, folder.path().join("cosmos_mnemonic")).unwrap();
-        let account = AccountKey::from_mnemonic(&words(folder.path()).unwrap(), 0, "n").unwrap();
+        let account = AccountKey::from_mnemonic(&words(&settings_in(&folder)).unwrap(), 0, "n").unwrap();
         assert_eq!(account.address().to_string(), "n1s9wg6u5swwyejfxwac3c6gg025m3ke73r2kw7y");
     }
 
     #[test]
     fn a_gateway_has_one_account_and_tickets_need_a_quorum() {
         let folder = tempfile::tempdir().unwrap();
-        let mut settings = Settings::default();
+        let mut settings = settings_in(&folder);
         settings.modes.entry = true;
-        assert!(tickets(&settings, None, None, None, folder.path()).unwrap().is_none());
+        assert!(tickets(&settings, None, None, None).unwrap().is_none());
         settings.gateway_tasks.enforce_zk_nyms = true;
-        assert!(
-            tickets(&settings, None, None, None, folder.path()).unwrap_err().to_string().contains("--config-env-file")
-        );
+        assert!(tickets(&settings, None, None, None).unwrap_err().to_string().contains("--config-env-file"));
 
         let somebody = AccountKey::from_mnemonic(&format!("{}about", "abandon ".repeat(11)), 0, "n").unwrap();
-        let (file, contract) = (folder.path().join("network.env"), Some(somebody.address().to_string()));
+        let contract = Some(somebody.address().to_string());
         let network = Network::local("http://127.0.0.1:1", "http://127.0.0.1:2/").unwrap();
-        network
-            .with_contracts(NymContracts {
-                ecash_contract_address: contract.clone(),
-                coconut_dkg_contract_address: contract.clone(),
-                group_contract_address: contract.clone(),
-                multisig_contract_address: contract,
-                ..NymContracts::default()
-            })
-            .write_env_file(&file)
-            .unwrap();
+        let network = network.with_contracts(NymContracts {
+            ecash_contract_address: contract.clone(),
+            coconut_dkg_contract_address: contract.clone(),
+            group_contract_address: contract.clone(),
+            multisig_contract_address: contract,
+            ..NymContracts::default()
+        });
         let account = || {
-            let told = tickets(&settings, Some(&file), None, None, folder.path()).unwrap().unwrap();
+            let told = tickets(&settings, Some(&network), None, None).unwrap().unwrap();
             assert!(told.enforce_zk_nyms);
             told.quorum.ecash.ledger().address().to_string()
         };
         assert_eq!(account(), account());
         let other = Secret::new(format!("{}about", "abandon ".repeat(11)));
         std::fs::write(folder.path().join("clients.redb"), []).unwrap();
-        let refused = tickets(&settings, Some(&file), Some(&other), None, folder.path()).unwrap_err();
+        let refused = tickets(&settings, Some(&network), Some(&other), None).unwrap_err();
         assert!(refused.to_string().contains("another account"), "{refused}");
 
         // Before the first start it can be replaced, and its words are kept.
         std::fs::remove_file(folder.path().join("clients.redb")).unwrap();
-        let generated = words(folder.path()).unwrap();
-        tickets(&settings, Some(&file), Some(&other), None, folder.path()).unwrap();
+        let generated = words(&settings).unwrap();
+        tickets(&settings, Some(&network), Some(&other), None).unwrap();
         assert_eq!(account(), somebody.address().to_string());
         assert_eq!(std::fs::read_to_string(folder.path().join("cosmos_mnemonic.replaced")).unwrap(), *generated);
     }

@@ -10,25 +10,32 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use nym_exits::policy::source_addresses;
-use nym_keyfiles::{FileLock, Secret};
+use nym_keyfiles::settings::SettingsError;
+use nym_keyfiles::{FileLock, Secret, folder_of};
 use nym_network::Network;
-use nym_node::{Config, GatewayOptions, Node, NodeError, NodeKeys};
+use nym_node::{Config, GatewayOptions, Node, NodeError, NodeFiles, NodeKeys};
 use nym_program::{Format, end_of_stdin, stop_signal};
 use nym_topology::TopologyError;
 use nyxd_client::ClientError;
 use serde_json::json;
 
-use super::Instance;
 use super::arguments::Arguments;
 use super::bonding::{Terms, bonding_json, instructions};
 use super::endpoints::Endpoints;
+use super::identity::IDENTITY_FILE;
 use super::ignored::Ignored;
+use super::network::NetworkArguments;
 use super::payment::{Accounts, needs_credential, tickets};
 use super::settings::{Settings, description};
+use super::{Instance, Missing};
 
 /// What an operator is told who has not accepted the terms.
 pub(super) const NO_TERMS: &str = "this node's score is 0 and it earns nothing until it runs with --accept-operator-terms-and-conditions; add \
      --write-changes to save the setting";
+
+/// What an operator is told whose gateway has no network.
+pub(super) const NO_TICKETS: &str =
+    "no network is named, so this gateway takes no tickets: pass --config-env-file or --network";
 
 /// Between two attempts of a first start to reach the network.
 const START_PAUSE: Duration = Duration::from_secs(2);
@@ -42,16 +49,16 @@ pub(super) struct Run {
     #[command(flatten)]
     terms: Terms,
     /// Create the keys and configuration, print the bonding command and exit
-    #[arg(long)]
+    #[arg(long, env = "NYMNODE_INIT_ONLY")]
     pub(super) init_only: bool,
     /// Fail if the node has not been initialised
-    #[arg(long, conflicts_with = "init_only")]
+    #[arg(long, env = "NYMNODE_DENY_INIT")]
     deny_init: bool,
-    /// Save these options to config.toml
-    #[arg(short, long)]
+    /// Save these options to config.toml, keeping its comments and other keys
+    #[arg(short, long, env = "NYMNODE_WRITE_CONFIG_CHANGES")]
     write_changes: bool,
     /// Write the bonding information to this file as JSON
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, env = "NYMNODE_BONDING_INFORMATION_OUTPUT", value_name = "FILE")]
     bonding_information_output: Option<PathBuf>,
     /// Exit when standard input is closed
     #[arg(long)]
@@ -61,12 +68,12 @@ pub(super) struct Run {
 }
 
 impl Run {
-    pub(super) async fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<()> {
+    pub(super) async fn run(self, choice: &NetworkArguments, output: Format) -> anyhow::Result<()> {
         for name in self.ignored.0 {
-            tracing::warn!("--{name} has no effect: this node does not implement that feature");
+            tracing::warn!("{name} has no effect: this node does not implement that feature");
         }
-        let (folder, file) = (self.instance.folder()?, self.instance.config_file()?);
-        let is_new = !file.exists();
+        let (data, file) = (self.instance.data()?, self.instance.config_file()?);
+        let (folder, is_new) = (folder_of(&data), !file.exists());
         ensure!(
             !(is_new && self.deny_init),
             "there is no node in {}, and --deny-init prevents creating one",
@@ -76,55 +83,67 @@ impl Run {
         if is_new || self.init_only {
             self.arguments.check_host().unwrap_or_else(|error| error.exit());
         }
-        let offer = self.terms.offer(env_file.as_deref())?;
-        let data = folder.join("data");
-        create_dir_all(&data).with_context(|| format!("cannot create {}", data.display()))?;
-        let _lock = lock(&data)?;
-        nym_node::FOLDER_FORMAT.record(&data)?;
-
-        let mut settings = if is_new { Settings::default() } else { Settings::load(&file)? };
+        let stored = self.instance.stored_settings()?;
+        if !stored.review.obstacles.is_empty() {
+            bail!(SettingsError::Syntax { path: file, reason: stored.review.obstacles.join("; ") });
+        }
+        let identity = stored.files.path(IDENTITY_FILE);
+        ensure!(is_new || !matches!(identity.try_exists(), Ok(false)), Missing::Identity(identity));
         let mnemonic = self.arguments.mnemonic.clone();
         let credential = Secret::credential("mnemonic")?.filter(|_| mnemonic.is_none());
         let access_token = Secret::credential("access-token")?.filter(|_| self.arguments.http_access_token.is_none());
-        let stored = settings.clone();
+        let mut settings = stored.clone();
         self.arguments.apply(&mut settings)?;
-        let has_changes = settings != stored;
+        let (has_changes, network) = (settings != stored, choice.of(&settings)?);
+        let offer = self.terms.offer(network.as_ref());
+
+        create_dir_all(&data).with_context(|| format!("cannot create {}", data.display()))?;
+        let _lock = lock(&data)?;
+        nym_node::FOLDER_FORMAT.record(&data)?;
         for mistake in settings.host.mistakes() {
             tracing::warn!("{mistake}");
         }
-        let network = env_file.as_deref().map(Network::read_env_file).transpose()?;
         let (endpoints, given) = (Endpoints::read(&data, network.as_ref(), &settings.mixnet), settings.mixnet.clone());
         endpoints.apply(&mut settings.mixnet);
-        complete(&mut settings, network)?;
+        complete(&mut settings, network.as_ref())?;
+        let mut to_store = settings.clone();
+        (to_store.mixnet.nym_api_urls, to_store.mixnet.nyxd_urls) = (given.nym_api_urls, given.nyxd_urls);
+        settings.adapt_modes();
+        for warning in &settings.review.warnings {
+            tracing::warn!("{}: {warning}", file.display());
+        }
         let (exits, vpn) = (settings.exits()?, settings.vpn()?);
-        let tickets = match env_file.as_deref() {
+        // Before the configuration, beside which no identity is made.
+        let keys = NodeKeys::open(&settings.files, &mut rand::rngs::OsRng)?;
+        let tickets = match network.as_ref() {
             None if self.init_only => None,
-            _ if self.init_only && mnemonic.is_none() && needs_credential(&data) => None,
-            env_file => tickets(&settings, env_file, mnemonic.as_ref(), credential.as_ref(), &data)?,
+            _ if self.init_only && mnemonic.is_none() && needs_credential(&settings) => None,
+            network => tickets(&settings, network, mnemonic.as_ref(), credential.as_ref())?,
         };
-        let accounts = Accounts::of(&settings, &data, tickets.as_ref())?;
-        if is_new || self.write_changes {
-            let mut stored = settings.clone();
-            (stored.mixnet.nym_api_urls, stored.mixnet.nyxd_urls) = (given.nym_api_urls, given.nyxd_urls);
-            stored.store(&file)?;
+        let accounts = Accounts::of(&settings, tickets.as_ref())?;
+        if is_new {
+            to_store.store(&file)?;
+        } else if self.write_changes {
+            to_store.store_changes(&stored, &file)?;
         } else if self.init_only && has_changes {
             tracing::warn!("the node already exists, so these options were not saved: add --write-changes");
         }
-        if env_file.is_some() {
+        if network.is_some() {
             endpoints.store(&data)?;
+        } else if settings.modes.entry && !self.init_only && (settings.review.is_upstream || !settings.debug.testnet) {
+            tracing::warn!("{NO_TICKETS}");
         }
-        let keys = NodeKeys::load_or_create(&data, &mut rand::rngs::OsRng)?;
         if let Some(file) = &self.bonding_information_output {
-            let information = bonding_json(&settings, &data)?;
+            let information = bonding_json(&settings)?;
             std::fs::write(file, format!("{information:#}\n"))
                 .with_context(|| format!("cannot write {}", file.display()))?;
         }
         // A program gets one object: of a node that serves, its addresses.
         if output == Format::Text || self.init_only {
             let mut text = format!("the node's folder is {}", folder.display());
-            let mut json = bonding_json(&settings, &data)?;
+            let mut json = bonding_json(&settings)?;
             if is_new || offer.is_some() {
-                let bonding = instructions(&settings, &data, offer.as_ref(), env_file.as_deref()).await?;
+                let bonding = instructions(&settings, offer.as_ref(), choice).await?;
                 (text, json) = (format!("{text}\n{}", bonding.0), bonding.1);
             }
             output.print(format!("{text}{}", accounts.advice()), &accounts.added_to(json));
@@ -134,15 +153,15 @@ impl Run {
         }
         if self.init_only {
             // Report its mistakes now, not at the first start.
-            description(&data)?;
+            description(&settings.files)?;
             return Ok(());
         }
 
         // Only now, so that it is not stored.
         settings.http.access_token = access_token.or(settings.http.access_token.take());
-        let mut options = GatewayOptions::default();
-        (options.payee, options.trusted_proxies) = (accounts.payee, settings.gateway_tasks.trusted_proxies.clone());
-        let config = Config { tickets, exits, vpn, ..settings.config(&data)? };
+        let (mut options, files) = (settings.options(), settings.files.clone());
+        options.payee = accounts.payee;
+        let config = Config { tickets, exits, vpn, ..settings.config()? };
         let (signal, until_stdin_ends) = (stop_signal()?, self.until_stdin_ends);
         let mut stop = pin!(async {
             tokio::select! {
@@ -152,7 +171,7 @@ impl Run {
         });
         let mut node = tokio::select! {
             biased;
-            node = start(config, keys, options, &data) => node?,
+            node = start(config, keys, options, &files) => node?,
             () = &mut stop => return Ok(()),
         };
         notify_systemd();
@@ -173,7 +192,7 @@ impl Run {
 }
 
 /// Starts the node. One that has no Sphinx key yet has to learn the key rotation first, and waits until the network exists.
-async fn start(config: Config, mut keys: NodeKeys, options: GatewayOptions, data: &Path) -> anyhow::Result<Node> {
+async fn start(config: Config, mut keys: NodeKeys, options: GatewayOptions, files: &NodeFiles) -> anyhow::Result<Node> {
     let mut attempts = 0_u64;
     loop {
         let error = match Node::start_with(config.clone(), keys, options.clone()).await {
@@ -187,7 +206,7 @@ async fn start(config: Config, mut keys: NodeKeys, options: GatewayOptions, data
             notify_systemd();
         }
         tokio::time::sleep(START_PAUSE).await;
-        keys = NodeKeys::load_or_create(data, &mut rand::rngs::OsRng)?;
+        keys = NodeKeys::read(files)?;
     }
 }
 
@@ -203,22 +222,17 @@ fn may_pass(error: &TopologyError) -> bool {
 }
 
 /// Two nodes with the same keys would take each other's packets.
-fn lock(data: &Path) -> anyhow::Result<FileLock> {
+pub(super) fn lock(data: &Path) -> anyhow::Result<FileLock> {
     FileLock::try_new(&data.join("lock"))?.with_context(|| {
         format!("another nym-node is using {}: stop it, or choose another --id or --folder", data.display())
     })
 }
 
 /// Adds what follows from the network and the machine.
-fn complete(settings: &mut Settings, network: Option<Network>) -> anyhow::Result<()> {
+fn complete(settings: &mut Settings, network: Option<&Network>) -> anyhow::Result<()> {
     let is_local = settings.debug.testnet;
-    if let Some(network) = network {
-        settings.service_providers.complete(&network);
-        let (mixnet, network) = (&mut settings.mixnet, network.details);
-        mixnet.mixnet_contract_address = network.contracts.mixnet_contract_address;
-        mixnet.network_monitors_contract_address = network.contracts.network_monitors_contract_address;
-    }
-    ensure!(is_local || !settings.mixnet.nym_api_urls.is_empty(), super::Missing::Network);
+    network.into_iter().for_each(|network| settings.follow(network));
+    ensure!(is_local || !settings.mixnet.nym_api_urls.is_empty(), Missing::Network);
     if settings.host.public_ips.is_empty() {
         settings.host.public_ips.extend(source_addresses().filter(|ip| ip.is_ipv4() && is_public(*ip)));
     }

@@ -1,21 +1,24 @@
 //! `config/config.toml` of a node, with the names of the published one (5.6). An empty text and port 0 mean that nothing is set.
 
+mod file;
+
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
-use std::path::Path;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::bail;
 use nym_admission::AddressRange;
 use nym_input::{check_host, country, quote};
-use nym_keyfiles::settings::{self, SettingsError, Unknown};
-use nym_keyfiles::{Secret, empty_is_none, write_private};
-use nym_node::{About, Config, GatewayOptions, Mode, Shown};
+use nym_keyfiles::settings::{self, SettingsError};
+use nym_keyfiles::{Secret, empty_is_none};
+use nym_node::{About, Config, GatewayOptions, Mode, NodeFiles, Shown};
 use nym_node_requests::NodeDescription;
 use nym_topology::ChainSource;
 use serde::{Deserialize, Serialize};
 use url::Url;
 
 use super::exits::Providers;
+use super::upstream::Review;
 use super::vpn::{Lp, Wireguard};
 
 /// Where a node describes itself unless told otherwise. Who bonds it names no port then.
@@ -35,7 +38,21 @@ pub(super) struct Settings {
     pub(super) service_providers: Providers,
     pub(super) wireguard: Wireguard,
     pub(super) lp: Lp,
+    pub(super) verloc: Verloc,
     pub(super) debug: Debugging,
+    #[serde(skip)]
+    pub(super) files: NodeFiles,
+    #[serde(skip)]
+    pub(super) review: Review,
+}
+
+/// Latency measurements between nodes, which are off without an address.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Verloc {
+    #[serde(with = "empty_is_none")]
+    pub(super) bind_address: Option<SocketAddr>,
+    pub(super) announce_port: u16,
 }
 
 /// What it does with packets.
@@ -89,6 +106,8 @@ pub(super) struct Http {
     pub(super) bind_address: SocketAddr,
     #[serde(with = "empty_is_none")]
     pub(super) access_token: Option<Secret>,
+    /// A folder that is served at `/`.
+    pub(super) landing_page_assets_path: PathBuf,
     pub(super) expose_system_info: bool,
     pub(super) expose_system_hardware: bool,
     pub(super) expose_crypto_hardware: bool,
@@ -149,6 +168,7 @@ impl Default for Http {
         Self {
             bind_address: everywhere(USUAL_HTTP_PORT),
             access_token: None,
+            landing_page_assets_path: PathBuf::new(),
             expose_system_info: true,
             expose_system_hardware: true,
             expose_crypto_hardware: true,
@@ -179,8 +199,8 @@ pub(super) fn everywhere(port: u16) -> SocketAddr {
 }
 
 /// Reads `description.toml`, if there is one, and warns of unknown keys.
-pub(super) fn description(data: &Path) -> Result<NodeDescription, SettingsError> {
-    let file = data.join("description.toml");
+pub(super) fn description(files: &NodeFiles) -> Result<NodeDescription, SettingsError> {
+    let file = files.path("description.toml");
     if !file.exists() {
         return Ok(NodeDescription::default());
     }
@@ -203,23 +223,37 @@ impl Host {
 }
 
 impl Settings {
-    /// Reads a file. What it says and nobody reads is named.
-    pub(super) fn load(file: &Path) -> anyhow::Result<Self> {
-        let settings::Settings { values, unknown, .. } = settings::load::<Self>(file, &[])?;
-        let (misspelt, ignored): (Vec<_>, Vec<_>) = unknown.into_iter().partition(|unknown| unknown.meant.is_some());
-        let list = |unknown: &[Unknown]| unknown.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
-        if !misspelt.is_empty() {
-            bail!(SettingsError::Syntax { path: file.to_owned(), reason: list(&misspelt) });
+    /// Replaces the two combinations that only upstream's program has. For one run: the file keeps them.
+    pub(super) fn adapt_modes(&mut self) {
+        let (modes, warnings) = (&mut self.modes, &mut self.review.warnings);
+        if modes.exit && !modes.entry {
+            modes.entry = true;
+            warnings.push("exits run only in a gateway, so this node also takes clients".to_owned());
         }
-        if !ignored.is_empty() {
-            tracing::warn!("{}: {}", file.display(), list(&ignored));
+        if self.wireguard.enabled && !modes.entry {
+            self.wireguard.enabled = false;
+            warnings.push("wireguard.enabled has no effect in a mixnode".to_owned());
         }
-        Ok(values)
     }
 
-    /// Only its owner may read it, since it may hold the access token.
-    pub(super) fn store(&self, file: &Path) -> anyhow::Result<()> {
-        Ok(write_private(file, toml::to_string(self)?.as_bytes())?)
+    /// Takes the contracts and the exit policy from the network.
+    pub(super) fn follow(&mut self, network: &nym_network::Network) {
+        let contracts = &network.details.contracts;
+        self.service_providers.complete(network);
+        self.mixnet.mixnet_contract_address.clone_from(&contracts.mixnet_contract_address);
+        self.mixnet.network_monitors_contract_address.clone_from(&contracts.network_monitors_contract_address);
+    }
+
+    /// What the node is told beyond [`Self::config`], except for the payee.
+    pub(super) fn options(&self) -> GatewayOptions {
+        let mut options = GatewayOptions::default();
+        options.trusted_proxies.clone_from(&self.gateway_tasks.trusted_proxies);
+        options.upstream_database = Some(self.files.path("clients.sqlite")).filter(|file| file.exists());
+        (options.verloc_address, options.verloc_port) = (self.verloc.bind_address, port(self.verloc.announce_port));
+        options.landing_page =
+            Some(self.http.landing_page_assets_path.clone()).filter(|path| !path.as_os_str().is_empty());
+        options.upgrade_mode.clone_from(&self.review.upgrade_mode);
+        options
     }
 
     /// What its owner bonds it with: a name if it has one.
@@ -235,9 +269,10 @@ impl Settings {
         self.service_providers.exits(self.modes.exit, &self.host.public_ips)
     }
 
-    /// What the node is told. `data` is the folder of its keys and clients.
-    pub(super) fn config(self, data: &Path) -> anyhow::Result<Config> {
-        let Self { modes, host, mixnet, http, gateway_tasks, debug, .. } = self;
+    /// What the node is told.
+    pub(super) fn config(self) -> anyhow::Result<Config> {
+        let Self { modes, host, mixnet, http, gateway_tasks, debug, files, .. } = self;
+        let data = files.folder();
         let mode = match modes {
             Modes { mixnode: true, entry: true, .. } => Mode::Auto,
             Modes { mixnode: true, .. } => Mode::Mixnode,
@@ -269,7 +304,7 @@ impl Settings {
             loops_per_minute: mixnet.loops_per_minute,
             local: debug.testnet,
             about: About {
-                words: description(data)?,
+                words: description(&files)?,
                 location: host.location.and_then(|text| country(&text).ok()).map(str::to_owned),
                 accepted_terms: host.accepted_operator_terms_and_conditions,
                 mix_port: port(mixnet.announce_port),
@@ -300,11 +335,11 @@ mod tests {
         settings.host.public_ips = vec!["203.0.113.7".parse().unwrap()];
         settings.http.access_token = Some(Secret::new("zebra"));
         settings.store(&file).unwrap();
-        assert_eq!(Settings::load(&file).unwrap(), settings);
+        assert_eq!(Settings::load(&file, "".as_ref()).unwrap(), settings);
 
         let text = std::fs::read_to_string(&file).unwrap().replace("announce_port", "anounce_port");
         std::fs::write(&file, text).unwrap();
-        let error = Settings::load(&file).unwrap_err().to_string();
+        let error = Settings::load(&file, folder.path()).unwrap_err().to_string();
         assert!(error.contains("there is no key mixnet.anounce_port: write mixnet.announce_port"), "{error}");
     }
 
@@ -318,7 +353,7 @@ mod tests {
                          maximum_forward_packet_delay = '10s'\n[http]\nbind_address = '[::]:8080'\naccess_token = ''\n\
                          [verloc]\nbind_address = '[::]:1790'\n[gateway_tasks]\nenforce_zk_nyms = false\n";
         std::fs::write(&file, published).unwrap();
-        let config = Settings::load(&file).unwrap().config(folder.path()).unwrap();
+        let config = Settings::load(&file, folder.path()).unwrap().config().unwrap();
         assert_eq!((config.mode, config.about.location.as_deref()), (Mode::EntryGateway, Some("PL")));
     }
 }

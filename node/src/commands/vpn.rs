@@ -46,8 +46,11 @@ pub(super) struct VpnArguments {
     #[arg(long, env = "NYMNODE_WG_ANNOUNCED_PORT", value_name = "PORT")]
     wireguard_tunnel_announced_port: Option<u16>,
     /// Serve VPN clients free of charge, without tickets
-    #[arg(long, alias = "lp-use-mock-ecash", env = "NYMNODE_WG_FREE", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    #[arg(long, env = "NYMNODE_WG_FREE", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     wireguard_free: Option<bool>,
+    /// The same under upstream's name
+    #[arg(long, env = "NYMNODE_LP_USE_MOCK_ECASH", hide = true, num_args = 0..=1, default_missing_value = "true")]
+    lp_use_mock_ecash: Option<bool>,
     /// TCP listen address for VPN registration [default: [::]:41264]
     #[arg(long, env = "NYMNODE_LP_CONTROL_BIND_ADDRESS", value_name = "IP:PORT")]
     lp_control_bind_address: Option<SocketAddr>,
@@ -76,7 +79,7 @@ impl VpnArguments {
         set(&mut wireguard.enabled, self.wireguard_enabled);
         set(&mut wireguard.bind_address, self.wireguard_bind_address);
         set(&mut wireguard.announced_tunnel_port, self.wireguard_tunnel_announced_port);
-        set(&mut wireguard.free, self.wireguard_free);
+        set(&mut wireguard.free, self.wireguard_free.or(self.lp_use_mock_ecash));
         set(&mut wireguard.operator, self.operator.map(|name| Some(name).filter(|name| !name.is_empty())));
         set(&mut lp.control_bind_address, self.lp_control_bind_address);
         set(&mut lp.announce_control_port, self.lp_control_announce_port);

@@ -5,6 +5,7 @@ mod mailbox;
 use std::collections::HashMap;
 
 pub use mailbox::{Attachment, MessageId};
+pub(super) use mailbox::{MOST_BYTES_IN_ALL, RETENTION};
 use mailbox::{Mailbox, Totals};
 use nym_packets::{Identity, SessionKey};
 use parking_lot::Mutex;
@@ -12,16 +13,16 @@ use parking_lot::Mutex;
 use super::store::Record;
 
 /// Clients at a time.
-const MOST_CLIENTS: usize = 1 << 18;
+pub(super) const MOST_CLIENTS: usize = 1 << 18;
 /// What a claim gives, in bytes (3.9).
 const FREE_BANDWIDTH: i64 = 64 << 30;
 /// Days after the present one on which bandwidth that was paid for can be used (6.2).
 const PAID_DAYS: u64 = 6;
 /// Bytes that a client may have sent since its bandwidth was last stored: a crash gives them back to it.
 const MOST_UNSTORED: i64 = 8_000_000;
-const SECONDS_PER_DAY: u64 = 24 * 3600;
+pub(super) const SECONDS_PER_DAY: u64 = 24 * 3600;
 /// Clients that have not authenticated for so long are forgotten.
-const ABSENCE: u64 = 30 * SECONDS_PER_DAY;
+pub(super) const ABSENCE: u64 = 30 * SECONDS_PER_DAY;
 const SHORT_ABSENCE: u64 = 3 * SECONDS_PER_DAY;
 
 /// All clients of a gateway.

@@ -90,10 +90,14 @@ async fn serve(
         return;
     };
     let session = Session::new(gateway.clone(), peer);
-    let mut connection = Connection { socket, session, gateway, data_plane, payment: None };
+    let _open = data_plane.counters().from_clients.guard();
+    let mut connection = Connection { socket, session, gateway, data_plane, payment: None, is_counted: false };
     match connection.converse().await {
         Ok(()) => tracing::debug!(%address, "client connection closed"),
         Err(error) => tracing::debug!(%address, %error, "client connection failed"),
+    }
+    if connection.is_counted {
+        connection.data_plane.counters().sessions.lock().finish(crate::unix_time());
     }
 }
 
@@ -115,6 +119,8 @@ struct Connection {
     data_plane: Arc<DataPlane>,
     /// A payment that is being verified. It is taken also if its client does not wait for the answer.
     payment: Option<JoinHandle<Reaction>>,
+    /// Whether the start of its session is in the statistics.
+    is_counted: bool,
 }
 
 impl Connection {
@@ -123,6 +129,10 @@ impl Connection {
         let mut heard = Instant::now();
         let mut asked = false;
         loop {
+            if let Some(client) = self.session.client().filter(|_| !self.is_counted) {
+                self.data_plane.counters().sessions.lock().start(client.to_bytes(), crate::unix_time());
+                self.is_counted = true;
+            }
             let patience = if self.session.is_active() { IDLE } else { PATIENCE };
             tokio::select! {
                 received = timeout_at(heard + patience, self.socket.next()) => match received {

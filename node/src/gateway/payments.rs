@@ -4,6 +4,7 @@ mod falls;
 mod keys;
 mod payouts;
 mod presenting;
+mod redemption;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -303,7 +304,10 @@ impl Payments {
             if let (Some(current), Ok(today)) = (self.keys.accepted().first(), self.clock.today().await) {
                 *self.spent_deadline.lock() = Instant::now() + SPENT_TIMEOUT;
                 let refreshed = self.spent.lock().await.refresh(&self.provider, &current.signers, today).await;
-                if let Err(error) = refreshed {
+                // Upstream's signers publish no such list.
+                if let Err(error) = refreshed
+                    && !self.is_on_upstream().await.unwrap_or(false)
+                {
                     tracing::warn!(%error, "cannot fetch the spent tickets from any signer");
                 }
             }

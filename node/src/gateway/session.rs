@@ -101,6 +101,14 @@ impl Session {
         matches!(self.stage, Stage::Active(..))
     }
 
+    /// Who is connected, once that is known.
+    pub(crate) fn client(&self) -> Option<Identity> {
+        match &self.stage {
+            Stage::Active(member, _) | Stage::Registered(member) => Some(member.client),
+            _ => None,
+        }
+    }
+
     /// Returns when there may be messages for the client; never before it is there.
     pub(crate) async fn called(&self) {
         match &self.stage {

@@ -7,6 +7,7 @@ mod overlay;
 mod released;
 mod summary;
 mod tickets;
+mod upstream;
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -23,6 +24,7 @@ use tokio::sync::{mpsc, oneshot};
 use self::summary::Summary;
 pub(crate) use self::summary::earnings;
 use self::tickets::{KEYS, PAYMENTS};
+pub use self::upstream::Import;
 use super::clients::{Bandwidth, Clients, MessageId};
 use super::ledger::{Changes, SharedLedger};
 use crate::vpn::peers::{self, Peers};
@@ -108,16 +110,7 @@ impl Store {
         path: &Path,
         peers: Option<Arc<Peers>>,
     ) -> Result<(Self, Arc<Clients>, SharedLedger), NodeError> {
-        // This fails at once if a node has the file. Whoever else has it only reads.
-        format::inspect(path, |_| Ok(())).map_err(unusable(path))?;
-        let deadline = Instant::now() + READER_TIMEOUT;
-        let database = loop {
-            match open(path) {
-                Err(DatabaseError::DatabaseAlreadyOpen) if Instant::now() < deadline => std::thread::sleep(REST / 10),
-                opened => break opened.map_err(redb::Error::from).map_err(unusable(path))?,
-            }
-        };
-        format::migrate(&database).map_err(unusable(path))?;
+        let database = open_current(path).map_err(unusable(path))?;
         let memory = Memory::read(&database, peers, unix_time()).map_err(unusable(path))?;
         let (clients, ledger, keys) = (memory.clients.clone(), memory.ledger.clone(), memory.keys.clone());
         let (changes, receiver) = mpsc::channel(BATCH);
@@ -202,6 +195,21 @@ fn unusable(path: &Path) -> impl Fn(redb::Error) -> NodeError {
         };
         NodeError::Clients { path: path.to_owned(), reason }
     }
+}
+
+/// Opens the file and migrates it.
+fn open_current(path: &Path) -> Result<Database, redb::Error> {
+    // This fails at once if a node has the file. Whoever else has it only reads.
+    format::inspect(path, |_| Ok(()))?;
+    let deadline = Instant::now() + READER_TIMEOUT;
+    let database = loop {
+        match open(path) {
+            Err(DatabaseError::DatabaseAlreadyOpen) if Instant::now() < deadline => std::thread::sleep(REST / 10),
+            opened => break opened?,
+        }
+    };
+    format::migrate(&database)?;
+    Ok(database)
 }
 
 fn open(path: &Path) -> Result<Database, DatabaseError> {

@@ -86,7 +86,7 @@ pub(super) async fn ip_packet_router(told: State, output: Output) -> Response {
 #[utoipa::path(get, path = "/authenticator", tag = "services", params(OutputQuery),
     responses((status = 200, body = ServiceProvider), Missing))]
 pub(super) async fn authenticator(told: State, output: Output) -> Response {
-    told.description.vpn.as_ref().map_or_else(|| missing(NO_VPN), |vpn| output.write(&described(&vpn.authenticator)))
+    told.description.authenticator.map_or_else(|| missing(NO_VPN), |address| output.write(&described(&address)))
 }
 
 /// Ports and keys for VPN registration.
@@ -96,10 +96,20 @@ pub(super) async fn lewes_protocol(told: State, output: Output) -> Response {
     told.description.vpn.as_ref().map_or_else(|| missing(NO_VPN), |vpn| output.write(&vpn.lewes))
 }
 
-/// Upgrade mode status (not supported).
-#[utoipa::path(get, path = "/network/upgrade-mode-status", tag = "services", responses(Missing))]
-pub(super) async fn upgrade_mode_status() -> Response {
-    missing("this node does not support upgrade mode")
+/// Upgrade mode status: always off, and only if the configuration names an attester.
+#[utoipa::path(get, path = "/network/upgrade-mode-status", tag = "services", params(OutputQuery),
+    responses((status = 200, body = Value), Missing))]
+pub(super) async fn upgrade_mode_status(told: State, output: Output) -> Response {
+    let Some((provider, attester)) = &told.upgrade_mode else {
+        return missing("this node does not support upgrade mode");
+    };
+    output.write(&json!({
+        "enabled": false,
+        "last_queried": "1970-01-01T00:00:00Z",
+        "attestation_provider": provider,
+        "attester_pubkey": attester,
+        "published_attestation": null,
+    }))
 }
 
 /// Bridge parameters (not supported).

@@ -68,6 +68,10 @@ impl<T: Send + 'static> Delays<T> {
         self.0.waiting.lock().has_backlog = true;
     }
 
+    pub(crate) fn count(&self) -> usize {
+        self.0.waiting.lock().queue.waiting.len()
+    }
+
     /// Whether all packets are handed over.
     pub(crate) fn is_empty(&self) -> bool {
         let waiting = self.0.waiting.lock();

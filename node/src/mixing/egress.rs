@@ -109,6 +109,13 @@ impl Egress {
         load
     }
 
+    /// The numbers of queued packets and of links.
+    pub(crate) fn levels(&self) -> (usize, usize) {
+        let mut links = self.links.lock();
+        links.forget_ended();
+        (links.queues.values().map(|queue| queue.max_capacity() - queue.capacity()).sum(), links.queues.len())
+    }
+
     /// Writes what is queued and closes all connections.
     pub(crate) async fn close(&self) {
         let Links { queues, mut tasks } = std::mem::take(&mut *self.links.lock());

@@ -65,6 +65,7 @@ impl Ingress {
         let serve = |stream, address| {
             let ingress = ingress.clone();
             async move {
+                let _open = ingress.data_plane.counters().from_nodes.guard();
                 if let Err(error) = ingress.serve(stream, address).await {
                     tracing::debug!(%address, %error, "a connection is closed");
                 }

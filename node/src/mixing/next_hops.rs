@@ -47,13 +47,13 @@ impl NextHops {
 
     /// Whether packets may go there.
     pub(crate) fn contains(&self, address: SocketAddr) -> bool {
-        let found = self.is_local(address)
-            || self.listed.borrow().keys.contains_key(&canonical(address))
+        let is_listed = self.listed.borrow().keys.contains_key(&canonical(address))
             || self.agents.read().contains_key(&canonical(address));
-        if !found {
+        // A new node of a test network may insist on Noise, and only the list has its key.
+        if !is_listed {
             self.miss();
         }
-        found
+        is_listed || self.is_local(address)
     }
 
     /// Takes addresses of nodes of which no more is known.
@@ -184,7 +184,8 @@ mod tests {
             ("2001:db8::1", false),
             ("0.0.0.0", false),
         ] {
-            assert_eq!(NextHops::new(true).contains(at(ip)), is_local, "{ip}");
+            let local = NextHops::new(true);
+            assert_eq!((local.contains(at(ip)), local.take_missed()), (is_local, true), "{ip}");
             assert!(!NextHops::new(false).contains(at(ip)));
         }
     }

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use ed25519_dalek::SigningKey;
 use futures::StreamExt;
 use nym_admission::Peer as Source;
 use nym_ecash::{CredentialSpendingData, TicketType};
@@ -17,7 +16,7 @@ use zeroize::Zeroizing;
 
 use super::desk::Desk;
 use super::registry::{Applicant, Place, Proof};
-use crate::keys::derive;
+use crate::keys::ServiceKeys;
 
 /// Requests at a time; others wait in the mailbox.
 const AT_ONCE: usize = 16;
@@ -32,8 +31,8 @@ pub(super) struct Authenticator {
 }
 
 impl Authenticator {
-    pub(super) fn new(identity: &SigningKey, desk: Arc<Desk>) -> Self {
-        Self { desk, secret: super::wireguard_secret(identity), seed: derive(identity, "vpn nonces") }
+    pub(super) fn new(keys: &ServiceKeys, desk: Arc<Desk>) -> Self {
+        Self { desk, secret: super::wireguard_secret(keys), seed: keys.secret("vpn nonces") }
     }
 
     /// Answers until the link ends.

@@ -22,9 +22,9 @@ const IN_USE: Duration = Duration::from_secs(180);
 /// The part of all places that is made free at once, since finding them takes a look at every peer.
 const PART: usize = 16;
 /// Not the network's address, the gateway's, or that for broadcasts.
-const PLACES: Range<u16> = 2..u16::MAX;
+pub(crate) const PLACES: Range<u16> = 2..u16::MAX;
 /// So that a dozen draws find a free place.
-const MOST_PEERS: u16 = 60_000;
+pub(crate) const MOST_PEERS: u16 = 60_000;
 
 /// A public key of WireGuard.
 pub(crate) type Key = [u8; 32];
@@ -233,7 +233,7 @@ impl Registry {
 }
 
 impl Place {
-    pub(super) fn of(address: Ipv4Addr) -> Self {
+    pub(crate) fn of(address: Ipv4Addr) -> Self {
         let [.., high, low] = address.octets();
         Self(u16::from_be_bytes([high, low]))
     }

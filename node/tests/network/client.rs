@@ -90,6 +90,11 @@ impl Client {
         })
     }
 
+    /// Its address in base58 and its session key in hex, as upstream's gateways store them.
+    pub fn registration(&self) -> (String, String) {
+        (bs58::encode(self.identity.verifying_key()).into_string(), hex::encode(self.session_key.as_bytes()))
+    }
+
     /// Takes note of nodes that listen elsewhere than before.
     pub fn refresh(&mut self, nodes: &[SkimmedNode]) {
         (self.route, self.gateway) = (route(nodes), gateway(nodes).1);

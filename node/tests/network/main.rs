@@ -8,6 +8,7 @@ mod links;
 mod operator;
 mod process;
 mod released;
+mod upstream;
 mod vpn;
 
 use std::net::SocketAddr;

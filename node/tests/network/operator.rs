@@ -85,13 +85,10 @@ fn the_program_reports_its_version_commit_and_packet_backend() {
     assert_eq!(run(&["--version"]), format!("nym-node {}\n", nym_program::VERSION));
     let backend = if cfg!(feature = "sphinx-packet") { "sphinx-packet" } else { "builtin" };
     assert!(run(&["build-info"]).contains(&format!("packet backend: {backend}")));
-    assert_eq!(
-        serde_json::from_str::<Value>(&run(&["build-info", "-o", "json"])).unwrap(),
-        json!({
-            "binary_name": "nym-node", "build_version": env!("CARGO_PKG_VERSION"),
-            "commit_sha": nym_program::COMMIT, "packet_backend": backend,
-        })
-    );
+    let build: Value = serde_json::from_str(&run(&["build-info", "--output=json"])).unwrap();
+    let told = ["binary_name", "build_version", "commit_sha", "packet_backend"].map(|member| build[member].clone());
+    assert_eq!(told, ["nym-node", env!("CARGO_PKG_VERSION"), nym_program::COMMIT, backend]);
+    serde_json::from_value::<nym_node_requests::BuildInformation>(build).expect("nymvisor needs every member");
 }
 
 #[test]
@@ -105,9 +102,8 @@ fn mistakes_are_named() {
     assert!(refused(folder, &["run", "--deny-init"]).contains("--deny-init"));
 
     ok(folder, &NEW);
-    assert!(
-        refused(folder, &["run", "--mode", "exit-providers-only", "--local"]).contains("`nym-node network-requester`")
-    );
+    let error = refused(folder, &["run", "--mode", "mixnode", "--exits", "network-requester"]);
+    assert!(error.contains("`nym-node network-requester`"), "{error}");
     assert!(refused(folder, &["run", "--exits", "network-requester"]).contains("an exit needs a policy"));
     let policy = folder.join("policy");
     std::fs::write(&policy, "ExitPolicy accept *:443\nExitPolicy acept *:80").unwrap();
@@ -186,6 +182,11 @@ async fn every_published_route_answers_in_its_form() {
         ),
         ("/metrics/wireguard-stats", "bytes_rx bytes_tx"),
         ("/metrics/verloc", "current previous"),
+        ("/authenticator", "address encoded_identity_key encoded_x25519_key"),
+        (
+            "/metrics/sessions",
+            "sessions sessions_finished sessions_started unique_active_users unique_active_users_hashes update_time",
+        ),
     ] {
         let answer = ask(route).await;
         assert_eq!(answer.status(), 200, "{route}");
@@ -196,11 +197,9 @@ async fn every_published_route_answers_in_its_form() {
         "/gateway/client-interfaces/wireguard",
         "/network-requester",
         "/ip-packet-router",
-        "/authenticator",
         "/lewes-protocol",
         "/network/upgrade-mode-status",
         "/bridges/client-params",
-        "/metrics/sessions",
     ] {
         let answer = ask(route).await;
         assert_eq!(answer.status(), 501, "{route}");

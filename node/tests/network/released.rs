@@ -21,7 +21,7 @@ fn fixture(name: &str) -> PathBuf {
 }
 
 /// All files below a folder, by relative path.
-fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+pub fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut found = BTreeMap::new();
     for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {
         let name = PathBuf::from(entry.file_name());
@@ -47,13 +47,10 @@ fn a_node_keeps_its_keys_and_settings_also_after_an_interrupted_upgrade() {
     install("node", folder);
     let mut expected = files(folder);
     fs::write(folder.join("data/node.version.new"), "").unwrap();
-    // The settings are parsed and written again, so each one that is equal afterwards was understood.
-    ok(folder, &["run", "--init-only", "--write-changes"]);
+    // A setting that was not understood would be named.
+    let log = nym_node(folder, &["run", "--init-only", "--write-changes"]);
+    assert!(log.status.success() && !String::from_utf8_lossy(&log.stderr).contains("no effect"), "{log:?}");
     expected.extend([("data/lock".into(), Vec::new()), ("data/node.version".into(), b"2\n".to_vec())]);
-    let settings = expected.get_mut(Path::new("config/config.toml")).unwrap();
-    let added = "trusted_proxies = [\"127.0.0.1\", \"::1\"]\npayee = \"\"\n";
-    let last = "announce_wss_port = 9001\n";
-    *settings = String::from_utf8_lossy(settings).replace(last, &format!("{last}{added}")).into_bytes();
     assert_eq!(files(folder), expected);
 
     let details: Value = serde_json::from_str(&ok(folder, &["node-details"])).unwrap();

@@ -170,7 +170,7 @@ impl QuorumChain {
         while let Some(proposal) = listed.next().await {
             let id = match proposal {
                 Ok(proposal) => proposal.proposal_id,
-                Err(ClientError::Chain(failure)) if failure.log.contains("unknown variant") => return Ok(None),
+                Err(error) if error.is_unknown_message() => return Ok(None),
                 Err(error) => return Err(error),
             };
             match self.contracts.multisig.proposal(id).await {

@@ -43,10 +43,32 @@ pub(super) struct Settings {
     /// Use block time instead of the system clock, for test chains whose time can be changed
     #[arg(long)]
     chain_time: bool,
+    /// Accept nodes at private addresses; for test networks only
+    #[arg(long, hide = true)]
+    allow_illegal_ips: bool,
+    /// Upstream's; the monitor uses tickets wherever a gateway asks for them
+    #[arg(long, env = "NYMAPI_MONITOR_CREDENTIALS_MODE_ARG", hide = true, num_args = 0..=1, default_missing_value = "true")]
+    monitor_credentials_mode: Option<bool>,
+    /// Upstream's; this nym-api has no such cache
+    #[arg(long, env = "ADDRESS_CACHE_REFRESH_INTERVAL_S", hide = true)]
+    address_cache_ttl_seconds: Option<u64>,
+    /// Upstream's, as the previous one
+    #[arg(long, env = "ADDRESS_CACHE_CAPACITY", hide = true)]
+    address_cache_capacity: Option<u64>,
 }
 
 impl Settings {
     pub(super) fn apply(self, config: &mut Config) {
+        for (name, is_given) in [
+            ("--monitor-credentials-mode", self.monitor_credentials_mode.is_some()),
+            ("--address-cache-ttl-seconds", self.address_cache_ttl_seconds.is_some()),
+            ("--address-cache-capacity", self.address_cache_capacity.is_some()),
+        ] {
+            if is_given {
+                tracing::warn!("{name} has no effect: this nym-api has no such setting");
+            }
+        }
+        config.describe_cache.debug.allow_illegal_ips |= self.allow_illegal_ips;
         config.rewarding.enabled = self.enable_rewarding.unwrap_or(config.rewarding.enabled);
         let base = &mut config.base;
         if let Some(url) = self.nyxd_validator {

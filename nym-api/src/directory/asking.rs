@@ -3,14 +3,12 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use ed25519_dalek::VerifyingKey;
 use nym_api_requests::directory::{
     AuxiliaryDetails, BuildInformation, NetworkRequester, ServiceAddress, Websockets, Wireguard,
 };
-use nym_node_requests::{HostInformation, LewesDetails, LewesProtocol, Roles, Signed, SignedDescription};
+use nym_node_requests::{HostInformation, LewesProtocol, Roles, SignedDescription};
 use nym_topology::{Asker as Nodes, AskingError};
 use nyxd_client::mixnet::contract::types::NymNode;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use url::Url;
 
@@ -73,54 +71,33 @@ impl Asker {
     async fn ask_everything(&self, node: &NymNode) -> Result<Description, AskingError> {
         let found = self.nodes.find(node).await?;
         let (said, announcement) = self.nodes.signed(&found, &node.identity_key).await?;
-        let base = found.base;
-        let (roles, build, websockets) = tokio::try_join!(
-            self.nodes.get::<Roles>(&base, "roles"),
-            self.nodes.get(&base, "build-information"),
-            self.nodes.get(&base, "gateway/client-interfaces/mixnet-websockets"),
-        )?;
-        let is_exit = roles.gateway_enabled && (roles.network_requester_enabled || roles.ip_packet_router_enabled);
-        let (details, network_requester, ip_packet_router, authenticator, wireguard, lewes) = tokio::join!(
-            self.nodes.get(&base, "auxiliary-details"),
-            self.network_requester(&base, is_exit),
-            self.service(&base, "ip-packet-router", is_exit),
-            self.service(&base, "authenticator", roles.gateway_enabled),
-            self.service(&base, "gateway/client-interfaces/wireguard", roles.gateway_enabled),
-            self.service::<Signed<LewesDetails>>(&base, "lewes-protocol", roles.gateway_enabled),
-        );
-        let identity = VerifyingKey::from_bytes(&announcement.host.keys.ed25519_identity);
-        let lewes = lewes.filter(|lewes| identity.is_ok_and(|identity| lewes.is_signed_by(&identity)));
-        let mut details: AuxiliaryDetails = details.unwrap_or_default();
-        // Upstream's clients refuse the whole list if it has one country that they do not know.
-        details.location = details.location.and_then(|text| nym_input::country(&text).ok()).map(str::to_owned);
+        let (base, identity) = (found.base, &announcement.host.keys.ed25519_identity);
+        let (unsigned, build) =
+            tokio::try_join!(self.nodes.unsigned(&base, identity), self.nodes.get(&base, "build-information"))?;
+        let network_requester = match unsigned.network_requester {
+            Some(address) => Some(NetworkRequester { address, uses_exit_policy: self.uses_exit_policy(&base).await }),
+            None => None,
+        };
         Ok(Description {
             host: announcement.host,
             said,
             answered_from: found.answered_from,
-            roles,
+            roles: unsigned.roles,
             build,
-            details,
-            websockets,
+            details: unsigned.details,
+            websockets: unsigned.websockets,
             network_requester,
-            ip_packet_router,
-            authenticator,
-            wireguard,
-            lewes_protocol: lewes.map(LewesProtocol::from),
+            ip_packet_router: unsigned.ip_packet_router.map(|address| ServiceAddress { address }),
+            authenticator: unsigned.authenticator.map(|address| ServiceAddress { address }),
+            wireguard: unsigned.wireguard,
+            lewes_protocol: unsigned.lewes_protocol,
         })
     }
 
-    async fn network_requester(&self, base: &Url, is_exit: bool) -> Option<NetworkRequester> {
-        let ServiceAddress { address } = self.service(base, "network-requester", is_exit).await?;
+    async fn uses_exit_policy(&self, base: &Url) -> bool {
         let policy: Result<ExitPolicy, _> =
             self.nodes.get_up_to(LONGEST_POLICY, base, "network-requester/exit-policy").await;
-        let uses_exit_policy =
-            policy.is_ok_and(|policy| policy.enabled && self.exit_policy.as_ref() == Some(&policy.upstream_source));
-        Some(NetworkRequester { address, uses_exit_policy })
-    }
-
-    /// What only some nodes have.
-    async fn service<T: DeserializeOwned>(&self, base: &Url, route: &str, is_offered: bool) -> Option<T> {
-        if is_offered { self.nodes.get(base, route).await.ok() } else { None }
+        policy.is_ok_and(|policy| policy.enabled && self.exit_policy.as_ref() == Some(&policy.upstream_source))
     }
 }
 
@@ -129,7 +106,7 @@ pub(super) mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
     use ed25519_dalek::SigningKey;
-    use nym_node_requests::{HostKeys, SphinxPublicKey};
+    use nym_node_requests::{HostKeys, Signed, SphinxPublicKey};
 
     use super::*;
 

@@ -13,8 +13,8 @@ use nym_api_requests::encoding::to_bincode;
 use nym_api_requests::scores::Scores;
 use nym_contracts_common::Percent;
 use nym_network::Network;
-use nym_node_requests::{HostKeys, USUAL_MIX_PORT};
-use nym_topology::packet_key;
+use nym_node_requests::{HostKeys, SignedDescription, USUAL_MIX_PORT};
+use nym_topology::{UnsignedDetails, packet_key};
 use nyxd_client::mixnet::contract::types::NodeId;
 use serde_json::json;
 use time::OffsetDateTime;
@@ -67,6 +67,12 @@ impl Facts {
             performance: self.scores.listing(*node_id).percent(),
         });
         announced.collect()
+    }
+
+    /// What the nodes with a short description say beyond it.
+    pub(super) fn unsigned(&self) -> BTreeMap<NodeId, UnsignedDetails> {
+        let short = self.described.iter().filter(|(_, said)| matches!(said.said, SignedDescription::Host(_)));
+        short.map(|(id, said)| (*id, describe(*id, said, OffsetDateTime::UNIX_EPOCH).description.into())).collect()
     }
 }
 

@@ -10,7 +10,7 @@ use futures::{StreamExt as _, stream};
 use nym_api_requests::directory::NodeRole;
 use nym_api_requests::scores::{Configuration, Count, Fault, Hundredths, Measurement};
 use nym_node_links::dial;
-use nym_packets::{Frame, FrameVersion, KeyRotation, OutgoingPacket, SecretKey};
+use nym_packets::{Frame, FrameVersion, KeyRotation, NoiseVersion, OutgoingPacket, SecretKey};
 use nym_sdk::mixnet::probe::{Session, Waypoint};
 use nym_topology::AskingError;
 use nyxd_client::machine_time;
@@ -162,13 +162,15 @@ impl Round<'_> {
             bytes
                 .extend(Frame { rotation, packet }.to_bytes(FrameVersion::default()).map_err(|_| Fault::Inconclusive)?);
         }
-        let Ok(Ok(mut link)) = timeout(LINK_PATIENCE, TcpStream::connect(target.waypoint.0)).await else {
-            return Err(Fault::MixPort);
-        };
+        let connect = async || timeout(LINK_PATIENCE, TcpStream::connect(target.waypoint.0)).await.ok()?.ok();
+        let mut link = connect().await.ok_or(Fault::MixPort)?;
         if let Some(key) = &target.link_key {
-            let mut sealer =
-                dial(&mut link, &SecretKey::generate(&mut OsRng), key).await.map_err(|_| Fault::Handshake)?;
-            sealer.seal(&std::mem::take(&mut bytes), &mut bytes).map_err(|_| Fault::Handshake)?;
+            match dial(&mut link, &SecretKey::generate(&mut OsRng), key).await {
+                Ok(mut sealer) => sealer.seal(&std::mem::take(&mut bytes), &mut bytes).map_err(|_| Fault::Handshake)?,
+                // Upstream's nodes speak Noise only with the addresses of nodes, and expect plain TCP from all others.
+                Err(_) if key.version == NoiseVersion::V1 => link = connect().await.ok_or(Fault::MixPort)?,
+                Err(_) => return Err(Fault::Handshake),
+            }
         }
         let Ok(Ok(())) = timeout(LINK_PATIENCE, link.write_all(&bytes)).await else { return Err(Fault::MixPort) };
         Ok(link)

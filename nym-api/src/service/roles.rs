@@ -142,7 +142,7 @@ impl Roles {
             coin_index_proof,
         });
         let directory = Arc::new(directory);
-        let scores = Arc::new(Scoreboard::open(context.clone(), directory.clone(), metrics, &config.scores_folder()));
+        let scores = Arc::new(Scoreboard::open(context.clone(), directory.clone(), metrics, config));
         Ok(Self {
             context: context.clone(),
             keys,

@@ -24,6 +24,19 @@ pub(super) const SCHEMA: [(i64, &str, &str); 6] = [
 
 const VERSION: i64 = SCHEMA[SCHEMA.len() - 1].0;
 
+/// Upstream numbers its migrations by date and time, from this one on.
+const FIRST_OF_UPSTREAM: i64 = 20_210_722_120_000;
+
+/// Whether upstream's nym-api has made the database.
+pub(super) async fn is_upstreams(path: &Path) -> bool {
+    // Without the write-ahead log, since reading that changes the index beside it. Only a new file has nothing else.
+    let in_file = version_in(SqliteConnectOptions::new().filename(path).read_only(true).immutable(true)).await;
+    match in_file {
+        Ok(version) => version >= FIRST_OF_UPSTREAM,
+        Err(_) => stored_version(path).await.is_ok_and(|version| version >= FIRST_OF_UPSTREAM),
+    }
+}
+
 /// Refuses a database with a newer schema, without changing it.
 pub(crate) async fn check_version(path: &Path) -> Result<(), FileError> {
     match stored_version(path).await {
@@ -44,6 +57,10 @@ async fn stored_version(path: &Path) -> sqlx::Result<i64> {
     log.push("-wal");
     // A read-only connection would create a missing write-ahead log; an immutable one would ignore an existing log.
     let options = SqliteConnectOptions::new().filename(path).read_only(true).immutable(!Path::new(&log).exists());
+    version_in(options).await
+}
+
+async fn version_in(options: SqliteConnectOptions) -> sqlx::Result<i64> {
     let mut connection = options.connect().await?;
     let version = sqlx::query_scalar("SELECT MAX(version) FROM _sqlx_migrations").fetch_one(&mut connection).await;
     connection.close().await?;

@@ -25,7 +25,7 @@ pub fn replace(from: &Path, to: &Path) {
 }
 
 /// Another request for a deposit, made on a later day.
-fn another(purchase: &Purchase, today: EcashDay) -> BlindSignRequestBody {
+pub fn another(purchase: &Purchase, today: EcashDay) -> BlindSignRequestBody {
     let user = SecretKeyUser::random(&mut OsRng);
     let expiration = today.default_expiration().unwrap();
     let (request, _) = WithdrawalRequest::create(&user, expiration, TYPE, &mut OsRng);
@@ -33,7 +33,7 @@ fn another(purchase: &Purchase, today: EcashDay) -> BlindSignRequestBody {
     BlindSignRequestBody::new(request, deposit, &purchase.key, user.public_key(), expiration, TYPE)
 }
 
-async fn refusal(
+pub async fn refusal(
     network: &DealtQuorum,
     index: usize,
     body: &BlindSignRequestBody,

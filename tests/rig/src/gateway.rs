@@ -66,6 +66,7 @@ impl GatewayProcess {
         );
         fs::create_dir_all(folder.join("config")).unwrap();
         fs::write(folder.join("config/config.toml"), config).unwrap();
+        nym_node::NodeKeys::load_or_create(&folder.join("data"), &mut rand::rngs::OsRng).unwrap();
         // Without a nym-api it follows no mixnet, so the network needs no nodes. It finds the signers on the chain.
         let network = fs::read_to_string(env_file).unwrap();
         let lines = network.split_inclusive('\n').filter(|line| !line.starts_with("NYM_API"));

@@ -178,6 +178,13 @@ impl Monitors {
         Self { mixnet: mixnet.to_owned(), identities: latest.into_values().flatten().collect() }
     }
 
+    /// The same with one more monitor.
+    #[must_use]
+    pub fn with(mut self, monitor: MonitorId) -> Self {
+        self.identities.insert(monitor);
+        self
+    }
+
     /// Whether this is one of them.
     pub fn contains(&self, monitor: MonitorId) -> bool {
         self.identities.contains(&monitor)

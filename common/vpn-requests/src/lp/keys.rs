@@ -41,7 +41,18 @@ impl Keys {
         let (mut for_x25519, mut for_kem) = (Zeroizing::new([0; 32]), Zeroizing::new([0; 64]));
         stream.fill(&mut *for_x25519);
         stream.fill(&mut *for_kem);
-        let (secret, kem) = (StaticSecret::from(*for_x25519), mlkem768::generate_key_pair(*for_kem));
+        Self::new(StaticSecret::from(*for_x25519), mlkem768::generate_key_pair(*for_kem))
+    }
+
+    /// From an X25519 secret and an ML-KEM-768 decapsulation key as FIPS 203 encodes it; `None` if that is invalid.
+    pub fn from_secrets(x25519: &[u8; 32], kem: &[u8]) -> Option<Self> {
+        // The encapsulation key follows the secret vector.
+        let kem = MlKem768KeyPair::from(kem.try_into().ok()?, kem.get(1152..1152 + 1184)?.try_into().ok()?);
+        mlkem768::portable::validate_private_key_only(kem.private_key())
+            .then(|| Self::new(StaticSecret::from(*x25519), kem))
+    }
+
+    fn new(secret: StaticSecret, kem: MlKem768KeyPair) -> Self {
         let public =
             PublicKeys { x25519: PublicKey::from(&secret).to_bytes(), kem_digest: blake3::hash(kem.pk()).into() };
         Self { pair: pair_of(&secret), secret, kem, public }

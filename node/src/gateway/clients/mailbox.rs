@@ -18,7 +18,7 @@ const MOST_BYTES: usize = 4 << 20;
 /// The same for one that is there, with what is on its way to it.
 const MOST_BYTES_ATTACHED: usize = 16 << 20;
 /// Bytes that are kept for all clients.
-const MOST_BYTES_IN_ALL: usize = 512 << 20;
+pub(crate) const MOST_BYTES_IN_ALL: usize = 512 << 20;
 /// A mailbox of up to so many bytes gets room that larger ones cannot take.
 const SMALL: usize = 64 << 10;
 /// What a message takes beside its content, which may be empty.
@@ -26,7 +26,7 @@ const OVERHEAD: usize = 96;
 /// Bytes that a session takes at once.
 const PORTION: usize = 64 << 10;
 /// How long messages are kept.
-const RETENTION: Duration = Duration::from_secs(24 * 3600);
+pub(crate) const RETENTION: Duration = Duration::from_secs(24 * 3600);
 
 /// Names a message at its gateway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -89,6 +89,25 @@ impl Ledger {
         Offer { payable, takes_small_batch: true, served_by: Vec::new() }
     }
 
+    /// The confirmed tickets that upstream's signers still have, if a day has passed since the last redemption.
+    pub(crate) fn due_for_redemption(&self, now: i64) -> Vec<SerialNumber> {
+        let is_kept = |ticket: &Ticket| self.totals.today.is_none_or(|today| ticket.age(today) < OLD_SIGNER_DAYS);
+        let due = self.confirmed().filter(|serial| self.ticket(serial).is_some_and(is_kept));
+        due.take(if self.has_passed(OLD_SIGNER_INTERVAL, now) { MAX_BATCH } else { 0 }).collect()
+    }
+
+    /// Counts all confirmed tickets as paid, without income.
+    pub(crate) fn settle_confirmed(&mut self, now: i64) {
+        self.confirmed().collect::<Vec<_>>().into_iter().for_each(|serial| self.finish(serial, Stage::Paid));
+        self.note_payout_time(now);
+    }
+
+    fn confirmed(&self) -> impl Iterator<Item = SerialNumber> {
+        let is_confirmed =
+            |serial: &SerialNumber| self.ticket(serial).and_then(Ticket::waiting).is_some_and(|it| it.is_confirmed);
+        self.waiting.values().copied().filter(is_confirmed)
+    }
+
     /// Forms the batch from those of the tickets that still wait, unless there is one.
     pub(crate) fn begin_batch(&mut self, mut serials: Vec<SerialNumber>, now: i64) {
         serials.retain(|serial| self.ticket(serial).and_then(Ticket::waiting).is_some());

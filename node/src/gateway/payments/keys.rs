@@ -87,9 +87,9 @@ impl Keys {
     /// Costs one query if nothing has changed.
     pub(super) async fn refresh(&self) -> Result<(), KeyGenerationError> {
         let mut read = self.read.lock().await;
-        let listed = self.dkg.key_generations().await?;
+        let (in_service, outgoing) = self.dkg.accepted_keys().await?;
         let listing: Listing =
-            listed.in_service.iter().chain(&listed.outgoing).map(|keys| (keys.epoch_id, keys.usable_until)).collect();
+            in_service.iter().chain(&outgoing).map(|keys| (keys.epoch_id, keys.usable_until)).collect();
         if read.as_ref().is_some_and(|(at, known)| *known == listing && at.elapsed() < REREAD_INTERVAL) {
             return Ok(());
         }

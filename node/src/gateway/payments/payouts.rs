@@ -132,6 +132,10 @@ impl Task {
         if !balance.amount.is_zero() && previous.is_some_and(|previous| previous.amount.is_zero()) {
             self.report(None);
         }
+        if payments.is_on_upstream().await? {
+            payments.redeem(now, !balance.amount.is_zero()).await;
+            return Ok(Step::NothingDue);
+        }
         if !self.is_payee_checked {
             keys.refresh().await?;
             if let Some(generation) = keys.in_service() {

@@ -206,7 +206,7 @@ impl Network {
         };
         let announced: Vec<_> = self.nodes.iter().map(announced).collect();
         let at = (interval.current_epoch_absolute_id(), 1);
-        servers.cache.publish(at, bonds.clone(), roles.clone(), scores.clone(), &announced);
+        servers.cache.publish(at, bonds.clone(), roles.clone(), scores.clone(), &announced, &Default::default());
     }
 }
 

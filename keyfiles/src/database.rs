@@ -1,0 +1,52 @@
+//! Reading another program's SQLite database without touching it. Even a read-only connection writes to the files beside it.
+
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use crate::{FileError, failed, owner_only};
+
+/// The database file, and its write-ahead log.
+const SUFFIXES: [&str; 2] = ["", "-wal"];
+
+/// A text that changes whenever the database does.
+///
+/// # Errors
+/// If the database is missing or cannot be examined.
+pub fn database_stamp(database: &Path) -> Result<String, FileError> {
+    let mut stamp = String::new();
+    for file in files(database)? {
+        let metadata = fs::metadata(&file).map_err(failed("read", &file))?;
+        let modified = metadata.modified().ok().and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
+        stamp += &format!("{} bytes at {};", metadata.len(), modified.unwrap_or_default().as_nanos());
+    }
+    Ok(stamp)
+}
+
+/// Copies a database into an empty folder, for its owner only, and returns the copy's path.
+///
+/// # Errors
+/// Also if the database changes meanwhile, because the copy may then be inconsistent.
+pub fn copy_database(database: &Path, folder: &Path) -> Result<PathBuf, FileError> {
+    let before = database_stamp(database)?;
+    for (file, suffix) in files(database)?.iter().zip(SUFFIXES) {
+        let copy = folder.join(format!("copy.sqlite{suffix}"));
+        let mut to = owner_only().write(true).create_new(true).open(&copy).map_err(failed("create", &copy))?;
+        fs::File::open(file).and_then(|mut from| io::copy(&mut from, &mut to)).map_err(failed("copy", file))?;
+    }
+    if database_stamp(database)? != before {
+        let reason = io::Error::new(ErrorKind::ResourceBusy, "another program is writing to it: stop that first");
+        return Err(failed("copy", database)(reason));
+    }
+    Ok(folder.join("copy.sqlite"))
+}
+
+fn files(database: &Path) -> Result<Vec<PathBuf>, FileError> {
+    let database = database.canonicalize().map_err(failed("read", database))?;
+    let named = SUFFIXES.map(|suffix| {
+        let mut name = database.clone().into_os_string();
+        name.push(suffix);
+        PathBuf::from(name)
+    });
+    Ok(named.into_iter().filter(|file| file.exists()).collect())
+}

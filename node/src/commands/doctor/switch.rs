@@ -1,0 +1,47 @@
+//! The checks of a configuration, and for a folder of upstream's what `run` would do with it. They write nothing there.
+
+use nym_network::Network;
+use nym_node::{Import, NodeKeys};
+
+use super::Checks;
+use crate::commands::run::NO_TICKETS;
+use crate::commands::settings::Settings;
+
+pub(super) async fn report(settings: &Settings, network: Option<&Network>, checks: &mut Checks) {
+    settings.review.obstacles.iter().for_each(|obstacle| checks.bad("settings", obstacle));
+    settings.review.warnings.iter().for_each(|warning| checks.doubtful("settings", warning));
+    if !settings.review.is_upstream {
+        return;
+    }
+    match network {
+        Some(network) => checks.good("network", &network.details.network_name),
+        None if !settings.modes.entry => checks.doubtful("network", "none is named, so the nym-apis are trusted"),
+        None if settings.wireguard.enabled || settings.gateway_tasks.enforce_zk_nyms => {
+            checks.bad("network", NO_TICKETS)
+        }
+        None => checks.doubtful("network", NO_TICKETS),
+    }
+    match NodeKeys::read(&settings.files) {
+        Ok(keys) if settings.modes.entry => {
+            let addresses = keys.exit_addresses();
+            checks.good("switch", format!("the network requester stays {}", addresses.network_requester));
+            checks.good("switch", format!("the IP packet router stays {}", addresses.ip_packet_router));
+            checks.good("switch", format!("the authenticator stays {}", addresses.authenticator));
+        }
+        Ok(_) => checks.good("switch", "the identity, Noise and Sphinx keys stay"),
+        Err(error) => checks.bad("switch", error),
+    }
+    if let Err(error) = settings.exits() {
+        checks.bad("switch", error);
+    }
+    let Some(source) = settings.options().upstream_database.filter(|_| settings.modes.entry) else { return };
+    match Import::preview(&source).await {
+        Ok(found) => {
+            checks.good(
+                "switch",
+                format!("{} has {found}; `run` imports what is new and only reads it", source.display()),
+            );
+        }
+        Err(error) => checks.doubtful("switch", error),
+    }
+}

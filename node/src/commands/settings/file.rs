@@ -1,0 +1,108 @@
+//! Reading and changing `config.toml`.
+//!
+//! Upstream's program refuses a file with keys that it does not know. So what its file lacks is saved in a second one beside
+//! it, which counts where the first is silent.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail};
+use nym_input::Kind;
+use nym_keyfiles::settings::{self, SettingsError};
+use nym_keyfiles::{read_text, write_private};
+use nym_node::NodeFiles;
+use toml::{Table, Value};
+use toml_edit::{DocumentMut, Item, TableLike};
+use zeroize::Zeroizing;
+
+use super::Settings;
+use crate::commands::upstream::{Review, leaves, lookup};
+
+impl Settings {
+    /// Reads the configuration of the node with this data folder. A misspelt key is an error.
+    pub(in crate::commands) fn load(file: &Path, data: &Path) -> anyhow::Result<Self> {
+        let (mut files, extra) = (NodeFiles::new(data), extra_file(file));
+        let (mut written, mut review) = read(file, &mut files)?;
+        if extra.exists() {
+            let (further, Review { warnings, .. }) = read(&extra, &mut NodeFiles::default())?;
+            review.warnings.extend(warnings.iter().map(|warning| format!("in {}, {warning}", extra.display())));
+            add_missing(&mut written, further);
+        }
+        Ok(Self { files, review, ..written.try_into()? })
+    }
+
+    /// Writes a new file. Only its owner may read it, since it may hold the access token.
+    pub(in crate::commands) fn store(&self, file: &Path) -> anyhow::Result<()> {
+        Ok(write_private(file, Zeroizing::new(toml::to_string(self)?).as_bytes())?)
+    }
+
+    /// Changes the values that differ from those that were `stored`, and nothing else.
+    pub(in crate::commands) fn store_changes(&self, stored: &Self, file: &Path) -> anyhow::Result<()> {
+        let (before, written) = (Table::try_from(stored)?, settings::read::<Table>(file)?);
+        let (mut here, mut beside) = (Vec::new(), Vec::new());
+        for (section, value) in &Table::try_from(self)? {
+            leaves(section, value, &mut |key, value| {
+                if lookup(&before, key) != Some(value) {
+                    let fits = !self.review.is_upstream || lookup(&written, key).is_some();
+                    if fits { &mut here } else { &mut beside }.push((key.to_owned(), value.clone()));
+                }
+            });
+        }
+        edit(&extra_file(file), &beside)?;
+        edit(file, &here)
+    }
+}
+
+fn extra_file(file: &Path) -> PathBuf {
+    file.with_extension("extra.toml")
+}
+
+fn read(file: &Path, files: &mut NodeFiles) -> anyhow::Result<(Table, Review)> {
+    let unknown = settings::load::<Settings>(file, &[])?.unknown;
+    let misspelt: Vec<_> = unknown.iter().filter(|key| key.meant.is_some()).map(ToString::to_string).collect();
+    if !misspelt.is_empty() {
+        bail!(SettingsError::Syntax { path: file.to_owned(), reason: misspelt.join("; ") });
+    }
+    let written = settings::read(file)?;
+    let review = Review::of(&written, &unknown, files);
+    Ok((written, review))
+}
+
+fn add_missing(table: &mut Table, further: Table) {
+    for (key, value) in further {
+        match (table.get_mut(&key), value) {
+            (Some(Value::Table(table)), Value::Table(further)) => add_missing(table, further),
+            (Some(_), _) => {}
+            (None, value) => drop(table.insert(key, value)),
+        }
+    }
+}
+
+fn edit(file: &Path, changes: &[(String, Value)]) -> anyhow::Result<()> {
+    if changes.is_empty() {
+        return Ok(());
+    }
+    let text = read_text(file, Kind::Settings)?.unwrap_or_default();
+    // The parser's message would quote a line, which may hold a secret.
+    let mut document: DocumentMut = text.parse().ok().with_context(|| format!("{} is not TOML", file.display()))?;
+    for (key, value) in changes {
+        set(document.as_table_mut(), key, value.to_string().parse()?).with_context(|| format!("cannot set {key}"))?;
+    }
+    // A link must stay one.
+    let file = file.canonicalize().unwrap_or_else(|_| file.to_owned());
+    Ok(write_private(&file, Zeroizing::new(document.to_string()).as_bytes())?)
+}
+
+/// Keeps the comments around the value that it replaces.
+fn set(table: &mut dyn TableLike, key: &str, mut value: toml_edit::Value) -> Option<()> {
+    if let Some((section, rest)) = key.split_once('.') {
+        return set(table.entry(section).or_insert_with(toml_edit::table).as_table_like_mut()?, rest, value);
+    }
+    match table.get_mut(key).and_then(Item::as_value_mut) {
+        Some(earlier) => {
+            value.decor_mut().clone_from(earlier.decor());
+            *earlier = value;
+        }
+        None => drop(table.insert(key, Item::Value(value))),
+    }
+    Some(())
+}

@@ -1,0 +1,163 @@
+//! The keys of upstream's `config.toml` that are none of our settings: where its files are, and what cannot be honoured (5.6).
+
+use std::path::{Path, PathBuf};
+
+use nym_input::shorten;
+use nym_keyfiles::settings::Unknown;
+use nym_node::NodeFiles;
+use toml::{Table, Value};
+
+/// Keys that name a file which this node uses, with its usual name.
+const FILES: [(&str, &str); 18] = [
+    ("storage_paths.description", "description.toml"),
+    ("storage_paths.keys.private_ed25519_identity_key_file", "ed25519_identity"),
+    ("storage_paths.keys.public_ed25519_identity_key_file", "ed25519_identity.pub"),
+    ("storage_paths.keys.primary_x25519_sphinx_key_file", "x25519_sphinx_primary"),
+    ("storage_paths.keys.secondary_x25519_sphinx_key_file", "x25519_sphinx_secondary"),
+    ("storage_paths.keys.private_x25519_noise_key_file", "x25519_noise"),
+    ("storage_paths.keys.public_x25519_noise_key_file", "x25519_noise.pub"),
+    ("storage_paths.keys.private_x25519_lp_key_file", "x25519_lp"),
+    ("storage_paths.keys.private_mlkem768_lp_key_file", "mlkem768"),
+    ("wireguard.storage_paths.private_diffie_hellman_key_file", "x25519_wg_dh"),
+    ("gateway_tasks.storage_paths.clients_storage", "clients.sqlite"),
+    ("gateway_tasks.storage_paths.cosmos_mnemonic", "cosmos_mnemonic"),
+    ("service_providers.storage_paths.network_requester.private_ed25519_identity_key_file", "ed25519_nr_identity"),
+    ("service_providers.storage_paths.network_requester.private_x25519_diffie_hellman_key_file", "x25519_nr_dh"),
+    ("service_providers.storage_paths.ip_packet_router.private_ed25519_identity_key_file", "ed25519_ipr_identity"),
+    ("service_providers.storage_paths.ip_packet_router.private_x25519_diffie_hellman_key_file", "x25519_ipr_dh"),
+    ("service_providers.storage_paths.authenticator.private_ed25519_identity_key_file", "ed25519_auth_identity"),
+    ("service_providers.storage_paths.authenticator.private_x25519_diffie_hellman_key_file", "x25519_auth_dh"),
+];
+/// Endings of keys that name a file which this node does not need and leaves alone.
+const UNNEEDED_FILES: [&str; 6] = [
+    "clients_storage",
+    "stats_storage",
+    "ack_key_file",
+    "reply_surb_database",
+    "gateway_registrations",
+    "mceliece_lp_key_file",
+];
+/// Keys whose usual value says what this node does anyway. For another value: whether it stops the start, and why.
+const FIXED: [(&str, &str, bool, &str); 12] = [
+    ("wireguard.private_ipv4", "10.1.0.1", false, TUNNEL),
+    ("wireguard.private_ipv6", "fc01::1", false, TUNNEL),
+    ("wireguard.private_network_prefix_v4", "16", false, TUNNEL),
+    ("wireguard.private_network_prefix_v6", "112", false, TUNNEL),
+    ("wireguard.announced_metadata_port", "51830", false, TUNNEL),
+    ("lp.announce_data_port", "0", false, "nothing uses that port"),
+    ("gateway_tasks.upgrade_mode.enabled", "false", false, "clients need tickets also while the chain is upgraded"),
+    ("lp.debug.use_mock_ecash", "false", true, "for a VPN without tickets, pass --wireguard-free"),
+    ("gateway_tasks.debug.zk_nym_tickets.revocation_bandwidth_penalty", "10", true, "the penalty is always 10"),
+    (
+        "gateway_tasks.debug.zk_nym_tickets.minimum_api_quorum",
+        "0.7",
+        true,
+        "the key's threshold of signers confirms a ticket",
+    ),
+    ("service_providers.network_requester.debug.enabled", "true", true, EXITS),
+    ("service_providers.ip_packet_router.debug.enabled", "true", true, EXITS),
+];
+const TUNNEL: &str = "tunnels always use 10.1.0.1/16, fc01::1/112 and port 51830";
+const EXITS: &str = "choose the exits with --exits";
+/// Characters of a key that are shown.
+const LONGEST_KEY: usize = 300;
+
+/// What a configuration has beyond our settings.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Review {
+    /// Upstream's program has written it, and refuses keys that it does not know.
+    pub(super) is_upstream: bool,
+    /// Settings about keys, money or exits that cannot be honoured.
+    pub(super) obstacles: Vec<String>,
+    pub(super) warnings: Vec<String>,
+    /// The attestation URL and the attester's key.
+    pub(super) upgrade_mode: Option<(String, String)>,
+}
+
+impl Review {
+    /// Goes through the `unknown` keys of the file with this content, and puts those that name files into `files`.
+    pub(super) fn of(written: &Table, unknown: &[Unknown], files: &mut NodeFiles) -> Self {
+        let text = |key: &str| Some(lookup(written, key)?.as_str()?.to_owned());
+        let attester = text("gateway_tasks.upgrade_mode.attester_public_key");
+        let mut review = Self {
+            is_upstream: written.contains_key("storage_paths"),
+            upgrade_mode: text("gateway_tasks.upgrade_mode.attestation_url").zip(attester),
+            ..Self::default()
+        };
+        // The end of the data folder's path when upstream's program made it.
+        let home = Path::new(&text("id").unwrap_or_default()).join("data");
+        for key in unknown {
+            match lookup(written, &key.name).filter(|_| review.is_upstream) {
+                Some(value) => leaves(&key.name, value, &mut |name, value| review.judge(name, value, &home, files)),
+                None => review.warnings.push(key.to_string()),
+            }
+        }
+        review
+    }
+
+    fn judge(&mut self, key: &str, value: &Value, home: &Path, files: &mut NodeFiles) {
+        let (last, shown) = (key.rsplit('.').next().unwrap_or(key), shorten(key, LONGEST_KEY));
+        let is_path = key.contains("storage_paths.");
+        if let Some((_, usual)) = FILES.iter().find(|(known, _)| *known == key) {
+            match value.as_str().filter(|path| !path.is_empty()) {
+                Some(path) => files.set(usual, self.locate(Path::new(path), home, files.folder())),
+                None => self.obstacles.push(format!("{key} must be the path of a file")),
+            }
+        } else if let Some((_, usual, stops, reason)) = FIXED.iter().find(|(known, ..)| *known == key) {
+            match (plain(value) == *usual, stops) {
+                (true, _) => {}
+                (false, true) => self.obstacles.push(format!("{key} cannot be honoured, so remove it: {reason}")),
+                (false, false) => self.warnings.push(format!("{key} has no effect: {reason}")),
+            }
+        } else if ["id", "lp.data_bind_address"].contains(&key)
+            || key.starts_with("gateway_tasks.upgrade_mode.attest")
+            || is_path && (last.starts_with("public_") || UNNEEDED_FILES.iter().any(|end| last.ends_with(end)))
+        {
+            // Nothing is lost without these.
+        } else if is_path && (last.contains("key") || last.contains("mnemonic")) {
+            self.obstacles.push(format!(
+                "{shown} names a key that this node cannot use: run upstream's nym-node {} once to update the folder",
+                nym_node::COMPATIBLE_RELEASE
+            ));
+        } else if last == "current_bloomfilters_directory" {
+            self.warnings.push(format!("{shown} has no effect: this node keeps its own replay filter"));
+        } else {
+            self.warnings.push(format!("{shown} has no effect: this node has no such setting"));
+        }
+    }
+
+    /// The paths in a folder that was moved still lead to its earlier place.
+    fn locate(&mut self, named: &Path, home: &Path, data: &Path) -> PathBuf {
+        let gone = named.parent().filter(|folder| folder.ends_with(home) && folder.try_exists().is_ok_and(|is| !is));
+        let Some((gone, name)) = gone.zip(named.file_name()) else { return named.to_owned() };
+        let warning = format!("{} does not exist, so its files are taken from {}", gone.display(), data.display());
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+        data.join(name)
+    }
+}
+
+/// The value of a key that is written with its sections.
+pub(super) fn lookup<'t>(table: &'t Table, key: &str) -> Option<&'t Value> {
+    let mut parts = key.split('.');
+    let first = table.get(parts.next()?)?;
+    parts.try_fold(first, |value, part| value.get(part))
+}
+
+/// Visits every key below `name` that is no section.
+pub(super) fn leaves(name: &str, value: &Value, visit: &mut dyn FnMut(&str, &Value)) {
+    match value {
+        Value::Table(table) => table.iter().for_each(|(key, value)| leaves(&format!("{name}.{key}"), value, visit)),
+        _ => visit(name, value),
+    }
+}
+
+/// Without quotes, and without a fraction of zero.
+fn plain(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Float(number) => number.to_string(),
+        other => other.to_string(),
+    }
+}

@@ -1,0 +1,32 @@
+-- The rows of an upstream gateway's database after three payments, without its longer messages. The tables are written from
+-- docs/protocol/data-plane.md 6.1.
+CREATE TABLE clients (id INTEGER PRIMARY KEY, client_type TEXT NOT NULL);
+CREATE TABLE shared_keys (client_id INTEGER PRIMARY KEY, client_address_bs58 TEXT NOT NULL UNIQUE, derived_aes256_gcm_siv_key BLOB, last_used_authentication TIMESTAMP);
+CREATE TABLE message_store (id INTEGER PRIMARY KEY, client_address_bs58 TEXT NOT NULL, content BLOB NOT NULL, timestamp TIMESTAMP NOT NULL);
+CREATE TABLE available_bandwidth (client_id INTEGER PRIMARY KEY, available INTEGER NOT NULL, expiration TIMESTAMP);
+CREATE TABLE received_ticket (id INTEGER PRIMARY KEY, client_id INTEGER NOT NULL, received_at TIMESTAMP NOT NULL, rejected BOOLEAN);
+CREATE TABLE ticket_data (ticket_id INTEGER PRIMARY KEY, serial_number BLOB NOT NULL UNIQUE, data BLOB);
+CREATE TABLE verified_tickets (ticket_id INTEGER PRIMARY KEY, proposal_id INTEGER);
+CREATE TABLE redemption_proposals (proposal_id INTEGER PRIMARY KEY, created_at TIMESTAMP NOT NULL, resolved_at TIMESTAMP, rejected BOOLEAN);
+CREATE TABLE wireguard_peer (public_key TEXT PRIMARY KEY, allowed_ips BLOB NOT NULL, client_id INTEGER NOT NULL, psk TEXT);
+INSERT INTO clients VALUES (1, 'entry_mixnet');
+INSERT INTO clients VALUES (2, 'entry_mixnet');
+INSERT INTO clients VALUES (3, 'entry_mixnet');
+INSERT INTO shared_keys VALUES (1, 'Cub7PT9HXNypzHifEMvxduJMMZzhbAanVyb6iwbrVrSD', x'bf21f1710cce01b6678ac5cdedc6f53c93a5ec9766e6501683588cd065bb1370', '2026-12-28T00:17:57Z');
+INSERT INTO shared_keys VALUES (2, 'BcaayRnwMoV876Jyujbku95gXGMmWivDHf8aoE6vUFCY', x'6d6d6933549953846f79f42a65c5cf1bf4fdf3c3999d54d3e4d33fb7a85979ce', NULL);
+INSERT INTO shared_keys VALUES (3, 'J18xquWSV5Qcg1ULFptJCreoSz96dFwSdf2huCKmNXhb', x'3b468a57eafef9e47e1e358242f1e082562dd76cd220f509f5f94de670a53493', '2026-12-28T00:18:10Z');
+INSERT INTO message_store VALUES (3, 'Cub7PT9HXNypzHifEMvxduJMMZzhbAanVyb6iwbrVrSD', x'20594b94797ca1fdbd00e38ead21d69be1948d466d', '2026-12-28 00:17:57');
+INSERT INTO message_store VALUES (4, 'Cub7PT9HXNypzHifEMvxduJMMZzhbAanVyb6iwbrVrSD', x'8ae18dff61a48ef08434663fc78761abb01deb7e2d', '2026-12-28 00:17:57');
+INSERT INTO message_store VALUES (5, 'Cub7PT9HXNypzHifEMvxduJMMZzhbAanVyb6iwbrVrSD', x'8dce2a6a30aab56deaeafa6c8e808bd5dd5fbbb957', '2026-12-28 00:17:57');
+INSERT INTO available_bandwidth VALUES (1, 199975870, '2027-01-03T00:00:00Z');
+INSERT INTO available_bandwidth VALUES (2, 199990348, '2027-01-03T00:00:00Z');
+INSERT INTO available_bandwidth VALUES (3, 200000000, '2027-01-03T00:00:00Z');
+INSERT INTO received_ticket VALUES (1, 1, '2026-12-28T00:17:56.675498494Z', NULL);
+INSERT INTO received_ticket VALUES (2, 2, '2026-12-28T00:17:57.100491622Z', NULL);
+INSERT INTO received_ticket VALUES (3, 3, '2026-12-28T00:18:10.551360813Z', NULL);
+INSERT INTO ticket_data VALUES (1, x'a15f2409f77fd9855101572fccadfca42a43c6322f55df675152b193fe9758d4e70620471cf339e5a74a6abb37a337de', NULL);
+INSERT INTO ticket_data VALUES (2, x'a8deae850c227c376e21dfd715279a71a70f8ff94d1b41d92f610666185e43431338196e7781d860d82f6f6bd7ac79ca', NULL);
+INSERT INTO ticket_data VALUES (3, x'b7cdebaf8474a4d0f0bc60e382f03eb03e3d29bdf3db64dc87a5de6f4305a8205f5faa7ccabcc0eb5e608be7cfeb1bdf', NULL);
+INSERT INTO verified_tickets VALUES (1, NULL);
+INSERT INTO verified_tickets VALUES (2, NULL);
+INSERT INTO verified_tickets VALUES (3, NULL);

@@ -1,0 +1,82 @@
+//! A signer whose database is that of upstream's nym-api. Its tables are written from `docs/protocol/nym-api.md` §8.
+
+use std::path::Path;
+
+use nym_api_requests::ErrorCode;
+use nym_api_requests::ecash::TicketRejection;
+use nym_ecash::{SecretKeyUser, TicketType};
+use rand::rngs::OsRng;
+use sqlx::sqlite::SqliteConnectOptions;
+use sqlx::{ConnectOptions, Connection};
+
+use crate::network::{DealtQuorum, GATEWAY, config, ticket};
+use crate::payment::{asked, payout, serials};
+use crate::restored::{another, refusal};
+
+const TYPE: TicketType = TicketType::V1MixnetEntry;
+
+/// Puts the records of our database into upstream's tables, in its place. The ticketbook of deposit 0 has been removed for its age.
+async fn as_upstream(database: &Path) {
+    let ours = database.with_file_name("ours.sqlite");
+    std::fs::rename(database, &ours).unwrap();
+    let mut connection =
+        SqliteConnectOptions::new().filename(database).create_if_missing(true).connect().await.unwrap();
+    let statements = format!(
+        "ATTACH '{}' AS ours;
+         CREATE TABLE _sqlx_migrations AS SELECT 20250805120000 AS version;
+         CREATE TABLE issued_ticketbook AS SELECT * FROM ours.issued_ticketbook WHERE deposit_id > 0;
+         CREATE TABLE issued_ticketbooks_count AS SELECT * FROM ours.issued_ticketbooks_count;
+         INSERT INTO main.issued_ticketbooks_count VALUES ('2026-01-01', '2026-01-07', 1);
+         CREATE TABLE verified_tickets AS SELECT id, ticket_data, serial_number, spending_date,
+            strftime('%Y-%m-%dT%H:%M:%fZ', verified_at, 'unixepoch') AS verified_at, 1 AS gateway_id FROM ours.verified_tickets;",
+        ours.display()
+    );
+    sqlx::raw_sql(&statements).execute(&mut connection).await.unwrap();
+    connection.close().await.unwrap();
+}
+
+#[tokio::test]
+async fn nothing_is_issued_or_spent_twice_after_the_switch() {
+    let (mut network, user) = (DealtQuorum::start(1).await, SecretKeyUser::random(&mut OsRng));
+    let (forgotten, purchase) = (network.request(&user, TYPE).await, network.request(&user, TYPE).await);
+    let unfinished = network.request(&user, TYPE).await;
+    network.complete(&user, &forgotten).await;
+    let mut book = network.complete(&user, &purchase).await;
+    let answer = network.api(1).blind_sign(&purchase.body).await.unwrap();
+    let [first, second] = book.spend_twice(network.today());
+    network.api(1).verify_ecash_ticket(&ticket(&first)).await.unwrap().verified.unwrap();
+    network.stop_signer(1).await;
+    let database = network.database(1);
+    as_upstream(&database).await;
+    let before = std::fs::read(&database).unwrap();
+
+    // The second start finds it imported, and the third imports it again.
+    for start in 1..=3 {
+        network.start_signer(1).await;
+        network.announce().await;
+        for used in [&forgotten, &purchase] {
+            assert_eq!(refusal(&network, 1, &another(used, network.today())).await.0, Some(ErrorCode::DepositTaken));
+        }
+        assert_eq!(network.api(1).blind_sign(&purchase.body).await.unwrap(), answer);
+        let replayed = network.api(1).verify_ecash_ticket(&ticket(&first)).await.unwrap().verified;
+        assert_eq!(replayed, Err(TicketRejection::ReplayedTicket));
+        if start == 3 {
+            break;
+        }
+        network.stop_signer(1).await;
+        if start == 2 {
+            std::fs::File::open(&database).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+        }
+    }
+    network.complete(&user, &unfinished).await;
+    let batch = payout(&network, &serials(std::slice::from_ref(&first)), GATEWAY).await;
+    assert_eq!(asked(&network, 1, &batch).await, Ok(true), "upstream has paid for none of its tickets");
+    let again = network.api(1).verify_ecash_ticket(&ticket(&second)).await.unwrap().verified;
+    assert_eq!(again, Err(TicketRejection::DoubleSpend));
+    assert!(std::fs::read(&database).unwrap() == before);
+
+    let backup = tempfile::tempdir().unwrap();
+    let copy = nym_api::instance::copy(&config(&network.folders[0], 1), backup.path()).await.unwrap();
+    let copy = nym_api::storage::Storage::open(&copy.node_status_api.storage_paths.database_path).await.unwrap();
+    assert!(copy.spending(&first.payment.serial_numbers()[0]).await.unwrap().is_some());
+}
