@@ -3,6 +3,7 @@
 
 mod names;
 mod scores;
+mod upstream;
 
 use std::time::Duration;
 

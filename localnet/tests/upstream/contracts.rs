@@ -1,0 +1,191 @@
+//! Our programs behind proxies that pass only what upstream's contracts and nym-api have.
+
+use std::sync::{Arc, Mutex};
+
+use futures::TryStreamExt;
+use localnet::{Localnet, Setup};
+use nym_api_requests::{KeyGeneration, PayeeStatement};
+use nym_ecash::TicketType;
+use nym_network::{ApiUrl, Network, NymNetworkDetails};
+use nym_node::{Config, Mode, Node, NodeKeys, Tickets};
+use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
+use nym_topology::{Follower, Settings, Sources};
+use nyxd_client::{Ledger, QueryClient, QuorumContracts};
+use serde_json::{Value, json};
+
+use super::{Passing, bond_at, eventually, proxy, take_over};
+
+/// Queries that only our contracts have.
+const OWN_QUERIES: &str = "get_blacklist_proposal get_blacklist_proposals get_ceremony_progress get_ceremony_rules get_dealing \
+    get_epoch_transition get_estimated_node_reward get_forfeit_proposal get_forfeited_deposit \
+    get_forfeited_deposits_paged get_issuance_standing get_key_generations get_key_generations_history \
+    get_key_shares get_key_validity get_multisig get_node_role get_offered_admin get_open_proposals \
+    get_payout get_pool get_rewarders get_solvency get_subsidy get_sweep get_totals get_unpaid \
+    get_unpaid_paged get_unpaid_vested get_work_factors";
+/// Beginnings of the routes of upstream's nym-api that nodes and clients use.
+const ROUTES: &str = "/v1/epoch/ /v1/api-status/ /v1/network/ /v1/nym-nodes/bonded /v1/nym-nodes/described /v2/nym-nodes/described \
+    /v1/nym-nodes/rewarded-set /v1/nym-nodes/refresh-described /v1/nym-nodes/annotation/ /v2/unstable/nym-nodes/ \
+    /v1/ecash/master-verification-key /v1/ecash/aggregated- /v1/ecash/partial- /v1/ecash/blind-sign \
+    /v1/ecash/verify-ecash-ticket /v1/ecash/batch-redeem-ecash-tickets";
+
+/// Misspells our own queries, so that the contract does not know them, and every raw key, so that nothing is stored there.
+fn as_upstreams_chain(request: &mut Passing) -> bool {
+    let Ok(mut call) = serde_json::from_slice::<Value>(&request.body) else { return false };
+    if let (Some(path), Some(data)) = (call["params"]["path"].as_str(), call["params"]["data"].as_str()) {
+        let mut data = hex::decode(data).unwrap();
+        let own = OWN_QUERIES.split_whitespace().find_map(|name| {
+            let name = format!("{{\"{name}\"");
+            data.windows(name.len()).position(|window| window == name.as_bytes())
+        });
+        if let Some(at) = own.map(|at| at + 2).or(path.ends_with("RawContractState").then(|| data.len() - 1)) {
+            data[at] = b'X';
+        }
+        call["params"]["data"] = hex::encode_upper(data).into();
+        request.body = call.to_string().into_bytes();
+    }
+    true
+}
+
+/// Puts the proxies in front of the chain and of the signer, which announces the second. Our signer votes only for a provider that
+/// has stated its payee, so the proxy adds that.
+async fn as_upstream(network: &mut Localnet, payee: PayeeStatement) -> Network {
+    let chain = proxy(network.queries().config().rpc_url.clone(), as_upstreams_chain, |_, answer| answer).await;
+    let allow = move |request: &mut Passing| {
+        if request.path.ends_with("/batch-redeem-ecash-tickets") {
+            let mut body: Value = serde_json::from_slice(&request.body).unwrap();
+            assert_eq!(std::mem::replace(&mut body["payee_statement"], json!(payee)), Value::Null);
+            request.body = body.to_string().into_bytes();
+        }
+        ROUTES.split_whitespace().any(|route| request.path.starts_with(route))
+    };
+    let api = proxy(network.signers[0].url().clone(), allow, |_, answer| answer).await;
+    network.signer(1).stop().await;
+    network.signer(1).configure(|config| config.ecash_signer.announce_address = Some(api.clone())).unwrap();
+    network.signer(1).start().await.unwrap();
+    network.make_keys().await.unwrap();
+    assert_eq!(KeyGeneration::in_service(&network.quorum.dkg).await.unwrap().unwrap().signers[0].api, api);
+    let contracts = network.details().unwrap().contracts;
+    let details: NymNetworkDetails = Network::local(chain.as_str(), api.as_str()).unwrap().details;
+    details.with_contracts(contracts).with_nym_api_urls(vec![ApiUrl::plain(api)]).into()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_buys_pays_our_gateway_and_asks_no_other_node() {
+    let setup = Setup { signers: 1, nodes: Some(5), warp: true, ..Setup::default() };
+    let mut network = localnet::mixing(setup).await.unwrap();
+    let set = network.mixnet.rewarded_set().await.unwrap();
+    let operator = take_over(&mut network, set.entry_gateways[0]).await;
+    let (chain_id, now) = (Ledger::chain_id(network.queries()).await.unwrap(), nyxd_client::machine_time());
+    let payee = PayeeStatement::sign(&operator.node_identity(), &chain_id, operator.address.as_ref(), now);
+    let upstream = as_upstream(&mut network, payee).await;
+    let quorum_of = |account: &localnet::Account| {
+        QuorumContracts::of(&upstream, account.client(&QueryClient::from_network(&upstream).unwrap())).unwrap()
+    };
+
+    let Sources { nym_apis, chain } = Sources::of(&upstream.details).unwrap();
+    let tickets = Some(Tickets {
+        quorum: quorum_of(&operator),
+        enforce_zk_nyms: true,
+        chain_time: true,
+        known_keys: Vec::new(),
+        accept_payments_without_coin_index_proof: false,
+    });
+    let config = Config {
+        nym_apis,
+        chain,
+        tickets,
+        look: std::time::Duration::from_secs(1),
+        ..Config::local(Mode::EntryGateway)
+    };
+    let gateway = Node::start(config, NodeKeys::of(operator.node_identity())).await.unwrap();
+    bond_at(&network, &operator, gateway.http_address().port()).await;
+    let (agents, place) = (Arc::<Mutex<Vec<String>>>::default(), &network.nodes[0]);
+    let seen = agents.clone();
+    let note = move |request: &mut Passing| {
+        seen.lock().unwrap().push(request.agent.clone());
+        true
+    };
+    let watched = proxy(format!("http://{}/", place.http_address()).parse().unwrap(), note, |_, answer| answer).await;
+    let its_operator = network.accounts.operators.iter().find(|operator| operator.role == place.name()).unwrap();
+    bond_at(&network, its_operator, watched.port().unwrap()).await;
+    eventually("the nym-api lists the gateway anew, and the others as VPN gateways", async || {
+        let settings = Settings { with_vpn: true, ..Settings::default() };
+        let mut follower = Follower::new(Sources::of(&upstream.details).unwrap(), settings).unwrap();
+        let nodes = &follower.read().await.unwrap().nodes;
+        let is_known = |node: &localnet::Node| {
+            nodes.iter().filter_map(|known| known.vpn.as_ref()).any(|vpn| vpn.kem_digest == node.vpn().kem_digest)
+        };
+        let has_moved = nodes.iter().any(|node| node.mix_port == gateway.mixnet_address().port());
+        has_moved && network.nodes.iter().all(is_known) && !agents.lock().unwrap().is_empty()
+    })
+    .await;
+
+    let (folder, buyer) = (tempfile::tempdir().unwrap(), &network.accounts.users[0]);
+    let (paths, mut user) =
+        (StoragePaths::new_from_dir(folder.path()).unwrap(), network.user(buyer, "client").await.unwrap());
+    let QuorumContracts { ecash, dkg, .. } = quorum_of(buyer);
+    (user.buyer.ecash, user.buyer.dkg) = (ecash, dkg);
+    user.buy(TicketType::V1MixnetEntry).await.unwrap();
+    user.buyer.store.close().await;
+    std::fs::copy(network.path("ticketbooks").join("client.db"), &paths.credential_database_path).unwrap();
+    let builder = MixnetClientBuilder::new_with_default_storage(paths).await.unwrap().credentials_mode(true);
+    let builder = builder.network_details(upstream.details.clone().into());
+    let builder = builder.request_gateway(bs58::encode(gateway.identity()).into_string());
+    let mut client = builder.build().unwrap().connect_to_mixnet().await.unwrap();
+    client.send_plain_message(*client.nym_address(), "paid for").await.unwrap();
+    assert_eq!(client.wait_for_messages().await.unwrap()[0].message, b"paid for");
+    client.disconnect().await;
+    let agents = agents.lock().unwrap().clone();
+    assert!(agents.iter().all(|agent| agent.starts_with("nym-api/")), "{agents:?}");
+
+    eventually("the ticket is settled", async || gateway.earnings().unwrap().paid == 1).await;
+    let proposal = network.quorum.multisig.proposals(None).try_collect::<Vec<_>>().await.unwrap().pop().unwrap();
+    assert_eq!((proposal.title.as_str(), proposal.status), ("ecash-redemption", cw3::Status::Executed));
+    assert_eq!(gateway.earnings().unwrap().income, 0);
+
+    what_needs_our_contracts_names_the_migration(&upstream, &operator).await;
+    network.discard().await.unwrap();
+}
+
+async fn what_needs_our_contracts_names_the_migration(upstream: &Network, account: &localnet::Account) {
+    let mixnet = nym_epochs::mixnet_of(upstream, Arc::new(QueryClient::from_network(upstream).unwrap())).unwrap();
+    let error = mixnet.totals().await.unwrap_err().to_string();
+    assert!(error.contains("has to migrate it") && !error.contains("expected one of"), "{error}");
+
+    let folder = tempfile::tempdir().unwrap();
+    let mut config = nym_api::Config::in_folder("switched", folder.path());
+    (config.base.bind_address, config.base.mnemonic) =
+        (([127, 0, 0, 1], 0).into(), Some(nym_api::Secret::new(account.mnemonic.to_string())));
+    (config.ecash_signer.enabled, config.ecash_signer.announce_address) =
+        (true, Some("http://127.0.0.1:1/".parse().unwrap()));
+    config.rewarding.enabled = true;
+    let error = nym_api::Service::start(config.clone(), upstream).await.unwrap_err().to_string();
+    assert!(error.contains("(DKG, ecash, mixnet)") && error.contains("docs/upgrade.md"), "{error}");
+
+    // Without these roles it serves the keys, and measures nodes for its own lists.
+    (config.ecash_signer.enabled, config.rewarding.enabled, config.network_monitor.enabled) = (false, false, true);
+    config.describe_cache.debug.allow_illegal_ips = true;
+    config.ecash_signer.debug.quorum_polling_rate = std::time::Duration::from_millis(200);
+    let debug = &mut config.network_monitor.debug;
+    (debug.longest_round, debug.retry_pause, debug.loops_per_node) =
+        (std::time::Duration::from_secs(1), std::time::Duration::from_secs(1), 2);
+    config.base.utility_routes_bearer = Some(nym_api::Secret::new("zebra"));
+    let service = nym_api::Service::start(config, upstream).await.unwrap();
+    let api = nym_api_requests::NymApiClient::new(service.url()).unwrap();
+    eventually("it serves the master key", async || api.master_verification_key(None).await.is_ok()).await;
+    eventually("it has measured", async || api.score(1).await.is_ok_and(|said| said.score.is_some())).await;
+    let get = async |route: &str, token: &str| {
+        let answer =
+            reqwest::Client::new().get(service.url().join(route).unwrap()).bearer_auth(token).send().await.unwrap();
+        (answer.status().as_u16(), answer.json::<Value>().await.unwrap_or_default())
+    };
+    let (_, run) = get("v1/status/network-monitor/unstable/run/latest/details", "").await;
+    assert!(run["total_received"].as_u64().unwrap() > 0, "{run}");
+    let (_, results) = get("v1/status/mixnodes/unstable/1/test-results", "").await;
+    assert_eq!(results["data"][0]["monitor_run_id"], run["monitor_run_id"]);
+    assert_eq!(get("v1/status/mixnode/1/history", "").await.1["history"].as_array().unwrap().len(), 1);
+    for (token, status) in [("zebra", 200), ("horse", 401)] {
+        assert_eq!(get("v1/utility/mixnet-cache-timestamp", token).await.0, status);
+    }
+    service.stop().await;
+}
