@@ -8,6 +8,7 @@ use crate::{FileError, failed, owner_only};
 
 /// The database file, and its write-ahead log.
 const SUFFIXES: [&str; 2] = ["", "-wal"];
+const COPY: &str = "copy.sqlite";
 
 /// A text that changes whenever the database does.
 ///
@@ -23,22 +24,43 @@ pub fn database_stamp(database: &Path) -> Result<String, FileError> {
     Ok(stamp)
 }
 
-/// Copies a database into an empty folder, for its owner only, and returns the copy's path.
-///
-/// # Errors
-/// Also if the database changes meanwhile, because the copy may then be inconsistent.
-pub fn copy_database(database: &Path, folder: &Path) -> Result<PathBuf, FileError> {
-    let before = database_stamp(database)?;
-    for (file, suffix) in files(database)?.iter().zip(SUFFIXES) {
-        let copy = folder.join(format!("copy.sqlite{suffix}"));
-        let mut to = owner_only().write(true).create_new(true).open(&copy).map_err(failed("create", &copy))?;
-        fs::File::open(file).and_then(|mut from| io::copy(&mut from, &mut to)).map_err(failed("copy", file))?;
+/// A copy of a database in a folder of its own, for its owner only. Dropping it removes the folder.
+#[derive(Debug)]
+pub struct DatabaseCopy(PathBuf);
+
+impl DatabaseCopy {
+    /// Replaces `folder`, which a killed process may have left.
+    ///
+    /// # Errors
+    /// Also if the database changes meanwhile, because the copy may then be inconsistent.
+    pub fn new(database: &Path, folder: PathBuf) -> Result<Self, FileError> {
+        let before = database_stamp(database)?;
+        drop(Self(folder.clone()));
+        fs::create_dir(&folder).map_err(failed("create", &folder))?;
+        let made = Self(folder);
+        for (file, suffix) in files(database)?.iter().zip(SUFFIXES) {
+            let copy = made.0.join(format!("{COPY}{suffix}"));
+            let mut to = owner_only().write(true).create_new(true).open(&copy).map_err(failed("create", &copy))?;
+            fs::File::open(file).and_then(|mut from| io::copy(&mut from, &mut to)).map_err(failed("copy", file))?;
+        }
+        if database_stamp(database)? != before {
+            let reason = io::Error::new(ErrorKind::ResourceBusy, "another program is writing to it: stop that first");
+            return Err(failed("copy", database)(reason));
+        }
+        Ok(made)
     }
-    if database_stamp(database)? != before {
-        let reason = io::Error::new(ErrorKind::ResourceBusy, "another program is writing to it: stop that first");
-        return Err(failed("copy", database)(reason));
+
+    /// The file to open.
+    pub fn path(&self) -> PathBuf {
+        self.0.join(COPY)
     }
-    Ok(folder.join("copy.sqlite"))
+}
+
+impl Drop for DatabaseCopy {
+    fn drop(&mut self) {
+        // What stays is removed before the next copy.
+        let _ = fs::remove_dir_all(&self.0);
+    }
 }
 
 fn files(database: &Path) -> Result<Vec<PathBuf>, FileError> {

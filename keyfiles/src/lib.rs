@@ -20,7 +20,7 @@ pub mod pem;
 mod secret;
 pub mod settings;
 
-pub use database::{copy_database, database_stamp};
+pub use database::{DatabaseCopy, database_stamp};
 pub use files::{
     FileError, create_private, failed, folder_of, owner_only, read, read_text, warn_if_others_can_read, wipe,
     write_private, write_public,

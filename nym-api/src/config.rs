@@ -269,12 +269,6 @@ impl Config {
         Ok(format::CONFIG.record(folder_of(path))?)
     }
 
-    /// The database that is used. If the configured one is upstream's, that is imported into another.
-    pub(crate) async fn own_database(&self) -> Result<PathBuf, crate::storage::StorageError> {
-        let retention = self.ecash_signer.debug.verified_tickets_retention_period_days;
-        crate::storage::upstream::prepare(&self.node_status_api.storage_paths.database_path, retention).await
-    }
-
     /// Where sheets and audits of epochs are kept: beside the database.
     pub fn epochs_folder(&self) -> PathBuf {
         self.node_status_api.storage_paths.database_path.with_file_name("epochs")

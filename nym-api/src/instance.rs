@@ -102,7 +102,12 @@ fn fill<'a>(config: &'a Config, to: Config, folder: &'a Path) -> BoxFuture<'a, R
         for part in PARTS {
             make_folder(&folder.join(part))?;
         }
-        let database = &config.own_database().await?;
+        let configured = &config.node_status_api.storage_paths.database_path;
+        if storage::upstream::is_due(config).await {
+            let reason = "it is upstream's and not imported yet: copy the stopped signer's folder instead".to_owned();
+            return Err(storage::StorageError::Open { path: configured.clone(), reason }.into());
+        }
+        let database = &storage::upstream::locate(configured).await;
         if database.exists() {
             storage::copy(database, &to.node_status_api.storage_paths.database_path).await?;
         }

@@ -35,7 +35,7 @@ use crate::monitor::Monitor;
 use crate::shutdown::Shutdown;
 use crate::spending::SpentTickets;
 use crate::status::Status;
-use crate::storage::{Storage, StorageError};
+use crate::storage::{Storage, StorageError, upstream};
 use crate::validator_rewarder::{RewarderError, ValidatorRewarder};
 use crate::vitals::Vitals;
 use crate::{Clock, availability, format, node, tasks};
@@ -197,15 +197,18 @@ impl Service {
         Box::pin(async move {
             format::check_formats(&config).await?;
             let purchases = MonitorPurchases::load(&config)?;
-            let ledger = contracts.dkg.ledger().clone();
+            let (ledger, ecash) = (contracts.dkg.ledger().clone(), contracts.ecash.clone());
             let chain = QuorumChain::new(contracts, ADDRESSES_EVERY * config.ecash_signer.debug.quorum_polling_rate);
             let chain = if config.ecash_signer.enabled { chain } else { chain.for_non_signer() };
             let generations =
                 Generations::open(&config.ecash_signer.storage_paths.ecash_key_path, &config.generations_file())?;
-            let database = &config.node_status_api.storage_paths.database_path;
+            let configured = &config.node_status_api.storage_paths.database_path;
+            let existing = if configured.exists() { configured.clone() } else { upstream::locate(configured).await };
             // Before the database is made.
-            let identity = identity::open(&config.base.storage_paths, database)?;
-            let database = &config.own_database().await?;
+            let identity = identity::open(&config.base.storage_paths, &existing)?;
+            let node = network.map(|network| node::connect(&config, network)).transpose()?;
+            let database =
+                &upstream::prepare(&config, upstream::Deposits { ecash: &ecash, node: node.as_ref() }).await?;
             let storage = Storage::open(database).await?;
             format::record(&config).map_err(ConfigError::File)?;
             let shutdown = Shutdown::new();
@@ -235,8 +238,7 @@ impl Service {
                 Access { proxies: base.reverse_proxies.clone(), metrics: metrics.clone(), shutdown: shutdown.clone() };
             let (listener, address) = listen("base.bind_address", base.bind_address)?;
             let own = base.metrics_address.map(|address| listen("base.metrics_address", address)).transpose()?;
-            let chain_node = network.map(|network| node::connect(&config, network).map(|node| (network.clone(), node)));
-            let status = Status::new(context.clone(), roles.directory.clone(), chain_node.transpose()?);
+            let status = Status::new(context.clone(), roles.directory.clone(), network.cloned().zip(node));
             let router = http::router(roles.clone(), status, metrics.clone(), own.is_none(), base);
             // Routes are made together with their descriptions.
             crate::heap::trim();

@@ -12,8 +12,10 @@ use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
 use nym_topology::{Follower, Settings, Sources};
 use nyxd_client::{Ledger, QueryClient, QuorumContracts};
 use serde_json::{Value, json};
+use sqlx::sqlite::SqliteConnectOptions;
+use sqlx::{ConnectOptions, Connection};
 
-use super::{Passing, bond_at, eventually, proxy, take_over};
+use super::{Passing, bond_at, eventually, next_message, proxy, take_over};
 
 /// Queries that only our contracts have.
 const OWN_QUERIES: &str = "get_blacklist_proposal get_blacklist_proposals get_ceremony_progress get_ceremony_rules get_dealing \
@@ -133,7 +135,7 @@ async fn a_client_buys_pays_our_gateway_and_asks_no_other_node() {
     let builder = builder.request_gateway(bs58::encode(gateway.identity()).into_string());
     let mut client = builder.build().unwrap().connect_to_mixnet().await.unwrap();
     client.send_plain_message(*client.nym_address(), "paid for").await.unwrap();
-    assert_eq!(client.wait_for_messages().await.unwrap()[0].message, b"paid for");
+    assert_eq!(next_message(&mut client).await, b"paid for");
     client.disconnect().await;
     let agents = agents.lock().unwrap().clone();
     assert!(agents.iter().all(|agent| agent.starts_with("nym-api/")), "{agents:?}");
@@ -188,4 +190,41 @@ async fn what_needs_our_contracts_names_the_migration(upstream: &Network, accoun
         assert_eq!(get("v1/utility/mixnet-cache-timestamp", token).await.0, status);
     }
     service.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_switched_signer_closes_only_the_deposits_that_upstream_may_have_forgotten() {
+    let mut network =
+        Localnet::start(Setup { signers: 1, nodes: Some(0), warp: true, ..Setup::default() }).await.unwrap();
+    network.signer(1).stop().await;
+    let ecash = network.quorum_of(&network.accounts.users[0]).ecash;
+    let key = bs58::encode(network.signers[0].identity().to_bytes()).into_string();
+    let deposit = async || ecash.deposit(&key, ecash.default_deposit().await.unwrap()).await.unwrap().0;
+    let old = deposit().await;
+    let now = Ledger::latest_block(network.queries()).await.unwrap().time.cast_signed();
+    network.warp_to(now + 3 * 86_400).await.unwrap();
+    assert_eq!(deposit().await, old + 1);
+    let mut database = std::path::PathBuf::new();
+    network
+        .signer(1)
+        .configure(|config| database.clone_from(&config.node_status_api.storage_paths.database_path))
+        .unwrap();
+    for suffix in ["sqlite", "sqlite-wal", "sqlite-shm"] {
+        drop(std::fs::remove_file(database.with_extension(suffix)));
+    }
+    let open = async |file| SqliteConnectOptions::new().filename(file).create_if_missing(true).connect().await.unwrap();
+    let mut upstream = open(database.clone()).await;
+    let purged = "CREATE TABLE _sqlx_migrations AS SELECT 20250805120000 AS version;
+        CREATE TABLE issued_ticketbook (deposit_id, dkg_epoch_id, blinded_partial_credential, joined_private_commitments,
+            expiration_date, ticketbook_type_repr, merkle_leaf, merkle_index);
+        CREATE TABLE issued_ticketbooks_count AS SELECT '2026-01-01' AS issuance_date, '2026-01-07' AS expiration_date, 1 AS count;
+        CREATE TABLE verified_tickets (id, ticket_data, serial_number, spending_date, verified_at);";
+    sqlx::raw_sql(purged).execute(&mut upstream).await.unwrap();
+    upstream.close().await.unwrap();
+
+    network.signer(1).start().await.unwrap();
+    let mut own = open(database.with_file_name("signer.sqlite")).await;
+    let last = sqlx::query_scalar("SELECT MAX(deposit_id) FROM deposit_request").fetch_one(&mut own).await;
+    assert_eq!(last.ok(), Some(Some(old)));
+    network.discard().await.unwrap();
 }

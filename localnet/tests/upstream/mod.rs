@@ -10,8 +10,11 @@ use axum::body::Bytes;
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use localnet::Localnet;
 use nym_mixnet_contract::types::NodeConfigUpdate;
+use nym_sdk::mixnet::MixnetClient;
 use tokio::net::TcpListener;
 use url::Url;
+
+const PATIENCE: Duration = Duration::from_secs(240);
 
 /// A request on its way, whose body may be changed.
 struct Passing {
@@ -51,7 +54,16 @@ async fn eventually(what: &str, holds: impl AsyncFn() -> bool) {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(240), waiting).await.expect(what);
+    tokio::time::timeout(PATIENCE, waiting).await.expect(what);
+}
+
+async fn next_message(client: &mut MixnetClient) -> Vec<u8> {
+    tokio::time::timeout(PATIENCE, client.wait_for_messages())
+        .await
+        .expect("a message arrives")
+        .unwrap()
+        .remove(0)
+        .message
 }
 
 /// Stops a node of the localnet, and returns its operator.

@@ -14,12 +14,12 @@ use nym_node::{About, Config, Mode, Node, NodeKeys, Vpn};
 use nym_node_requests::{Signed, SignedHostInformation};
 use nym_packets::SecretKey;
 use nym_sdk::mixnet::{ExitKind, MixnetClientBuilder, MixnetMessageSender};
-use nym_topology::{Follower, Settings, Sources};
+use nym_topology::{Follower, Settings, Sources, Topology};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::process::{Child, Command};
 
-use super::{bond_at, eventually, proxy, take_over};
+use super::{bond_at, eventually, next_message, proxy, take_over};
 
 struct Peer {
     id: u32,
@@ -147,15 +147,19 @@ async fn upstream_nodes_on_their_own_ports_are_measured_and_used() {
     network.signer(1).start().await.unwrap();
     let details = network.details().unwrap();
     let sources = Sources::of(&details).unwrap();
-    eventually("the new ports are listed", async || {
+    let peers = [&layer, &spare, &gateway];
+    eventually("nodes and clients know the new ports", async || {
         let topology = Follower::new(sources.clone(), Settings::default()).unwrap().read().await.unwrap();
-        let is_listed =
-            |peer: &Peer| topology.nodes.iter().any(|node| (node.node_id, node.mix_port) == (peer.id, peer.mix_port));
-        let offers_vpn = topology
-            .nodes
-            .iter()
-            .any(|node| node.node_id == gateway.id && node.vpn.as_ref().is_some_and(|vpn| vpn.is_exit));
-        [&layer, &spare, &gateway].into_iter().all(is_listed) && offers_vpn
+        let lists = |topology: &Topology| {
+            let ports: Vec<_> = topology.nodes.iter().map(|node| (node.node_id, node.mix_port)).collect();
+            peers.iter().all(|peer| ports.contains(&(peer.id, peer.mix_port)))
+        };
+        let own = network.nodes.iter().filter_map(localnet::Node::in_process);
+        let mut nodes = own.chain(peers.map(|peer| &peer.node));
+        let vpn = topology.nodes.iter().find(|node| node.node_id == gateway.id).and_then(|node| node.vpn.as_ref());
+        lists(&topology)
+            && vpn.is_some_and(|vpn| vpn.is_exit)
+            && nodes.all(|node| node.topology().is_some_and(|known| lists(&known)))
     })
     .await;
     let mut first = MixnetClientBuilder::new_ephemeral()
@@ -166,7 +170,7 @@ async fn upstream_nodes_on_their_own_ports_are_measured_and_used() {
         .await
         .unwrap();
     first.send_plain_message(*first.nym_address(), "through layer 2").await.unwrap();
-    assert_eq!(first.wait_for_messages().await.unwrap()[0].message, b"through layer 2");
+    assert_eq!(next_message(&mut first).await, b"through layer 2");
     assert!(layer.node.counters().sent() > 0);
     first.disconnect().await;
 
@@ -183,7 +187,7 @@ async fn upstream_nodes_on_their_own_ports_are_measured_and_used() {
     let builder = builder.request_gateway(bs58::encode(gateway.node.identity()).into_string());
     let mut second = builder.build().unwrap().connect_to_mixnet().await.unwrap();
     second.send_plain_message(*second.nym_address(), "at a gateway without a role").await.unwrap();
-    assert_eq!(second.wait_for_messages().await.unwrap()[0].message, b"at a gateway without a role");
+    assert_eq!(next_message(&mut second).await, b"at a gateway without a role");
     let exits = second.exits(ExitKind::NetworkRequester).await;
     assert!(exits.iter().any(|exit| exit.gateway().to_bytes() == gateway.node.identity()), "{exits:?}");
     second.disconnect().await;

@@ -4,52 +4,74 @@
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use nym_api_requests::filter::fingerprint;
 use nym_api_requests::memory::request_digest;
 use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
-use nym_keyfiles::{copy_database, database_stamp, folder_of, write_private};
+use nym_keyfiles::{DatabaseCopy, database_stamp, folder_of, write_private};
+use nyxd_client::ecash::Ecash;
+use nyxd_client::{ClientError, Ledger, QueryClient};
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection, Row, SqliteConnection};
 
 use super::deposits::{array, day, signed, ticket_type};
 use super::{Result, Storage, StorageError, damaged, migration};
+use crate::config::Config;
 
 /// Our database in a folder of upstream's.
 const OWN_FILE: &str = "signer.sqlite";
 /// Holds the [`database_stamp`] of what was last imported.
 const STAMP_FILE: &str = "signer.imported";
-/// Days for which upstream keeps spent tickets, unless it is told otherwise.
+/// The folder for the copy that is read.
+const SCRATCH: &str = ".import";
+/// Days for which upstream keeps spent tickets and expired ticketbooks, unless it is told otherwise.
 const UPSTREAM_RETENTION: u32 = 8;
+const UPSTREAM_BOOK_RETENTION: u32 = 2;
 /// Rows that are in memory at a time.
 const PAGE: u32 = 10_000;
 
-/// Where our database is, for the one that is configured. If that is upstream's, it is imported first. `retention` is the
-/// configured number of days for which spent tickets are kept.
-pub(crate) async fn prepare(configured: &Path, retention: u32) -> Result<PathBuf> {
+/// Where the deposits are looked up that upstream may have forgotten.
+pub(crate) struct Deposits<'a> {
+    pub(crate) ecash: &'a Ecash<Arc<dyn Ledger>>,
+    /// Knows when blocks were made.
+    pub(crate) node: Option<&'a QueryClient>,
+}
+
+/// Where our database is, for the one that is configured. If that is upstream's, a signer imports it first.
+pub(crate) async fn prepare(config: &Config, deposits: Deposits<'_>) -> Result<PathBuf> {
+    let configured = &config.node_status_api.storage_paths.database_path;
     let own = locate(configured).await;
-    if own == configured {
+    if !is_due(config).await {
         return Ok(own);
     }
-    let failed = |reason: String| StorageError::Open {
-        path: configured.to_owned(),
-        reason: format!("cannot import it: {reason}"),
+    let failed = |error: &dyn std::error::Error| StorageError::Open {
+        path: configured.clone(),
+        reason: format!("cannot import it: {error}"),
     };
-    let stamp = database_stamp(configured).map_err(|error| failed(error.to_string()))?;
-    let stamp_file = configured.with_file_name(STAMP_FILE);
-    if own.exists() && std::fs::read_to_string(&stamp_file).is_ok_and(|known| known == stamp) {
-        return Ok(own);
-    }
-    let scratch = tempfile::Builder::new().prefix(".import").tempdir_in(folder_of(configured));
-    let scratch = scratch.map_err(|error| failed(error.to_string()))?;
-    let copy = copy_database(configured, scratch.path()).map_err(|error| failed(error.to_string()))?;
+    let stamp = database_stamp(configured).map_err(|error| failed(&error))?;
+    let copy = DatabaseCopy::new(configured, folder_of(configured).join(SCRATCH)).map_err(|error| failed(&error))?;
     Storage::open(&own).await?.close().await;
-    import(&copy, &own, retention.min(UPSTREAM_RETENTION)).await.map_err(|error| failed(error.to_string()))?;
-    write_private(&stamp_file, stamp.as_bytes()).map_err(|error| failed(error.to_string()))?;
+    let settings = &config.ecash_signer.debug;
+    let kept = settings.issued_ticketbooks_retention_period_days.min(UPSTREAM_BOOK_RETENTION);
+    let ends = deposits.ends(kept).await.map_err(|error| failed(&error))?;
+    let retention = settings.verified_tickets_retention_period_days.min(UPSTREAM_RETENTION);
+    let stamp_file = configured.with_file_name(STAMP_FILE);
+    import(&copy.path(), &own, retention, ends, !stamp_file.exists()).await.map_err(|error| failed(&error))?;
+    write_private(&stamp_file, stamp.as_bytes()).map_err(|error| failed(&error))?;
     Ok(own)
 }
 
-/// The same without importing.
+/// Whether this is a signer whose configured database is upstream's, and has changed since it was last imported.
+pub(crate) async fn is_due(config: &Config) -> bool {
+    let configured = &config.node_status_api.storage_paths.database_path;
+    let known = std::fs::read_to_string(configured.with_file_name(STAMP_FILE)).ok();
+    let is_known =
+        configured.with_file_name(OWN_FILE).exists() && known.is_some() && known == database_stamp(configured).ok();
+    config.ecash_signer.enabled && !is_known && migration::is_upstreams(configured).await
+}
+
+/// Where our database is, without importing.
 pub(crate) async fn locate(configured: &Path) -> PathBuf {
     let own = configured.with_file_name(OWN_FILE);
     // After an import, upstream's file may be deleted.
@@ -57,17 +79,41 @@ pub(crate) async fn locate(configured: &Path) -> PathBuf {
     if was_imported || migration::is_upstreams(configured).await { own } else { configured.to_owned() }
 }
 
-async fn import(copy: &Path, own: &Path, retention: u32) -> Result<()> {
+impl Deposits<'_> {
+    /// How many deposits there were `days` ago, and now. Where the node lacks that state, its oldest one counts.
+    async fn ends(&self, days: u32) -> std::result::Result<[u64; 2], ClientError> {
+        let count = async |ecash: &Ecash<Arc<dyn Ledger>>| {
+            ecash.latest_deposit().await.map(|last| last.map_or(0, |last| u64::from(last.id) + 1))
+        };
+        let (latest, now) = (self.ecash.ledger().latest_block().await?, count(self.ecash).await?);
+        let since = latest.time.saturating_sub(u64::from(days) * 86_400).cast_signed();
+        let at = async |height| {
+            self.node?.block_time(Some(height)).await.ok().filter(|time| time.unix_timestamp() >= since)?;
+            count(&Ecash::new(self.ecash.ledger().pinned(height)?, self.ecash.address().clone())).await.ok()
+        };
+        // A failed query only leads to a later block, which is on the safe side.
+        let (mut low, mut high, mut then) = (1, latest.height, now);
+        while low < high {
+            let middle = low.midpoint(high);
+            match at(middle).await {
+                Some(found) => (high, then) = (middle, found),
+                None => low = middle + 1,
+            }
+        }
+        Ok([then, now])
+    }
+}
+
+/// `retention` is the number of days for which upstream has kept spent tickets, and `ends` is from [`Deposits::ends`].
+async fn import(copy: &Path, own: &Path, retention: u32, ends: [u64; 2], is_first: bool) -> Result<()> {
     let mut connection = SqliteConnectOptions::new().filename(own).connect().await?;
     sqlx::query("ATTACH ? AS upstream").bind(copy.to_string_lossy().as_ref()).execute(&mut connection).await?;
     let mut transaction = connection.begin().await?;
     let (ticketbooks, tickets) = (ticketbooks(&mut transaction).await?, tickets(&mut transaction).await?);
-    let closed = close_old_deposits(&mut transaction).await?;
-    // A signer that has removed all its ticketbooks knows of no deposit, and has to ask others like a new one.
+    // A file that was only touched says nothing new about deposits.
+    let closed = if is_first || ticketbooks > 0 { close_old_deposits(&mut transaction, ends).await? } else { 0 };
     sqlx::query(
-        "UPDATE own_memory SET records = records + $1,
-            is_older = NOT EXISTS (SELECT 1 FROM generation_memory) AND (EXISTS (SELECT 1 FROM upstream.issued_ticketbook)
-                OR NOT EXISTS (SELECT 1 FROM upstream.issued_ticketbooks_count)),
+        "UPDATE own_memory SET records = records + $1, is_older = NOT EXISTS (SELECT 1 FROM generation_memory),
             kept_from = MAX(COALESCE(kept_from, ''), date('now', -$2 || ' days'))",
     )
     .bind(signed(ticketbooks + tickets))
@@ -116,21 +162,21 @@ async fn ticketbooks(connection: &mut SqliteConnection) -> Result<u64> {
     Ok(new)
 }
 
-/// Upstream forgets a ticketbook two days after it expires, and a signer that joined later never knew the earlier ones. In either
-/// case every deposit counts as used that is older than those of the last three days. Returns how many had no record.
-async fn close_old_deposits(connection: &mut SqliteConnection) -> Result<u64> {
+/// Counts the deposits as used that may have bought a ticketbook of which upstream has no record, and returns how many they are.
+///
+/// It forgets a ticketbook some days after it expires, which none of a later deposit has. A signer that has not run for so long
+/// knows all deposits only if it has signed with the first keys.
+async fn close_old_deposits(connection: &mut SqliteConnection, [then, now]: [u64; 2]) -> Result<u64> {
     let closed = sqlx::query(
         "WITH RECURSIVE
-            kept AS (SELECT MIN(deposit_id) AS first, MIN(expiration_date) AS earliest, MAX(expiration_date) AS latest,
-                MAX(dkg_epoch_id) AS epoch FROM upstream.issued_ticketbook),
-            boundary AS (SELECT COALESCE((SELECT MAX(deposit_id) FROM upstream.issued_ticketbook
-                    WHERE expiration_date <= date(latest, '-3 days')), first - 1) AS last
-                FROM kept
-                WHERE epoch > 0 OR EXISTS (SELECT 1 FROM upstream.issued_ticketbooks_count WHERE expiration_date < earliest)),
-            old (id) AS (SELECT last FROM boundary WHERE last >= 0 UNION ALL SELECT id - 1 FROM old WHERE id > 0)
+            boundary AS (SELECT CASE
+                WHEN (SELECT SUM(count) FROM upstream.issued_ticketbooks_count) > COUNT(*) THEN $1
+                WHEN MIN(dkg_epoch_id) = 0 THEN 0
+                ELSE $2 END AS first_free FROM upstream.issued_ticketbook),
+            old (id) AS (SELECT first_free - 1 FROM boundary WHERE first_free > 0 UNION ALL SELECT id - 1 FROM old WHERE id > 0)
          INSERT OR IGNORE INTO deposit_request (deposit_id) SELECT id FROM old",
     );
-    Ok(closed.execute(connection).await?.rows_affected())
+    Ok(closed.bind(signed(then)).bind(signed(now)).execute(connection).await?.rows_affected())
 }
 
 /// Records each spent ticket for the provider that its payment names, and returns how many were new.

@@ -292,9 +292,19 @@ async fn nym_5065_every_described_route_is_there() {
     for (path, methods) in document["paths"].as_object().unwrap() {
         let path = path.replace("{expiration_date}", "2026-11-24").replace("{issuance_date}", "2026-11-24");
         let path = path.replace("{spend_date}", "2026-11-24").replace("{node_id}", "1");
-        let path = ["{epoch}", "{hash}", "{identity_key}", "{address}", "{version}", "{base}"]
-            .iter()
-            .fold(path, |path, name| path.replace(name, "1"));
+        let path = [
+            "{epoch}",
+            "{hash}",
+            "{identity_key}",
+            "{address}",
+            "{version}",
+            "{base}",
+            "{identity}",
+            "{mix_id}",
+            "{id}",
+        ]
+        .iter()
+        .fold(path, |path, name| path.replace(name, "1"));
         assert!(!path.contains('{'), "{path}");
         let url = network.signer(1).url().join(&path).unwrap();
         for method in methods.as_object().unwrap().keys() {

@@ -15,7 +15,7 @@ use crate::restored::{another, refusal};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 
-/// Puts the records of our database into upstream's tables, in its place. The ticketbook of deposit 0 has been removed for its age.
+/// Puts the records of our database into upstream's tables, in its place. The ticketbook of deposit 1 has been removed for its age.
 async fn as_upstream(database: &Path) {
     let ours = database.with_file_name("ours.sqlite");
     std::fs::rename(database, &ours).unwrap();
@@ -24,9 +24,8 @@ async fn as_upstream(database: &Path) {
     let statements = format!(
         "ATTACH '{}' AS ours;
          CREATE TABLE _sqlx_migrations AS SELECT 20250805120000 AS version;
-         CREATE TABLE issued_ticketbook AS SELECT * FROM ours.issued_ticketbook WHERE deposit_id > 0;
+         CREATE TABLE issued_ticketbook AS SELECT * FROM ours.issued_ticketbook WHERE deposit_id = 0;
          CREATE TABLE issued_ticketbooks_count AS SELECT * FROM ours.issued_ticketbooks_count;
-         INSERT INTO main.issued_ticketbooks_count VALUES ('2026-01-01', '2026-01-07', 1);
          CREATE TABLE verified_tickets AS SELECT id, ticket_data, serial_number, spending_date,
             strftime('%Y-%m-%dT%H:%M:%fZ', verified_at, 'unixepoch') AS verified_at, 1 AS gateway_id FROM ours.verified_tickets;",
         ours.display()
@@ -38,8 +37,7 @@ async fn as_upstream(database: &Path) {
 #[tokio::test]
 async fn nothing_is_issued_or_spent_twice_after_the_switch() {
     let (mut network, user) = (DealtQuorum::start(1).await, SecretKeyUser::random(&mut OsRng));
-    let (forgotten, purchase) = (network.request(&user, TYPE).await, network.request(&user, TYPE).await);
-    let unfinished = network.request(&user, TYPE).await;
+    let (purchase, forgotten) = (network.request(&user, TYPE).await, network.request(&user, TYPE).await);
     network.complete(&user, &forgotten).await;
     let mut book = network.complete(&user, &purchase).await;
     let answer = network.api(1).blind_sign(&purchase.body).await.unwrap();
@@ -48,9 +46,11 @@ async fn nothing_is_issued_or_spent_twice_after_the_switch() {
     network.stop_signer(1).await;
     let database = network.database(1);
     as_upstream(&database).await;
-    let before = std::fs::read(&database).unwrap();
+    let (before, leftover) = (std::fs::read(&database).unwrap(), database.with_file_name(".import"));
+    std::fs::create_dir_all(leftover.join("copy.sqlite")).unwrap();
 
     // The second start finds it imported, and the third imports it again.
+    let mut unfinished = None;
     for start in 1..=3 {
         network.start_signer(1).await;
         network.announce().await;
@@ -63,17 +63,18 @@ async fn nothing_is_issued_or_spent_twice_after_the_switch() {
         if start == 3 {
             break;
         }
+        unfinished = Some(network.request(&user, TYPE).await);
         network.stop_signer(1).await;
         if start == 2 {
             std::fs::File::open(&database).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
         }
     }
-    network.complete(&user, &unfinished).await;
+    network.complete(&user, &unfinished.unwrap()).await;
     let batch = payout(&network, &serials(std::slice::from_ref(&first)), GATEWAY).await;
     assert_eq!(asked(&network, 1, &batch).await, Ok(true), "upstream has paid for none of its tickets");
     let again = network.api(1).verify_ecash_ticket(&ticket(&second)).await.unwrap().verified;
     assert_eq!(again, Err(TicketRejection::DoubleSpend));
-    assert!(std::fs::read(&database).unwrap() == before);
+    assert!(std::fs::read(&database).unwrap() == before && !leftover.exists());
 
     let backup = tempfile::tempdir().unwrap();
     let copy = nym_api::instance::copy(&config(&network.folders[0], 1), backup.path()).await.unwrap();

@@ -12,7 +12,7 @@ use std::fmt;
 use std::path::Path;
 
 use nym_ecash::{CredentialSpendingData, EcashDay, PayInfo};
-use nym_keyfiles::{copy_database, database_stamp, folder_of};
+use nym_keyfiles::{DatabaseCopy, database_stamp, folder_of};
 use redb::{Database, ReadableDatabase, ReadableTable, Table, TableDefinition, WriteTransaction};
 use sha2::{Digest, Sha256};
 
@@ -23,6 +23,8 @@ use crate::gateway::clients::{Bandwidth, SECONDS_PER_DAY};
 use crate::gateway::ledger::{Receipt, Sale, Stage, Ticket, Waiting};
 use crate::vpn::registry::PLACES;
 
+/// The folder for the copy that is read.
+const SCRATCH: &str = ".import";
 /// By [`name`]: the balance of a client or peer as upstream had it; zeros for anything else.
 const IMPORTED: TableDefinition<'_, &[u8; 32], Balance> = TableDefinition::new("imported");
 
@@ -53,7 +55,8 @@ impl Import {
     /// [`NodeError::Clients`].
     pub async fn preview(source: &Path) -> Result<Self, NodeError> {
         let now = crate::unix_time();
-        Ok(Self::count(&read(source, &std::env::temp_dir(), now).await?, now))
+        let scratch = tempfile::tempdir().map_err(|error| unreadable(source, &error))?;
+        Ok(Self::count(&read(source, scratch.path(), now).await?, now))
     }
 
     /// Imports all or nothing into the database `file`. `now` is in Unix seconds.
@@ -78,7 +81,7 @@ impl Import {
             clients: rows.clients.len(),
             bandwidth: balances.map(|balance| valid(balance, now).max(0).cast_unsigned()).fold(0, u64::saturating_add),
             messages: rows.messages.len(),
-            peers: rows.peers.len(),
+            peers: rows.peers.iter().filter(|peer| valid(peer.balance, now) > 0).count(),
             tickets: rows.tickets.iter().filter(|ticket| !ticket.is_redeemed).count(),
             left_out: rows.unreadable,
         }
@@ -99,10 +102,9 @@ impl fmt::Display for Import {
 }
 
 async fn read(source: &Path, scratch: &Path, now: u64) -> Result<Rows, NodeError> {
-    let folder =
-        tempfile::Builder::new().prefix(".import").tempdir_in(scratch).map_err(|error| unreadable(source, &error))?;
-    let copy = copy_database(source, folder.path()).map_err(|error| unreadable(source, &error))?;
-    Rows::read(&copy, now).await.map_err(|error| unreadable(source, &error))
+    let folder = scratch.join(SCRATCH);
+    let copy = DatabaseCopy::new(source, folder).map_err(|error| unreadable(source, &error))?;
+    Rows::read(&copy.path(), now).await.map_err(|error| unreadable(source, &error))
 }
 
 fn unreadable(source: &Path, error: &dyn fmt::Display) -> NodeError {

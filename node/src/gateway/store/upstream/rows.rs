@@ -98,7 +98,7 @@ impl Rows {
         let peers = format!(
             "SELECT p.*, c.client_type, {BALANCE}
              FROM wireguard_peer p JOIN clients c ON c.id = p.client_id JOIN available_bandwidth b USING (client_id)
-             WHERE {HAS_BALANCE} ORDER BY p.client_id DESC LIMIT {MOST_PEERS}"
+             ORDER BY {HAS_BALANCE} DESC, p.client_id DESC LIMIT {MOST_PEERS}"
         );
         rows.peers = select(&mut database, &peers, now, &mut rows.unreadable, |row| {
             Some(Peer {
