@@ -79,6 +79,12 @@ impl Descriptions {
         nodes.intersection(&self.disputed).count()
     }
 
+    /// Whether something unsigned rests on the word of one of so many servers, or of no majority. A server could otherwise pass any
+    /// node off as upstream's, and name its own exits in that node's place.
+    pub(crate) fn needs_another_server(&self, servers: usize) -> bool {
+        servers < 2 && !self.unsigned.is_empty() || !self.disputed.is_empty()
+    }
+
     /// Takes lists of servers. What is not signed by a bonded identity, or older than what is known, is passed over.
     pub(crate) fn take(&mut self, served: &[List], registry: &Registry, asker: &Asker) {
         // A bond can change its identity.
@@ -104,7 +110,7 @@ impl Descriptions {
         self.take_unsigned(served);
     }
 
-    /// Takes for each node with a short description what most servers say of it, and in a tie what the last one says.
+    /// Takes for each node with a short description what most servers say of it, and in a tie what the first one says.
     fn take_unsigned(&mut self, served: &[List]) {
         let short = self.said.iter().filter(|(_, (said, _))| matches!(said, SignedDescription::Host(_)));
         let short: BTreeSet<NodeId> = short.map(|(node_id, _)| *node_id).collect();
@@ -113,7 +119,7 @@ impl Descriptions {
         for node_id in short {
             let votes: Vec<_> = served.iter().filter_map(|list| list.unsigned.get(&node_id)).collect();
             let count = |vote: &UnsignedDetails| votes.iter().filter(|other| **other == vote).count();
-            let Some(winner) = votes.iter().copied().max_by_key(|vote| count(vote)) else { continue };
+            let Some(winner) = votes.iter().copied().rev().max_by_key(|vote| count(vote)) else { continue };
             if 2 * count(winner) <= votes.len() {
                 self.disputed.insert(node_id);
             }
@@ -417,11 +423,13 @@ mod tests {
     fn an_upstream_node_has_the_ports_and_services_that_most_servers_report() {
         let (mut known, asker) = (Descriptions::default(), Asker::new("test", false));
         let without_roles = Registry { roles: BTreeMap::new(), ..registry() };
-        known.take(&[upstream(1, 22), upstream(1, 1800)], &without_roles, &asker);
-        assert_eq!(known.count_disputed(&[1].into()), 1);
+        known.take(&[upstream(1, 1801), upstream(1, 22)], &without_roles, &asker);
+        assert_eq!((known.nodes(&without_roles, 0)[0].mix_port, known.count_disputed(&[1].into())), (1801, 1));
+        assert!(known.needs_another_server(2));
         known.take(&[upstream(1, 1800), upstream(1, 1800), upstream(1, 22)], &without_roles, &asker);
         let node = known.nodes(&without_roles, 0).remove(0);
         assert_eq!((node.mix_port, known.count_disputed(&[1].into())), (1800, 0));
+        assert!(known.needs_another_server(1) && !known.needs_another_server(3));
         assert_eq!(node.entry.map(|entry| (entry.ws_port, entry.wss_port)), Some((9100, Some(9101))));
         assert_eq!(node.exits.network_requester.as_deref(), Some("a.b@c"));
     }

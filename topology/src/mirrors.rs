@@ -99,7 +99,8 @@ impl Mirrors {
             if let Some(list) = list_of(api, mirror).await {
                 lists.push(list);
                 descriptions.take(&lists, registry, asker);
-                if !registry.scores.is_empty() && !lacks(descriptions, DOUBTFUL) {
+                let is_settled = !lacks(descriptions, DOUBTFUL) && !descriptions.needs_another_server(lists.len());
+                if !registry.scores.is_empty() && is_settled {
                     break;
                 }
             }
