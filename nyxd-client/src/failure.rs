@@ -51,7 +51,7 @@ impl fmt::Display for ChainFailure {
         write!(f, "{stage} of {} failed with code {} ({}): ", self.what, self.code, self.codespace)?;
         // The log goes on to list every message that the contract has.
         match self.unknown_message() {
-            Some(name) => write!(f, "the contract has no `{name}`")?,
+            Some(name) => write!(f, "the contract lacks this message (unknown variant `{name}`)")?,
             None => f.write_str(self.log.trim())?,
         }
         if let Some(hash) = self.hash {

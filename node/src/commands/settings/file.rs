@@ -89,7 +89,10 @@ fn edit(file: &Path, changes: &[(String, Value)]) -> anyhow::Result<()> {
     }
     // A link must stay one.
     let file = file.canonicalize().unwrap_or_else(|_| file.to_owned());
-    Ok(write_private(&file, Zeroizing::new(document.to_string()).as_bytes())?)
+    let has_crlf = std::fs::read(&file).map(Zeroizing::new).is_ok_and(|bytes| bytes.ends_with(b"\r\n"));
+    let (changed, line_end) = (Zeroizing::new(document.to_string()), if has_crlf { "\r\n" } else { "\n" });
+    let lines: Vec<_> = changed.lines().chain([""]).collect();
+    Ok(write_private(&file, Zeroizing::new(lines.join(line_end)).as_bytes())?)
 }
 
 /// Keeps the comments around the value that it replaces.

@@ -198,6 +198,17 @@ fn a_forgotten_ticket_is_recovered_once_a_threshold_lists_it() {
 }
 
 #[test]
+fn a_ticket_that_was_redeemed_for_nothing_is_still_paid_where_signers_list_it() {
+    let mut ledger = ledger(1, "abc");
+    ledger.settle_confirmed(0);
+    ledger.advance_to(day(8));
+    for signer in "abc".chars() {
+        ledger.note_unpaid(serial(0), day(0), id(signer));
+    }
+    assert_eq!(pay(&mut ledger, 8 * DAY), [serial(0)]);
+}
+
+#[test]
 fn a_batch_holds_what_the_same_signers_offer() {
     let mut ledger = ledger(4, "abcd");
     ledger.schedule(0);
