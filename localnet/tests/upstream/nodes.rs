@@ -142,6 +142,7 @@ async fn upstream_nodes_on_their_own_ports_are_measured_and_used() {
     let spare = Peer::replace(&mut network, idle[0], Mode::Mixnode).await;
     let mut gateway = Peer::replace(&mut network, idle[1], Mode::EntryGateway).await;
     layer.know_callers().await;
+    gateway.know_callers().await;
     // So that it reads the changed bonds now, not in the next epoch.
     network.signer(1).stop().await;
     network.signer(1).start().await.unwrap();
@@ -174,7 +175,7 @@ async fn upstream_nodes_on_their_own_ports_are_measured_and_used() {
     assert!(layer.node.counters().sent() > 0);
     first.disconnect().await;
 
-    // The two without a role take the monitor for a stranger.
+    // The spare mixnode takes the monitor for a stranger.
     network.make_keys().await.unwrap();
     network.measured().await.unwrap();
     for peer in [&spare, &gateway, &layer] {
@@ -182,7 +183,6 @@ async fn upstream_nodes_on_their_own_ports_are_measured_and_used() {
         assert_eq!(score.score, Some(Hundredths::ONE), "{score:?}");
     }
 
-    gateway.know_callers().await;
     let builder = MixnetClientBuilder::new_ephemeral().network_details(details.into());
     let builder = builder.request_gateway(bs58::encode(gateway.node.identity()).into_string());
     let mut second = builder.build().unwrap().connect_to_mixnet().await.unwrap();
