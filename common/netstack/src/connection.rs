@@ -56,10 +56,7 @@ enum Owner {
 
 impl Connection {
     pub(crate) fn new(settings: Settings, is_wide: bool, seed: u64) -> Self {
-        let mut config = Config::new(HardwareAddress::Ip);
-        config.random_seed = seed;
-        let mut interface = Interface::new(config, &mut Wire::new(&settings, None), Instant::ZERO);
-        interface.set_any_ip(true);
+        let interface = interface(&settings, seed);
         let buffer = || SocketBuffer::new(vec![0; if is_wide { WIDE_BUFFER } else { settings.tcp_buffer.into() }]);
         let mut socket = Socket::new(buffer(), buffer());
         socket.set_congestion_control(if is_wide { CongestionControl::Reno } else { CongestionControl::None });
@@ -87,6 +84,12 @@ impl Connection {
             watchers: Waiting::default(),
             owner: Owner::Present,
         }
+    }
+
+    /// An interface keeps the MTU that it was made with, and nothing of an open connection.
+    pub(crate) fn set_mtu(&mut self, mtu: u16, seed: u64) {
+        self.settings.mtu = mtu;
+        self.interface = interface(&self.settings, seed);
     }
 
     pub(crate) fn connect(&mut self, (local, peer): Ends) -> io::Result<()> {
@@ -330,6 +333,14 @@ impl Connection {
         };
         Poll::Ready(Err(io::Error::new(kind, text)))
     }
+}
+
+fn interface(settings: &Settings, seed: u64) -> Interface {
+    let mut config = Config::new(HardwareAddress::Ip);
+    config.random_seed = seed;
+    let mut interface = Interface::new(config, &mut Wire::new(settings, None), Instant::ZERO);
+    interface.set_any_ip(true);
+    interface
 }
 
 fn instant(now: Duration) -> Instant {

@@ -111,6 +111,14 @@ impl Stack {
         self
     }
 
+    /// Changes [`Settings::mtu`], also for open connections. Their segments never grow beyond what the peer asked for.
+    pub fn set_mtu(&self, mtu: u16) {
+        let (state, mtu) = (&mut *self.0.lock(), mtu.clamp(576, 1500));
+        if mem::replace(&mut state.settings.mtu, mtu) != mtu {
+            state.connections.values_mut().for_each(|connection| connection.set_mtu(mtu, state.rng.r#gen()));
+        }
+    }
+
     /// Takes a packet. A segment of no connection is answered with a reset; all else that no socket wants is dropped.
     pub fn receive(&self, packet: &[u8], now: Duration) {
         if let Ok(packet) = Packet::parse(packet) {

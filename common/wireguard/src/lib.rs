@@ -6,6 +6,7 @@
 //!
 //! A client runs a [`Path`]. A gateway keeps [`peers::Peers`]. Both stand on [`tunnel::Tunnel`] and [`port::Port`].
 
+mod mtu;
 mod path;
 pub mod peers;
 pub mod port;
@@ -15,6 +16,7 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 pub use boringtun::x25519::{PublicKey, StaticSecret};
+pub use mtu::announced_mtu;
 pub use nym_netstack::{TcpStream, UdpSocket};
 pub use path::{Entry, Exit, Health, Hop, Metadata, Path, Settings, Side, Traffic};
 

@@ -41,7 +41,8 @@ pub struct Hop {
 /// What a user may choose.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Of the inner tunnel, taken to be within 576 and [`INNER_MTU`]. The outer one has 80 bytes more.
+    /// The most for the inner tunnel, taken to be within 576 and [`INNER_MTU`]. The outer one has 80 bytes more. A path lowers it
+    /// by itself where longer packets are lost.
     pub mtu: u16,
     /// A gateway that does not answer for so long is [`Health::Silent`]. Ten seconds by default, and two at least.
     pub patience: Duration,

@@ -17,7 +17,7 @@ use nym_netstack::{Settings, Stack};
 use nym_wireguard::peers::Fare;
 use nym_wireguard::port::Outbox;
 use nym_wireguard::tunnel::Header;
-use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6, INNER_MTU, OUTER_MTU, RESOLVER};
+use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6, INNER_MTU, OUTER_MTU, RESOLVER, announced_mtu};
 use relay::Relays;
 use tokio::task::{AbortHandle, yield_now};
 use tokio::time::{Instant, sleep};
@@ -116,6 +116,7 @@ impl Link {
     fn serve(&self, packet: &Packet<'_>, now: Duration) -> Forwarded {
         match packet.content {
             Content::Echo(echo) if !echo.reply => {
+                announced_mtu(&echo).into_iter().for_each(|mtu| self.flows.stack().set_mtu(mtu));
                 self.answer(Echo { reply: true, ..echo }.to_packet(packet.destination.ip(), packet.source.ip()))
             }
             Content::Tcp { opens: true, .. } => match self.own.tcp_accept(packet, now) {

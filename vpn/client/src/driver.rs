@@ -186,6 +186,7 @@ impl Client {
 
     /// One attempt.
     pub(crate) async fn connect<'a>(&'a self, gateways: &'a [Gateway], choice: &Choice) -> Result<Tunnel<'a>> {
+        let mtu = self.account.home.mtu()?;
         let [entry, exit] = choice.pair(gateways, &|kind, gateway| self.standing(kind, gateway), &mut OsRng)?;
         self.note(|machine, _| machine.chosen(entry.identity()));
         let (mut entry, mut exit) = (Tab::open(self, Kind::Entry, entry), Tab::open(self, Kind::Exit, exit));
@@ -193,7 +194,7 @@ impl Client {
         exit.provide().await?;
         let hops = Box::pin(register(&mut entry, &mut exit)).await?;
         self.note(|machine, _| machine.registered());
-        Box::pin(Tunnel::open([entry, exit], hops)).await
+        Box::pin(Tunnel::open([entry, exit], hops, mtu)).await
     }
 
     /// The person wants what takes so many tickets of each kind.

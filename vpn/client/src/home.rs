@@ -13,6 +13,7 @@ use crate::gateways::Choice;
 use crate::{Error, Result};
 
 const SETTINGS: &str = "config.toml";
+const TUNNEL: &str = "tunnel.toml";
 /// Covers the settings, mnemonic, key, sessions and node list. The ticket store also has a version of its own.
 const FORMAT: FolderFormat = FolderFormat::new("vpnc", 1);
 
@@ -55,6 +56,12 @@ impl Default for ProxySettings {
     fn default() -> Self {
         Self { enabled: true, listen: (Ipv4Addr::LOCALHOST, 1080).into() }
     }
+}
+
+/// Settings that [`Settings`] cannot take without breaking the programs that name all its fields.
+#[derive(Deserialize)]
+struct TunnelFile {
+    mtu: u16,
 }
 
 /// [`settings::load`] takes the known keys from the default value, so this one sets the optional keys too.
@@ -121,6 +128,23 @@ impl Home {
         let text = toml::to_string(settings).map_err(|error| Error::value("the settings", error))?;
         FORMAT.record(&self.0)?;
         Ok(write_private(&self.path(SETTINGS), text.as_bytes())?)
+    }
+
+    /// The longest packet inside future tunnels.
+    ///
+    /// # Errors
+    /// The file cannot be read or understood.
+    pub fn mtu(&self) -> Result<u16> {
+        let file = self.path(TUNNEL);
+        Ok(if file.exists() { settings::read::<TunnelFile>(&file)?.mtu } else { nym_wireguard::INNER_MTU })
+    }
+
+    /// Replaces it. Tunnels take it to be within 576 and 1340.
+    ///
+    /// # Errors
+    /// The file is as it was.
+    pub fn store_mtu(&self, mtu: u16) -> Result<()> {
+        Ok(write_private(&self.path(TUNNEL), format!("mtu = {mtu}\n").as_bytes())?)
     }
 
     /// Nobody else pays gateways from this folder until the result is dropped.

@@ -46,8 +46,9 @@ pub(crate) struct Keeper<'a> {
 
 impl<'a> Tunnel<'a> {
     /// Returns when both gateways have answered through it.
-    pub(crate) async fn open(tabs: [Tab<'a>; 2], hops: [Hop; 2]) -> Result<Self> {
-        let path = Path::start(hops[0].clone(), hops[1].clone(), nym_wireguard::Settings::default())?;
+    pub(crate) async fn open(tabs: [Tab<'a>; 2], hops: [Hop; 2], mtu: u16) -> Result<Self> {
+        let settings = nym_wireguard::Settings { mtu, ..Default::default() };
+        let path = Path::start(hops[0].clone(), hops[1].clone(), settings)?;
         let mut tunnel = Self { keepers: tabs.map(|tab| Keeper::new(tab, path.clone())), path, hops };
         // The entry first: without a balance it lets nothing through to the exit.
         let outer = tunnel

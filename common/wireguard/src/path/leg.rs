@@ -86,13 +86,12 @@ impl Leg {
         self.until_handshake = self.until_handshake.saturating_sub(TICK);
         if self.since_ping >= if self.silence > self.pause() && !self.is_silent() { 2 * TICK } else { self.pause() } {
             self.since_ping = Duration::ZERO;
-            let ping = Echo { reply: false, identifier: 0, number: 0, data: &[] };
-            self.send(
-                &mut ping.to_packet(self.address.into(), GATEWAY_IPV4.into()).unwrap_or_default(),
-                Fare::Free,
-                send,
-            );
+            self.ping(Echo { reply: false, identifier: 0, number: 0, data: &[] }, send);
         }
+    }
+
+    pub(super) fn ping(&mut self, ping: Echo<'_>, send: &mut impl FnMut(&[u8])) {
+        self.send(&mut ping.to_packet(self.address.into(), GATEWAY_IPV4.into()).unwrap_or_default(), Fare::Free, send);
     }
 
     pub(super) fn shake_hands_if_due(&mut self, send: &mut impl FnMut(&[u8])) {

@@ -5,14 +5,15 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use nym_netstack::Stack;
-use nym_netstack::packet::{Content, write_datagram};
+use nym_netstack::packet::{Content, Packet, write_datagram};
 use rand::Rng;
 
 use super::leg::{Leg, TICK};
 use super::{Health, Hop, Settings, Stacks, Traffic};
+use crate::mtu::{SMALLEST, Search};
 use crate::peers::Fare;
 use crate::tunnel::Scratch;
-use crate::{INNER_MTU, Kind, METADATA, OUTER_MTU};
+use crate::{GATEWAY_IPV4, INNER_MTU, Kind, METADATA, OUTER_MTU};
 
 /// Packets of one stack before the socket is read again.
 const TURN: usize = 176;
@@ -20,6 +21,7 @@ const TURN: usize = 176;
 pub(super) struct Switch {
     outer: Outer,
     inner: Leg,
+    search: Search,
     pub(super) stacks: Stacks,
     packet: Vec<u8>,
     opened: [Scratch; 2],
@@ -36,7 +38,7 @@ struct Outer {
 
 impl Switch {
     pub(super) fn new(entry: &Hop, exit: &Hop, settings: &Settings) -> Self {
-        let mtu = settings.mtu.clamp(576, INNER_MTU);
+        let mtu = settings.mtu.clamp(SMALLEST, INNER_MTU);
         let stack = |hop: &Hop| {
             Stack::new(hop.ipv4, hop.ipv6, nym_netstack::Settings { mtu, ..Default::default() }, rand::random())
         };
@@ -46,6 +48,7 @@ impl Switch {
         Self {
             outer: Outer { leg, own, exit: exit.endpoint, packet: Vec::new() },
             inner: Leg::new(exit, mtu, settings.patience),
+            search: Search::new(mtu),
             stacks: Stacks { metadata: [entry, exit].map(stack), applications: stack(exit).wide() },
             packet: Vec::new(),
             opened: Default::default(),
@@ -61,7 +64,13 @@ impl Switch {
             Content::Udp(message) if packet.source == self.outer.exit => {
                 match self.inner.receive(message, inner, &mut |answer| self.outer.carry(answer, send)) {
                     Some(packet) if packet.source == METADATA => at_exit.deliver(&packet, now),
-                    Some(packet) => self.stacks.applications.deliver(&packet, now),
+                    Some(Packet { source, content: Content::Echo(echo), .. }) if source.ip() == GATEWAY_IPV4 => {
+                        self.search.answer(&echo);
+                    }
+                    Some(packet) => {
+                        self.search.note(packet.bytes.len());
+                        self.stacks.applications.deliver(&packet, now);
+                    }
                     None => {}
                 }
             }
@@ -87,6 +96,9 @@ impl Switch {
                 && let Some(packet) = stack.transmit(now)
             {
                 self.packet = packet;
+                if fare == Fare::Paid {
+                    self.search.note(self.packet.len());
+                }
                 match kind {
                     Kind::Entry => self.outer.leg.send(&mut self.packet, fare, send),
                     Kind::Exit => {
@@ -106,6 +118,11 @@ impl Switch {
             self.next_tick = now + TICK;
             self.outer.leg.tick(true, send);
             self.inner.tick(is_reachable, &mut |message| self.outer.carry(message, send));
+            if self.health() == Health::Up {
+                self.search.tick(TICK, |ping| self.inner.ping(ping, &mut |message| self.outer.carry(message, send)));
+                let stacks = self.stacks.metadata.iter().chain([&self.stacks.applications]);
+                stacks.for_each(|stack| stack.set_mtu(self.search.mtu));
+            }
         }
         self.outer.leg.shake_hands_if_due(send);
         if !self.outer.leg.is_in_doubt() {

@@ -28,6 +28,25 @@ async fn full_packets_fit_a_link_of_1500_bytes_in_both_versions_of_ip() {
 }
 
 #[tokio::test]
+async fn open_and_new_connections_go_on_when_the_link_narrows_to_1280_bytes() {
+    in_time(async {
+        let pair = Pair::at(V6);
+        let wire = Wire::to(pair.outer.endpoint, usize::MAX).await;
+        let (path, server) = (pair.path_by(wire.address), tokio::net::TcpListener::bind((V4, 0)).await.unwrap());
+        let mut near = path.tcp_connect(server.local_addr().unwrap()).await.unwrap();
+        let (mut far, _) = server.accept().await.unwrap();
+        wire.narrow_to(1280);
+        let (sent, mut got) = ([7; 20_000], [[0; 20_000]; 2]);
+        tokio::try_join!(near.write_all(&sent), far.write_all(&sent)).unwrap();
+        let [up, down] = &mut got;
+        tokio::try_join!(far.read_exact(up), near.read_exact(down)).unwrap();
+        assert!(got == [sent; 2] && wire.lost().iter().all(|lost| *lost > 0));
+        echo(&path, V6, 30_000).await;
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn bytes_are_exact_although_one_packet_in_a_hundred_is_lost() {
     in_time(async {
         let pair = Pair::at(V4);

@@ -20,6 +20,8 @@ struct Way {
     count: AtomicUsize,
     longest: AtomicUsize,
     lost: AtomicUsize,
+    /// Longer datagrams are lost, unless it is 0.
+    limit: AtomicUsize,
 }
 
 impl Wire {
@@ -36,7 +38,9 @@ impl Wire {
                     client = from;
                 }
                 way.longest.fetch_max(datagram.len(), Relaxed);
-                if way.count.fetch_add(1, Relaxed) % one_in == one_in - 1 {
+                if way.count.fetch_add(1, Relaxed) % one_in == one_in - 1
+                    || (1..datagram.len()).contains(&way.limit.load(Relaxed))
+                {
                     way.lost.fetch_add(1, Relaxed);
                 } else {
                     socket.send_to(&datagram, to).await.unwrap();
@@ -44,6 +48,11 @@ impl Wire {
             }
         });
         wire
+    }
+
+    /// As a link with this MTU, and IPv6, that sends no ICMP.
+    pub fn narrow_to(&self, mtu: usize) {
+        self.ways.iter().for_each(|way| way.limit.store(mtu - 48, Relaxed));
     }
 
     pub fn longest(&self) -> [usize; 2] {

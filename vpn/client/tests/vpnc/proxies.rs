@@ -80,6 +80,8 @@ async fn commands_steer_the_running_client_and_say_what_cannot_be() {
     person.types(&at_taken).await;
     person.fails("connect", 1, "cannot listen").await;
     person.types("socks5 enable --listen 127.0.0.1:0").await;
+    person.types("tunnel set --mtu 1200").await;
+    assert_eq!(person.types("tunnel get").await["mtu"], 1200);
     let first = person.connects().await;
     for (line, code, says) in [
         ("gateway set --exit-country France", 10, "no exit is in FR; they are in CH, JP, US"),
@@ -88,6 +90,7 @@ async fn commands_steer_the_running_client_and_say_what_cannot_be() {
         (&format!("gateway set --allow-related --exit-id {}", identity(&gateways, ENTRY)), 9, "the same node"),
         ("socks5 enable --listen 0.0.0.0:0", 9, "--allow-remote"),
         ("socks5 enable --listen 1080", 2, "for instance 127.0.0.1:1080"),
+        ("tunnel set --mtu 1500", 2, "576..=1340"),
         ("tunnel export files", 1, "a client is running"),
         (&at_taken, 1, "cannot listen"),
         ("connect --foreground", 1, "a client is running"),

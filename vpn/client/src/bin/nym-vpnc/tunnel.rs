@@ -33,10 +33,14 @@ pub enum Command {
     /// Show the tunnel settings
     Get,
     /// Change the settings for future tunnels
+    #[command(arg_required_else_help = true)]
     Set {
         /// Register through the mixnet if the entry's registration port is blocked; such tunnels are not post-quantum secure
         #[arg(long, value_name = "SWITCH")]
-        legacy: Switch,
+        legacy: Option<Switch>,
+        /// Longest packet inside the tunnel; the proxy lowers it by itself where longer ones are lost [initially 1340]
+        #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u16).range(576..=1340))]
+        mtu: Option<u16>,
     },
     /// Prepay both gateways and write two wg-quick files (disconnect first). Repeat within a day to top up the same keys
     Export {
@@ -82,9 +86,12 @@ impl Command {
     pub async fn run(self, mut context: Context) -> Result<()> {
         match self {
             Self::Get => {}
-            Self::Set { legacy } => {
-                context.settings.legacy = legacy == Switch::On;
-                context.apply().await?;
+            Self::Set { legacy, mtu } => {
+                mtu.map(|mtu| context.home.store_mtu(mtu)).transpose()?;
+                if let Some(legacy) = legacy {
+                    context.settings.legacy = legacy == Switch::On;
+                    context.apply().await?;
+                }
             }
             Self::Export { directory, tickets } => {
                 let (account, directory) = (context.account().await?, std::path::absolute(directory)?);
@@ -100,9 +107,12 @@ impl Command {
                 return Ok(());
             }
         }
-        let legacy = context.settings.legacy;
-        let text = format!("two hops of WireGuard; legacy registration is {}", if legacy { "on" } else { "off" });
-        context.output.print(text, &json!({"legacy": legacy}));
+        let (legacy, mtu) = (context.settings.legacy, context.home.mtu()?);
+        let text = format!(
+            "two hops of WireGuard, MTU up to {mtu}; legacy registration is {}",
+            if legacy { "on" } else { "off" }
+        );
+        context.output.print(text, &json!({"legacy": legacy, "mtu": mtu}));
         Ok(())
     }
 }
