@@ -17,6 +17,7 @@ mod exits;
 mod gateway;
 mod inbox;
 mod lanes;
+mod line;
 mod names;
 pub mod probe;
 mod provider;

@@ -36,6 +36,8 @@ use crate::packet_keys::{self, EVERY_ROTATION};
 use crate::router::Router;
 use crate::{Earnings, NodeError, NodeKeys, exits, http, standing, verloc, vpn};
 
+/// Connections that wait to be accepted.
+const BACKLOG: u32 = 1024;
 /// Between looks for messages that nobody has fetched.
 const SWEEP: Duration = Duration::from_secs(3600);
 /// Between two removals of delivered messages from disk.
@@ -364,11 +366,25 @@ async fn catch_up(store: Store) {
 
 pub(crate) async fn listen(what: &'static str, address: SocketAddr) -> Result<(TcpListener, SocketAddr), NodeError> {
     let listening = async {
-        let listener = TcpListener::bind(address).await?;
+        let listener = bind(address).await?;
         let address = listener.local_addr()?;
         Ok((listener, address))
     };
     listening.await.map_err(|source| NodeError::Listen { what, address, source })
+}
+
+/// `[::]` takes IPv4 too, whatever `net.ipv6.bindv6only` says, and only IPv4 on a machine without IPv6.
+async fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
+    if address.ip() != std::net::Ipv6Addr::UNSPECIFIED {
+        return TcpListener::bind(address).await;
+    }
+    let Ok(socket) = tokio::net::TcpSocket::new_v6() else {
+        return TcpListener::bind((std::net::Ipv4Addr::UNSPECIFIED, address.port())).await;
+    };
+    socket2::SockRef::from(&socket).set_only_v6(false)?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    socket.listen(BACKLOG)
 }
 
 async fn sweep(clients: Arc<Clients>, store: Store) {

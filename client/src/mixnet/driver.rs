@@ -20,6 +20,7 @@ use super::directory::Listing;
 use super::gateway::{Account, Connection, Socket};
 use super::wallet::Wallet;
 use super::work::Work;
+use crate::error::GatewayClientError::{self, Deadline, Unreachable};
 use crate::error::GatewayResult;
 
 /// Frames that wait for the network; then packets wait in the engine.
@@ -28,8 +29,8 @@ const FRAMES: usize = 16;
 const SILENCE: Duration = Duration::from_secs(30);
 /// After so long without a word the gateway is asked whether it is there.
 const IDLE: Duration = Duration::from_secs(60);
-/// How long to look for a gateway that has gone away.
-const SEARCH: Duration = Duration::from_secs(15 * 60);
+/// How long to go on with a gateway that answers and refuses. One that cannot be reached is tried for as long as the client runs.
+const REFUSALS: Duration = Duration::from_secs(15 * 60);
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 /// For each of the gateway's last answers.
 const FAREWELL: Duration = Duration::from_secs(5);
@@ -49,10 +50,11 @@ impl Driver<'_> {
     /// Works until the client disconnects.
     ///
     /// # Errors
-    /// The gateway stays away.
+    /// The gateway keeps refusing this client.
     pub(super) async fn run(mut self, mut connection: Connection) -> GatewayResult<()> {
         while let Some(reason) = self.converse(connection).await {
             tracing::warn!(reason, "the connection to the gateway is lost");
+            self.work.line.expect_answer();
             let Some(found) = self.reconnect().await else { break };
             connection = found?;
         }
@@ -77,6 +79,7 @@ impl Driver<'_> {
         for frame in early {
             self.deliver(&key, &frame);
         }
+        self.work.line.hear();
         let (sink, mut incoming) = socket.split();
         let (frames, to_write) = mpsc::channel(FRAMES);
         // Reading must go on while the gateway does not read, or both would wait for each other.
@@ -92,6 +95,7 @@ impl Driver<'_> {
             tokio::select! {
                 frame = incoming.next() => {
                     (heard, unanswered) = (Instant::now(), None);
+                    self.work.line.hear();
                     match frame {
                         Some(Ok(Frame::Binary(frame))) => self.deliver(&key, &frame),
                         Some(Ok(Frame::Text(text))) => match GatewayMessage::from_json(&text) {
@@ -109,6 +113,7 @@ impl Driver<'_> {
                     if let Some(packet) = self.work.next_packet() {
                         room.send(Frame::Binary(key.seal_request(&packet, ForwardForm::V2, &mut OsRng).into()));
                         unanswered.get_or_insert_with(Instant::now);
+                        self.work.line.expect_answer();
                     }
                 }
                 room = frames.reserve(), if bandwidth.is_ready() => {
@@ -185,8 +190,7 @@ async fn search(
     wallet: Option<&Arc<Wallet>>,
     listings: &watch::Receiver<Arc<Listing>>,
 ) -> GatewayResult<Connection> {
-    let lost = Instant::now();
-    let mut pause = Duration::from_millis(100);
+    let (mut pause, mut refused) = (Duration::from_millis(100), None);
     loop {
         // It may have moved.
         if let Some(gateway) = listings.borrow().gateway(account.gateway.identity) {
@@ -198,7 +202,11 @@ async fn search(
         };
         match entering.await {
             Ok(connection) => return Ok(connection),
-            Err(error) if lost.elapsed() > SEARCH => return Err(error),
+            Err(error @ (Unreachable(_) | Deadline { .. } | GatewayClientError::Connection { .. })) => {
+                refused = None;
+                tracing::info!(%error, "cannot reach the gateway yet");
+            }
+            Err(error) if refused.get_or_insert_with(Instant::now).elapsed() > REFUSALS => return Err(error),
             Err(error) => tracing::info!(%error, "cannot reconnect to the gateway yet"),
         }
         sleep(pause).await;

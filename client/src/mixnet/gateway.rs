@@ -28,6 +28,9 @@ use crate::error::{GatewayClientError, GatewayResult};
 const LONGEST_MESSAGE: usize = 128 << 10;
 /// Bytes that a gateway may deliver before it answers: twice the largest mailbox.
 const MOST_EARLY: usize = 32 << 20;
+/// Bytes that may wait in the socket. On a slow line the sending schedule then slows down, instead of delaying every packet.
+#[cfg(any(target_os = "linux", target_os = "android"))]
+const MOST_UNSENT: u32 = 16 << 10;
 /// For a connection to one of a gateway's addresses.
 const CONNECT_PATIENCE: Duration = Duration::from_secs(10);
 
@@ -250,6 +253,10 @@ async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
             None => access.dial(&address).await?,
         };
         stream.set_nodelay(true)?;
+        #[cfg(any(target_os = "linux", target_os = "android"))]
+        if let Err(error) = socket2::SockRef::from(&stream).set_tcp_notsent_lowat(MOST_UNSENT) {
+            tracing::debug!(%error, "cannot limit the socket's queue");
+        }
         client_async_tls_with_config(format!("{scheme}://{address}/"), stream, Some(config), Some(connector)).await
     };
     match timeout(CONNECT_PATIENCE, Box::pin(opening)).await {

@@ -86,6 +86,7 @@ pub struct MixnetClientSender {
     pub(super) requests: mpsc::Sender<Request>,
     pub(super) commands: ConnectionCommandSender,
     pub(super) lengths: LaneQueueLengths,
+    pub(super) line: super::line::Line,
     pub(super) broken: broadcast::WeakSender<TransmissionLane>,
     /// The client has streams, which are all that it sends.
     pub(super) streams: Arc<AtomicBool>,

@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep_until};
 use super::directory::Listing;
 use super::engine::Engine;
 use super::inbox::{Deliveries, Inbox};
+use super::line::{Line, LoopWatch};
 use super::sender::Request;
 use super::storage::Keeper;
 use super::stream::SharedStreams;
@@ -42,6 +43,8 @@ const SLOW_PACKETS: u32 = 50;
 pub(super) struct Work {
     engine: Engine,
     pub(super) listings: watch::Receiver<Arc<Listing>>,
+    pub(super) line: Line,
+    loops: LoopWatch,
     requests: mpsc::Receiver<Request>,
     commands: UnboundedReceiver<ConnectionCommand>,
     deliveries: Deliveries,
@@ -86,11 +89,12 @@ impl Work {
         let (deliveries, inbox) = Inbox::new();
         let (leave, leaving) = watch::channel(None);
         let (lengths, broken) = (LaneQueueLengths::default(), broadcast::Sender::new(BROKEN_LANES));
-        let streams = Arc::new(SharedStreams::new());
+        let (streams, line) = (Arc::new(SharedStreams::new()), Line::default());
         let sender = MixnetClientSender {
             requests: door,
             commands: command,
             lengths: lengths.clone(),
+            line: line.clone(),
             broken: broken.downgrade(),
             streams: Arc::default(),
         };
@@ -99,6 +103,8 @@ impl Work {
         let work = Self {
             engine,
             listings,
+            line,
+            loops: LoopWatch::new(),
             requests,
             commands,
             deliveries,
@@ -136,6 +142,13 @@ impl Work {
                 ?took,
                 "building packets is too slow to keep the sending schedule: build with --release, or with \
                  `opt-level = 3` under `[profile.dev.package.\"*\"]`"
+            );
+        }
+        if let Some(lost_percent) = self.loops.look(self.engine.cover_loops(), &self.line) {
+            tracing::warn!(
+                lost_percent,
+                "cover loops do not return although the gateway answers: mixnodes are failing, or somebody drops this \
+                 client's packets to trace it"
             );
         }
         Some(packet)

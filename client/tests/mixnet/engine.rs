@@ -195,6 +195,16 @@ fn sorted(messages: impl IntoIterator<Item = Vec<u8>>) -> Vec<Vec<u8>> {
 }
 
 #[test]
+fn cover_loops_are_counted_as_they_leave_and_return() {
+    for (loss, percent) in [(0.0, 80..=100), (1.0, 0..=0)] {
+        let mut world = World::new(loss, DebugConfig::default());
+        world.run(Duration::from_secs(4));
+        let [sent, returned] = world.clients[ALICE].engine.cover_loops();
+        assert!(sent > 100 && percent.contains(&(100 * returned / sent)), "{returned} of {sent}");
+    }
+}
+
+#[test]
 fn a_machine_too_slow_for_its_cover_still_sends_messages() {
     let mut world = World::new(0.0, DebugConfig::default());
     let to_bob = world.clients[BOB].engine.address();

@@ -83,6 +83,8 @@ pub struct Engine<F = Sphinx> {
     /// When packets leave; `None` is as soon as they can.
     departures: Option<Stream>,
     cover: Option<Stream>,
+    loops_sent: u64,
+    loops_returned: u64,
 }
 
 impl Engine {
@@ -138,6 +140,8 @@ impl<F: PacketFormat> Engine<F> {
             given: Given::new(config.reply_surbs.maximum_reply_key_age),
             departures,
             cover,
+            loops_sent: 0,
+            loops_returned: 0,
         })
     }
 
@@ -149,6 +153,11 @@ impl<F: PacketFormat> Engine<F> {
     /// Parts of messages that have not arrived yet, as far as this client knows.
     pub fn unacknowledged(&self) -> usize {
         self.unacknowledged.len()
+    }
+
+    /// How many cover packets it has sent, and for how many the ack has come. Only it can make those acks.
+    pub fn cover_loops(&self) -> [u64; 2] {
+        [self.loops_sent, self.loops_returned]
     }
 
     /// Whether all that it was given has arrived or was given up.
@@ -259,7 +268,10 @@ impl<F: PacketFormat> Engine<F> {
                 self.unacknowledged.acknowledge(id, now);
                 return Ok(None);
             }
-            None => return Ok(None),
+            None => {
+                self.loops_returned += u64::from(delivered.len() == PacketSize::Ack.plaintext_len());
+                return Ok(None);
+            }
         };
         let message = match &from {
             Some(from) => self.answers.insert(from.tag, &part, now)?,

@@ -31,7 +31,7 @@ const LONGEST_MESSAGE: usize = 128 << 10;
 const READ_BUFFER: usize = 8 << 10;
 /// How long a client is not read after its packet has met a congested link. It slows a flood, not the usual 55 packets a second.
 pub(crate) const BACKPRESSURE: Duration = Duration::from_millis(5);
-const UPGRADE_PATIENCE: Duration = Duration::from_millis(1500);
+const UPGRADE_PATIENCE: Duration = Duration::from_secs(5);
 /// For each message until the client is there.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// For a client that is there: then it is asked whether it still is, and has as long once more to say so.

@@ -145,7 +145,8 @@ impl Session {
 
     /// Has the exit connect. Only one of ours says whether it could.
     pub(super) async fn open(self: Arc<Self>, target: String) -> Result<Connection, Failure> {
-        let kind = self.becomes(|kind| kind != Kind::Unknown).await;
+        let kind = timeout(CONNECT_PATIENCE, self.becomes(|kind| kind != Kind::Unknown)).await;
+        let kind = kind.map_err(|_| Failure::TimedOut)?;
         let is_extended = kind == Kind::Ours && self.manners.versions == Versions::CURRENT;
         let entry = Entry {
             inbound: Inbound::new(self.bytes.clone(), KEEP_ALIVE),
@@ -237,16 +238,18 @@ impl Session {
     }
 
     /// Acks come from its gateway, and a quiet server is no dead exit: so it is greeted whenever it is needed and says nothing.
+    /// Silence does not count while this client's own line is down.
     async fn falls_silent(&self) {
         let (patience, mut silences) = (patience(&self.manners.config), 0);
         self.greet(FIRST_BLOCKS).await;
         loop {
+            let (began, line) = (Instant::now(), &self.manners.sender.line);
             if timeout(patience, self.heard.notified()).await.is_ok() {
                 silences = 0;
             } else if silences == 0 && self.connections.lock().is_empty() && *self.kind.borrow() != Kind::Unknown {
                 self.used.notified().await;
-            } else {
-                silences += 1;
+            } else if !line.is_down() {
+                silences += u32::from(!line.was_down_since(began));
                 if silences == SILENCES {
                     return;
                 }
@@ -351,6 +354,7 @@ mod tests {
             requests,
             commands: futures::channel::mpsc::unbounded().0,
             lengths: Default::default(),
+            line: Default::default(),
             broken: tokio::sync::broadcast::Sender::new(1).downgrade(),
             streams: Arc::default(),
         };

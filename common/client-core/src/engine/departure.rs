@@ -111,6 +111,7 @@ impl<F: PacketFormat> Engine<F> {
             .filter(|_| rng.r#gen::<f64>() >= ratio)
             .unwrap_or(traffic.primary_packet_size);
         let packet = self.format.packet(Content::Cover(size.into()), &ack_route, &route, own, rng)?;
+        self.loops_sent += 1;
         Ok(ForwardRequest { rotation: topology.rotation(), packet })
     }
 

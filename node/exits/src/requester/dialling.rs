@@ -14,7 +14,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::timeout;
 
 use super::Settings;
-use crate::{Counters, Policy};
+use crate::{Counters, Policy, Refusal};
 
 /// Threads that wait for the system's resolver.
 const MOST_LOOKUPS: usize = 128;
@@ -62,14 +62,15 @@ impl Dialler {
 
     async fn try_dial(&self, target: &str, lookups: Arc<Semaphore>) -> Result<TcpStream, (Failure, &'static str)> {
         let (host, port) = split(target).ok_or((Failure::Unreachable, "malformed"))?;
-        let addresses = match host.parse() {
+        let mut addresses = match host.parse() {
             Ok(address) => vec![address],
             Err(_) => self.settings.resolver.resolve_in_turn(host, lookups).await,
         };
-        let first = *addresses.first().ok_or((Failure::Unreachable, "unknown_name"))?;
-        for address in &addresses {
-            self.policy.check(*address, Some(port)).map_err(|refusal| (Failure::Forbidden, refusal.name()))?;
-        }
+        let named = *addresses.first().ok_or((Failure::Unreachable, "unknown_name"))?;
+        addresses.retain(|address| self.policy.check(*address, Some(port)).is_ok());
+        let first = *addresses.first().ok_or_else(|| {
+            (Failure::Forbidden, self.policy.check(named, Some(port)).err().unwrap_or(Refusal::Rules).name())
+        })?;
         let (best, others): (Vec<IpAddr>, _) = addresses.iter().partition(|next| next.is_ipv4() == first.is_ipv4());
         let in_turns: Vec<_> =
             (0..MOST_ADDRESSES).flat_map(|rank| [best.get(rank), others.get(rank)]).flatten().copied().collect();

@@ -120,12 +120,13 @@ impl Resolver for Fickle {
 #[tokio::test]
 async fn a_name_that_changes_its_address_leads_only_to_the_one_that_was_checked() {
     let (open, closed, unheard) = ([127, 0, 0, 1].into(), [127, 0, 0, 2].into(), "::1".parse().unwrap());
-    let resolver = Arc::new(Fickle(Mutex::new(vec![vec![unheard, open], vec![closed], vec![open, closed]])));
+    let resolver = Arc::new(Fickle(Mutex::new(vec![vec![unheard, open], vec![closed], vec![closed, open]])));
     let client = Rig::start(Settings { resolver: resolver.clone(), ..Settings::default() }).client();
     let target = format!("fickle.invalid:{}", echo().port());
     client.open(1, &target).await;
     assert_eq!(resolver.0.lock().len(), 2);
-    assert_eq!([client.refusal(&target).await, client.refusal(&target).await], [Failure::Forbidden; 2]);
+    assert_eq!(client.refusal(&target).await, Failure::Forbidden);
+    client.open(2, &target).await;
 }
 
 #[tokio::test]

@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use futures::StreamExt;
 use mixnet_rig::directory::{Directory, ask};
@@ -15,7 +16,9 @@ use nym_service_providers_common::interface::ProviderInterfaceVersion::Legacy;
 use rand::RngCore;
 use rand::rngs::OsRng;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
 
 use crate::rig::{Rig, bound, echo, endless, loopback, server, soon, until};
 
@@ -190,6 +193,51 @@ async fn a_killed_exit_resets_the_download_and_another_takes_the_next() {
     }
     echoes(connect(&proxy, echo()).await.unwrap(), 10).await;
     assert_ne!(proxy.network_requester(), first);
+}
+
+/// Nothing passes between the client and its gateway for so long, in the middle of an exchange.
+async fn a_connection_outlasts(outage: Duration) {
+    let (mut network, _) = network(&["CH"]).await;
+    let (listener, is_up) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), watch::Sender::new(true));
+    let entry = network.directory.listed[3].basic.entry.as_mut().unwrap();
+    let port = std::mem::replace(&mut entry.ws_port, listener.local_addr().unwrap().port());
+    network.directory.publish();
+    let carry = async |mut from: OwnedReadHalf, mut to: OwnedWriteHalf, mut is_up: watch::Receiver<bool>| {
+        let mut bytes = Vec::new();
+        while from.read_buf(&mut bytes).await.ok()? > 0 {
+            is_up.wait_for(|is_up| *is_up).await.ok()?;
+            to.write_all(&std::mem::take(&mut bytes)).await.ok()?;
+        }
+        Some(())
+    };
+    let line = is_up.subscribe();
+    tokio::spawn(async move {
+        while let Ok((client, _)) = listener.accept().await {
+            let gateway = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
+            let ((from_client, to_client), (from_gateway, to_gateway)) = (client.into_split(), gateway.into_split());
+            tokio::spawn(carry(from_client, to_gateway, line.clone()));
+            tokio::spawn(carry(from_gateway, to_client, line.clone()));
+        }
+    });
+    let proxy = proxy(&network, Socks5::new("any")).await.unwrap();
+    let mut socket = connect(&proxy, echo()).await.unwrap();
+    socket.write_all(&[7; 60_000]).await.unwrap();
+    soon(socket.read_exact(&mut [0; 1])).await.unwrap();
+    is_up.send_replace(false);
+    tokio::time::sleep(outage).await;
+    is_up.send_replace(true);
+    soon(socket.read_exact(&mut vec![0; 59_999])).await.unwrap();
+    echoes(socket, 10).await;
+}
+
+#[tokio::test]
+async fn an_outage_of_the_clients_line_is_not_held_against_the_exit() {
+    a_connection_outlasts(Duration::from_secs(12)).await;
+}
+
+#[tokio::test]
+async fn a_connection_outlasts_a_minute_without_a_line() {
+    a_connection_outlasts(Duration::from_secs(60)).await;
 }
 
 #[tokio::test]

@@ -33,8 +33,8 @@ struct State {
 }
 
 impl Inbound {
-    /// An empty one, whose bytes are counted in `in_all`, too. Each end says something after `keep_alive`, and so long is a
-    /// message awaited that later ones have overtaken.
+    /// An empty one, whose bytes are counted in `in_all`, too. Each end says something after `keep_alive`, and twice as long is a
+    /// message awaited that later ones have overtaken: a client whose line was down has to reconnect first.
     pub fn new(in_all: Arc<AtomicUsize>, keep_alive: Duration) -> Self {
         Self(watch::Sender::new(State {
             pieces: Ordered::default(),
@@ -70,7 +70,7 @@ impl Inbound {
             state.count();
             match state.pieces.gap() {
                 None => state.deadline = Instant::now() + SILENCES * state.keep_alive,
-                new if new != gap => state.deadline = Instant::now() + state.keep_alive,
+                new if new != gap => state.deadline = Instant::now() + 2 * state.keep_alive,
                 Some(_) => {}
             }
         });
