@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use axum::response::Response;
-use nym_node_requests::{EgressStats, IngressStats, MixingStats, PacketStats, WireguardStats};
+use nym_node_requests::{EgressStats, IngressStats, MixingStats, PacketStats, VerlocStats, WireguardStats};
 use parking_lot::Mutex;
 use serde_json::json;
 use time::OffsetDateTime;
@@ -85,8 +85,9 @@ pub(super) async fn sessions(told: State, output: Output) -> Response {
     }))
 }
 
-/// Round-trip times to other nodes, if verloc is enabled.
-#[utoipa::path(get, path = "/metrics/verloc", tag = "metrics", params(OutputQuery), responses((status = 200, body = Value)))]
+/// Round-trip times to other nodes. Where verloc is enabled, a finished run is an object with the key `data` instead of a string.
+#[utoipa::path(get, path = "/metrics/verloc", tag = "metrics", params(OutputQuery),
+    responses((status = 200, body = VerlocStats)))]
 pub(super) async fn verloc(told: State, output: Output) -> Response {
     output.write(&*told.distances.lock())
 }
