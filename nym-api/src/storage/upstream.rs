@@ -11,7 +11,7 @@ use nym_api_requests::memory::request_digest;
 use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
 use nym_keyfiles::{DatabaseCopy, database_stamp, folder_of, write_private};
 use nyxd_client::ecash::Ecash;
-use nyxd_client::{ClientError, Ledger, QueryClient};
+use nyxd_client::{ClientError, Ledger, QueryClient, machine_time};
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection, Row, SqliteConnection};
 
@@ -28,8 +28,18 @@ const SCRATCH: &str = ".import";
 /// Days for which upstream keeps spent tickets and expired ticketbooks, unless it is told otherwise.
 const UPSTREAM_RETENTION: u32 = 8;
 const UPSTREAM_BOOK_RETENTION: u32 = 2;
+/// Seconds after which a node's latest block is too old to tell which deposits there are.
+const STALLED: i64 = 600;
 /// Rows that are in memory at a time.
 const PAGE: u32 = 10_000;
+
+#[derive(Debug, thiserror::Error)]
+enum LookupError {
+    #[error(transparent)]
+    Chain(#[from] ClientError),
+    #[error("the chain node's latest block is over ten minutes old: wait until it has caught up")]
+    Behind,
+}
 
 /// Where the deposits are looked up that upstream may have forgotten.
 pub(crate) struct Deposits<'a> {
@@ -51,10 +61,10 @@ pub(crate) async fn prepare(config: &Config, deposits: Deposits<'_>) -> Result<P
     };
     let stamp = database_stamp(configured).map_err(|error| failed(&error))?;
     let copy = DatabaseCopy::new(configured, folder_of(configured).join(SCRATCH)).map_err(|error| failed(&error))?;
-    Storage::open(&own).await?.close().await;
     let settings = &config.ecash_signer.debug;
     let kept = settings.issued_ticketbooks_retention_period_days.min(UPSTREAM_BOOK_RETENTION);
     let ends = deposits.ends(kept).await.map_err(|error| failed(&error))?;
+    Storage::open(&own).await?.close().await;
     let retention = settings.verified_tickets_retention_period_days.min(UPSTREAM_RETENTION);
     let stamp_file = configured.with_file_name(STAMP_FILE);
     import(&copy.path(), &own, retention, ends, !stamp_file.exists()).await.map_err(|error| failed(&error))?;
@@ -81,21 +91,30 @@ pub(crate) async fn locate(configured: &Path) -> PathBuf {
 
 impl Deposits<'_> {
     /// How many deposits there were `days` ago, and now. Where the node lacks that state, its oldest one counts.
-    async fn ends(&self, days: u32) -> std::result::Result<[u64; 2], ClientError> {
+    async fn ends(&self, days: u32) -> std::result::Result<[u64; 2], LookupError> {
         let count = async |ecash: &Ecash<Arc<dyn Ledger>>| {
             ecash.latest_deposit().await.map(|last| last.map_or(0, |last| u64::from(last.id) + 1))
         };
         let (latest, now) = (self.ecash.ledger().latest_block().await?, count(self.ecash).await?);
+        if self.node.is_some() && latest.time.cast_signed() < machine_time() - STALLED {
+            return Err(LookupError::Behind);
+        }
         let since = latest.time.saturating_sub(u64::from(days) * 86_400).cast_signed();
         let at = async |height| {
             self.node?.block_time(Some(height)).await.ok().filter(|time| time.unix_timestamp() >= since)?;
             count(&Ecash::new(self.ecash.ledger().pinned(height)?, self.ecash.address().clone())).await.ok()
         };
-        // A failed query only leads to a later block, which is on the safe side.
         let (mut low, mut high, mut then) = (1, latest.height, now);
         while low < high {
             let middle = low.midpoint(high);
-            match at(middle).await {
+            let mut found = at(middle).await;
+            // A passing failure would close deposits that are paid for, so a node that answers has to refuse twice.
+            if found.is_none() {
+                count(self.ecash).await?;
+                found = at(middle).await;
+                count(self.ecash).await?;
+            }
+            match found {
                 Some(found) => (high, then) = (middle, found),
                 None => low = middle + 1,
             }
@@ -111,13 +130,17 @@ async fn import(copy: &Path, own: &Path, retention: u32, ends: [u64; 2], is_firs
     let mut transaction = connection.begin().await?;
     let (ticketbooks, tickets) = (ticketbooks(&mut transaction).await?, tickets(&mut transaction).await?);
     // A file that was only touched says nothing new about deposits.
-    let closed = if is_first || ticketbooks > 0 { close_old_deposits(&mut transaction, ends).await? } else { 0 };
+    let is_empty: bool =
+        sqlx::query_scalar("SELECT NOT EXISTS (SELECT 1 FROM deposit_request)").fetch_one(&mut *transaction).await?;
+    let closed =
+        if is_first || is_empty || ticketbooks > 0 { close_old_deposits(&mut transaction, ends).await? } else { 0 };
     sqlx::query(
-        "UPDATE own_memory SET records = records + $1, is_older = NOT EXISTS (SELECT 1 FROM generation_memory),
+        "UPDATE own_memory SET records = records + $1, is_older = $3 AND NOT EXISTS (SELECT 1 FROM generation_memory),
             kept_from = MAX(COALESCE(kept_from, ''), date('now', -$2 || ' days'))",
     )
     .bind(signed(ticketbooks + tickets))
     .bind(retention)
+    .bind(is_first)
     .execute(&mut *transaction)
     .await?;
     transaction.commit().await?;
