@@ -20,7 +20,7 @@ use super::directory::Listing;
 use super::gateway::{Account, Connection, Socket};
 use super::wallet::Wallet;
 use super::work::Work;
-use crate::error::GatewayClientError::{self, Deadline, Unreachable};
+use crate::error::GatewayClientError::{Deadline, Unreachable};
 use crate::error::GatewayResult;
 
 /// Frames that wait for the network; then packets wait in the engine.
@@ -29,7 +29,8 @@ const FRAMES: usize = 16;
 const SILENCE: Duration = Duration::from_secs(30);
 /// After so long without a word the gateway is asked whether it is there.
 const IDLE: Duration = Duration::from_secs(60);
-/// How long to go on with a gateway that answers and refuses. One that cannot be reached is tried for as long as the client runs.
+/// How long to go on with a gateway that refuses, or that the network no longer lists. One that only cannot be reached is tried
+/// for as long as the client runs.
 const REFUSALS: Duration = Duration::from_secs(15 * 60);
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 /// For each of the gateway's last answers.
@@ -50,7 +51,7 @@ impl Driver<'_> {
     /// Works until the client disconnects.
     ///
     /// # Errors
-    /// The gateway keeps refusing this client.
+    /// The gateway keeps refusing this client, or has left the network.
     pub(super) async fn run(mut self, mut connection: Connection) -> GatewayResult<()> {
         while let Some(reason) = self.converse(connection).await {
             tracing::warn!(reason, "the connection to the gateway is lost");
@@ -200,9 +201,11 @@ async fn search(
             let connection = account.connect().await?;
             top_up(account, connection, wallet, false).await
         };
-        match entering.await {
+        let entered = entering.await;
+        let is_listed = listings.borrow().gateway(account.gateway.identity).is_some();
+        match entered {
             Ok(connection) => return Ok(connection),
-            Err(error @ (Unreachable(_) | Deadline { .. } | GatewayClientError::Connection { .. })) => {
+            Err(error @ (Unreachable(_) | Deadline { .. })) if is_listed => {
                 refused = None;
                 tracing::info!(%error, "cannot reach the gateway yet");
             }

@@ -47,7 +47,7 @@ impl Line {
         self.0.lock().since.is_some_and(|since| since.elapsed() > LATE)
     }
 
-    pub(super) fn was_down_since(&self, time: Instant) -> bool {
+    fn was_down_since(&self, time: Instant) -> bool {
         self.is_down() || self.0.lock().restored.is_some_and(|restored| restored > time)
     }
 }

@@ -160,7 +160,7 @@ impl Session {
 
         let return_address = self.manners.return_address.map(|address| Box::new(address.into()));
         let connect = Connect { connection: connection.number, target, return_address, is_extended };
-        let turn = connection.turn().await;
+        let turn = timeout(CONNECT_PATIENCE, connection.turn()).await.map_err(|_| Failure::TimedOut)?;
         self.request(Socks5RequestContent::Connect(connect), self.manners.blocks.connection_start_surbs).await?;
         drop(turn);
         if is_extended {
@@ -240,16 +240,18 @@ impl Session {
     /// Acks come from its gateway, and a quiet server is no dead exit: so it is greeted whenever it is needed and says nothing.
     /// Silence does not count while this client's own line is down.
     async fn falls_silent(&self) {
-        let (patience, mut silences) = (patience(&self.manners.config), 0);
+        let (patience, mut silences, mut outage) = (patience(&self.manners.config), 0, 0_u32);
         self.greet(FIRST_BLOCKS).await;
         loop {
-            let (began, line) = (Instant::now(), &self.manners.sender.line);
             if timeout(patience, self.heard.notified()).await.is_ok() {
-                silences = 0;
+                (silences, outage) = (0, 0);
             } else if silences == 0 && self.connections.lock().is_empty() && *self.kind.borrow() != Kind::Unknown {
                 self.used.notified().await;
-            } else if !line.is_down() {
-                silences += u32::from(!line.was_down_since(began));
+            } else if self.manners.sender.line.is_down() {
+                outage = outage.saturating_add(1);
+            } else {
+                // One such wait may only be a long round trip. After more, the count starts anew.
+                silences = if std::mem::take(&mut outage) > 1 { 1 } else { silences + 1 };
                 if silences == SILENCES {
                     return;
                 }
