@@ -127,9 +127,11 @@ impl Held {
         sender.reserve = half.min(self.settings.minimum_reply_surb_storage_threshold);
     }
 
-    /// Whether there is something to answer a sender with.
+    /// Whether there is something to answer a sender with, or that is still awaited: one whose line is down uses up its blocks
+    /// with repeated requests, and is given up only with the answers that wait.
     pub(super) fn can_answer(&mut self, tag: SenderTag, now: Duration) -> bool {
-        self.sender(tag, now).is_some_and(|sender| !sender.blocks.is_empty() || sender.requested > 0)
+        self.sender(tag, now)
+            .is_some_and(|sender| !sender.blocks.is_empty() || sender.requested > 0 || !sender.waiting.is_empty())
     }
 
     /// Makes room for an answer to this sender. The parts that are returned are given up: those of a silent sender if there is
