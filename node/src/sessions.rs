@@ -3,7 +3,8 @@
 use std::collections::HashSet;
 use std::hash::{BuildHasher, RandomState};
 
-const SECONDS_PER_DAY: u64 = 86_400;
+use crate::gateway::clients::SECONDS_PER_DAY;
+
 /// Distinct clients that are counted in a day.
 const MOST_USERS: usize = 1 << 20;
 

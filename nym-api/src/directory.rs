@@ -353,7 +353,7 @@ async fn requester<'r>(
 ) -> ApiResult<&'r NymNodeBond> {
     let refused = |code, message: &str| Err(ApiError::refused(code, message));
     let identity = bs58::encode(request.node_identity).into_string();
-    let Some(bond) = registry.bonds().find(|bond| bond.node.identity_key == identity) else {
+    let Some(bond) = registry.bond_of(&identity) else {
         return refused(ErrorCode::UnknownNode, "no node is bonded with this identity");
     };
     if !is_signed {

@@ -15,8 +15,8 @@ use archive::Archive;
 use ed25519_dalek::VerifyingKey;
 use kept::Kept;
 use nym_api_requests::scores::{
-    Finding, Hundredths, Maintenance, MaintenanceError, Misconduct, MonitorId, Monitors, Report, ReportEntry,
-    ReportHash, Scores, WINDOW,
+    DayUptime, Finding, Hundredths, Maintenance, MaintenanceError, Misconduct, MonitorId, Monitors, Report,
+    ReportEntry, ReportHash, Scores, WINDOW,
 };
 use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_keyfiles::FileError;
@@ -201,6 +201,11 @@ impl Scoreboard {
         self.days.get().iter().filter_map(|(date, nodes)| Some((date.clone(), *nodes.get(&node_id)?))).collect()
     }
 
+    /// Only the delivery, as upstream's routes have it.
+    pub(crate) fn uptimes(&self, node_id: u32) -> Vec<DayUptime> {
+        self.days(node_id).into_iter().map(|(date, [_, delivery])| DayUptime { date, uptime: delivery.get() }).collect()
+    }
+
     /// Grants a node's maintenance.
     ///
     /// # Errors
@@ -208,7 +213,7 @@ impl Scoreboard {
     pub(crate) async fn announce(&self, signed: &SignedMessage<Maintenance>) -> ApiResult<()> {
         let identity = bs58::encode(signed.body.maintenance_of).into_string();
         let snapshot = self.directory.snapshot()?;
-        let Some(bond) = snapshot.registry().bonds().find(|bond| bond.node.identity_key == identity) else {
+        let Some(bond) = snapshot.registry().bond_of(&identity) else {
             return Err(ApiError::refused(ErrorCode::UnknownNode, "no node is bonded with this identity"));
         };
         if !VerifyingKey::from_bytes(&signed.body.maintenance_of).is_ok_and(|key| signed.is_signed_by(&key)) {

@@ -2,7 +2,7 @@
 //! come from here (`docs/protocol/topology.md` §3).
 
 use ed25519_dalek::VerifyingKey;
-use nym_api_requests::directory::NodeDescription;
+use nym_api_requests::directory::{NodeDescription, ServiceAddress};
 use nym_api_requests::quorum::key_of_base58;
 use nym_node_requests::{
     Announcement, AuxiliaryDetails, Digest, Exits, Kem, LewesDetails, LewesProtocol, Roles, Signed, USUAL_MIX_PORT,
@@ -36,11 +36,6 @@ pub struct UnsignedDetails {
     pub lewes_protocol: Option<LewesProtocol>,
 }
 
-#[derive(Deserialize)]
-struct Service {
-    address: String,
-}
-
 impl Asker {
     /// Asks the node at `base`, which has this identity.
     ///
@@ -53,7 +48,8 @@ impl Asker {
         )?;
         let is_gateway = roles.gateway_enabled;
         let is_exit = is_gateway && (roles.network_requester_enabled || roles.ip_packet_router_enabled);
-        let address = async |route, is_offered| Some(self.offered::<Service>(base, route, is_offered).await?.address);
+        let address =
+            async |route, is_offered| Some(self.offered::<ServiceAddress>(base, route, is_offered).await?.address);
         let (details, network_requester, ip_packet_router, authenticator, wireguard, lewes) = tokio::join!(
             self.get(base, "auxiliary-details"),
             address("network-requester", is_exit),

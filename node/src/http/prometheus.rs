@@ -62,7 +62,9 @@ pub(super) async fn prometheus(told: State, headers: HeaderMap) -> Response {
 }
 
 fn render(told: &Told) -> prometheus::Result<String> {
-    let PacketStats { ingress_mixing: ingress, egress_mixing: egress } = packets(&told.counters);
+    let packets = packets(&told.counters);
+    let PacketStats { ingress_mixing: ingress, egress_mixing: egress } = &packets;
+    let mut vpn = told.description.vpn.as_ref().map(|vpn| vpn.counters.all()).unwrap_or_default();
     let loops = told.counters.loops();
     let scrape = Scrape::default();
     for (name, value) in [
@@ -85,7 +87,7 @@ fn render(told: &Told) -> prometheus::Result<String> {
     }
     scrape
         .gauge(Opts::new("process_uptime_seconds", "Time since the node started"), told.started.elapsed().as_secs())?;
-    scrape.traffic(told)?;
+    scrape.traffic(told, &packets, &vpn)?;
     let status = told.topology.borrow().as_ref().map(|topology| topology.status);
     let age = status.map_or(told.started.elapsed(), |status| status.age()).as_secs();
     scrape.gauge(
@@ -111,9 +113,8 @@ fn render(told: &Told) -> prometheus::Result<String> {
         counted.levels.entry("clients").or_default();
         scrape.service(exit.service.name(), counted)?;
     }
-    let mut counted = told.description.vpn.as_ref().map(|vpn| vpn.counters.all()).unwrap_or_default();
-    counted.dropped.entry("not_stored").or_default();
-    scrape.service("wireguard", counted)?;
+    vpn.dropped.entry("not_stored").or_default();
+    scrape.service("wireguard", vpn)?;
     TextEncoder::new().encode_to_string(&scrape.0.gather())
 }
 
@@ -137,9 +138,8 @@ impl Scrape {
     }
 
     /// Upstream's gauges of rates, connections, sessions and the VPN.
-    fn traffic(&self, told: &Told) -> prometheus::Result<()> {
-        let PacketStats { ingress_mixing: ingress, egress_mixing: egress } = packets(&told.counters);
-        let vpn = told.description.vpn.as_ref().map(|vpn| vpn.counters.all()).unwrap_or_default();
+    fn traffic(&self, told: &Told, packets: &PacketStats, vpn: &Counted) -> prometheus::Result<()> {
+        let PacketStats { ingress_mixing: ingress, egress_mixing: egress } = packets;
         let of_vpn = |name| vpn.totals.get(name).or(vpn.levels.get(name)).copied().unwrap_or(0);
         let (sent, received) = (of_vpn("bytes_to_clients"), of_vpn("bytes_from_clients"));
         let growing = [

@@ -108,6 +108,11 @@ impl Registry {
         self.nodes.iter().map(|node| &node.bond_information)
     }
 
+    /// The bond with this identity key, in base58.
+    pub(crate) fn bond_of(&self, identity: &str) -> Option<&NymNodeBond> {
+        self.bonds().find(|bond| bond.node.identity_key == identity)
+    }
+
     /// A bonded node.
     pub(crate) fn node(&self, node_id: NodeId) -> Option<&NymNodeDetails> {
         let place = self.nodes.binary_search_by_key(&node_id, |node| node.bond_information.node_id);

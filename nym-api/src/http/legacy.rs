@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use nym_api_requests::ErrorCode;
 use nym_api_requests::directory::Paged;
-use nym_api_requests::scores::{DayUptime, Report};
+use nym_api_requests::scores::Report;
 use serde_json::{Value, json};
 use utoipa_axum::router::OpenApiRouter;
 
@@ -36,14 +36,14 @@ pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
     responses((status = 200, body = Value), Refusal))]
 async fn mixnode_history(State(roles): State<Arc<Roles>>, Path(mix_id): Path<u32>) -> Answer {
     let identity = identity_of(&roles, mix_id)?;
-    Ok(Json(json!({ "mix_id": mix_id, "identity": identity, "history": history(&roles, mix_id) })))
+    Ok(Json(json!({ "mix_id": mix_id, "identity": identity, "history": roles.scores.uptimes(mix_id) })))
 }
 
 /// The same by identity key.
 #[utoipa::path(get, path = "/v1/status/gateway/{identity}/history", tag = "status", params(("identity" = String, Path)),
     responses((status = 200, body = Value), Refusal))]
 async fn gateway_history(State(roles): State<Arc<Roles>>, Path(identity): Path<String>) -> Answer {
-    Ok(Json(json!({ "history": history(&roles, id_of(&roles, &identity)?), "identity": identity })))
+    Ok(Json(json!({ "history": roles.scores.uptimes(id_of(&roles, &identity)?), "identity": identity })))
 }
 
 /// In how many recent reports other nodes were tested through this one.
@@ -132,17 +132,7 @@ fn identity_of(roles: &Roles, node_id: u32) -> ApiResult<String> {
 
 fn id_of(roles: &Roles, identity: &str) -> ApiResult<u32> {
     let snapshot = roles.directory.snapshot()?;
-    let bond = snapshot.registry().bonds().find(|bond| bond.node.identity_key == identity);
-    Ok(bond.ok_or_else(not_bonded)?.node_id)
-}
-
-fn history(roles: &Roles, node_id: u32) -> Vec<DayUptime> {
-    roles
-        .scores
-        .days(node_id)
-        .into_iter()
-        .map(|(date, [_, delivery])| DayUptime { date, uptime: delivery.get() })
-        .collect()
+    Ok(snapshot.registry().bond_of(identity).ok_or_else(not_bonded)?.node_id)
 }
 
 /// The reports that the scores follow from, the oldest first.

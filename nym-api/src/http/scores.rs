@@ -133,9 +133,7 @@ async fn uptime_history(
     Path(node_id): Path<u32>,
     Query(query): Query<OutputQuery>,
 ) -> Response {
-    let days = roles.scores.days(node_id).into_iter();
-    let days = days.map(|(date, [_, delivery])| DayUptime { date, uptime: delivery.get() });
-    query.output.unwrap_or_default().write(&History { node_id, history: Paged::whole(days.collect()) })
+    query.output.unwrap_or_default().write(&History { node_id, history: Paged::whole(roles.scores.uptimes(node_id)) })
 }
 
 /// A node's last score of one day.

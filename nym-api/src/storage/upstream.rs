@@ -129,9 +129,9 @@ async fn import(copy: &Path, own: &Path, retention: u32, ends: [u64; 2], is_firs
     sqlx::query("ATTACH ? AS upstream").bind(copy.to_string_lossy().as_ref()).execute(&mut connection).await?;
     let mut transaction = connection.begin().await?;
     let (ticketbooks, tickets) = (ticketbooks(&mut transaction).await?, tickets(&mut transaction).await?);
-    // A file that was only touched says nothing new about deposits.
     let is_empty: bool =
         sqlx::query_scalar("SELECT NOT EXISTS (SELECT 1 FROM deposit_request)").fetch_one(&mut *transaction).await?;
+    // A file that was only touched says nothing new about deposits.
     let closed =
         if is_first || is_empty || ticketbooks > 0 { close_old_deposits(&mut transaction, ends).await? } else { 0 };
     sqlx::query(
