@@ -1,6 +1,13 @@
 //! X25519 keys (RFC 7748) and the products that Sphinx makes of them.
 
 #[cfg(target_arch = "x86_64")]
+#[macro_use]
+mod inversion;
+#[cfg(target_arch = "x86_64")]
+mod avx2;
+#[cfg(target_arch = "x86_64")]
+mod encoding;
+#[cfg(target_arch = "x86_64")]
 mod ifma;
 mod multiplication;
 

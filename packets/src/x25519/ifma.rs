@@ -7,17 +7,12 @@
 #[macro_use]
 mod arithmetic;
 mod eight;
-mod encoding;
 mod one;
+
+use super::encoding::{CURVE, Factors};
 
 /// Products that are made at once.
 pub(super) const LANES: usize = 8;
-
-/// A u-coordinate and an integer below 2²⁵⁵, little-endian.
-pub(super) type Factors<'f> = (&'f [u8; 32], &'f [u8; 32]);
-
-/// (486662 + 2) / 4, which stands for the curve in the ladder's step.
-const CURVE: i64 = 121_666;
 
 /// Whether this processor has the instructions.
 pub(super) fn is_available() -> bool {

@@ -1,8 +1,8 @@
 //! Multiplications of points that are given and wanted as u-coordinates, one or many, as fast as the processor can.
 //!
 //! The definition is the ladder of RFC 7748, which takes any 32 bytes for a u-coordinate. Processors with AVX-512 IFMA
-//! climb it faster, and eight at once. With AVX2 alone the curve's Edwards form is faster, because several doublings share
-//! an addition there. The same bytes come out for every point of the curve:
+//! climb it faster, and eight at once. With AVX2 alone four ladders run at once, and for fewer products the curve's Edwards
+//! form is faster, because several doublings share an addition there. The same bytes come out for every point of the curve:
 //!
 //! - Both points with a u-coordinate have an Edwards form. Which of them is taken does not matter, since u(−P) = u(P).
 //! - Its addition formulas are complete, so points of small order are no exception, and integers are not reduced unless
@@ -20,7 +20,7 @@ use curve25519_dalek::{EdwardsPoint, MontgomeryPoint, Scalar};
 use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
 
 #[cfg(target_arch = "x86_64")]
-use super::ifma;
+use super::{avx2, encoding::Factors, ifma};
 
 /// A point, which remembers its Edwards form once that was needed.
 #[derive(Clone, Debug)]
@@ -100,14 +100,14 @@ impl Engine {
             #[cfg(target_arch = "x86_64")]
             Self::Ifma => products.chunks(ifma::LANES).flat_map(by_ifma).collect(),
             #[cfg(target_arch = "x86_64")]
-            Self::Avx2 => products.iter().map(by_edwards_form).collect(),
+            Self::Avx2 => products.chunks(avx2::LANES).flat_map(by_avx2).collect(),
             Self::Portable => products.iter().map(by_ladder).collect(),
         }
     }
 }
 
 impl Factor {
-    #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only IFMA takes the bytes"))]
+    #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only vector code takes the bytes"))]
     fn integer(&self) -> Zeroizing<[u8; 32]> {
         Zeroizing::new(match self {
             Self::Clamped(bytes) => clamp_integer(*bytes),
@@ -123,11 +123,27 @@ fn by_ifma(products: &[Product<'_>]) -> Vec<[u8; 32]> {
         let multiply = |(point, factor): &Product<'_>| ifma::multiply_one((&point.u, &factor.integer()));
         return products.iter().map(multiply).collect();
     }
-    // Lanes without a product of their own repeat the first.
+    in_lanes(products, ifma::multiply_eight)
+}
+
+/// Up to four products.
+#[cfg(target_arch = "x86_64")]
+fn by_avx2(products: &[Product<'_>]) -> Vec<[u8; 32]> {
+    if products.len() <= 2 {
+        return products.iter().map(by_edwards_form).collect();
+    }
+    in_lanes(products, avx2::multiply_four)
+}
+
+/// Lanes without a product of their own repeat the first.
+#[cfg(target_arch = "x86_64")]
+fn in_lanes<const LANES: usize>(
+    products: &[Product<'_>],
+    multiply: fn(&[Factors<'_>; LANES]) -> [[u8; 32]; LANES],
+) -> Vec<[u8; 32]> {
     let of_lane = |lane: usize| products.get(lane).unwrap_or(&products[0]);
-    let integers: [_; ifma::LANES] = std::array::from_fn(|lane| of_lane(lane).1.integer());
-    let lanes = std::array::from_fn(|lane| (&of_lane(lane).0.u, &*integers[lane]));
-    ifma::multiply_eight(&lanes)[..products.len()].to_vec()
+    let integers: [_; LANES] = std::array::from_fn(|lane| of_lane(lane).1.integer());
+    multiply(&std::array::from_fn(|lane| (&of_lane(lane).0.u, &*integers[lane])))[..products.len()].to_vec()
 }
 
 #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "without AVX2 the ladder is faster"))]
@@ -162,6 +178,30 @@ mod tests {
     use super::*;
     use crate::sphinx::unusual;
 
+    fn engines() -> Vec<Engine> {
+        let mut engines = vec![Engine::Portable];
+        #[cfg(target_arch = "x86_64")]
+        {
+            engines.extend(is_x86_feature_detected!("avx2").then_some(Engine::Avx2));
+            engines.extend(ifma::is_available().then_some(Engine::Ifma));
+        }
+        engines
+    }
+
+    /// RFC 7748, 5.2: each result is the next integer, and that one the next point.
+    #[test]
+    fn every_way_gives_the_iterated_vector_of_the_rfc() {
+        for engine in engines() {
+            let (mut integer, mut u) = (X25519_BASEPOINT.0, X25519_BASEPOINT.0);
+            for round in 0..1000 {
+                let point = Point::new(u);
+                let products = engine.multiply_all(&vec![(&point, Factor::Clamped(integer)); 4]);
+                (integer, u) = (products[round % 4], integer);
+            }
+            assert_eq!(hex::encode(integer), "684cf59ba83309552800ef566f2f4d3c1c3887c49360e3875f2eb94d99532c51");
+        }
+    }
+
     /// In batches of every length, so that the last products of each take every way there is.
     #[test]
     fn every_way_gives_the_bytes_of_the_definition() {
@@ -178,13 +218,7 @@ mod tests {
             MontgomeryPoint(point.u).mul_bits_be(bits).to_bytes()
         };
         let expected: Vec<_> = products.iter().map(definition).collect();
-        let mut engines = vec![Engine::Portable];
-        #[cfg(target_arch = "x86_64")]
-        {
-            engines.extend(is_x86_feature_detected!("avx2").then_some(Engine::Avx2));
-            engines.extend(ifma::is_available().then_some(Engine::Ifma));
-        }
-        for engine in engines {
+        for engine in engines() {
             for len in 1..=9 {
                 let batches = products.chunks(len);
                 assert_eq!(

@@ -3,7 +3,7 @@
 //! A number is five limbs of 51 bits and a little. The processor multiplies the low 52 bits of its operands, so every
 //! operand has to be below 2⁵² in each limb: `carry` sees to that after sums and differences.
 
-use super::encoding::MASK;
+use crate::x25519::encoding::MASK;
 
 /// The limbs of twice the prime, from which any number can be subtracted.
 pub(super) const TWICE_THE_PRIME: [i64; 5] = {
@@ -96,27 +96,6 @@ macro_rules! arithmetic {
             }))
         }
 
-        /// a to the power p − 2: the inverse, and 0 for 0.
-        #[target_feature(enable = $features)]
-        fn invert(a: &Numbers) -> Numbers {
-            let a2 = square(a);
-            let a9 = mul(a, &squares(&a2, 2));
-            let a11 = mul(&a2, &a9);
-            // Exponents of so many ones.
-            let ones5 = mul(&a9, &square(&a11));
-            let ones10 = mul(&ones5, &squares(&ones5, 5));
-            let ones20 = mul(&ones10, &squares(&ones10, 10));
-            let ones40 = mul(&ones20, &squares(&ones20, 20));
-            let ones50 = mul(&ones10, &squares(&ones40, 10));
-            let ones100 = mul(&ones50, &squares(&ones50, 50));
-            let ones200 = mul(&ones100, &squares(&ones100, 100));
-            let ones250 = mul(&ones50, &squares(&ones200, 50));
-            mul(&a11, &squares(&ones250, 5))
-        }
-
-        #[target_feature(enable = $features)]
-        fn squares(a: &Numbers, count: usize) -> Numbers {
-            (0..count).fold(*a, |a, _| square(&a))
-        }
+        inversion!($features);
     };
 }

@@ -9,8 +9,8 @@ use std::arch::x86_64::{
 };
 
 use super::arithmetic::TWICE_THE_PRIME;
-use super::encoding::{MASK, canonical, limb_of};
 use super::{CURVE, Factors};
+use crate::x25519::encoding::{MASK, canonical, limb_of};
 
 /// The u-coordinate of the product.
 #[target_feature(enable = "avx512f,avx512dq,avx512vl,avx512ifma")]

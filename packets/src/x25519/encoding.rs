@@ -1,5 +1,11 @@
 //! Numbers as bytes and as five limbs of 51 bits.
 
+/// A u-coordinate and an integer below 2²⁵⁵, little-endian.
+pub(super) type Factors<'f> = (&'f [u8; 32], &'f [u8; 32]);
+
+/// (486662 + 2) / 4, which stands for the curve in the ladder's step.
+pub(super) const CURVE: i64 = 121_666;
+
 /// Bits of a limb.
 pub(super) const LIMB_BITS: u32 = 51;
 /// A limb's bits.
