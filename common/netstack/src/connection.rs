@@ -9,23 +9,23 @@ use std::time::Duration;
 
 use smoltcp::iface::{Config, Interface, SocketHandle, SocketSet, SocketStorage};
 use smoltcp::phy::{Checksum, Device, DeviceCapabilities, Medium, RxToken, TxToken};
-use smoltcp::socket::tcp::{CongestionControl, RecvError, Socket, SocketBuffer, State};
+use smoltcp::socket::tcp::{RecvError, Socket, SocketBuffer, State};
 use smoltcp::time::Instant;
 use smoltcp::wire::{HardwareAddress, TcpPacket, TcpSeqNumber};
 use tokio::io::ReadBuf;
 
 use crate::packet::Packet;
+use crate::sender::Sender;
 use crate::stack::{Ends, Settings, Waiting};
-
-/// Bytes for each direction of a wide connection: 20 Mbit/s where a round trip takes 100 ms. `smoltcp` scales the window of its
-/// own opening, which is not to be scaled, and takes that much: only just below a power of two does it fit into the buffer.
-const WIDE_BUFFER: usize = (256 << 10) - 1;
 
 pub(crate) struct Connection {
     interface: Interface,
     sockets: SocketSet<'static>,
     handle: SocketHandle,
     settings: Settings,
+    /// A wide connection's data is sent by this, and these wait for it.
+    sender: Option<Sender>,
+    writers: Waiting,
     /// What was unread when both sides had ended. `smoltcp` would throw it away ten seconds later.
     rest: Option<VecDeque<u8>>,
     /// When the peer last sent anything. The timeout of `smoltcp` overlooks keep-alives, all that a slow reader sends.
@@ -55,11 +55,12 @@ enum Owner {
 }
 
 impl Connection {
-    pub(crate) fn new(settings: Settings, is_wide: bool, seed: u64) -> Self {
-        let interface = interface(&settings, seed);
-        let buffer = || SocketBuffer::new(vec![0; if is_wide { WIDE_BUFFER } else { settings.tcp_buffer.into() }]);
-        let mut socket = Socket::new(buffer(), buffer());
-        socket.set_congestion_control(if is_wide { CongestionControl::Reno } else { CongestionControl::None });
+    /// A wide connection comes with its sender and the size of its receive buffer.
+    pub(crate) fn new(settings: Settings, wide: Option<(Sender, usize)>, seed: u64) -> Self {
+        let (interface, (sender, window)) = (interface(&settings, seed), wide.unzip());
+        let sizes = window.map_or([settings.tcp_buffer.into(); 2], |window| [window, 0]);
+        let [receiving, sending] = sizes.map(|size| SocketBuffer::new(vec![0; size]));
+        let mut socket = Socket::new(receiving, sending);
         // A round trip costs far more here than a short segment.
         socket.set_nagle_enabled(false);
         // Acknowledgements wait for the driver's next turn anyway, where one stands for all that has come.
@@ -72,6 +73,8 @@ impl Connection {
             sockets,
             handle,
             settings,
+            sender,
+            writers: Waiting::default(),
             rest: None,
             heard: None,
             expected: None,
@@ -103,10 +106,30 @@ impl Connection {
 
     /// Takes a segment, and gives the answer that is due at once.
     pub(crate) fn receive(&mut self, packet: &Packet<'_>, now: Duration) -> Option<Vec<u8>> {
-        let segment = packet.segment().filter(|segment| self.is_plausible(segment))?;
+        packet.segment().filter(|segment| self.is_plausible(segment))?;
+        let is_opening = matches!(self.socket().state(), State::Listen | State::SynSent);
+        let Some(sender) = &mut self.sender else { return self.take(packet, now) };
+        if is_opening {
+            sender.open(packet);
+        }
+        let translated = sender.receive(packet, now);
+        if sender.wants_data() {
+            self.writers.wake();
+        }
+        if self.ending {
+            self.end();
+        }
+        match translated {
+            Some(translated) => self.take(&Packet::parse_authentic(&translated).ok()?, now),
+            None => self.take(packet, now),
+        }
+    }
+
+    fn take(&mut self, packet: &Packet<'_>, now: Duration) -> Option<Vec<u8>> {
+        let segment = packet.segment()?;
         // `smoltcp` would probe a closed window without a pause once our end is acknowledged, when no window matters any more.
         if segment.window_len() == 0 && self.written.is_some_and(|written| segment.ack_number() == written + 1) {
-            return self.receive(&Packet::parse_authentic(&packet.with_window(1)?).ok()?, now);
+            return self.take(&Packet::parse_authentic(&packet.with_window(1)?).ok()?, now);
         }
         // It also takes the end of a segment whose data it has cut to the window.
         let answer = match packet.split_end() {
@@ -148,7 +171,7 @@ impl Connection {
             let _ = self.socket().recv_slice(&mut rest);
             self.rest = Some(rest.into());
         }
-        wire.outgoing.inspect(|sent| self.note(sent))
+        wire.outgoing.map(|sent| self.release(sent, now))
     }
 
     pub(crate) fn transmit(&mut self, now: Duration) -> Option<Vec<u8>> {
@@ -160,7 +183,7 @@ impl Connection {
         }
         // Nobody will read what comes, and the peer has to learn that.
         if let Owner::Gone(until) = self.owner
-            && (now >= until || (self.socket().can_recv() && self.socket().send_queue() == 0))
+            && (now >= until || (self.socket().can_recv() && self.send_queue() == 0))
         {
             self.socket().abort();
         }
@@ -170,7 +193,31 @@ impl Connection {
         }
         let mut wire = Wire::new(&self.settings, None);
         self.run(|interface, sockets| interface.poll_egress(instant(now), &mut wire, sockets))?;
-        wire.outgoing.inspect(|sent| self.note(sent))
+        wire.outgoing.map(|sent| self.release(sent, now)).or_else(|| self.transmit_data(now))
+    }
+
+    fn transmit_data(&mut self, now: Duration) -> Option<Vec<u8>> {
+        let may_send = self.socket().may_send();
+        let sender = self.sender.as_mut().filter(|_| may_send)?;
+        let packet = sender.transmit(self.settings.mtu, now)?;
+        if sender.wants_data() {
+            self.writers.wake();
+        }
+        Some(packet)
+    }
+
+    /// Bytes that are written and not acknowledged.
+    fn send_queue(&mut self) -> usize {
+        self.socket().send_queue() + self.sender.as_ref().map_or(0, Sender::len)
+    }
+
+    /// Every packet of `smoltcp` passes here.
+    fn release(&mut self, mut packet: Vec<u8>, now: Duration) -> Vec<u8> {
+        self.note(&packet);
+        if let Some(sender) = &mut self.sender {
+            sender.translate(&mut packet, now);
+        }
+        packet
     }
 
     /// Strangers steer `smoltcp`, and one task drives the connections of all of them. So a panic that they find in it ends only
@@ -197,10 +244,11 @@ impl Connection {
         }
     }
 
-    /// As the second to end, `smoltcp` overlooks that a window opens. So that end waits until the data has arrived.
+    /// As the second to end, `smoltcp` overlooks that a window opens. So that end waits until the data has arrived, as
+    /// does any end behind data that `smoltcp` does not know.
     fn end(&mut self) {
         self.ending = true;
-        if self.socket().state() != State::CloseWait || self.socket().send_queue() == 0 {
+        if (self.sender.is_none() && self.socket().state() != State::CloseWait) || self.send_queue() == 0 {
             self.socket().close();
         }
     }
@@ -209,13 +257,15 @@ impl Connection {
         let timer = self.run(|interface, sockets| interface.poll_at(instant(now), sockets)).flatten();
         let timer = timer.map(|at| Duration::from_micros(at.total_micros().try_into().unwrap_or(0)));
         let abandoned = if let Owner::Gone(until) = self.owner { Some(until) } else { None };
-        [timer, abandoned, self.end_of_patience(now)].into_iter().flatten().min()
+        let may_send = self.socket().may_send();
+        let sending = self.sender.as_ref().filter(|_| may_send).and_then(|sender| sender.next_deadline(now));
+        [timer, sending, abandoned, self.end_of_patience(now)].into_iter().flatten().min()
     }
 
     fn end_of_patience(&mut self, now: Duration) -> Option<Duration> {
         /// A peer that has no room is asked only once in a minute.
         const WITH_DATA: Duration = Duration::from_secs(75);
-        let least = if self.socket().send_queue() > 0 { WITH_DATA } else { Duration::ZERO };
+        let least = if self.send_queue() > 0 { WITH_DATA } else { Duration::ZERO };
         self.socket().is_open().then(|| *self.heard.get_or_insert(now) + self.settings.timeout.max(least))
     }
 
@@ -243,7 +293,7 @@ impl Connection {
         match self.socket().state() {
             State::Closed => true,
             State::FinWait1 | State::Closing | State::LastAck => false,
-            _ => self.socket().send_queue() == 0,
+            _ => self.send_queue() == 0,
         }
     }
 
@@ -263,7 +313,7 @@ impl Connection {
 
     /// As [`Self::poll_flushed`], but an end before that is an error.
     pub(crate) fn poll_confirmed(&mut self, context: &Context<'_>) -> Poll<io::Result<()>> {
-        if !self.socket().is_open() && self.socket().send_queue() > 0 {
+        if !self.socket().is_open() && self.send_queue() > 0 {
             return self.failure(ErrorKind::BrokenPipe, "the connection closed before all data was sent");
         }
         self.poll_flushed(context)
@@ -296,12 +346,14 @@ impl Connection {
         if self.ending {
             return self.failure(ErrorKind::BrokenPipe, "this direction of the connection has ended");
         }
-        match self.socket().send_slice(data) {
+        let may_send = self.socket().may_send();
+        let taken = match &mut self.sender {
+            Some(sender) if may_send => Ok(sender.write(data)),
+            _ => self.socket().send_slice(data).inspect(|len| self.written = self.written.map(|end| end + *len)),
+        };
+        match taken {
             Ok(0) if !data.is_empty() => self.wait_to_write(context),
-            Ok(len) => {
-                self.written = self.written.map(|written| written + len);
-                Poll::Ready(Ok(len))
-            }
+            Ok(len) => Poll::Ready(Ok(len)),
             Err(_) if self.socket().state() == State::SynReceived => self.wait_to_write(context),
             Err(_) => self.failure(ErrorKind::BrokenPipe, "the connection is closed"),
         }
@@ -320,7 +372,7 @@ impl Connection {
 
     fn wait_to_write<T>(&mut self, context: &Context<'_>) -> Poll<T> {
         self.socket().register_send_waker(context.waker());
-        Poll::Pending
+        if self.sender.is_some() { self.writers.wait(context) } else { Poll::Pending }
     }
 
     fn failure<T>(&self, kind: ErrorKind, text: &str) -> Poll<io::Result<T>> {

@@ -6,11 +6,13 @@
 //! 2. it takes packets from [`Stack::transmit`] as fast as it can carry them, until there is none;
 //! 3. it waits for a packet, for [`Stack::changed`] or for [`Stack::next_deadline`].
 //!
-//! Any other task uses sockets. Times count from any moment that the driver keeps to. TCP itself is that of `smoltcp`.
+//! Any other task uses sockets. Times count from any moment that the driver keeps to. TCP is that of `smoltcp`, except for the
+//! sending half of [wide](Stack::wide) connections.
 
 mod connection;
 pub mod dns;
 pub mod packet;
+mod sender;
 mod stack;
 mod tcp;
 mod timer;

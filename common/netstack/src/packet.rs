@@ -4,8 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 
 use smoltcp::phy::ChecksumCapabilities;
 use smoltcp::wire::{
-    IPV4_HEADER_LEN, Icmpv4Packet, Icmpv6Packet, IpProtocol, IpRepr, Ipv4Packet, Ipv6Packet, TCP_HEADER_LEN, TcpPacket,
-    TcpSeqNumber, UDP_HEADER_LEN, UdpPacket, UdpRepr,
+    IPV4_HEADER_LEN, IPV6_HEADER_LEN, Icmpv4Packet, Icmpv6Packet, IpProtocol, IpRepr, Ipv4Packet, Ipv6Packet,
+    TCP_HEADER_LEN, TcpPacket, TcpSeqNumber, UDP_HEADER_LEN, UdpPacket, UdpRepr,
 };
 
 const HOP_LIMIT: u8 = 64;
@@ -229,6 +229,11 @@ impl<'p> Echo<'p> {
     }
 }
 
+/// Of the packets that are read and written here, which have no options.
+pub(crate) fn header_len(address: IpAddr) -> usize {
+    if address.is_ipv4() { IPV4_HEADER_LEN } else { IPV6_HEADER_LEN }
+}
+
 fn header(bytes: &[u8]) -> Result<(IpAddr, IpAddr, IpProtocol, &[u8]), Unreadable> {
     match bytes.first().map(|first| first >> 4) {
         Some(4) => {
@@ -260,7 +265,13 @@ fn icmp(from: IpAddr, to: IpAddr, message: &[u8]) -> Option<Vec<u8>> {
     })
 }
 
-fn write(from: IpAddr, to: IpAddr, protocol: IpProtocol, len: usize, fill: impl FnOnce(&mut [u8])) -> Option<Vec<u8>> {
+pub(crate) fn write(
+    from: IpAddr,
+    to: IpAddr,
+    protocol: IpProtocol,
+    len: usize,
+    fill: impl FnOnce(&mut [u8]),
+) -> Option<Vec<u8>> {
     let mut packet = Vec::new();
     let start = begin(from, to, protocol, len, &mut packet)?;
     packet.resize(start + len, 0);
@@ -280,7 +291,7 @@ fn begin(from: IpAddr, to: IpAddr, protocol: IpProtocol, len: usize, packet: &mu
 }
 
 /// RFC 1071. Checks for overflow keep that of `smoltcp` from using vectors.
-fn checksum(from: IpAddr, to: IpAddr, protocol: IpProtocol, payload: &[u8]) -> u16 {
+pub(crate) fn checksum(from: IpAddr, to: IpAddr, protocol: IpProtocol, payload: &[u8]) -> u16 {
     let sum = |bytes: &[u8]| {
         let (words, rest) = bytes.as_chunks();
         let last = rest.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte));

@@ -15,6 +15,7 @@ use rand_chacha::ChaCha20Rng;
 
 use crate::connection::Connection;
 use crate::packet::{Content, Packet};
+use crate::sender::Allowance;
 use crate::timer::Timers;
 use crate::udp::Port;
 
@@ -57,7 +58,8 @@ pub(crate) type Ends = (SocketAddr, SocketAddr);
 pub(crate) struct State {
     addresses: (Ipv4Addr, Ipv6Addr),
     pub(crate) settings: Settings,
-    pub(crate) is_wide: bool,
+    /// Only a wide stack has one.
+    pub(crate) allowance: Option<Allowance>,
     pub(crate) rng: ChaCha20Rng,
     pub(crate) connections: BTreeMap<Ends, Connection>,
     /// Every connection once, the one first that may send next.
@@ -88,7 +90,7 @@ impl Stack {
         Self(Arc::new(Mutex::new(State {
             addresses: (ipv4, ipv6),
             settings,
-            is_wide: false,
+            allowance: None,
             rng: ChaCha20Rng::from_seed(seed),
             connections: BTreeMap::new(),
             turns: VecDeque::new(),
@@ -104,10 +106,10 @@ impl Stack {
     }
 
     /// For a carrier that is fast, and drops what is too much instead of setting the pace as a mixnet does: connections find
-    /// the path's rate themselves, and keep 256 KiB for each direction.
+    /// the path's rate themselves, and have windows of megabytes.
     #[must_use]
     pub fn wide(self) -> Self {
-        self.0.lock().is_wide = true;
+        self.0.lock().allowance = Some(Allowance::default());
         self
     }
 

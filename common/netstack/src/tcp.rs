@@ -12,7 +12,15 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::connection::Connection;
 use crate::packet::Packet;
+use crate::sender::Sender;
 use crate::stack::{Ends, Stack, State, reachable};
+
+/// Bytes that a wide connection can receive. `smoltcp` scales the window of its own SYN, which is not to be scaled, and takes that
+/// much: only just below a power of two does it fit into the buffer.
+const WINDOW: usize = (256 << 10) - 1;
+/// The same for one that this end opens, while the stack has fewer than so many: 67 Mbit/s at a round trip of 250 ms.
+const LARGE_WINDOW: usize = (2 << 20) - 1;
+const LARGE_WINDOWS: usize = 64;
 
 /// A connection. Reading gives no bytes only where the peer has ended in order; every other end is an error. What was
 /// written is still sent after it is dropped.
@@ -34,7 +42,8 @@ impl Stack {
             let own = state.address_for(peer.ip());
             let port = state.free_port(|state, port| state.connections.contains_key(&((own, port).into(), peer)))?;
             let ends = ((own, port).into(), peer);
-            self.open(state, ends, |connection| connection.connect(ends))?
+            let window = if state.connections.len() < LARGE_WINDOWS { LARGE_WINDOW } else { WINDOW };
+            self.open(state, ends, window, |connection| connection.connect(ends))?
         };
         poll_fn(|context| stream.poll_connected(context)).await?;
         Ok(stream)
@@ -45,7 +54,7 @@ impl Stack {
     /// # Errors
     /// It exists, there are too many, or the stack is closed.
     pub fn tcp_accept(&self, opening: &Packet<'_>, now: Duration) -> io::Result<TcpStream> {
-        self.open(&mut self.0.lock(), (opening.destination, opening.source), |connection| {
+        self.open(&mut self.0.lock(), (opening.destination, opening.source), WINDOW, |connection| {
             connection.socket().listen(opening.destination).map_err(io::Error::other)?;
             connection.receive(opening, now);
             Ok(())
@@ -56,6 +65,7 @@ impl Stack {
         &self,
         state: &mut State,
         ends: Ends,
+        window: usize,
         begin: impl FnOnce(&mut Connection) -> io::Result<()>,
     ) -> io::Result<TcpStream> {
         state.check_open()?;
@@ -65,7 +75,8 @@ impl Stack {
         if state.connections.contains_key(&ends) {
             return Err(ErrorKind::AddrInUse.into());
         }
-        let mut connection = Connection::new(state.settings, state.is_wide, state.rng.next_u64());
+        let wide = state.allowance.clone().map(|allowance| (Sender::new(ends, allowance), window));
+        let mut connection = Connection::new(state.settings, wide, state.rng.next_u64());
         begin(&mut connection)?;
         state.connections.insert(ends, connection);
         state.turns.push_back(ends);

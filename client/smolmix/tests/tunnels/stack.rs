@@ -19,7 +19,32 @@ struct Pair {
     /// Arrival, receiver, packet.
     travelling: Vec<(Duration, usize, Vec<u8>)>,
     loss: f64,
+    /// Without one, packets take between 20 and 200 ms.
+    line: Option<Line>,
     rng: StdRng,
+}
+
+/// It keeps the order, and drops what would wait for more than a round trip.
+#[derive(Clone, Copy)]
+struct Line {
+    round_trip: Duration,
+    megabits: u32,
+    /// In each direction.
+    busy_until: [Duration; 2],
+}
+
+impl Line {
+    fn new(round_trip_ms: u64, megabits: u32) -> Self {
+        Self { round_trip: Duration::from_millis(round_trip_ms), megabits, busy_until: [Duration::ZERO; 2] }
+    }
+
+    fn arrival(&mut self, receiver: usize, len: usize, now: Duration) -> Option<Duration> {
+        let start = self.busy_until[receiver].max(now);
+        (start - now <= self.round_trip).then(|| {
+            self.busy_until[receiver] = start + Duration::from_micros(8 * len as u64) / self.megabits;
+            self.busy_until[receiver] + self.round_trip / 2
+        })
+    }
 }
 
 impl Pair {
@@ -28,10 +53,25 @@ impl Pair {
     }
 
     fn with(settings: Settings, server: &str, seed: u8) -> (Self, TcpStream, TcpStream) {
+        Self::on(None, |stack| stack, settings, server, seed)
+    }
+
+    fn wide(line: Option<Line>, seed: u8) -> (Self, TcpStream, TcpStream) {
+        let settings = Settings { confirms: seed.is_multiple_of(3), ..Settings::default() };
+        Self::on(line, Stack::wide, settings, ["192.0.2.1:80", "[2001:db8::1]:80"][usize::from(seed % 2)], seed)
+    }
+
+    fn on(
+        line: Option<Line>,
+        kind: fn(Stack) -> Stack,
+        settings: Settings,
+        server: &str,
+        seed: u8,
+    ) -> (Self, TcpStream, TcpStream) {
         let stacks = [seed, !seed]
-            .map(|seed| Stack::new([10, 0, 0, 2].into(), "fc00::2".parse().unwrap(), settings, [seed; 32]));
+            .map(|seed| kind(Stack::new([10, 0, 0, 2].into(), "fc00::2".parse().unwrap(), settings, [seed; 32])));
         let (now, rng) = (Duration::ZERO, StdRng::seed_from_u64(seed.into()));
-        let mut pair = Self { stacks: stacks.clone(), now, travelling: Vec::new(), loss: 0.0, rng };
+        let mut pair = Self { stacks: stacks.clone(), now, travelling: Vec::new(), loss: 0.0, line, rng };
         let mut connecting = pin!(stacks[0].tcp_connect(server.parse().unwrap()));
         assert!(connecting.as_mut().now_or_never().is_none());
         let server = stacks[1].tcp_accept(&Packet::parse(&stacks[0].transmit(now).unwrap()).unwrap(), now).unwrap();
@@ -55,11 +95,11 @@ impl Pair {
             while let Some(packet) = stack.transmit(self.now) {
                 let copies = if self.rng.gen_bool(self.loss) { 0 } else { 1 + u8::from(self.rng.gen_bool(self.loss)) };
                 for _ in 0..copies {
-                    self.travelling.push((
-                        self.now + Duration::from_millis(self.rng.gen_range(20..200)),
-                        receiver,
-                        packet.clone(),
-                    ));
+                    let arrival = match &mut self.line {
+                        Some(line) => line.arrival(receiver, packet.len(), self.now),
+                        None => Some(self.now + Duration::from_millis(self.rng.gen_range(20..200))),
+                    };
+                    self.travelling.extend(arrival.map(|at| (at, receiver, packet.clone())));
                 }
             }
         }
@@ -67,6 +107,8 @@ impl Pair {
         let next =
             timers.chain(self.travelling.iter().map(|(at, ..)| *at)).min().unwrap_or(self.now + Duration::from_secs(1));
         assert!(next > self.now, "a driver would spin");
+        // A driver wakes once for all that comes within a millisecond.
+        let next = if self.line.is_some() { next.max(self.now + Duration::from_millis(1)) } else { next };
         self.now = next;
         for (_, receiver, packet) in self.travelling.extract_if(.., |(at, ..)| *at <= next) {
             self.stacks[receiver].receive(&packet, next);
@@ -85,8 +127,10 @@ impl Pair {
 fn bytes_are_exact_when_packets_are_lost_doubled_and_out_of_order() {
     let sent = counting(150_000);
     for (seed, server) in (0..60).zip(["192.0.2.1:80", "[2001:db8::1]:80"].into_iter().cycle()) {
-        let (mut pair, client, server) =
-            Pair::with(Settings { confirms: seed % 3 == 0, ..Settings::default() }, server, seed);
+        let (mut pair, client, server) = match seed {
+            ..40 => Pair::with(Settings { confirms: seed % 3 == 0, ..Settings::default() }, server, seed),
+            _ => Pair::wide(None, seed),
+        };
         pair.loss = 0.05;
         let exchange = async |stream| {
             let ((mut from, mut to), mut received) = (tokio::io::split(stream), Vec::new());
@@ -101,8 +145,9 @@ fn bytes_are_exact_when_packets_are_lost_doubled_and_out_of_order() {
 #[test]
 fn a_reader_may_take_its_time() {
     // One fits into the reader's buffer, so that the connection is over; the other fills it.
-    for len in [1000, 100_000] {
-        let (mut pair, mut client, mut server) = Pair::connected("192.0.2.1:80", 0);
+    for (len, is_wide) in [(1000, false), (100_000, false), (1000, true), (2_150_000, true)] {
+        let (mut pair, mut client, mut server) =
+            if is_wide { Pair::wide(Some(Line::new(30, 100)), 1) } else { Pair::connected("192.0.2.1:80", 0) };
         pair.run(client.shutdown()).unwrap();
         pair.wait(300);
         pair.run(server.write_all(&counting(len))).unwrap();
@@ -112,6 +157,61 @@ fn a_reader_may_take_its_time() {
         pair.run(client.read_to_end(&mut received)).unwrap();
         assert!(received == counting(len));
     }
+}
+
+/// Megabits a second in the pair's own time.
+fn download(line: Line, loss: f64, megabytes: u32) -> f64 {
+    let (mut pair, mut client, mut server) = Pair::wide(Some(line), 1);
+    let (sent, mut received, began) = (counting(megabytes as usize * 1_000_000), Vec::new(), pair.now);
+    pair.loss = loss;
+    let writing = async { server.write_all(&sent).await.and(server.shutdown().await) };
+    pair.run(futures::future::try_join(writing, client.read_to_end(&mut received))).unwrap();
+    assert!(received == sent);
+    8.0 * f64::from(megabytes) / (pair.now - began).as_secs_f64()
+}
+
+#[test]
+fn a_wide_connection_fills_a_long_line() {
+    let rate = download(Line::new(250, 50), 0.0, 20);
+    assert!(rate > 25.0, "{rate}");
+}
+
+/// Reno's rate is 1.22 segments per round trip, divided by the root of the loss rate (Mathis et al., 1997).
+#[test]
+fn a_wide_connection_is_as_fast_under_loss_as_reno_should_be() {
+    for (round_trip_ms, loss, megabytes) in [(30_u32, 0.001_f64, 10), (80, 0.01, 3), (80, 0.05, 1)] {
+        let rate = download(Line::new(round_trip_ms.into(), 50), loss, megabytes);
+        let reno = 1.22 * 1360.0 * 8e-3 / f64::from(round_trip_ms) / loss.sqrt();
+        assert!(rate > 0.8 * reno, "{rate} of {reno} at {loss}");
+    }
+}
+
+#[test]
+fn a_wide_connection_learns_a_round_trip_that_has_grown() {
+    let (mut pair, mut client, mut server) = Pair::wide(Some(Line::new(30, 50)), 1);
+    pair.wait(1);
+    let (sent, mut received, began) = (counting(300_000), vec![0; 300_000], pair.now);
+    pair.line = Some(Line::new(700, 50));
+    pair.run(futures::future::try_join(server.write_all(&sent), client.read_exact(&mut received))).unwrap();
+    assert!(received == sent && pair.now - began < Duration::from_secs(20), "{:?}", pair.now - began);
+}
+
+#[test]
+fn a_wide_connection_outlasts_an_outage_and_a_lost_window_update() {
+    let (mut pair, mut client, mut server) = Pair::wide(Some(Line::new(30, 100)), 1);
+    let (sent, mut received) = (counting(330_000), vec![0; 330_000]);
+    pair.run(client.write_all(&sent)).unwrap();
+    pair.wait(5);
+    pair.loss = 1.0;
+    let read = pair.run(server.read(&mut received)).unwrap();
+    assert!(read < sent.len());
+    pair.run(server.write_all(b"during")).unwrap();
+    pair.wait(30);
+    pair.loss = 0.0;
+    let restored = pair.now;
+    pair.run(server.read_exact(&mut received[read..])).unwrap();
+    assert!(received == sent && pair.run(client.read_u8()).unwrap() == b'd');
+    assert!(pair.now - restored < Duration::from_secs(12));
 }
 
 #[test]
