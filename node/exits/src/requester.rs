@@ -5,6 +5,7 @@
 mod connection;
 mod dialling;
 mod flight;
+mod resolver;
 mod table;
 
 use std::sync::Arc;
@@ -12,7 +13,6 @@ use std::time::Duration;
 
 use connection::Connection;
 use dialling::Dialler;
-pub use dialling::{Resolver, SystemResolver};
 use futures::StreamExt;
 use nym_node_requests::BuildInformation;
 use nym_sdk::mixnet::socks5::relay::KEEP_ALIVE;
@@ -24,6 +24,7 @@ use nym_service_providers_common::socks5::{
     Connect, Failure, Greeting, QueryRequest, QueryResponse, Socks5Request, Socks5RequestContent,
     Socks5ResponseContent, Versions,
 };
+pub use resolver::{Resolver, SystemResolver};
 use table::{Key, Table};
 use tokio::task::JoinSet;
 

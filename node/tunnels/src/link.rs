@@ -96,10 +96,8 @@ impl Link {
             self.flows.stack().refuse(packet);
             return Err("unlisted_destination");
         };
-        if let Content::Udp(question) = packet.content
-            && packet.destination == RESOLVER
-        {
-            return self.names.ask(question, packet.source, &self.plane, self.flows.stack());
+        if packet.destination == RESOLVER {
+            return self.names.take(packet, self.flows.stack(), now);
         }
         let sent = admit(packet, self.addresses, policy).and_then(|()| self.flows.send(packet));
         sent.inspect_err(|dropped| self.flows.refuse(packet, *dropped)).map_err(Dropped::name)

@@ -1,23 +1,20 @@
 //! From `host:port` to a socket. A name is resolved once, and only the addresses that were checked are connected to.
 
 use std::io::{self, ErrorKind};
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use nym_service_providers_common::socks5::Failure;
 use tokio::net::{TcpSocket, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::Settings;
 use crate::{Counters, Policy, Refusal};
 
-/// Threads that wait for the system's resolver.
-const MOST_LOOKUPS: usize = 128;
 const LONGEST_NAME: usize = 254;
 /// Addresses of each family that are tried.
 const MOST_ADDRESSES: usize = 2;
@@ -25,24 +22,6 @@ const MOST_ADDRESSES: usize = 2;
 const HEAD_START: Duration = Duration::from_millis(250);
 /// For each direction in the system, which would otherwise keep megabytes of a fast server.
 const SOCKET_BUFFER: u32 = 128 << 10;
-
-/// Knows the addresses of names.
-#[async_trait]
-pub trait Resolver: std::fmt::Debug + Send + Sync {
-    /// Those of a name, the best first; none if it is not known. `place` is one of the asker's: a lookup that goes on when nobody
-    /// waits for it keeps it, or one client could fill the resolver by asking and giving up.
-    async fn resolve(&self, name: &str, place: OwnedSemaphorePermit) -> Vec<IpAddr>;
-
-    /// The same, once one of the asker's places is free.
-    async fn resolve_in_turn(&self, name: &str, places: Arc<Semaphore>) -> Vec<IpAddr> {
-        let Ok(place) = places.acquire_owned().await else { return Vec::new() };
-        self.resolve(name, place).await
-    }
-}
-
-/// The resolver of the operating system.
-#[derive(Debug)]
-pub struct SystemResolver(Arc<Semaphore>);
 
 pub(super) struct Dialler {
     pub(super) policy: Policy,
@@ -79,27 +58,6 @@ impl Dialler {
             ErrorKind::ConnectionReset => (Failure::Reset, "reset"),
             _ => (Failure::Unreachable, "server_unreachable"),
         })
-    }
-}
-
-impl Default for SystemResolver {
-    fn default() -> Self {
-        Self(Arc::new(Semaphore::new(MOST_LOOKUPS)))
-    }
-}
-
-#[async_trait]
-impl Resolver for SystemResolver {
-    async fn resolve(&self, name: &str, place: OwnedSemaphorePermit) -> Vec<IpAddr> {
-        let (name, places) = (name.to_owned(), (place, self.0.clone().acquire_owned().await));
-        let (tell, told) = oneshot::channel();
-        // A lookup cannot be cancelled: it keeps its places to the end, on a thread that a stopping program does not wait for.
-        let _ = std::thread::Builder::new().spawn(move || {
-            let found = (name, 0).to_socket_addrs().into_iter().flatten();
-            let _ = tell.send(found.map(|address| address.ip()).collect());
-            drop(places);
-        });
-        told.await.unwrap_or_default()
     }
 }
 

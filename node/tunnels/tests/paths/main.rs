@@ -3,6 +3,7 @@
 
 mod carrying;
 mod hostile;
+mod names;
 mod wire;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
