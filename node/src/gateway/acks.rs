@@ -14,13 +14,13 @@ use crate::DropReason;
 use crate::data_plane::DataPlane;
 use crate::mixing::egress::Outgoing;
 
-/// How long a client has to confirm a message before it is written.
-const GRACE: Duration = Duration::from_millis(100);
+/// How long a client has to confirm a message before it is written: longer than a round trip to the other side of the earth.
+const GRACE: Duration = Duration::from_millis(400);
 /// Messages that arrive within this time share one flush.
 const GROUP: Duration = Duration::from_millis(25);
 /// From a message's arrival to its ack, unless the disk takes longer. It is the same for all: a sender knows every other delay
 /// of its ack, and would learn whether the recipient exists, is there, and how far away it is.
-const HOLD: Duration = Duration::from_millis(200);
+const HOLD: Duration = Duration::from_millis(500);
 
 /// A packet whose way has ended at this gateway.
 #[derive(Debug)]

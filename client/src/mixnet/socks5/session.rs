@@ -34,7 +34,7 @@ const BLOCK_BYTES: usize = nym_packets::KeyedReplyBlock::USUAL_LEN;
 const HEADER_BYTES: usize = 44;
 /// Packets of a message with data, and those that wait before it is made.
 const PACKETS: usize = 16;
-const MOST_UNACKNOWLEDGED: usize = 256;
+const MOST_UNACKNOWLEDGED: usize = 512;
 /// Bytes that applications have not read. Then the connection with the most is reset: published requesters cannot be slowed.
 const MOST_BYTES: usize = 128 << 20;
 /// For the confirmation of a connection. The exit itself gives up after 30 s.

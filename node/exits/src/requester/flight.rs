@@ -1,14 +1,14 @@
-//! How much may be on its way to a client: what arrives in a second. More would wait in queues until it is taken for lost, and
-//! its copies would crowd out the rest.
+//! How much may be on its way to a client: what arrives in a second and a half. More would wait in queues until it is taken for
+//! lost, and its copies would crowd out the rest.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 /// Packets without an ack that are always allowed: those that wait for reply blocks, and as many on their way.
-const LEAST: usize = 256;
+const LEAST: usize = 512;
 /// Longer than an ack takes, which come in bursts.
-const SAMPLE: Duration = Duration::from_millis(500);
+const SAMPLE: Duration = Duration::from_millis(750);
 
 pub(super) struct Flight {
     /// When a server has last had something for the client.
@@ -32,7 +32,7 @@ impl Flight {
         let elapsed = self.sampled.elapsed();
         if elapsed >= SAMPLE {
             let arrived = self.packets.saturating_sub(unacknowledged);
-            self.limit = LEAST.max(arrived * 1000 / usize::try_from(elapsed.as_millis()).unwrap_or(usize::MAX));
+            self.limit = LEAST.max(arrived * 1500 / usize::try_from(elapsed.as_millis()).unwrap_or(usize::MAX));
             (self.sampled, self.packets) = (Instant::now(), unacknowledged);
         }
         self.limit
