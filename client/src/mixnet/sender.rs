@@ -101,6 +101,10 @@ pub(super) struct Request {
 }
 
 impl MixnetClientSender {
+    pub(crate) fn is_line_down(&self) -> bool {
+        self.line.is_down()
+    }
+
     /// How much waits in each lane.
     pub fn shared_lane_queue_lengths(&self) -> LaneQueueLengths {
         self.lengths.clone()

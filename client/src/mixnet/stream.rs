@@ -15,11 +15,11 @@ use nym_client_core::streams::{StreamKey, Streams};
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Notify;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
-use super::Recipient;
 use super::engine::Received;
 use super::inbox::{Deliveries, Inbox};
+use super::{MixnetClientSender, Recipient};
 
 /// The number of a stream, chosen at random by the one who opens it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -99,6 +99,23 @@ impl MixnetStream {
     pub(crate) fn acknowledgement(&self) -> impl Future<Output = io::Result<()>> + use<> {
         let (streams, key) = (self.streams.clone(), self.key);
         poll_fn(move |context| streams.with(|table| table.poll_acknowledged(key, context.waker())).map_err(io_error))
+    }
+
+    /// Returns when the acceptor has been silent for ten ticks, although it was probed in the last five. Ticks do not count while
+    /// the line of the stream's client is down.
+    pub(crate) fn abandoned(&self, tick: Duration, client: &MixnetClientSender) -> impl Future<Output = ()> + use<> {
+        let (streams, key, line) = (self.streams.clone(), self.key, client.line.clone());
+        async move {
+            let (mut heard, mut silences) = (None, 0);
+            while silences < 10 {
+                sleep(tick).await;
+                let before = std::mem::replace(&mut heard, streams.with(|table| table.heard(key)));
+                silences = if heard.is_none() || heard != before || line.is_down() { 0 } else { silences + 1 };
+                if (5..10).contains(&silences) {
+                    streams.with(|table| table.probe(key));
+                }
+            }
+        }
     }
 
     /// Makes reading fail with [`io::ErrorKind::UnexpectedEof`] where it would end although the stream is not

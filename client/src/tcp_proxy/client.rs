@@ -19,7 +19,7 @@ use uuid::Uuid;
 use super::session::{IDLE, Link, REPLY_BLOCKS, Session};
 use crate::ShutdownToken;
 use crate::client_pool::ClientPool;
-use crate::mixnet::{MixnetClient, MixnetClientBuilder, MixnetStream, Recipient};
+use crate::mixnet::{MixnetClient, MixnetClientBuilder, MixnetClientSender, MixnetStream, Recipient};
 use crate::socket::Socket;
 
 /// Connections at a time, each with a client and its cover traffic. Further ones wait.
@@ -28,10 +28,14 @@ const MOST_CONNECTIONS: usize = 64;
 const ACKNOWLEDGEMENT: Duration = Duration::from_secs(2);
 /// The same until it is taken for gone: the opening or its answer may be lost twice.
 const SILENCE: Duration = Duration::from_secs(10);
+/// Between two looks at whether the server still has a stream. It is given up after eleven at most.
+const SHORTEST_TICK: Duration = Duration::from_secs(2);
+const LONGEST_TICK: Duration = Duration::from_secs(5);
 /// For the last bytes of a connection to arrive.
 const FAREWELL: Duration = Duration::from_secs(120);
 /// After the system has refused to accept.
 const PAUSE: Duration = Duration::from_millis(200);
+const NEVER_ANSWERED: &str = "the server has never answered: check its address, and that it runs";
 
 /// Carries the connections to a local port to a [`NymProxyServer`](super::NymProxyServer). Clones are the same proxy.
 #[derive(Clone, Debug)]
@@ -47,6 +51,8 @@ struct Shared {
     pool: ClientPool,
     /// The server has acknowledged a stream, so further connections do not wait for that.
     has_streams: AtomicBool,
+    /// The server has sent a message, so it is upstream's and its silence proves nothing.
+    has_messages: AtomicBool,
     ended: ShutdownToken,
 }
 
@@ -79,7 +85,8 @@ impl NymProxyClient {
     /// With `pool` clients of this builder in reserve. After an application has finished writing, the server may be silent for
     /// `close_timeout`. One that acknowledges no stream in a sixth of that, nor before the application writes, is taken for a
     /// published one. Once it has acknowledged one, a connection is reset if it does not within half of that,
-    /// or ten seconds if that is more.
+    /// or ten seconds if that is more. An open connection is reset within a minute if the server is killed, and so is one to a
+    /// server that has never answered.
     pub fn with_builder(
         server: Recipient,
         listener: TcpListener,
@@ -95,6 +102,7 @@ impl NymProxyClient {
             builder: builder.for_many(),
             pool,
             has_streams: false.into(),
+            has_messages: false.into(),
             ended: ShutdownToken::new(),
         }))
     }
@@ -158,9 +166,9 @@ impl Shared {
             None => self.builder.clone().build()?.connect_to_mixnet().await?,
         };
         let mut stream = client.open_beside_messages(self.server, REPLY_BLOCKS)?;
-        if self.has_streams.load(Ordering::Relaxed) || self.is_acknowledged(&mut stream, &socket).await? {
+        if self.has_streams.load(Ordering::Relaxed) || self.is_acknowledged(&client, &mut stream, &socket).await? {
             self.has_streams.store(true, Ordering::Relaxed);
-            self.serve_by_stream(stream, socket).await;
+            self.serve_by_stream(&client, stream, socket).await;
         } else {
             tracing::warn!(
                 "the server does not answer yet: it is not running, is slow, or is the upstream nym-proxy-server"
@@ -174,11 +182,16 @@ impl Shared {
 
     /// By messages a server hears of a connection only with the application's first bytes. Until then giving the stream up gains
     /// nothing, and a service that speaks first would never be reached.
-    async fn is_acknowledged(&self, stream: &mut MixnetStream, socket: &Socket) -> std::io::Result<bool> {
+    async fn is_acknowledged(
+        &self,
+        client: &MixnetClient,
+        stream: &mut MixnetStream,
+        socket: &Socket,
+    ) -> std::io::Result<bool> {
         if stream.acknowledged(ACKNOWLEDGEMENT.max(self.close_timeout / 6)).await? {
             return Ok(true);
         }
-        let mut first = [0];
+        let (mut first, opened) = ([0], Mutex::new(Instant::now()));
         tokio::select! {
             biased;
             // A published server leaves the stream silent until it ends.
@@ -187,29 +200,48 @@ impl Shared {
                 late => late,
             },
             _ = socket.tcp.peek(&mut first) => Ok(false),
+            () = self.never_answers(client.split_sender(), &opened) => Err(std::io::Error::new(std::io::ErrorKind::TimedOut, NEVER_ANSWERED)),
         }
     }
 
-    async fn serve_by_stream(&self, stream: MixnetStream, socket: Socket) {
+    /// Returns when a connection has been silent for long, and the server has sent no message on any.
+    async fn never_answers(&self, client: MixnetClientSender, active: &Mutex<Instant>) {
+        let patience = (2 * SILENCE).max(self.close_timeout * 3 / 4);
+        let mut down = Instant::now();
+        while self.has_messages.load(Ordering::Relaxed) || down.max(*active.lock()).elapsed() < patience {
+            if client.is_line_down() {
+                down = Instant::now();
+            }
+            sleep(Duration::from_secs(1)).await;
+        }
+    }
+
+    async fn serve_by_stream(&self, client: &MixnetClient, stream: MixnetStream, socket: Socket) {
         let active = Instant::now().into();
         // The server's gateway acknowledges packets without it, so nothing else would tell that the server is gone.
         let answer = timeout(SILENCE.max(self.close_timeout / 2), stream.acknowledgement());
+        let tick = (self.close_timeout / 12).clamp(SHORTEST_TICK, LONGEST_TICK);
+        let abandoned = stream.abandoned(tick, &client.split_sender());
         tokio::select! {
             () = Link::stream(stream).carry(Ok(socket), self.close_timeout, &active) => {}
             Err(_) = answer => tracing::warn!("the server has stopped answering: start it again"),
+            () = abandoned => tracing::warn!("the server has stopped answering or was restarted: a connection is reset"),
         }
     }
 
     async fn serve_by_messages(&self, client: &mut MixnetClient, socket: Socket) {
         let session = Session::new(Uuid::new_v4(), Peer::Listener(self.server), client.split_sender());
-        let active = Instant::now().into();
+        let active = Mutex::new(Instant::now());
+        let unanswered = self.never_answers(client.split_sender(), &active);
         let taking = async {
             while let Some(answer) = client.next_answer_of(self.server).await {
+                self.has_messages.store(true, Ordering::Relaxed);
                 bincode::deserialize(&answer).into_iter().for_each(|message| session.take(message));
             }
         };
         tokio::select! {
             () = Link::Messages(session.clone()).carry(Ok(socket), self.close_timeout, &active) => {}
+            () = unanswered => tracing::warn!("{NEVER_ANSWERED}"),
             () = taking => {}
         }
     }

@@ -106,7 +106,7 @@ impl NymProxyServer {
         self.stop.0.clone()
     }
 
-    /// Leaves the network after a run, once visitors have been told of the resets. If it is only dropped, they wait for half an hour.
+    /// Leaves the network after a run, once visitors have been told of the resets. If it is only dropped, they wait for up to a minute.
     pub async fn disconnect(self) {
         self.client.disconnect().await;
     }

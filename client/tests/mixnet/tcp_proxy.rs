@@ -124,6 +124,32 @@ async fn connections_to_a_server_that_has_stopped_are_reset() {
 }
 
 #[tokio::test]
+async fn a_killed_or_absent_server_is_an_error_and_a_quiet_one_is_not() {
+    let (network, service) = (TestMixnet::start(1).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let upstream = service.local_addr().unwrap().to_string();
+    let mut idle = connect(&network, echo(&network).await, 4).await;
+    // The runtime of its client ends without a word to anybody, as in a process that is killed.
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let connecting = quiet().network_details(network.details().into()).build().unwrap().connect_to_mixnet();
+    let mut server = NymProxyServer::with_client(&upstream, runtime.spawn(connecting).await.unwrap().unwrap());
+    let (address, mut killed) = (*server.nym_address(), connect(&network, *server.nym_address(), 4).await);
+    tokio::spawn(async move { server.run_with_shutdown().await });
+    let (mut served, _) = in_time(service.accept()).await.unwrap();
+    served.write_all(b"!").await.unwrap();
+    in_time(killed.read_u8()).await.unwrap();
+    runtime.shutdown_background();
+
+    let mut absent = connect(&network, address, 4).await;
+    absent.write_all(b"anybody?").await.unwrap();
+    for connection in [&mut absent, &mut killed] {
+        assert_eq!(all_of(connection).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+    }
+    idle.write_all(b"still here").await.unwrap();
+    idle.shutdown().await.unwrap();
+    assert_eq!(all_of(&mut idle).await.unwrap(), b"still here");
+}
+
+#[tokio::test]
 async fn the_server_takes_the_messages_of_a_published_client_in_any_order() {
     let network = TestMixnet::start(1).await;
     let (server, client) = (echo(&network).await, network.connect(quiet()).await.unwrap());

@@ -132,6 +132,16 @@ impl Streams {
             .unwrap_or(Poll::Ready(Err(StreamError::ClientEnded)))
     }
 
+    /// Asks the acceptor whether it still has the stream. Its answer counts in [`Self::heard`].
+    pub fn probe(&mut self, key: StreamKey) {
+        self.with(key, Stream::probe);
+    }
+
+    /// How many messages have come from the acceptor. `None` if it would not answer a probe.
+    pub fn heard(&self, key: StreamKey) -> Option<u64> {
+        self.streams.get(&key).filter(|stream| stream.expects_answers()).map(|stream| stream.heard)
+    }
+
     /// What the other end has written next, or `None` at the end.
     pub fn poll_read(&mut self, key: StreamKey, waker: &Waker) -> Poll<Result<Option<Vec<u8>>, StreamError>> {
         self.with(key, |stream, orders| stream.poll_read(waker, orders)).unwrap_or(Poll::Ready(Ok(None)))
@@ -183,9 +193,9 @@ impl Streams {
         let frame = StreamFrame::from_bytes(signal.map_or(bytes, |(.., rest)| rest)).ok();
         if let Some((id, signal, _)) = signal {
             let key = StreamKey { id, peer };
-            // Who has forgotten a stream cannot confirm that nothing of it was lost.
+            // Who has forgotten a stream cannot confirm that nothing of it was lost, or that it goes on.
             let is_known = || self.streams.contains_key(&key) && !self.unopened.contains(&key);
-            if !matches!(signal, Signal::Idle(_)) || is_known() {
+            if !matches!(signal, Signal::Idle(_) | Signal::Probe(_)) || is_known() {
                 self.arrive(key, now, |stream, orders| stream.take_signal(signal, orders));
             }
         }
@@ -275,7 +285,7 @@ impl Streams {
             self.refuses || theirs > MOST_OF_A_SENDER || self.streams.len() - self.unopened.len() > MOST_STREAMS;
         self.with(key, |stream, orders| {
             stream.has_signals |= frame.sequence == UNDERSTOOD;
-            stream.signal(if refuses { Signal::Reset } else { Signal::Read(0) }, orders);
+            stream.signal(if refuses { Signal::Reset } else { Signal::Alive(0) }, orders);
             if !frame.data.is_empty() {
                 stream.incoming.prepend(frame.data.to_vec());
             }
@@ -300,7 +310,7 @@ impl Streams {
             }
         }
         self.with(key, |stream, orders| {
-            stream.touched = now;
+            (stream.touched, stream.heard) = (now, stream.heard + 1);
             take(stream, orders);
         });
     }

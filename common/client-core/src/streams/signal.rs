@@ -6,10 +6,18 @@ const KIND: [u8; 2] = 0x8003u16.to_le_bytes();
 /// In the place of the number of the frame that opens a stream, which published clients do not read: signals are understood.
 pub(super) const UNDERSTOOD: u32 = u32::from_be_bytes(*b"SIG1");
 
+/// These follow a Read, where an end that does not know them finds no frame and ignores them.
+const PROBE: &[u8] = b"?";
+const ALIVE: &[u8] = b"!";
+
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Signal {
     /// Frames of so much weight have been read in all. The first one acknowledges the opening.
     Read(u64),
+    /// A [`Self::Read`] that asks for [`Self::Alive`].
+    Probe(u64),
+    /// A [`Self::Read`] of an end that answers probes.
+    Alive(u64),
     /// So many frames were written, and no more will be.
     End(u64),
     /// The same, and nothing is read any more.
@@ -23,13 +31,18 @@ pub(super) enum Signal {
 impl Signal {
     pub(super) fn to_bytes(self, stream: u64) -> Vec<u8> {
         let (tag, number) = match self {
-            Self::Read(weight) => (0, weight),
+            Self::Read(weight) | Self::Probe(weight) | Self::Alive(weight) => (0, weight),
             Self::End(frames) => (1, frames),
             Self::Close(frames) => (2, frames),
             Self::Reset => (3, 0),
             Self::Idle(frames) => (4, frames),
         };
-        [KIND.as_slice(), &stream.to_be_bytes(), &[tag], &number.to_be_bytes()].concat()
+        let mark = match self {
+            Self::Probe(_) => PROBE,
+            Self::Alive(_) => ALIVE,
+            _ => &[],
+        };
+        [KIND.as_slice(), &stream.to_be_bytes(), &[tag], &number.to_be_bytes(), mark].concat()
     }
 
     /// The stream, its signal, and what follows that in the message.
@@ -39,6 +52,8 @@ impl Signal {
         let (number, rest) = rest.split_first_chunk()?;
         let number = u64::from_be_bytes(*number);
         let signal = match tag {
+            0 if rest == PROBE => Self::Probe(number),
+            0 if rest == ALIVE => Self::Alive(number),
             0 => Self::Read(number),
             1 => Self::End(number),
             2 => Self::Close(number),

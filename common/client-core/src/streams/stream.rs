@@ -21,6 +21,8 @@ const LONGEST_FRAME: usize = 32 << 20;
 const GAP_PATIENCE: Duration = Duration::from_secs(7 * 60);
 /// For the other end to confirm that its silence was no loss.
 const CONFIRMATION: Duration = Duration::from_secs(30);
+/// For the answer and its repetition.
+const PROBE_REPLY_BLOCKS: u32 = 2;
 
 type Orders = VecDeque<Order>;
 
@@ -32,6 +34,9 @@ pub(super) struct Stream {
     pub(super) reply_blocks: u32,
     /// The other end is known to understand signals.
     pub(super) has_signals: bool,
+    answers_probes: bool,
+    /// Messages that have come from the other end.
+    pub(super) heard: u64,
     pub(super) incoming: Ordered,
     /// The frame that was missing at the last look, and since when.
     gap: Option<(u64, Duration)>,
@@ -60,6 +65,8 @@ impl Stream {
             lane,
             reply_blocks: 0,
             has_signals: false,
+            answers_probes: false,
+            heard: 0,
             incoming: Ordered::default(),
             gap: None,
             read: 0,
@@ -94,8 +101,14 @@ impl Stream {
             return;
         }
         self.has_signals = true;
+        self.answers_probes |= matches!(signal, Signal::Alive(_));
+        if matches!(signal, Signal::Probe(_)) {
+            self.signal(Signal::Alive(self.told), orders);
+        }
         match signal {
-            Signal::Read(weight) => self.read_there = self.read_there.max(weight),
+            Signal::Read(weight) | Signal::Probe(weight) | Signal::Alive(weight) => {
+                self.read_there = self.read_there.max(weight);
+            }
             Signal::End(frames) | Signal::Close(frames) => self.incoming.end_at(frames),
             Signal::Idle(frames) => {
                 self.signal(Signal::Idle(self.frames), orders);
@@ -111,6 +124,19 @@ impl Stream {
             orders.push_back(Order::DropLane(self.lane));
         }
         self.wake();
+    }
+
+    /// The other end forgets a stream that is finished, whatever is still unread here.
+    pub(super) fn expects_answers(&self) -> bool {
+        let is_finished = self.is_closed_there || (self.is_shut_down && self.incoming.is_complete());
+        self.answers_probes && self.over.is_none() && !is_finished
+    }
+
+    pub(super) fn probe(&mut self, orders: &mut Orders) {
+        if self.expects_answers() {
+            let probe = Signal::Probe(self.told).to_bytes(self.key.id);
+            orders.push_back(Order::Signal(self.message(probe, PROBE_REPLY_BLOCKS, TransmissionLane::General)));
+        }
     }
 
     pub(super) fn poll_acknowledged(&mut self, waker: &Waker) -> Poll<Result<(), StreamError>> {
