@@ -228,13 +228,31 @@ pub(super) fn lock(data: &Path) -> anyhow::Result<FileLock> {
     })
 }
 
+/// Most nodes cannot reach one that has no IPv4 address. An IPv6 address counts if Linux's list of them does not call it temporary.
+fn announced(mut found: Vec<IpAddr>, interfaces: &str) -> Vec<IpAddr> {
+    const TEMPORARY: u32 = 1;
+    let is_stable = |bits: u128| {
+        let listed = interfaces.lines().find(|line| line.starts_with(&format!("{bits:032x}")));
+        let flags = listed.and_then(|line| u32::from_str_radix(line.split_whitespace().nth(4)?, 16).ok());
+        flags.is_some_and(|flags| flags & TEMPORARY == 0)
+    };
+    let has_ipv4 = found.iter().any(IpAddr::is_ipv4);
+    found.retain(|ip| if let IpAddr::V6(ip) = ip { has_ipv4 && is_stable(ip.to_bits()) } else { true });
+    found
+}
+
 /// Adds what follows from the network and the machine.
 fn complete(settings: &mut Settings, network: Option<&Network>) -> anyhow::Result<()> {
     let is_local = settings.debug.testnet;
     network.into_iter().for_each(|network| settings.follow(network));
     ensure!(is_local || !settings.mixnet.nym_api_urls.is_empty(), Missing::Network);
     if settings.host.public_ips.is_empty() {
-        settings.host.public_ips.extend(source_addresses().filter(|ip| ip.is_ipv4() && is_public(*ip)));
+        let Settings { mixnet, gateway_tasks, wireguard, lp, .. } = &*settings;
+        let ports =
+            [mixnet.bind_address, gateway_tasks.ws_bind_address, wireguard.bind_address, lp.control_bind_address];
+        let is_served = |ip: &IpAddr| is_public(*ip) && (ip.is_ipv4() || ports.iter().all(|port| port.is_ipv6()));
+        let interfaces = std::fs::read_to_string("/proc/net/if_inet6").unwrap_or_default();
+        settings.host.public_ips = announced(source_addresses().filter(is_served).collect(), &interfaces);
     }
     let ips = &settings.host.public_ips;
     ensure!(!ips.is_empty(), "cannot detect a public IP address: pass --public-ips");
@@ -253,5 +271,21 @@ fn notify_systemd() {
     let Some(address) = std::env::var_os("NOTIFY_SOCKET") else { return };
     if let Err(error) = UnixDatagram::unbound().and_then(|socket| socket.send_to(b"READY=1", address)) {
         tracing::warn!(%error, "cannot notify systemd that the node is ready");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stable_ipv6_address_is_announced_beside_ipv4() {
+        let interfaces =
+            "20010db8000000000000000000000001 02 40 00 80 eth0\n20010db8000000000000000000000002 02 40 00 01 eth0\n";
+        let [ipv4, stable, temporary]: [IpAddr; 3] =
+            ["203.0.113.1", "2001:db8::1", "2001:db8::2"].map(|text| text.parse().expect("an address"));
+        assert_eq!(announced(vec![ipv4, stable], interfaces), [ipv4, stable]);
+        assert_eq!(announced(vec![ipv4, temporary], interfaces), [ipv4]);
+        assert!(announced(vec![stable], interfaces).is_empty());
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ const LONGEST_REASON: usize = 300;
 pub struct Gateway {
     /// The key that it is bonded with, and that tickets are made out to.
     pub key: [u8; 32],
-    /// One at least; the first is used.
+    /// One at least, IPv4 first. An entry is reached at the first to which this machine has a route, an exit at the first.
     pub addresses: Vec<IpAddr>,
     /// In percent, as nym-apis say.
     pub performance: u8,
@@ -109,7 +109,9 @@ impl Choice {
         standing: &dyn Fn(Kind, &Gateway) -> Standing,
         rng: &mut impl Rng,
     ) -> Result<[&'a Gateway; 2]> {
-        let entries = self.entry.candidates(Kind::Entry, gateways, standing, rng)?;
+        let mut entries = self.entry.candidates(Kind::Entry, gateways, standing, rng)?;
+        // On a line with one version of IP, the others would each have to fail first.
+        entries.sort_by_cached_key(|entry| !entry.addresses.iter().any(|address| has_route(*address)));
         let exits = self.exit.candidates(Kind::Exit, gateways, standing, rng)?;
         let mut relation = "are the same node";
         for entry in entries {
@@ -196,8 +198,9 @@ impl Gateway {
         self.vpn.location.as_deref().and_then(country)
     }
 
-    pub(crate) fn at(&self, port: u16) -> SocketAddr {
-        SocketAddr::new(self.addresses[0], port)
+    pub(crate) fn at(&self, kind: Kind, port: u16) -> SocketAddr {
+        let routed = self.addresses.iter().find(|address| kind == Kind::Exit || has_route(**address));
+        SocketAddr::new(*routed.unwrap_or(&self.addresses[0]), port)
     }
 
     /// It has failed. The reason may quote it, and ends on a terminal.
@@ -219,6 +222,12 @@ impl Gateway {
 /// The two-letter code of a country that is given by any ISO 3166 code or its English name.
 pub fn country(text: &str) -> Option<String> {
     nym_input::country(text).ok().map(str::to_owned)
+}
+
+/// Nothing is sent.
+fn has_route(address: IpAddr) -> bool {
+    let any: IpAddr = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+    UdpSocket::bind((any, 0)).and_then(|socket| socket.connect((address, 9))).is_ok()
 }
 
 /// A /16 or a /32. Loopback is none: all nodes of a local network are there.

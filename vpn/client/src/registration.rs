@@ -10,7 +10,7 @@ use nym_wireguard::{Hop, StaticSecret};
 use tokio::net::TcpStream;
 
 use crate::tab::{Answer, Tab, soon};
-use crate::{Result, ticket_type};
+use crate::{Kind, Result, ticket_type};
 
 /// What WireGuard needs for the entry, and for the exit.
 pub(crate) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<[Hop; 2]> {
@@ -30,7 +30,8 @@ pub(crate) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<
     };
     let exit = {
         let inner =
-            soon(outer.nested(exit.gateway.at(exit.gateway.vpn.control_port), &keys(exit), &secret(exit))).await;
+            soon(outer.nested(exit.gateway.at(Kind::Exit, exit.gateway.vpn.control_port), &keys(exit), &secret(exit)))
+                .await;
         let mut inner = inner.map_err(|error| exit.fault(format_args!("is unreachable through the entry: {error}")))?;
         enrol(&mut inner, exit).await?
     };
@@ -38,7 +39,7 @@ pub(crate) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<
 }
 
 async fn dial(entry: &Tab<'_>) -> Answer<Client<TcpStream>> {
-    let stream = TcpStream::connect(entry.gateway.at(entry.gateway.vpn.control_port)).await?;
+    let stream = TcpStream::connect(entry.gateway.at(Kind::Entry, entry.gateway.vpn.control_port)).await?;
     stream.set_nodelay(true)?;
     Client::connect(stream, &keys(entry), Role::Entry, &secret(entry)).await
 }
@@ -67,7 +68,7 @@ fn hop(tab: &Tab<'_>, Registered { gateway, port, addresses }: Registered, psk: 
     if !ipv4.is_private() || !ipv6.is_unique_local() {
         return Err(tab.fault("assigned addresses that are not private"));
     }
-    Ok(Hop { secret: secret(tab), gateway, psk, endpoint: tab.gateway.at(port), ipv4, ipv6 })
+    Ok(Hop { secret: secret(tab), gateway, psk, endpoint: tab.gateway.at(tab.kind, port), ipv4, ipv6 })
 }
 
 fn keys(tab: &Tab<'_>) -> PublicKeys {
