@@ -53,7 +53,7 @@ async fn start(nyxlet: &Path) -> Result<Row> {
     for _ in 0..ROUNDS + 2 {
         figures.push(Node::nyxlet(nyxlet, &["--mnemonic", MNEMONIC]).await?.start.as_secs_f64() * 1000.0);
     }
-    Ok(Row::new("nyxlet: start to first answer, in memory", median(figures), "ms", Goal::Below(300.0)))
+    Ok(Row::figure("nyxlet: start to first answer, in memory", median(figures), "ms"))
 }
 
 /// A chain under load: how many transactions it gets, and how many go in one request.
@@ -104,7 +104,7 @@ async fn executions(nyxlet: &Path, cw20: &[u8], peer: Option<&Path>) -> Result<R
         Some(script) => Some(execution_rate(&Target::peer(&Peer::start(script)?), cw20).await?),
         None => None,
     };
-    let row = Row::new("cw20 transfers over RPC, blocks of 0.2 s", ours, "tx/s", Goal::Above(2500.0));
+    let row = Row::figure("cw20 transfers over RPC, blocks of 0.2 s", ours, "tx/s");
     Ok(row.against_rate(theirs).at_least_times(5.0))
 }
 
@@ -129,7 +129,7 @@ async fn sends(nyxlet: &Path, peer: Option<&Path>) -> Result<Row> {
         Some(script) => Some(send_rate(&Target::peer(&Peer::start(script)?)).await?),
         None => None,
     };
-    Ok(Row::new("bank sends over RPC, blocks of 0.2 s", ours, "tx/s", Goal::Above(10_000.0)).against_rate(theirs))
+    Ok(Row::figure("bank sends over RPC, blocks of 0.2 s", ours, "tx/s").against_rate(theirs).at_least_times(5.0))
 }
 
 async fn send_rate(target: &Target<'_>) -> Result<f64> {
@@ -170,7 +170,7 @@ async fn snapshot_and_revert(nyxlet: &Path) -> Result<Row> {
         figures.push((taking + started.elapsed()).as_secs_f64() * 1000.0);
     }
     let work = "snapshot and revert of 100 sends, 1e6 keys on disk";
-    Ok(Row::new(work, median(figures), "ms", Goal::Below(50.0)))
+    Ok(Row::figure(work, median(figures), "ms"))
 }
 
 async fn node_above(nyxlet: &Path, home: &Path, keys: u64) -> Result<Node> {
@@ -209,19 +209,14 @@ async fn walk(options: &Options) -> Result<Row> {
         walked(options, Parameters::Local).await?;
         figures.push(started.elapsed().as_secs_f64());
     }
-    Ok(Row::new("localnet --once --no-quorum, 9 nodes", median(figures), "s", Goal::Below(10.0)))
+    Ok(Row::figure("localnet --once --no-quorum, 9 nodes", median(figures), "s"))
 }
 
 async fn epoch_turn(options: &Options) -> Result<Row> {
     let steps = walked(options, Parameters::Mainnet).await?;
     // The first turn has nothing to reward yet, so the slowest is the full one.
     let turns = steps.iter().filter(|step| step.name.starts_with("epoch ")).map(|step| step.seconds);
-    Ok(Row::new(
-        "an epoch turn of 240 nodes, 140 of them with a role",
-        turns.fold(0.0, f64::max),
-        "s",
-        Goal::Below(3.0),
-    ))
+    Ok(Row::figure("an epoch turn of 240 nodes, 140 of them with a role", turns.fold(0.0, f64::max), "s"))
 }
 
 /// What the program does with `--once --no-quorum`.

@@ -8,7 +8,7 @@ use nym_api_requests::NymApiClient;
 
 use crate::Options;
 use crate::quorum::load;
-use crate::row::{Goal, Row};
+use crate::row::Row;
 
 /// As many as the live network has places for.
 const NODES: usize = 240;
@@ -36,7 +36,7 @@ pub async fn measure(options: &Options) -> Result<[Row; 2]> {
     network.discard().await?;
     load.answers.sort_by(f64::total_cmp);
     Ok([
-        Row::new("lists of 240 nodes, HTTP, compressed", load.per_core(), "/s/core", Goal::Above(20_000.0)),
-        Row::new("one of them, 16 at a time, p99", load.answers[REQUESTS * 99 / 100], "ms", Goal::Below(5.0)),
+        Row::figure("lists of 240 nodes, HTTP, compressed", load.per_core(), "/s/core"),
+        Row::figure("one of them, 16 at a time, p99", load.answers[REQUESTS * 99 / 100], "ms"),
     ])
 }

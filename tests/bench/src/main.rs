@@ -3,6 +3,8 @@
 
 mod chain;
 mod epochs;
+#[cfg(target_os = "linux")]
+mod lines;
 mod listing;
 mod load;
 mod mixnet;
@@ -13,6 +15,7 @@ mod peer;
 mod process;
 mod quorum;
 mod row;
+mod soak;
 mod topology;
 mod vpn;
 
@@ -36,7 +39,8 @@ pub struct Options {
     /// Folder of the built contracts.
     #[arg(long, default_value = "target/contracts")]
     contracts: PathBuf,
-    /// A program to measure as well: `scripts/nyxd` for chain and topology; `wireguard-go` for the VPN, in a network namespace.
+    /// A program to measure as well: `scripts/nyxd` for chain and topology; `wireguard-go` for the VPN, in a network namespace;
+    /// for the lines, `talk` built with upstream's SDK.
     #[arg(long)]
     peer: Option<PathBuf>,
     /// For the payouts: tickets through a gateway. A tenth as many are measured for comparison.
@@ -45,6 +49,12 @@ pub struct Options {
     /// For the payouts: rows of the table that nym-cli pays.
     #[arg(long, default_value_t = 50_000, value_parser = clap::value_parser!(u32).range(1..=200_000))]
     rows: u32,
+    /// For the lines: only the one of this name.
+    #[arg(long)]
+    line: Option<String>,
+    /// For the soak: how long it runs.
+    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(3..=100_000))]
+    minutes: u32,
     /// Write the rows as a JSON array.
     #[arg(long)]
     json: Option<PathBuf>,
@@ -69,11 +79,24 @@ enum Group {
     Payouts,
     /// What clients read of the topology, and the gas of approvals.
     Topology,
+    /// Messages, SOCKS and the VPN over lines with delay and loss. Run it in a network namespace.
+    #[cfg(target_os = "linux")]
+    Lines,
+    /// Memory, descriptors and disk of a network that is in use for a long time.
+    Soak,
 }
 
 #[tokio::main]
 async fn main() -> Result<ExitCode> {
     let options = Options::parse();
+    // Progress: the steps of localnets, and what is measured.
+    let filter = std::env::var("RUST_LOG").unwrap_or_else(|_| "nym_bench=info,localnet::steps=info".to_owned());
+    tracing_subscriber::fmt()
+        .with_env_filter(filter)
+        .with_target(false)
+        .with_ansi(false)
+        .with_writer(std::io::stderr)
+        .init();
     let rows = match options.group {
         Group::Chain => chain::measure(&options).await?,
         Group::Quorum => quorum::measure(&options).await?,
@@ -84,6 +107,9 @@ async fn main() -> Result<ExitCode> {
             rows.extend(listing::measure(&options).await?);
             rows
         }
+        #[cfg(target_os = "linux")]
+        Group::Lines => lines::measure(&options).await?,
+        Group::Soak => soak::measure(&options).await?,
         Group::Payouts => payouts::measure(&options).await?,
         Group::Topology => topology::measure(&options).await?,
         Group::Vpn => vpn::measure(&options).await?,

@@ -18,18 +18,13 @@ pub async fn measure(programs: &Path) -> Result<Vec<Row>> {
     let (mut rows, unwrapped) = packets::measure()?;
     let forwarding = Forwarding::measure(programs).await?;
     rows.push(
-        Row::new(
-            "packets forwarded by a node; peer: what is unwrapped",
-            forwarding.per_core,
-            "/s/core",
-            Goal::Above(0.0),
-        )
-        .against_rate(Some(unwrapped))
-        .at_least_times(0.7),
+        Row::figure("packets forwarded by a node; peer: what is unwrapped", forwarding.per_core, "/s/core")
+            .against_rate(Some(unwrapped))
+            .at_least_times(0.7),
     );
-    for (which, delay, most) in [("median", forwarding.median, 0.3), ("p99", forwarding.p99, 3.0)] {
+    for (which, delay) in [("median", forwarding.median), ("p99", forwarding.p99)] {
         let work = format!("delay beyond the sender's at half load, {which}");
-        rows.push(Row::new(work, delay, "ms", Goal::Below(most)));
+        rows.push(Row::figure(work, delay, "ms"));
     }
     rows.push(Row::new("memory of an idle node", forwarding.idle_megabytes, "MB", Goal::Below(50.0)));
     rows.extend(remembering);

@@ -28,13 +28,18 @@ pub struct Addresses {
 impl Node {
     /// Starts a node that reads the network's nodes at `nym_api`. The arguments say at least its mode.
     pub async fn start(programs: &Path, nym_api: &str, arguments: &[&str]) -> Result<Self> {
-        let (program, folder) = (programs.join("nym-node"), tempfile::tempdir()?);
-        let addresses = ["--mixnet-bind-address", "--http-bind-address"].map(|name| [name, "127.0.0.1:0"]);
+        let addresses =
+            ["--mixnet-bind-address=127.0.0.1:0", "--http-bind-address=127.0.0.1:0", "--public-ips=127.0.0.1"];
+        Self::start_at(programs, nym_api, &[arguments, &addresses].concat()).await
+    }
+
+    /// The arguments also say where it listens. Its folder is beside the programs, because the temporary one may be in memory.
+    pub async fn start_at(programs: &Path, nym_api: &str, arguments: &[&str]) -> Result<Self> {
+        let (program, folder) = (programs.join("nym-node"), tempfile::tempdir_in(programs)?);
         let mut child = Command::new(&program)
-            .args(["run", "--local", "--public-ips", "127.0.0.1", "--nym-api-urls", nym_api])
+            .args(["run", "--local", "--nym-api-urls", nym_api])
             .args(["--output", "json"])
             .args(arguments)
-            .args(addresses.as_flattened())
             .arg("--folder")
             .arg(folder.path())
             .env("RUST_LOG", "warn")
@@ -59,7 +64,7 @@ impl Node {
         Ok(pages * 4096.0 / 1e6)
     }
 
-    fn pid(&self) -> Result<u32> {
+    pub fn pid(&self) -> Result<u32> {
         self.child.id().context("the node has ended")
     }
 }

@@ -42,7 +42,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     };
     let per_day = f64::from(DAY) * 1e3 / large.wall_ms;
     rows.extend([
-        Row::new(format!("{many} tickets taken, confirmed and paid, 1 signer"), per_day, "/day", Goal::Above(1e5)),
+        Row::figure(format!("{many} tickets taken, confirmed and paid, 1 signer"), per_day, "/day"),
         linear("time", "ms", |cost| cost.wall_ms),
         linear("gateway CPU", "ms", |cost| cost.processor_ms),
         linear("gateway memory", "kB", |cost| cost.kilobytes),

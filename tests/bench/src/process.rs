@@ -13,7 +13,25 @@ pub fn processor_seconds(pid: u32) -> Result<f64> {
 
 /// Peak resident memory so far, in millions of bytes.
 pub fn peak_megabytes(pid: u32) -> Result<f64> {
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
-    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).context("the process has ended")?;
-    Ok(peak.trim().trim_end_matches(" kB").parse::<f64>()? * 1024.0 / 1e6)
+    Ok(field(pid, "status", "VmHWM:")? * 1024.0 / 1e6)
+}
+
+/// Resident memory that no file backs, in millions of bytes.
+pub fn heap_megabytes(pid: u32) -> Result<f64> {
+    Ok(field(pid, "status", "RssAnon:")? * 1024.0 / 1e6)
+}
+
+/// Bytes sent towards the disk so far.
+pub fn written_bytes(pid: u32) -> Result<f64> {
+    field(pid, "io", "write_bytes:")
+}
+
+pub fn descriptors(pid: u32) -> Result<f64> {
+    Ok(u32::try_from(std::fs::read_dir(format!("/proc/{pid}/fd")).context("the process has ended")?.count())?.into())
+}
+
+fn field(pid: u32, file: &str, name: &str) -> Result<f64> {
+    let text = std::fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
+    let value = text.lines().find_map(|line| line.strip_prefix(name)).context("the process has ended")?;
+    Ok(value.trim().trim_end_matches(" kB").parse()?)
 }

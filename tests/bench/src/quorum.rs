@@ -16,6 +16,7 @@ use crate::row::{Goal, Row};
 const TICKETBOOKS: usize = 1500;
 /// Tickets that are verified one at a time, and as many together.
 const TICKETS: usize = 1500;
+const AT_A_TIME: usize = 64;
 /// Requests before anything is counted.
 const WARM_UP: usize = 50;
 
@@ -23,20 +24,18 @@ const WARM_UP: usize = 50;
 pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     let mut memory: f64 = 0.0;
     let mut rows = Vec::new();
-    for (signers, most) in [(4, 20.0), (16, 180.0)] {
+    for signers in [4, 16] {
         let network = start(options, signers).await?;
-        rows.push(Row::new(
+        rows.push(Row::figure(
             format!("ceremony of {signers} signers, from their group to keys in service"),
             network.steps().iter().filter(|step| step.name == "ceremony").map(|step| step.seconds).sum(),
             "s",
-            Goal::Below(most),
         ));
         if signers == 4 {
-            rows.push(Row::new(
+            rows.push(Row::figure(
                 "localnet from its start to the first spent tickets, 4 signers",
                 network.steps().iter().take_while(|step| step.name != "double spend").map(|step| step.seconds).sum(),
                 "s",
-                Goal::Below(30.0),
             ));
         }
         memory = memory.max(peak_megabytes(&network));
@@ -103,11 +102,13 @@ async fn per_core(network: &Localnet) -> Result<Vec<Row>> {
     let (single, together) = tickets.split_at(TICKETS);
     // One connection: no ticket ever waits together with another.
     let alone = signer.load("verify-ecash-ticket", single, 1).await?;
-    let batched = signer.load("verify-ecash-ticket", together, 64).await?;
-    let row = |work: &str, load: &load::Load, least| Row::new(work, load.per_core(), "/s/core", Goal::Above(least));
+    let batched = signer.load("verify-ecash-ticket", together, AT_A_TIME).await?;
+    let [bare, with_decoding] = user.bare_rates(together, AT_A_TIME).await?;
+    let row = |work: &str, load: &load::Load| Row::figure(work, load.per_core(), "/s/core");
     Ok(vec![
-        row("blind-sign, HTTP, deposit and blacklist asked of a nyxlet", &signed, 200.0),
-        row("ticket verified, HTTP, one at a time", &alone, 180.0),
-        row("ticket verified, HTTP, many at a time", &batched, 280.0),
+        row("blind-sign, HTTP, deposit and blacklist asked of a nyxlet", &signed),
+        row("ticket verified, HTTP, one at a time", &alone),
+        row("the same, many at a time; peer: verifying alone", &batched).against_rate(Some(bare)).at_least_times(0.85),
+        row("the same; peer: decoding the points and verifying", &batched).against_rate(Some(with_decoding)),
     ])
 }

@@ -4,15 +4,13 @@ use std::fs;
 
 use serde::Serialize;
 
-/// Which side of the goal is good.
+/// A limit for a size, a count or a ratio. Times and rates depend on the machine, so they are judged only against a peer.
 #[derive(Clone, Copy)]
 pub enum Goal {
     /// Ours has to stay below this figure.
     Below(f64),
     /// Ours may reach this figure.
     AtMost(f64),
-    /// Ours has to exceed this figure.
-    Above(f64),
 }
 
 /// One measured work.
@@ -42,9 +40,10 @@ impl Row {
         let (goal, holds) = match goal {
             Goal::Below(most) => (format!("< {most}"), ours < most),
             Goal::AtMost(most) => (format!("<= {most}"), ours <= most),
-            Goal::Above(least) => (format!("> {least}"), ours > least),
         };
-        Self { work: work.into(), ours, peer: None, unit, ratio: None, goal, holds, machine: machine() }
+        let work = work.into();
+        tracing::info!("{work}: {ours:.2} {unit}");
+        Self { work, ours, peer: None, unit, ratio: None, goal, holds, machine: machine() }
     }
 
     /// A row without a goal of its own.
@@ -54,14 +53,17 @@ impl Row {
 
     /// Adds the peer's figure, where there is one; more is better.
     pub fn against_rate(mut self, peer: Option<f64>) -> Self {
+        if let Some(peer) = peer {
+            tracing::info!("  peer: {peer:.2} {}", self.unit);
+        }
         self.ratio = peer.map(|peer| self.ours / peer);
         self.peer = peer;
         self
     }
 
-    /// Also has to be so many times better than the peer, where there is one.
+    /// A figure has to be so many times better than the peer, where there is one.
     pub fn at_least_times(mut self, times: f64) -> Self {
-        self.goal += &format!(", {times}x");
+        self.goal = format!("{times}x");
         self.holds &= self.ratio.is_none_or(|ratio| ratio >= times);
         self
     }
@@ -111,12 +113,11 @@ mod tests {
 
     #[test]
     fn goals_judge_both_directions() {
-        assert!(Row::new("fast", 10.0, "ms", Goal::Below(11.0)).holds);
-        assert!(!Row::new("slow", 12.0, "ms", Goal::Below(11.0)).holds);
-        assert!(Row::new("many", 12.0, "tx/s", Goal::Above(11.0)).against_rate(Some(6.0)).ratio == Some(2.0));
-        let against = |peer| Row::new("many", 12.0, "tx/s", Goal::Above(11.0)).against_rate(peer).at_least_times(5.0);
+        assert!(Row::new("small", 10.0, "MB", Goal::Below(11.0)).holds);
+        assert!(!Row::new("large", 12.0, "MB", Goal::Below(11.0)).holds);
+        assert!(Row::figure("many", 12.0, "tx/s").against_rate(Some(6.0)).ratio == Some(2.0));
+        let against = |peer| Row::figure("many", 12.0, "tx/s").against_rate(peer).at_least_times(5.0);
         assert!(against(Some(2.0)).holds && !against(Some(3.0)).holds && against(None).holds);
-        assert!(!Row::new("few", 10.0, "tx/s", Goal::Above(11.0)).holds);
     }
 
     #[test]

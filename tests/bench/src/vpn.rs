@@ -68,7 +68,7 @@ async fn speed(options: &Options, exit: &Node, gateway: &Gateway, server: &Serve
     }
     let (ours, foreign) = (median(ours), (!foreign.is_empty()).then(|| median(foreign)));
     let row = |peer: &str, figure| {
-        Row::new(format!("download at an exit; peer: {peer}"), ours, "MB/s/core", Goal::Above(0.0)).against_rate(figure)
+        Row::figure(format!("download at an exit; peer: {peer}"), ours, "MB/s/core").against_rate(figure)
     };
     Ok(vec![
         row("boringtun alone", Some(median(alone))).at_least_times(0.7),

@@ -51,6 +51,11 @@ impl Directory {
 
     /// Tells the epoch. Who asks for nodes waits until they have been described.
     pub async fn in_epoch(epoch: u32) -> Self {
+        Self::at(([127, 0, 0, 1], 0).into(), epoch).await
+    }
+
+    /// The same at another address.
+    pub async fn at(address: SocketAddr, epoch: u32) -> Self {
         // Clients go by the machine's clock, so the epoch has just begun.
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
         let first = Interval::beginning(720, EPOCH, now - u64::from(epoch) * EPOCH.as_secs()).unwrap();
@@ -59,7 +64,7 @@ impl Directory {
         let rotation = KeyRotationInfo::new(&interval, state);
         let (nodes, exits, announced) = Default::default();
         let answers = Arc::new(Answers { interval, rotation, nodes, exits, announced });
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = TcpListener::bind(address).await.unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
         let router = router(answers.clone());
         let mut server = JoinSet::new();

@@ -95,7 +95,7 @@ pub(super) async fn search(nyxlet: &Path) -> Result<Row> {
         }
         slowest = slowest.max(median(figures));
     }
-    Ok(Row::new("tx_search over 1e6 sends on disk, slowest of five queries", slowest, "ms", Goal::Below(50.0)))
+    Ok(Row::figure("tx_search over 1e6 sends on disk, slowest of five queries", slowest, "ms"))
 }
 
 fn receivers() -> Result<Vec<AccountId>> {

@@ -20,12 +20,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     let (seconds, report) = round(setup.clone(), options).await?;
     let month = f64::from(u32::try_from(report.to_bytes().len())?) * f64::from(MEMBERS) * 720.0;
     let mut rows = vec![
-        Row::new(
-            "monitor: one round of 1,000 nodes, as a share of an hour",
-            seconds / 36.0,
-            "% core",
-            Goal::Below(5.0),
-        ),
+        Row::figure("monitor: one round of 1,000 nodes, as a share of an hour", seconds / 36.0, "% core"),
         Row::new("its report times 7 members and 30 days", month / 1e9, "GB", Goal::Below(1.0)),
     ];
     rows.extend(recomputing(setup, &report, options).await?);
@@ -90,7 +85,7 @@ async fn recomputing(setup: Setup, report: &ReportBody, options: &Options) -> Re
     ensure!(String::from_utf8_lossy(&said.stdout).contains(&format!("from {} reports", reports.len())), "{said:?}");
     network.discard().await?;
     Ok([
-        Row::new("scores of 1,000 nodes from 24 epochs of 7 monitors", computing * 1e3, "ms", Goal::Below(50.0)),
-        Row::new("nym-api score --explain on those reports", explaining, "s", Goal::Below(1.0)),
+        Row::figure("scores of 1,000 nodes from 24 epochs of 7 monitors", computing * 1e3, "ms"),
+        Row::figure("nym-api score --explain on those reports", explaining, "s"),
     ])
 }

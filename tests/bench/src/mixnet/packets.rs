@@ -15,7 +15,7 @@ use sphinx_packet::header::delays::Delay;
 use sphinx_packet::route::{Destination as PeerDestination, DestinationAddressBytes, Node, NodeAddressBytes};
 use sphinx_packet::{SphinxPacket, SphinxPacketBuilder};
 
-use crate::row::{Goal, Row, median};
+use crate::row::{Row, median};
 
 const HOPS: usize = 4;
 /// Packets that a node unwraps together.
@@ -81,11 +81,11 @@ pub fn measure() -> Result<(Vec<Row>, f64)> {
     }
     let [one, together, peer_unwraps, with_ack, peer_builds] = rates.map(median);
     let row = |work: &str, ours, peer, times| {
-        Row::new(work, ours, "/s/core", Goal::Above(0.0)).against_rate(Some(peer)).at_least_times(times)
+        Row::figure(work, ours, "/s/core").against_rate(Some(peer)).at_least_times(times)
     };
     let rows = vec![
-        row("packets unwrapped one by one", one, peer_unwraps, 1.5),
-        row("packets unwrapped 32 at a time", together, peer_unwraps, 2.0),
+        row("packets unwrapped one by one", one, peer_unwraps, 1.0),
+        row("packets unwrapped 32 at a time", together, peer_unwraps, 2.2),
         row("packets built with their acks", with_ack, peer_builds, 2.0),
     ];
     Ok((rows, together))

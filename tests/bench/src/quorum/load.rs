@@ -54,10 +54,10 @@ impl LoadTarget {
             .await?;
         let processor_seconds = process::processor_seconds(self.pid)? - processor;
         let wall = started.elapsed().as_secs_f64();
-        eprint(&format!(
+        tracing::info!(
             "{route}: {} in {wall:.1} s, {processor_seconds:.1} s of the signer's processor time",
             bodies.len()
-        ));
+        );
         Ok(Load { answers, processor_seconds })
     }
 
@@ -75,9 +75,4 @@ impl LoadTarget {
             .await?;
         Ok(Load { answers, processor_seconds: process::processor_seconds(self.pid)? - processor })
     }
-}
-
-#[allow(clippy::print_stderr, reason = "progress for whoever waits")]
-fn eprint(line: &str) {
-    eprintln!("{line}");
 }

@@ -1,13 +1,14 @@
 //! Somebody who buys many ticketbooks and spends them, all prepared before anything is measured.
 
 use anyhow::{Context, Result, ensure};
+use cpu_time::ThreadTime;
 use ed25519_dalek::SigningKey;
 use localnet::Localnet;
 use nym_api_requests::ecash::{BlindSignRequestBody, BlindedSignatureResponse, VerifyEcashTicketBody};
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_ecash::{
-    CredentialSpendingData, EcashDay, PayInfo, PreparedKey, RequestInfo, SecretKeyUser, Share, SignatureSets, Spend,
-    TICKETBOOK_SIZE, TicketType, VerificationKeyAuth, WithdrawalRequest,
+    Claim, CoinIndexProof, CredentialSpendingData, EcashDay, PayInfo, PreparedKey, RequestInfo, SecretKeyUser, Share,
+    SignatureSets, Spend, TICKETBOOK_SIZE, TicketType, VerificationKeyAuth, WithdrawalRequest, verify_batch,
 };
 use nyxd_client::SigningClient;
 use nyxd_client::ecash::Ecash;
@@ -97,6 +98,32 @@ impl User {
             }
         }
         anyhow::bail!("{} ticketbooks are too few for {count} tickets", answers.len())
+    }
+
+    /// Tickets that this thread verifies per second of its processor time, in batches: decoded ones, and from their bytes.
+    #[allow(clippy::cast_precision_loss, reason = "a few thousand tickets")]
+    pub async fn bare_rates(&self, bodies: &[Vec<u8>], batch: usize) -> Result<[f64; 2]> {
+        let key = PreparedKey::new(self.api.master_verification_key(Some(self.epoch_id)).await?)?;
+        let read = |body: &Vec<u8>| Ok(serde_json::from_slice::<VerifyEcashTicketBody>(body)?.credential.to_bytes());
+        let encoded = bodies.iter().map(read).collect::<Result<Vec<_>>>()?;
+        let started = ThreadTime::now();
+        let tickets: Vec<_> =
+            encoded.iter().map(|bytes| CredentialSpendingData::from_bytes(bytes)).collect::<Result<_, _>>()?;
+        let decoding = started.elapsed();
+        let claims: Vec<_> = tickets
+            .iter()
+            .map(|ticket| Claim {
+                payment: &ticket.payment,
+                pay_info: &ticket.pay_info,
+                day: ticket.spend_date,
+                key: &key,
+            })
+            .collect();
+        for claims in claims.chunks(batch) {
+            verify_batch(claims, CoinIndexProof::Required, &mut OsRng).into_iter().collect::<Result<(), _>>()?;
+        }
+        let both = started.elapsed();
+        Ok([both - decoding, both].map(|time| bodies.len() as f64 / time.as_secs_f64()))
     }
 
     async fn today(&self) -> Result<EcashDay> {

@@ -7,7 +7,7 @@ use localnet::{Localnet, Setup};
 use nym_vpnc::{Account, Home, Kind, ProxySettings, Settings, State, Status, Vpn, ticket_type};
 
 use crate::Options;
-use crate::row::{Goal, Row, median};
+use crate::row::{Row, median};
 
 const PEOPLE: usize = 5;
 
@@ -19,7 +19,7 @@ pub async fn measure(options: &Options) -> Result<Row> {
         seconds.push(first_tunnel(&network, person).await?.as_secs_f64());
     }
     network.discard().await?;
-    Ok(Row::new("connecting on a localnet, with a ticket for each hop", median(seconds), "s", Goal::Below(1.0)))
+    Ok(Row::figure("connecting on a localnet, with a ticket for each hop", median(seconds), "s"))
 }
 
 async fn first_tunnel(network: &Localnet, person: usize) -> Result<Duration> {

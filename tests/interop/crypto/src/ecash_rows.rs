@@ -240,13 +240,13 @@ impl Bench {
             });
         done(batched.per_piece(BATCH));
         let from_bytes = Row::measure(
-            "batched payments from bytes, per second and core",
-            280.0,
+            "batched payments from bytes, per payment",
+            7.0,
             5,
             &mut || peer_verify(&from_bin(&peer_bytes).expect("well-formed")),
             &mut || verify_all(&encoded.iter().map(decode).collect::<Vec<_>>()),
         );
-        done(from_bytes.per_piece(BATCH).per_second());
+        done(from_bytes.per_piece(BATCH));
         Ok(())
     }
 }

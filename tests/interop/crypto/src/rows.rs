@@ -17,18 +17,16 @@ pub struct Row {
     pub peer: f64,
     /// What the figures are.
     pub unit: Unit,
-    /// How many times faster ours must be at least; or the rate, or the latency.
+    /// How many times faster ours must be at least; or the latency.
     pub goal: f64,
 }
 
 /// Unit of a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
-    /// Milliseconds of processor time: less is better, and the goal is a ratio.
+    /// Milliseconds: less is better, and the goal is a ratio.
     Milliseconds,
-    /// Payments a second on one core: more is better, and the goal is a rate.
-    PaymentsPerSecond,
-    /// Milliseconds that somebody waits: less is better, and the goal is a time.
+    /// Milliseconds that somebody waits: less is better, and the goal is a time that follows from the protocol.
     Latency,
 }
 
@@ -57,25 +55,15 @@ impl Row {
         self
     }
 
-    /// This row as pieces per second.
-    #[must_use]
-    pub fn per_second(self) -> Self {
-        Self { ours: 1000.0 / self.ours, peer: 1000.0 / self.peer, unit: Unit::PaymentsPerSecond, ..self }
-    }
-
     /// How many times faster ours is.
     pub fn ratio(&self) -> f64 {
-        match self.unit {
-            Unit::Milliseconds | Unit::Latency => self.peer / self.ours,
-            Unit::PaymentsPerSecond => self.ours / self.peer,
-        }
+        self.peer / self.ours
     }
 
     /// Whether the goal is reached.
     pub fn holds(&self) -> bool {
         match self.unit {
             Unit::Milliseconds => self.ratio() >= self.goal,
-            Unit::PaymentsPerSecond => self.ours >= self.goal,
             Unit::Latency => self.ours < self.goal,
         }
     }
@@ -83,20 +71,16 @@ impl Row {
     /// The row for programs.
     pub fn to_json(&self, machine: &str) -> Value {
         json!({
-            "work": self.work, "ours": round(self.ours), "peer": round(self.peer), "unit": self.unit.name(),
+            "work": self.work, "ours": round(self.ours), "peer": round(self.peer), "unit": "ms",
             "ratio": round(self.ratio()), "goal": self.goal, "holds": self.holds(), "machine": machine,
         })
     }
 
     /// The row of a Markdown table, see [`HEADER`].
     pub fn to_markdown(&self) -> String {
-        let figure = |value: f64| match self.unit {
-            Unit::Milliseconds | Unit::Latency => format!("{value:.2} ms"),
-            Unit::PaymentsPerSecond => format!("{value:.0}/s"),
-        };
+        let figure = |value: f64| format!("{value:.2} ms");
         let goal = match self.unit {
             Unit::Milliseconds => format!("{}x", self.goal),
-            Unit::PaymentsPerSecond => format!("{}/s", self.goal),
             Unit::Latency => format!("< {:.0} ms", self.goal),
         };
         let holds = if self.holds() { "yes" } else { "NO" };
@@ -112,15 +96,6 @@ impl Row {
 
 /// The head of the table that [`Row::to_markdown`] makes rows of.
 pub const HEADER: &str = "| Work | ours | published crate | faster | goal | holds |\n|---|---|---|---|---|---|";
-
-impl Unit {
-    fn name(self) -> &'static str {
-        match self {
-            Self::Milliseconds | Self::Latency => "ms",
-            Self::PaymentsPerSecond => "payments/s",
-        }
-    }
-}
 
 /// The thread's own clock: other load on the machine disturbs it little.
 fn milliseconds(work: &mut dyn FnMut()) -> f64 {
@@ -142,9 +117,7 @@ mod tests {
         let row = Row { work: "w", ours: 2.0, peer: 20.0, unit: Unit::Milliseconds, goal: 10.0 };
         assert!(row.holds() && row.ratio() == 10.0);
         assert!(!Row { goal: 10.1, ..row.clone() }.holds());
-        let rate = row.clone().per_piece(2).per_second();
-        assert_eq!((rate.ours, rate.peer, rate.ratio()), (1000.0, 50.0, 20.0));
-        assert!(rate.holds() && !Row { goal: 1001.0, ..rate }.holds());
+        assert!(row.clone().per_piece(2).ratio() == 20.0);
         assert_eq!(row.to_json("m")["holds"], true);
         assert_eq!(row.to_markdown(), "| w | 2.00 ms | 20.00 ms | 10.0x | 10x | yes |");
     }

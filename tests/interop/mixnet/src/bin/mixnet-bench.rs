@@ -71,7 +71,8 @@ async fn applications(network: &LocalnetProgram, report: &mut Report) -> Result<
         times.sort();
         Ok(times[times.len() / 2].as_secs_f64() * 1000.0)
     };
-    report.add(Row { unit: Unit::Latency, ..compare("the first byte of a page, median", 600.0, 1, first_byte).await? });
+    // Ours waits for the exit to confirm the connection.
+    report.add(compare("the first byte of a page, median", 0.75, 1, first_byte).await?);
 
     let download = async |sdk, arguments| {
         let proxy = Client::start(sdk, arguments).await?;

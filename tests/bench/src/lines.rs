@@ -1,0 +1,169 @@
+//! Messages, SOCKS and the VPN for a user behind a line with delay, loss and limited rates. Nodes and the web server are in this
+//! network namespace, the user's programs in one of their own. Every download is compared byte for byte.
+
+mod line;
+mod network;
+mod web;
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use line::{Addressing, Line, User};
+use network::Network;
+use nym_vpnc::gateways::{Choice, Wish};
+use nym_vpnc::{Home, ProxySettings, Settings};
+use tokio::time::sleep;
+use web::WebServer;
+
+use crate::Options;
+use crate::row::{Goal, Row};
+
+const HOME: Line = Line {
+    name: "home",
+    round_trip_ms: 30,
+    loss: 0.001,
+    mtu: 1500,
+    megabits: [50.0, 10.0],
+    addressing: Addressing::Direct,
+};
+const LINES: [Line; 5] = [
+    HOME,
+    Line { name: "far", round_trip_ms: 250, loss: 0.0, ..HOME },
+    Line { name: "mobile", round_trip_ms: 80, loss: 0.01, mtu: 1380, megabits: [20.0, 0.7], ..HOME },
+    Line { name: "ipv6", loss: 0.0, addressing: Addressing::Ipv6Only, ..HOME },
+    Line { name: "nat", loss: 0.0, addressing: Addressing::Nat, ..HOME },
+];
+/// Downloads of each side. Their total time counts.
+const ROUNDS: u32 = 3;
+const MESSAGE: &str = "50000";
+const VPN_PROXY: &str = "127.0.0.1:1080";
+/// How long the disk is watched for an idle client.
+const IDLE: Duration = Duration::from_secs(30);
+
+struct Bench<'b> {
+    options: &'b Options,
+    network: &'b Network,
+    web: &'b WebServer,
+    line: &'b Line,
+    user: User,
+}
+
+pub async fn measure(options: &Options) -> Result<Vec<Row>> {
+    let lines: Vec<_> =
+        LINES.iter().filter(|line| options.line.as_ref().is_none_or(|name| name == line.name)).collect();
+    ensure!(!lines.is_empty(), "the lines are {}", LINES.map(|line| line.name).join(", "));
+    let network = Network::start(&options.programs).await?;
+    let (web, mut rows) = (WebServer::start()?, Vec::new());
+    for line in lines {
+        let bench = Bench { options, network: &network, web: &web, line, user: line.connect().await? };
+        let measured = async {
+            rows.extend([bench.vpn().await?, bench.socks().await?, bench.message().await?]);
+            if line.name == "far" {
+                rows.push(bench.idle_writes().await?);
+            }
+            anyhow::Ok(())
+        };
+        measured.await.with_context(|| format!("on the line {}", line.name))?;
+    }
+    Ok(rows)
+}
+
+impl Bench<'_> {
+    async fn vpn(&self) -> Result<Row> {
+        let folder = tempfile::tempdir()?;
+        let (env_file, listen) = (folder.path().join("network.env"), VPN_PROXY.parse()?);
+        self.network.description(self.line)?.write_env_file(&env_file)?;
+        let [entry, exit] = network::COUNTRIES.map(|country| Wish::Country(country.to_owned()));
+        let (gateways, proxy) = (Choice { entry, exit, allow_related: true }, ProxySettings { enabled: true, listen });
+        Home::open(folder.path())?.store(&Settings {
+            env_file: Some(env_file),
+            gateways,
+            proxy,
+            ..Settings::default()
+        })?;
+        let arguments = ["connect", "--foreground", "--folder", &folder.path().to_string_lossy()].map(str::to_owned);
+        let mut client = self.user.start(&self.options.programs.join("nym-vpnc"), &arguments)?;
+        while !client.line().await?.contains("connected in") {}
+
+        let (proxy, bytes) =
+            (format!("socks5://{VPN_PROXY}"), if self.line.loss < 0.01 { 15_000_000 } else { 2_000_000 });
+        // Meanwhile it finds the MTU.
+        self.web.fetch(&self.user, Some(&proxy), 100_000).await?;
+        let (mut ours, mut kernel) = (0.0, 0.0);
+        for _ in 0..ROUNDS {
+            ours += self.web.fetch(&self.user, Some(&proxy), bytes).await?;
+            kernel += self.web.fetch(&self.user, None, bytes).await?;
+        }
+        let [ours, kernel] = [ours, kernel].map(|seconds| megabits(ROUNDS * bytes, seconds));
+        Ok(self.row("VPN download; peer: kernel CUBIC", ours, "Mbit/s", Some(kernel)).at_least_times(0.7))
+    }
+
+    /// Without pacing, which would hold both to the same rate.
+    async fn socks(&self) -> Result<Row> {
+        let (network, exit) = (self.network.details(self.line)?, self.network.requester.clone());
+        let arguments = ["--at-once".to_owned(), network, "anonymous-socks5".to_owned(), exit];
+        let bytes = if self.line.loss < 0.01 { 5_000_000 } else { 500_000 };
+        let (ours, peer) = self
+            .both(async |talk| {
+                let mut client = self.user.start(talk, &arguments)?;
+                let proxy = client.line().await?;
+                let mut seconds = 0.0;
+                for _ in 0..ROUNDS {
+                    seconds += self.web.fetch(&self.user, Some(&proxy), bytes).await?;
+                }
+                Ok(megabits(ROUNDS * bytes, seconds))
+            })
+            .await?;
+        // Under loss, the TCP connection to the gateway limits both.
+        let goal = if self.line.loss > 0.0 { 1.0 } else { 1.5 };
+        Ok(self.row("SOCKS download; peer: upstream's SDK", ours, "Mbit/s", peer).at_least_times(goal))
+    }
+
+    /// With the usual pacing and cover traffic.
+    async fn message(&self) -> Result<Row> {
+        let arguments = [self.network.details(self.line)?, MESSAGE.to_owned()];
+        let (ours, peer) = self
+            .both(async |talk| {
+                let mut client = self.user.start(talk, &arguments)?;
+                client.line().await?;
+                let sent = Instant::now();
+                client.line().await?;
+                Ok(megabits(MESSAGE.parse()?, sent.elapsed().as_secs_f64()))
+            })
+            .await?;
+        Ok(self.row("50 kB message to oneself; peer: the same", ours, "Mbit/s", peer))
+    }
+
+    async fn idle_writes(&self) -> Result<Row> {
+        let mut client =
+            self.user.start(&self.options.programs.join("examples/talk"), &[self.network.details(self.line)?])?;
+        client.line().await?;
+        // Its registration is written, and what earlier clients have left behind.
+        sleep(Duration::from_secs(10)).await;
+        let before = self.network.written_by_gateways()?;
+        sleep(IDLE).await;
+        let rate = (self.network.written_by_gateways()? - before) / IDLE.as_secs_f64() / 1e3;
+        Ok(Row::new(
+            format!("{}: gateways' disk writes for an idle client", self.line.name),
+            rate,
+            "kB/s",
+            Goal::Below(5.0),
+        ))
+    }
+
+    /// With our SDK, and with upstream's. A failure of that one is no failure of the run.
+    async fn both(&self, measure: impl AsyncFn(&Path) -> Result<f64>) -> Result<(f64, Option<f64>)> {
+        let ours = measure(&self.options.programs.join("examples/talk")).await?;
+        let Some(peer) = &self.options.peer else { return Ok((ours, None)) };
+        Ok((ours, measure(peer).await.inspect_err(|error| tracing::warn!("upstream's client failed: {error:#}")).ok()))
+    }
+
+    fn row(&self, work: &str, ours: f64, unit: &'static str, peer: Option<f64>) -> Row {
+        Row::figure(format!("{}: {work}", self.line.name), ours, unit).against_rate(peer)
+    }
+}
+
+fn megabits(bytes: u32, seconds: f64) -> f64 {
+    f64::from(bytes) * 8e-6 / seconds
+}

@@ -1,0 +1,76 @@
+//! Three mixnodes and two gateways with addresses of both versions, each a process. They charge nothing.
+
+use std::io::Write;
+use std::net::SocketAddr;
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use mixnet_rig::directory::{Directory, ask};
+use tokio::process::Command;
+
+use super::line::{Addressing, Line, shell};
+use crate::nym_node::Node;
+use crate::process::written_bytes;
+
+/// Of the entry, and of the exit.
+pub const COUNTRIES: [&str; 2] = ["CH", "JP"];
+/// Of all servers.
+pub const IPV4: &str = "203.0.113.1";
+pub const IPV6: &str = "2001:db8:1::1";
+const DIRECTORY_PORT: u16 = 8000;
+
+pub struct Network {
+    pub requester: String,
+    /// The gateways come first.
+    nodes: Vec<Node>,
+    _directory: Directory,
+}
+
+impl Network {
+    pub async fn start(programs: &Path) -> Result<Self> {
+        let routes = Command::new("sh").args(["-ec", "ip route; ip -6 route"]).output().await?;
+        ensure!(
+            routes.status.success() && routes.stdout.is_empty(),
+            "run this in a new network namespace: scripts/bench lines"
+        );
+        shell(Command::new("sh"), &format!("ip address add {IPV4} dev lo; ip address add {IPV6} dev lo")).await?;
+        let mut directory = Directory::at(([0; 16], DIRECTORY_PORT).into(), 30).await;
+        let mut policy = tempfile::NamedTempFile::new()?;
+        write!(policy, "ExitPolicy accept {IPV4}:*")?;
+        let (url, mut nodes) = (format!("http://{IPV4}:{DIRECTORY_PORT}/"), Vec::new());
+        let gateway = "--wireguard-enabled --wireguard-free --entry-bind-address=[::]:0 --wireguard-bind-address=[::]:0 \
+                       --lp-control-bind-address=[::]:0";
+        let [entry, exit] = COUNTRIES.map(|country| format!("{gateway} --location={country}"));
+        let (entry, exit) = (
+            format!("entry-gateway {entry}"),
+            format!("exit-gateway {exit} --exit-policy={}", policy.path().display()),
+        );
+        for mode in [&entry, &exit, "mixnode", "mixnode", "mixnode"] {
+            let line = format!(
+                "--log=error --public-ips={IPV4},{IPV6} --mixnet-bind-address=[::]:0 --http-bind-address=[::]:0 --mode={mode}"
+            );
+            nodes.push(Node::start_at(programs, &url, &line.split(' ').collect::<Vec<_>>()).await?);
+        }
+        let ip = IPV4.parse()?;
+        let addresses: Vec<_> = nodes.iter().map(|node| SocketAddr::new(ip, node.addresses.http.port())).collect();
+        directory.describe(&addresses).await;
+        let requester: serde_json::Value = ask(addresses[1], "network-requester").await;
+        let requester = requester["address"].as_str().context("the exit has no address")?.to_owned();
+        Ok(Self { requester, nodes, _directory: directory })
+    }
+
+    /// As a user of this line knows it. It has no chain.
+    pub fn description(&self, line: &Line) -> Result<nym_network::Network> {
+        let host = if line.addressing == Addressing::Ipv6Only { format!("[{IPV6}]") } else { IPV4.to_owned() };
+        Ok(nym_network::Network::local("http://127.0.0.1:1", &format!("http://{host}:{DIRECTORY_PORT}/"))?)
+    }
+
+    /// The same as `talk` takes it.
+    pub fn details(&self, line: &Line) -> Result<String> {
+        Ok(serde_json::to_string(&self.description(line)?.details)?)
+    }
+
+    pub fn written_by_gateways(&self) -> Result<f64> {
+        self.nodes[..2].iter().map(|node| written_bytes(node.pid()?)).sum()
+    }
+}

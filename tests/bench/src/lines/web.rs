@@ -1,0 +1,58 @@
+//! A web server that sends with CUBIC, and `curl`.
+
+use std::net::SocketAddr;
+
+use anyhow::{Context, Result, ensure};
+use axum::Router;
+use axum::extract::Path;
+use axum::routing::get;
+use socket2::SockRef;
+use tokio::net::TcpSocket;
+use tokio::task::JoinSet;
+
+use super::line::User;
+use super::network::{IPV4, IPV6};
+
+pub struct WebServer {
+    port: u16,
+    _server: JoinSet<std::io::Result<()>>,
+}
+
+impl WebServer {
+    pub fn start() -> Result<Self> {
+        let (socket, mut server) = (TcpSocket::new_v6()?, JoinSet::new());
+        SockRef::from(&socket)
+            .set_tcp_congestion(b"cubic")
+            .context("the kernel lacks CUBIC, or allows it only to root")?;
+        socket.bind(SocketAddr::from(([0; 16], 0)))?;
+        let (port, router) =
+            (socket.local_addr()?.port(), Router::new().route("/{bytes}", get(async |Path(bytes)| page(bytes))));
+        server.spawn(axum::serve(socket.listen(16)?, router).into_future());
+        Ok(Self { port, _server: server })
+    }
+
+    /// Seconds from the first connection to the last byte.
+    pub async fn fetch(&self, user: &User, proxy: Option<&str>, bytes: u32) -> Result<f64> {
+        let host = if user.is_ipv6 && proxy.is_none() { format!("[{IPV6}]") } else { IPV4.to_owned() };
+        let mut curl = user.command("curl".as_ref());
+        curl.args([
+            "-sS",
+            "--max-time",
+            "120",
+            "--proxy",
+            proxy.unwrap_or_default(),
+            "--write-out",
+            "%{stderr}%{time_total}",
+        ]);
+        let output = curl.arg(format!("http://{host}:{}/{bytes}", self.port)).output().await?;
+        let said = String::from_utf8(output.stderr)?;
+        ensure!(output.status.success(), "{said}");
+        ensure!(output.stdout == page(bytes), "{} bytes came, and they are others", output.stdout.len());
+        Ok(said.parse()?)
+    }
+}
+
+/// Every place has a number of its own.
+fn page(bytes: u32) -> Vec<u8> {
+    (0..bytes / 4).flat_map(u32::to_le_bytes).collect()
+}
