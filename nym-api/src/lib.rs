@@ -53,7 +53,6 @@ pub mod dkg;
 pub mod epochs;
 mod error;
 mod format;
-mod heap;
 mod http;
 pub mod identity;
 mod in_order;

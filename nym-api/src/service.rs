@@ -241,7 +241,7 @@ impl Service {
             let status = Status::new(context.clone(), roles.directory.clone(), network.cloned().zip(node));
             let router = http::router(roles.clone(), status, metrics.clone(), own.is_none(), base);
             // Routes are made together with their descriptions.
-            crate::heap::trim();
+            nym_program::heap::trim();
             let mut servers = vec![tasks::spawn(http::serve(listener, router, access.clone()))];
             let mut metrics_address = address;
             if let Some((listener, address)) = own {

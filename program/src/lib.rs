@@ -26,6 +26,7 @@ mod arguments;
 mod completions;
 mod exit;
 mod format;
+pub mod heap;
 mod json;
 mod log;
 mod man;

@@ -32,7 +32,7 @@ pub async fn run(mut controller: Controller, pace: Pace, shutdown: Shutdown) {
         };
         let running = matches!(controller.phase(), Some(phase) if phase != Phase::InProgress && phase != Phase::WaitingInitialisation);
         if was_running && !running {
-            crate::heap::trim();
+            nym_program::heap::trim();
         }
         was_running = running;
         let interval = if running { pace.running } else { pace.idle };

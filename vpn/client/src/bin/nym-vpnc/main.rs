@@ -98,6 +98,8 @@ struct Context {
 
 #[tokio::main]
 async fn main() -> ExitCode {
+    // Every connection has a receive buffer of megabytes, which most never fill.
+    nym_program::heap::return_large_blocks();
     let Cli { command, global } = nym_program::parse();
     global.common.start_log("warn");
     let done = Box::pin(run(command, &global)).await;
