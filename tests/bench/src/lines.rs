@@ -27,9 +27,11 @@ const HOME: Line = Line {
     megabits: [50.0, 10.0],
     addressing: Addressing::Direct,
 };
+const FAR: Line = Line { name: "far", round_trip_ms: 250, loss: 0.0, ..HOME };
+/// The far one is first: later the gateways store messages for clients that have left.
 const LINES: [Line; 5] = [
+    FAR,
     HOME,
-    Line { name: "far", round_trip_ms: 250, loss: 0.0, ..HOME },
     Line { name: "mobile", round_trip_ms: 80, loss: 0.01, mtu: 1380, megabits: [20.0, 0.7], ..HOME },
     Line { name: "ipv6", loss: 0.0, addressing: Addressing::Ipv6Only, ..HOME },
     Line { name: "nat", loss: 0.0, addressing: Addressing::Nat, ..HOME },
@@ -54,14 +56,14 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
         LINES.iter().filter(|line| options.line.as_ref().is_none_or(|name| name == line.name)).collect();
     ensure!(!lines.is_empty(), "the lines are {}", LINES.map(|line| line.name).join(", "));
     let network = Network::start(&options.programs).await?;
-    let (web, mut rows) = (WebServer::start()?, Vec::new());
+    let (web, mut rows) = (WebServer::start().await?, Vec::new());
     for line in lines {
         let bench = Bench { options, network: &network, web: &web, line, user: line.connect().await? };
         let measured = async {
-            rows.extend([bench.vpn().await?, bench.socks().await?, bench.message().await?]);
-            if line.name == "far" {
+            if line.name == FAR.name {
                 rows.push(bench.idle_writes().await?);
             }
+            rows.extend([bench.vpn().await?, bench.socks().await?, bench.message().await?]);
             anyhow::Ok(())
         };
         measured.await.with_context(|| format!("on the line {}", line.name))?;
@@ -139,13 +141,15 @@ impl Bench<'_> {
         let mut client =
             self.user.start(&self.options.programs.join("examples/talk"), &[self.network.details(self.line)?])?;
         client.line().await?;
-        // Its registration is written, and what earlier clients have left behind.
-        sleep(Duration::from_secs(10)).await;
+        // Its registration is written.
+        sleep(Duration::from_secs(5)).await;
         let before = self.network.written_by_gateways()?;
         sleep(IDLE).await;
-        let rate = (self.network.written_by_gateways()? - before) / IDLE.as_secs_f64() / 1e3;
+        // The client has chosen one of them.
+        let written = self.network.written_by_gateways()?.into_iter().zip(before).map(|(after, before)| after - before);
+        let rate = written.fold(0.0, f64::max) / IDLE.as_secs_f64() / 1e3;
         Ok(Row::new(
-            format!("{}: gateways' disk writes for an idle client", self.line.name),
+            format!("{}: a gateway's disk writes for an idle client", self.line.name),
             rate,
             "kB/s",
             Goal::Below(5.0),

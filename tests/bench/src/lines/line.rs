@@ -1,4 +1,5 @@
 //! A user's network namespace, and the line to it: two TUN devices with a relay between them, because not every kernel has netem.
+//! TCP on it uses CUBIC, whatever the machine's default.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -67,11 +68,14 @@ impl Line {
         };
         let is_ipv6 = self.addressing == Addressing::Ipv6Only;
         let ip = if is_ipv6 { "ip -6" } else { "ip" };
-        let outer = format!("ip link set user netns {pid}; ip link set {near} up; {ip} route add {seen} dev {near}");
+        let outer = format!(
+            "ip link set user netns {pid}; ip link set {near} up; {ip} route add {seen} dev {near} congctl cubic"
+        );
         shell(Command::new("sh"), &outer).await?;
         let user = User { is_ipv6, pid, _first: first, device: near };
         let mut inner = format!(
-            "ip link set lo up; ip link set user mtu {mtu} up; ip address add {own} dev user; {ip} route add default dev user"
+            "ip link set lo up; ip link set user mtu {mtu} up; ip address add {own} dev user; \
+             {ip} route add default dev user congctl cubic"
         );
         if own != seen {
             inner += &format!(

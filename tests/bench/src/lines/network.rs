@@ -70,7 +70,7 @@ impl Network {
         Ok(serde_json::to_string(&self.description(line)?.details)?)
     }
 
-    pub fn written_by_gateways(&self) -> Result<f64> {
-        self.nodes[..2].iter().map(|node| written_bytes(node.pid()?)).sum()
+    pub fn written_by_gateways(&self) -> Result<Vec<f64>> {
+        self.nodes[..2].iter().map(|node| written_bytes(node.pid()?)).collect()
     }
 }

@@ -1,13 +1,10 @@
-//! A web server that sends with CUBIC, and `curl`.
+//! A web server, and `curl`.
 
-use std::net::SocketAddr;
-
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use axum::Router;
 use axum::extract::Path;
 use axum::routing::get;
-use socket2::SockRef;
-use tokio::net::TcpSocket;
+use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 use super::line::User;
@@ -19,15 +16,11 @@ pub struct WebServer {
 }
 
 impl WebServer {
-    pub fn start() -> Result<Self> {
-        let (socket, mut server) = (TcpSocket::new_v6()?, JoinSet::new());
-        SockRef::from(&socket)
-            .set_tcp_congestion(b"cubic")
-            .context("the kernel lacks CUBIC, or allows it only to root")?;
-        socket.bind(SocketAddr::from(([0; 16], 0)))?;
+    pub async fn start() -> Result<Self> {
+        let (listener, mut server) = (TcpListener::bind("[::]:0").await?, JoinSet::new());
         let (port, router) =
-            (socket.local_addr()?.port(), Router::new().route("/{bytes}", get(async |Path(bytes)| page(bytes))));
-        server.spawn(axum::serve(socket.listen(16)?, router).into_future());
+            (listener.local_addr()?.port(), Router::new().route("/{bytes}", get(async |Path(bytes)| page(bytes))));
+        server.spawn(axum::serve(listener, router).into_future());
         Ok(Self { port, _server: server })
     }
 
