@@ -23,6 +23,8 @@ use crate::process::{Process, beside};
 
 /// Between two looks of a node at the chain, whose epochs may be short, in milliseconds.
 const SHORTEST_LOOK: u64 = 500;
+/// More nodes in one process send no loops: these link each to dozens of others, and both ends take a file descriptor.
+const MOST_WITH_LOOPS: u32 = 100;
 /// How long a program may take until it says where it listens.
 const START_PATIENCE: Duration = Duration::from_secs(120);
 /// For an answer of its HTTP API.
@@ -232,8 +234,11 @@ async fn start_here(
         ..Vpn::local()
     });
     let exits = vec![Exit::network_requester(policy.clone()), Exit::ip_packet_router(policy)];
-    let config =
+    let mut config =
         Config { clients_file, exits, vpn, tickets, about, nym_apis, chain, look, ..Config::local(Mode::Auto) };
+    if setup.node_count() > MOST_WITH_LOOPS {
+        config.loops_per_minute = 0;
+    }
     let node = nym_node::Node::start(config, NodeKeys::of(key)).await?;
     let addresses = Addresses { http: node.http_address(), mixnet: node.mixnet_address() };
     Ok((Running::Here(node), addresses))

@@ -82,6 +82,8 @@ impl Asker {
             .dns_resolver(std::sync::Arc::new(Resolver { is_local }))
             // Nodes are asked a few things in a row, and then nothing for minutes.
             .pool_idle_timeout(ANSWER_PATIENCE)
+            // In a local network hundreds of nodes may share a process, and its file descriptors.
+            .pool_max_idle_per_host(if is_local { 0 } else { usize::MAX })
             .user_agent(program)
             .build()
             .expect("these settings need nothing of the system");

@@ -28,6 +28,9 @@ const REST: Duration = Duration::from_secs(3600);
 /// The same for one that has failed to, twice in a row.
 const SHORT_REST: Duration = Duration::from_secs(300);
 
+/// Questions of all followers of the process. A localnet has hundreds of them, which would use up its file descriptors.
+static PLACES: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(8 * AT_ONCE);
+
 /// The last word of each node.
 #[derive(Debug, Default)]
 pub(crate) struct Descriptions {
@@ -178,7 +181,10 @@ impl Descriptions {
     ) {
         let now = Instant::now();
         let mut missing = self.missing(registry, rotation, now);
-        let ask = |&(node_id, bond)| async move { (node_id, Asker::patiently(ask(asker, bond)).await) };
+        let ask = |&(node_id, bond)| async move {
+            let _place = PLACES.acquire().await;
+            (node_id, Asker::patiently(ask(asker, bond)).await)
+        };
         let mut questions = missing.iter().map(ask).collect::<Vec<_>>().into_iter();
         let answers = futures::stream::iter(&mut questions).buffer_unordered(AT_ONCE).take_until(end);
         let mut answers: HashMap<_, _> = answers.collect().await;
