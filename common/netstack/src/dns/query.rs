@@ -96,7 +96,9 @@ impl Query {
             for _ in (0..counts[0]).chain(0..counts[1]) {
                 let record;
                 (rest, record) = DnsRecord::parse(rest).ok()?;
-                if is_local(&labels(&message, record.name)?, &may_reveal)
+                let target = if let DnsRecordData::Cname(target) = record.data { target } else { record.name };
+                let names = [labels(&message, record.name)?, labels(&message, target)?];
+                if names.iter().any(|name| is_local(name, &may_reveal))
                     || !addresses(&record.data)?.into_iter().all(&may_reveal)
                 {
                     return Some(self.without_records(DnsRcode::NXDomain));

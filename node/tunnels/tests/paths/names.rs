@@ -57,6 +57,7 @@ fn respond(query: &[u8], is_udp: bool) -> Vec<u8> {
         b"long" => ([0x81, 0], Some(record(kind, &[5; 3000]))),
         b"private" => ([0x81, 0], Some(record(A, &[10, 0, 0, 1]))),
         b"hint" => ([0x81, 0], Some(record(HTTPS, &[0, 1, 1, b'x', 0, 0, 3, 0, 2, 1, 187, 0, 4, 0, 4, 10, 0, 0, 1]))),
+        b"cname" => ([0x81, 0], Some(record(5, b"\x02db\x03lan\0"))),
         b"alias" => ([0x81, 0], Some([b"\x02db\x08internal\0", &record(kind, &DATA)[2..]].concat())),
         _ => ([0x81, 0], Some(record(kind, &DATA))),
     };
@@ -122,6 +123,7 @@ async fn every_type_is_answered_with_its_true_code_and_nothing_local_is_told() {
             ("broken.example", TXT, 2, false),
             ("private.example", A, 3, false),
             ("hint.example", HTTPS, 3, false),
+            ("cname.example", MX, 3, false),
             ("alias.example", TXT, 3, false),
             ("database.Internal", TXT, 3, false),
             ("1.0.0.10.in-addr.arpa", PTR, 3, false),
