@@ -121,8 +121,9 @@ nextest() {
 }
 
 # `workspace-hack` asks for the features that the tests want too, so that they share all dependencies (scripts/features).
-programs=(localnet nym-api nym-cli nym-client nym-node nym-vpnc nyxlet)
-programs_selection=(--bins "${programs[@]/#/--package=}" --package=workspace-hack)
+packages=(localnet nym-api nym-cli nym-client nym-node nym-vpnc nyxlet)
+programs=("${packages[@]}" nym-vpnd)
+programs_selection=(--bins "${packages[@]/#/--package=}" --package=workspace-hack)
 everything_selection=(--workspace --bins --tests --examples --bench '*')
 
 build_programs() { cargo_build "${programs_selection[@]}" "$@" && link_programs "${programs[@]}"; }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use ed25519_dalek::SigningKey;
 use nym_exits::{Exit, Policy};
 use nym_keyfiles::{ED25519, write_private};
-use nym_node::{About, Config, DropReason, ExitAddresses, Mode, NodeKeys, Shown, Tickets, Vpn};
+use nym_node::{About, Config, DropReason, ExitAddresses, GatewayOptions, Mode, NodeKeys, Shown, Tickets, Vpn};
 use nym_node_requests::{Announcement, Signed};
 use nym_topology::Sources;
 use serde::Deserialize;
@@ -35,6 +35,8 @@ const ACCESS_TOKEN: &str = "localnet";
 const EXIT_POLICY: &str = "ExitPolicy accept 127.0.0.0/8:*\nExitPolicy accept [::1]:*\nExitPolicy accept *:*\n";
 /// Where nodes say that they stand, in turn.
 const COUNTRIES: [&str; 8] = ["CH", "DE", "FR", "JP", "US", "NL", "SE", "CA"];
+/// The nodes of this country declare a residential network in this region.
+const RESIDENTIAL: (&str, &str) = ("JP", "Tokyo");
 
 /// A running node that can mix, have clients, be an exit and either hop of the VPN: its role on the chain says what it is used for. It ends when it is dropped.
 ///
@@ -239,7 +241,11 @@ async fn start_here(
     if setup.node_count() > MOST_WITH_LOOPS {
         config.loops_per_minute = 0;
     }
-    let node = nym_node::Node::start(config, NodeKeys::of(key)).await?;
+    let mut options = GatewayOptions::default();
+    (options.vpn.bridge_address, options.vpn.is_residential) =
+        (Some(([127, 0, 0, 1], 0).into()), country(network, operator) == RESIDENTIAL.0);
+    options.vpn.region = options.vpn.is_residential.then(|| RESIDENTIAL.1.to_owned());
+    let node = nym_node::Node::start_with(config, NodeKeys::of(key), options).await?;
     let addresses = Addresses { http: node.http_address(), mixnet: node.mixnet_address() };
     Ok((Running::Here(node), addresses))
 }
@@ -284,6 +290,8 @@ fn write_config(
     let is_lenient = network.setup.compat_payments_without_coin_index_proof;
     let (name, country) = (&operator.role, country(network, operator));
     let (is_free, ticket_bytes) = (network.setup.no_quorum, network.setup.vpn_ticket_bytes.unwrap_or(0));
+    let is_residential = country == RESIDENTIAL.0;
+    let region = if is_residential { RESIDENTIAL.1 } else { "" };
     let policy = home.join("config/exit-policy.txt");
     write_private(&policy, EXIT_POLICY.as_bytes())?;
     let policy = json!(std::path::absolute(&policy).unwrap_or(policy).to_string_lossy());
@@ -305,6 +313,10 @@ fn write_config(
          wireguard.bind_address = '127.0.0.1:{tunnel}'\n\
          wireguard.free = {is_free}\n\
          wireguard.operator = '{name}'\n\
+         wireguard.residential = {is_residential}\n\
+         wireguard.region = '{region}'\n\
+         bridge.enabled = true\n\
+         bridge.bind_address = '127.0.0.1:0'\n\
          lp.control_bind_address = '127.0.0.1:{control}'\n\
          debug.vpn_ticket_bytes = {ticket_bytes}\n\
          debug.testnet = true\n\

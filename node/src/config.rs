@@ -94,6 +94,26 @@ pub struct GatewayOptions {
     pub landing_page: Option<PathBuf>,
     /// The attestation URL and attester key that `/network/upgrade-mode-status` shows. They are never used.
     pub upgrade_mode: Option<(String, String)>,
+    /// What a VPN gateway offers beyond WireGuard.
+    pub vpn: VpnOptions,
+}
+
+/// Further settings of a VPN gateway.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct VpnOptions {
+    /// Where its built-in QUIC bridge listens, UDP.
+    pub bridge_address: Option<SocketAddr>,
+    /// The port at which others reach that, where a router maps it.
+    pub bridge_port: Option<u16>,
+    /// The name that clients show in the QUIC handshake; by default [`Config::hostname`].
+    pub bridge_host: Option<String>,
+    /// A separate bridge in front of its WireGuard port, such as upstream's. It is announced if there is no built-in one.
+    pub external_bridge: Option<nym_node_requests::BridgeParameters>,
+    /// Whether its address belongs to a consumer's internet connection.
+    pub is_residential: bool,
+    /// The part of its country that it stands in.
+    pub region: Option<String>,
 }
 
 impl Default for GatewayOptions {
@@ -106,6 +126,7 @@ impl Default for GatewayOptions {
             verloc_port: None,
             landing_page: None,
             upgrade_mode: None,
+            vpn: VpnOptions::default(),
         }
     }
 }

@@ -149,6 +149,7 @@ fn api() -> OpenApiRouter<Arc<Told>> {
         .routes(routes!(services::lewes_protocol))
         .routes(routes!(services::upgrade_mode_status))
         .routes(routes!(services::bridges))
+        .routes(routes!(services::declaration))
         .routes(routes!(metrics::packets_stats))
         .routes(routes!(metrics::mixing))
         .routes(routes!(metrics::wireguard_stats))

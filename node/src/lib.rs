@@ -44,7 +44,7 @@ pub mod standing;
 mod verloc;
 mod vpn;
 
-pub use config::{About, Config, GatewayOptions, Mode, Shown, Tickets, Vpn};
+pub use config::{About, Config, GatewayOptions, Mode, Shown, Tickets, Vpn, VpnOptions};
 pub use counters::{Counters, DropReason, LoopCounts};
 pub use description::COMPATIBLE_RELEASE;
 pub use earnings::Earnings;

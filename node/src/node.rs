@@ -123,6 +123,7 @@ impl Node {
             verloc_port,
             landing_page,
             upgrade_mode,
+            vpn,
         } = options;
         if config.public_ips.is_empty() {
             return Err(NodeError::NoPublicIp);
@@ -158,7 +159,7 @@ impl Node {
             Some(network.begin(&config).await?)
         };
         packet_keys.remember()?;
-        let vpn = vpn::Ports::open(&config, &keys.services, next_hops.clone()).await?;
+        let vpn = vpn::Ports::open(&config, vpn, &keys.services, next_hops.clone()).await?;
         let peers = vpn.as_ref().map(|vpn| vpn.peers.clone());
         let description = Description::new(
             &config,

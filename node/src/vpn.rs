@@ -2,9 +2,10 @@
 //!
 //! Three doors, `lp`, `authenticator` and `metadata`, lead to one `desk`. That asks the `registry` who may come in, and has tickets
 //! taken like those of the mixnet's clients. `peers` and `listed` tell the tunnels, which carry the packets, whom to serve and where to
-//! relay to.
+//! relay to. The `bridge` leads from QUIC to `lp` and to the tunnels.
 
 mod authenticator;
+mod bridge;
 mod desk;
 mod listed;
 mod lp;
@@ -15,12 +16,13 @@ pub(crate) mod registry;
 use std::sync::Arc;
 
 use authenticator::Authenticator;
+use bridge::Bridge;
 use desk::{Desk, MOST_PAYING};
 use futures::future::OptionFuture;
 use listed::Listed;
 use nym_admission::Places;
 use nym_exits::{Counters, Link, Policy};
-use nym_node_requests::{Digest, Kem, LewesDetails, Signed, Vpn};
+use nym_node_requests::{BridgeParameters, Declaration, Digest, Kem, LewesDetails, Signed, Vpn};
 use nym_topology::Topology;
 use nym_tunnels::{MetadataConnection, PublicKey, Settings, StaticSecret, Tunnels};
 use nym_vpn_requests::lp::{Digests, Keys};
@@ -32,7 +34,7 @@ use crate::gateway::payments::Payments;
 use crate::gateway::store::Store;
 use crate::keys::{ServiceKeys, WIREGUARD};
 use crate::mixing::next_hops::NextHops;
-use crate::{Config, ExitAddresses, NodeError, config};
+use crate::{Config, ExitAddresses, NodeError, VpnOptions, config};
 
 /// The published record has to name one. Published gateways drop what comes there, and this one does not listen.
 const DATA_PORT: u16 = 51264;
@@ -42,6 +44,7 @@ pub(crate) struct Ports {
     pub(crate) peers: Arc<Peers>,
     pub(crate) told: Told,
     control: TcpListener,
+    bridge: Option<Bridge>,
     metadata: mpsc::Receiver<MetadataConnection>,
     secrets: ServiceKeys,
     keys: Keys,
@@ -54,6 +57,8 @@ pub(crate) struct Ports {
 pub(crate) struct Told {
     pub(crate) announced: Vpn,
     pub(crate) lewes: Signed<LewesDetails>,
+    pub(crate) declared: Signed<Declaration>,
+    pub(crate) bridges: Option<BridgeParameters>,
     pub(crate) counters: Counters,
 }
 
@@ -61,6 +66,7 @@ impl Ports {
     /// `None` for a node without a VPN.
     pub(crate) async fn open(
         config: &Config,
+        options: VpnOptions,
         secrets: &ServiceKeys,
         next_hops: Arc<NextHops>,
     ) -> Result<Option<Self>, NodeError> {
@@ -89,10 +95,15 @@ impl Ports {
             operator: settings.operator.clone(),
         };
         let lewes = Signed::new(published_record(&keys, announced.control_port), &secrets.identity);
+        let bridge = Bridge::open(config, &options, secrets, tunnels.address())?;
+        let declared = Declaration::new(options.is_residential, options.region.as_deref(), bridge.is_some());
+        let declared = Signed::new(declared, &secrets.identity);
+        let bridges = bridge.as_ref().map(|bridge| bridge.parameters.clone()).or(options.external_bridge);
         Ok(Some(Self {
             peers: Arc::new(Peers::new(tunnels, settings, config.clients_file.is_some())),
-            told: Told { announced, lewes, counters: settings.counters.clone() },
+            told: Told { announced, lewes, declared, bridges, counters: settings.counters.clone() },
             control,
+            bridge,
             metadata,
             secrets: secrets.clone(),
             keys,
@@ -109,12 +120,16 @@ impl Ports {
         link: Link,
         topology: watch::Receiver<Option<Arc<Topology>>>,
     ) {
-        let Self { peers, told: Told { announced, .. }, control, metadata, secrets, keys, listed, policy } = self;
+        let Self { peers, told: Told { announced, .. }, control, bridge, metadata, secrets, keys, listed, policy } =
+            self;
         let payments = payments.filter(|_| announced.demands_tickets);
         let desk =
             Arc::new(Desk { peers, listed, store, payments, paying: Places::new(MOST_PAYING), policy, announced });
+        let door = lp::Door::new(keys, desk.clone());
+        let bridge = bridge.map(|bridge| bridge.serve(door.clone(), desk.peers.counters.clone()));
         tokio::select! {
-            () = lp::listen(control, keys, desk.clone()) => {}
+            () = lp::listen(control, door) => {}
+            Some(()) = OptionFuture::from(bridge) => {}
             () = Authenticator::new(&secrets, desk.clone()).serve(link) => {}
             () = metadata::serve(metadata, desk.clone()) => {}
             () = desk.listed.follow(topology, &desk.peers.tunnels) => {}

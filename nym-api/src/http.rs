@@ -113,6 +113,7 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(directory::bonded))
         .routes(route!(directory::described_v1))
         .routes(route!(directory::announced))
+        .routes(route!(directory::gateway_features))
         .routes(route!(directory::noise))
         .routes(route!(directory::stake_saturation))
         .routes(route!(directory::rewarded_set))

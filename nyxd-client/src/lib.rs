@@ -30,6 +30,7 @@ pub mod dkg;
 pub mod ecash;
 mod error;
 mod failure;
+pub mod fronting;
 pub mod group;
 pub mod leases;
 mod ledger;

@@ -30,7 +30,7 @@ static VERIFIER: LazyLock<Arc<WebPkiServerVerifier>> = LazyLock::new(|| {
 /// The start of every HTTP client: it trusts what [`system_trust`] does, and obeys `HTTP_PROXY`, `HTTPS_PROXY`, `ALL_PROXY` and
 /// `NO_PROXY`.
 pub fn http_builder() -> reqwest::ClientBuilder {
-    reqwest::Client::builder().use_preconfigured_tls(tls())
+    crate::fronting::prepare(reqwest::Client::builder().use_preconfigured_tls(tls()))
 }
 
 /// TLS settings that trust the system's roots, or those in `SSL_CERT_FILE`. A system without any gets the bundled ones.
@@ -131,6 +131,9 @@ impl Proxy {
 
 /// A TCP connection to a URL's host, through its proxy if it has one.
 pub(crate) async fn dial(url: &Url) -> io::Result<TcpStream> {
+    if crate::fronting::is_in_use(url) {
+        return Err(io::Error::new(io::ErrorKind::Unsupported, "WebSockets are not fronted"));
+    }
     match Proxy::for_url(url) {
         Some(proxy) => proxy.tunnel(TcpStream::connect(proxy.address()).await?).await,
         None => TcpStream::connect(host_and_port(url).ok_or(io::ErrorKind::InvalidInput)?).await,

@@ -30,6 +30,8 @@ pub mod heap;
 mod json;
 mod log;
 mod man;
+#[cfg(unix)]
+mod ready;
 mod stop;
 
 pub use arguments::{Common, GLOBAL_OPTIONS, command, parse, parse_from};
@@ -37,6 +39,8 @@ pub use exit::Exit;
 pub use format::{Format, quoted, sentence};
 pub use json::plain_value;
 pub use log::KeptLog;
+#[cfg(unix)]
+pub use ready::notify_systemd;
 pub use stop::{end_of_stdin, hangup, stop_signal};
 
 /// The commit that this program was built from, or `unknown`.

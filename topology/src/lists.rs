@@ -103,9 +103,10 @@ async fn add_vpn(nodes: &mut [Node], api: &NymApiClient) {
     let unsigned: HashMap<_, _> =
         described.into_iter().map(|node| (node.node_id, UnsignedDetails::from(node.description))).collect();
     for node in nodes {
-        node.vpn = match said.get(&node.node_id) {
-            Some(said) => said.verified(&node.identity).and_then(|said| said.vpn),
-            None => unsigned.get(&node.node_id).and_then(|unsigned| unsigned.vpn(&node.identity)),
+        let services = match said.get(&node.node_id) {
+            Some(said) => said.verified(&node.identity).map(|said| (said.vpn, said.exits)),
+            None => unsigned.get(&node.node_id).map(|unsigned| (unsigned.vpn(&node.identity), unsigned.exits())),
         };
+        (node.vpn, node.exits) = services.unwrap_or_default();
     }
 }

@@ -88,7 +88,7 @@ impl Mirror {
     async fn get(&self, path: &str, limit: usize) -> Result<Vec<u8>, MirrorError> {
         let silent = |error: reqwest::Error| MirrorError::Silent(innermost(&error.without_url()));
         let url = self.folder.join(path).map_err(|error| MirrorError::Silent(error.to_string()))?;
-        let response = self.http.get(url).send().await.map_err(silent)?;
+        let response = nyxd_client::fronting::send(self.http.get(url)).await.map_err(silent)?;
         if response.status() == StatusCode::NOT_FOUND {
             return Err(MirrorError::Missing);
         }

@@ -92,7 +92,7 @@ impl UnsignedDetails {
         }
     }
 
-    fn exits(&self) -> Exits {
+    pub(crate) fn exits(&self) -> Exits {
         let (network_requester, ip_packet_router) = (self.network_requester.clone(), self.ip_packet_router.clone());
         let has_any = network_requester.is_some() || ip_packet_router.is_some();
         Exits { network_requester, ip_packet_router, location: self.details.location.clone().filter(|_| has_any) }

@@ -119,8 +119,10 @@ impl Tunnel {
         Ok(Self { attached, stop, resolver })
     }
 
-    /// Waits while the router is changed. After the end it is the last stack, whose sockets fail with the reason.
-    async fn stack(&self) -> Result<Stack, SmolmixError> {
+    /// The stack behind its sockets. This waits while the router is changed. After the end it is the last stack, whose sockets fail
+    /// with the reason.
+    #[doc(hidden)]
+    pub async fn stack(&self) -> Result<Stack, SmolmixError> {
         let _ = self.attached.clone().wait_for(|attached| !attached.stack.is_closed()).await;
         let (has_ended, stack) = (self.stop.is_closed(), self.attached.borrow().stack.clone());
         if has_ended && !stack.is_closed() { Err(SmolmixError::ChannelClosed) } else { Ok(stack) }

@@ -391,7 +391,7 @@ impl NymApiClient {
 
     /// An answer that is no refusal.
     async fn respond(&self, request: RequestBuilder) -> Result<(String, Response)> {
-        let response = request.send().await.map_err(|error| transport(&self.base, error))?;
+        let response = nyxd_client::fronting::send(request).await.map_err(|error| transport(&self.base, error))?;
         let url = response.url().to_string();
         let status = response.status();
         if status.is_success() {

@@ -7,10 +7,11 @@ use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use message::{Answer, Question};
+use message::Answer;
+pub use message::Question;
 pub use query::Query;
 use rand::Rng;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::Stack;
 use crate::stack::reachable;
@@ -128,10 +129,26 @@ async fn ask(stack: &Stack, server: SocketAddr, question: &Question) -> io::Resu
 }
 
 async fn ask_by_tcp(stack: &Stack, server: SocketAddr, question: &Question) -> io::Result<Option<Answer>> {
-    let (mut stream, asked) = (stack.tcp_connect(server).await?, question.to_bytes());
-    let len = u16::try_from(asked.len()).map_err(io::Error::other)?;
-    stream.write_all(&[&len.to_be_bytes(), asked.as_slice()].concat()).await?;
-    let mut answer = vec![0; stream.read_u16().await?.into()];
-    stream.read_exact(&mut answer).await?;
-    Ok(question.read_answer(&answer).filter(|answer| !answer.truncated))
+    let mut stream = stack.tcp_connect(server).await?;
+    write_message(&mut stream, &question.to_bytes()).await?;
+    Ok(question.read_answer(&read_message(&mut stream).await?).filter(|answer| !answer.truncated))
+}
+
+/// Writes a message as it goes over TCP: after its length.
+///
+/// # Errors
+/// Those of the stream, and for a message of 64 KiB or more.
+pub async fn write_message(stream: &mut (impl AsyncWrite + Unpin), message: &[u8]) -> io::Result<()> {
+    let len = u16::try_from(message.len()).map_err(io::Error::other)?;
+    stream.write_all(&[&len.to_be_bytes(), message].concat()).await
+}
+
+/// Reads what [`write_message`] has written.
+///
+/// # Errors
+/// Those of the stream.
+pub async fn read_message(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
+    let mut message = vec![0; stream.read_u16().await?.into()];
+    stream.read_exact(&mut message).await?;
+    Ok(message)
 }

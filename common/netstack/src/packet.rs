@@ -141,9 +141,17 @@ impl<'p> Packet<'p> {
 
     /// The packet with which a router tells the sender to keep to an MTU (RFC 1191, RFC 4443 3.2).
     pub fn too_big(&self, router: IpAddr, mtu: u16) -> Option<Vec<u8>> {
+        self.complaint(router, if router.is_ipv4() { [3, 4] } else { [2, 0] }, mtu)
+    }
+
+    /// The packet with which a router tells the sender that the destination is prohibited (RFC 1812, RFC 4443 3.1).
+    pub fn prohibited(&self, router: IpAddr) -> Option<Vec<u8>> {
+        self.complaint(router, if router.is_ipv4() { [3, 13] } else { [1, 1] }, 0)
+    }
+
+    fn complaint(&self, router: IpAddr, kind: [u8; 2], mtu: u16) -> Option<Vec<u8>> {
         /// Enough for the sender to find its socket.
         const QUOTED: usize = 128;
-        let kind = if router.is_ipv4() { [3, 4] } else { [2, 0] };
         let message = [&kind[..], &[0; 4], &mtu.to_be_bytes(), &self.bytes[..self.bytes.len().min(QUOTED)]].concat();
         icmp(router, self.source.ip(), &message)
     }

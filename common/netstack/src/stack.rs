@@ -22,6 +22,10 @@ use crate::udp::Port;
 /// Packets that wait for the driver. Segments of TCP are only made when it asks for them.
 const MOST_QUEUED: usize = 64;
 const EPHEMERAL_PORTS: RangeInclusive<u16> = 49152..=65535;
+/// Those of a shared stack. Linux does not choose them by default.
+const SHARED_PORTS: RangeInclusive<u16> = 61000..=65535;
+/// Packets that wait for the other user of a shared stack; further ones are dropped.
+const MOST_PASSED: usize = 2048;
 
 /// Sizes and times of a stack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,6 +77,8 @@ pub(crate) struct State {
     changed: bool,
     driver: Waiting,
     closed: Option<String>,
+    /// Only a shared stack has them.
+    passed: Option<(Vec<Vec<u8>>, Waiting)>,
 }
 
 /// Tasks that wait for the same thing.
@@ -102,6 +108,7 @@ impl Stack {
             changed: false,
             driver: Waiting::default(),
             closed: None,
+            passed: None,
         })))
     }
 
@@ -121,6 +128,36 @@ impl Stack {
         }
     }
 
+    /// Bytes of the longest packet that may be sent now.
+    pub fn mtu(&self) -> u16 {
+        self.0.lock().settings.mtu
+    }
+
+    /// Its own addresses.
+    pub fn addresses(&self) -> (Ipv4Addr, Ipv6Addr) {
+        self.0.lock().addresses
+    }
+
+    /// Shares the addresses with another IP stack, such as the kernel's. That one sends with [`Self::send_packet`], and takes
+    /// what is for no socket here from [`Self::passed`].
+    pub fn share(&self) {
+        self.0.lock().passed.get_or_insert_default();
+    }
+
+    /// Waits for packets that a shared stack has no socket for.
+    ///
+    /// # Errors
+    /// The stack is closed.
+    pub async fn passed(&self) -> io::Result<Vec<Vec<u8>>> {
+        poll_fn(|context| {
+            let state = &mut *self.0.lock();
+            state.check_open()?;
+            let (packets, reader) = state.passed.get_or_insert_default();
+            if packets.is_empty() { reader.wait(context) } else { Poll::Ready(Ok(mem::take(packets))) }
+        })
+        .await
+    }
+
     /// Takes a packet. A segment of no connection is answered with a reset; all else that no socket wants is dropped.
     pub fn receive(&self, packet: &[u8], now: Duration) {
         if let Ok(packet) = Packet::parse(packet) {
@@ -131,6 +168,9 @@ impl Stack {
     /// [`Self::receive`] for a packet that has been read.
     pub fn deliver(&self, packet: &Packet<'_>, now: Duration) {
         let state = &mut *self.0.lock();
+        if state.pass(packet) {
+            return;
+        }
         match packet.content {
             Content::Tcp { .. } => {
                 let answer = match state.connections.get_mut(&(packet.destination, packet.source)) {
@@ -217,6 +257,7 @@ impl Stack {
         state.closed.get_or_insert_with(|| reason.to_owned());
         state.connections.values_mut().for_each(Connection::fail);
         state.ports.values_mut().for_each(|port| port.readers.wake());
+        state.passed.iter_mut().for_each(|(_, reader)| reader.wake());
         state.wake_driver();
         state.senders.wake();
     }
@@ -244,8 +285,9 @@ impl State {
 
     /// The first free port after a random one.
     pub(crate) fn free_port(&mut self, taken: impl Fn(&Self, u16) -> bool) -> io::Result<u16> {
-        let first = self.rng.gen_range(EPHEMERAL_PORTS);
-        let free = (first..=*EPHEMERAL_PORTS.end()).chain(EPHEMERAL_PORTS).find(|port| !taken(self, *port));
+        let ports = if self.passed.is_some() { SHARED_PORTS } else { EPHEMERAL_PORTS };
+        let first = self.rng.gen_range(ports.clone());
+        let free = (first..=*ports.end()).chain(ports).find(|port| !taken(self, *port));
         free.ok_or_else(|| io::Error::new(io::ErrorKind::AddrInUse, "all ports are in use: drop some sockets"))
     }
 
@@ -261,6 +303,21 @@ impl State {
     pub(crate) fn wake_driver(&mut self) {
         self.changed = true;
         self.driver.wake();
+    }
+
+    /// Whether the packet belongs to the other user of a shared stack.
+    fn pass(&mut self, packet: &Packet<'_>) -> bool {
+        let Some((packets, reader)) = &mut self.passed else { return false };
+        let is_own = match packet.content {
+            Content::Tcp { .. } => self.connections.contains_key(&(packet.destination, packet.source)),
+            Content::Udp(_) => self.ports.contains_key(&packet.destination.port()),
+            Content::Echo(_) => false,
+        };
+        if !is_own && packets.len() < MOST_PASSED {
+            packets.push(packet.bytes.to_vec());
+            reader.wake();
+        }
+        !is_own
     }
 
     fn next_queued(&mut self) -> Option<Vec<u8>> {

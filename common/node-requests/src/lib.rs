@@ -27,6 +27,7 @@ mod control;
 mod description;
 mod encoding;
 mod error;
+mod features;
 mod machine;
 mod registration;
 mod services;
@@ -44,6 +45,7 @@ pub use description::{
 };
 pub use encoding::unread;
 pub use error::GatewayProtocolError;
+pub use features::{Bridge, BridgeParameters, Declaration, GatewayFeatures};
 pub use machine::{Cpu, CryptoHardware, Hardware, LoadLevel, NodeLoad, SystemInfo};
 pub use registration::{ClientRegistration, GatewayRegistration, REGISTERED};
 pub use services::{ClientInterfaces, Gateway, ServiceProvider, UsedExitPolicy, Wireguard};

@@ -18,7 +18,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 pub use boringtun::x25519::{PublicKey, StaticSecret};
 pub use mtu::announced_mtu;
 pub use nym_netstack::{TcpStream, UdpSocket};
-pub use path::{Entry, Exit, Health, Hop, Metadata, Path, Settings, Side, Traffic};
+pub use path::{Entry, Exit, Health, Hop, Metadata, Path, Settings, Side, Traffic, Transport};
 
 /// Every gateway's address inside its tunnels.
 pub const GATEWAY_IPV4: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 1);

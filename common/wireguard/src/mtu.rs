@@ -13,7 +13,7 @@ const SIZES: [u16; 7] = [1296, 1248, 1200, 1152, 1104, 896, SMALLEST];
 pub(crate) const SMALLEST: u16 = 576;
 /// Bytes of IPv4 and ICMP around a ping's data.
 const HEADERS: u16 = 28;
-const IDENTIFIER: u16 = 1;
+pub(crate) const IDENTIFIER: u16 = 1;
 /// Begins the data of a round's last ping. The sender's MTU follows.
 const ANNOUNCEMENT: &[u8] = b"nym-mtu";
 /// Rounds in a row in which the current size has to be lost before a smaller one is taken.

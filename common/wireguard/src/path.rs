@@ -2,6 +2,7 @@
 
 mod leg;
 mod switch;
+mod wire;
 
 use std::io::{self, ErrorKind};
 use std::marker::PhantomData;
@@ -17,8 +18,10 @@ use switch::Switch;
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, yield_now};
 use tokio::time::{Instant, sleep_until};
+pub use wire::Transport;
+use wire::Wire;
 
-use crate::port::{Inbox, Outbox, Port};
+use crate::port::Port;
 use crate::{INNER_MTU, Kind, METADATA, PublicKey, RESOLVER, StaticSecret};
 
 /// What a registration with one gateway has settled.
@@ -113,15 +116,31 @@ impl Path {
     ///
     /// # Errors
     /// The machine has no socket for the entry's address.
-    pub fn start(mut entry: Hop, mut exit: Hop, settings: Settings) -> io::Result<Self> {
-        for hop in [&mut entry, &mut exit] {
-            hop.endpoint.set_ip(hop.endpoint.ip().to_canonical());
-        }
-        let (port, switch) = (Port::towards(entry.endpoint)?, Box::new(Switch::new(&entry, &exit, &settings)));
+    pub fn start(entry: Hop, exit: Hop, settings: Settings) -> io::Result<Self> {
+        let address = SocketAddr::new(entry.endpoint.ip().to_canonical(), entry.endpoint.port());
+        Ok(Self::on(Wire::udp(Port::towards(address)?, address, false), &entry, exit, settings))
+    }
+
+    /// As [`Self::start`], with a first hop that is harder to recognise.
+    ///
+    /// # Errors
+    /// The socket cannot be used.
+    pub fn start_over(transport: Transport, entry: &Hop, exit: Hop, settings: Settings) -> io::Result<Self> {
+        Ok(Self::on(Wire::of(transport, entry.endpoint)?, entry, exit, settings))
+    }
+
+    fn on(wire: Wire, entry: &Hop, mut exit: Hop, settings: Settings) -> Self {
+        exit.endpoint.set_ip(exit.endpoint.ip().to_canonical());
+        let switch = Box::new(Switch::new(entry, &exit, &settings));
         let ((reports, health), stacks) = (watch::channel(switch.health()), switch.stacks.clone());
         let traffic = Arc::default();
-        let driver = tokio::spawn(drive(switch, port, entry.endpoint, reports, Arc::clone(&traffic))).abort_handle();
-        Ok(Self(Arc::new(Running { stacks, traffic, health, resolver: settings.resolver, driver })))
+        let driver = tokio::spawn(drive(switch, wire, reports, Arc::clone(&traffic))).abort_handle();
+        Self(Arc::new(Running { stacks, traffic, health, resolver: settings.resolver, driver }))
+    }
+
+    /// The stack that applications use. Unlike [`Self::tcp_connect`], it lets them reach the exit's metadata service.
+    pub fn stack(&self) -> &Stack {
+        &self.0.stacks.applications
     }
 
     /// Returns when both gateways have answered.
@@ -237,23 +256,15 @@ impl Drop for Running {
 
 async fn drive(
     mut switch: Box<Switch>,
-    port: Arc<Port>,
-    entry: SocketAddr,
+    mut wire: Wire,
     reports: watch::Sender<Health>,
     traffic: Arc<Mutex<[Traffic; 2]>>,
 ) {
-    let (start, mut inbox, mut outbox) = (Instant::now(), Inbox::default(), Outbox::default());
+    let start = Instant::now();
     let mut alarm = pin!(sleep_until(start));
     loop {
-        let mut send = |datagram: &[u8]| outbox.push(&port, entry.into(), datagram);
-        let (datagrams, now) = (port.receive(&mut inbox), start.elapsed());
-        for (_, datagram) in datagrams.filter(|(route, _)| route.remote == entry) {
-            switch.receive(datagram, now, &mut send);
-        }
-        let now = start.elapsed();
-        let next = switch.transmit(now, &mut send);
+        let (now, next) = wire.turn(&mut switch, start);
         *traffic.lock() = switch.traffic();
-        outbox.flush();
         reports.send_if_modified(|health| std::mem::replace(health, switch.health()) != *health);
         yield_now().await;
         if next > now {
@@ -265,7 +276,7 @@ async fn drive(
                 () = switch.stacks.applications.changed() => {}
                 () = switch.stacks.metadata[0].changed() => {}
                 () = switch.stacks.metadata[1].changed() => {}
-                () = port.readable() => {}
+                () = wire.readable() => {}
                 () = &mut alarm => {}
             }
         }

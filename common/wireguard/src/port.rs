@@ -62,9 +62,13 @@ impl Port {
         if address.is_ipv6() {
             socket.set_only_v6(false)?;
         }
+        socket.bind(&address.into())?;
+        Self::of(socket)
+    }
+
+    pub(crate) fn of(socket: Socket) -> io::Result<Arc<Self>> {
         // Smaller ones cost speed only.
         let _ = (socket.set_recv_buffer_size(KERNEL_BUFFER), socket.set_send_buffer_size(KERNEL_BUFFER));
-        socket.bind(&address.into())?;
         let state = UdpSocketState::new((&socket).into())?;
         Ok(Arc::new(Self { socket: UdpSocket::from_std(socket.into())?, most_joined: state.max_gso_segments(), state }))
     }

@@ -153,7 +153,18 @@ impl Arguments {
 
     pub(super) fn apply(self, settings: &mut Settings) -> anyhow::Result<()> {
         let Settings {
-            modes, host, mixnet, http, gateway_tasks, service_providers, wireguard, lp, verloc, debug, ..
+            modes,
+            host,
+            mixnet,
+            http,
+            gateway_tasks,
+            service_providers,
+            wireguard,
+            lp,
+            bridge,
+            verloc,
+            debug,
+            ..
         } = settings;
         if !self.mode.is_empty() || !self.modes.is_empty() {
             let has = |names: &[ModeName]| self.mode.iter().chain(&self.modes).any(|mode| names.contains(mode));
@@ -192,7 +203,7 @@ impl Arguments {
         set(&mut gateway_tasks.trusted_proxies, Some(self.trusted_proxies).filter(|proxies| !proxies.is_empty()));
         set(&mut service_providers.exits, Some(self.exits).filter(|exits| !exits.is_empty()));
         self.exit.apply(service_providers)?;
-        self.vpn.apply(wireguard, lp);
+        self.vpn.apply(wireguard, lp, bridge);
         debug.testnet |= self.local;
         Ok(())
     }

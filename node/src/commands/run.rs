@@ -2,7 +2,6 @@
 
 use std::fs::create_dir_all;
 use std::net::IpAddr;
-use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::time::Duration;
@@ -14,7 +13,7 @@ use nym_keyfiles::settings::SettingsError;
 use nym_keyfiles::{FileLock, Secret, folder_of};
 use nym_network::Network;
 use nym_node::{Config, GatewayOptions, Node, NodeError, NodeFiles, NodeKeys};
-use nym_program::{Format, end_of_stdin, stop_signal};
+use nym_program::{Format, end_of_stdin, notify_systemd, stop_signal};
 use nym_topology::TopologyError;
 use nyxd_client::ClientError;
 use serde_json::json;
@@ -160,7 +159,7 @@ impl Run {
         // Only now, so that it is not stored.
         settings.http.access_token = access_token.or(settings.http.access_token.take());
         let (mut options, files) = (settings.options(), settings.files.clone());
-        options.payee = accounts.payee;
+        (options.payee, options.vpn) = (accounts.payee, settings.vpn_options()?);
         let config = Config { tickets, exits, vpn, ..settings.config()? };
         let (signal, until_stdin_ends) = (stop_signal()?, self.until_stdin_ends);
         let mut stop = pin!(async {
@@ -264,14 +263,6 @@ fn complete(settings: &mut Settings, network: Option<&Network>) -> anyhow::Resul
 
 pub(super) fn is_public(ip: IpAddr) -> bool {
     nym_topology::is_allowed(ip, false)
-}
-
-/// Says that the start is done, if systemd has started the node (`sd_notify(3)`).
-fn notify_systemd() {
-    let Some(address) = std::env::var_os("NOTIFY_SOCKET") else { return };
-    if let Err(error) = UnixDatagram::unbound().and_then(|socket| socket.send_to(b"READY=1", address)) {
-        tracing::warn!(%error, "cannot notify systemd that the node is ready");
-    }
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ use url::Url;
 
 use super::exits::Providers;
 use super::upstream::Review;
-use super::vpn::{Lp, Wireguard};
+use super::vpn::{Bridge, Lp, Wireguard};
 
 /// Where a node describes itself unless told otherwise. Who bonds it names no port then.
 pub(super) const USUAL_HTTP_PORT: u16 = 8080;
@@ -38,6 +38,7 @@ pub(super) struct Settings {
     pub(super) service_providers: Providers,
     pub(super) wireguard: Wireguard,
     pub(super) lp: Lp,
+    pub(super) bridge: Bridge,
     pub(super) verloc: Verloc,
     pub(super) debug: Debugging,
     #[serde(skip)]

@@ -72,6 +72,8 @@ pub(super) struct Review {
     pub(super) warnings: Vec<String>,
     /// The attestation URL and the attester's key.
     pub(super) upgrade_mode: Option<(String, String)>,
+    /// The parameters of the bridge in front of it.
+    pub(super) bridge_file: Option<PathBuf>,
 }
 
 impl Review {
@@ -109,6 +111,8 @@ impl Review {
                 (false, true) => self.obstacles.push(format!("{key} cannot be honoured, so remove it: {reason}")),
                 (false, false) => self.warnings.push(format!("{key} has no effect: {reason}")),
             }
+        } else if key == "gateway_tasks.storage_paths.bridge_client_params" {
+            self.bridge_file = value.as_str().filter(|path| !path.is_empty()).map(PathBuf::from);
         } else if ["id", "lp.data_bind_address"].contains(&key)
             || key.starts_with("gateway_tasks.upgrade_mode.attest")
             || is_path && (last.starts_with("public_") || UNNEEDED_FILES.iter().any(|end| last.ends_with(end)))

@@ -1,11 +1,13 @@
 //! What an operator says about the VPN.
 
 use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use clap::Args;
 use nym_keyfiles::empty_is_none;
-use nym_node::{NodeError, Vpn};
+use nym_node::{NodeError, Vpn, VpnOptions};
+use nym_node_requests::BridgeParameters;
 use serde::{Deserialize, Serialize};
 
 use super::arguments::set;
@@ -24,6 +26,21 @@ pub(super) struct Wireguard {
     pub(super) free: bool,
     #[serde(with = "empty_is_none")]
     operator: Option<String>,
+    residential: bool,
+    #[serde(with = "empty_is_none")]
+    region: Option<String>,
+}
+
+/// `[bridge]`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Bridge {
+    enabled: bool,
+    bind_address: SocketAddr,
+    announced_port: u16,
+    #[serde(with = "empty_is_none")]
+    host: Option<String>,
+    client_params_file: PathBuf,
 }
 
 /// `[lp]`.
@@ -60,11 +77,38 @@ pub(super) struct VpnArguments {
     /// Operator name; use the same on all your gateways so that VPN clients do not pick two of them
     #[arg(long, env = "NYMNODE_OPERATOR", value_name = "NAME")]
     operator: Option<String>,
+    /// Declare that the public address belongs to a consumer's internet connection
+    #[arg(long, env = "NYMNODE_RESIDENTIAL", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    residential: Option<bool>,
+    /// State or province to announce to VPN clients
+    #[arg(long, env = "NYMNODE_REGION", value_name = "NAME")]
+    region: Option<String>,
+    /// Also take VPN clients by QUIC, for networks that block WireGuard
+    #[arg(long, env = "NYMNODE_BRIDGE_ENABLED", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    bridge_enabled: Option<bool>,
+    /// UDP listen address for QUIC [default: [::]:4443]
+    #[arg(long, env = "NYMNODE_BRIDGE_BIND_ADDRESS", value_name = "IP:PORT")]
+    bridge_bind_address: Option<SocketAddr>,
+}
+
+impl Default for Bridge {
+    fn default() -> Self {
+        let (bind_address, client_params_file) = (everywhere(4443), PathBuf::new());
+        Self { enabled: false, bind_address, announced_port: 0, host: None, client_params_file }
+    }
 }
 
 impl Default for Wireguard {
     fn default() -> Self {
-        Self { enabled: false, bind_address: everywhere(51822), announced_tunnel_port: 0, free: false, operator: None }
+        Self {
+            enabled: false,
+            bind_address: everywhere(51822),
+            announced_tunnel_port: 0,
+            free: false,
+            operator: None,
+            residential: false,
+            region: None,
+        }
     }
 }
 
@@ -75,7 +119,11 @@ impl Default for Lp {
 }
 
 impl VpnArguments {
-    pub(super) fn apply(self, wireguard: &mut Wireguard, lp: &mut Lp) {
+    pub(super) fn apply(self, wireguard: &mut Wireguard, lp: &mut Lp, bridge: &mut Bridge) {
+        set(&mut wireguard.residential, self.residential);
+        set(&mut wireguard.region, self.region.map(|name| Some(name).filter(|name| !name.is_empty())));
+        set(&mut bridge.enabled, self.bridge_enabled);
+        set(&mut bridge.bind_address, self.bridge_bind_address);
         set(&mut wireguard.enabled, self.wireguard_enabled);
         set(&mut wireguard.bind_address, self.wireguard_bind_address);
         set(&mut wireguard.announced_tunnel_port, self.wireguard_tunnel_announced_port);
@@ -87,6 +135,31 @@ impl VpnArguments {
 }
 
 impl Settings {
+    /// What its VPN offers beyond WireGuard.
+    pub(super) fn vpn_options(&self) -> anyhow::Result<VpnOptions> {
+        let (Self { wireguard, bridge, review, .. }, mut options) = (self, VpnOptions::default());
+        ensure!(
+            wireguard.region.as_ref().is_none_or(|name| name.len() <= LONGEST_NAME),
+            "--region must be at most {LONGEST_NAME} bytes long"
+        );
+        if let Some(host) = &bridge.host {
+            nym_input::check_host(host).context("bridge.host is not a host name")?;
+        }
+        let file = Some(&bridge.client_params_file).filter(|file| !file.as_os_str().is_empty());
+        ensure!(file.is_none() || !bridge.enabled, "set either bridge.enabled or bridge.client_params_file, not both");
+        options.external_bridge = match (file, &review.bridge_file) {
+            (Some(file), _) => Some(read_bridges(file)?),
+            // Upstream's program starts without it, too.
+            (None, Some(file)) => read_bridges(file).inspect_err(|error| tracing::warn!("{error:#}")).ok(),
+            (None, None) => None,
+        };
+        (options.bridge_address, options.bridge_port) =
+            (bridge.enabled.then_some(bridge.bind_address), port(bridge.announced_port));
+        (options.bridge_host, options.region) = (bridge.host.clone(), wireguard.region.clone());
+        options.is_residential = wireguard.residential;
+        Ok(options)
+    }
+
     /// What the node is told of its VPN.
     pub(super) fn vpn(&self) -> anyhow::Result<Option<Vpn>> {
         let Self { wireguard, lp, modes, debug, .. } = self;
@@ -100,6 +173,7 @@ impl Settings {
             operator.as_ref().is_none_or(|name| name.len() <= LONGEST_NAME),
             "--operator must be at most {LONGEST_NAME} bytes long"
         );
+        self.vpn_options()?;
         if wireguard.free {
             tracing::warn!("the VPN is free: it serves any client without tickets");
         }
@@ -117,4 +191,9 @@ impl Settings {
             ..Vpn::local()
         }))
     }
+}
+
+fn read_bridges(file: &Path) -> anyhow::Result<BridgeParameters> {
+    let read = || anyhow::Ok(serde_json::from_str(&nym_input::Kind::Settings.read_text(file)?)?);
+    read().with_context(|| format!("cannot use the bridge parameters in {}", file.display()))
 }

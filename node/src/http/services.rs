@@ -5,7 +5,8 @@ use std::time::UNIX_EPOCH;
 use axum::response::Response;
 use nym_exits::Exit;
 use nym_node_requests::{
-    ClientInterfaces, Gateway, LewesDetails, ServiceProvider, Signed, UsedExitPolicy, Websockets, Wireguard,
+    BridgeParameters, ClientInterfaces, Declaration, Gateway, LewesDetails, ServiceProvider, Signed, UsedExitPolicy,
+    Websockets, Wireguard,
 };
 use nym_sdk::mixnet::Recipient;
 use serde_json::json;
@@ -112,10 +113,19 @@ pub(super) async fn upgrade_mode_status(told: State, output: Output) -> Response
     }))
 }
 
-/// Bridge parameters (not supported).
-#[utoipa::path(get, path = "/bridges/client-params", tag = "services", responses(Missing))]
-pub(super) async fn bridges() -> Response {
-    missing("there are no bridges in front of this node")
+/// How to reach the QUIC bridge in front of the VPN gateway.
+#[utoipa::path(get, path = "/bridges/client-params", tag = "services", params(OutputQuery),
+    responses((status = 200, body = BridgeParameters), Missing))]
+pub(super) async fn bridges(told: State, output: Output) -> Response {
+    let bridges = told.description.vpn.as_ref().and_then(|vpn| vpn.bridges.as_ref());
+    bridges.map_or_else(|| missing("there are no bridges in front of this node"), |bridges| output.write(bridges))
+}
+
+/// What the operator declares about the VPN gateway, signed.
+#[utoipa::path(get, path = "/gateway/declaration", tag = "services", params(OutputQuery),
+    responses((status = 200, body = Signed<Declaration>), Missing))]
+pub(super) async fn declaration(told: State, output: Output) -> Response {
+    told.description.vpn.as_ref().map_or_else(|| missing(NO_VPN), |vpn| output.write(&vpn.declared))
 }
 
 fn provider(exit: Option<&(Recipient, Exit)>, output: Output) -> Response {

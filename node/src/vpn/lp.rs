@@ -9,6 +9,7 @@ use nym_admission::RateLimit;
 use nym_tunnels::Kind;
 use nym_vpn_requests::lp::{Answer, Forward, Keys, Request, Role, Server};
 use nym_vpn_requests::{Error, Refusal};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
@@ -29,7 +30,7 @@ const DIAL_PATIENCE: Duration = Duration::from_secs(5);
 /// For a whole connection.
 const LIFETIME: Duration = Duration::from_secs(90);
 
-struct Door {
+pub(super) struct Door {
     desk: Arc<Desk>,
     keys: Keys,
     strangers: RateLimit,
@@ -37,9 +38,9 @@ struct Door {
     opened: Instant,
 }
 
-struct Session<'a> {
+struct Session<'a, S> {
     desk: &'a Desk,
-    server: Server<TcpStream>,
+    server: Server<S>,
     caller: IpAddr,
     /// Who was asked for a ticket.
     applicant: Option<Applicant>,
@@ -47,9 +48,7 @@ struct Session<'a> {
 }
 
 /// Registers peers for ever.
-pub(super) async fn listen(listener: TcpListener, keys: Keys, desk: Arc<Desk>) {
-    let [strangers, entries] = [RATE, RATE_OF_ENTRIES].map(|(burst, interval)| RateLimit::new(burst, interval));
-    let door = Arc::new(Door { desk, keys, strangers, entries, opened: Instant::now() });
+pub(super) async fn listen(listener: TcpListener, door: Arc<Door>) {
     accept(listener, MOST_CONNECTIONS, std::future::pending(), |stream, address| {
         door.clone().serve(stream, address.ip())
     })
@@ -57,7 +56,12 @@ pub(super) async fn listen(listener: TcpListener, keys: Keys, desk: Arc<Desk>) {
 }
 
 impl Door {
-    async fn serve(self: Arc<Self>, stream: TcpStream, caller: IpAddr) {
+    pub(super) fn new(keys: Keys, desk: Arc<Desk>) -> Arc<Self> {
+        let [strangers, entries] = [RATE, RATE_OF_ENTRIES].map(|(burst, interval)| RateLimit::new(burst, interval));
+        Arc::new(Self { desk, keys, strangers, entries, opened: Instant::now() })
+    }
+
+    pub(super) async fn serve(self: Arc<Self>, stream: impl AsyncRead + AsyncWrite + Unpin + Send, caller: IpAddr) {
         let desk = &*self.desk;
         let limit = if desk.listed.is_entry(caller) { &self.entries } else { &self.strangers };
         if limit.take(peer(caller), self.opened.elapsed().as_millis().try_into().unwrap_or(u64::MAX)).is_err() {
@@ -73,7 +77,7 @@ impl Door {
     }
 }
 
-impl Session<'_> {
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> Session<'_, S> {
     /// A refusal ends it, so that every wrong ticket costs a connection.
     async fn converse(mut self) -> Result<(), Error> {
         for _ in 0..MOST_REQUESTS {

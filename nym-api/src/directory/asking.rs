@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use nym_api_requests::directory::{
     AuxiliaryDetails, BuildInformation, NetworkRequester, ServiceAddress, Websockets, Wireguard,
 };
-use nym_node_requests::{HostInformation, LewesProtocol, Roles, SignedDescription};
+use nym_node_requests::{GatewayFeatures, HostInformation, LewesProtocol, Roles, SignedDescription};
 use nym_topology::{Asker as Nodes, AskingError};
 use nyxd_client::mixnet::contract::types::NymNode;
 use serde::{Deserialize, Serialize};
@@ -34,6 +34,8 @@ pub(crate) struct Description {
     pub(crate) wireguard: Option<Wireguard>,
     /// Signed by the bonded identity.
     pub(crate) lewes_protocol: Option<LewesProtocol>,
+    #[serde(default)]
+    pub(crate) features: Option<GatewayFeatures>,
 }
 
 impl Description {
@@ -78,7 +80,9 @@ impl Asker {
             Some(address) => Some(NetworkRequester { address, uses_exit_policy: self.uses_exit_policy(&base).await }),
             None => None,
         };
+        let features = if unsigned.wireguard.is_some() { self.features(&base, *identity).await } else { None };
         Ok(Description {
+            features,
             host: announcement.host,
             said,
             answered_from: found.answered_from,
@@ -92,6 +96,12 @@ impl Asker {
             wireguard: unsigned.wireguard,
             lewes_protocol: unsigned.lewes_protocol,
         })
+    }
+
+    async fn features(&self, base: &Url, identity: [u8; 32]) -> Option<GatewayFeatures> {
+        let (declared, bridges) =
+            tokio::join!(self.nodes.get(base, "gateway/declaration"), self.nodes.get(base, "bridges/client-params"));
+        GatewayFeatures::new(identity, declared.ok(), bridges.ok().as_ref())
     }
 
     async fn uses_exit_policy(&self, base: &Url) -> bool {
@@ -136,6 +146,7 @@ pub(super) mod tests {
             authenticator: None,
             wireguard: None,
             lewes_protocol: None,
+            features: None,
         }
     }
 }

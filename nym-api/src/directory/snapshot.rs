@@ -47,6 +47,7 @@ pub(crate) struct Snapshot {
     pub(crate) described_v1: Document,
     /// What nodes have signed.
     pub(crate) announced: Document,
+    pub(crate) gateway_features: Document,
     pub(crate) skimmed: Lists,
     pub(crate) semi_skimmed: Document,
     pub(crate) semi_skimmed_v3: Document,
@@ -109,6 +110,7 @@ impl Snapshot {
         let noise = nodes.iter().filter_map(|SemiSkimmedNode { basic, x25519_noise_versioned_key: key }| {
             key.map(|key| NoiseDetails { key, mixnet_port: basic.mix_port, ip_addresses: basic.ip_addresses.clone() })
         });
+        let features = described.values().filter_map(|said| said.features.as_ref());
         let described_nodes = described.iter().map(|(node_id, said)| describe(*node_id, said, refreshed_at));
         let described_nodes = Paged::whole(described_nodes.collect());
         let addresses = nodes.iter().flat_map(|node| {
@@ -125,6 +127,7 @@ impl Snapshot {
             described: Document::new(&described_nodes),
             described_v1: without_later_members(&described_nodes),
             announced: Document::json_only(&Paged::whole(facts.announced())),
+            gateway_features: Document::json_only(&Paged::whole(features.collect())),
             skimmed: Lists::new(nodes.iter().map(|node| node.basic.clone()).collect(), metadata, registry.interval),
             semi_skimmed_v3: Document::new(&NodeList { metadata, nodes: Paged::whole(with_releases.collect()) }),
             noise: Document::new(&Paged::whole(noise.collect())),

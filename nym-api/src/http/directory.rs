@@ -13,6 +13,7 @@ use nym_api_requests::directory::{
     NodeAnnotationV2, NoiseDetails, Paged, PerformanceResponse, PortCheckRequest, RefreshRequest, RewardedSet,
     StakeSaturation,
 };
+use nym_node_requests::GatewayFeatures;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -85,6 +86,13 @@ pub(super) async fn described(State(roles): State<Arc<Roles>>, wanted: Wanted) -
     responses((status = 200, body = Paged<AnnouncedNode>), Refusal))]
 pub(super) async fn announced(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.announced))
+}
+
+/// VPN gateways' QUIC bridges, and what their operators declare about their networks.
+#[utoipa::path(get, path = "/gateway-features", tag = "nodes", params(OutputQuery),
+    responses((status = 200, body = Paged<GatewayFeatures>), Refusal))]
+pub(super) async fn gateway_features(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.answer(&roles.directory.snapshot()?.gateway_features))
 }
 
 /// Nodes' self-descriptions in the v1 format.

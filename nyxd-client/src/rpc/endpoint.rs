@@ -171,7 +171,7 @@ impl Endpoint {
     }
 
     async fn exchange(&self, method: Method, request: reqwest::RequestBuilder) -> Result<Answer, Silence> {
-        let mut response = request.send().await.map_err(|error| self.failed(&error))?;
+        let mut response = crate::fronting::send(request).await.map_err(|error| self.failed(&error))?;
         // A node answers its refusals with 200 as well; anything else comes from what stands before it.
         if response.status() != StatusCode::OK {
             return Err(self.refusal(&response));

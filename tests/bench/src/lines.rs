@@ -1,6 +1,7 @@
 //! Messages, SOCKS and the VPN for a user behind a line with delay, loss and limited rates. Nodes and the web server are in this
 //! network namespace, the user's programs in one of their own. Every download is compared byte for byte.
 
+pub mod daemon;
 mod line;
 mod network;
 mod web;
@@ -11,8 +12,6 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use line::{Addressing, Line, User};
 use network::Network;
-use nym_vpnc::gateways::{Choice, Wish};
-use nym_vpnc::{Home, ProxySettings, Settings};
 use tokio::time::sleep;
 use web::WebServer;
 
@@ -74,16 +73,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
 impl Bench<'_> {
     async fn vpn(&self) -> Result<Row> {
         let folder = tempfile::tempdir()?;
-        let (env_file, listen) = (folder.path().join("network.env"), VPN_PROXY.parse()?);
-        self.network.description(self.line)?.write_env_file(&env_file)?;
-        let [entry, exit] = network::COUNTRIES.map(|country| Wish::Country(country.to_owned()));
-        let (gateways, proxy) = (Choice { entry, exit, allow_related: true }, ProxySettings { enabled: true, listen });
-        Home::open(folder.path())?.store(&Settings {
-            env_file: Some(env_file),
-            gateways,
-            proxy,
-            ..Settings::default()
-        })?;
+        self.network.prepare(folder.path(), self.line, VPN_PROXY.parse()?)?;
         let arguments = ["connect", "--foreground", "--folder", &folder.path().to_string_lossy()].map(str::to_owned);
         let mut client = self.user.start(&self.options.programs.join("nym-vpnc"), &arguments)?;
         while !client.line().await?.contains("connected in") {}

@@ -1,6 +1,5 @@
 //! A node under measurement: a process of its own.
 
-use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Stdio;
@@ -59,9 +58,7 @@ impl Node {
 
     /// Its memory in millions of bytes.
     pub fn megabytes(&self) -> Result<f64> {
-        let statm = fs::read_to_string(format!("/proc/{}/statm", self.pid()?))?;
-        let pages: f64 = statm.split_whitespace().nth(1).context("a short statm file")?.parse()?;
-        Ok(pages * 4096.0 / 1e6)
+        crate::process::resident_megabytes(self.pid()?)
     }
 
     pub fn pid(&self) -> Result<u32> {

@@ -11,6 +11,11 @@ pub fn processor_seconds(pid: u32) -> Result<f64> {
     Ok((ticks(11)? + ticks(12)?) / 100.0)
 }
 
+/// In millions of bytes.
+pub fn resident_megabytes(pid: u32) -> Result<f64> {
+    Ok(field(pid, "status", "VmRSS:")? * 1024.0 / 1e6)
+}
+
 /// Peak resident memory so far, in millions of bytes.
 pub fn peak_megabytes(pid: u32) -> Result<f64> {
     Ok(field(pid, "status", "VmHWM:")? * 1024.0 / 1e6)

@@ -44,6 +44,10 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     rows.push(crowd(&exit, &gateway, &server).await?);
     drop(exit);
     rows.push(connecting::measure(options).await?);
+    // With a peer there are namespaces. The daemon changes its group, which takes the machine's own root.
+    if options.peer.is_some() && std::fs::read_to_string("/proc/self/gid_map")?.contains("4294967295") {
+        rows.extend(crate::lines::daemon::measure(options).await?);
+    }
     Ok(rows)
 }
 

@@ -14,7 +14,7 @@ use nym_api_requests::directory::{
 };
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::types::{Interval, KeyRotationState};
-use nym_node_requests::{AuxiliaryDetails, HostInformation, Roles, SignedHostInformation, Websockets};
+use nym_node_requests::{AuxiliaryDetails, GatewayFeatures, HostInformation, Roles, SignedHostInformation, Websockets};
 use serde::de::DeserializeOwned;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -41,6 +41,7 @@ struct Answers {
     nodes: watch::Sender<Vec<SemiSkimmedNode>>,
     exits: watch::Sender<Vec<DescribedNode>>,
     announced: watch::Sender<Vec<AnnouncedNode>>,
+    features: watch::Sender<Vec<GatewayFeatures>>,
 }
 
 impl Directory {
@@ -62,8 +63,8 @@ impl Directory {
         let interval = (0..epoch).fold(first, |interval, _| interval.advanced());
         let state = KeyRotationState { validity_epochs: 24, initial_epoch_id: 0 };
         let rotation = KeyRotationInfo::new(&interval, state);
-        let (nodes, exits, announced) = Default::default();
-        let answers = Arc::new(Answers { interval, rotation, nodes, exits, announced });
+        let (nodes, exits, announced, features) = Default::default();
+        let answers = Arc::new(Answers { interval, rotation, nodes, exits, announced, features });
         let listener = TcpListener::bind(address).await.unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
         let router = router(answers.clone());
@@ -81,14 +82,17 @@ impl Directory {
     /// The same without telling anybody yet.
     pub async fn ask(&mut self, nodes: &[SocketAddr]) {
         let (mut layers, mut exits, mut announced) = ((1..=3).cycle(), Vec::new(), Vec::new());
+        let mut features = Vec::new();
         self.listed.clear();
         for (node_id, address) in (1..).zip(nodes) {
             let node = describe(node_id, *address, &mut layers).await;
             exits.extend(describe_exit(&node.basic, *address).await);
             let (said, answered_from) = (ask(*address, "announcement").await, Some(address.ip()));
             announced.push(AnnouncedNode { node_id, said, answered_from, performance: node.basic.performance });
+            features.extend(features_of(&node.basic, *address).await);
             self.listed.push(node);
         }
+        self.answers.features.send_replace(features);
         self.answers.exits.send_replace(exits);
         self.answers.announced.send_replace(announced);
     }
@@ -127,6 +131,10 @@ fn router(answers: Arc<Answers>) -> Router {
         .route(
             "/v1/nym-nodes/announced",
             get(async |State(answers): Asked| Json(Paged::whole(answers.announced.borrow().clone()))),
+        )
+        .route(
+            "/v1/nym-nodes/gateway-features",
+            get(async |State(answers): Asked| Json(Paged::whole(answers.features.borrow().clone()))),
         )
         .with_state(answers)
 }
@@ -194,6 +202,16 @@ async fn describe(node_id: u32, address: SocketAddr, layers: &mut impl Iterator<
         x25519_pubkey: key.x25519_pubkey,
     };
     SemiSkimmedNode { basic, x25519_noise_versioned_key: keys.x25519_versioned_noise.map(noise_key) }
+}
+
+async fn features_of(node: &SkimmedNode, http: SocketAddr) -> Option<GatewayFeatures> {
+    let get = async |route: &str| {
+        let client = reqwest::Client::builder().no_proxy().build().unwrap();
+        client.get(format!("http://{http}/api/v1/{route}")).send().await.ok()?.bytes().await.ok()
+    };
+    let declared = serde_json::from_slice(&get("gateway/declaration").await?).ok();
+    let bridges = serde_json::from_slice(&get("bridges/client-params").await?).ok();
+    GatewayFeatures::new(node.ed25519_identity_pubkey, declared, bridges.as_ref())
 }
 
 async fn describe_exit(node: &SkimmedNode, http: SocketAddr) -> Option<DescribedNode> {

@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use ed25519_dalek::SigningKey;
 use futures::future::{FutureExt, LocalBoxFuture};
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
 use nym_keyfiles::{ED25519, read_text, wipe, write_private};
@@ -21,6 +22,7 @@ use crate::{Error, Home, Kind, Result};
 pub const TICKETS: &str = "tickets.db";
 /// In the folder: the wallet's mnemonic.
 pub const WORDS: &str = "mnemonic";
+const DEVICE: &str = "device.pem";
 const USER: &str = "private_identity.pem";
 /// For a signer's answer.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -150,16 +152,27 @@ impl Account {
     /// A client runs there; something of value is left, and it is not `forced`.
     pub async fn forget(home: &Home, forced: bool) -> Result<()> {
         let _lock = home.lock()?;
-        if !forced {
-            let store = Store::open(&home.path(TICKETS)).await?;
-            let is_worthless = store.is_worthless().await?;
-            store.close().await;
-            is_worthless.then_some(()).ok_or(Error::Valuable)?;
+        if !forced && !Self::is_worthless(home).await? {
+            return Err(Error::Valuable);
         }
-        for name in [Sessions::FILE, &format!("{TICKETS}-wal"), &format!("{TICKETS}-shm"), TICKETS, USER, WORDS] {
+        for name in [Sessions::FILE, &format!("{TICKETS}-wal"), &format!("{TICKETS}-shm"), TICKETS, USER, DEVICE, WORDS]
+        {
             wipe(&home.path(name))?;
         }
-        crate::registration::forget_mixnet(home)
+        crate::mixnet::forget(home)
+    }
+
+    /// Whether the folder has neither tickets nor unfinished purchases.
+    pub(crate) async fn is_worthless(home: &Home) -> Result<bool> {
+        let store = Store::open(&home.path(TICKETS)).await?;
+        let is_worthless = store.is_worthless().await?;
+        store.close().await;
+        Ok(is_worthless)
+    }
+
+    /// The key that names this installation. Gateways never see it.
+    pub(crate) fn device(home: &Home) -> Result<SigningKey> {
+        Ok(SigningKey::from_bytes(&*seed(home, DEVICE, "the device's key")?))
     }
 
     /// Also those that a clock which lags behind takes for not yet valid, or it would have more bought without end.
@@ -168,12 +181,12 @@ impl Account {
     }
 
     /// Buys a ticketbook unless more than so many tickets are left.
-    pub(crate) async fn restock(&self, kind: Kind, least: u64) -> Result<()> {
+    pub(crate) async fn restock(&self, kind: TicketType, least: u64) -> Result<()> {
         let _one_at_a_time = self.buying.lock().await;
-        if self.left(ticket_type(kind)).await? > least {
+        if self.left(kind).await? > least {
             return Ok(());
         }
-        self.buy(ticket_type(kind), &mut |step| tracing::info!(%step, %kind, "buying a ticketbook")).await
+        self.buy(kind, &mut |step| tracing::info!(%step, %kind, "buying a ticketbook")).await
     }
 
     pub(crate) fn is_buying(&self) -> bool {
@@ -235,12 +248,7 @@ impl Account {
 
     /// The folder's key, from which that of each ticketbook is derived.
     fn user(&self) -> Result<SecretKeyUser> {
-        let file = self.home.path(USER);
-        if !file.exists() {
-            write_private(&file, ED25519.private_pem(&Zeroizing::new(rand::random())).as_bytes())?;
-        }
-        let seed = ED25519.read_private(&file).map_err(|error| Error::value("the key for ticketbooks", error))?;
-        Ok(SecretKeyUser::from_seed(&*seed))
+        Ok(SecretKeyUser::from_seed(&*seed(&self.home, USER, "the key for ticketbooks")?))
     }
 
     fn words(&self) -> Result<Zeroizing<String>> {
@@ -259,6 +267,15 @@ pub fn ticket_type(kind: Kind) -> TicketType {
         Kind::Entry => TicketType::V1WireguardEntry,
         Kind::Exit => TicketType::V1WireguardExit,
     }
+}
+
+/// The key in this file, which is made if there is none.
+fn seed(home: &Home, name: &str, what: &str) -> Result<Zeroizing<[u8; 32]>> {
+    let file = home.path(name);
+    if !file.exists() {
+        write_private(&file, ED25519.private_pem(&Zeroizing::new(rand::random())).as_bytes())?;
+    }
+    ED25519.read_private(&file).map_err(|error| Error::value(what, error))
 }
 
 fn queries(network: &Network) -> Result<QueryClient> {

@@ -7,22 +7,27 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_keyfiles::FileLock;
+use nym_netstack::Stack;
 use nym_topology::Topology;
+use nym_wireguard::Transport;
 use nyxd_client::machine_time;
 use rand::rngs::OsRng;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
-use crate::gateways::{Choice, Directory, Gateway, Standing};
+use crate::gateways::{Choice, Directory, Gateway, Listed, Standing};
 use crate::machine::{Machine, State};
 use crate::meter::most_tickets;
-use crate::proxy::{Proxy, Used, Way};
-use crate::registration::register;
+use crate::names::{Names, Rules};
+use crate::options::Route;
+use crate::proxy::Proxy;
+use crate::registration::{self, register};
 use crate::sessions::Sessions;
 use crate::tab::Tab;
 use crate::upkeep::Tunnel;
-use crate::{Account, Kind, Result, Settings, Status};
+use crate::way::{Sockets, Used, Way};
+use crate::{Account, Home, Kind, Result, Settings, Status, access, mixnet, ticket_type};
 
 /// With so few tickets of a type the person is warned, or more are bought.
 pub(crate) const FEW_TICKETS: u64 = 5;
@@ -31,14 +36,30 @@ const STOCK: u64 = 15;
 const STOCKTAKING: Duration = Duration::from_secs(3600);
 /// Between a payment and a purchase that cannot wait, at most.
 const LONGEST_DELAY: Duration = Duration::from_secs(15);
+/// For a client of the mixnet to say farewell and free its folder.
+const FAREWELL: Duration = Duration::from_secs(10);
+/// With it, both layers of WireGuard fit into one QUIC datagram on a path of 1500 bytes.
+const BRIDGED_MTU: u16 = 1280;
 
 /// A client that keeps a tunnel up, and offers it as a proxy, until it is dropped.
 pub struct Vpn {
+    home: Home,
     settings: watch::Sender<Settings>,
+    wanted: watch::Sender<Wanted>,
+    rules: watch::Sender<Arc<Rules>>,
     status: watch::Sender<Status>,
-    way: watch::Receiver<Way>,
+    pub(crate) way: watch::Receiver<Way>,
     proxy: Option<Proxy>,
     driver: JoinHandle<()>,
+}
+
+/// Any change to it takes a new tunnel.
+#[derive(Clone, PartialEq)]
+struct Wanted {
+    choice: Choice,
+    route: Route,
+    /// How often the user has asked for other gateways.
+    reconnections: u32,
 }
 
 /// What all attempts share.
@@ -55,8 +76,11 @@ pub(crate) struct Client {
     /// Tickets of this run, for entries and for exits,
     pub(crate) paid: [Cell<u64>; 2],
     /// and how many of each the person has asked for.
-    wished: Cell<u64>,
-    used: Used,
+    pub(crate) wished: Cell<u64>,
+    pub(crate) used: Used,
+    /// It has to end before its keys can be used again.
+    pub(crate) last_mixnet: RefCell<Option<smolmix::Tunnel>>,
+    rules: watch::Receiver<Arc<Rules>>,
     machine: RefCell<Machine>,
     way: watch::Sender<Way>,
     began: Instant,
@@ -70,13 +94,17 @@ impl Vpn {
     /// The folder or the proxy's port cannot be used; nothing was paid.
     pub async fn start(account: Account, settings: Settings) -> Result<Self> {
         let directory = Directory::new(&account.home, &account.network.details)?;
-        let (wanted, settings) = (settings.proxy, watch::Sender::new(settings));
-        let client = Client::new(account, settings.subscribe(), &directory, false)?;
+        let (home, options) = (account.home.clone(), account.home.options()?);
+        let wanted = Wanted { choice: settings.gateways.clone(), route: options.route(), reconnections: 0 };
+        let (wanted, rules) = (watch::Sender::new(wanted), watch::Sender::new(Rules::new(&home, &options)?));
+        let (port, settings) = (settings.proxy, watch::Sender::new(settings));
+        let client = Client::new(account, settings.subscribe(), rules.subscribe(), &directory, false)?;
         let (status, way) = (client.status.clone(), client.way.subscribe());
-        let proxy = if wanted.enabled { Some(Proxy::start(wanted.listen, way.clone()).await?) } else { None };
+        let proxy = if port.enabled { Some(Proxy::start(port.listen, way.clone()).await?) } else { None };
         status.send_modify(|status| status.proxy = proxy.as_ref().map(|proxy| proxy.address));
         client.note(Machine::begin);
-        Ok(Self { settings, status, way, proxy, driver: client.spawn(directory) })
+        let driver = client.spawn(directory, wanted.subscribe());
+        Ok(Self { home, settings, wanted, rules, status, way, proxy, driver })
     }
 
     /// How it stands. Those who wait are woken by all but the counts of bytes.
@@ -84,31 +112,46 @@ impl Vpn {
         self.status.subscribe()
     }
 
-    /// Goes on with other settings; the tunnel stays unless other gateways are wanted. One that has none tries again at once.
+    /// Goes on with other settings, and with the folder's `tunnel.toml` as it is now. The tunnel stays unless another kind or other
+    /// gateways are wanted. One that has none tries again at once.
     ///
     /// # Errors
     /// The new port cannot be used, and nothing has changed.
     pub async fn reconfigure(&mut self, settings: Settings) -> Result<()> {
-        let (wanted, before) = (settings.proxy, self.settings.borrow().clone());
+        let (options, wanted, before) = (self.home.options()?, settings.proxy, self.settings.borrow().clone());
+        let rules = Rules::new(&self.home, &options)?;
         if !wanted.enabled {
             self.proxy = None;
         } else if wanted != before.proxy && self.proxy.as_ref().is_none_or(|proxy| proxy.address != wanted.listen) {
             self.proxy = Some(Proxy::start(wanted.listen, self.way.clone()).await?);
         }
-        self.status.send_modify(|status| {
-            status.proxy = self.proxy.as_ref().map(|proxy| proxy.address);
-            // Whoever asks next must not take the old tunnel, or the old failure, for the outcome.
-            if settings.gateways != before.gateways || matches!(status.state, State::Error { .. }) {
-                status.state = State::Connecting { step: crate::Step::Choosing, attempt: 1 };
-            }
-        });
+        self.status.send_modify(|status| status.proxy = self.proxy.as_ref().map(|proxy| proxy.address));
+        self.rules.send_replace(rules);
+        let choice = settings.gateways.clone();
         self.settings.send_replace(settings);
+        self.want(|wanted| (wanted.choice, wanted.route) = (choice, options.route()));
         Ok(())
+    }
+
+    /// Makes a new tunnel, with no preference for the gateways that have been paid.
+    pub(crate) fn reconnect(&self) {
+        self.want(|wanted| wanted.reconnections = wanted.reconnections.wrapping_add(1));
+    }
+
+    fn want(&self, change: impl FnOnce(&mut Wanted)) {
+        let mut wanted = self.wanted.borrow().clone();
+        change(&mut wanted);
+        // Whoever asks next must not take the old tunnel, or the old failure, for the outcome.
+        if wanted != *self.wanted.borrow() || matches!(self.status.borrow().state, State::Error { .. }) {
+            let state = State::Connecting { step: crate::Step::Choosing, attempt: 1 };
+            self.status.send_modify(|status| status.state = state);
+        }
+        self.wanted.send_replace(wanted);
     }
 
     /// Returns when the sessions are stored and the folder is free.
     pub async fn disconnect(self) {
-        drop((self.proxy, self.settings));
+        drop((self.proxy, self.wanted));
         if let Err(error) = self.driver.await {
             tracing::error!(%error, "the client did not shut down cleanly");
         }
@@ -120,6 +163,7 @@ impl Client {
     pub(crate) fn new(
         account: Account,
         settings: watch::Receiver<Settings>,
+        rules: watch::Receiver<Arc<Rules>>,
         directory: &Directory,
         exports: bool,
     ) -> Result<Self> {
@@ -135,66 +179,125 @@ impl Client {
             paid: Default::default(),
             wished: Cell::new(0),
             used: Used::default(),
+            last_mixnet: RefCell::default(),
+            rules,
             machine: RefCell::default(),
             way: watch::Sender::new(Way::Coming),
             began: Instant::now(),
         })
     }
 
-    fn spawn(self, directory: Directory) -> JoinHandle<()> {
+    fn spawn(self, directory: Directory, wanted: watch::Receiver<Wanted>) -> JoinHandle<()> {
         tokio::task::spawn_blocking(move || {
             tokio::runtime::Handle::current().block_on(async {
                 tokio::select! {
-                    () = Box::pin(self.run(directory)) => {}
+                    () = Box::pin(self.run(directory, wanted)) => {}
                     () = Box::pin(self.buy_ahead()) => {}
                 }
+                self.way.send_replace(Way::Closed);
+                self.leave_mixnet().await;
                 self.account.settled().await;
             });
         })
     }
 
-    /// Until nobody has the settings any more.
-    async fn run(&self, mut directory: Directory) {
-        let (mut settings, mut before) = (self.settings.clone(), None);
-        while settings.has_changed().is_ok() {
-            let choice = settings.borrow_and_update().gateways.clone();
-            if before.replace(choice.clone()).as_ref() != Some(&choice) {
+    /// Until nobody can say any more what is wanted.
+    async fn run(&self, mut directory: Directory, mut news: watch::Receiver<Wanted>) {
+        let mut before = None::<Wanted>;
+        while news.has_changed().is_ok() {
+            let wanted = news.borrow_and_update().clone();
+            let before = before.replace(wanted.clone());
+            if before.as_ref() != Some(&wanted) {
                 self.wish(1);
             }
-            let mut wishes = settings.clone();
+            let anew = before.is_some_and(|before| before.reconnections != wanted.reconnections);
+            let mut wishes = news.clone();
             self.note(Machine::begin);
             let error = tokio::select! {
-                Err(error) = self.serve(&mut directory, &choice) => error,
-                _ = wishes.wait_for(|settings| settings.gateways != choice) => continue,
+                Err(error) = self.serve(&mut directory, &wanted, anew) => error,
+                _ = wishes.wait_for(|now| *now != wanted) => continue,
             };
             tracing::warn!(%error, "there is no tunnel");
             let pause = self.note(|machine, now| machine.fail(&error, now, &mut OsRng));
+            // Its cover traffic costs tickets.
+            self.leave_mixnet().await;
             tokio::select! {
                 () = sleep(pause) => {}
-                _ = settings.changed() => self.machine.borrow_mut().retry(),
+                _ = news.changed() => self.machine.borrow_mut().retry(),
             }
         }
     }
 
-    async fn serve(&self, directory: &mut Directory, choice: &Choice) -> Result<Infallible> {
-        let gateways = directory.read().await?;
-        let mut tunnel = self.connect(&gateways, choice).await?;
-        self.way.send_replace(Way::Open(tunnel.path.clone(), self.used.clone()));
-        self.note(|machine, now| machine.connected(&tunnel.exit().identity(), now));
+    async fn serve(&self, directory: &mut Directory, wanted: &Wanted, anew: bool) -> Result<Infallible> {
+        self.leave_mixnet().await;
+        let listed = directory.list(wanted.route.needs_features()).await?;
+        let pair = self.choose(&listed, &wanted.choice, &wanted.route, anew).await?;
+        if let Some(timing) = wanted.route.mixnet {
+            return mixnet::serve(self, directory, pair, timing).await;
+        }
+        let mut tunnel = self.connect(pair, wanted.route.uses_bridge).await?;
+        self.open(tunnel.path.stack().clone(), tunnel.exit(), false);
         tunnel.keep_up().await
     }
 
-    /// One attempt.
-    pub(crate) async fn connect<'a>(&'a self, gateways: &'a [Gateway], choice: &Choice) -> Result<Tunnel<'a>> {
-        let mtu = self.account.home.mtu()?;
-        let [entry, exit] = choice.pair(gateways, &|kind, gateway| self.standing(kind, gateway), &mut OsRng)?;
-        self.note(|machine, _| machine.chosen(entry.identity()));
-        let (mut entry, mut exit) = (Tab::open(self, Kind::Entry, entry), Tab::open(self, Kind::Exit, exit));
+    /// The gateways of an attempt. Those that have been paid come first, unless they are chosen `anew`.
+    pub(crate) async fn choose<'a>(
+        &self,
+        listed: &'a [Listed],
+        choice: &Choice,
+        route: &Route,
+        anew: bool,
+    ) -> Result<[&'a Listed; 2]> {
+        let visits = if route.mixnet.is_some() { Some(mixnet::visits(&self.account).await?) } else { None };
+        let standing = |kind, gateway: &Gateway| {
+            let stored = match &visits {
+                Some(visits) if kind == Kind::Entry && visits.join(gateway.identity()).exists() => Standing::Known,
+                Some(_) => Standing::New,
+                None => self.sessions.borrow().standing(kind, gateway, self.exports, machine_time()),
+            };
+            let failed = self.machine.borrow().avoided().get(&gateway.identity()).map(|(at, _)| Standing::Failed(*at));
+            failed.into_iter().chain(anew.then_some(Standing::New)).fold(stored, Standing::max)
+        };
+        let pair = route.pair(choice, listed, &standing)?;
+        self.note(|machine, _| machine.chosen(pair[0].gateway.identity()));
+        Ok(pair)
+    }
+
+    /// One attempt with WireGuard.
+    pub(crate) async fn connect<'a>(&'a self, [first, second]: [&'a Listed; 2], by_bridge: bool) -> Result<Tunnel<'a>> {
+        let mut mtu = self.account.home.options()?.mtu;
+        let (mut entry, mut exit) =
+            (Tab::open(self, Kind::Entry, &first.gateway), Tab::open(self, Kind::Exit, &second.gateway));
         entry.provide().await?;
         exit.provide().await?;
-        let hops = Box::pin(register(&mut entry, &mut exit)).await?;
+        // Before anybody is paid.
+        let bridge = if by_bridge { Some(registration::bridge(first).await) } else { None };
+        let bridge =
+            bridge.transpose().map_err(|error| entry.fault(format_args!("is unreachable by QUIC: {error}")))?;
+        let is_built_in = first.declared.has_built_in_bridge();
+        let hops = Box::pin(register(&mut entry, &mut exit, bridge.as_ref().filter(|_| is_built_in))).await?;
         self.note(|machine, _| machine.registered());
-        Box::pin(Tunnel::open([entry, exit], hops, mtu)).await
+        let transport = match bridge {
+            Some(bridge) => {
+                mtu = if is_built_in { mtu.min(BRIDGED_MTU) } else { mtu };
+                Transport::Bridge(bridge.datagrams(is_built_in))
+            }
+            None => Transport::Decoys(access::udp_socket(hops[0].endpoint)?),
+        };
+        Box::pin(Tunnel::open([entry, exit], hops, transport, mtu)).await
+    }
+
+    /// Lets applications use a tunnel.
+    pub(crate) fn open(&self, stack: Stack, exit: &Gateway, is_mixnet: bool) {
+        let names = Arc::new(Names::new(stack.clone(), self.rules.clone(), is_mixnet));
+        self.way.send_replace(Way::Open(Sockets { stack, names, used: self.used.clone() }));
+        self.note(|machine, now| machine.connected(&exit.identity(), now));
+    }
+
+    async fn leave_mixnet(&self) {
+        let Some(tunnel) = self.last_mixnet.borrow().clone() else { return };
+        let _late = timeout(FAREWELL, tunnel.shutdown()).await;
+        self.last_mixnet.take();
     }
 
     /// The person wants what takes so many tickets of each kind.
@@ -208,14 +311,8 @@ impl Client {
             < self.wished.get() + most_tickets(self.used.bytes(), worth, self.began.elapsed())
     }
 
-    fn standing(&self, kind: Kind, gateway: &Gateway) -> Standing {
-        let stored = self.sessions.borrow().standing(kind, gateway, self.exports, machine_time());
-        let failed = self.machine.borrow().avoided().get(&gateway.identity()).map(|(at, _)| Standing::Failed(*at));
-        failed.into_iter().fold(stored, Standing::max)
-    }
-
     /// Tells the machine of an event, and everybody else of what follows.
-    fn note<T>(&self, event: impl FnOnce(&mut Machine, Duration) -> T) -> T {
+    pub(crate) fn note<T>(&self, event: impl FnOnce(&mut Machine, Duration) -> T) -> T {
         let (mut machine, sessions) = (self.machine.borrow_mut(), self.sessions.borrow());
         let result = event(&mut machine, self.began.elapsed());
         match machine.state() {
@@ -256,7 +353,7 @@ impl Client {
         let Status { entry, exit, .. } = self.status.borrow().clone();
         for (kind, hop) in [(Kind::Entry, entry), (Kind::Exit, exit)] {
             let may_buy = self.settings.borrow().auto_buy && hop.is_some_and(|hop| hop.balance.is_some());
-            if may_buy && let Err(error) = self.account.restock(kind, least).await {
+            if may_buy && let Err(error) = self.account.restock(ticket_type(kind), least).await {
                 tracing::warn!(%error, %kind, "cannot buy tickets");
             }
         }

@@ -73,6 +73,11 @@ impl Error {
         Self::Value { what: what.to_string(), reason: reason.to_string() }
     }
 
+    /// A failure that has no variant of its own.
+    pub(crate) fn because(exit: Exit, reason: impl Display) -> Self {
+        Self::Reported { reason: reason.to_string(), exit_code: exit.number() }
+    }
+
     /// As `docs/programs.md` has them. With [`Exit::Node`] it may pass by itself.
     pub fn exit(&self) -> Exit {
         match self {
@@ -84,6 +89,7 @@ impl Error {
             Self::HasAccount | Self::Valuable | Self::InUse(_) | Self::Listen { .. } | Self::System(_) => Exit::Other,
             Self::Tickets(error) => of_purchase(error),
             Self::Reported { exit_code, .. } => [
+                Exit::Usage,
                 Exit::Network,
                 Exit::Secret,
                 Exit::Node,

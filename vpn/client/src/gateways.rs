@@ -1,17 +1,23 @@
 //! Which gateways there are, and which two are taken.
 
+mod listing;
+
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use listing::Listed;
 use nym_network::NymNetworkDetails;
 use nym_topology::{Follower, Node, Sources, Topology};
 use rand::Rng;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
+use url::Url;
 
+use crate::access::has_route;
 use crate::{Error, Home, Kind, Result};
 
 /// Of what a gateway says when it refuses.
@@ -72,6 +78,9 @@ pub enum Standing {
 #[derive(Debug)]
 pub struct Directory {
     follower: Follower,
+    apis: Vec<Url>,
+    /// Keeps the last list of features.
+    features: PathBuf,
     /// As last read. A way into the mixnet takes it, instead of asking nodes for one of its own.
     pub(crate) topology: watch::Sender<Option<Arc<Topology>>>,
 }
@@ -84,7 +93,8 @@ impl Directory {
     pub fn new(home: &Home, network: &NymNetworkDetails) -> Result<Self> {
         let (sources, file) = (Sources::of(network)?, Some(home.path("nodes.json")));
         let settings = nym_topology::Settings { with_vpn: true, file, ..nym_topology::Settings::for_client(&sources) };
-        Ok(Self { follower: Follower::new(sources, settings)?, topology: watch::Sender::default() })
+        let (apis, features) = (sources.nym_apis.clone(), home.path("features.json"));
+        Ok(Self { follower: Follower::new(sources, settings)?, apis, features, topology: watch::Sender::default() })
     }
 
     /// Those that there are now, or that were last verified.
@@ -92,9 +102,8 @@ impl Directory {
     /// # Errors
     /// Nobody answers, and none are known.
     pub async fn read(&mut self) -> Result<Vec<Gateway>> {
-        let topology = self.follower.read().await?;
-        self.topology.send_replace(Some(topology.clone()));
-        Ok(topology.nodes.iter().filter_map(Gateway::of).collect())
+        let listed = self.list(false).await?.into_iter().filter(|listed| listed.has_wireguard);
+        Ok(listed.map(|listed| listed.gateway).collect())
     }
 }
 
@@ -109,10 +118,22 @@ impl Choice {
         standing: &dyn Fn(Kind, &Gateway) -> Standing,
         rng: &mut impl Rng,
     ) -> Result<[&'a Gateway; 2]> {
-        let mut entries = self.entry.candidates(Kind::Entry, gateways, standing, rng)?;
+        let exits = gateways.iter().filter(|gateway| gateway.vpn.is_exit);
+        self.pair_among([gateways.iter().collect(), exits.collect()], ["for WireGuard"; 2], standing, rng)
+    }
+
+    /// Of the gateways that are `able` to be entry and exit. `demands` tell errors what that takes.
+    fn pair_among<'a>(
+        &self,
+        able: [Vec<&'a Gateway>; 2],
+        demands: [&str; 2],
+        standing: &dyn Fn(Kind, &Gateway) -> Standing,
+        rng: &mut impl Rng,
+    ) -> Result<[&'a Gateway; 2]> {
+        let mut entries = self.entry.candidates((Kind::Entry, demands[0]), &able[0], standing, rng)?;
         // On a line with one version of IP, the others would each have to fail first.
         entries.sort_by_cached_key(|entry| !entry.addresses.iter().any(|address| has_route(*address)));
-        let exits = self.exit.candidates(Kind::Exit, gateways, standing, rng)?;
+        let exits = self.exit.candidates((Kind::Exit, demands[1]), &able[1], standing, rng)?;
         let mut relation = "are the same node";
         for entry in entries {
             for exit in exits.iter().filter(|exit| exit.key != entry.key) {
@@ -129,12 +150,12 @@ impl Choice {
 impl Wish {
     fn candidates<'a>(
         &self,
-        kind: Kind,
-        gateways: &'a [Gateway],
+        (kind, demand): (Kind, &str),
+        able: &[&'a Gateway],
         standing: &dyn Fn(Kind, &Gateway) -> Standing,
         rng: &mut impl Rng,
     ) -> Result<Vec<&'a Gateway>> {
-        let able = gateways.iter().filter(|gateway| kind == Kind::Entry || gateway.vpn.is_exit);
+        let able = able.iter().copied();
         // The largest of such lots falls to each in proportion to its weight (Efraimidis and Spirakis).
         let mut lot = |gateway: &Gateway| rng.r#gen::<f64>().powf(f64::from(gateway.performance).recip());
         let wished = able.clone().filter(|gateway| self.is_met_by(gateway));
@@ -149,13 +170,13 @@ impl Wish {
                 ranked.retain(|(standing, ..)| !matches!(standing, Standing::Barred(_)));
                 return Ok(ranked.into_iter().map(|(.., gateway)| gateway).collect());
             }
-            (None, Self::Random) => format!("no node of this network is an {kind} for WireGuard"),
-            (None, Self::Id(identity)) => format!("{identity} is not an {kind}: see `nym-vpnc gateway list`"),
-            (None, Self::Country(country)) => {
+            (None, Self::Id(identity)) => format!("{identity} is not an {kind} {demand}: see `nym-vpnc gateway list`"),
+            (None, Self::Country(country)) if able.len() > 0 => {
                 let others = Vec::from_iter(able.filter_map(Gateway::country).collect::<BTreeSet<_>>());
                 let others = if others.is_empty() { "no known country".to_owned() } else { others.join(", ") };
-                format!("no {kind} is in {country}; they are in {others}")
+                format!("no {kind} is in {country}; they are in {others} (counting those {demand})")
             }
+            (None, _) => format!("no node of this network is an {kind} {demand}"),
         }))
     }
 
@@ -179,8 +200,10 @@ impl Display for Wish {
 }
 
 impl Gateway {
+    /// A node without WireGuard gets an empty record with its country.
     fn of(node: &Node) -> Option<Self> {
-        let vpn = node.vpn.clone().filter(|_| !node.ip_addresses.is_empty())?;
+        let bare = || nym_node_requests::Vpn { location: node.exits.location.clone(), ..Default::default() };
+        let vpn = (!node.ip_addresses.is_empty()).then(|| node.vpn.clone().unwrap_or_else(bare))?;
         let mut addresses: Vec<_> = node.ip_addresses.iter().map(IpAddr::to_canonical).collect();
         // Not every client and entry has IPv6.
         addresses.sort_by_key(IpAddr::is_ipv6);
@@ -222,12 +245,6 @@ impl Gateway {
 /// The two-letter code of a country that is given by any ISO 3166 code or its English name.
 pub fn country(text: &str) -> Option<String> {
     nym_input::country(text).ok().map(str::to_owned)
-}
-
-/// Nothing is sent.
-fn has_route(address: IpAddr) -> bool {
-    let any: IpAddr = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-    UdpSocket::bind((any, 0)).and_then(|socket| socket.connect((address, 9))).is_ok()
 }
 
 /// A /16 or a /32. Loopback is none: all nodes of a local network are there.

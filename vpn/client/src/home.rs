@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 
 use nym_keyfiles::settings::{self, SettingsError};
 use nym_keyfiles::{FileLock, FolderFormat, failed, write_private};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::gateways::Choice;
+use crate::options::Options;
 use crate::{Error, Result};
 
 const SETTINGS: &str = "config.toml";
@@ -58,12 +60,6 @@ impl Default for ProxySettings {
     }
 }
 
-/// Settings that [`Settings`] cannot take without breaking the programs that name all its fields.
-#[derive(Deserialize)]
-struct TunnelFile {
-    mtu: u16,
-}
-
 /// [`settings::load`] takes the known keys from the default value, so this one sets the optional keys too.
 #[derive(Serialize, Deserialize)]
 #[serde(transparent)]
@@ -106,18 +102,7 @@ impl Home {
     /// # Errors
     /// The file cannot be read or understood, or a key is misspelt.
     pub fn settings(&self) -> Result<Settings> {
-        let file = self.path(SETTINGS);
-        if !file.exists() {
-            return Ok(Settings::default());
-        }
-        let loaded = settings::load::<SettingsFile>(&file, &[])?;
-        if let Some(misspelt) = loaded.unknown.iter().find(|key| key.meant.is_some()) {
-            return Err(SettingsError::Syntax { path: file, reason: misspelt.to_string() }.into());
-        }
-        for key in &loaded.unknown {
-            tracing::warn!("{}: {key}", file.display());
-        }
-        Ok(loaded.values.0)
+        Ok(self.load::<SettingsFile>(SETTINGS)?.map(|file| file.0).unwrap_or_default())
     }
 
     /// Replaces them.
@@ -130,21 +115,35 @@ impl Home {
         Ok(write_private(&self.path(SETTINGS), text.as_bytes())?)
     }
 
-    /// The longest packet inside future tunnels.
-    ///
-    /// # Errors
-    /// The file cannot be read or understood.
-    pub fn mtu(&self) -> Result<u16> {
-        let file = self.path(TUNNEL);
-        Ok(if file.exists() { settings::read::<TunnelFile>(&file)?.mtu } else { nym_wireguard::INNER_MTU })
+    pub(crate) fn options(&self) -> Result<Options> {
+        let options: Options = self.load(TUNNEL)?.unwrap_or_default();
+        options.check().map_err(|reason| SettingsError::Syntax { path: self.path(TUNNEL), reason })?;
+        Ok(options)
     }
 
-    /// Replaces it. Tunnels take it to be within 576 and 1340.
-    ///
-    /// # Errors
-    /// The file is as it was.
-    pub fn store_mtu(&self, mtu: u16) -> Result<()> {
-        Ok(write_private(&self.path(TUNNEL), format!("mtu = {mtu}\n").as_bytes())?)
+    /// Changes the stored options, unless the result cannot be used.
+    pub(crate) fn change_options(&self, change: impl FnOnce(&mut Options)) -> Result<Options> {
+        let mut options: Options = self.load(TUNNEL)?.unwrap_or_default();
+        change(&mut options);
+        options.check().map_err(|reason| Error::value("the setting", reason))?;
+        let text = toml::to_string(&options).map_err(|error| Error::value("the settings", error))?;
+        write_private(&self.path(TUNNEL), text.as_bytes())?;
+        Ok(options)
+    }
+
+    fn load<T: Default + Serialize + DeserializeOwned>(&self, name: &str) -> Result<Option<T>> {
+        let file = self.path(name);
+        if !file.exists() {
+            return Ok(None);
+        }
+        let loaded = settings::load::<T>(&file, &[])?;
+        if let Some(misspelt) = loaded.unknown.iter().find(|key| key.meant.is_some()) {
+            return Err(SettingsError::Syntax { path: file, reason: misspelt.to_string() }.into());
+        }
+        for key in &loaded.unknown {
+            tracing::warn!("{}: {key}", file.display());
+        }
+        Ok(Some(loaded.values))
     }
 
     /// Nobody else pays gateways from this folder until the result is dropped.

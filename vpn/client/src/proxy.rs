@@ -7,19 +7,17 @@ mod server;
 
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use nym_sdk::mixnet::socks5::handshake::{self, Request};
 use nym_service_providers_common::socks5::Failure;
-use nym_wireguard::Path;
 use server::Server;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
+use crate::way::{Sockets, Used, Way};
 use crate::{Error, Result};
 
 /// Connections at a time; further ones wait.
@@ -32,19 +30,6 @@ const PATIENCE: Duration = Duration::from_secs(20);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 const BUFFER: usize = 32 * 1024;
 
-/// The tunnel as applications find it.
-#[derive(Clone)]
-pub(crate) enum Way {
-    /// Worth waiting for.
-    Coming,
-    Open(Path, Used),
-    Closed,
-}
-
-/// Bytes that applications have sent and received. Clones share them.
-#[derive(Clone, Default)]
-pub(crate) struct Used(Arc<AtomicU64>);
-
 /// It listens, and its connections last, until it is dropped.
 pub(crate) struct Proxy {
     pub(crate) address: SocketAddr,
@@ -53,16 +38,6 @@ pub(crate) struct Proxy {
 
 #[derive(Clone)]
 struct Tunnel(watch::Receiver<Way>);
-
-impl Used {
-    pub(crate) fn bytes(&self) -> u64 {
-        self.0.load(Ordering::Relaxed)
-    }
-
-    fn add(&self, bytes: usize) {
-        self.0.fetch_add(bytes as u64, Ordering::Relaxed);
-    }
-}
 
 impl Proxy {
     pub(crate) async fn start(address: SocketAddr, way: watch::Receiver<Way>) -> Result<Self> {
@@ -111,20 +86,20 @@ async fn serve(mut socket: TcpStream, tunnel: Tunnel) -> io::Result<()> {
 }
 
 impl Tunnel {
-    async fn path(&self) -> io::Result<(Path, Used)> {
+    async fn sockets(&self) -> io::Result<Sockets> {
         let mut way = self.0.clone();
         let settled = timeout(PATIENCE, way.wait_for(|way| !matches!(way, Way::Coming))).await;
         match settled.ok().and_then(Result::ok).as_deref() {
-            Some(Way::Open(path, used)) => Ok((path.clone(), used.clone())),
+            Some(Way::Open(sockets)) => Ok(sockets.clone()),
             _ => Err(io::Error::new(ErrorKind::NetworkDown, "there is no tunnel: `nym-vpnc status` says why")),
         }
     }
 
     async fn connect(&self, target: &str) -> io::Result<Server> {
-        let ((path, used), mut last) = (self.path().await?, ErrorKind::NotFound.into());
-        for address in resolve(&path, target).await? {
-            match timeout(PATIENCE, path.tcp_connect(address)).await {
-                Ok(Ok(server)) => return Ok(Server::new(server, used)),
+        let (sockets, mut last) = (self.sockets().await?, ErrorKind::NotFound.into());
+        for address in resolve(&sockets, target).await? {
+            match timeout(PATIENCE, sockets.tcp_connect(address)).await {
+                Ok(Ok(server)) => return Ok(Server::new(server, sockets.used)),
                 Ok(Err(error)) => last = error,
                 Err(elapsed) => last = elapsed.into(),
             }
@@ -134,10 +109,10 @@ impl Tunnel {
 }
 
 /// What `host:port` stands for at the exit.
-async fn resolve(path: &Path, target: &str) -> io::Result<Vec<SocketAddr>> {
+async fn resolve(sockets: &Sockets, target: &str) -> io::Result<Vec<SocketAddr>> {
     let parts = target.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse::<u16>().ok()?)));
     let (host, port) = parts.ok_or(ErrorKind::InvalidInput)?;
-    Ok(path.resolve(host).await?.into_iter().take(MOST_ADDRESSES).map(|ip| (ip, port).into()).collect())
+    Ok(sockets.names.resolve(host).await?.into_iter().take(MOST_ADDRESSES).map(|ip| (ip, port).into()).collect())
 }
 
 /// Until both sides have ended. Any other end is a reset, so that nobody takes half of a download for the whole.

@@ -3,27 +3,45 @@
 
 mod mixnet;
 
-pub(crate) use mixnet::forget as forget_mixnet;
 use nym_vpn_requests::lp::{Carrier, Client, PublicKeys, Role};
 use nym_vpn_requests::{Addresses, Claim, Registered};
 use nym_wireguard::{Hop, StaticSecret};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
+use crate::gateways::Listed;
 use crate::tab::{Answer, Tab, soon};
-use crate::{Kind, Result, ticket_type};
+use crate::{Kind, Result, access, ticket_type};
 
-/// What WireGuard needs for the entry, and for the exit.
-pub(crate) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<[Hop; 2]> {
+trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
+
+/// Connects to a gateway's QUIC bridge.
+pub(crate) async fn bridge(entry: &Listed) -> Answer<nym_bridge::Client> {
+    let found = entry.bridge.as_ref().and_then(|bridge| Some((bridge.key()?, bridge.host.as_deref())));
+    let ((key, host), address) = found.zip(entry.bridge_address()).ok_or(std::io::Error::other("it has no bridge"))?;
+    let connecting = async { Ok(nym_bridge::connect(access::udp_socket(address)?, address, host, key).await?) };
+    soon(connecting).await
+}
+
+/// What WireGuard needs for the entry, and for the exit. The entry is spoken to through its `bridge`, if that takes registrations.
+pub(crate) async fn register(
+    entry: &mut Tab<'_>,
+    exit: &mut Tab<'_>,
+    bridge: Option<&nym_bridge::Client>,
+) -> Result<[Hop; 2]> {
     let may_fall_back = entry.client.settings.borrow().legacy;
-    let mut outer = match soon(dial(entry)).await {
+    let mut outer = match soon(dial(entry, bridge)).await {
         Ok(outer) => outer,
         Err(error) if may_fall_back => {
             tracing::warn!(%error, "registering through the mixnet: this tunnel has no pre-shared key");
             return Box::pin(mixnet::register(entry, exit)).await;
         }
+        Err(error) if bridge.is_some() => return Err(entry.fault(format_args!("does not register by QUIC: {error}"))),
         Err(error) => {
-            let advice = "if a firewall blocks that port, `nym-vpnc tunnel set --legacy on` registers through the mixnet, \
-                 with weaker keys";
+            let advice = "if a firewall blocks that port, try `nym-vpnc tunnel set --circumvention-transports on`; \
+                 or `--legacy on` registers through the mixnet, with weaker keys";
             return Err(entry
                 .fault(format_args!("is unreachable on port {} ({error}); {advice}", entry.gateway.vpn.control_port)));
         }
@@ -38,9 +56,15 @@ pub(crate) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<
     Ok([enrol(&mut outer, entry).await?, exit])
 }
 
-async fn dial(entry: &Tab<'_>) -> Answer<Client<TcpStream>> {
-    let stream = TcpStream::connect(entry.gateway.at(Kind::Entry, entry.gateway.vpn.control_port)).await?;
-    stream.set_nodelay(true)?;
+async fn dial(entry: &Tab<'_>, bridge: Option<&nym_bridge::Client>) -> Answer<Client<Box<dyn Stream>>> {
+    let stream: Box<dyn Stream> = match bridge {
+        Some(bridge) => Box::new(bridge.registration().await?),
+        None => {
+            let stream = TcpStream::connect(entry.gateway.at(Kind::Entry, entry.gateway.vpn.control_port)).await?;
+            stream.set_nodelay(true)?;
+            Box::new(stream)
+        }
+    };
     Client::connect(stream, &keys(entry), Role::Entry, &secret(entry)).await
 }
 

@@ -183,7 +183,7 @@ impl<'a> Tab<'a> {
         if !self.client.settings.borrow().auto_buy {
             return Err(Error::NoTickets(self.kind));
         }
-        self.client.account.restock(self.kind, 0).await
+        self.client.account.restock(ticket_type(self.kind), 0).await
     }
 }
 

@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use nym_vpn_requests::metadata;
-use nym_wireguard::{Entry, Exit, Health, Hop, Path, TcpStream, Traffic};
+use nym_wireguard::{Entry, Exit, Health, Hop, Path, TcpStream, Traffic, Transport};
 use tokio::time::{Instant, sleep};
 
 use crate::driver::FEW_TICKETS;
@@ -30,6 +30,7 @@ pub(crate) struct Tunnel<'a> {
     pub(crate) path: Path,
     pub(crate) hops: [Hop; 2],
     pub(crate) keepers: [Keeper<'a>; 2],
+    is_bridged: bool,
 }
 
 /// Keeps one gateway paid. Its tickets and the way that they take both follow from the tab's kind, so that neither gateway can
@@ -46,10 +47,11 @@ pub(crate) struct Keeper<'a> {
 
 impl<'a> Tunnel<'a> {
     /// Returns when both gateways have answered through it.
-    pub(crate) async fn open(tabs: [Tab<'a>; 2], hops: [Hop; 2], mtu: u16) -> Result<Self> {
+    pub(crate) async fn open(tabs: [Tab<'a>; 2], hops: [Hop; 2], transport: Transport, mtu: u16) -> Result<Self> {
+        let is_bridged = matches!(transport, Transport::Bridge(_));
         let settings = nym_wireguard::Settings { mtu, ..Default::default() };
-        let path = Path::start(hops[0].clone(), hops[1].clone(), settings)?;
-        let mut tunnel = Self { keepers: tabs.map(|tab| Keeper::new(tab, path.clone())), path, hops };
+        let path = Path::start_over(transport, &hops[0], hops[1].clone(), settings)?;
+        let mut tunnel = Self { keepers: tabs.map(|tab| Keeper::new(tab, path.clone())), path, hops, is_bridged };
         // The entry first: without a balance it lets nothing through to the exit.
         let outer = tunnel
             .path
@@ -102,7 +104,12 @@ impl<'a> Tunnel<'a> {
 
     fn silence(&self, kind: Kind) -> Error {
         let tab = &self.keepers[usize::from(kind == Kind::Exit)].tab;
-        tab.fault(format_args!("does not respond on UDP port {}", tab.gateway.vpn.tunnel_port))
+        let advice = match kind {
+            Kind::Entry if self.is_bridged => return tab.fault("does not respond through its QUIC bridge"),
+            Kind::Entry => "; if WireGuard is blocked here, try `nym-vpnc tunnel set --circumvention-transports on`",
+            Kind::Exit => "",
+        };
+        tab.fault(format_args!("does not respond on UDP port {}{advice}", tab.gateway.vpn.tunnel_port))
     }
 }
 

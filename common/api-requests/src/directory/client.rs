@@ -90,6 +90,15 @@ impl NymApiClient {
         Ok(nodes.data)
     }
 
+    /// The VPN gateways that have a bridge or declare something.
+    ///
+    /// # Errors
+    /// [`ClientError`]; upstream's APIs do not have this list.
+    pub async fn gateway_features(&self) -> Result<Vec<nym_node_requests::GatewayFeatures>, ClientError> {
+        let gateways: Paged<_> = self.get("v1/nym-nodes/gateway-features", &[]).await?;
+        Ok(gateways.data)
+    }
+
     /// Has a node asked for its description now.
     ///
     /// # Errors

@@ -13,7 +13,9 @@ use super::Family;
 /// Labels in lower case, each after its length, and an empty one.
 type Name = Vec<u8>;
 
-pub(super) struct Question {
+/// A question for the addresses of a host.
+#[derive(Debug)]
+pub struct Question {
     id: u16,
     pub(super) name: Name,
     kind: DnsQueryType,
@@ -31,7 +33,11 @@ pub(super) struct Answer {
 }
 
 impl Question {
-    pub(super) fn new(id: u16, text: &str, family: Family) -> io::Result<Self> {
+    /// With this id, which should be random.
+    ///
+    /// # Errors
+    /// `InvalidInput` for what is no host name.
+    pub fn new(id: u16, text: &str, family: Family) -> io::Result<Self> {
         let labels = text.strip_suffix('.').unwrap_or(text).split('.');
         let name =
             name(labels.map(|label| label.bytes().all(is_usual).then_some(label.as_bytes()))).ok_or_else(|| {
@@ -43,13 +49,27 @@ impl Question {
         Ok(Self { id, name, kind: if family == Family::V4 { DnsQueryType::A } else { DnsQueryType::Aaaa } })
     }
 
-    pub(super) fn to_bytes(&self) -> Vec<u8> {
+    /// The message that asks it.
+    pub fn to_bytes(&self) -> Vec<u8> {
         let question = DnsQuestion { name: &self.name, type_: self.kind };
         let message =
             DnsRepr { transaction_id: self.id, opcode: DnsOpcode::Query, flags: DnsFlags::RECURSION_DESIRED, question };
         let mut bytes = vec![0; message.buffer_len()];
         message.emit(&mut DnsPacket::new_unchecked(bytes.as_mut_slice()));
         bytes
+    }
+
+    /// The addresses in a recursive resolver's response, if any. `None` if that has failed, or answers another question.
+    pub fn addresses(&self, response: &[u8]) -> Option<Vec<IpAddr>> {
+        let answer = self.read_answer(response).filter(|answer| !answer.failed && !answer.truncated)?;
+        let names = std::iter::successors(Some(&self.name), |name| answer.aliases.get(*name));
+        Some(
+            names
+                .take(super::MOST_ALIASES + 1)
+                .find_map(|name| answer.addresses.get(name))
+                .cloned()
+                .unwrap_or_default(),
+        )
     }
 
     /// Nothing for what is malformed or answers another question.

@@ -60,7 +60,13 @@ impl Query {
         self.family().and(self.name.as_deref())
     }
 
-    fn family(&self) -> Option<Family> {
+    /// The labels of the name that is asked about.
+    pub fn labels(&self) -> &[String] {
+        &self.labels
+    }
+
+    /// Which addresses are asked for, if any.
+    pub fn family(&self) -> Option<Family> {
         match self.kind {
             DnsQueryType::A => Some(Family::V4),
             DnsQueryType::Aaaa => Some(Family::V6),
@@ -112,6 +118,16 @@ impl Query {
     /// The answer when no name server has given one. Askers try their next resolver, and cache nothing.
     pub fn failure(&self) -> Vec<u8> {
         self.without_records(DnsRcode::ServFail)
+    }
+
+    /// The answer that the name does not exist.
+    pub fn no_such_name(&self) -> Vec<u8> {
+        self.without_records(DnsRcode::NXDomain)
+    }
+
+    /// The answer that the name has no records of this type.
+    pub fn no_records(&self) -> Vec<u8> {
+        self.without_records(DnsRcode::NoError)
     }
 
     /// An answer as it goes over UDP: one that is too long tells the asker to use TCP.

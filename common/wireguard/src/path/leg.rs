@@ -14,6 +14,8 @@ use crate::tunnel::{Header, Opened, Scratch, Tunnel};
 /// Silence is counted in these, so that time in which this process did not run is not held against a gateway.
 pub(super) const TICK: Duration = Duration::from_millis(250);
 const SECOND: Duration = Duration::from_secs(1);
+/// A longer message carries data.
+const BARE: usize = 256;
 
 pub(super) struct Leg {
     tunnel: Tunnel,
@@ -24,6 +26,8 @@ pub(super) struct Leg {
     since_ping: Duration,
     until_handshake: Duration,
     has_answered: bool,
+    /// Whether the last message had data. A gateway goes on sending it to an earlier address until it hears from the new one.
+    was_busy: bool,
     pub(super) traffic: Traffic,
 }
 
@@ -38,6 +42,7 @@ impl Leg {
             since_ping: Duration::ZERO,
             until_handshake: Duration::ZERO,
             has_answered: false,
+            was_busy: false,
             traffic: Traffic::default(),
         }
     }
@@ -70,6 +75,7 @@ impl Leg {
             }
         };
         (self.has_answered, self.silence, self.until_handshake) = (true, Duration::ZERO, Duration::ZERO);
+        self.was_busy = message.len() > BARE;
         if packet.is_some_and(|packet| Fare::of(packet.source, packet.content) == Fare::Paid) {
             self.traffic.received += message.len() as u64;
         }
@@ -84,7 +90,8 @@ impl Leg {
         }
         self.since_ping += TICK;
         self.until_handshake = self.until_handshake.saturating_sub(TICK);
-        if self.since_ping >= if self.silence > self.pause() && !self.is_silent() { 2 * TICK } else { self.pause() } {
+        let is_late = self.silence > if self.was_busy { TICK } else { self.pause() };
+        if self.since_ping >= if is_late && !self.is_silent() { 2 * TICK } else { self.pause() } {
             self.since_ping = Duration::ZERO;
             self.ping(Echo { reply: false, identifier: 0, number: 0, data: &[] }, send);
         }

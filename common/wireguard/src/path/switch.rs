@@ -10,7 +10,7 @@ use rand::Rng;
 
 use super::leg::{Leg, TICK};
 use super::{Health, Hop, Settings, Stacks, Traffic};
-use crate::mtu::{SMALLEST, Search};
+use crate::mtu::{IDENTIFIER, SMALLEST, Search};
 use crate::peers::Fare;
 use crate::tunnel::Scratch;
 use crate::{GATEWAY_IPV4, INNER_MTU, Kind, METADATA, OUTER_MTU};
@@ -64,7 +64,10 @@ impl Switch {
             Content::Udp(message) if packet.source == self.outer.exit => {
                 match self.inner.receive(message, inner, &mut |answer| self.outer.carry(answer, send)) {
                     Some(packet) if packet.source == METADATA => at_exit.deliver(&packet, now),
-                    Some(Packet { source, content: Content::Echo(echo), .. }) if source.ip() == GATEWAY_IPV4 => {
+                    // Higher identifiers are those of applications.
+                    Some(Packet { source, content: Content::Echo(echo), .. })
+                        if source.ip() == GATEWAY_IPV4 && echo.identifier <= IDENTIFIER =>
+                    {
                         self.search.answer(&echo);
                     }
                     Some(packet) => {

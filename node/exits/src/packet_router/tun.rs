@@ -79,14 +79,14 @@ mod system {
 
     use tokio::io::Interest;
     use tokio::io::unix::AsyncFd;
-    use tun_tap::{Iface, Mode};
+    use tun_rs::{DeviceBuilder, SyncDevice};
 
-    pub(super) struct Interface(AsyncFd<Iface>);
+    pub(super) struct Interface(AsyncFd<SyncDevice>);
 
     impl Interface {
         pub(super) fn open(name: &str) -> io::Result<Self> {
-            let interface = Iface::without_packet_info(name, Mode::Tun)?;
-            interface.set_non_blocking()?;
+            let interface = DeviceBuilder::new().name(name).inherit_enable_state().build_sync()?;
+            interface.set_nonblocking(true)?;
             #[allow(deprecated, reason = "its successor is unsafe for descriptors that can change; this one is owned")]
             AsyncFd::new(interface).map(Self)
         }

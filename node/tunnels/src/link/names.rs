@@ -5,11 +5,11 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_netstack::dns::Query;
+use nym_netstack::dns::{Query, read_message, write_message};
 use nym_netstack::packet::{Content, Packet, datagram};
 use nym_netstack::{Stack, TcpStream};
 use nym_wireguard::RESOLVER;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncWriteExt;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -90,11 +90,9 @@ impl Names {
 
 impl Lookups {
     async fn answer_next(&self, stream: &mut TcpStream) -> io::Result<()> {
-        let mut question = vec![0; timeout(IDLE, stream.read_u16()).await??.into()];
-        timeout(IDLE, stream.read_exact(&mut question)).await??;
+        let question = timeout(IDLE, read_message(stream)).await??;
         let answer = self.answer(&Query::parse(&question).ok_or(ErrorKind::InvalidData)?).await;
-        let len = u16::try_from(answer.len()).map_err(io::Error::other)?;
-        timeout(IDLE, stream.write_all(&[&len.to_be_bytes(), answer.as_slice()].concat())).await?
+        timeout(IDLE, write_message(stream, &answer)).await?
     }
 
     async fn answer(&self, query: &Query) -> Vec<u8> {

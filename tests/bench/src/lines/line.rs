@@ -13,7 +13,7 @@ use rand::{Rng, SeedableRng};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
-use tun_tap::{Iface, Mode};
+use tun_rs::{DeviceBuilder, SyncDevice};
 
 /// A packet that would wait longer than this and than a round trip is dropped.
 const QUEUE: Duration = Duration::from_millis(100);
@@ -26,7 +26,7 @@ pub struct Line {
     pub loss: f64,
     /// The user's device has it. Longer packets towards the user are dropped without ICMP.
     pub mtu: usize,
-    /// Down and up.
+    /// Down and up. With infinite rates the line is a veth pair, without delay or loss.
     pub megabits: [f64; 2],
     pub addressing: Addressing,
 }
@@ -59,8 +59,13 @@ impl Line {
             Program::start(Command::new("unshare").args(["--net", "sh", "-c", "echo; exec sleep infinity"]))?;
         first.line().await?;
         let (pid, near, mtu) = (first.child.id().context("no namespace")?, self.name.to_owned(), self.mtu);
-        let open = |name: &str| Iface::without_packet_info(name, Mode::Tun).map(Arc::new).context("no TUN device");
-        let (outside, inside) = (open(&near)?, open("user")?);
+        let open = |name: &str| {
+            DeviceBuilder::new().name(name).inherit_enable_state().build_sync().map(Arc::new).context("no TUN device")
+        };
+        let relayed = self.megabits[0].is_finite().then(|| anyhow::Ok((open(&near)?, open("user")?))).transpose()?;
+        if relayed.is_none() {
+            shell(Command::new("sh"), &format!("ip link add {near} type veth peer name user")).await?;
+        }
         let (own, seen) = match self.addressing {
             Addressing::Direct => ("192.0.2.2", "192.0.2.2"),
             Addressing::Ipv6Only => ("2001:db8:2::2", "2001:db8:2::2"),
@@ -84,13 +89,15 @@ impl Line {
             );
         }
         shell(user.command("sh".as_ref()), &inner).await?;
-        self.relay(outside.clone(), inside.clone(), self.megabits[0]);
-        self.relay(inside, outside, self.megabits[1]);
+        if let Some((outside, inside)) = relayed {
+            self.relay(outside.clone(), inside.clone(), self.megabits[0]);
+            self.relay(inside, outside, self.megabits[1]);
+        }
         Ok(user)
     }
 
     /// One direction. Its threads end when the device is deleted.
-    fn relay(&self, from: Arc<Iface>, to: Arc<Iface>, megabits: f64) {
+    fn relay(&self, from: Arc<SyncDevice>, to: Arc<SyncDevice>, megabits: f64) {
         let (round_trip, loss, mtu) = (Duration::from_millis(self.round_trip_ms), self.loss, self.mtu);
         let (travelling, arriving) = mpsc::channel::<(Instant, Vec<u8>)>();
         thread::spawn(move || {
@@ -137,6 +144,10 @@ impl Program {
     fn start(command: &mut Command) -> Result<Self> {
         let mut child = command.stdout(Stdio::piped()).kill_on_drop(true).spawn()?;
         Ok(Self { output: BufReader::new(child.stdout.take().context("no output")?).lines(), child })
+    }
+
+    pub fn pid(&self) -> Option<u32> {
+        self.child.id()
     }
 
     pub async fn line(&mut self) -> Result<String> {

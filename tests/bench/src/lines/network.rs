@@ -6,6 +6,8 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use mixnet_rig::directory::{Directory, ask};
+use nym_vpnc::gateways::{Choice, Wish};
+use nym_vpnc::{Home, ProxySettings, Settings};
 use tokio::process::Command;
 
 use super::line::{Addressing, Line, shell};
@@ -13,7 +15,7 @@ use crate::nym_node::Node;
 use crate::process::written_bytes;
 
 /// Of the entry, and of the exit.
-pub const COUNTRIES: [&str; 2] = ["CH", "JP"];
+const COUNTRIES: [&str; 2] = ["CH", "JP"];
 /// Of all servers.
 pub const IPV4: &str = "203.0.113.1";
 pub const IPV6: &str = "2001:db8:1::1";
@@ -39,7 +41,7 @@ impl Network {
         write!(policy, "ExitPolicy accept {IPV4}:*")?;
         let (url, mut nodes) = (format!("http://{IPV4}:{DIRECTORY_PORT}/"), Vec::new());
         let gateway = "--wireguard-enabled --wireguard-free --entry-bind-address=[::]:0 --wireguard-bind-address=[::]:0 \
-                       --lp-control-bind-address=[::]:0";
+                       --lp-control-bind-address=[::]:0 --bridge-enabled --bridge-bind-address=[::]:0";
         let [entry, exit] = COUNTRIES.map(|country| format!("{gateway} --location={country}"));
         let (entry, exit) = (
             format!("entry-gateway {entry}"),
@@ -65,7 +67,16 @@ impl Network {
         Ok(nym_network::Network::local("http://127.0.0.1:1", &format!("http://{host}:{DIRECTORY_PORT}/"))?)
     }
 
-    /// The same as `talk` takes it.
+    /// Makes this the folder of a VPN user on that line.
+    pub fn prepare(&self, folder: &Path, line: &Line, listen: SocketAddr) -> Result<()> {
+        let (home, env_file) = (Home::open(folder)?, folder.join("bench.env"));
+        self.description(line)?.write_env_file(&env_file)?;
+        let [entry, exit] = COUNTRIES.map(|country| Wish::Country(country.to_owned()));
+        let (gateways, proxy) = (Choice { entry, exit, allow_related: true }, ProxySettings { enabled: true, listen });
+        Ok(home.store(&Settings { env_file: Some(env_file), gateways, proxy, ..Settings::default() })?)
+    }
+
+    /// Its description as `talk` takes it.
     pub fn details(&self, line: &Line) -> Result<String> {
         Ok(serde_json::to_string(&self.description(line)?.details)?)
     }

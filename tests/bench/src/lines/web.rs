@@ -24,6 +24,10 @@ impl WebServer {
         Ok(Self { port, _server: server })
     }
 
+    pub fn url(&self, bytes: u32) -> String {
+        format!("http://{IPV4}:{}/{bytes}", self.port)
+    }
+
     /// Seconds from the first connection to the last byte.
     pub async fn fetch(&self, user: &User, proxy: Option<&str>, bytes: u32) -> Result<f64> {
         let host = if user.is_ipv6 && proxy.is_none() { format!("[{IPV6}]") } else { IPV4.to_owned() };

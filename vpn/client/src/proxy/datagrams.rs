@@ -7,11 +7,10 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
 use nym_sdk::mixnet::socks5::handshake::{Socks, address_bytes, associated, read_address};
-use nym_wireguard::Path;
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpStream, UdpSocket};
 
-use super::{Tunnel, failure, resolve};
+use super::{Sockets, Tunnel, failure, resolve};
 
 /// Two reserved bytes, and that the datagram is no fragment.
 const WHOLE: &[u8] = &[0; 3];
@@ -23,14 +22,15 @@ const MOST_ANSWERED: usize = 64 << 10;
 
 /// Passes datagrams on for as long as the application keeps this connection, and the tunnel stands.
 pub(super) async fn serve(mut control: TcpStream, tunnel: Tunnel) -> io::Result<()> {
-    let (path, used) = match tunnel.path().await {
+    let sockets = match tunnel.sockets().await {
         Ok(open) => open,
         Err(error) => return Socks::Five.answer(&mut control, Some(failure(&error))).await,
     };
-    let (near, far) = (UdpSocket::bind((control.local_addr()?.ip().to_canonical(), 0)).await?, path.udp_socket()?);
+    let (near, far) =
+        (UdpSocket::bind((control.local_addr()?.ip().to_canonical(), 0)).await?, sockets.stack.udp_socket(0)?);
     let application = control.peer_addr()?.ip().to_canonical();
     associated(&mut control, near.local_addr()?).await?;
-    let expected = AtomicUsize::new(0);
+    let (expected, used) = (AtomicUsize::new(0), &sockets.used);
     let sent = |length| {
         used.add(length);
         expected.store(MOST_ANSWERED, Relaxed);
@@ -42,7 +42,7 @@ pub(super) async fn serve(mut control: TcpStream, tunnel: Tunnel) -> io::Result<
     };
     tokio::select! {
         _ = control.read_u8() => Ok(()),
-        ended = outwards(&near, application, &far, &path, sent) => ended,
+        ended = outwards(&near, application, &far, &sockets, sent) => ended,
         ended = inwards(&far, &near, received) => ended,
     }
 }
@@ -51,7 +51,7 @@ async fn outwards(
     near: &UdpSocket,
     application: IpAddr,
     far: &nym_wireguard::UdpSocket,
-    path: &Path,
+    sockets: &Sockets,
     count: impl Fn(usize),
 ) -> io::Result<()> {
     let (mut buffer, mut targets) = (vec![0; BUFFER], HashMap::<String, SocketAddr>::new());
@@ -65,14 +65,16 @@ async fn outwards(
         let Some(mut data) = buffer[..length].strip_prefix(WHOLE).filter(|_| owner == Some(sender)) else { continue };
         let Ok(Some(target)) = read_address(&mut data).await else { continue };
         if !targets.contains_key(&target) {
-            let Ok(&[address, ..]) = resolve(path, &target).await.as_deref() else { continue };
+            let Ok(&[address, ..]) = resolve(sockets, &target).await.as_deref() else { continue };
             if targets.len() == MOST_TARGETS {
                 targets.clear();
             }
             targets.insert(target.clone(), address);
         }
-        count(length);
-        let _lost = far.send_to(data, targets[&target]).await;
+        if sockets.check(targets[&target]).is_ok() {
+            count(length);
+            let _lost = far.send_to(data, targets[&target]).await;
+        }
     }
 }
 

@@ -3,67 +3,28 @@
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-use nym_ecash::TicketType;
-use nym_keyfiles::failed;
-use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, MixnetMessageSender, Recipient, StoragePaths};
+use nym_sdk::DebugConfig;
+use nym_sdk::mixnet::{MixnetClient, MixnetMessageSender, Recipient};
 use nym_vpn_requests::Error::Malformed;
 use nym_vpn_requests::authenticator::{Answer, Proof, Question, Request, Response, VERSION};
 use nym_wireguard::{Hop, PublicKey};
 
 use super::{hop, secret};
+use crate::mixnet::enter;
 use crate::tab::{self, Tab, soon};
-use crate::{Account, Home, Result, TICKETS, ticket_type};
+use crate::{Result, ticket_type};
 
-/// Holds a client of the mixnet for each of today's entries.
-const FOLDER: &str = "mixnet";
-/// Entries that get tickets of the mixnet on one day.
-const MOST_PAID: usize = 3;
-const PATIENCE: Duration = Duration::from_secs(30);
 const FAREWELL: Duration = Duration::from_millis(200);
 
 pub(super) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<[Hop; 2]> {
-    let mut client = connect(entry).await?;
+    // Only the day's first visit is paid for; later ones live on that.
+    let mut client = match enter(entry.client, entry.gateway, false, DebugConfig::default()).await? {
+        Ok((client, _)) => client,
+        Err(error) => return Err(entry.fault(format_args!("is also unreachable as a mixnet gateway: {error}"))),
+    };
     let (entry, exit) = (enrol(&mut client, entry).await?, enrol(&mut client, exit).await?);
     client.disconnect_within(FAREWELL).await;
     Ok([entry, exit])
-}
-
-/// Removes the keys that were used in the mixnet.
-pub(crate) fn forget(home: &Home) -> Result<()> {
-    let folder = home.path(FOLDER);
-    match std::fs::remove_dir_all(&folder) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(failed("remove", &folder)(error).into()),
-        _ => Ok(()),
-    }
-}
-
-/// Into the mixnet at the entry, which knows the client anyway. Only the day's first visit is paid for; later ones live on that.
-async fn connect(entry: &Tab<'_>) -> Result<MixnetClient> {
-    let account @ Account { home, network, .. } = &entry.client.account;
-    let today = home.path(FOLDER).join(account.today().await?.to_string());
-    if !today.exists() {
-        forget(home)?;
-    }
-    let (folder, visited) = (today.join(entry.gateway.identity()), today.read_dir().map_or(0, Iterator::count));
-    let (is_first, before) = (!folder.exists(), account.left(TicketType::V1MixnetEntry).await?);
-    let pays = is_first && visited < MOST_PAID && before > 0;
-    let connecting = async {
-        let builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?).await?;
-        let builder = builder.network_details(network.details.clone().into()).request_gateway(entry.gateway.identity());
-        let builder = builder.follow_topology(entry.client.topology.clone());
-        let builder = if pays { builder.with_ticket_store(home.path(TICKETS)) } else { builder };
-        builder.with_gateway_fallback(false).build()?.connect_to_mixnet().await
-    };
-    let reason = match tokio::time::timeout(PATIENCE, connecting).await {
-        Ok(Ok(client)) => return Ok(client),
-        Ok(Err(error)) => error.to_string(),
-        Err(elapsed) => elapsed.to_string(),
-    };
-    // A first visit that has cost nothing does not count.
-    if is_first && account.left(TicketType::V1MixnetEntry).await? == before {
-        let _never_made = std::fs::remove_dir_all(&folder);
-    }
-    Err(entry.fault(format_args!("is also unreachable as a mixnet gateway: {reason}")))
 }
 
 async fn enrol(client: &mut MixnetClient, tab: &mut Tab<'_>) -> Result<Hop> {

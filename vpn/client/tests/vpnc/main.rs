@@ -1,8 +1,10 @@
 //! `nym-vpnc` as a process, with real gateways, real tickets and curl. Purchases need a chain: `tests/e2e`.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+mod bridges;
 mod decisions;
 mod kills;
+mod modes;
 mod payments;
 mod person;
 mod proxies;
@@ -11,9 +13,10 @@ mod tap;
 
 use std::sync::LazyLock;
 
+use mixnet_rig::directory::Directory;
 use mixnet_rig::vpn::{Gateways, Mint, paid_gateway};
 use nym_ecash::EcashDay;
-use nym_node::Config;
+use nym_node::{Config, VpnOptions};
 use nym_ticketbooks::Store;
 use nym_vpnc::{Kind, TICKETS, ticket_type};
 use person::Person;
@@ -29,7 +32,11 @@ fn paid(country: &str, ticket_bytes: Option<u64>) -> Config {
 
 /// Somebody who wants an entry in CH and an exit in JP.
 async fn world(configs: Vec<Config>, ticket_bytes: Option<u64>) -> (Gateways, Person) {
-    let gateways = person::soon(Gateways::start(configs)).await;
+    world_with(configs, ticket_bytes, VpnOptions::default()).await
+}
+
+async fn world_with(configs: Vec<Config>, ticket_bytes: Option<u64>, options: VpnOptions) -> (Gateways, Person) {
+    let gateways = person::soon(Gateways::start_with(configs, Directory::start().await, options)).await;
     let person =
         Person::new(env!("CARGO_BIN_EXE_nym-vpnc").into(), |folder| gateways.network.env_file(folder), ticket_bytes);
     (gateways, person)

@@ -1,4 +1,4 @@
-//! `connect`, `status` and `disconnect`.
+//! `connect`, `reconnect`, `status` and `disconnect`.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -6,28 +6,37 @@ use std::time::Duration;
 use clap::Args;
 use nym_keyfiles::{failed, owner_only};
 use nym_program::{Common, Exit};
-use nym_vpnc::{Error, Home, Result, State, Status};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::control::{PATIENCE, Request, Running, SOCKET};
-use crate::{Context, service};
+use super::control::{PATIENCE, Request, Running, SOCKET};
+use super::{Context, service};
+use crate::{Error, Home, Result, State, Status};
 
 const LOG: &str = "nym-vpnc.log";
 /// Between two looks whether the process in the background answers.
 const LOOK: Duration = Duration::from_millis(10);
+/// The same for `status --listen`.
+const LONG_LOOK: Duration = Duration::from_millis(200);
+const BLOCKED: &str = "traffic is blocked until there is a tunnel; `nym-vpnc disconnect` lifts the block";
 
 #[derive(Args)]
 pub struct Connect {
+    #[command(flatten)]
+    waiting: Wait,
+    /// Run in the foreground and print every change until Ctrl-C; not with the daemon
+    #[arg(long, conflicts_with = "wait")]
+    foreground: bool,
+}
+
+#[derive(Args)]
+pub struct Wait {
     /// Wait until the tunnel is up or has failed
     #[arg(short, long)]
     wait: bool,
     /// Timeout for --wait
     #[arg(long, value_name = "SECONDS", default_value_t = 60, requires = "wait")]
     timeout: u32,
-    /// Run in the foreground and print every change until Ctrl-C
-    #[arg(long, conflicts_with = "wait")]
-    foreground: bool,
 }
 
 impl Connect {
@@ -39,23 +48,47 @@ impl Connect {
                      account auto-buy off`",
             );
         }
+        if context.daemon.is_some() {
+            if self.foreground {
+                return Err(Error::because(
+                    Exit::Usage,
+                    "the daemon keeps the tunnel: follow it with `status --listen`",
+                ));
+            }
+            // A failure leaves the firewall closed: whoever has asked for protection must not lose it unawares.
+            return self.waiting.finish(&context, context.ask(Request::Connect).await?).await;
+        }
         if self.foreground {
             return service::run(context).await;
         }
-        let (mut running, is_new) = match context.tell().await? {
+        let (running, is_new) = match context.tell().await? {
             Some(running) => (running, false),
             None => (start(&context.home, common).await?, true),
         };
+        let done = self.waiting.finish(&context, Some(running)).await;
+        // After a failure nothing stays behind that could spend tickets later.
+        if done.is_err() && is_new {
+            context.ask(Request::Disconnect).await?;
+        }
+        done
+    }
+}
+
+impl Wait {
+    async fn finish(&self, context: &Context, running: Option<Running>) -> Result<()> {
+        let idle = || Error::because(Exit::Other, "there is no tunnel: make one with `nym-vpnc connect`");
+        let mut running = running.ok_or_else(idle)?;
         if self.wait
             && let Err(error) = self.connected(&mut running).await
         {
-            // After a failure nothing stays behind that could spend tickets later.
-            if is_new {
-                Running::ask(&context.home, &Request::Disconnect).await?;
-            }
-            return Err(error);
+            let is_blocked = is_blocked(context, &running.status);
+            return Err(if is_blocked {
+                Error::because(error.exit(), format_args!("{error}; {BLOCKED}"))
+            } else {
+                error
+            });
         }
-        show(&context, Some(&running));
+        show(context, Some(&running));
         if !matches!(running.status.state, State::Connected { .. }) {
             context.note("there is no tunnel yet: check progress with `nym-vpnc status`");
         }
@@ -89,30 +122,69 @@ impl Connect {
     }
 }
 
+pub async fn reconnect(context: &Context, wait: &Wait) -> Result<()> {
+    wait.finish(context, context.ask(Request::Reconnect).await?).await
+}
+
 pub async fn status(context: &Context, listen: bool) -> Result<()> {
-    let mut running = Running::ask(&context.home, &Request::Status).await?;
+    let mut running = context.ask(Request::Status).await?;
     show(context, running.as_ref());
     // A client that ends in good order takes its socket away.
     if running.is_none() && context.home.path(SOCKET).exists() {
         context.note(format_args!("the last client was killed; its log is {}", context.home.path(LOG).display()));
     }
-    while let Some(running) = running.as_mut().filter(|running| listen && running.status.state != State::Disconnected) {
+    if !listen {
+        return Ok(());
+    }
+    running = running.or(context.daemon.as_ref().map(Running::of_daemon));
+    let mut running = loop {
+        if let Some(running) = running {
+            break running;
+        }
+        sleep(LONG_LOOK).await;
+        running = context.ask(Request::Status).await?.inspect(|running| show(context, Some(running)));
+    };
+    while context.daemon.is_some() || running.status.state != State::Disconnected {
         running.next().await?;
-        show(context, Some(running));
+        show(context, Some(&running));
     }
     Ok(())
 }
 
 pub async fn disconnect(context: &Context) -> Result<()> {
-    show(context, Running::ask(&context.home, &Request::Disconnect).await?.as_ref());
+    show(context, context.ask(Request::Disconnect).await?.as_ref());
     Ok(())
+}
+
+/// A status for people.
+pub fn describe(context: &Context, status: &Status) -> String {
+    let mut status = status.clone();
+    // Nobody tells the balance there.
+    let is_mixnet = context.home.options().is_ok_and(|options| !options.two_hop);
+    let hops = if is_mixnet { [status.entry.take(), status.exit.take()] } else { [None, None] };
+    let mut text = status.to_string();
+    for (name, hop) in ["entry", "exit"].into_iter().zip(hops) {
+        let Some(hop) = hop else { continue };
+        text += &format!("\n{name:8} {} {}, mixnet", hop.country.as_deref().unwrap_or("??"), hop.identity);
+        text.extend(hop.warning.map(|warning| format!("\nwarning  {warning}")));
+    }
+    if is_blocked(context, &status) {
+        text += &format!("\n{BLOCKED}");
+    }
+    text
+}
+
+fn is_blocked(context: &Context, status: &Status) -> bool {
+    let has_firewall = context.daemon.as_ref().is_some_and(|daemon| daemon.has_firewall.get());
+    has_firewall && !matches!(status.state, State::Connected { .. })
 }
 
 fn show(context: &Context, running: Option<&Running>) {
     let status = running.map_or_else(Status::default, |running| running.status.clone());
     let mut object = json!(status);
     object["pid"] = json!(running.and_then(Running::pid));
-    context.output.print(status, &object);
+    object["blocked"] = json!(is_blocked(context, &status));
+    context.output.print(describe(context, &status), &object);
 }
 
 /// Starts this program again, out of reach of the terminal's signals.

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use nym_keyfiles::failed;
 use nym_program::{hangup, sentence, stop_signal};
-use nym_vpnc::{Error, Result, Status, Vpn};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
@@ -15,8 +14,10 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{interval, sleep, timeout};
 
-use crate::Context;
-use crate::control::{Answer, Line, PATIENCE, Request, SOCKET};
+use super::connection::describe;
+use super::context::{self, Context};
+use super::control::{Answer, LONGEST_LINE, Line, PATIENCE, Request, SOCKET};
+use crate::{Error, Result, Status, Vpn};
 
 /// Commands that are served at a time.
 const MOST_CALLERS: usize = 64;
@@ -29,7 +30,7 @@ pub async fn run(context: Context) -> Result<()> {
     let too_long = |_| Error::value(socket.display(), "the path is too long for a Unix socket; use a shorter --folder");
     SocketAddr::from_pathname(&socket).map_err(too_long)?;
     let (mut stop, mut hangup) = (Box::pin(stop_signal()?), Box::pin(hangup()?));
-    let mut vpn = Vpn::start(context.account().await?, context.settings).await?;
+    let mut vpn = Vpn::start(context.account().await?, context.settings.clone()).await?;
     // The folder is this process's now, so a socket in it is that of a killed one.
     let _none = fs::remove_file(&socket);
     let listener = UnixListener::bind(&socket).map_err(failed("listen on", &socket))?;
@@ -47,7 +48,7 @@ pub async fn run(context: Context) -> Result<()> {
             _ = looks.tick() => if !socket.exists() { break None },
             Ok(()) = news.changed() => {
                 let status = news.borrow_and_update().clone();
-                context.output.print(&status, &json!(status));
+                context.output.print(describe(&context, &status), &json!(status));
             }
             accepted = listener.accept(), if callers.len() + listeners.len() < MOST_CALLERS => match accepted {
                 Ok((stream, _)) => drop(callers.spawn(request(stream, owner))),
@@ -56,8 +57,17 @@ pub async fn run(context: Context) -> Result<()> {
             Some(called) = callers.join_next() => if let Ok(Some((line, request))) = called {
                 let done = match request {
                     Request::Disconnect => break Some(line),
-                    Request::Configure(settings) => vpn.reconfigure(*settings).await,
-                    Request::Status => Ok(()),
+                    Request::Configure(settings) => {
+                        // For the fronting options. A tunnel does not need its network's file any more.
+                        let _gone = context::network(&context.home, &settings);
+                        vpn.reconfigure(*settings).await
+                    }
+                    Request::Reconnect => {
+                        vpn.reconnect();
+                        Ok(())
+                    }
+                    Request::Pardon => Err(Error::InUse(context.home.path(""))),
+                    Request::Status | Request::Connect => Ok(()),
                 };
                 listeners.spawn(answer(line, done.map(|()| vpn.status())));
             },
@@ -72,7 +82,7 @@ pub async fn run(context: Context) -> Result<()> {
 async fn request(stream: UnixStream, owner: u32) -> Option<(Line, Request)> {
     stream.peer_cred().ok().filter(|caller| [owner, 0].contains(&caller.uid()))?;
     let mut line = Line(BufReader::new(stream));
-    let request = timeout(PATIENCE, line.receive()).await.ok()?.ok()??;
+    let request = timeout(PATIENCE, line.receive(LONGEST_LINE)).await.ok()?.ok()??;
     Some((line, request))
 }
 

@@ -2,15 +2,18 @@
 
 use std::io::{self, IsTerminal};
 
-use clap::Subcommand;
+use clap::{Subcommand, ValueEnum};
 use nym_ecash::TicketType;
+use nym_keyfiles::Secret;
 use nym_network::DenomDetails;
-use nym_vpnc::sessions::Sessions;
-use nym_vpnc::{Account, Result};
+use nym_program::Exit;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
-use crate::{Context, Switch};
+use super::control::Request;
+use super::{Context, Switch};
+use crate::sessions::Sessions;
+use crate::{Account, Error, Result};
 
 #[derive(Subcommand)]
 pub enum Command {
@@ -29,8 +32,17 @@ pub enum Command {
     Balance,
     /// Show the remaining tickets and those spent at each gateway
     Summary,
-    /// Buy an entry and an exit ticketbook (each 50 tickets of 500 MB, valid for a week), or resume a purchase
+    /// Show the account's page in the explorer
+    Links {
+        /// Kept for scripts; the explorer is in English
+        #[arg(long, hide = true)]
+        locale: Option<String>,
+    },
+    /// Buy ticketbooks (each 50 tickets, valid for a week), or resume a purchase
     ObtainTicketbooks {
+        /// Which books [default: all with the daemon, else those that the settings need]
+        #[arg(long = "type", value_name = "TYPE")]
+        books: Option<Books>,
         /// Number of ticketbooks of each type
         #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=20))]
         amount: u8,
@@ -48,18 +60,45 @@ pub enum Command {
     },
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Books {
+    /// One for the entry and one for the exit, 25 GB
+    Wireguard,
+    /// One for the entry of mixnet mode, 10 GB
+    Mixnet,
+    /// These three
+    All,
+}
+
+#[derive(Subcommand)]
+pub enum Device {
+    /// Show the device's public key
+    Get,
+}
+
 impl Command {
+    pub fn mnemonic(&self) -> Result<Option<Secret>> {
+        let Self::Set { words, .. } = self else { return Ok(None) };
+        Ok(Some(Secret::new(read_words(words.clone())?.as_str())))
+    }
+
+    #[cfg(target_os = "linux")]
+    pub fn changes_account(&self) -> bool {
+        matches!(self, Self::Set { .. } | Self::Forget { .. })
+    }
+
     pub async fn run(self, mut context: Context) -> Result<()> {
         let (text, object) = match self {
-            Self::Set { words, .. } => {
-                let address = context.account().await?.set(&read_words(words)?)?;
+            Self::Set { .. } => {
+                let address =
+                    context.account().await?.set(context.given.mnemonic.as_ref().map_or("", Secret::expose))?;
                 (format!("the account is {address}"), json!({"address": address}))
             }
             Self::Get => {
                 let (address, auto_buy) = (context.account().await?.address()?, context.settings.auto_buy);
                 (
                     format!("the account is {address}\n{}", buying(auto_buy)),
-                    json!({"address": address, "auto_buy": auto_buy}),
+                    json!({"address": address, "auto_buy": auto_buy, "mode": "decentralised"}),
                 )
             }
             Self::Balance => {
@@ -67,13 +106,25 @@ impl Command {
                 (coins(amount, &denom), json!({"amount": amount.to_string(), "denom": denom.base}))
             }
             Self::Summary => summary(&context, &context.account().await?).await?,
-            Self::ObtainTicketbooks { amount, .. } => obtain(&context, amount).await?,
+            Self::Links { .. } => {
+                let (address, details) = (context.account().await?.address()?, context.network()?.details);
+                let page = details.nym_apis().find_map(|api| api.join(&format!("explorer/#/account/{address}")).ok());
+                let page = page.ok_or_else(|| Error::because(Exit::NotFound, "this network names no nym-api"))?;
+                (page.to_string(), json!({"account": page}))
+            }
+            Self::ObtainTicketbooks { books, amount, .. } => obtain(&context, books, amount).await?,
             Self::AutoBuy { switch } => {
                 context.settings.auto_buy = switch == Switch::On;
                 context.apply().await?;
                 (buying(context.settings.auto_buy).to_owned(), json!({"auto_buy": context.settings.auto_buy}))
             }
             Self::Forget { yes } => {
+                if context.daemon.is_some() {
+                    if !yes && !Account::is_worthless(&context.home).await? {
+                        return Err(Error::Valuable);
+                    }
+                    context.ask(Request::Disconnect).await?;
+                }
                 Account::forget(&context.home, yes).await?;
                 // The next wallet has not agreed to it.
                 context.settings.auto_buy = false;
@@ -86,11 +137,23 @@ impl Command {
     }
 }
 
-async fn obtain(context: &Context, amount: u8) -> Result<(String, Value)> {
+pub fn device(context: &Context) -> Result<()> {
+    let identity = bs58::encode(Account::device(&context.home)?.verifying_key()).into_string();
+    context.output.print(&identity, &json!({"identity": identity}));
+    Ok(())
+}
+
+async fn obtain(context: &Context, books: Option<Books>, amount: u8) -> Result<(String, Value)> {
     let account = context.account().await?;
     account.address()?;
-    let mut types = vec![TicketType::V1WireguardEntry, TicketType::V1WireguardExit];
-    types.extend(context.settings.legacy.then_some(TicketType::V1MixnetEntry));
+    let books = books.unwrap_or(match context.home.options()?.two_hop {
+        _ if context.daemon.is_some() => Books::All,
+        true if context.settings.legacy => Books::All,
+        true => Books::Wireguard,
+        false => Books::Mixnet,
+    });
+    let mut types = vec![TicketType::V1WireguardEntry, TicketType::V1WireguardExit, TicketType::V1MixnetEntry];
+    types.retain(|kind| books == Books::All || (books == Books::Mixnet) == (*kind == TicketType::V1MixnetEntry));
     // A run that was interrupted had bought the types before that one.
     let unfinished = account.unfinished().await?;
     let bought = types.iter().position(|kind| unfinished.contains(kind)).unwrap_or(0);
@@ -99,7 +162,8 @@ async fn obtain(context: &Context, amount: u8) -> Result<(String, Value)> {
         context.note(format!("getting a {kind} ticketbook; one costs {price}"));
         account.buy(kind, &mut |step| tracing::info!("{step}")).await?;
     }
-    context.tell().await?;
+    // Settings may have changed meanwhile.
+    context.ask(Request::Configure(Box::new(context.home.settings()?))).await?;
     summary(context, &account).await
 }
 

@@ -1,0 +1,266 @@
+//! The kill switch: the nftables table `inet nym` (`docs/protocol/dvpn.md` §6.2). It is the same with and without a tunnel, because
+//! applications can only ever reach the device. It outlives the daemon.
+
+use std::net::IpAddr;
+
+use nftables::batch::Batch;
+use nftables::expr::{CT, Expression, Meta, MetaKey, NamedExpression, Payload, PayloadField, Prefix, SetItem};
+use nftables::helper::{self, NftablesError};
+use nftables::schema::{Chain, NfListObject, Rule, Table};
+use nftables::stmt::{Mangle, Match, Operator, Reject, RejectType, Statement};
+use nftables::types::{NfChainPolicy, NfChainType, NfFamily, NfHook};
+use nym_program::Exit;
+
+use super::{DEVICE, GROUP, MARK, OWN, PEER};
+use crate::names::{default_servers, is_local};
+use crate::options::Options;
+use crate::{Error, Result};
+
+const TABLE: &str = "nym";
+/// By version of IP: local networks, and local broadcast and multicast.
+const LAN: [(&str, &str, &str); 2] = [
+    ("ip", "10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 169.254.0.0/16", "255.255.255.255 224.0.0.0/24 239.0.0.0/8"),
+    ("ip6", "fe80::/10 fc00::/7", "ff01::/16 ff02::/16 ff03::/16 ff04::/16 ff05::/16"),
+];
+
+type Statements = Vec<Statement<'static>>;
+
+/// What the user's options let through.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Openings {
+    lan: bool,
+    dns_servers: Vec<IpAddr>,
+}
+
+impl Openings {
+    pub(super) fn of(options: &Options) -> Self {
+        let dns_servers =
+            if options.custom_dns { options.dns_servers.clone() } else { default_servers(!options.two_hop) };
+        Self { lan: options.allow_lan, dns_servers }
+    }
+
+    fn output(&self) -> Vec<Statements> {
+        let mut rules = vec![vec![meta(MetaKey::Oifname, "lo"), ACCEPT]];
+        let dhcp = [("ip", "255.255.255.255", "68", "67"), ("ip6", "ff02::1:2 ff05::1:3", "546", "547")];
+        rules.extend(dhcp.map(|(ip, servers, own, port)| {
+            vec![field(ip, "daddr", servers), field("udp", "sport", own), field("udp", "dport", port), ACCEPT]
+        }));
+        // Neighbour discovery, and the multicast reports without which switches would not pass it on.
+        rules.push(vec![
+            field("icmpv6", "type", "133 135 136 143"),
+            field("ip6", "daddr", "ff02::/16 fe80::/10"),
+            ACCEPT,
+        ]);
+        rules.push(vec![field("icmpv6", "type", "135 136"), field("ip6", "hoplimit", "255"), ACCEPT]);
+        let local = self.dns_servers.iter().filter(|server| is_local(**server));
+        rules.extend(local.map(|server| vec![is_own(), address("daddr", *server), field("th", "dport", "53"), ACCEPT]));
+        rules.extend(self.dns());
+        rules.push(vec![is_own(), ACCEPT]);
+        // Connections from before have another source, and are reset.
+        rules.extend(own_addresses().map(|own| vec![meta(MetaKey::Oifname, DEVICE), address("saddr", own), ACCEPT]));
+        if self.lan {
+            rules.extend(to_lan().map(|to| vec![negated(meta(MetaKey::Oifname, DEVICE)), to, ACCEPT]));
+            rules.push(vec![field("udp", "sport", "67"), field("udp", "dport", "68"), ACCEPT]);
+        }
+        rules.extend(rejections(&[]));
+        rules
+    }
+
+    /// For containers and virtual machines.
+    fn forward(&self) -> Vec<Statements> {
+        let mut rules = self.dns();
+        rules.push(vec![meta(MetaKey::Oifname, DEVICE), ACCEPT]);
+        rules.push(vec![meta(MetaKey::Iifname, DEVICE), is_answer(), ACCEPT]);
+        if self.lan {
+            let between =
+                |(ip, lan, _): (&'static str, &str, &str)| vec![field(ip, "saddr", lan), field(ip, "daddr", lan)];
+            rules.extend(LAN.map(|lan| [between(lan), vec![negated(meta(MetaKey::Iifname, DEVICE)), ACCEPT]].concat()));
+        }
+        rules.extend(rejections(&[]));
+        rules
+    }
+
+    fn input(&self) -> Vec<Statements> {
+        let mut rules = vec![
+            vec![meta(MetaKey::Iifname, "lo"), ACCEPT],
+            vec![meta(MetaKey::Iifname, DEVICE), is_answer(), ACCEPT],
+            // An exit must not reach this machine's servers.
+            vec![meta(MetaKey::Iifname, DEVICE), Statement::Drop(None)],
+            vec![is_own(), is_answer(), ACCEPT],
+            vec![meta(MetaKey::Nfproto, "ipv4"), field("udp", "sport", "67"), field("udp", "dport", "68"), ACCEPT],
+            vec![
+                field("ip6", "saddr", "fe80::/10"),
+                field("udp", "sport", "547"),
+                field("udp", "dport", "546"),
+                ACCEPT,
+            ],
+            vec![field("ip6", "saddr", "fe80::/10"), field("icmpv6", "type", "130 134 137"), ACCEPT],
+            vec![field("icmpv6", "type", "135 136"), field("ip6", "hoplimit", "255"), ACCEPT],
+        ];
+        if self.lan {
+            rules.extend(LAN.map(|(ip, lan, _)| vec![field(ip, "saddr", lan), ACCEPT]));
+            rules.push(vec![field("udp", "sport", "68"), field("udp", "dport", "67"), ACCEPT]);
+        }
+        rules
+    }
+
+    /// Port 53 leads to the daemon's resolver, and through the tunnel to the chosen servers. It stands before all that opens more.
+    fn dns(&self) -> Vec<Statements> {
+        let port = [meta(MetaKey::L4proto, "tcp udp"), field("th", "dport", "53")];
+        let mut rules = vec![vec![meta(MetaKey::Oifname, DEVICE), address("daddr", PEER.0.into()), ACCEPT]];
+        for server in self.dns_servers.iter().filter(|server| !is_local(**server)) {
+            // The daemon's own packets still name the device here, though their mark has routed them past it.
+            let way = [meta(MetaKey::Oifname, DEVICE), negated(is_own()), address("daddr", *server)];
+            rules.push([&way[..], &port, &[ACCEPT]].concat());
+        }
+        rules.extend(rejections(&port));
+        rules
+    }
+}
+
+/// Replaces the table in one transaction.
+pub(super) fn apply(openings: &Openings) -> Result<()> {
+    let mark = |key| Statement::Mangle(Mangle { key, value: Expression::Number(MARK) });
+    let daemon = [(MetaKey::Skuid, nix::unistd::geteuid().as_raw()), (MetaKey::Skgid, GROUP)];
+    let mut of_daemon: Statements = daemon.map(|(key, id)| meta(key, &id.to_string())).into();
+    of_daemon.push(mark(conntrack("mark")));
+    let route_past = vec![is_own(), mark(meta_key(MetaKey::Mark))];
+    // Neighbours could otherwise probe the device's connections (CVE-2019-14899).
+    let foreign = negated(meta(MetaKey::Iifname, &format!("lo {DEVICE}")));
+    let mut arriving: Vec<_> =
+        own_addresses().map(|own| vec![foreign.clone(), address("daddr", own), Statement::Drop(None)]).into();
+    // Strict reverse path filters would drop the entry's answers.
+    arriving.push(route_past.clone());
+    // A socket that is not marked itself takes the device's address as its source. Forwarded packets need that address.
+    let translated = own_addresses().into_iter().flat_map(|own| {
+        let (to_device, from_device) = (meta(MetaKey::Oifname, DEVICE), address("saddr", own));
+        [[negated(to_device.clone()), from_device.clone()], [to_device, negated(from_device)]]
+    });
+    let translated = translated.map(|conditions| [&conditions[..], &[Statement::Masquerade(None)]].concat()).collect();
+
+    use NfChainType::{Filter, NAT, Route};
+    let (open, closed, mut batch) = (NfChainPolicy::Accept, NfChainPolicy::Drop, emptied());
+    batch.add(table());
+    for (name, kind, hook, priority, policy, rules) in [
+        ("bypass", Route, NfHook::Output, -150, open, vec![of_daemon, route_past]),
+        ("prerouting", Filter, NfHook::Prerouting, -199, open, arriving),
+        ("postrouting", NAT, NfHook::Postrouting, 99, open, translated),
+        ("output", Filter, NfHook::Output, 0, closed, openings.output()),
+        ("forward", Filter, NfHook::Forward, 0, closed, openings.forward()),
+        ("input", Filter, NfHook::Input, 0, closed, openings.input()),
+    ] {
+        let (family, table) = (NfFamily::INet, TABLE);
+        let (hook, prio, policy) = (Some(hook), Some(priority), Some(policy));
+        let chain = Chain { family, table: table.into(), name: name.into(), hook, prio, policy, ..Chain::default() };
+        batch.add(NfListObject::Chain(Chain { _type: Some(kind), ..chain }));
+        for rule in rules {
+            let rule = Rule { family, table: table.into(), chain: name.into(), expr: rule.into(), ..Rule::default() };
+            batch.add(NfListObject::Rule(rule));
+        }
+    }
+    commit(batch, "close")
+}
+
+pub(super) fn remove() -> Result<()> {
+    commit(emptied(), "open")
+}
+
+/// False after another program has flushed the rules.
+pub(super) fn is_intact() -> bool {
+    let listed = helper::get_current_ruleset_raw(Some(program()), ["list", "chain", "inet", TABLE, "bypass"]);
+    listed.is_ok_and(|listed| listed.contains("skgid"))
+}
+
+const ACCEPT: Statement<'static> = Statement::Accept(None);
+
+/// Deleting needs a table that is there.
+fn emptied() -> Batch<'static> {
+    let mut batch = Batch::new();
+    batch.add(table());
+    batch.delete(table());
+    batch
+}
+
+fn table() -> NfListObject<'static> {
+    NfListObject::Table(Table { family: NfFamily::INet, name: TABLE.into(), handle: None })
+}
+
+fn commit(batch: Batch<'_>, verb: &str) -> Result<()> {
+    helper::apply_ruleset_with_args(&batch.to_nftables(), Some(program()), helper::DEFAULT_ARGS).map_err(|error| {
+        let cause = match error {
+            NftablesError::NftFailed { stderr, .. } => stderr,
+            error => format!("{error}; install the package nftables"),
+        };
+        Error::because(Exit::Other, format_args!("cannot {verb} the firewall: {}", cause.trim()))
+    })
+}
+
+/// It is not on every user's `PATH`.
+fn program() -> &'static str {
+    ["/usr/sbin/nft", "/sbin/nft"].into_iter().find(|path| std::path::Path::new(path).exists()).unwrap_or("nft")
+}
+
+fn own_addresses() -> [IpAddr; 2] {
+    [OWN.0.into(), OWN.1.into()]
+}
+
+fn to_lan() -> impl Iterator<Item = Statement<'static>> {
+    LAN.into_iter().map(|(ip, lan, multicast)| field(ip, "daddr", &format!("{lan} {multicast}")))
+}
+
+/// So that programs fail at once.
+fn rejections(conditions: &[Statement<'static>]) -> [Statements; 2] {
+    let reset = Statement::Reject(Some(Reject { _type: Some(RejectType::TCPReset), expr: None }));
+    [[conditions, &[meta(MetaKey::L4proto, "tcp"), reset]].concat(), [conditions, &[Statement::Reject(None)]].concat()]
+}
+
+/// Of a connection that the daemon has made.
+fn is_own() -> Statement<'static> {
+    is(conntrack("mark"), &MARK.to_string())
+}
+
+fn is_answer() -> Statement<'static> {
+    is(conntrack("state"), "established related")
+}
+
+fn address(name: &'static str, address: IpAddr) -> Statement<'static> {
+    field(if address.is_ipv4() { "ip" } else { "ip6" }, name, &address.to_string())
+}
+
+fn field(protocol: &'static str, name: &'static str, values: &str) -> Statement<'static> {
+    let field = Payload::PayloadField(PayloadField { protocol: protocol.into(), field: name.into() });
+    is(Expression::Named(NamedExpression::Payload(field)), values)
+}
+
+fn meta(key: MetaKey, values: &str) -> Statement<'static> {
+    is(meta_key(key), values)
+}
+
+fn meta_key(key: MetaKey) -> Expression<'static> {
+    Expression::Named(NamedExpression::Meta(Meta { key }))
+}
+
+fn conntrack(key: &'static str) -> Expression<'static> {
+    Expression::Named(NamedExpression::CT(CT { key: key.into(), family: None, dir: None }))
+}
+
+/// Matches any of these numbers, networks or words.
+fn is(left: Expression<'static>, values: &str) -> Statement<'static> {
+    let word = |text: &str| Expression::String(text.to_owned().into());
+    let value = |text: &str| match text.split_once('/').and_then(|(network, len)| Some((network, len.parse().ok()?))) {
+        Some((network, len)) => {
+            Expression::Named(NamedExpression::Prefix(Prefix { addr: Box::new(word(network)), len }))
+        }
+        None => text.parse().map_or_else(|_| word(text), Expression::Number),
+    };
+    let set = || NamedExpression::Set(values.split(' ').map(|text| SetItem::Element(value(text))).collect());
+    let right = if values.contains(' ') { Expression::Named(set()) } else { value(values) };
+    Statement::Match(Match { left, right, op: Operator::EQ })
+}
+
+fn negated(statement: Statement<'static>) -> Statement<'static> {
+    match statement {
+        Statement::Match(matching) => Statement::Match(Match { op: Operator::NEQ, ..matching }),
+        other => other,
+    }
+}

@@ -1,0 +1,112 @@
+//! Policy routing (`docs/protocol/dvpn.md` §6.1): all that lacks the daemon's mark goes to the device, unless the main table has a
+//! more specific route than its default. The firewall decides whether such a route may be used.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::path::PathBuf;
+use std::{fs, io};
+
+use nix::errno::Errno;
+use nym_keyfiles::{failed, wipe, write_private};
+use nym_program::Exit;
+use rtnetlink::packet_route::AddressFamily;
+use rtnetlink::packet_route::route::{RouteMessage, RouteScope};
+use rtnetlink::packet_route::rule::{RuleAction, RuleAttribute, RuleFlags, RuleMessage};
+use rtnetlink::{Handle, RouteMessageBuilder};
+
+use super::device::Device;
+use super::{MARK, OWN, PEER};
+use crate::{Error, Home, Result};
+
+const MAIN_TABLE: u32 = 254;
+/// Makes the reverse path filter look at marks.
+const VALID_MARK: &str = "/proc/sys/net/ipv4/conf/all/src_valid_mark";
+
+pub(super) struct Routes {
+    netlink: Handle,
+    /// Exists while [`VALID_MARK`] is on because of this daemon.
+    changed: PathBuf,
+}
+
+impl Routes {
+    pub(super) fn new(home: &Home) -> Result<Self> {
+        let (connection, netlink, _) = rtnetlink::new_connection()?;
+        tokio::spawn(connection);
+        Ok(Self { netlink, changed: home.path("src_valid_mark.changed") })
+    }
+
+    /// Adds what is missing.
+    pub(super) async fn add(&self, device: &Device) -> Result<()> {
+        if fs::read(VALID_MARK).is_ok_and(|value| value.starts_with(b"0")) {
+            write_private(&self.changed, b"")?;
+            // A container may have it read-only, and needs it only with a strict filter.
+            if let Err(error) = fs::write(VALID_MARK, "1") {
+                tracing::debug!(%error, "cannot set src_valid_mark");
+            }
+        }
+        let index = device.bring_up()?;
+        let to_resolver = RouteMessageBuilder::<Ipv4Addr>::new().destination_prefix(PEER.0, 32).output_interface(index);
+        let ipv4 =
+            RouteMessageBuilder::<Ipv4Addr>::new().output_interface(index).table_id(MARK).scope(RouteScope::Link);
+        self.add_family(index, OWN.0.into(), vec![to_resolver.scope(RouteScope::Link).build(), ipv4.build()]).await?;
+        let ipv6 = RouteMessageBuilder::<Ipv6Addr>::new().output_interface(index).table_id(MARK).build();
+        // It may be switched off. The firewall holds IPv6 in any case.
+        if let Err(error) = self.add_family(index, OWN.1.into(), vec![ipv6]).await {
+            tracing::debug!(%error, "the device has no IPv6");
+        }
+        Ok(())
+    }
+
+    /// Addresses and routes go with the device.
+    pub(super) async fn remove(&self) -> Result<()> {
+        for rule in [AddressFamily::Inet, AddressFamily::Inet6].into_iter().flat_map(rules) {
+            let absent = [Errno::ENOENT, Errno::EAFNOSUPPORT, Errno::EOPNOTSUPP];
+            check(self.netlink.rule().del(rule).execute().await, &absent, "remove a routing rule")?;
+        }
+        if self.changed.exists() {
+            if fs::read(VALID_MARK).is_ok_and(|value| value.starts_with(b"1")) {
+                fs::write(VALID_MARK, "0").map_err(failed("write", VALID_MARK.as_ref()))?;
+            }
+            wipe(&self.changed)?;
+        }
+        Ok(())
+    }
+
+    async fn add_family(&self, index: u32, own: IpAddr, routes: Vec<RouteMessage>) -> Result<()> {
+        let (family, prefix) = if own.is_ipv4() { (AddressFamily::Inet, 32) } else { (AddressFamily::Inet6, 128) };
+        let there = [Errno::EEXIST];
+        check(self.netlink.address().add(index, own, prefix).execute().await, &there, "give the device an address")?;
+        for route in routes {
+            check(self.netlink.route().add(route).execute().await, &there, "add a route")?;
+        }
+        for rule in rules(family) {
+            let mut request = self.netlink.rule().add();
+            *request.message_mut() = rule;
+            check(request.execute().await, &there, "add a routing rule")?;
+        }
+        Ok(())
+    }
+}
+
+fn rules(family: AddressFamily) -> [RuleMessage; 2] {
+    use RuleAttribute::{FwMark, Priority, SuppressPrefixLen, Table};
+    let specific = (RuleFlags::empty(), vec![Priority(MARK), Table(MAIN_TABLE), SuppressPrefixLen(0)]);
+    let unmarked = (RuleFlags::Invert, vec![Priority(MARK + 1), Table(MARK), FwMark(MARK)]);
+    [specific, unmarked].map(|(flags, attributes)| {
+        let mut rule = RuleMessage::default();
+        (rule.header.family, rule.header.action, rule.header.flags) = (family, RuleAction::ToTable, flags);
+        rule.attributes = attributes;
+        rule
+    })
+}
+
+fn check(done: Result<(), rtnetlink::Error>, harmless: &[Errno], action: &str) -> Result<()> {
+    let error = match done {
+        Ok(()) => return Ok(()),
+        Err(rtnetlink::Error::NetlinkError(error)) => error.to_io(),
+        Err(error) => io::Error::other(error),
+    };
+    if error.raw_os_error().is_some_and(|code| harmless.contains(&Errno::from_raw(code))) {
+        return Ok(());
+    }
+    Err(Error::because(Exit::Other, format_args!("cannot {action}: {error}")))
+}

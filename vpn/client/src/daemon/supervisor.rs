@@ -1,0 +1,249 @@
+//! Keeps the machine as the user wants it. The firewall is closed first and opened last, and stays while anything else fails.
+
+use std::cell::Cell;
+use std::future::pending;
+use std::rc::Rc;
+use std::time::Duration;
+
+use nym_keyfiles::{wipe, write_private};
+use nym_program::sentence;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::{Instant, MissedTickBehavior, interval};
+
+use super::device::Device;
+use super::firewall::{self, Openings};
+use super::resolver;
+use super::routes::Routes;
+use crate::program::context::{self, Daemon};
+use crate::program::control::Request;
+use crate::sessions::Sessions;
+use crate::{Account, Home, Result, State, Status, Step, Vpn};
+
+/// In the folder from `connect` until `disconnect`, so that a crash or a reboot opens nothing.
+const WANTED: &str = "connected";
+/// Between two looks at the system's resolver, and between two at all else.
+const LOOK: Duration = Duration::from_secs(1);
+const INSPECTION: Duration = Duration::from_secs(5);
+const MOST_REQUESTS: usize = 64;
+
+type Requests = mpsc::Receiver<(Request, oneshot::Sender<Result<()>>)>;
+
+pub(super) struct Supervisor {
+    home: Home,
+    is_wanted: bool,
+    /// `None` in proxy mode.
+    routes: Option<Routes>,
+    /// What the firewall lets through.
+    openings: Option<Openings>,
+    has_firewall: Rc<Cell<bool>>,
+    vpn: Option<(Vpn, watch::Receiver<Status>)>,
+    device: Option<Device>,
+    /// Why something is not in place.
+    failure: Option<State>,
+    status: watch::Sender<Status>,
+}
+
+impl Supervisor {
+    pub(super) fn new(home: Home, has_device: bool) -> Result<Self> {
+        Ok(Self {
+            is_wanted: home.path(WANTED).exists(),
+            routes: has_device.then(|| Routes::new(&home)).transpose()?,
+            home,
+            openings: None,
+            has_firewall: Rc::default(),
+            vpn: None,
+            device: None,
+            failure: None,
+            status: watch::Sender::default(),
+        })
+    }
+
+    /// Closes the firewall if the last run was connected, and otherwise removes what that may have left.
+    pub(super) async fn resume(&mut self) -> Result<()> {
+        if self.is_wanted { self.close_firewall(true) } else { self.disconnect().await }
+    }
+
+    pub(super) fn handle(&self) -> (Daemon, Requests) {
+        let ((requests, received), status) = (mpsc::channel(MOST_REQUESTS), self.status.subscribe());
+        let (has_device, has_firewall) = (self.routes.is_some(), self.has_firewall.clone());
+        (Daemon { requests, status, has_device, has_firewall, is_caller_root: false }, received)
+    }
+
+    /// Until a signal, which is caught from this call on.
+    pub(super) fn run(mut self, mut requests: Requests) -> Result<impl Future<Output = Result<()>>> {
+        let (mut interrupted, mut terminated) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        Ok(async move {
+            let (mut looks, mut inspected) = (interval(LOOK), Instant::now());
+            looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+            self.repair().await;
+            loop {
+                let news = async {
+                    let Some((_, news)) = &mut self.vpn else { return pending().await };
+                    news.changed().await
+                };
+                tokio::select! {
+                    _ = interrupted.recv() => return self.disconnect().await,
+                    _ = terminated.recv() => break,
+                    Ok(()) = news => self.publish(),
+                    Some((request, answer)) = requests.recv() => {
+                        let done = self.serve(request).await;
+                        self.publish();
+                        let _gone = answer.send(done);
+                    }
+                    _ = looks.tick(), if self.is_wanted => {
+                        let is_intact = self.device.is_none() || resolver::is_intact();
+                        if inspected.elapsed() >= INSPECTION || !is_intact && self.failure.is_none() {
+                            self.repair().await;
+                            inspected = Instant::now();
+                        }
+                    }
+                }
+            }
+            self.stop_tunnel().await;
+            if self.has_firewall.get() {
+                tracing::warn!("traffic stays blocked until the next start, or until `nym-vpnd reset`");
+            }
+            Ok(())
+        })
+    }
+
+    /// Goes on after a failure, and returns the first one.
+    pub(super) async fn disconnect(&mut self) -> Result<()> {
+        wipe(&self.home.path(WANTED))?;
+        (self.is_wanted, self.failure) = (false, None);
+        self.stop_tunnel().await;
+        let Some(routes) = &self.routes else { return Ok(()) };
+        let (dns, routes) = (resolver::restore(&self.home), routes.remove().await);
+        firewall::remove()?;
+        self.openings = None;
+        self.has_firewall.set(false);
+        dns.and(routes)
+    }
+
+    async fn serve(&mut self, request: Request) -> Result<()> {
+        match request {
+            Request::Status => {}
+            Request::Disconnect => self.disconnect().await?,
+            Request::Connect if !self.is_wanted => {
+                write_private(&self.home.path(WANTED), b"")?;
+                if let Err(error) = self.close_firewall(true) {
+                    wipe(&self.home.path(WANTED))?;
+                    return Err(error);
+                }
+                self.is_wanted = true;
+                self.repair().await;
+            }
+            Request::Connect => self.configure(self.home.settings()?).await?,
+            Request::Configure(settings) => self.configure(*settings).await?,
+            Request::Reconnect => self.vpn.iter().for_each(|(vpn, _)| vpn.reconnect()),
+            Request::Pardon => {
+                self.stop_tunnel().await;
+                let pardoned = Sessions::pardon(&self.home);
+                self.repair().await;
+                pardoned?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn configure(&mut self, settings: crate::Settings) -> Result<()> {
+        if self.is_wanted {
+            self.close_firewall(false)?;
+        }
+        match &mut self.vpn {
+            Some((vpn, _)) => {
+                // For the fronting options.
+                context::network(&self.home, &settings)?;
+                vpn.reconfigure(settings).await?;
+            }
+            None if self.is_wanted => self.home.store(&settings)?,
+            None => {}
+        }
+        if self.failure.is_some() {
+            self.repair().await;
+        }
+        Ok(())
+    }
+
+    /// Puts in place whatever is wanted and missing: at first, and after another program has removed it.
+    async fn repair(&mut self) {
+        if self.is_wanted {
+            let failure = self.set_up().await.err();
+            let failure =
+                failure.map(|error| State::Error { reason: sentence(&error), exit_code: error.exit().number() });
+            self.failure = failure;
+        }
+        self.publish();
+    }
+
+    async fn set_up(&mut self) -> Result<()> {
+        if self.routes.is_some() && !(self.has_firewall.get() && firewall::is_intact()) {
+            self.has_firewall.set(false);
+            self.close_firewall(true)?;
+        }
+        let (vpn, _) = match &mut self.vpn {
+            Some(running) => running,
+            none => {
+                let settings = self.home.settings()?;
+                let account = Account::open(self.home.clone(), context::network(&self.home, &settings)?).await?;
+                let vpn = Vpn::start(account, settings).await?;
+                let news = vpn.status();
+                none.insert((vpn, news))
+            }
+        };
+        let Some(routes) = &self.routes else { return Ok(()) };
+        if let Some(broken) = self.device.take_if(|device| device.has_failed()) {
+            broken.close().await;
+        }
+        let is_new = self.device.is_none();
+        let device = match &mut self.device {
+            Some(device) => device,
+            none => none.insert(Device::open(vpn.way.clone())?),
+        };
+        routes.add(device).await?;
+        resolver::set(&self.home, is_new || self.failure.is_some())
+    }
+
+    /// Unless it is to be written `anew`, only if the options have changed it.
+    fn close_firewall(&mut self, anew: bool) -> Result<()> {
+        if self.routes.is_none() {
+            return Ok(());
+        }
+        // Options that cannot be read open nothing. Starting the tunnel reports them.
+        let openings = Openings::of(&self.home.options().unwrap_or_default());
+        if anew || self.openings.as_ref() != Some(&openings) {
+            firewall::apply(&openings)?;
+            self.openings = Some(openings);
+            self.has_firewall.set(true);
+        }
+        Ok(())
+    }
+
+    async fn stop_tunnel(&mut self) {
+        if let Some(device) = self.device.take() {
+            device.close().await;
+        }
+        if let Some((vpn, _)) = self.vpn.take() {
+            vpn.disconnect().await;
+        }
+    }
+
+    fn publish(&mut self) {
+        let mut status = self.vpn.as_mut().map(|(_, news)| news.borrow_and_update().clone()).unwrap_or_default();
+        let starting = State::Connecting { step: Step::Choosing, attempt: 1 };
+        let own = self.failure.clone().or((self.is_wanted && self.vpn.is_none()).then_some(starting));
+        status.state = own.unwrap_or(status.state);
+        self.status.send_if_modified(|known| {
+            if known.state != status.state {
+                tracing::info!("{}", Status { state: status.state.clone(), ..Status::default() });
+            }
+            // Listeners are not woken for every byte.
+            let essence = |status: &Status| {
+                let hops = [&status.entry, &status.exit].map(|hop| hop.clone().map(|hop| (hop.tickets, hop.warning)));
+                (status.state.clone(), status.proxy, hops)
+            };
+            essence(&std::mem::replace(known, status)) != essence(known)
+        });
+    }
+}

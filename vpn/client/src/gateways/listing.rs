@@ -1,0 +1,146 @@
+//! What each gateway can be used for.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use futures::future::join_all;
+use nym_api_requests::NymApiClient;
+use nym_api_requests::client::http_client;
+use nym_keyfiles::{read, write_private};
+use nym_node_requests::{Bridge, Declaration, GatewayFeatures};
+use nym_sdk::mixnet::Recipient;
+use nym_topology::Node;
+use rand::rngs::OsRng;
+
+use super::{Choice, Directory, Gateway, Standing};
+use crate::access::has_route;
+use crate::options::Route;
+use crate::{Kind, Result};
+
+/// For a nym-api's list of features.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// Between two looks at the network while the mixnet is in use. Local networks have short epochs, and need the shorter one.
+const LOOKS: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(30)];
+
+#[derive(Clone, Debug)]
+pub(crate) struct Listed {
+    pub(crate) gateway: Gateway,
+    pub(crate) has_wireguard: bool,
+    /// The port for clients of the mixnet.
+    pub(crate) websocket: Option<u16>,
+    pub(crate) router: Option<Recipient>,
+    pub(crate) declared: Declaration,
+    pub(crate) bridge: Option<Bridge>,
+}
+
+impl Directory {
+    /// All nodes that can be an entry or an exit. Their features take another request.
+    pub(crate) async fn list(&mut self, with_features: bool) -> Result<Vec<Listed>> {
+        let topology = self.follower.read().await?;
+        self.topology.send_replace(Some(topology.clone()));
+        let mut features = if with_features { self.features().await } else { BTreeMap::new() };
+        Ok(topology.nodes.iter().filter_map(|node| Listed::of(node, features.remove(&node.identity))).collect())
+    }
+
+    /// Keeps [`Self::topology`] up to date.
+    pub(crate) async fn follow(&mut self) -> Infallible {
+        loop {
+            let epoch = self.topology.borrow().as_ref().map(|topology| topology.rotation.epoch_duration);
+            tokio::time::sleep((epoch.unwrap_or_default() / 4).clamp(LOOKS[0], LOOKS[1])).await;
+            match self.follower.look().await {
+                Ok(Some(topology)) => drop(self.topology.send_replace(Some(topology))),
+                Ok(None) => {}
+                Err(error) => tracing::warn!(%error, "cannot update the topology"),
+            }
+        }
+    }
+
+    /// What any nym-api lists, so that one alone hides nothing; if none answers, what they last did.
+    async fn features(&self) -> BTreeMap<[u8; 32], GatewayFeatures> {
+        let asking = self.apis.iter().map(async |url| {
+            let features = NymApiClient::over(http_client(PATIENCE)?, url.clone()).gateway_features().await;
+            features.inspect_err(|error| tracing::debug!(%error, "cannot fetch the features of gateways"))
+        });
+        let lists: Vec<_> = join_all(asking).await.into_iter().flatten().collect();
+        let by_identity = |list: Vec<GatewayFeatures>| list.into_iter().rev().map(|one| (one.identity, one)).collect();
+        if lists.is_empty() {
+            let stored = read(&self.features).ok().flatten().and_then(|text| serde_json::from_slice(&text).ok());
+            return by_identity(stored.unwrap_or_default());
+        }
+        let features: BTreeMap<_, _> = by_identity(lists.concat());
+        let text = serde_json::to_vec(&Vec::from_iter(features.values())).expect("it is a plain structure");
+        if let Err(error) = write_private(&self.features, &text) {
+            tracing::warn!(%error, "cannot save the features of gateways");
+        }
+        features
+    }
+}
+
+impl Listed {
+    fn of(node: &Node, features: Option<GatewayFeatures>) -> Option<Self> {
+        let (gateway, features) = (Gateway::of(node)?, features.unwrap_or_default());
+        let router = node.exits.ip_packet_router.as_ref().and_then(|text| Recipient::try_from_base58_string(text).ok());
+        // Neither may lead to another machine than the one that was chosen.
+        let router = router.filter(|router| router.gateway().to_bytes() == node.identity);
+        let declared = features.verified();
+        let bridge = features.bridge.map(|mut bridge| {
+            bridge.addresses.retain(|address| gateway.addresses.contains(&address.ip()));
+            bridge
+        });
+        let bridge = bridge.filter(|bridge| !bridge.addresses.is_empty() && bridge.key().is_some());
+        let (has_wireguard, websocket) = (node.vpn.is_some(), node.entry.as_ref().map(|entry| entry.ws_port));
+        (has_wireguard || websocket.is_some()).then_some(Self {
+            gateway,
+            has_wireguard,
+            websocket,
+            router,
+            declared,
+            bridge,
+        })
+    }
+
+    /// Where its bridge is reached from this machine.
+    pub(crate) fn bridge_address(&self) -> Option<SocketAddr> {
+        let addresses = self.bridge.as_ref()?.addresses.iter();
+        addresses.copied().min_by_key(|address| (!has_route(address.ip()), address.is_ipv6()))
+    }
+
+    pub(crate) fn serves(&self, kind: Kind, route: &Route) -> bool {
+        let is_able = match (kind, route.mixnet) {
+            (Kind::Entry, None) => self.has_wireguard && (self.bridge.is_some() || !route.uses_bridge),
+            (Kind::Exit, None) => self.has_wireguard && self.gateway.vpn.is_exit,
+            (Kind::Entry, Some(_)) => self.websocket.is_some(),
+            (Kind::Exit, Some(_)) => self.router.is_some(),
+        };
+        let is_there = route.region.is_empty()
+            || self.declared.region().is_some_and(|region| region.to_lowercase() == route.region.to_lowercase());
+        is_able && (kind == Kind::Entry || is_there && (self.declared.is_residential() || !route.is_residential))
+    }
+}
+
+impl Route {
+    pub(crate) fn needs_features(&self) -> bool {
+        self.uses_bridge || self.is_residential || !self.region.is_empty()
+    }
+
+    /// As [`Choice::pair`], of the gateways that serve this route.
+    pub(crate) fn pair<'a>(
+        &self,
+        choice: &Choice,
+        listed: &'a [Listed],
+        standing: &dyn Fn(Kind, &Gateway) -> Standing,
+    ) -> Result<[&'a Listed; 2]> {
+        let able = [Kind::Entry, Kind::Exit].map(|kind| {
+            listed.iter().filter(|listed| listed.serves(kind, self)).map(|listed| &listed.gateway).collect()
+        });
+        let mode = if self.mixnet.is_some() { "for the mixnet" } else { "for WireGuard" };
+        let entry = if self.uses_bridge { "with a QUIC bridge" } else { mode };
+        let network = if self.is_residential { " in a residential network" } else { "" };
+        let region = if self.region.is_empty() { String::new() } else { format!(" in the region {}", self.region) };
+        let pair = choice.pair_among(able, [entry, &format!("{mode}{network}{region}")], standing, &mut OsRng)?;
+        Ok(pair
+            .map(|gateway| listed.iter().find(|one| one.gateway.key == gateway.key).expect("it was taken from there")))
+    }
+}

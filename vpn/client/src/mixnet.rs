@@ -1,0 +1,170 @@
+//! Mixnet mode (`docs/protocol/dvpn.md` §6.4): a client at the entry, and a tunnel to the exit's packet router.
+
+use std::convert::Infallible;
+use std::io::{self, ErrorKind};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use nym_ecash::TicketType::V1MixnetEntry;
+use nym_keyfiles::failed;
+use nym_netstack::Stack;
+use nym_program::Exit;
+use nym_sdk::ipr_wrapper::{IpMixStream, Patience};
+use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, StoragePaths};
+use nym_sdk::{ClientCoreError, DebugConfig, GatewayClientError};
+use tokio::time::{sleep, timeout};
+
+use crate::driver::{Client, FEW_TICKETS};
+use crate::gateways::{Directory, Gateway, Listed};
+use crate::options::Timing;
+use crate::{Account, Error, Home, HopStatus, Kind, Result, TICKETS};
+
+/// Holds a client of the mixnet for each of today's entries. An entry keeps the rest of a ticket for those keys.
+const FOLDER: &str = "mixnet";
+/// Entries that get tickets on one day, beside those that the user has asked for.
+const MOST_PAID: u64 = 2;
+/// For the entry, and for the packet router.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// Between two looks whether the tunnel stands, and at the tickets.
+const TICK: Duration = Duration::from_millis(100);
+const STOCKTAKING: Duration = Duration::from_secs(10);
+
+/// Removes the keys that were used in the mixnet.
+pub(crate) fn forget(home: &Home) -> Result<()> {
+    let folder = home.path(FOLDER);
+    match std::fs::remove_dir_all(&folder) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(failed("remove", &folder)(error).into()),
+        _ => Ok(()),
+    }
+}
+
+/// Has a folder for each entry that was visited today, named after its identity.
+pub(crate) async fn visits(account: &Account) -> Result<PathBuf> {
+    Ok(account.home.path(FOLDER).join(account.today().await?.to_string()))
+}
+
+/// Connects to the mixnet at this entry, and says whether the client pays. Unless it `keeps_paying`, it does so on a first visit only.
+pub(crate) async fn enter(
+    client: &Client,
+    entry: &Gateway,
+    keeps_paying: bool,
+    config: DebugConfig,
+) -> Result<nym_sdk::Result<(MixnetClient, bool)>> {
+    let account @ Account { home, network, .. } = &client.account;
+    let today = visits(account).await?;
+    if !today.exists() {
+        forget(home)?;
+    }
+    let (folder, visited) = (today.join(entry.identity()), today.read_dir().map_or(0, Iterator::count) as u64);
+    let (is_first, before) = (!folder.exists(), account.left(V1MixnetEntry).await?);
+    let pays = before > 0 && if is_first { visited < MOST_PAID + client.wished.get() } else { keeps_paying };
+    let connecting = async {
+        let builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?).await?;
+        let builder = builder.network_details(network.details.clone().into()).request_gateway(entry.identity());
+        let builder = builder.debug_config(config).follow_topology(client.topology.clone());
+        let builder = if pays { builder.with_ticket_store(home.path(TICKETS)) } else { builder };
+        builder.with_gateway_fallback(false).build()?.connect_to_mixnet().await
+    };
+    let late = ClientCoreError::Deadline { stage: "connecting to the gateway", limit: PATIENCE };
+    let connected = timeout(PATIENCE, connecting).await.unwrap_or(Err(late.into()));
+    // A first visit that has cost nothing does not count.
+    if connected.is_err() && is_first && account.left(V1MixnetEntry).await? == before {
+        let _never_made = std::fs::remove_dir_all(&folder);
+    }
+    Ok(connected.map(|client| (client, pays)))
+}
+
+/// Makes a tunnel, and keeps it until it breaks.
+pub(crate) async fn serve(
+    client: &Client,
+    directory: &mut Directory,
+    pair: [&Listed; 2],
+    timing: Timing,
+) -> Result<Infallible> {
+    tokio::select! {
+        never = directory.follow() => match never {},
+        failure = Box::pin(carry(client, pair, timing)) => failure,
+    }
+}
+
+async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> Result<Infallible> {
+    let before = client.account.left(V1MixnetEntry).await?;
+    let (mixnet, pays) = match enter(client, &entry.gateway, true, timing.config()).await? {
+        Ok(entered) => entered,
+        Err(error) => return Err(refusal(client, &entry.gateway, error).await?),
+    };
+    client.note(|machine, _| machine.registered());
+    let patience = Patience { connect: PATIENCE, ..Patience::default() };
+    let stream = IpMixStream::connect(mixnet, exit.router.into_iter().collect(), patience).await;
+    let stream = stream.map_err(|error| exit.gateway.fault(Kind::Exit, format_args!("gives no tunnel: {error}")))?;
+    let tunnel = smolmix::Tunnel::from_stream(stream).await.map_err(io::Error::other)?;
+    let stack = tunnel.stack().await.map_err(io::Error::other)?;
+    client.last_mixnet.replace(Some(tunnel));
+
+    let hop = |gateway: &Gateway| HopStatus {
+        identity: gateway.identity(),
+        country: gateway.country(),
+        ..Default::default()
+    };
+    client
+        .status
+        .send_modify(|status| (status.entry, status.exit) = (Some(hop(&entry.gateway)), Some(hop(&exit.gateway))));
+    client.open(stack.clone(), &exit.gateway, true);
+    tokio::select! {
+        () = broken(client, &stack) => {}
+        Err(error) = keep_stock(client, before), if pays => return Err(error),
+    }
+    Err(exit.gateway.fault(Kind::Exit, "has stopped answering through the mixnet, or the entry has stopped carrying"))
+}
+
+async fn broken(client: &Client, stack: &Stack) {
+    let before = client.used.bytes();
+    while !stack.is_closed() {
+        sleep(TICK).await;
+        client.status.send_if_modified(|status| {
+            let hops = status.entry.iter_mut().chain(&mut status.exit);
+            hops.for_each(|hop| hop.carried = client.used.bytes() - before);
+            false
+        });
+    }
+}
+
+/// The client of the mixnet takes tickets by itself. This counts them, and buys more or warns.
+async fn keep_stock(client: &Client, mut before: u64) -> Result<Infallible> {
+    loop {
+        let (left, may_buy) = (client.account.left(V1MixnetEntry).await?, client.settings.borrow().auto_buy);
+        let mut warning = (left <= FEW_TICKETS).then(|| format!("tickets left for the mixnet: {left}"));
+        if may_buy {
+            warning = client.account.restock(V1MixnetEntry, FEW_TICKETS).await.err().map(|error| error.to_string());
+        }
+        client.status.send_if_modified(|status| {
+            let Some(entry) = &mut status.entry else { return false };
+            entry.tickets += before.saturating_sub(left);
+            std::mem::replace(&mut entry.warning, warning) != entry.warning || left < before
+        });
+        before = left;
+        sleep(STOCKTAKING).await;
+    }
+}
+
+/// What it means that the entry has not taken the client.
+async fn refusal(client: &Client, entry: &Gateway, error: nym_sdk::Error) -> Result<Error> {
+    let wants_payment = match &error {
+        nym_sdk::Error::ClientCoreError(ClientCoreError::GatewayClientError { source, .. }) => {
+            matches!(**source, GatewayClientError::GatewayError(_) | GatewayClientError::BandwidthControllerError(_))
+        }
+        nym_sdk::Error::ClientCoreError(ClientCoreError::Deadline { .. }) => false,
+        // Another entry would cost a ticket, and fail alike.
+        _ => return Ok(Error::because(Exit::Node, format_args!("cannot use the mixnet: {error}"))),
+    };
+    if !wants_payment || client.account.left(V1MixnetEntry).await? > 0 {
+        return Ok(entry.fault(Kind::Entry, format_args!("does not take this mixnet client: {error}")));
+    }
+    if !client.settings.borrow().auto_buy {
+        let advice =
+            "there is no ticket for the mixnet: buy some with `nym-vpnc account obtain-ticketbooks --type mixnet`";
+        return Ok(Error::because(Exit::NotFound, advice));
+    }
+    client.account.restock(V1MixnetEntry, 0).await?;
+    Ok(Error::because(Exit::Node, "the entry demands tickets, which have now been bought"))
+}
