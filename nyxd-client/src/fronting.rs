@@ -2,6 +2,8 @@
 //! `Host` header names the server. Like the proxy variables, the settings hold for the whole process.
 
 use std::collections::BTreeMap;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError, RwLock};
@@ -17,6 +19,8 @@ use url::Url;
 const CONNECT_PATIENCE: Duration = Duration::from_secs(5);
 /// The front of hosts that have none under [`Policy::Always`]. It never resolves, so such a request fails before anything is sent.
 const NO_FRONT: &str = "no-front.invalid";
+/// The statuses of a front that does not pass requests on, or cannot.
+const REFUSALS: [u16; 5] = [403, 421, 502, 503, 504];
 
 static SETTINGS: RwLock<Option<Arc<Settings>>> = RwLock::new(None);
 
@@ -80,19 +84,33 @@ pub async fn send(request: RequestBuilder) -> reqwest::Result<Response> {
     let (mut route, mut left) = (routes.current.load(Relaxed), routes.fronts.len());
     loop {
         let spare = request.try_clone();
-        let error = match client.execute(through(routes.fronts[route].as_deref(), request)).await {
-            Ok(response) => return Ok(response),
-            Err(error) => error,
-        };
+        let front = routes.fronts[route].as_deref();
+        let outcome = client.execute(through(front, request)).await;
+        if outcome.as_ref().is_ok_and(|response| front.is_none() || !REFUSALS.contains(&response.status().as_u16())) {
+            return outcome;
+        }
         let next = (route + 1) % routes.fronts.len();
         // Another request may have found a working one meanwhile.
         let _moved_on = routes.current.compare_exchange(route, next, Relaxed, Relaxed);
         (route, left) = (next, left - 1);
-        match spare.filter(|_| left > 0 && error.is_connect()) {
+        match spare.filter(|_| left > 0 && outcome.as_ref().is_err_and(reqwest::Error::is_connect)) {
             Some(spare) => request = spare,
-            None => return Err(error),
+            None => return outcome,
         }
     }
+}
+
+/// The addresses of a host, from the configured resolver if there is one. An IP address comes back as it is.
+///
+/// # Errors
+/// The name cannot be resolved.
+pub async fn lookup(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
+    if let Ok(address) = host.trim_matches(['[', ']']).parse::<IpAddr>() {
+        return Ok(vec![(address, port).into()]);
+    }
+    let Some(settings) = settings() else { return Ok(tokio::net::lookup_host((host, port)).await?.collect()) };
+    let found = settings.resolver.resolve(host.parse().map_err(io::Error::other)?).await;
+    Ok(found.map_err(io::Error::other)?.map(|found| (found.ip(), port).into()).collect())
 }
 
 /// Whether the URL's host must not be contacted directly now.

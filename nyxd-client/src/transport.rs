@@ -135,9 +135,15 @@ pub(crate) async fn dial(url: &Url) -> io::Result<TcpStream> {
         return Err(io::Error::new(io::ErrorKind::Unsupported, "WebSockets are not fronted"));
     }
     match Proxy::for_url(url) {
-        Some(proxy) => proxy.tunnel(TcpStream::connect(proxy.address()).await?).await,
-        None => TcpStream::connect(host_and_port(url).ok_or(io::ErrorKind::InvalidInput)?).await,
+        Some(proxy) => proxy.tunnel(connect(&proxy.address()).await?).await,
+        None => connect(&host_and_port(url).ok_or(io::ErrorKind::InvalidInput)?).await,
     }
+}
+
+async fn connect(address: &str) -> io::Result<TcpStream> {
+    let parts = address.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?)));
+    let (host, port) = parts.ok_or(io::ErrorKind::InvalidInput)?;
+    TcpStream::connect(&crate::fronting::lookup(host, port).await?[..]).await
 }
 
 pub(crate) fn tls() -> ClientConfig {

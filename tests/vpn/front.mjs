@@ -1,4 +1,4 @@
-// A front at 127.0.0.3 for the localnet of an env file, as scripts/vpn-daemon needs it: the chain behind TLS, the signers on their own
+// A front at 127.0.0.3 for the localnet of an env file and a report, as scripts/vpn-daemon needs it: the chain behind TLS, the signers on their own
 // ports, and DNS over HTTPS. It prints the name in TLS and the Host header of each request.
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import https from "node:https";
 const ADDRESS = "127.0.0.3";
 const env = readFileSync(process.argv[2], "utf8");
 const chain = Number(env.match(/^NYXD=.*:(\d+)/m)[1]);
-const signers = new Set([...env.match(/^NYM_APIS=.*/m)[0].matchAll(/127\.0\.0\.1:(\d+)/g)].map((found) => Number(found[1])));
+const signers = JSON.parse(readFileSync(process.argv[3], "utf8")).signers.map((signer) => new URL(signer.url).port);
 
 /** Passes requests for `host` to a port of the localnet. */
 function forward(host, port, request, response) {
@@ -38,7 +38,7 @@ const servers = [
       request.url === "/dns-query" ? resolve(request, response) : forward("127.0.0.2", chain, request, response),
     )
     .listen(8443, ADDRESS),
-  ...[...signers].map((port) => http.createServer((...exchange) => forward("127.0.0.1", port, ...exchange)).listen(port, ADDRESS)),
+  ...signers.map((port) => http.createServer((...exchange) => forward("127.0.0.1", port, ...exchange)).listen(port, ADDRESS)),
 ];
 await Promise.all(servers.map((server) => once(server, "listening")));
 console.log("listening");

@@ -271,7 +271,7 @@ pub fn is_private(address: IpAddr) -> bool {
     }
 }
 
-/// The system's, without addresses that nobody may have this service connect to.
+/// The process's, without addresses that nobody may have this service connect to.
 struct Resolver {
     is_local: bool,
 }
@@ -281,7 +281,7 @@ impl Resolve for Resolver {
         let is_local = self.is_local;
         Box::pin(async move {
             // The port is that of the URL.
-            let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
+            let found = nyxd_client::fronting::lookup(name.as_str(), 0).await?.into_iter();
             let allowed: Vec<SocketAddr> = found.filter(|found| is_allowed(found.ip(), is_local)).collect();
             if allowed.is_empty() {
                 return Err("the hostname has no public IP address".into());

@@ -211,4 +211,19 @@ mod tests {
         bandwidth.take(&sent(0)).await;
         assert!(!bandwidth.is_ready() && matches!(bandwidth.stage, Stage::Idle));
     }
+
+    #[tokio::test]
+    async fn a_gateway_that_grants_bandwidth_and_takes_it_back_is_paid_only_for_what_was_sent() {
+        let purse = nym_credential_storage::Purse::new(nym_credential_storage::ReadyStorage::default());
+        let wallet = Arc::new(Wallet::new(purse, [1; 32], nym_network::NymNetworkDetails::new("test")));
+        // The purse is empty, so a payment that is allowed fails for that reason.
+        let is_allowed = async || !matches!(wallet.payment().await, Err(GatewayClientError::GatewayError(_)));
+        for _ in 0..4 {
+            assert!(is_allowed().await);
+            let _no_such_payment = wallet.answered(true).await;
+        }
+        assert!(!is_allowed().await);
+        wallet.count(100_000_000);
+        assert!(is_allowed().await);
+    }
 }

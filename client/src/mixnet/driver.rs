@@ -112,7 +112,9 @@ impl Driver<'_> {
                 room = frames.reserve(), if is_due => {
                     let Ok(room) = room else { return why_ended(&mut writer).await };
                     if let Some(packet) = self.work.next_packet() {
-                        room.send(Frame::Binary(key.seal_request(&packet, ForwardForm::V2, &mut OsRng).into()));
+                        let request = key.seal_request(&packet, ForwardForm::V2, &mut OsRng);
+                        self.wallet.iter().for_each(|wallet| wallet.count(request.len()));
+                        room.send(Frame::Binary(request.into()));
                         unanswered.get_or_insert_with(Instant::now);
                         self.work.line.expect_answer();
                     }

@@ -1,7 +1,7 @@
 //! What a client pays its gateway with (3.9).
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use nym_credential_storage::Purse;
@@ -19,6 +19,8 @@ const TYPE: TicketType = TicketType::V1MixnetEntry;
 const MOST_IN_VAIN: u32 = 3;
 /// How often a payment is made again at once that the gateway refuses for reasons of its own.
 const MOST_REFUSALS: u32 = 3;
+/// Tickets that a gateway gets whatever was sent. It gets one more each day, because bandwidth expires, and twice what the packets cost.
+const ADVANCE: u64 = 4;
 const PATIENCE: Duration = Duration::from_secs(5);
 const SECONDS_PER_DAY: i64 = 86_400;
 
@@ -34,6 +36,10 @@ pub(super) struct Wallet {
     refusals: AtomicU32,
     in_vain: AtomicU32,
     has_dropped_ticket: AtomicBool,
+    /// The client's own count of tickets and bytes, since this time of the machine.
+    paid: AtomicU64,
+    sent: AtomicU64,
+    began: i64,
 }
 
 impl Wallet {
@@ -49,7 +55,15 @@ impl Wallet {
             refusals: AtomicU32::new(0),
             in_vain: AtomicU32::new(0),
             has_dropped_ticket: AtomicBool::new(false),
+            paid: AtomicU64::new(0),
+            sent: AtomicU64::new(0),
+            began: machine_time(),
         }
+    }
+
+    /// The gateway has been given a packet of this length.
+    pub(super) fn count(&self, bytes: usize) {
+        self.sent.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
     /// A payment with one ticket, the last one again until the gateway has answered it.
@@ -65,6 +79,7 @@ impl Wallet {
         let in_vain = if has_enough { 0 } else { self.in_vain.load(Ordering::Relaxed) + 1 };
         self.in_vain.store(in_vain, Ordering::Relaxed);
         self.refusals.store(0, Ordering::Relaxed);
+        self.paid.fetch_add(u64::from(has_enough), Ordering::Relaxed);
         self.elsewhere(async move |wallet| {
             if !has_enough {
                 // Another copy of the store may have been used since the last check.
@@ -109,6 +124,11 @@ impl Wallet {
                  must not be used any more; else choose another gateway"
             );
             return Err(GatewayClientError::GatewayError(reason));
+        }
+        let days = machine_time().abs_diff(self.began) / SECONDS_PER_DAY.unsigned_abs();
+        if self.paid.load(Ordering::Relaxed) >= ADVANCE + days + 2 * self.sent.load(Ordering::Relaxed) / TYPE.bandwidth() {
+            let reason = "it demands far more tickets than the packets sent have cost: choose another gateway";
+            return Err(GatewayClientError::GatewayError(reason.to_owned()));
         }
         if self.refusals.load(Ordering::Relaxed) >= MOST_REFUSALS {
             self.refusals.store(0, Ordering::Relaxed);

@@ -4,14 +4,18 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::select_ok;
+use nym_api_requests::client::http_client;
 use nym_keyfiles::{read, write_private};
 use nym_netstack::dns::{Family, Question};
 use nym_network::Network;
 use nyxd_client::fronting::{self, Policy};
+use rand::seq::IteratorRandom;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use tokio::time::timeout;
 use url::{Host, Url};
@@ -26,10 +30,14 @@ const ADDRESSES: &str = "addresses.json";
 const MOST_REMEMBERED: usize = 256;
 /// For the system's resolver, and for encrypted ones. Both have to fit into the time that a connection may take.
 const PATIENCE: Duration = Duration::from_secs(2);
+const HEALTH_PATIENCE: Duration = Duration::from_secs(10);
 const LONGEST_RESPONSE: usize = 4096;
 
 /// Set by a daemon with a TUN device: packets with this mark are routed past it.
 pub(crate) static MARK: OnceLock<u32> = OnceLock::new();
+/// Set while the system's resolver leads into the tunnel. The exit could answer with an address of its own, and would then see
+/// this machine connect to it directly.
+pub(crate) static IS_CONFINED: AtomicBool = AtomicBool::new(false);
 
 #[derive(Clone)]
 struct Resolver {
@@ -87,8 +95,26 @@ pub(crate) fn fronts(network: &Network) -> Result<BTreeMap<String, Vec<String>>>
     Ok(all)
 }
 
+/// The status with which a nym-api says that it runs.
+pub(crate) async fn health(api: &Url) -> Result<u16, String> {
+    let url = format!("{}/v1/api-status/health", api.as_str().trim_end_matches('/'));
+    let response = fronting::send(http_client(HEALTH_PATIENCE).map_err(|error| error.to_string())?.get(url)).await;
+    let response = response.and_then(reqwest::Response::error_for_status);
+    response.map(|response| response.status().as_u16()).map_err(|error| nyxd_client::innermost(&error.without_url()))
+}
+
 pub(crate) async fn by_system(name: &str) -> io::Result<Vec<IpAddr>> {
     Ok(tokio::net::lookup_host((name, 0)).await?.map(|address| address.ip()).collect())
+}
+
+fn in_hosts(hosts: &str, name: &str) -> io::Result<Vec<IpAddr>> {
+    let addresses = hosts.lines().filter_map(|line| {
+        let mut words = line.split('#').next()?.split_whitespace();
+        let address = words.next()?.parse().ok()?;
+        words.any(|word| word.eq_ignore_ascii_case(name)).then_some(address)
+    });
+    let unknown = || io::Error::other(format!("{name} is not in /etc/hosts, and no encrypted DNS server knows it"));
+    Some(addresses.collect::<Vec<_>>()).filter(|addresses| !addresses.is_empty()).ok_or_else(unknown)
 }
 
 /// DNS over HTTPS (RFC 8484). The server's URL has an address, so that it needs no resolver itself.
@@ -116,6 +142,7 @@ impl Resolver {
         let remembered = self.remembered().remove(name);
         let has_fallback = remembered.is_some() || !self.encrypted.is_empty();
         let mut found = match has_fallback {
+            _ if IS_CONFINED.load(Relaxed) => in_hosts(&std::fs::read_to_string("/etc/hosts").unwrap_or_default(), name),
             true => timeout(PATIENCE, by_system(name)).await.unwrap_or_else(|late| Err(late.into())),
             false => by_system(name).await,
         };
@@ -141,8 +168,10 @@ impl Resolver {
 
     fn remember(&self, name: &str, addresses: &[IpAddr]) {
         let mut all = self.remembered();
-        if all.len() >= MOST_REMEMBERED {
-            all.clear();
+        if all.len() >= MOST_REMEMBERED
+            && let Some(any) = all.keys().choose(&mut rand::thread_rng()).cloned()
+        {
+            all.remove(&any);
         }
         all.insert(name.to_owned(), addresses.to_vec());
         let text = serde_json::to_vec(&all).expect("it is a plain structure");

@@ -4,19 +4,21 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
-use futures::future::{FutureExt, LocalBoxFuture};
+use futures::future::{FutureExt, LocalBoxFuture, join_all};
+use nym_api_requests::KeyGeneration;
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
 use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
+use nym_program::Exit;
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, HttpApis, Progress, Store, TicketbookError};
 use nym_topology::Sources;
-use nyxd_client::{AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time};
+use nyxd_client::{AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time, redacted};
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
 use crate::sessions::Sessions;
-use crate::{Error, Home, Kind, Result};
+use crate::{Error, Home, Kind, Result, access};
 
 /// In the folder; `nym-cli ecash import-ticket-book` fills it, too.
 pub const TICKETS: &str = "tickets.db";
@@ -121,7 +123,12 @@ impl Account {
             let chain = SigningClient::new(queries(&self.network)?, self.signer(&words)?);
             let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&self.network, chain)?;
             let apis = HttpApis::new(PATIENCE).map_err(std::io::Error::other)?;
-            Buyer::new(self.store.clone(), ecash, dkg, apis).issue_with_new_key(&self.user()?, kind, progress).await?;
+            let buyer = Buyer::new(self.store.clone(), ecash, dkg, apis);
+            // Behind a censor, signers without a front would stay out of reach until the deposit has lapsed.
+            if !access::fronts(&self.network)?.is_empty() && !self.unfinished().await?.contains(&kind) {
+                check_signers(&buyer.generation().await?).await?;
+            }
+            buyer.issue_with_new_key(&self.user()?, kind, progress).await?;
             Ok(())
         }
         .boxed_local()
@@ -267,6 +274,17 @@ pub fn ticket_type(kind: Kind) -> TicketType {
         Kind::Entry => TicketType::V1WireguardEntry,
         Kind::Exit => TicketType::V1WireguardExit,
     }
+}
+
+async fn check_signers(generation: &KeyGeneration) -> Result<()> {
+    let answers = join_all(generation.signers.iter().map(|signer| access::health(&signer.api))).await;
+    let silent = generation.signers.iter().zip(answers).filter(|(_, answer)| answer.is_err());
+    let silent: Vec<_> = silent.map(|(signer, _)| redacted(&signer.api)).collect();
+    if generation.signers.len() - silent.len() >= generation.threshold {
+        return Ok(());
+    }
+    let advice = "nothing was paid; try again later, or name fronts for them in NYM_FRONT_HOSTS";
+    Err(Error::because(Exit::Node, format_args!("too many signers are unreachable ({}): {advice}", silent.join(", "))))
 }
 
 /// The key in this file, which is made if there is none.

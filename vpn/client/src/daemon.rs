@@ -106,22 +106,23 @@ impl Cli {
                 .map_err(|error| Error::because(Exit::Other, format_args!("{advice} ({error})")))?;
             access::MARK.get_or_init(|| MARK);
         }
-        let home = Home::open(&self.folder)?;
+        // Nothing that is wrong with the folder may keep the firewall from closing, or from being removed.
+        let home = Home::unchecked(&self.folder);
         let busy = || Error::because(Exit::Other, "nym-vpnd is running already: control it with nym-vpnc");
-        let _lock = FileLock::try_new(&home.path("daemon.lock"))?.ok_or_else(busy)?;
+        let opened = Home::open(&self.folder).and_then(|home| Ok((FileLock::try_new(&home.path("daemon.lock"))?, home)));
         // Two daemons would remove each other's firewall.
-        if has_device && device::exists() || std::os::unix::net::UnixStream::connect(&self.socket).is_ok() {
+        let has_twin = has_device && device::exists() || std::os::unix::net::UnixStream::connect(&self.socket).is_ok();
+        if has_twin || matches!(opened, Ok((None, _))) {
             return Err(busy());
         }
-        let mut supervisor = Supervisor::new(home.clone(), has_device)?;
+        let mut supervisor = Supervisor::new(opened.as_ref().map_or(home, |(_, home)| home.clone()), has_device)?;
         if matches!(self.command, Some(Command::Reset)) {
-            supervisor.disconnect().await?;
-            callers::remove_socket(&self.socket)?;
+            supervisor.disconnect().await.and(callers::remove_socket(&self.socket))?;
             format.print("restored the firewall, routes and DNS", &json!({"state": "disconnected"}));
             return Ok(());
         }
-        // Before anything else can fail.
         supervisor.resume().await?;
+        let (_lock, home) = opened?;
         if has_device && !home.path("config.toml").exists() {
             home.store(&Settings {
                 proxy: ProxySettings { enabled: false, ..Default::default() },

@@ -78,6 +78,7 @@ pub(crate) struct Client {
     /// and how many of each the person has asked for.
     pub(crate) wished: Cell<u64>,
     pub(crate) used: Used,
+    pub(crate) mixnet: mixnet::Spending,
     /// It has to end before its keys can be used again.
     pub(crate) last_mixnet: RefCell<Option<smolmix::Tunnel>>,
     rules: watch::Receiver<Arc<Rules>>,
@@ -179,6 +180,7 @@ impl Client {
             paid: Default::default(),
             wished: Cell::new(0),
             used: Used::default(),
+            mixnet: mixnet::Spending::default(),
             last_mixnet: RefCell::default(),
             rules,
             machine: RefCell::default(),
@@ -250,10 +252,14 @@ impl Client {
     ) -> Result<[&'a Listed; 2]> {
         let visits = if route.mixnet.is_some() { Some(mixnet::visits(&self.account).await?) } else { None };
         let standing = |kind, gateway: &Gateway| {
+            let (sessions, now) = (self.sessions.borrow(), machine_time());
+            if let Some((_, how)) = sessions.cheats(now).find(|(who, _)| **who == gateway.identity()) {
+                return Standing::Barred(how.clone());
+            }
             let stored = match &visits {
                 Some(visits) if kind == Kind::Entry && visits.join(gateway.identity()).exists() => Standing::Known,
                 Some(_) => Standing::New,
-                None => self.sessions.borrow().standing(kind, gateway, self.exports, machine_time()),
+                None => sessions.standing(kind, gateway, self.exports, now),
             };
             let failed = self.machine.borrow().avoided().get(&gateway.identity()).map(|(at, _)| Standing::Failed(*at));
             failed.into_iter().chain(anew.then_some(Standing::New)).fold(stored, Standing::max)

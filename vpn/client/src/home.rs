@@ -92,6 +92,12 @@ impl Home {
         Ok(Self(folder))
     }
 
+    /// For removing what a daemon has left, whatever state its folder is in.
+    #[cfg(target_os = "linux")]
+    pub(crate) fn unchecked(folder: &Path) -> Self {
+        Self(folder.to_owned())
+    }
+
     /// A path in it.
     pub fn path(&self, name: &str) -> PathBuf {
         self.0.join(name)

@@ -1,5 +1,6 @@
 //! Mixnet mode (`docs/protocol/dvpn.md` §6.4): a client at the entry, and a tunnel to the exit's packet router.
 
+use std::cell::Cell;
 use std::convert::Infallible;
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
@@ -16,18 +17,33 @@ use tokio::time::{sleep, timeout};
 
 use crate::driver::{Client, FEW_TICKETS};
 use crate::gateways::{Directory, Gateway, Listed};
+use crate::meter::most_tickets;
 use crate::options::Timing;
 use crate::{Account, Error, Home, HopStatus, Kind, Result, TICKETS};
 
 /// Holds a client of the mixnet for each of today's entries. An entry keeps the rest of a ticket for those keys.
 const FOLDER: &str = "mixnet";
-/// Entries that get tickets on one day, beside those that the user has asked for.
-const MOST_PAID: u64 = 2;
+/// Entries that get tickets on one day without the user's asking.
+const MOST_PAID: usize = 3;
+/// Bytes of a packet, and how many leave in a second by default.
+const PACKET: f64 = 2413.0;
+const USUAL_RATE: f64 = 55.0;
 /// For the entry, and for the packet router.
 const PATIENCE: Duration = Duration::from_secs(30);
 /// Between two looks whether the tunnel stands, and at the tickets.
 const TICK: Duration = Duration::from_millis(100);
 const STOCKTAKING: Duration = Duration::from_secs(10);
+
+/// What the mixnet has cost in this run. Its client limits what one connection pays; this limits the sum.
+#[derive(Default)]
+pub(crate) struct Spending {
+    entries: Cell<u64>,
+    tickets: Cell<u64>,
+    /// Bytes that the time in the mixnet explains.
+    cover: Cell<u64>,
+    /// Tickets in the store at the last look.
+    stock: Cell<u64>,
+}
 
 /// Removes the keys that were used in the mixnet.
 pub(crate) fn forget(home: &Home) -> Result<()> {
@@ -43,6 +59,28 @@ pub(crate) async fn visits(account: &Account) -> Result<PathBuf> {
     Ok(account.home.path(FOLDER).join(account.today().await?.to_string()))
 }
 
+/// Why this entry gets no ticket now.
+async fn limit(client: &Client, entry: &Gateway) -> Result<Option<&'static str>> {
+    let (today, spending, wished) = (visits(&client.account).await?, &client.mixnet, client.wished.get());
+    let is_one_too_many = today.read_dir().map_or(0, Iterator::count) >= MOST_PAID && spending.entries.get() >= wished;
+    if is_one_too_many && !today.join(entry.identity()).exists() {
+        return Ok(Some("enough entries have been paid today: `nym-vpnc reconnect` pays one more"));
+    }
+    // `most_tickets` allows eight times the bytes. Twice is enough for cover traffic.
+    let used = client.used.bytes() + spending.cover.get() / 4;
+    let is_spent = spending.tickets.get() >= wished + most_tickets(used, V1MixnetEntry.bandwidth(), Duration::ZERO);
+    Ok(is_spent.then_some("tickets are being spent without traffic: disconnect, and choose another entry"))
+}
+
+/// Returns the tickets in the store, and how many have been spent since the last look.
+async fn take_stock(client: &Client) -> Result<(u64, u64)> {
+    let left = client.account.left(V1MixnetEntry).await?;
+    // More than a few at once have expired.
+    let spent = client.mixnet.stock.replace(left).saturating_sub(left).min(FEW_TICKETS);
+    client.mixnet.tickets.update(|tickets| tickets + spent);
+    Ok((left, spent))
+}
+
 /// Connects to the mixnet at this entry, and says whether the client pays. Unless it `keeps_paying`, it does so on a first visit only.
 pub(crate) async fn enter(
     client: &Client,
@@ -55,13 +93,14 @@ pub(crate) async fn enter(
     if !today.exists() {
         forget(home)?;
     }
-    let (folder, visited) = (today.join(entry.identity()), today.read_dir().map_or(0, Iterator::count) as u64);
-    let (is_first, before) = (!folder.exists(), account.left(V1MixnetEntry).await?);
-    let pays = before > 0 && if is_first { visited < MOST_PAID + client.wished.get() } else { keeps_paying };
+    let folder = today.join(entry.identity());
+    let (is_first, (before, _)) = (!folder.exists(), take_stock(client).await?);
+    let pays = before > 0 && (is_first || keeps_paying) && limit(client, entry).await?.is_none();
     let connecting = async {
         let builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?).await?;
         let builder = builder.network_details(network.details.clone().into()).request_gateway(entry.identity());
-        let builder = builder.debug_config(config).follow_topology(client.topology.clone());
+        // A hostname would be resolved through the tunnel.
+        let builder = builder.no_hostname(true).debug_config(config).follow_topology(client.topology.clone());
         let builder = if pays { builder.with_ticket_store(home.path(TICKETS)) } else { builder };
         builder.with_gateway_fallback(false).build()?.connect_to_mixnet().await
     };
@@ -70,6 +109,8 @@ pub(crate) async fn enter(
     // A first visit that has cost nothing does not count.
     if connected.is_err() && is_first && account.left(V1MixnetEntry).await? == before {
         let _never_made = std::fs::remove_dir_all(&folder);
+    } else if is_first {
+        client.mixnet.entries.update(|entries| entries + 1);
     }
     Ok(connected.map(|client| (client, pays)))
 }
@@ -88,7 +129,6 @@ pub(crate) async fn serve(
 }
 
 async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> Result<Infallible> {
-    let before = client.account.left(V1MixnetEntry).await?;
     let (mixnet, pays) = match enter(client, &entry.gateway, true, timing.config()).await? {
         Ok(entered) => entered,
         Err(error) => return Err(refusal(client, &entry.gateway, error).await?),
@@ -112,7 +152,7 @@ async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> 
     client.open(stack.clone(), &exit.gateway, true);
     tokio::select! {
         () = broken(client, &stack) => {}
-        Err(error) = keep_stock(client, before), if pays => return Err(error),
+        Err(error) = keep_stock(client, timing), if pays => return Err(error),
     }
     Err(exit.gateway.fault(Kind::Exit, "has stopped answering through the mixnet, or the entry has stopped carrying"))
 }
@@ -130,20 +170,22 @@ async fn broken(client: &Client, stack: &Stack) {
 }
 
 /// The client of the mixnet takes tickets by itself. This counts them, and buys more or warns.
-async fn keep_stock(client: &Client, mut before: u64) -> Result<Infallible> {
+async fn keep_stock(client: &Client, timing: Timing) -> Result<Infallible> {
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is positive, and below 10^8")]
+    let cover = (timing.idle_rate().max(USUAL_RATE) * PACKET * STOCKTAKING.as_secs_f64()) as u64;
     loop {
-        let (left, may_buy) = (client.account.left(V1MixnetEntry).await?, client.settings.borrow().auto_buy);
+        let ((left, spent), may_buy) = (take_stock(client).await?, client.settings.borrow().auto_buy);
         let mut warning = (left <= FEW_TICKETS).then(|| format!("tickets left for the mixnet: {left}"));
         if may_buy {
             warning = client.account.restock(V1MixnetEntry, FEW_TICKETS).await.err().map(|error| error.to_string());
         }
         client.status.send_if_modified(|status| {
             let Some(entry) = &mut status.entry else { return false };
-            entry.tickets += before.saturating_sub(left);
-            std::mem::replace(&mut entry.warning, warning) != entry.warning || left < before
+            entry.tickets += spent;
+            std::mem::replace(&mut entry.warning, warning) != entry.warning || spent > 0
         });
-        before = left;
         sleep(STOCKTAKING).await;
+        client.mixnet.cover.update(|bytes| bytes + cover);
     }
 }
 
@@ -157,6 +199,9 @@ async fn refusal(client: &Client, entry: &Gateway, error: nym_sdk::Error) -> Res
         // Another entry would cost a ticket, and fail alike.
         _ => return Ok(Error::because(Exit::Node, format_args!("cannot use the mixnet: {error}"))),
     };
+    if wants_payment && let Some(limit) = limit(client, entry).await? {
+        return Ok(entry.fault(Kind::Entry, format_args!("demands a ticket, but {limit}")));
+    }
     if !wants_payment || client.account.left(V1MixnetEntry).await? > 0 {
         return Ok(entry.fault(Kind::Entry, format_args!("does not take this mixnet client: {error}")));
     }

@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
-use context::{Context, Given, Output};
+use context::{Context, Daemon, Given, Output};
 use nym_program::{Common, Format};
 
 use crate::{Error, Home, Result};
@@ -143,7 +143,7 @@ impl Cli {
         let folder = folder.clone().or_else(|| Some(std::env::home_dir()?.join(".nym/vpnc")));
         let home =
             Home::open(&folder.ok_or_else(|| Error::value("the home folder", "it was not found; pass --folder"))?)?;
-        self.run(Context::new(home, Output::Terminal(format), given, None)?).await
+        self.run(home, Output::Terminal(format), given, None).await
     }
 
     /// The daemon opens no file that a caller names: it may read more than the caller.
@@ -161,17 +161,17 @@ impl Cli {
         Ok(given)
     }
 
-    /// Whether a caller of the daemon has to be root for it.
-    #[cfg(target_os = "linux")]
-    pub(crate) fn needs_root(&self) -> bool {
-        match &self.command {
-            Command::Account(command) => command.changes_account(),
-            Command::Socks5(command) => command.opens_more_than_a_user_could(),
-            _ => false,
+    pub(crate) async fn run(self, home: Home, output: Output, given: Given, daemon: Option<Daemon>) -> Result<()> {
+        let names_network = self.global.config_env_file.is_some() || self.global.network.is_some();
+        let settings = match self.command {
+            // These have to work with damaged settings, too.
+            Command::Status { .. } | Command::Disconnect { .. } if !names_network => home.settings().unwrap_or_default(),
+            _ => home.settings()?,
+        };
+        let mut context = Context { home, settings, output, given, daemon };
+        if matches!(&self.command, Command::Account(command) if command.changes_account()) {
+            context.require_root()?;
         }
-    }
-
-    pub(crate) async fn run(self, mut context: Context) -> Result<()> {
         let Global { config_env_file, network, common, .. } = self.global;
         let named = match &self.command {
             Command::Network(command) => command.named(),

@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::program::Cli;
-use crate::program::context::{Context, Daemon, Output};
+use crate::program::context::{Daemon, Output};
 use crate::program::control::{Line, PATIENCE};
 use crate::program::remote::{Call, LONGEST, NOT_ALLOWED, Reply};
 use crate::{Error, Home, Result};
@@ -115,10 +115,7 @@ async fn run(Call { words, given }: Call, home: Home, daemon: Daemon, output: Ou
     let outdated =
         "the daemon does not know this command: restart it after an upgrade (`sudo systemctl restart nym-vpnd`)";
     let cli = Cli::try_parse_from(words).map_err(|_| Error::because(Exit::Usage, outdated))?;
-    if cli.needs_root() && !daemon.is_caller_root {
-        return Err(Error::because(Exit::Other, "only root may do this: use sudo"));
-    }
-    Box::pin(cli.run(Context::new(home, output, given, Some(daemon))?)).await
+    Box::pin(cli.run(home, output, given, Some(daemon))).await
 }
 
 fn ending(done: Result<()>) -> Reply {

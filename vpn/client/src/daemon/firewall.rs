@@ -1,13 +1,14 @@
 //! The kill switch: the nftables table `inet nym` (`docs/protocol/dvpn.md` §6.2). It is the same with and without a tunnel, because
 //! applications can only ever reach the device. It outlives the daemon.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use nftables::batch::Batch;
-use nftables::expr::{CT, Expression, Meta, MetaKey, NamedExpression, Payload, PayloadField, Prefix, SetItem};
+use nftables::expr::{CT, Expression, Fib, FibFlag, FibResult, Meta, MetaKey, NamedExpression, Payload, PayloadField, Prefix, SetItem};
 use nftables::helper::{self, NftablesError};
 use nftables::schema::{Chain, NfListObject, Rule, Table};
-use nftables::stmt::{Mangle, Match, Operator, Reject, RejectType, Statement};
+use nftables::stmt::{Mangle, Match, NAT, NATFamily, Operator, Reject, RejectType, Statement};
 use nftables::types::{NfChainPolicy, NfChainType, NfFamily, NfHook};
 use nym_program::Exit;
 
@@ -30,13 +31,18 @@ type Statements = Vec<Statement<'static>>;
 pub(super) struct Openings {
     lan: bool,
     dns_servers: Vec<IpAddr>,
+    uplinks: BTreeSet<String>,
 }
 
 impl Openings {
     pub(super) fn of(options: &Options) -> Self {
         let dns_servers =
             if options.custom_dns { options.dns_servers.clone() } else { default_servers(!options.two_hop) };
-        Self { lan: options.allow_lan, dns_servers }
+        Self { lan: options.allow_lan, dns_servers, uplinks: uplinks() }
+    }
+
+    pub(super) fn has_other_uplinks(&self) -> bool {
+        self.uplinks != uplinks()
     }
 
     fn output(&self) -> Vec<Statements> {
@@ -66,10 +72,18 @@ impl Openings {
         rules
     }
 
-    /// For containers and virtual machines.
+    /// For containers and virtual machines. Neighbours who name this machine as their router must not spend its tickets.
     fn forward(&self) -> Vec<Statements> {
-        let mut rules = self.dns();
-        rules.push(vec![meta(MetaKey::Oifname, DEVICE), ACCEPT]);
+        let from = |name: &String| {
+            let (left, right) = (meta_key(MetaKey::Iifname), Expression::String(name.clone().into()));
+            Statement::Match(Match { left, right, op: Operator::EQ })
+        };
+        let to_device = meta(MetaKey::Oifname, DEVICE);
+        let mut rules: Vec<_> =
+            self.uplinks.iter().map(|name| vec![from(name), to_device.clone(), Statement::Drop(None)]).collect();
+        let from_guest = Vec::from_iter((!self.lan).then(|| meta(MetaKey::Iifkind, "bridge veth tun")));
+        let to_tunnel = self.dns().into_iter().chain([vec![to_device, ACCEPT]]);
+        rules.extend(to_tunnel.map(|rule| [from_guest.clone(), rule].concat()));
         rules.push(vec![meta(MetaKey::Iifname, DEVICE), is_answer(), ACCEPT]);
         if self.lan {
             let between =
@@ -137,14 +151,26 @@ pub(super) fn apply(openings: &Openings) -> Result<()> {
         [[negated(to_device.clone()), from_device.clone()], [to_device, negated(from_device)]]
     });
     let translated = translated.map(|conditions| [&conditions[..], &[Statement::Masquerade(None)]].concat()).collect();
+    // Containers keep the DNS servers that the machine had when they started.
+    let destination = Fib { result: FibResult::Type, flags: [FibFlag::Daddr].into() };
+    let addr = Some(Expression::String(PEER.0.to_string().into()));
+    let redirected = vec![
+        foreign,
+        meta(MetaKey::Nfproto, "ipv4"),
+        meta(MetaKey::L4proto, "tcp udp"),
+        field("th", "dport", "53"),
+        is(Expression::Named(NamedExpression::Fib(destination)), "unicast"),
+        Statement::DNAT(Some(NAT { addr, family: Some(NATFamily::IP), port: None, flags: None })),
+    ];
 
-    use NfChainType::{Filter, NAT, Route};
+    use NfChainType::{Filter, Route};
     let (open, closed, mut batch) = (NfChainPolicy::Accept, NfChainPolicy::Drop, emptied());
     batch.add(table());
     for (name, kind, hook, priority, policy, rules) in [
         ("bypass", Route, NfHook::Output, -150, open, vec![of_daemon, route_past]),
         ("prerouting", Filter, NfHook::Prerouting, -199, open, arriving),
-        ("postrouting", NAT, NfHook::Postrouting, 99, open, translated),
+        ("redirection", NfChainType::NAT, NfHook::Prerouting, -99, open, vec![redirected]),
+        ("postrouting", NfChainType::NAT, NfHook::Postrouting, 99, open, translated),
         ("output", Filter, NfHook::Output, 0, closed, openings.output()),
         ("forward", Filter, NfHook::Forward, 0, closed, openings.forward()),
         ("input", Filter, NfHook::Input, 0, closed, openings.input()),
@@ -198,6 +224,22 @@ fn commit(batch: Batch<'_>, verb: &str) -> Result<()> {
 /// It is not on every user's `PATH`.
 fn program() -> &'static str {
     ["/usr/sbin/nft", "/sbin/nft"].into_iter().find(|path| std::path::Path::new(path).exists()).unwrap_or("nft")
+}
+
+/// The interfaces that have a default route.
+fn uplinks() -> BTreeSet<String> {
+    // The columns of the name, and of the mask or the prefix's length.
+    let tables = [("/proc/net/route", 0, 7), ("/proc/net/ipv6_route", 9, 1)];
+    let mut names = BTreeSet::new();
+    for (file, name, mask) in tables {
+        for line in std::fs::read_to_string(file).unwrap_or_default().lines() {
+            let columns: Vec<_> = line.split_whitespace().collect();
+            let is_default = columns.get(mask).is_some_and(|mask| mask.bytes().all(|digit| digit == b'0'));
+            let name = columns.get(name).filter(|name| is_default && !["lo", DEVICE].contains(name));
+            names.extend(name.map(ToString::to_string));
+        }
+    }
+    names
 }
 
 fn own_addresses() -> [IpAddr; 2] {

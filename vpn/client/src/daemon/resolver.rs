@@ -46,8 +46,12 @@ pub(super) fn set(home: &Home, is_new: bool) -> Result<()> {
 
 /// What another program has written since is newer than the backup, and stays.
 pub(super) fn restore(home: &Home) -> Result<()> {
-    let Some(backup) = read(&home.path(BACKUP))? else { return Ok(()) };
-    let content = current()?;
+    let (backup, content) = (read(&home.path(BACKUP))?, current()?);
+    let Some(backup) = backup else {
+        let advice = "pass the daemon's --folder, or reconnect to your network to have the file written again";
+        let lost = Error::because(Exit::Other, format_args!("there is no backup of {FILE}, so DNS fails: {advice}"));
+        return if is_own(&content) { Err(lost) } else { Ok(()) };
+    };
     if is_own(&content) || content.is_empty() {
         write(&backup)?;
     }

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::future::pending;
 use std::rc::Rc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use nym_keyfiles::{wipe, write_private};
@@ -18,7 +19,7 @@ use super::routes::Routes;
 use crate::program::context::{self, Daemon};
 use crate::program::control::Request;
 use crate::sessions::Sessions;
-use crate::{Account, Home, Result, State, Status, Step, Vpn};
+use crate::{Account, Home, Result, State, Status, Step, Vpn, access};
 
 /// In the folder from `connect` until `disconnect`, so that a crash or a reboot opens nothing.
 const WANTED: &str = "connected";
@@ -61,7 +62,13 @@ impl Supervisor {
 
     /// Closes the firewall if the last run was connected, and otherwise removes what that may have left.
     pub(super) async fn resume(&mut self) -> Result<()> {
-        if self.is_wanted { self.close_firewall(true) } else { self.disconnect().await }
+        if self.is_wanted {
+            return self.close_firewall(true);
+        }
+        if let Err(error) = self.disconnect().await {
+            tracing::warn!(%error, "cannot remove all that an earlier run has left");
+        }
+        Ok(())
     }
 
     pub(super) fn handle(&self) -> (Daemon, Requests) {
@@ -110,15 +117,16 @@ impl Supervisor {
 
     /// Goes on after a failure, and returns the first one.
     pub(super) async fn disconnect(&mut self) -> Result<()> {
-        wipe(&self.home.path(WANTED))?;
+        let recorded = wipe(&self.home.path(WANTED)).map_err(Into::into);
         (self.is_wanted, self.failure) = (false, None);
         self.stop_tunnel().await;
-        let Some(routes) = &self.routes else { return Ok(()) };
+        let Some(routes) = &self.routes else { return recorded };
         let (dns, routes) = (resolver::restore(&self.home), routes.remove().await);
         firewall::remove()?;
         self.openings = None;
         self.has_firewall.set(false);
-        dns.and(routes)
+        access::IS_CONFINED.store(false, Relaxed);
+        recorded.and(dns).and(routes)
     }
 
     async fn serve(&mut self, request: Request) -> Result<()> {
@@ -181,6 +189,8 @@ impl Supervisor {
         if self.routes.is_some() && !(self.has_firewall.get() && firewall::is_intact()) {
             self.has_firewall.set(false);
             self.close_firewall(true)?;
+        } else if self.openings.as_ref().is_some_and(Openings::has_other_uplinks) {
+            self.close_firewall(false)?;
         }
         let (vpn, _) = match &mut self.vpn {
             Some(running) => running,
@@ -216,6 +226,7 @@ impl Supervisor {
             firewall::apply(&openings)?;
             self.openings = Some(openings);
             self.has_firewall.set(true);
+            access::IS_CONFINED.store(true, Relaxed);
         }
         Ok(())
     }

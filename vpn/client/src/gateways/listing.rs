@@ -13,6 +13,7 @@ use nym_node_requests::{Bridge, Declaration, GatewayFeatures};
 use nym_sdk::mixnet::Recipient;
 use nym_topology::Node;
 use rand::rngs::OsRng;
+use rand::seq::SliceRandom;
 
 use super::{Choice, Directory, Gateway, Standing};
 use crate::access::has_route;
@@ -64,7 +65,12 @@ impl Directory {
             features.inspect_err(|error| tracing::debug!(%error, "cannot fetch the features of gateways"))
         });
         let lists: Vec<_> = join_all(asking).await.into_iter().flatten().collect();
-        let by_identity = |list: Vec<GatewayFeatures>| list.into_iter().rev().map(|one| (one.identity, one)).collect();
+        // Of records that differ, the fullest counts. Among equals the lot decides, so a false one spoils only some attempts.
+        let by_identity = |mut list: Vec<GatewayFeatures>| {
+            list.shuffle(&mut OsRng);
+            list.sort_by_cached_key(|one| (one.verified() != Declaration::default(), one.bridge.is_some()));
+            list.into_iter().map(|one| (one.identity, one)).collect()
+        };
         if lists.is_empty() {
             let stored = read(&self.features).ok().flatten().and_then(|text| serde_json::from_slice(&text).ok());
             return by_identity(stored.unwrap_or_default());

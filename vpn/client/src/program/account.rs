@@ -82,7 +82,6 @@ impl Command {
         Ok(Some(Secret::new(read_words(words.clone())?.as_str())))
     }
 
-    #[cfg(target_os = "linux")]
     pub fn changes_account(&self) -> bool {
         matches!(self, Self::Set { .. } | Self::Forget { .. })
     }
@@ -123,7 +122,10 @@ impl Command {
                     if !yes && !Account::is_worthless(&context.home).await? {
                         return Err(Error::Valuable);
                     }
-                    context.ask(Request::Disconnect).await?;
+                    if context.ask(Request::Status).await?.is_some() {
+                        context.ask(Request::Disconnect).await?;
+                        context.note("disconnected: this machine's traffic is no longer protected");
+                    }
                 }
                 Account::forget(&context.home, yes).await?;
                 // The next wallet has not agreed to it.

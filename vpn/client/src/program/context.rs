@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use nym_keyfiles::Secret;
 use nym_network::{Network, NetworkChoice, NetworkError};
-use nym_program::Format;
+use nym_program::{Exit, Format};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -55,8 +55,12 @@ pub(crate) struct Daemon {
 }
 
 impl Context {
-    pub(crate) fn new(home: Home, output: Output, given: Given, daemon: Option<Daemon>) -> Result<Self> {
-        Ok(Self { settings: home.settings()?, home, output, given, daemon })
+    /// Fails for other callers of the daemon.
+    pub(crate) fn require_root(&self) -> Result<()> {
+        if self.daemon.as_ref().is_some_and(|daemon| !daemon.is_caller_root) {
+            return Err(Error::because(Exit::Other, "only root may do this: use sudo"));
+        }
+        Ok(())
     }
 
     pub(crate) fn network(&self) -> Result<Network> {

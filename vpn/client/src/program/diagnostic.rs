@@ -7,11 +7,10 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use futures::future::{OptionFuture, join_all};
-use nym_api_requests::client::http_client;
 use nym_network::Network;
 use nym_program::Exit;
 use nym_vpn_requests::lp::{Client, PublicKeys, Role};
-use nyxd_client::{QueryClient, chain_time, fronting, innermost};
+use nyxd_client::{QueryClient, chain_time};
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
@@ -85,13 +84,7 @@ impl Tests {
 
     async fn http(&self, context: &Context, network: &Network) -> Value {
         let time = async { Result::<_>::Ok(chain_time(&QueryClient::from_network(network)?).await?) };
-        let health = async {
-            let api = network.details.nym_apis().next().ok_or("the network names no nym-api")?;
-            let url = format!("{}/v1/api-status/health", api.as_str().trim_end_matches('/'));
-            let request = http_client(PATIENCE).map_err(|error| error.to_string())?.get(url);
-            let response = fronting::send(request).await.and_then(reqwest::Response::error_for_status);
-            response.map(|response| response.status().as_u16()).map_err(|error| innermost(&error.without_url()))
-        };
+        let health = async { access::health(network.details.nym_apis().next().ok_or("the network names no nym-api")?).await };
         let gateways = async { gateway::read(context, false).await.map(|listed| listed.len()) };
         let (time, health, gateways) = tokio::join!(self.run(time), self.run(health), self.run(gateways));
         json!({"remote_time": time, "health_response": health, "nb_nymnodes": gateways})

@@ -53,9 +53,7 @@ pub(super) async fn choose(context: &mut Context, (env_file, network): Named) ->
     if is_same || named == (None, None) {
         return Ok(());
     }
-    if context.daemon.as_ref().is_some_and(|daemon| !daemon.is_caller_root) {
-        return Err(Error::because(Exit::Other, "only root may change the daemon's network: use sudo"));
-    }
+    context.require_root()?;
     if context.ask(Request::Status).await?.is_some() {
         return Err(Error::InUse(context.home.path("")));
     }

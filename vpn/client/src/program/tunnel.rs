@@ -110,11 +110,6 @@ pub enum LanPolicy {
 }
 
 impl Socks5 {
-    #[cfg(target_os = "linux")]
-    pub fn opens_more_than_a_user_could(&self) -> bool {
-        matches!(self, Self::Enable { listen: Some(at), allow_remote } if *allow_remote || (1..1024).contains(&at.port()))
-    }
-
     pub async fn run(self, mut context: Context) -> Result<()> {
         let before = context.settings.proxy;
         context.settings.proxy = match self {
@@ -128,10 +123,13 @@ impl Socks5 {
             Self::Disable => ProxySettings { enabled: false, ..before },
             Self::Status => before,
         };
+        let ProxySettings { enabled, listen } = context.settings.proxy;
         if context.settings.proxy != before {
+            if enabled && (!listen.ip().is_loopback() || (1..1024).contains(&listen.port())) {
+                context.require_root()?;
+            }
             context.apply().await?;
         }
-        let ProxySettings { enabled, listen } = context.settings.proxy;
         let listening = context.ask(Request::Status).await?.and_then(|running| running.status.proxy);
         let text = match listening {
             Some(address) => format!("SOCKS5 and HTTP on {address}, through {}", kind(&context.home.options()?)),

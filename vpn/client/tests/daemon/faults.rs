@@ -61,6 +61,11 @@ async fn nothing_leaks_whoever_is_killed_in_whichever_state() {
     assert_eq!(machine.left().await, [4, 4, 0]);
     machine.gets_through().await;
     machine.kill_daemon().await;
+    // As after a reboot, with a folder that cannot be used.
+    machine.run("nft delete table inet nym; chmod o+w daemon").await;
+    assert!(machine.fails("nym-vpnd --folder daemon", 9).await.contains("world-writable"));
+    machine.fails(&format!("curl -s {WEB}"), 7).await;
+    assert!(machine.fails("nym-vpnd --folder another reset", 1).await.contains("no backup"));
     machine.run("nym-vpnd --folder daemon reset").await;
     assert_eq!(machine.configuration().await, before);
 }
@@ -107,6 +112,13 @@ async fn nothing_leaks_whatever_happens_to_the_machine() {
     machine.gets_through().await;
     assert_eq!(capture.leaks().await, "");
 
+    // The tunnel's DNS servers would give the web server's address for this name.
+    machine.run("echo >hosts; rm daemon/addresses.json; echo 'encrypted_dns = []' >daemon/tunnel.toml").await;
+    let capture = machine.capture().await;
+    machine.output("nym-vpnc gateway list").await;
+    assert_eq!(capture.leaks().await, "");
+
+    machine.run("echo '[' >>daemon/config.toml").await;
     machine.vpnc("disconnect").await;
     assert_eq!(machine.run("cat /etc/resolv.conf").await, "nameserver 192.168.2.1");
 }

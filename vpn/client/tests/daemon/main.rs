@@ -55,12 +55,17 @@ async fn programs_work_in_both_modes_and_the_settings_take_effect() {
     machine.run("ip link add guest up type veth peer name inside; ip address add 172.17.0.1/24 dev guest").await;
     let guest = "ip link set inside up; ip address add 172.17.0.2/24 dev inside; ip route add default via 172.17.0.1";
     machine.run("sysctl -qw net.ipv4.ip_forward=1; ip netns add guest; ip link set inside netns guest").await;
-    machine
-        .run(&format!("ip netns exec guest sh -ec '{guest}; curl -sf -m 20 web.example.com'; ip link delete guest"))
-        .await;
+    let work = "curl -sf -m 20 web.example.com; dig +short @192.168.1.1 server.example.com";
+    assert_eq!(machine.run(&format!("ip netns exec guest sh -ec '{guest}; {work}'; ip link delete guest")).await, "9.9.9.9");
     assert_eq!(capture.leaks().await, "");
 
     machine.vpnc("lan set allow").await;
+    // A neighbour names the machine as its router.
+    let count = "nft add chain inet seen out '{ type filter hook postrouting priority 0; }'; \
+                 nft add rule inet seen out ip daddr 192.175.49.9 counter";
+    machine.run(&format!("nft add table inet seen; {count}")).await;
+    here("ip route add 192.175.49.9 via 192.168.1.2; ! ping -c 1 -W 1 192.175.49.9").await;
+    assert!(machine.run("nft list table inet seen; nft delete table inet seen").await.contains("packets 0"));
     machine.run("ping -c 1 -w 30 192.168.1.1").await;
     machine.fails("dig +tries=1 @192.168.1.1 server.example.com", 9).await;
     machine.vpnc("dns set 192.168.1.1").await;

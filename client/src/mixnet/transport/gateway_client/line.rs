@@ -67,10 +67,11 @@ async fn carry(
     requests: mpsc::WeakSender<Frame>,
 ) -> GatewayResult<()> {
     let Connection { socket, key, bandwidth, early } = connection;
-    let ((mut sink, incoming), mut bandwidth) = (socket.split(), Bandwidth::new(key.clone(), wallet, bandwidth));
+    let ((mut sink, incoming), mut bandwidth) = (socket.split(), Bandwidth::new(key.clone(), wallet.clone(), bandwidth));
     let mut incoming = futures::stream::iter(early).map(Frame::Binary).map(Ok).chain(incoming);
     let writing = async {
         while let Some(frame) = waiting.recv().await {
+            wallet.iter().filter(|_| frame.is_binary()).for_each(|wallet| wallet.count(frame.len()));
             timeout(PATIENCE, sink.send(frame)).await.map_err(failed)?.map_err(failed)?;
         }
         timeout(PATIENCE, sink.close()).await.map_err(failed)?.map_err(failed)
