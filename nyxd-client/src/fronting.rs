@@ -149,9 +149,7 @@ impl Resolve for Resolver {
     fn resolve(&self, name: Name) -> Resolving {
         match settings().filter(|_| name.as_str() != NO_FRONT) {
             Some(settings) => settings.resolver.resolve(name),
-            None => {
-                Box::pin(async { Err("fronting is always on, and the network names no front for this host".into()) })
-            }
+            None => Box::pin(async { Err("this host has no front: name one, or set fronting to on-retry".into()) }),
         }
     }
 }

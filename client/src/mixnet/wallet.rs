@@ -126,7 +126,9 @@ impl Wallet {
             return Err(GatewayClientError::GatewayError(reason));
         }
         let days = machine_time().abs_diff(self.began) / SECONDS_PER_DAY.unsigned_abs();
-        if self.paid.load(Ordering::Relaxed) >= ADVANCE + days + 2 * self.sent.load(Ordering::Relaxed) / TYPE.bandwidth() {
+        if self.paid.load(Ordering::Relaxed)
+            >= ADVANCE + days + 2 * self.sent.load(Ordering::Relaxed) / TYPE.bandwidth()
+        {
             let reason = "it demands far more tickets than the packets sent have cost: choose another gateway";
             return Err(GatewayClientError::GatewayError(reason.to_owned()));
         }

@@ -86,7 +86,10 @@ pub(crate) fn fronts(network: &Network) -> Result<BTreeMap<String, Vec<String>>>
     let of_apis = apis.filter_map(|api| Some((api.url.host_str()?.to_owned(), api.front_hosts.clone()?)));
     let canonical = |host: &String| match Host::parse(host) {
         Ok(host) => Ok(host.to_string()),
-        Err(_) => Err(Error::value(format_args!("the host {host:?}"), "fronting takes names without scheme or port")),
+        Err(_) => Err(Error::value(
+            format_args!("the host {host:?} in {FRONT_HOSTS} or NYM_APIS"),
+            "fronting takes names without scheme or port",
+        )),
     };
     let mut all = BTreeMap::<_, Vec<_>>::new();
     for (host, fronts) in of_apis.chain(listed) {
@@ -142,7 +145,9 @@ impl Resolver {
         let remembered = self.remembered().remove(name);
         let has_fallback = remembered.is_some() || !self.encrypted.is_empty();
         let mut found = match has_fallback {
-            _ if IS_CONFINED.load(Relaxed) => in_hosts(&std::fs::read_to_string("/etc/hosts").unwrap_or_default(), name),
+            _ if IS_CONFINED.load(Relaxed) => {
+                in_hosts(&std::fs::read_to_string("/etc/hosts").unwrap_or_default(), name)
+            }
             true => timeout(PATIENCE, by_system(name)).await.unwrap_or_else(|late| Err(late.into())),
             false => by_system(name).await,
         };

@@ -13,7 +13,9 @@ use nym_program::Exit;
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, HttpApis, Progress, Store, TicketbookError};
 use nym_topology::Sources;
-use nyxd_client::{AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time, redacted};
+use nyxd_client::{
+    AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time, redacted,
+};
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 

@@ -32,13 +32,16 @@ impl Blocklist {
         Ok(Self { hasher, sorted })
     }
 
-    /// Replaces the folder's names by those of a list.
-    pub(crate) fn store(home: &Home, list: &str) -> Result<()> {
+    /// Replaces the folder's names by those of a list. Returns the numbers of the lines that are neither comments nor block a domain.
+    pub(crate) fn store(home: &Home, list: &str) -> Result<Vec<usize>> {
         let text: String = names(list).flat_map(|name| [name, "\n"]).collect();
         if text.is_empty() && !list.trim().is_empty() {
             return Err(Error::value("the list", "it has no names; give a hosts file, or lines like ||ads.example^"));
         }
-        Ok(write_private(&home.path(FILE), text.as_bytes())?)
+        write_private(&home.path(FILE), text.as_bytes())?;
+        let is_skipped = |line: &str| !line.is_empty() && !line.starts_with(['#', '!']) && names(line).next().is_none();
+        let lines = (1..).zip(list.trim_start_matches('\u{feff}').lines());
+        Ok(lines.filter(|(_, line)| is_skipped(line.trim())).map(|(number, _)| number).collect())
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -57,11 +60,13 @@ fn names(list: &str) -> impl Iterator<Item = &str> {
         let words: Vec<_> = line.split_whitespace().take_while(|word| !word.starts_with(['#', '!'])).collect();
         match words[..] {
             [rule] => vec![rule.strip_prefix("||").and_then(|rest| rest.strip_suffix('^')).unwrap_or(rule)],
-            [address, ..] if address.parse::<IpAddr>().is_ok() => words[1..].to_vec(),
+            [address, ..] if address.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified() || ip.is_loopback()) => {
+                words[1..].to_vec()
+            }
             _ => Vec::new(),
         }
     });
-    lines.map(|name| name.strip_suffix('.').unwrap_or(name)).filter(|name| is_name(name))
+    lines.map(|name| name.strip_suffix('.').unwrap_or(name).trim_start_matches("*.")).filter(|name| is_name(name))
 }
 
 fn is_name(name: &str) -> bool {
@@ -88,7 +93,7 @@ mod tests {
     fn a_name_blocks_all_below_it_and_nothing_beside_it() {
         let folder = tempfile::tempdir().unwrap();
         let home = Home::open(folder.path()).unwrap();
-        Blocklist::store(&home, "Ads.example").unwrap();
+        assert_eq!(Blocklist::store(&home, "# Mine\n*.Ads.example\n\n10.0.0.5 loads.example").unwrap(), [4]);
         assert!(Blocklist::store(&home, "<html>").is_err());
         let list = Blocklist::load(&home).unwrap();
         let blocks = |name: &str| list.blocks(&Vec::from_iter(name.split('.').map(str::to_owned)));

@@ -109,14 +109,16 @@ impl Cli {
         // Nothing that is wrong with the folder may keep the firewall from closing, or from being removed.
         let home = Home::unchecked(&self.folder);
         let busy = || Error::because(Exit::Other, "nym-vpnd is running already: control it with nym-vpnc");
-        let opened = Home::open(&self.folder).and_then(|home| Ok((FileLock::try_new(&home.path("daemon.lock"))?, home)));
+        let is_reset = matches!(self.command, Some(Command::Reset));
+        let opened = if is_reset { Ok(home.clone()) } else { Home::open(&self.folder) };
+        let opened = opened.and_then(|home| Ok((FileLock::try_new(&home.path("daemon.lock"))?, home)));
         // Two daemons would remove each other's firewall.
         let has_twin = has_device && device::exists() || std::os::unix::net::UnixStream::connect(&self.socket).is_ok();
         if has_twin || matches!(opened, Ok((None, _))) {
             return Err(busy());
         }
         let mut supervisor = Supervisor::new(opened.as_ref().map_or(home, |(_, home)| home.clone()), has_device)?;
-        if matches!(self.command, Some(Command::Reset)) {
+        if is_reset {
             supervisor.disconnect().await.and(callers::remove_socket(&self.socket))?;
             format.print("restored the firewall, routes and DNS", &json!({"state": "disconnected"}));
             return Ok(());

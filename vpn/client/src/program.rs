@@ -165,7 +165,9 @@ impl Cli {
         let names_network = self.global.config_env_file.is_some() || self.global.network.is_some();
         let settings = match self.command {
             // These have to work with damaged settings, too.
-            Command::Status { .. } | Command::Disconnect { .. } if !names_network => home.settings().unwrap_or_default(),
+            Command::Status { .. } | Command::Disconnect { .. } if !names_network => {
+                home.settings().unwrap_or_default()
+            }
             _ => home.settings()?,
         };
         let mut context = Context { home, settings, output, given, daemon };

@@ -48,6 +48,9 @@ impl Connect {
                      account auto-buy off`",
             );
         }
+        if !context.has_device() && !context.settings.proxy.enabled {
+            context.note("the proxy is disabled, so nothing can use the tunnel: run `nym-vpnc socks5 enable`");
+        }
         if context.daemon.is_some() {
             if self.foreground {
                 return Err(Error::because(

@@ -84,7 +84,8 @@ impl Tests {
 
     async fn http(&self, context: &Context, network: &Network) -> Value {
         let time = async { Result::<_>::Ok(chain_time(&QueryClient::from_network(network)?).await?) };
-        let health = async { access::health(network.details.nym_apis().next().ok_or("the network names no nym-api")?).await };
+        let health =
+            async { access::health(network.details.nym_apis().next().ok_or("the network names no nym-api")?).await };
         let gateways = async { gateway::read(context, false).await.map(|listed| listed.len()) };
         let (time, health, gateways) = tokio::join!(self.run(time), self.run(health), self.run(gateways));
         json!({"remote_time": time, "health_response": health, "nb_nymnodes": gateways})

@@ -39,7 +39,7 @@ pub enum AdBlock {
     /// Turn ad blocking on or off
     Set {
         state: Blocking,
-        /// Hosts file or list of ||domain^ rules to block beside the built-in domains; an empty file removes it
+        /// Hosts file, plain list or ||domain^ rules to block beside the built-in domains; an empty file removes it
         #[arg(long, value_name = "FILE")]
         list: Option<PathBuf>,
     },
@@ -76,7 +76,7 @@ impl Command {
             (false, servers) => format!("custom DNS is disabled; `nym-vpnc dns enable` uses {servers}"),
         };
         context.output.print(text, &json!({"enabled": is_enabled, "servers": servers}));
-        if let Some(server) = servers.iter().find(|server| is_local(**server)) {
+        for server in servers.iter().filter(|server| is_local(**server)) {
             context.note(format_args!("{server} is a local address, so it is asked outside the tunnel"));
         }
         Ok(())
@@ -93,7 +93,13 @@ impl AdBlock {
         let is_enabled = match self {
             Self::Get => context.home.options()?.ad_block,
             Self::Set { state, .. } => {
-                context.given.blocklist.iter().try_for_each(|list| Blocklist::store(&context.home, list))?;
+                if let Some(list) = &context.given.blocklist
+                    && let skipped @ [first, ..] = &Blocklist::store(&context.home, list)?[..]
+                {
+                    let count = skipped.len();
+                    context
+                        .note(format_args!("skipped lines that block no whole domain: {count}, from line {first} on"));
+                }
                 context.change(|options| options.ad_block = state == Blocking::Enabled).await?.ad_block
             }
         };

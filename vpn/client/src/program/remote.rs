@@ -53,7 +53,10 @@ pub(super) fn installed() -> Option<PathBuf> {
 pub(super) async fn call(socket: &Path, given: Given, format: Format) -> Result<()> {
     let stream = UnixStream::connect(socket).await.map_err(|error| match error.kind() {
         ErrorKind::PermissionDenied => Error::because(Exit::Other, NOT_ALLOWED),
-        ErrorKind::NotFound | ErrorKind::ConnectionRefused => Error::because(Exit::Other, NOT_RUNNING),
+        ErrorKind::ConnectionRefused => Error::because(Exit::Other, NOT_RUNNING),
+        ErrorKind::NotFound => {
+            Error::because(Exit::Other, format_args!("there is no socket at {}: start nym-vpnd", socket.display()))
+        }
         _ => failed("connect to", socket)(error).into(),
     })?;
     let (mut line, output) = (Line(BufReader::new(stream)), Output::Terminal(format));
@@ -73,4 +76,4 @@ pub(super) async fn call(socket: &Path, given: Given, format: Format) -> Result<
 pub(crate) const NOT_ALLOWED: &str = "you may not control nym-vpnd: join its group (`sudo usermod -aG nym-vpn $USER`, then log in \
      again), or pass --folder for a proxy of your own";
 const NOT_RUNNING: &str = "nym-vpnd is not running, and traffic stays blocked if it was connected: start it with `sudo systemctl \
-     start nym-vpnd`, or lift the block with `sudo nym-vpnd reset`";
+     start nym-vpnd`, or lift the block with `sudo nym-vpnd reset` (and its --folder, if it had one)";

@@ -221,7 +221,7 @@ impl Lan {
         let text = if is_allowed { "the local network is allowed" } else { "the local network is blocked" };
         context.output.print(text, &json!({"allow_lan": is_allowed}));
         if !context.has_device() {
-            context.note("this has no effect on a proxy: only nym-vpnd has a firewall");
+            context.note("this has no effect on a proxy: only TUN mode has a firewall");
         }
         Ok(())
     }
@@ -237,7 +237,7 @@ fn advise(context: &Context, before: &Options, options: &Options) {
     if before.route().mixnet != Some(timing) && timing.idle_rate() > 0.0 {
         let minutes = TicketType::V1MixnetEntry.bandwidth() as f64 / (timing.idle_rate() * PACKET) / 60.0;
         context.note(format_args!(
-            "mixnet mode needs ticketbooks of its own. Its cover traffic uses a ticket every {minutes:.0} minutes, also while idle"
+            "mixnet mode spends mixnet tickets. Its cover traffic uses a ticket every {minutes:.0} minutes, also while idle"
         ));
     }
     if options.circumvention_transports {

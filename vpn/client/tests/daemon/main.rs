@@ -56,7 +56,10 @@ async fn programs_work_in_both_modes_and_the_settings_take_effect() {
     let guest = "ip link set inside up; ip address add 172.17.0.2/24 dev inside; ip route add default via 172.17.0.1";
     machine.run("sysctl -qw net.ipv4.ip_forward=1; ip netns add guest; ip link set inside netns guest").await;
     let work = "curl -sf -m 20 web.example.com; dig +short @192.168.1.1 server.example.com";
-    assert_eq!(machine.run(&format!("ip netns exec guest sh -ec '{guest}; {work}'; ip link delete guest")).await, "9.9.9.9");
+    assert_eq!(
+        machine.run(&format!("ip netns exec guest sh -ec '{guest}; {work}'; ip link delete guest")).await,
+        "9.9.9.9"
+    );
     assert_eq!(capture.leaks().await, "");
 
     machine.vpnc("lan set allow").await;

@@ -67,7 +67,8 @@ async fn carry(
     requests: mpsc::WeakSender<Frame>,
 ) -> GatewayResult<()> {
     let Connection { socket, key, bandwidth, early } = connection;
-    let ((mut sink, incoming), mut bandwidth) = (socket.split(), Bandwidth::new(key.clone(), wallet.clone(), bandwidth));
+    let ((mut sink, incoming), mut bandwidth) =
+        (socket.split(), Bandwidth::new(key.clone(), wallet.clone(), bandwidth));
     let mut incoming = futures::stream::iter(early).map(Frame::Binary).map(Ok).chain(incoming);
     let writing = async {
         while let Some(frame) = waiting.recv().await {
