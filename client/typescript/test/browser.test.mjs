@@ -1,6 +1,7 @@
 // The packages in Chromium, on a localnet. PLAYGROUND=URL takes one that runs already.
 import { after, describe } from "node:test";
 
+import { applications } from "./applications.mjs";
 import { messages } from "./messages.mjs";
 import { playground } from "./playground.mjs";
 import { published } from "./published.mjs";
@@ -10,6 +11,6 @@ import { tunnel } from "./tunnel.mjs";
 
 describe("in a browser", () => {
   after(stop);
-  for (const suite of [messages, tunnel, playground, published, socks])
+  for (const suite of [messages, tunnel, applications, playground, published, socks])
     describe(suite.name, { timeout: 400_000 }, suite);
 });

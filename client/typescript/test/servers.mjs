@@ -12,11 +12,17 @@ import { gzipSync } from "node:zlib";
 
 import { WebSocketServer } from "ws";
 
+import { ethereum } from "./ethereum.mjs";
+
 /** Only the name server here knows `*.test`: no browser gets there by itself. */
 export async function startServers() {
   const { root, ...identity } = certificates();
   const [plain, secure] = [http.createServer(answer), https.createServer(identity, answer)];
   secure.keepAliveTimeout = 60_000;
+  // What the secure server has seen.
+  const seen = { handshakes: 0, requests: [] };
+  secure.on("secureConnection", () => seen.handshakes++);
+  secure.prependListener("request", ({ method, url }) => seen.requests.push(`${method} ${url}`));
   new WebSocketServer({ server: secure }).on("connection", (socket, request) => {
     const frames = new URL(request.url, "http://site.test").searchParams.get("frames");
     if (frames) request.socket.write(Buffer.from(frames, "hex"));
@@ -37,6 +43,7 @@ export async function startServers() {
   const stop = () => [plain, secure].forEach((server) => server.closeAllConnections());
   return {
     root,
+    seen,
     plain: `http://site.test:${plainPort}`,
     secure: `https://site.test:${securePort}`,
     closed: `http://127.0.0.1:${closedPort}`,
@@ -59,6 +66,12 @@ async function answer(request, response) {
     "/raw": () => socket.end(searchParams.get("text")),
     "/reset": () => socket.write("HTTP/1.1 200 OK\r\n\r\nhalf", () => setTimeout(() => socket.resetAndDestroy(), 500)),
     "/header": () => response.setHeader("long", "h".repeat(searchParams.get("length"))).end("read"),
+    "/keep": () =>
+      response
+        .writeHead(200, { connection: "keep-alive", ...Object.fromEntries(searchParams) })
+        .end(String(socket.remotePort)),
+    "/drop": () => socket.destroy(),
+    "/rpc": () => response.setHeader("content-type", "application/json").end(JSON.stringify(ethereum(JSON.parse(body)))),
     "/forever": pour,
     "/never": () => {},
   };

@@ -10,7 +10,7 @@ import webpack from "webpack";
 
 import { browser, network } from "./support.mjs";
 
-const packages = join(import.meta.dirname, "../../../target/browser/site/packages");
+export const packages = join(import.meta.dirname, "../../../target/browser/site/packages");
 
 /** A page whose `createNymMixnetClient` comes from a build for production, with Webpack's defaults. */
 export async function pageFromWebpack(t, name) {
@@ -36,7 +36,7 @@ export async function pageFromWebpack(t, name) {
 }
 
 /** A real server: a worker that comes from a route of Playwright does not reach the localnet. */
-async function serve(t, folder) {
+export async function serve(t, folder) {
   const server = createServer(({ url }, response) => {
     response.setHeader("content-type", url.endsWith(".js") ? "text/javascript" : "text/html");
     readFile(join(folder, basename(url)), (error, content) => response.writeHead(error ? 404 : 200).end(content));

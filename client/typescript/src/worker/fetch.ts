@@ -3,7 +3,9 @@ import { collect, digest, type Bytes } from "../bytes.js";
 import type { MixFetchResponseInit } from "../page/tunnel-types.js";
 import { Connection } from "./connection.js";
 import { exchange, readBody, type Head } from "./http.js";
+import { keep, takeIdle } from "./idle.js";
 import type { Tunnel } from "./tunnel.js";
+import { reasonOf } from "./waiting.js";
 
 export interface FetchRequest {
   url: string;
@@ -17,11 +19,6 @@ export interface FetchRequest {
 const IDEMPOTENT = ["GET", "HEAD", "OPTIONS", "PUT", "DELETE"];
 const OF_ORIGIN = ["authorization", "cookie", "host", "proxy-authorization"];
 const OF_BODY = ["content-encoding", "content-language", "content-location", "content-type"];
-const IDLE_MS = 30_000;
-const MOST_IDLE = 16;
-
-/** A new connection costs two round trips through the mixnet. */
-const idle = new Set<{ origin: string; connection: Connection }>();
 
 export async function fetchThrough(
   tunnel: Tunnel,
@@ -74,42 +71,25 @@ async function ask(
   body: Bytes,
   signal: AbortSignal,
 ): Promise<[Head, Bytes]> {
-  // A server may close an idle connection while the request travels. So what cannot be repeated takes a new one.
-  let mayRepeat = IDEMPOTENT.includes(method);
-  for (;;) {
-    const connection = (mayRepeat && takeIdle(url.origin)) || (await Connection.open(tunnel, url, signal));
+  const isRepeatable = IDEMPOTENT.includes(method);
+  for (let isFirst = true; ; isFirst = false) {
+    const connection = (isFirst && takeIdle(url.origin, isRepeatable)) || (await Connection.open(tunnel, url, signal));
     connection.signal = signal;
+    let head: Head | undefined;
     try {
-      const head = await exchange(connection, method, url, headers, body);
-      mayRepeat = false;
+      head = await exchange(connection, method, url, headers, body);
+      const answeredAt = Date.now();
       if (head.status === 101) throw new Error(`${url.host} switches protocols: use MixWebSocket`);
       const content = await readBody(connection, method, head, tunnel.settings.maxResponseBytes);
-      if (head.persists && idle.size < MOST_IDLE) keep(url.origin, connection);
-      else connection.close();
+      keep(url.origin, connection, head, answeredAt);
       return [head, content];
     } catch (error) {
-      mayRepeat &&= connection.isLost;
       connection.close();
-      if (!mayRepeat) throw error;
-      mayRepeat = false;
+      if (head || !connection.isLost) throw error;
+      if (!isRepeatable) throw new Error(`${reasonOf(error)}; the ${method} may have arrived, so it is not sent again`);
+      if (!isFirst) throw error;
     }
   }
-}
-
-function keep(origin: string, connection: Connection) {
-  const entry = { origin, connection };
-  idle.add(entry);
-  setTimeout(() => idle.delete(entry) && connection.close(), IDLE_MS);
-}
-
-function takeIdle(origin: string): Connection | undefined {
-  for (const entry of idle) {
-    if (entry.origin !== origin) continue;
-    idle.delete(entry);
-    if (entry.connection.isQuiet()) return entry.connection;
-    entry.connection.close();
-  }
-  return undefined;
 }
 
 async function decompress(body: Bytes, { headers }: Head, most: number): Promise<Bytes> {
