@@ -1,7 +1,7 @@
 // node build.mjs WASM FOLDER: the packages and the playground, as a folder that any web server can serve.
 import { execFileSync } from "node:child_process";
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import { gzipSync } from "node:zlib";
 
 import { build } from "esbuild";
@@ -39,6 +39,8 @@ console.log(`the worker with its WebAssembly: ${compressed} bytes compressed`);
 if (compressed > MOST_COMPRESSED) throw new Error(`pages shall load ${MOST_COMPRESSED} bytes at most`);
 for (const [name, settings] of Object.entries(PACKAGES)) await makePackage(name, settings);
 cpSync("playground", site, { recursive: true });
+for (const file of ["dist/ethers.min.js", "LICENSE.md"])
+  cpSync(`node_modules/ethers/${file}`, `${site}/ethers/${basename(file)}`);
 rmSync(scratch, { recursive: true });
 
 async function makePackage(name, { version, dependencies, entry = name, format = "esm", worker = "inlined" }) {

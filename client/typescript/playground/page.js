@@ -1,16 +1,18 @@
-// Two clients: one for messages, and the tunnel. `network.json` beside this file has their options, and a page to fetch.
-import { getTunnelState, mixFetch, setupMixTunnel } from "@nymproject/mix-fetch";
+// Two clients: one for messages, and the tunnel. `network.json` beside this file has their options, and example addresses.
+import { setupMixTunnel } from "@nymproject/mix-fetch";
 import { createNymMixnetClient } from "@nymproject/sdk";
 
+import { actions } from "./actions.js";
 import { tracer } from "./map.js";
 
 const status = document.querySelector("#status");
-const { message, fetch: page } = document.forms;
-const show = (form, text) => (form.querySelector("output").textContent = text);
+const { message } = document.forms;
+const MOST_SHOWN = 4000;
+const show = (form, text) => (form.querySelector("output").textContent = text.slice(0, MOST_SHOWN));
 
 try {
-  const { options, example } = await (await fetch("network.json")).json();
-  offerPages(options, example);
+  const { options, ...examples } = await (await fetch("network.json")).json();
+  offerTunnel(options, examples);
   await offerMessages(options);
 } catch (error) {
   status.textContent = `Cannot start: ${error.message}`;
@@ -36,19 +38,39 @@ async function offerMessages(options) {
   );
 }
 
-function offerPages(options, example) {
-  page.url.value = example;
-  const onTrace = tracer("fetch", () => page.querySelector("button").disabled);
-  offer(page, async () => {
-    if ((await getTunnelState()).state === "connecting") await setupMixTunnel({ ...options, onTrace });
-    const started = performance.now();
-    const response = await mixFetch(page.url.value);
-    const text = (await response.text()).slice(0, 4000);
-    show(
-      page,
-      `${response.status} ${response.statusText} after ${Math.round(performance.now() - started)} ms\n${text}`,
-    );
-  });
+function offerTunnel(options, { example = "", echo = "", download = "" }) {
+  const { forms } = document;
+  [forms.fetch.url.value, forms.websocket.url.value, forms.download.url.value] = [example, echo, download];
+  let [running, starting] = [0, undefined];
+  const onTrace = tracer("fetch", () => running > 0);
+  for (const [name, action] of Object.entries(actions)) {
+    offer(forms[name], async () => {
+      running++;
+      try {
+        await (starting ??= startTunnel({ ...options, onTrace }).catch((error) => {
+          starting = undefined;
+          throw error;
+        }));
+        const started = performance.now();
+        const [summary, details = ""] = await action(forms[name]);
+        show(forms[name], `${summary} after ${Math.round(performance.now() - started)} ms\n${details}`);
+      } finally {
+        running--;
+      }
+    });
+  }
+}
+
+async function startTunnel(options) {
+  const settings = document.querySelector("#settings");
+  const [dns, root] = ["dns", "root"].map((name) => settings.elements[name].value.trim());
+  settings.disabled = true;
+  try {
+    await setupMixTunnel({ ...options, ...(dns && { primaryDns: dns }), ...(root && { rootCertificates: [root] }) });
+  } catch (error) {
+    settings.disabled = false;
+    throw error;
+  }
 }
 
 function offer(form, action) {
@@ -58,7 +80,7 @@ function offer(form, action) {
     event.preventDefault();
     button.disabled = true;
     show(form, "On its way…");
-    await action().catch((error) => show(form, error.message));
+    await action().catch((error) => show(form, error.shortMessage ?? error.message));
     button.disabled = false;
   };
 }

@@ -3,8 +3,10 @@
 use std::io;
 use std::net::Ipv4Addr;
 use std::path::{Component, Path, PathBuf};
+use std::time::Duration;
 
 use axum::extract::State;
+use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Response};
@@ -13,12 +15,17 @@ use axum::{Json, Router};
 use serde_json::json;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 
 use crate::error::LocalnetError;
 use crate::network::Localnet;
 
 const INDEX: &str = "index.html";
 const EXAMPLE: &str = "<h1>Hello, whoever you are</h1>\n";
+/// Of the example download, which then has 128 KiB.
+const DOWNLOAD_LINES: u32 = 16_384;
+const LONGEST_ECHO: usize = 64 << 10;
+const ECHO_PATIENCE: Duration = Duration::from_secs(300);
 const NOT_BUILT: &str = "The browser client is not built. See docs/sdk.md for how to build it.\n";
 
 /// A web server on this machine, until it is dropped.
@@ -30,7 +37,8 @@ pub struct Playground {
 }
 
 impl Playground {
-    /// Files are read when they are asked for, so they may be built later. They lie beside the contracts.
+    /// Files are read when they are asked for, so they may be built later. They lie beside the contracts, in a
+    /// checkout and in the release archive.
     pub async fn start(network: &Localnet) -> Result<Self, LocalnetError> {
         let failed =
             |error: io::Error| LocalnetError::Start { name: "the playground".into(), reason: error.to_string() };
@@ -44,14 +52,40 @@ impl Playground {
         });
         let site = network.setup.contracts.with_file_name("browser").join("site");
         let is_built = site.join(INDEX).exists();
+        let description = json!({
+            "options": options,
+            "example": format!("{url}hello"),
+            "download": format!("{url}numbers.txt"),
+            "echo": format!("{}echo", url.replacen("http", "ws", 1)),
+        });
         let routes = Router::new()
-            .route("/network.json", get(Json(json!({ "options": options, "example": format!("{url}hello") }))))
+            .route("/network.json", get(Json(description)))
             .route("/hello", get(Html(EXAMPLE)))
+            .route("/numbers.txt", get(numbers))
+            .route("/echo", get(echo))
             .fallback(get(file))
             .with_state(site);
         let mut serving = JoinSet::new();
         serving.spawn(axum::serve(listener, routes).into_future());
         Ok(Self { url, is_built, _serving: serving })
+    }
+}
+
+async fn numbers() -> String {
+    (0..DOWNLOAD_LINES).map(|line| format!("{line:07}\n")).collect()
+}
+
+async fn echo(upgrade: WebSocketUpgrade) -> Response {
+    upgrade.max_message_size(LONGEST_ECHO).max_frame_size(LONGEST_ECHO).on_upgrade(send_back)
+}
+
+async fn send_back(mut socket: WebSocket) {
+    while let Ok(Some(Ok(message))) = timeout(ECHO_PATIENCE, socket.recv()).await {
+        if matches!(message, Message::Text(_) | Message::Binary(_))
+            && !matches!(timeout(ECHO_PATIENCE, socket.send(message)).await, Ok(Ok(())))
+        {
+            break;
+        }
     }
 }
 

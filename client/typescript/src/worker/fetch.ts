@@ -86,7 +86,8 @@ async function ask(
     } catch (error) {
       connection.close();
       if (head || !connection.isLost) throw error;
-      if (!isRepeatable) throw new Error(`${reasonOf(error)}; the ${method} may have arrived, so it is not sent again`);
+      if (!isRepeatable)
+        throw new Error(`${reasonOf(error)}; the ${method} may have arrived, so it is not sent again`, { cause: error });
       if (!isFirst) throw error;
     }
   }
