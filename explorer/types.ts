@@ -32,7 +32,8 @@ declare global {
   /** What may stand in an element. All but nodes become text. */
   type Content = Node | string | number | false | null | undefined | Content[];
   type Page = { title: string; lead?: Content; parts: Content[] };
-  type Column<Row> = { head: string; cell: (row: Row) => Content; by?: (row: Row) => number | string; figure?: boolean };
+  /** A `wide` column is left out on a phone. */
+  type Column<Row> = { head: string; cell: (row: Row) => Content; by?: (row: Row) => number | string; figure?: boolean; wide?: boolean };
   /** What a reader has done to a table; it outlasts the table's rows. */
   type TableState = { head?: string; descending?: boolean; shown?: number };
 

@@ -1,5 +1,6 @@
 // The explorer in Chromium, on one localnet. What it shows is held against what CosmJS reads.
 import "./browser/pages.mjs";
 import "./browser/staking.mjs";
+import "./browser/details.mjs";
 import "./browser/hostile.mjs";
 import "./browser/served.mjs";

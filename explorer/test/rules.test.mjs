@@ -8,6 +8,8 @@ import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 
 import { base64, fromHex, hex, sha256 } from "../web/read/bytes.js";
+import { csv, inNym } from "../web/read/csv.js";
+import { inWords } from "../web/read/proposals.js";
 import { Message, encode } from "../web/read/protobuf.js";
 import { playKey } from "../web/wallet/play-key.js";
 
@@ -53,4 +55,24 @@ test("protobuf keeps 64 bits, takes the last of a field, and refuses what is dam
   assert.equal(new Message(encode({ 1: 2n ** 64n - 1n })).number(1), "18446744073709551615");
   assert.equal(new Message(fromHex("0a01610a0162")).text(1), "b");
   for (const damaged of ["08", "0a0561", "0b", "0affffffffffffffff7f", "ff".repeat(20)]) assert.throws(() => new Message(fromHex(damaged)), /damaged/);
+});
+
+test("no text in a CSV file becomes a formula, a further cell or a further row", () => {
+  for (const [cell, written] of [
+    ["=1+1", `"'=1+1"`], ["+1", `"'+1"`], ["-1", `"'-1"`], ["@A1", `"'@A1"`], ["  =1", `"'  =1"`], ["＝1", `"'＝1"`], ["\t=1", '"\ufffd=1"'],
+    ["a;=1,-2", `"a;'=1,'-2"`], ['a";"=1', `"a"";'""=1"`], ["a\r\n=1", '"a\ufffd\ufffd=1"'], ["mix-1", '"mix-1"'],
+    [{ decimal: "=1" }, ""], [NaN, ""], [undefined, ""], [0, "0"], [inNym(2n ** 64n), "18446744073709.551616"],
+  ]) assert.equal(csv([[1, cell]]), `\ufeff1,${written}\r\n`);
+});
+
+test("a proposal's text has every field, and no text passes for one", () => {
+  const words = (message) => inWords(message, (address) => ({ n1e: "ecash" })[address], () => "");
+  const execute = (source, contract_addr = "n1e", funds = []) => words({ wasm: { execute: { contract_addr, msg: btoa(source), funds } } });
+  const coin = (amount, denom = "unym") => ({ denom, amount });
+  assert.equal(execute(JSON.stringify({ update_default_deposit_value: { new_deposit: coin("1500000") } }, null, 1)), "ecash: set the price of a ticketbook (new deposit: 1.5 NYM)");
+  assert.equal(execute('{"update_members":{"add":[{"addr":"a), remove: (b"}],"x":null}}', "n1x", [coin("100000000")]),
+    'UNKNOWN CONTRACT n1x: update members (add: [(addr: "a), remove: (b")], x: not given), and pay it 100 NYM');
+  for (const source of ['{"a":{"b":1,"b":2}}', '{"a":{"b":18446744073709551615}}', '{"a":{},"b":{}}', "{"]) assert.equal(execute(source), `ecash: execute ${JSON.stringify(source)}`);
+  assert.equal(words({ bank: { send: { to_address: "n1a", amount: [coin("0"), coin("5", "NYM")] } } }), "send 0 NYM and (denom: NYM, amount: 5) to n1a");
+  assert.equal(words({ custom: 1 }), 'UNKNOWN MESSAGE {"custom":1}');
 });

@@ -35,6 +35,7 @@ test("every page shows its facts with their source and age, and is accessible: l
     [`contract/${contracts.group}`]: ["crates.io:cw4-group", `members / ${addresses["signer-1"].slice(0, 7)}`],
     quorum: [/\dSigning/, "Retired", "DKG epoch 1", "Executed"],
     "quorum/0": ["DKG epoch 0", "Signer 3: 5 dealings", /Signer \d: voted on/, "Signer 1: confirmed", "The key is in serviceBlock"],
+    governance: ["Proposals of the signers", "Proposals of the chainNo proposals."],
     tickets: [`Deposited${written(pool.total_deposited.amount)}`, `To providers${written(pool.total_paid.amount)}`, "Spent tickets verified", "57.5 NYM", "Blacklisted in"],
     names: [name],
     [`names/${name}`]: [`${key}.${key}@`],
@@ -93,7 +94,7 @@ test("a score is explained; nodes sort by value and are filtered; a contract ans
   await list.getByRole("button", { name: "Stake" }).focus();
   for (const sign of [-1, 1]) {
     await page.keyboard.press("Enter");
-    const stakes = (await list.locator("td:nth-child(5)").allTextContents()).map((text) => Number(text.replace(/\D/g, "")));
+    const stakes = (await list.locator("td:nth-child(3)").allTextContents()).map((text) => Number(text.replace(/\D/g, "")));
     assert.ok(new Set(stakes).size > 2);
     assert.deepEqual(stakes, stakes.toSorted((a, b) => sign * (a - b)));
   }

@@ -3,6 +3,7 @@ import { text } from "../read/bytes.js";
 import { absent } from "../read/http.js";
 import { sum, waiting } from "../read/mixnet.js";
 import { events } from "../read/transactions.js";
+import { copyable } from "../view/copy.js";
 import { button, h, set } from "../view/elements.js";
 import { coins, nym } from "../view/format.js";
 import { ADDRESS, addressLink, blockLink, expect, link, nodeLink, txLink } from "../view/links.js";
@@ -21,7 +22,7 @@ export default function (address) {
   const order = {};
   return {
     title: "Account",
-    lead: h("code", expect(address, ADDRESS, "address")),
+    lead: copyable(expect(address, ADDRESS, "address")),
     parts: [
       panel("Holdings", (ask) => holdings(ask, address)),
       panel("Delegations", (ask) => delegations(ask, address, order)),

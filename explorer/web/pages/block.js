@@ -1,6 +1,7 @@
 // `#/block/HEIGHT`
 import { head } from "../read/blocks.js";
 import { blockWithTransactions } from "../read/transactions.js";
+import { copyable } from "../view/copy.js";
 import { h } from "../view/elements.js";
 import { ago, count, date } from "../view/format.js";
 import { NUMBER, expect, link } from "../view/links.js";
@@ -27,9 +28,9 @@ async function block(ask, height) {
   return [
     facts([
       ["Created", [date(time), ", ", ago(time)]],
-      ["Hash", h("code", hash)],
+      ["Hash", copyable(hash)],
       ["Proposer", link("validators", "", h("code", proposer))],
-      ["App hash", h("code", appHash)],
+      ["App hash", copyable(appHash)],
     ]),
     h("h2", "Transactions"),
     transactionTable(txs, "No transactions."),

@@ -2,6 +2,7 @@
 import { hex, utf8 } from "../read/bytes.js";
 import { Refusal } from "../read/http.js";
 import { contracts } from "../read/reading.js";
+import { copyable } from "../view/copy.js";
 import { button, clip, form, h, input } from "../view/elements.js";
 import { coins } from "../view/format.js";
 import { ADDRESS, addressLink, expect, link, nameOf } from "../view/links.js";
@@ -16,7 +17,7 @@ const OPERATIONS = ["Set", "Created", "Migrated", "Imported"];
 /** @param {string} address @returns {Page} */
 export default (address) => ({
   title: "Contract",
-  lead: h("code", expect(address, ADDRESS, "address")),
+  lead: copyable(expect(address, ADDRESS, "address")),
   parts: [
     panel("Details", (ask) => about(ask, address), { every: 30, half: true }),
     queryBox(address),

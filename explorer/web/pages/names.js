@@ -1,5 +1,6 @@
 // `#/names`: names and services; `#/names/NAME`: one name.
 import { absent } from "../read/http.js";
+import { copyButton, copyable } from "../view/copy.js";
 import { clip, h } from "../view/elements.js";
 import { ago, coins, words } from "../view/format.js";
 import { addressLink, blockLink, link, short } from "../view/links.js";
@@ -32,7 +33,7 @@ const written = ({ address: { nym_address: parts } }) => `${parts.client_id}.${p
 async function names(ask, order) {
   return table(await ask.list("names").leases(), "No names yet. Register one with: nym-cli name register", [
     { head: "Name", cell: ({ lease: { subject: { name } } }) => link("names", name, clip(name, 64)), by: ({ lease }) => lease.subject.name },
-    { head: "Address", cell: ({ lease }) => short(written(lease.subject)) },
+    { head: "Address", cell: ({ lease }) => [short(written(lease.subject)), copyButton(written(lease.subject))] },
     ...LEASE,
   ], order);
 }
@@ -41,7 +42,7 @@ async function names(ask, order) {
 async function services(ask, order) {
   return table(await ask.list("services").leases(), "No services are announced.", [
     { head: "Kind", cell: ({ lease }) => words(lease.subject.service_type) },
-    { head: "Address", cell: ({ lease }) => h("p", h("code", lease.subject.nym_address.address)) },
+    { head: "Address", cell: ({ lease }) => h("p", copyable(lease.subject.nym_address.address)) },
     ...LEASE,
   ], order);
 }
@@ -52,7 +53,7 @@ async function entry(ask, name) {
   if (!found) return h("p", "This name is not registered.");
   const { gateway_id: gateway } = found.name.address.nym_address;
   return facts([
-    ["Address", h("code", written(found.name))],
+    ["Address", copyable(written(found.name))],
     ["Gateway", link("search", gateway, short(gateway))],
     ["Owner", addressLink(found.owner, true)],
     ["Deposit", coins([found.deposit])],

@@ -1,8 +1,12 @@
 // `#/node/ID`: what an operator checks, and what somebody looks at before delegating.
 import { roles, stakeOf, sum, waiting } from "../read/mixnet.js";
+import { profiles } from "../read/profiles.js";
+import { REFERENCE_AMOUNT, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
 import { events, eventsIn } from "../read/transactions.js";
+import { copyable } from "../view/copy.js";
 import { button, h } from "../view/elements.js";
-import { coins, count, nym, percent, words } from "../view/format.js";
+import { favouriteButton } from "../view/favourites.js";
+import { coins, count, countryName, nym, percent, words } from "../view/format.js";
 import { addressLink, blockLink, expect, txLink } from "../view/links.js";
 import { pagedPanel, panel } from "../view/panel.js";
 import { badge, chart, facts, figures, roleBadge, saturation, waitingTable } from "../view/parts.js";
@@ -19,12 +23,19 @@ export default function (argument) {
     title: `Node ${id}`,
     parts: [
       panel("Bond", (ask) => bond(ask, id), { every: 10 }),
-      panel("Score", (ask) => explainedScore(ask, id), { half: true, every: 15 }),
+      panel("Profile and yield", (ask) => profile(ask, id), { every: 60 }),
+      panel("Score", async (ask) => (await notBonded(ask, id)) ?? explainedScore(ask, id), { half: true, every: 15 }),
       pagedPanel("Rewards", 1, (ask, page) => rewards(ask, id, page), { half: true, every: 30 }),
-      panel("Self-description", (ask) => description(ask, id), { half: true, every: 300 }),
+      panel("Self-description", async (ask) => (await notBonded(ask, id)) ?? description(ask, id), { half: true, every: 300 }),
       panel("Delegations", (ask) => delegations(ask, id, order), { half: true, every: 10 }),
     ],
   };
+}
+
+/** A nym-api gives a default score for any number. @param {Reading} ask @param {number} node_id */
+async function notBonded(ask, node_id) {
+  const { details } = await ask.query("mixnet").getNymNodeDetails({ node_id });
+  return details ? undefined : h("p.quiet", "None: no node with this ID is bonded.");
 }
 
 /** @param {Reading} ask @param {number} node_id */
@@ -34,7 +45,7 @@ async function bond(ask, node_id) {
   if (!details) {
     const { details: left } = await mixnet.getUnbondedNymNode({ node_id });
     if (!left) return h("p", "No node has this ID.");
-    return facts([["Unbonded in block", blockLink(left.unbonding_height)], ["Identity", h("code", left.identity_key)], ["Owner", addressLink(left.owner, true)]]);
+    return facts([["Unbonded in block", blockLink(left.unbonding_height)], ["Identity", copyable(left.identity_key)], ["Owner", addressLink(left.owner, true)]]);
   }
   const { bond_information: { node, owner, bonding_height, is_unbonding }, rewarding_details: stake, pending_changes } = details;
   const event_id = pending_changes.cost_params_change;
@@ -50,9 +61,25 @@ async function bond(ask, node_id) {
       ["Cost", coins([stake.cost_params.interval_operating_cost]), "per interval, paid first"],
     ),
     coming && h("p.warn", `From the next interval on: a margin of ${percent(coming.profit_margin_percent)} and a cost of `, coins([coming.interval_operating_cost])),
-    facts([["Host", node.host], ["Identity", h("code", node.identity_key)], ["Owner", addressLink(owner, true)], ["Bonded in block", blockLink(bonding_height)]]),
-    !is_unbonding && h("div", button("Delegate", () => delegate(node_id, share), "button.primary")),
+    facts([["Host", node.host], ["Identity", copyable(node.identity_key)], ["Owner", addressLink(owner, true)], ["Bonded in block", blockLink(bonding_height)]]),
+    !is_unbonding && h("div.row", button("Delegate", () => delegate(node_id, share), "button.primary"), favouriteButton(node_id)),
   ];
+}
+
+/** @param {Reading} ask @param {number} node_id */
+async function profile(ask, node_id) {
+  const { details } = await ask.query("mixnet").getNymNodeDetails({ node_id });
+  if (!details) return h("p.quiet", "None: no node with this ID is bonded.");
+  const [terms, known] = await Promise.all([rewardTerms(ask), profiles(ask)]);
+  const { name, country = "", performance = 100 } = known.get(node_id) ?? {};
+  const yearly = (/** @type {number} */ work) =>
+    details.bond_information.is_unbonding ? "–" : percent(yearlyYield(terms, stakeNow(terms, details), { work, performance: performance / 100 }, REFERENCE_AMOUNT));
+  return figures(
+    ["Name", name || "–", "as its operator gives it"],
+    ["Country", countryName(country) || "–", "as its operator gives it"],
+    ["Yield per year", yearly(workOf(terms, terms.assigned.get(node_id))), `on ${count(REFERENCE_AMOUNT / 1e6)} NYM, in this role`],
+    ["If active", yearly(terms.activeWork), "as a gateway or in a layer"],
+  );
 }
 
 /** As far back as the node's index goes. @param {Reading} ask @param {number} node_id @param {number} page */
@@ -66,8 +93,8 @@ async function rewards(ask, node_id, page) {
   });
   const most = Math.max(...rows.map(({ whole }) => Number(whole)));
   const content = [
-    chart("Reward by epoch, the latest on the right", rows.toReversed().map(({ epoch, whole }) =>
-      ({ label: `Epoch ${epoch}: ${nym(whole).textContent}`, share: Number(whole) / most, tone: "info" }))),
+    chart("Reward by epoch", rows.toReversed().map(({ epoch, whole }) => ({ at: `Epoch ${epoch}`, value: Number(whole), tone: "info" })),
+      most, (value) => nym(BigInt(Math.round(value)), 3).textContent),
     table(rows, "None in the transaction index. A node earns in epochs in which it has a role.", [
       { head: "Epoch", cell: ({ epoch }) => epoch },
       { head: "Performance", cell: ({ given, why }) => (why ? badge(words(why), "bad") : given && Number(given.performance).toFixed(2)) },
@@ -90,6 +117,7 @@ async function description(ask, id) {
   return facts([
     ["Program", `${build.binary_name} ${build.build_version}`],
     ["Declared roles", Object.keys(said.declared_role).filter((role) => said.declared_role[role]).join(", ")],
+    ["Services", [said.network_requester && "SOCKS5 exit", said.ip_packet_router && "IP exit", said.wireguard && "VPN (WireGuard)"].filter(Boolean).join(", ")],
     ["Addresses", [host.ip_address.join(", "), !String(host.ip_address).includes(":") && h("span.quiet", " (no IPv6)")]],
     ["Ports", `${more.announce_ports.mix_port ?? 1789} for packets, ${clients.wss_port ?? clients.ws_port} for clients`],
     ["Location", more.location],

@@ -1,65 +1,109 @@
 // `#/nodes`, `#/nodes/FILTER`: every bonded node from the moment of its bond, whatever the monitors think of it.
+import { csv, inNym } from "../read/csv.js";
 import { absent, reason } from "../read/http.js";
-import { ROLES, roles, stakeOf, sum } from "../read/mixnet.js";
+import { ROLES, stakeOf, sum, units } from "../read/mixnet.js";
+import { asScore, inTime, profiles } from "../read/profiles.js";
 import { signers } from "../read/reading.js";
-import { clip, fill, h, input } from "../view/elements.js";
-import { nym, percent } from "../view/format.js";
-import { addressLink, nodeLink, short } from "../view/links.js";
+import { REFERENCE_AMOUNT, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
+import { button, clip, fill, h, input, set } from "../view/elements.js";
+import { favouriteButton, favourites } from "../view/favourites.js";
+import { count, countryName, nym, parseNym, percent } from "../view/format.js";
+import { addressLink, download, nodeLink, short } from "../view/links.js";
 import { panel } from "../view/panel.js";
-import { badge, hundredths, roleBadge, saturation, score } from "../view/parts.js";
-import { table } from "../view/table.js";
+import { badge, hundredths, roleBadge, saturation, score, scoreHistory } from "../view/parts.js";
+import { sorted, table } from "../view/table.js";
 
-/** The list is the chain's: it waits no longer for a signer. */
-const PATIENCE_MS = 5000;
+/** @typedef {Awaited<ReturnType<typeof nodes>>[number]} Bonded */
+/** Yields are shares of 1; a node that is leaving has none. @typedef {Bonded & { expected?: number, ifActive?: number }} Row */
 
 /** @param {string} wanted @returns {Page} */
 export default function (wanted) {
-  const filter = input({ type: "search", value: wanted, placeholder: "Host, identity, role…", "aria-label": "Filter the nodes" });
+  const words = input({ type: "search", value: wanted, placeholder: "Name, country, host, role…", "aria-label": "Filter the nodes" });
+  const amount = input({ inputmode: "decimal", size: "9", value: String(REFERENCE_AMOUNT / 1e6) });
+  const [leastScore, mostMargin] = [input({ type: "number", min: "0", max: "1", step: "0.01" }), input({ type: "number", min: "0", max: "100", step: "any" })];
+  const [withRole, unsaturated, marked] = [1, 2, 3].map(() => input({ type: "checkbox" }));
   /** @type {TableState} */
   const state = {};
-  let draw = () => h("div");
-  filter.addEventListener("input", () => draw());
+  /** @type {Bonded[]} */
+  let all = [];
+  let place = h("div");
 
+  /** @returns {Row[]} */
+  function chosen() {
+    const [text, size, own] = [words.value.trim().toLowerCase(), typed(amount), favourites()];
+    const fits = (/** @type {Bonded} */ node) => node.words.includes(text)
+      && (!leastScore.value || (node.score ?? 0) / 100 >= Number(leastScore.value))
+      && (!mostMargin.value || node.margin * 100 <= Number(mostMargin.value) + 1e-9)
+      && (!withRole.checked || node.role) && (!unsaturated.checked || node.saturated < 1) && (!marked.checked || own.has(node.id));
+    return all.filter(fits).map((node) => ({ ...node, ...(size && !node.leaving && node.yields(size)) }));
+  }
+  function draw() {
+    const rows = chosen();
+    return fill(place,
+      !typed(amount) && h("p.warn", "Enter an amount such as 1000 or 12.5 to see yields."),
+      table(rows, "No such node is bonded.", COLUMNS, state),
+      h("p.quiet", `${count(rows.length)} of ${count(all.length)} nodes`));
+  }
   /** @param {Reading} ask */
   async function list(ask) {
-    const [all, place] = [await nodes(ask), h("div")];
-    draw = () => fill(place, nodeTable(all.filter((node) => node.words.includes(filter.value.trim().toLowerCase())), state));
+    all = await nodes(ask);
+    place = h("div.stack");
     return draw();
   }
+
+  const controls = h("div.row.filters", words,
+    h("label", "Yield for ", amount, " NYM"), h("label", "Score from ", leastScore), h("label", "Margin up to ", mostMargin, " %"),
+    h("label", withRole, " Has a role"), h("label", unsaturated, " Not saturated"), h("label", marked, " Favourites"),
+    button("Export CSV", () => download("nym-nodes.csv", "text/csv", exported(sorted(chosen(), COLUMNS, state)))));
+  controls.addEventListener("input", draw);
   return {
     title: "Nodes",
-    lead: "Score = delivery × configuration. Stake above 100 % saturation earns no additional rewards.",
-    parts: [panel("Bonded nodes", list, { controls: filter, every: 10 }), panel("Network monitors", monitors, { every: 60 })],
+    lead: "Yield is what a new delegation earns in a year, without compounding, if the node keeps this epoch's role and score. "
+      + "Roles are drawn every epoch; “If active” assumes one as a gateway or in a layer. Stake above 100 % saturation earns no additional rewards. "
+      + "Names and countries are the operators' own words.",
+    parts: [panel("Bonded nodes", list, { controls, every: 10 }), panel("Network monitors", monitors, { every: 60 })],
   };
+}
+
+/** In base units; 0 for what is no amount. @param {HTMLInputElement} field */
+function typed(field) {
+  try {
+    return Number(parseNym(field.value));
+  } catch {
+    return 0;
+  }
 }
 
 /** @param {Reading} ask */
 async function nodes(ask) {
-  /** @type {Promise<never>} */
-  const late = new Promise((_, reject) => setTimeout(reject, PATIENCE_MS, new Error("The nym-api is slow to answer.")));
-  const [bonded, assigned, { interval }, measured] = await Promise.all([
+  const [bonded, terms, known, measured] = await Promise.all([
     ask.list("mixnet").getNymNodesDetailedPaged(),
-    roles(ask),
-    ask.query("mixnet").getRewardingParams(),
-    Promise.race([measurements(ask), late]).catch((error) => void ask.caveats.add(`No scores or rewards. ${reason(error)}`)),
+    rewardTerms(ask),
+    profiles(ask),
+    inTime(measurements(ask)).catch((error) => void ask.caveats.add(`No scores or rewards. ${reason(error)}`)),
   ]);
   return bonded.map((node) => {
-    const { node_id: id, node: { host, identity_key }, owner, is_unbonding: leaving } = node.bond_information;
-    const [role, stake] = [assigned.get(id), stakeOf(node)];
+    const { node_id: id, node: { host, identity_key: identity }, owner, is_unbonding: leaving } = node.bond_information;
+    const [role, stake, costs, profile, scored] = [terms.assigned.get(id), stakeOf(node), node.rewarding_details.cost_params, known.get(id), measured?.scores?.[id]];
+    const { name = "", country = "", history = [] } = profile ?? {};
+    const score = profile?.score ?? asScore(scored?.score);
+    const performance = (profile?.performance ?? score ?? 100) / 100;
+    const yearly = (/** @type {number} */ work, /** @type {number} */ amount) => yearlyYield(terms, stakeNow(terms, node), { work, performance }, amount);
     return {
-      id, host, role, stake, leaving,
-      costs: node.rewarding_details.cost_params,
-      saturated: Number(stake) / Number(interval.stake_saturation_point),
-      scored: measured && (measured.scores[id] ?? { score: null }),
+      id, host, identity, owner, role, stake, leaving, name, country, history, score, scored,
+      margin: Number(costs.profit_margin_percent),
+      cost: units(costs.interval_operating_cost.amount),
+      saturated: Number(stake) / terms.saturationPoint,
       paid: measured?.paid.get(id),
-      words: [`node ${id}`, host, identity_key, owner, role ? ROLES.get(role) : "not selected"].join("\n").toLowerCase(),
+      yields: (/** @type {number} */ amount) => ({ expected: yearly(workOf(terms, role), amount), ifActive: yearly(terms.activeWork, amount) }),
+      words: [`node ${id}`, name, country, countryName(country), host, identity, owner, role ? ROLES.get(role) : "not selected"].join("\n").toLowerCase(),
     };
   });
 }
 
 /** @param {Reading} ask */
 async function measurements(ask) {
-  /** @type {{ epoch: number, nodes: Record<number, Score> }} */
+  /** @type {{ epoch: number, nodes?: Record<number, Score> }} */
   const { epoch, nodes: scores } = await ask.api("v1/scores/nodes");
   const audit = async (/** @type {number} */ back) => (epoch >= back ? ask.api(`v1/epochs/${epoch - back}/audit`).catch(absent) : undefined);
   /** @type {{ node_id: number, operator: string, delegates: string }[]} */
@@ -67,19 +111,42 @@ async function measurements(ask) {
   return { scores, paid: new Map(rewards.map((paid) => [paid.node_id, sum([paid.operator, paid.delegates])])) };
 }
 
-/** @param {Awaited<ReturnType<typeof nodes>>} rows @param {TableState} state */
-const nodeTable = (rows, state) => table(rows, "No such node is bonded.", [
-  { head: "Node", cell: ({ id }) => nodeLink(id), by: ({ id }) => id },
-  { head: "Role", cell: ({ role, leaving }) => [roleBadge(role), leaving && badge("Unbonding", "bad")], by: ({ role }) => role ?? "" },
-  { head: "Score", cell: ({ scored }) => scored && score(scored.score), by: ({ scored }) => scored?.score ?? -1 },
-  { head: "Delivery × config", cell: ({ scored }) => (scored?.score == null ? null : h("span.quiet", `${hundredths(scored.delivery)} × ${hundredths(scored.configuration?.score ?? 0)}`)) },
+/** Over the days on which it was measured. @param {Row} row */
+function meanScore({ history }) {
+  const scores = history.flatMap(({ score }) => score ?? []);
+  return scores.length ? scores.reduce((a, b) => a + b) / scores.length : -1;
+}
+
+/** What decides a choice comes first, so that a phone shows it. There the name stands below the node. @type {Column<Row>[]} */
+const COLUMNS = [
+  { head: "Node", cell: ({ id, name }) => [nodeLink(id), name && h("span.name.narrow.quiet", name)], by: ({ id }) => id },
+  { head: "Name", cell: ({ id, name }) => h("div.named", favouriteButton(id), set(h("span.name", name), { title: name })), by: ({ name }) => name.toLowerCase(), wide: true },
   { head: "Stake", cell: ({ stake }) => nym(stake, 0), by: ({ stake }) => Number(stake), figure: true },
+  { head: "Margin", cell: ({ margin }) => percent(margin), by: ({ margin }) => margin, figure: true },
+  { head: "Yield", cell: ({ expected }) => (expected === undefined ? null : percent(expected)), by: ({ expected }) => expected ?? -1, figure: true },
+  { head: "If active", cell: ({ ifActive }) => (ifActive === undefined ? null : percent(ifActive)), by: ({ ifActive }) => ifActive ?? -1, figure: true },
+  { head: "Role", cell: ({ role, leaving }) => [roleBadge(role), leaving && badge("Unbonding", "bad")], by: ({ role }) => role ?? "" },
+  { head: "Score", cell: (row) => score(row.score), by: ({ score }) => score ?? -1 },
+  { head: "History", cell: (row) => (meanScore(row) < 0 ? null : scoreHistory(row.history)), by: meanScore },
   { head: "Saturation", cell: ({ saturated }) => saturation(saturated), by: ({ saturated }) => saturated },
-  { head: "Margin", cell: ({ costs }) => percent(costs.profit_margin_percent), by: ({ costs }) => Number(costs.profit_margin_percent), figure: true },
-  { head: "Cost", cell: ({ costs }) => nym(costs.interval_operating_cost.amount, 0), by: ({ costs }) => Number(costs.interval_operating_cost.amount), figure: true },
+  { head: "Country", cell: ({ country }) => countryName(country) || null, by: ({ country }) => countryName(country) },
+  { head: "Cost", cell: ({ cost }) => nym(cost, 0), by: ({ cost }) => Number(cost), figure: true },
+  { head: "Delivery × config", cell: ({ scored }) => (scored?.score == null ? null : h("span.quiet", `${hundredths(scored.delivery)} × ${hundredths(scored.configuration?.score ?? 0)}`)) },
   { head: "Last reward", cell: ({ paid }) => (paid === undefined ? null : nym(paid, 2)), by: ({ paid }) => Number(paid ?? -1), figure: true },
   { head: "Host", cell: ({ host }) => clip(host, 28), by: ({ host }) => host },
-], state);
+];
+
+/** All rows that pass the filters, not only those on the screen. @param {Row[]} rows */
+function exported(rows) {
+  const share = (/** @type {number | undefined} */ value) => (value === undefined ? undefined : Number(value.toFixed(6)));
+  const heads = "node_id name country role unbonding stake_nym saturation margin cost_nym score score_history expected_yield yield_if_active last_reward_nym host identity_key owner";
+  return csv([heads.split(" "), ...rows.map((row) => [
+    row.id, row.name, row.country, row.role && ROLES.get(row.role), String(row.leaving), inNym(row.stake), share(row.saturated), row.margin, inNym(row.cost),
+    row.score === undefined ? undefined : row.score / 100,
+    row.history.flatMap(({ day, score }) => (score === undefined ? [] : `${day}:${hundredths(score)}`)).join(" "),
+    share(row.expected), share(row.ifActive), row.paid === undefined ? undefined : inNym(row.paid), row.host, row.identity, row.owner,
+  ])]);
+}
 
 /** @param {Reading} ask */
 async function monitors(ask) {

@@ -1,7 +1,8 @@
 // `#/`: what the network does now.
 import { chainNow, head, headers } from "../read/blocks.js";
-import { absent } from "../read/http.js";
+import { absent, reason } from "../read/http.js";
 import { ROLES, funding, roles, stakeOf, sum, units } from "../read/mixnet.js";
+import { inTime } from "../read/profiles.js";
 import { blockWithTransactions } from "../read/transactions.js";
 import { h, set } from "../view/elements.js";
 import { ago, count, duration, nym } from "../view/format.js";
@@ -24,6 +25,8 @@ export default () => ({
     panel("Node roles in this epoch", route, { every: 10 }),
     panel("Stake", stake, { half: true, every: 30 }),
     panel("Quorum", quorum, { half: true, every: 30 }),
+    panel("Supply", supply, { half: true, every: 120 }),
+    panel("Solvency", solvency, { half: true, every: 30 }),
     panel("Latest transactions", transactions),
   ],
 });
@@ -76,6 +79,34 @@ async function stake(ask) {
     ["Staked", nym(sum(stakes), 0)],
     ["Reward pool", nym(interval.reward_pool, 0)],
   ), fundingWarning(funds)];
+}
+
+/** Only a nym-api adds up the vesting accounts. @param {Reading} ask */
+async function supply(ask) {
+  const parts = async () => {
+    const { circulating_supply, vesting_tokens, mixmining_reserve } = await ask.api("v1/circulating-supply");
+    return [["Circulating", nym(circulating_supply.amount, 0)], ["Still vesting", nym(vesting_tokens.amount, 0)], ["Reserved for rewards", nym(mixmining_reserve.amount, 0)]];
+  };
+  const [total, known] = await Promise.all([
+    ask.module("/cosmos.bank.v1beta1.Query/SupplyOf", { 1: "unym" }, "bank module"),
+    inTime(parts()).catch((error) => void ask.caveats.add(`No circulating supply. ${reason(error)}`)),
+  ]);
+  return figures(["Total", nym(total.one(1).text(2), 0)], ...(known ?? []));
+}
+
+/** @param {Reading} ask */
+async function solvency(ask) {
+  const [funds, { interval }] = await Promise.all([funding(ask), ask.query("mixnet").getRewardingParams()]);
+  if (!funds) return h("p.quiet", "This mixnet contract does not report what it owes.");
+  const budget = units(interval.epoch_reward_budget);
+  return [
+    figures(
+      ["Held", nym(funds.balance, 0), "by the mixnet contract"],
+      ["Owed", nym(funds.owed, 0), "stakes and unclaimed rewards"],
+      ["Left for rewards", nym(funds.available, 0), budget > 0n && `${count(funds.available / budget)} epochs at this budget`],
+    ),
+    fundingWarning(funds) ?? h("p.good", "Every stake and the whole reward pool are covered."),
+  ];
 }
 
 /** @param {Reading} ask */

@@ -32,7 +32,7 @@ export default function (epoch) {
       panel("Signers", members, { half: true, every: 30 }),
       panel("Key generations", generations, { half: true, every: 15 }),
       panel("Ceremony", (ask) => ceremony(ask, wanted), { every: 10 }),
-      pagedPanel("Proposals", 0, proposals),
+      pagedPanel("Proposals", 0, proposals, { controls: link("governance", "", "Governance proposals in plain text") }),
     ],
   };
 }

@@ -3,6 +3,7 @@ import { block, contradiction } from "../read/blocks.js";
 import { hex, sha256 } from "../read/bytes.js";
 import { absent } from "../read/http.js";
 import { byHash } from "../read/transactions.js";
+import { copyable } from "../view/copy.js";
 import { h } from "../view/elements.js";
 import { ago, coins, count, date } from "../view/format.js";
 import { ADDRESS, HASH, addressLink, blockLink, expect } from "../view/links.js";
@@ -16,7 +17,7 @@ const OPEN_MESSAGES = 3;
 /** @param {string} hash @returns {Page} */
 export default (hash) => ({
   title: "Transaction",
-  lead: h("code", expect(hash, HASH, "hash").toUpperCase()),
+  lead: copyable(expect(hash, HASH, "hash").toUpperCase()),
   parts: [panel("Details", (ask) => transaction(ask, hash), { every: 0 })],
 });
 

@@ -16,9 +16,9 @@ export async function roles(ask) {
 /** Requests that wait for the end of the epoch. @param {Reading} ask */
 export async function waiting(ask) {
   return (await ask.list("mixnet").getPendingEpochEvents()).map(({ event }) => {
-    /** @type {[string, { node_id?: number, owner?: string, amount?: Coin, decrease_by?: Coin }]} */
-    const [kind, { node_id, owner, amount, decrease_by }] = Object.entries(event.kind)[0];
-    return { kind, node_id, owner, amount: amount ?? decrease_by, height: event.created_at };
+    /** @type {[string, { node_id?: number, owner?: string, proxy?: string | null, amount?: Coin, decrease_by?: Coin }]} */
+    const [kind, { node_id, owner, proxy, amount, decrease_by }] = Object.entries(event.kind)[0];
+    return { kind, node_id, owner, proxy, amount: amount ?? decrease_by, height: event.created_at };
   });
 }
 
@@ -30,7 +30,7 @@ export async function funding(ask) {
   const available = surplus > 0n ? surplus : 0n;
   const unfunded = units(solvency.reward_pool.amount) - available;
   // The pool and the debt are both rounded up, so a fully funded contract can appear one unit short.
-  return { available, deficit: available - surplus, unfunded: unfunded > 1n ? unfunded : 0n };
+  return { balance: units(solvency.balance.amount), owed: units(solvency.owed.amount), available, deficit: available - surplus, unfunded: unfunded > 1n ? unfunded : 0n };
 }
 
 /** The whole base units of a decimal. @param {string | bigint} amount */

@@ -11,6 +11,11 @@ export const count = (number) => clip(number, 80).replace(/\B(?=(\d{3})+$)/g, ",
 /** @param {number | string} share of 1 */
 export const percent = (share) => `${Number((Number(share) * 100).toFixed(1))}\u00a0%`;
 
+const COUNTRIES = new Intl.DisplayNames("en", { type: "region" });
+
+/** Nothing for what is no code of ISO 3166. @param {string} code */
+export const countryName = (code) => (/^[A-Z]{2}$/.test(code) ? (COUNTRIES.of(code) ?? code) : "");
+
 /** `register_dealer` as "Register dealer". @param {string} name */
 export const words = (name) => clip(name, 60).replace(/[_-]/g, " ").replace(/^./, (first) => first.toUpperCase());
 

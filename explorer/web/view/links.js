@@ -1,5 +1,6 @@
-// Links, and what they may carry. All of them lead to pages of the explorer.
+// Links, and what they may carry. All of them lead to pages of the explorer, or to a file that it has made.
 import { known } from "../read/reading.js";
+import { copyButton } from "./copy.js";
 import { h, set } from "./elements.js";
 import { count } from "./format.js";
 
@@ -39,5 +40,13 @@ export const pageOf = (address) => (address.length - address.lastIndexOf("1") > 
 export function addressLink(address, whole = false) {
   if (!ADDRESS.test(address)) return address ? short(address) : "none";
   const name = nameOf(address);
-  return link(pageOf(address), address, whole ? [h("code", address), name && ` (${name})`] : (name ?? short(address)));
+  if (whole) return [link(pageOf(address), address, [h("code", address), name && ` (${name})`]), copyButton(address)];
+  return link(pageOf(address), address, name ?? short(address));
+}
+
+/** Has the browser save a file. @param {string} name @param {string} type @param {string} content */
+export function download(name, type, content) {
+  const url = URL.createObjectURL(new Blob([content], { type }));
+  set(h("a"), { href: url, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(url), 60_000);
 }

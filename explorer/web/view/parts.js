@@ -42,11 +42,25 @@ export const score = (value) => (value == null ? h("span.quiet", "not measured")
 /** @param {number} share */
 export const saturation = (share) => [sized(share > 1 ? "span.meter.bad" : "span.meter.info", share), percent(share)];
 
-/** @param {string} caption @param {{ label: string, share: number, tone: Tone }[]} bars */
-export function chart(caption, bars) {
-  const shown = bars.slice(-60);
-  const drawn = h("div.chart", shown.map(({ label, share, tone }) => set(sized(`span.${tone}`, share), { title: label })));
-  return shown.length > 1 && h("figure", set(drawn, { role: "img", "aria-label": shown.map((bar) => bar.label).join("; ") }), h("figcaption", caption));
+/**
+ * Bars from 0 to `top`, with both axes labelled.
+ * @param {string} caption @param {{ at: string, value: number, tone: Tone }[]} bars @param {number} top @param {(value: number) => string} written
+ */
+export function chart(caption, bars, top, written) {
+  const shown = bars.slice(-60).map((bar) => ({ ...bar, label: `${bar.at}: ${written(bar.value)}` }));
+  if (shown.length < 2) return undefined;
+  const drawn = h("div.chart", shown.map(({ label, value, tone }) => set(sized(`span.${tone}`, value / top), { title: label })));
+  const axes = h("div.axes",
+    h("div.y-axis", [top, top / 2, 0].map((value) => h("span", written(value)))), drawn,
+    h("div.x-axis", h("span", clip(shown[0].at, 20)), h("span", clip(shown[shown.length - 1].at, 20))));
+  return h("figure", set(axes, { role: "img", "aria-label": shown.map((bar) => bar.label).join("; ") }), h("figcaption", caption));
+}
+
+/** One thin bar for each day, to stand in a table. @param {{ day: string, score?: number }[]} days */
+export function scoreHistory(days) {
+  const label = days.map(({ day, score }) => `${day}: ${score === undefined ? "not measured" : hundredths(score)}`).join("\n");
+  const bars = days.map(({ score }) => (score === undefined ? h("span") : sized(`span.${toneOf(score)}`, score / 100)));
+  return set(h("span.history", bars), { role: "img", "aria-label": label, title: label });
 }
 
 /** All that data decides of a style: a number from 0 to 100. @param {string} selector @param {number} share */

@@ -23,7 +23,7 @@ export async function explainedScore(ask, id) {
   const [explained, { history: days }] = await Promise.all([ask.api(`v1/scores/nodes/${id}`), ask.api(`v1/nym-nodes/performance-history/${id}`)]);
   const { epoch, listed, delivery, configuration, history, monitors } = explained;
   const [loss] = monitors.flatMap((monitor) => monitor.observations).filter(({ value }) => value != null && value < 100).sort((a, b) => b.epoch - a.epoch);
-  const bar = (/** @type {string} */ when, /** @type {number} */ value) => ({ label: `${when}: ${hundredths(value)}`, share: value / 100, tone: toneOf(value) });
+  const bar = (/** @type {string} */ when, /** @type {number} */ value) => ({ at: when, value, tone: toneOf(value) });
   return [
     explained.score == null ? h("p", `Not measured. A node without a score is listed and rewarded with a performance of ${hundredths(listed)}.`) : figures(
       ["Score", score(explained.score), `in epoch ${epoch}`],
@@ -31,8 +31,8 @@ export async function explainedScore(ask, id) {
       ["× Configuration", hundredths(configuration?.score ?? 0), setUp(configuration)],
     ),
     loss && h("p.warn", `Last packet loss, in epoch ${loss.epoch}: ${seen(loss.measurement)}.`),
-    chart("Delivery by epoch, the latest on the right", Object.entries(history).map(([epoch, value]) => bar(`Epoch ${epoch}`, value))),
-    chart("Score by day", days.data.map(({ date, performance }) => bar(date, performance * 100))),
+    chart("Delivery by epoch", Object.entries(history).map(([epoch, value]) => bar(`Epoch ${epoch}`, value)), 100, hundredths),
+    chart("Score by day", days.data.map(({ date, performance }) => bar(date, performance * 100)), 100, hundredths),
     h("div", monitors.map(({ monitor, mean, observations }) => folded(["Monitor ", short(monitor), " ", score(mean)], () =>
       table(observations.toReversed(), "This monitor has not measured the node.", [
         { head: "Epoch", cell: ({ epoch }) => epoch },

@@ -19,20 +19,30 @@ export function table(rows, empty, columns, state = {}) {
 
   /** @returns {HTMLElement} */
   function draw() {
-    const { head, descending, shown = ROWS_AT_ONCE } = state;
-    const by = columns.find((column) => column.head === head)?.by;
-    const sorted = by ? rows.toSorted((a, b) => (Number(by(a) > by(b)) - Number(by(a) < by(b))) * (descending ? -1 : 1)) : rows;
-    const lines = sorted.slice(0, shown).map((row) => h("tr", columns.map(({ cell, figure }) => h(figure ? "td.figure" : "td", cell(row) ?? "–"))));
+    const { shown = ROWS_AT_ONCE } = state;
+    const lines = sorted(rows, columns, state).slice(0, shown).map((row) => h("tr", columns.map((column) => h(`td${classes(column)}`, column.cell(row) ?? "–"))));
     const frame = h("div.scrolls", h("table", h("thead", h("tr", columns.map(heading))), h("tbody", lines)));
     const more = () => button(`Show more of ${count(rows.length)}`, () => change({ shown: shown + ROWS_AT_ONCE }));
     return h("div.stack", set(frame, { tabindex: "0", role: "group", "aria-label": "Table" }), rows.length > shown && more());
   }
 
   /** @param {Column<Row>} column */
-  function heading({ head, by, figure }) {
+  function heading(column) {
+    const { head, by } = column;
     const chosen = state.head === head;
-    const cell = h(figure ? "th.figure" : "th", by ? button(head, () => change({ head, descending: !chosen || !state.descending })) : head);
+    const cell = h(`th${classes(column)}`, by ? button(head, () => change({ head, descending: !chosen || !state.descending })) : head);
     if (chosen) cell.ariaSort = state.descending ? "descending" : "ascending";
     return set(cell, { scope: "col" });
   }
 }
+
+/** In the order that the reader has chosen. @template Row @param {Row[]} rows @param {Column<Row>[]} columns @param {TableState} state */
+export function sorted(rows, columns, { head, descending }) {
+  const by = columns.find((column) => column.head === head)?.by;
+  if (!by) return rows;
+  const keyed = rows.map((row) => ({ row, key: by(row) }));
+  return keyed.sort((a, b) => (Number(a.key > b.key) - Number(a.key < b.key)) * (descending ? -1 : 1)).map(({ row }) => row);
+}
+
+/** @param {{ figure?: boolean, wide?: boolean }} column */
+const classes = ({ figure, wide }) => `${figure ? ".figure" : ""}${wide ? ".wide" : ""}`;

@@ -1,18 +1,20 @@
-// Connecting a wallet; delegating, claiming and undelegating with it.
+// Connecting a wallet; sending, delegating, claiming and undelegating with it.
 import { head, isLocal } from "../read/blocks.js";
 import { absent, reason } from "../read/http.js";
 import { funding } from "../read/mixnet.js";
 import { Reading } from "../read/reading.js";
+import { copyable } from "../view/copy.js";
 import { button, element, fill, form, h, input, set } from "../view/elements.js";
+import { estimate } from "../view/estimate.js";
 import { coins, parseNym } from "../view/format.js";
 import { fundingWarning } from "../view/funding.js";
-import { blockLink, link, short, txLink } from "../view/links.js";
+import { ADDRESS, blockLink, link, pageOf, short, txLink } from "../view/links.js";
 import { reload } from "../view/panel.js";
 import { facts } from "../view/parts.js";
 import { Unsettled } from "./delivery.js";
 import { keplr } from "./keplr.js";
 import { playKey } from "./play-key.js";
-import { payee, send } from "./sending.js";
+import { payee, send, transfer } from "./sending.js";
 
 const PLAY_MONEY = "100000000000";
 
@@ -26,10 +28,10 @@ addEventListener("keplr_keystorechange", () => use(undefined));
 /** @param {string} address */
 export const isOwn = (address) => wallet?.address === address;
 
-export const openWallet = () => withWallet("Wallet", async (own) => [
+export const openWallet = () => withWallet("Wallet", async (own, run) => [
   facts(await standing(own)),
   h("div.row", link("account", own.address, "Your delegations"), "·", link("nodes", "", "Choose a node")),
-  h("div", button("Disconnect", () => use(undefined))),
+  h("div.row", button("Send NYM", () => run(() => transferForm(own, run))), button("Disconnect", () => use(undefined))),
 ]);
 
 /** @param {number} node_id @param {number} saturation */
@@ -39,6 +41,7 @@ export function delegate(node_id, saturation) {
     h("p", "The delegation takes effect when this epoch ends, and earns rewards from the next epoch."),
     saturation >= 1 && h("p.warn", "This node is saturated: more stake lowers the reward per token."),
     h("label.field", "Amount in NYM", amount),
+    estimate(node_id, amount),
   ], () => [{ amount: String(parseNym(amount.value)), denom: "unym" }]);
 }
 
@@ -55,31 +58,46 @@ export const claimAsOperator = () =>
 
 /** @param {string} title @param {MixnetMessage} message @param {Content} explanation @param {() => Coin[]} funds */
 function offer(title, message, explanation, funds = () => []) {
-  /** @param {Wallet} own */
-  async function sign(own) {
-    try {
-      const tx = await send(own, message, funds());
-      document.querySelectorAll("section").forEach(reload);
-      return [
-        h("p.good", h("strong", "Done.")),
-        facts([["Transaction", txLink(tx.hash)], ["Block", blockLink(tx.height)], ["Fee", coins(tx.fee)]]),
-        link("account", own.address, "Your delegations"),
-      ];
-    } catch (error) {
-      // In place of the form, so that no second click sends it again.
-      if (error instanceof Unsettled) return h("p.warn", error.message, " ", txLink(error.hash));
-      throw error;
-    }
-  }
-  withWallet(title, async (own, run) => form(() => run(() => sign(own)),
-    facts([...(await standing(own)), ["Mixnet contract", h("code", await payee(own.chainId))]]),
+  withWallet(title, async (own, run) => form(() => run(() => outcome(own, send(own, message, funds()))),
+    facts([...(await standing(own)), ["Mixnet contract", copyable(await payee(own.chainId))]]),
     "delegate" in message && fundingWarning(await funding(new Reading())), explanation, h("button.primary", "Sign and send")));
+}
+
+/** @param {Wallet} own @param {Run} run */
+async function transferForm(own, run) {
+  const [recipient, amount] = [input({ required: "" }), input({ inputmode: "decimal", required: "" })];
+  const sign = async () => {
+    const address = recipient.value.trim();
+    if (!ADDRESS.test(address)) throw new Error("Enter the recipient's whole address, which begins with n1.");
+    // A contract would keep the tokens, and credit them to nobody.
+    if (pageOf(address) === "contract") throw new Error("This is a contract's address. To stake, open a node's page; to fund a contract, use nym-cli.");
+    return outcome(own, transfer(own, address, [{ amount: String(parseNym(amount.value)), denom: "unym" }]));
+  };
+  return form(() => run(sign), facts(await standing(own)), h("label.field", "Recipient", recipient), h("label.field", "Amount in NYM", amount),
+    h("p", "A transfer cannot be undone. It has no memo, which exchanges often need."), h("button.primary", "Sign and send"));
+}
+
+/** @param {Wallet} own @param {Promise<Transaction>} sent */
+async function outcome(own, sent) {
+  try {
+    const tx = await sent;
+    document.querySelectorAll("section").forEach(reload);
+    return [
+      h("p.good", h("strong", "Done.")),
+      facts([["Transaction", txLink(tx.hash)], ["Block", blockLink(tx.height)], ["Fee", coins(tx.fee)]]),
+      link("account", own.address, "Your delegations"),
+    ];
+  } catch (error) {
+    // In place of the form, so that no second click sends it again.
+    if (error instanceof Unsettled) return h("p.warn", error.message, " ", txLink(error.hash));
+    throw error;
+  }
 }
 
 /** @param {Wallet} own */
 async function standing({ address, chainId }) {
   const balances = await new Reading().balances(address);
-  return [["Chain", chainId], ["Account", h("code", address)], ["Balance", [coins(balances), isLocal(chainId) && h("p.quiet", "For test money only: send nothing of value here.")]]];
+  return [["Chain", chainId], ["Account", copyable(address)], ["Balance", [coins(balances), isLocal(chainId) && h("p.quiet", "For test money only: send nothing of value here.")]]];
 }
 
 /** @param {string} title @param {(own: Wallet, run: Run) => Promise<Content>} content */

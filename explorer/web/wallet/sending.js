@@ -1,4 +1,4 @@
-// A message to the mixnet contract: tried out, signed, sent, and followed into its block.
+// A transfer, or a message to the mixnet contract: tried out, signed, sent, and followed into its block.
 import { isLocal } from "../read/blocks.js";
 import { base64 } from "../read/bytes.js";
 import { absent } from "../read/http.js";
@@ -26,10 +26,26 @@ export async function payee(chainId) {
   throw new Error("Signing is disabled: this site's explorer.json does not set the mixnet contract, and the chain ID is not a localnet's (nyx-local-… or nyxlet-…).");
 }
 
-/** @param {Signer & { chainId: string }} signer @param {MixnetMessage} msg @param {Coin[]} funds @returns {Promise<Transaction>} */
-export async function send({ address: sender, publicKey, chainId, sign }, msg, funds) {
+/** @param {Signer & { chainId: string }} signer @param {MixnetMessage} msg @param {Coin[]} funds */
+export async function send(signer, msg, funds) {
+  const [sender, contract] = [signer.address, await payee(signer.chainId)];
+  return submit(signer,
+    { type: "wasm/MsgExecuteContract", value: { sender, contract, msg, funds } },
+    { 1: "/cosmwasm.wasm.v1.MsgExecuteContract", 2: { 1: sender, 2: contract, 3: JSON.stringify(msg), 5: coins(funds) } });
+}
+
+/** @param {Signer & { chainId: string }} signer @param {string} to_address @param {Coin[]} amount */
+export async function transfer(signer, to_address, amount) {
+  // For its refusal of chains that the site has not named.
+  await payee(signer.chainId);
+  return submit(signer,
+    { type: "cosmos-sdk/MsgSend", value: { from_address: signer.address, to_address, amount } },
+    { 1: "/cosmos.bank.v1beta1.MsgSend", 2: { 1: signer.address, 2: to_address, 3: coins(amount) } });
+}
+
+/** One message, as it is signed and as it is sent. @param {Signer & { chainId: string }} signer @param {unknown} amino @param {Fields} protobuf @returns {Promise<Transaction>} */
+async function submit({ address: sender, publicKey, chainId, sign }, amino, protobuf) {
   const ask = new Reading();
-  const contract = await payee(chainId);
   await resolveEarlier(ask, { chainId, address: sender });
   const height = await committedHeight(ask);
   const last = height + LIFETIME;
@@ -38,12 +54,11 @@ export async function send({ address: sender, publicKey, chainId, sign }, msg, f
   /** @type {SignDoc} */
   const draft = {
     account_number: account.number(3), sequence: account.number(4), chain_id: chainId, memo: "", fee: feeFor(1), timeout_height: String(last),
-    msgs: [{ type: "wasm/MsgExecuteContract", value: { sender, contract, msg, funds } }],
+    msgs: [amino],
   };
-  const coins = (/** @type {Coin[]} */ list) => list.map(({ denom, amount }) => ({ 1: denom, 2: amount }));
   /** A wallet may change fee and memo. @param {Awaited<ReturnType<Signer["sign"]>>} answer */
   const assemble = ({ signed: { memo, fee, sequence }, signature }) => encode({
-    1: { 1: { 1: "/cosmwasm.wasm.v1.MsgExecuteContract", 2: { 1: sender, 2: contract, 3: JSON.stringify(msg), 5: coins(funds) } }, 2: memo, 3: last },
+    1: { 1: protobuf, 2: memo, 3: last },
     2: {
       1: { 1: { 1: "/cosmos.crypto.secp256k1.PubKey", 2: { 1: publicKey } }, 2: { 1: { 1: AMINO_JSON } }, 3: BigInt(sequence) },
       2: { 1: coins(fee.amount), 2: BigInt(fee.gas) },
@@ -62,6 +77,9 @@ export async function send({ address: sender, publicKey, chainId, sign }, msg, f
   }
   return deliver(ask, { chainId, address: sender }, { tx: base64(assemble(answer)), first: height + 1, last });
 }
+
+/** @param {Coin[]} list */
+const coins = (list) => list.map(({ denom, amount }) => ({ 1: denom, 2: amount }));
 
 /** @param {number} gas */
 const feeFor = (gas) => ({ amount: [{ amount: String(Math.ceil(gas * UNYM_PER_GAS)), denom: "unym" }], gas: String(gas) });

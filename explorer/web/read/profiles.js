@@ -1,0 +1,36 @@
+// Names, countries and scores of all nodes, from one answer of a nym-api. None of it is needed to list the nodes.
+import { reason } from "./http.js";
+
+const PATIENCE_MS = 5000;
+const LONGEST_NAME = 64;
+const MOST_DAYS = 30;
+
+/** Scores are in hundredths; `performance` is what the node is paid by. @typedef {ReturnType<typeof profile>} Profile */
+
+/** By node. It is empty, with a caveat, if the nym-api has no answer. @param {Reading} ask @returns {Promise<Map<number, Profile>>} */
+export async function profiles(ask) {
+  try {
+    /** @type {{ days: string[], nodes: any[] }} */
+    const { days, nodes } = await inTime(ask.api("v1/nym-nodes/profiles"));
+    return new Map(nodes.map((node) => [node.node_id, profile(node, days)]));
+  } catch (error) {
+    ask.caveats.add(`No names, countries or score history. Where no score is shown, estimates assume 1.00. ${reason(error)}`);
+    return new Map();
+  }
+}
+
+/** What the chain says waits no longer for a signer. @template T @param {Promise<T>} answer @returns {Promise<T>} */
+export const inTime = (answer) =>
+  Promise.race([answer, /** @type {Promise<never>} */ (new Promise((_, reject) => setTimeout(reject, PATIENCE_MS, new Error("The nym-api is slow to answer."))))]);
+
+/** A score, or nothing for what is none. @param {unknown} value */
+export const asScore = (value) => (typeof value === "number" && value >= 0 && value <= 100 ? value : undefined);
+
+/** @param {Record<string, unknown>} said @param {string[]} days */
+const profile = ({ name, country, score, performance, history }, days) => ({
+  name: typeof name === "string" ? [...name.slice(0, 2 * LONGEST_NAME).replace(/\s+/g, " ")].slice(0, LONGEST_NAME).join("") : "",
+  country: typeof country === "string" && /^[A-Z]{2}$/.test(country) ? country : "",
+  score: asScore(score),
+  performance: asScore(performance),
+  history: (Array.isArray(history) ? history : []).slice(0, MOST_DAYS).map((value, at) => ({ day: String(days[at]).slice(0, 10), score: asScore(value) })),
+});

@@ -1,0 +1,119 @@
+// What a delegation would earn, by the contract's formulas (docs/protocol/mixnet-contract.md §9).
+// These are estimates in base units, so doubles are exact enough. No amount that is signed comes from here.
+import { absent } from "./http.js";
+import { funding, roles, waiting } from "./mixnet.js";
+
+/** Yields are those of a new delegation of this size, unless the reader chooses another. */
+export const REFERENCE_AMOUNT = 1000e6;
+const SECONDS_IN_A_YEAR = 365 * 86_400;
+/** Each takes a query of its own. */
+const MOST_UNDELEGATIONS = 30;
+
+/** @typedef {Awaited<ReturnType<typeof rewardTerms>>} Terms */
+/** @typedef {{ operator: number, delegates: number, margin: number, cost: number }} Stake */
+/** The node's share of the epoch's work, and the score that it is paid by, from 0 to 1. @typedef {{ work: number, performance: number }} Duty */
+
+/** All that rewards depend on besides the node. @param {Reading} ask */
+export async function rewardTerms(ask) {
+  const mixnet = ask.query("mixnet");
+  const [{ interval: params, rewarded_set: places }, { interval }, { operators_params: limits }, funds, assigned] = await Promise.all([
+    mixnet.getRewardingParams(), mixnet.getCurrentIntervalDetails(), mixnet.getStateParams(), funding(ask), roles(ask),
+  ]);
+  const filled = (/** @type {Role[]} */ ...wanted) => [...assigned.values()].filter((role) => wanted.includes(role)).length;
+  // A set that was drawn before its places were reduced shares the same work.
+  const active = Math.max(places.entry_gateways, filled("eg")) + Math.max(places.exit_gateways, filled("xg")) + Math.max(places.mixnodes, filled("l1", "l2", "l3"));
+  const factor = Number(params.active_set_work_factor);
+  const standbyWork = 1 / (factor * active + Math.max(places.standby, filled("stb")));
+  return {
+    assigned, limits, standbyWork,
+    activeWork: factor * standbyWork,
+    budget: Math.min(Number(params.epoch_reward_budget), Number(funds?.available ?? Infinity)),
+    saturationPoint: Number(params.stake_saturation_point),
+    alpha: Number(params.sybil_resistance),
+    places: places.entry_gateways + places.exit_gateways + places.mixnodes + places.standby,
+    epochSeconds: interval.epoch_length.secs,
+    epochsInInterval: interval.epochs_in_interval,
+    /** Of this interval, after the current one. */
+    epochsLeft: interval.epochs_in_interval - interval.current_epoch_id - 1,
+  };
+}
+
+/** @param {Terms} terms @param {Role | undefined} role */
+export const workOf = (terms, role) => (!role ? 0 : role === "stb" ? terms.standbyWork : terms.activeWork);
+
+/** @param {Terms} terms @param {NodeDetails} node @returns {Stake} */
+export const stakeNow = (terms, { rewarding_details: stake }) =>
+  ({ operator: Number(stake.operator), delegates: Number(stake.delegates), ...costs(terms, stake.cost_params) });
+
+/** What the operator and all delegators get for one epoch. @param {Terms} terms @param {Stake} stake @param {Duty} duty */
+export function epochReward({ budget, saturationPoint, alpha, places, epochsInInterval }, { operator, delegates, margin, cost }, { work, performance }) {
+  if (!work) return { operator: 0, delegates: 0 };
+  const saturated = (/** @type {number} */ amount) => Math.min(1, amount / saturationPoint);
+  const reward = (budget * performance * saturated(operator + delegates) * (work + (alpha * saturated(operator)) / places)) / (1 + alpha);
+  const profit = Math.max(0, reward - (cost / epochsInInterval) * performance);
+  const shared = (profit * (1 - margin) * delegates) / (operator + delegates);
+  return { operator: reward - shared, delegates: shared };
+}
+
+/** What a new delegation earns in a year, as a share of it and without compounding. @param {Terms} terms @param {Stake} stake @param {Duty} duty @param {number} amount */
+export function yearlyYield(terms, stake, duty, amount) {
+  const delegates = stake.delegates + amount;
+  return (epochReward(terms, { ...stake, delegates }, duty).delegates / delegates) * (SECONDS_IN_A_YEAR / terms.epochSeconds);
+}
+
+/**
+ * The node as a delegation made now will find it: after this epoch's reward and the requests that wait. `later` are its costs from the
+ * next interval on.
+ * @param {Reading} ask @param {Terms} terms @param {NodeDetails} node @param {Duty} duty
+ */
+export async function outlook(ask, terms, node, duty) {
+  const [mixnet, { node_id }] = [ask.query("mixnet"), node.bond_information];
+  const event_id = node.pending_changes.cost_params_change;
+  const [all, change] = await Promise.all([waiting(ask), event_id == null ? undefined : mixnet.getPendingIntervalEvent({ event_id })]);
+  const requests = all.filter((request) => request.node_id === node_id);
+  const total = (/** @type {string} */ kind) => requests.reduce((sum, request) => sum + (request.kind === kind ? Number(request.amount?.amount) : 0), 0);
+  const leaving = requests.filter(({ kind }) => kind === "undelegate");
+  if (leaving.length > MOST_UNDELEGATIONS) ask.caveats.add(`Only ${MOST_UNDELEGATIONS} of ${leaving.length} waiting undelegations are counted.`);
+  const withdrawn = await Promise.all(leaving.slice(0, MOST_UNDELEGATIONS).map(async ({ owner = "", proxy }) => {
+    const held = await mixnet.getPendingDelegatorReward({ address: owner, node_id, proxy }).catch(absent);
+    return Number(held?.amount_staked?.amount ?? 0) + Number(held?.amount_earned_detailed ?? 0);
+  }));
+  const stake = stakeNow(terms, node);
+  const earned = epochReward(terms, stake, duty);
+  const staying = stake.delegates && Math.max(0, 1 - withdrawn.reduce((a, b) => a + b, 0) / stake.delegates);
+  const kind = change?.event?.kind;
+  const coming = kind && "change_nym_node_cost_params" in kind ? kind.change_nym_node_cost_params?.new_costs : undefined;
+  return {
+    stake: {
+      ...stake,
+      operator: stake.operator + earned.operator + total("nym_node_pledge_more") - total("nym_node_decrease_pledge"),
+      delegates: (stake.delegates + earned.delegates) * staying + total("delegate"),
+    },
+    later: coming && costs(terms, coming),
+  };
+}
+
+/**
+ * What a new delegation has earned after so many epochs in which nobody claims: rewards count as stake.
+ * @param {Terms} terms @param {Awaited<ReturnType<typeof outlook>>} outlook @param {Duty} duty @param {number} amount @param {number} epochs
+ */
+export function earnings(terms, { stake: before, later }, duty, amount, epochs) {
+  const stake = { ...before, delegates: before.delegates + amount };
+  const share = amount / stake.delegates;
+  let shared = 0;
+  for (let epoch = 0; epoch < epochs; epoch++) {
+    if (epoch === terms.epochsLeft) Object.assign(stake, later);
+    const { operator, delegates } = epochReward(terms, stake, duty);
+    stake.operator += operator;
+    stake.delegates += delegates;
+    shared += delegates;
+  }
+  return share * shared;
+}
+
+/** The contract pays by the nearest costs that it allows. @param {Terms} terms @param {NodeDetails["rewarding_details"]["cost_params"]} asked */
+function costs({ limits }, asked) {
+  /** @param {string} value @param {{ minimum: string, maximum: string }} range */
+  const nearest = (value, { minimum, maximum }) => Math.min(Number(maximum), Math.max(Number(minimum), Number(value)));
+  return { margin: nearest(asked.profit_margin_percent, limits.profit_margin), cost: nearest(asked.interval_operating_cost.amount, limits.interval_operating_cost) };
+}

@@ -1,0 +1,60 @@
+// What the amount in the delegate dialog would earn.
+import { reason } from "../read/http.js";
+import { profiles } from "../read/profiles.js";
+import { Reading } from "../read/reading.js";
+import { earnings, outlook, rewardTerms, workOf, yearlyYield } from "../read/rewards.js";
+import { fill, h, input, set } from "./elements.js";
+import { count, duration, nym, parseNym, percent } from "./format.js";
+import { facts, hundredths, roleBadge } from "./parts.js";
+
+const MOST_EPOCHS = 100_000;
+
+/** It follows `amount` as it is typed, and never stands in the way of signing. @param {number} node_id @param {HTMLInputElement} amount */
+export function estimate(node_id, amount) {
+  const place = set(h("div.stack", h("p.quiet", "Reading the node for an estimate…")), { role: "group", "aria-label": "Estimate" });
+  load(node_id, amount).then((content) => fill(place, content), (error) => fill(place, h("p.warn", `No estimate. ${reason(error)}`)));
+  return place;
+}
+
+/** @param {number} node_id @param {HTMLInputElement} amount */
+async function load(node_id, amount) {
+  const ask = new Reading();
+  const [terms, { details }, known] = await Promise.all([rewardTerms(ask), ask.query("mixnet").getNymNodeDetails({ node_id }), profiles(ask)]);
+  if (!details) throw new Error("The node is no longer bonded.");
+  const [role, performance] = [terms.assigned.get(node_id), known.get(node_id)?.performance ?? 100];
+  const duty = { work: workOf(terms, role), performance: performance / 100 };
+  const next = await outlook(ask, terms, details, duty);
+  const epochs = input({ inputmode: "numeric", value: String(Math.min(terms.epochsInInterval, MOST_EPOCHS)) });
+  const result = set(h("div.stack"), { "aria-live": "polite" });
+
+  function figures() {
+    const [units, number] = [Number(parseNym(amount.value)), Number(epochs.value)];
+    if (!Number.isInteger(number) || number < 1 || number > MOST_EPOCHS) throw new Error(`Enter 1 to ${count(MOST_EPOCHS)} epochs.`);
+    const after = (/** @type {number} */ number) => nym(BigInt(Math.floor(earnings(terms, next, duty, units, number))));
+    const yearly = (/** @type {number} */ work) => percent(yearlyYield(terms, next.stake, { ...duty, work }, units));
+    const saturation = (next.stake.operator + next.stake.delegates + units) / terms.saturationPoint;
+    return facts([
+      ["First epoch", after(1)],
+      ["In total", [after(number), h("span.quiet", ` in ${duration(number * terms.epochSeconds * 1000)}`)]],
+      ["Yield per year", [yearly(duty.work), duty.work !== terms.activeWork && h("span.quiet", `; ${yearly(terms.activeWork)} if active`)]],
+      ["Saturation then", h(saturation > 1 ? "span.bad" : "span", percent(saturation))],
+    ]);
+  }
+  function draw() {
+    try {
+      fill(result, amount.value.trim() ? figures() : h("p.quiet", "Enter an amount to see what it would earn."));
+    } catch (error) {
+      fill(result, h("p.quiet", `No estimate. ${reason(error)}`));
+    }
+  }
+  for (const field of [amount, epochs]) field.addEventListener("input", draw);
+  draw();
+  return [
+    h("label.field", "Epochs to estimate", epochs),
+    result,
+    [...ask.caveats].map((caveat) => h("p.warn", caveat)),
+    next.later && h("p.warn", `The operator's costs change with the next interval, to a margin of ${percent(next.later.margin)}. The amounts allow for it; the yield does not.`),
+    h("p.quiet", "This assumes that the node keeps its role ", roleBadge(role), ` and its score of ${hundredths(performance)}, `,
+      "and that the reward budget and the other stakes stay. Roles are drawn anew every epoch."),
+  ];
+}
