@@ -5,13 +5,17 @@ use nym_epochs::Published;
 
 use super::{NodeArgs, Ran};
 use crate::mixnet::query::{self, NodeKind, Whose};
-use crate::mixnet::{NodeName, overview};
+use crate::mixnet::{NodeName, listing, overview};
 use crate::output::{Output, display_number};
 use crate::{CliError, Session};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
     /// List bonded nodes, or show one by its identity key
+    ///
+    /// Yield is what a new delegation of 1000 NYM earns in a year, without compounding, if the node keeps this epoch's role
+    /// and score. "If active" assumes a role as a gateway or in a layer. History has one bar for each day's score. Names and
+    /// countries are the operators' own words.
     Nodes {
         /// The node's identity key
         identity_key: Option<String>,
@@ -180,9 +184,10 @@ fn name_of(session: &Session, given: Option<String>) -> Result<NodeName, CliErro
 
 async fn nodes(session: &Session, kind: NodeKind) -> Ran {
     let mixnet = session.mixnet()?;
-    let found = query::nodes(&mixnet, kind).await?;
-    let text = query::nodes_table(&found, mixnet.ledger().config().chain.mix_denom.display_exponent);
-    Output::list(&found, text)
+    let exponent = mixnet.ledger().config().chain.mix_denom.display_exponent;
+    let apis = session.network()?.details.nym_apis().cloned().collect();
+    let found = listing::list(&mixnet, kind, apis, exponent).await?;
+    Output::list(&found, listing::nodes_table(&found, exponent))
 }
 
 async fn node(session: &Session, name: NodeName) -> Result<Output, CliError> {

@@ -15,7 +15,7 @@ use serde::Serialize;
 use super::moments::{epoch_end, interval_end};
 use super::overview::describe_costs;
 use crate::CliError;
-use crate::output::{display_amount, display_number, table};
+use crate::output::{display_amount, table};
 
 /// A bonded node and what it does in this epoch.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -68,27 +68,6 @@ pub async fn nodes(queries: &Mixnet<impl Ledger>, kind: NodeKind) -> Result<Vec<
 /// When the node does not answer.
 pub async fn role_of(queries: &Mixnet<impl Ledger>, node_id: NodeId) -> Result<Option<Role>, CliError> {
     Ok(queries.rewarded_set().await?.roles().get(&node_id).copied())
-}
-
-pub(crate) fn nodes_table(nodes: &[Node], exponent: u32) -> String {
-    let rows = nodes.iter().map(|node| {
-        let bond = &node.details.bond_information;
-        let rewarding = &node.details.rewarding_details;
-        let stake = rewarding.operator + rewarding.delegates;
-        [
-            bond.node_id.to_string(),
-            bond.node.identity_key.clone(),
-            match bond.node.custom_http_port {
-                Some(port) => format!("{}:{port}", bond.node.host),
-                None => bond.node.host.clone(),
-            },
-            display_amount(&bond.original_pledge, exponent),
-            display_number(stake.to_uint_floor().u128(), exponent),
-            node.role.map(|role| role.to_string()).unwrap_or_default(),
-            if bond.is_unbonding { "leaving".into() } else { String::new() },
-        ]
-    });
-    table(&["Node Id", "Identity Key", "Host", "Pledge", "Stake", "Role", ""], rows)
 }
 
 /// The current interval and epoch.

@@ -1,0 +1,223 @@
+//! The node list with what a delegator compares: names, countries, saturation, scores and yields.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use cosmwasm_std::Decimal;
+use futures::future::select_ok;
+use nym_api_requests::client::http_client;
+use nym_contracts_common::Percent;
+use nym_mixnet_contract::rewards::work_factors;
+use nym_mixnet_contract::types::{NodeId, NodeRewarding, OperatorsParams, RewardedSetParams, RewardingParams, Role};
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::{Ledger, innermost};
+use serde::{Deserialize, Serialize};
+use url::Url;
+
+use super::query::{self, Node, NodeKind};
+use crate::CliError;
+use crate::output::{display_amount, display_number, say, table};
+
+/// Yields are those of a new delegation of so many display units.
+const REFERENCE_AMOUNT: u128 = 1000;
+const SECONDS_IN_A_YEAR: u64 = 365 * 86_400;
+/// The list is the chain's: it waits no longer for a nym-api.
+const PATIENCE: Duration = Duration::from_secs(5);
+const MOST_APIS: usize = 3;
+const LONGEST_ANSWER: usize = 8 << 20;
+const LONGEST_NAME: usize = 64;
+const MOST_DAYS: usize = 30;
+
+/// A row of the list. Scores, saturation and yields are shares of 1.
+#[derive(Debug, Serialize)]
+pub(crate) struct Listed {
+    #[serde(flatten)]
+    node: Node,
+    name: Option<String>,
+    country: Option<String>,
+    saturation: Option<Decimal>,
+    score: Option<Decimal>,
+    /// The last score of each day, the oldest first.
+    score_history: Vec<Option<Decimal>>,
+    /// For a year, without compounding, in this epoch's role.
+    expected_yield: Option<Decimal>,
+    /// The same as a gateway or in a layer.
+    yield_if_active: Option<Decimal>,
+}
+
+/// Bonded nodes of a kind. If no nym-api answers, it warns, and the yields assume a score of 1.
+pub(crate) async fn list(
+    mixnet: &Mixnet<impl Ledger>,
+    kind: NodeKind,
+    apis: Vec<Url>,
+    exponent: u32,
+) -> Result<Vec<Listed>, CliError> {
+    let (nodes, profiles) = tokio::join!(query::nodes(mixnet, kind), profiles(apis));
+    let (nodes, terms) = (nodes?, Terms::read(mixnet, exponent).await?);
+    let mut profiles = profiles.unwrap_or_else(|reason| {
+        say(&format!("warning: no names, countries or scores, and the yields assume a score of 1: {reason}"));
+        BTreeMap::new()
+    });
+    let share = |hundredths: u8| Decimal::percent(hundredths.min(100).into());
+    let rows = nodes.into_iter().map(|node| {
+        let (bond, stake) = (&node.details.bond_information, &node.details.rewarding_details);
+        let profile = profiles.remove(&bond.node_id).unwrap_or_default();
+        let performance = profile.performance.map_or(Decimal::one(), share);
+        let yearly = |role| terms.yearly(stake, role, performance).filter(|_| !bond.is_unbonding);
+        Listed {
+            name: profile.name.map(|name| name.chars().take(LONGEST_NAME).collect()),
+            country: profile.country.filter(|code| code.len() == 2),
+            saturation: stake.uncapped_saturation(&terms.params).ok(),
+            score: profile.score.map(share),
+            score_history: profile.history.into_iter().take(MOST_DAYS).map(|day| day.map(share)).collect(),
+            expected_yield: yearly(node.role),
+            yield_if_active: yearly(Some(Role::Layer1)),
+            node,
+        }
+    });
+    Ok(rows.collect())
+}
+
+pub(crate) fn nodes_table(rows: &[Listed], exponent: u32) -> String {
+    let rows = rows.iter().map(|row| {
+        let (bond, rewarding) = (&row.node.details.bond_information, &row.node.details.rewarding_details);
+        [
+            bond.node_id.to_string(),
+            bond.node.identity_key.clone(),
+            match bond.node.custom_http_port {
+                Some(port) => format!("{}:{port}", bond.node.host),
+                None => bond.node.host.clone(),
+            },
+            display_amount(&bond.original_pledge, exponent),
+            display_number(rewarding.operator.saturating_add(rewarding.delegates).to_uint_floor().u128(), exponent),
+            row.node.role.map(|role| role.to_string()).unwrap_or_default(),
+            if bond.is_unbonding { "leaving".into() } else { String::new() },
+            percent(row.saturation),
+            percent(Some(rewarding.cost_params.profit_margin_percent.value())),
+            display_amount(&rewarding.cost_params.interval_operating_cost, exponent),
+            percent(row.expected_yield),
+            percent(row.yield_if_active),
+            row.score.map(|score| score.to_string()).unwrap_or_default(),
+            row.score_history.iter().copied().map(bar).collect(),
+            row.country.clone().unwrap_or_default(),
+            row.name.clone().unwrap_or_default(),
+        ]
+    });
+    let bond = ["Node Id", "Identity Key", "Host", "Pledge", "Stake", "Role", ""];
+    let choice = ["Saturation", "Margin", "Cost", "Yield", "If active", "Score", "History", "Country", "Name"];
+    table(&[&bond[..], &choice[..]].concat(), rows)
+}
+
+/// What rewards depend on besides the node.
+struct Terms {
+    /// With the budget that the contract can pay.
+    params: RewardingParams,
+    /// The places, or the actual set where that is larger.
+    sizes: RewardedSetParams,
+    limits: OperatorsParams,
+    epochs_in_interval: u32,
+    epoch_secs: u64,
+    /// The delegation, in base units.
+    amount: u128,
+}
+
+impl Terms {
+    async fn read(mixnet: &Mixnet<impl Ledger>, exponent: u32) -> Result<Self, CliError> {
+        let (mut params, state, current, set) = tokio::try_join!(
+            mixnet.rewarding_params(),
+            mixnet.state_params(),
+            mixnet.current_interval(),
+            mixnet.rewarded_set()
+        )?;
+        // The published contract has no such query, and does not limit its rewards.
+        if let Ok(solvency) = mixnet.solvency().await {
+            let available = solvency.balance.amount.saturating_sub(solvency.owed.amount);
+            let budget = &mut params.interval.epoch_reward_budget;
+            *budget = Decimal::from_atomics(available, 0).map_or(*budget, |available| available.min(*budget));
+        }
+        let count = |nodes: usize| u32::try_from(nodes).unwrap_or(u32::MAX);
+        let actual = RewardedSetParams {
+            entry_gateways: count(set.entry_gateways.len()),
+            exit_gateways: count(set.exit_gateways.len()),
+            mixnodes: count(set.layer1.len() + set.layer2.len() + set.layer3.len()),
+            standby: count(set.standby.len()),
+        };
+        Ok(Self {
+            sizes: params.rewarded_set.at_least(&actual),
+            params,
+            limits: state.operators_params,
+            epochs_in_interval: current.interval.epochs_in_interval(),
+            epoch_secs: current.interval.epoch_length().as_secs(),
+            amount: REFERENCE_AMOUNT.saturating_mul(10_u128.saturating_pow(exponent)),
+        })
+    }
+
+    /// By the contract's own formulas. `None` where the numbers leave their range.
+    fn yearly(&self, stake: &NodeRewarding, role: Option<Role>, performance: Decimal) -> Option<Decimal> {
+        let Some(role) = role else { return Some(Decimal::zero()) };
+        let factors = work_factors(self.params.interval.active_set_work_factor, &self.sizes).ok()?;
+        let work = if role.is_active() { factors.active } else { factors.standby };
+        let performance = Percent::new(performance).ok()?;
+        let mut stake = self.limits.applied_to(stake.clone());
+        stake.add_delegation(self.amount.into()).ok()?;
+        let reward = stake.epoch_reward(&self.params, performance, work).ok()?;
+        let shared = stake.divide(reward, performance, self.epochs_in_interval).ok()?.delegates;
+        let epochs = Decimal::checked_from_ratio(SECONDS_IN_A_YEAR, self.epoch_secs).ok()?;
+        shared.checked_div(stake.delegates).ok()?.checked_mul(epochs).ok()
+    }
+}
+
+/// `/v1/nym-nodes/profiles`
+#[derive(Deserialize)]
+struct Profiles {
+    nodes: Vec<Profile>,
+}
+
+/// Scores are in hundredths.
+#[derive(Default, Deserialize)]
+struct Profile {
+    node_id: NodeId,
+    name: Option<String>,
+    country: Option<String>,
+    score: Option<u8>,
+    performance: Option<u8>,
+    history: Vec<Option<u8>>,
+}
+
+/// From the first API that answers.
+async fn profiles(apis: Vec<Url>) -> Result<BTreeMap<NodeId, Profile>, String> {
+    if apis.is_empty() {
+        return Err("the network names no nym-api".to_owned());
+    }
+    let (Profiles { nodes }, _) = select_ok(apis.into_iter().take(MOST_APIS).map(|api| Box::pin(ask(api)))).await?;
+    Ok(nodes.into_iter().map(|profile| (profile.node_id, profile)).collect())
+}
+
+async fn ask(api: Url) -> Result<Profiles, String> {
+    let failed = |error: &dyn std::error::Error| format!("{}: {}", nyxd_client::redacted(&api), innermost(error));
+    let url = format!("{}/v1/nym-nodes/profiles", api.as_str().trim_end_matches('/'));
+    let sent = http_client(PATIENCE).map_err(|error| failed(&error))?.get(url).send().await;
+    let mut answer = sent.and_then(|answer| answer.error_for_status()).map_err(|error| failed(&error.without_url()))?;
+    let mut bytes = Vec::new();
+    while let Some(chunk) = answer.chunk().await.map_err(|error| failed(&error.without_url()))? {
+        if bytes.len() + chunk.len() > LONGEST_ANSWER {
+            return Err(failed(&std::io::Error::other("the answer is too long")));
+        }
+        bytes.extend_from_slice(&chunk);
+    }
+    serde_json::from_slice(&bytes).map_err(|_| failed(&std::io::Error::other("the answer is no list of nodes")))
+}
+
+/// Rounded to a tenth of a percent.
+fn percent(share: Option<Decimal>) -> String {
+    let tenths =
+        share.map(|share| share.saturating_mul(Decimal::percent(100_000)).saturating_add(Decimal::percent(50)));
+    tenths.map(|tenths| format!("{} %", display_number(tenths.to_uint_floor().u128(), 1))).unwrap_or_default()
+}
+
+/// A day's score as the height of a character.
+fn bar(score: Option<Decimal>) -> char {
+    let Some(score) = score else { return '·' };
+    let mut bars = "▁▂▃▄▅▆▇".chars().zip(1_u32..);
+    bars.find(|(_, step)| score < Decimal::from_ratio(*step, 7_u32)).map_or('█', |(bar, _)| bar)
+}
