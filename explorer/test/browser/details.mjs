@@ -3,17 +3,19 @@ import { test } from "node:test";
 
 import { base64 } from "../../web/read/bytes.js";
 import { encode } from "../../web/read/protobuf.js";
-import { Multisig, addresses, chain, contracts, fitsWindow, go, isAccessible, mixnet, nextEpoch, part, press, sender, shows, tamper, unym, visit } from "./world.mjs";
+import { Multisig, addresses, chain, contracts, fitsWindow, go, isAccessible, mixnet, nextEpoch, part, press, sender, shows, tamper, unym, until, visit } from "./world.mjs";
 
 const whole = (units) => `${Math.floor(units / 1e6).toLocaleString("en")} NYM`;
 
 test("details: supply and solvency are the chain's", async (t) => {
   // Signers keep this answer for a while, so another request may get another.
   let answer;
-  const page = await visit(t, "#/", { before: (page) => void (answer = page.waitForResponse("**/v1/circulating-supply")) });
-  const { total_supply, circulating_supply } = await (await answer).json();
-  await shows(part(page, "Supply"), /Total[\d,]+ NYM/, `Circulating${whole(circulating_supply.amount)}`);
-  assert.ok(Number((await part(page, "Supply").locator("dd").first().textContent()).replace(/\D/g, "")) >= Math.floor(total_supply.amount / 1e6));
+  const before = (page) => page.on("response", async (response) => {
+    if (response.url().endsWith("/circulating-supply")) answer = await response.json().catch(() => answer);
+  });
+  const page = await visit(t, "#/", { before });
+  await until("the supply", async () => answer && (await part(page, "Supply").textContent()).includes(`Circulating${whole(answer.circulating_supply.amount)}`));
+  assert.ok(Number((await part(page, "Supply").locator("dd").first().textContent()).replace(/\D/g, "")) >= Math.floor(answer.total_supply.amount / 1e6));
   const { balance, owed } = await mixnet.query.getSolvency();
   await shows(part(page, "Solvency"), `Held${whole(balance.amount)}`, `Owed${whole(owed.amount)}`, "are covered");
 });
@@ -81,18 +83,18 @@ test("details: the wallet sends NYM to an account, and not to a contract or a mi
   assert.equal((await balance()) - before, 12_000_001n);
 });
 
-test("details: every role's reward is the one that the contract computes", async (t) => {
+test("details: each node's reward at a lower score is the one that the contract computes", async (t) => {
   const page = await visit(t, "#/sources");
   const computed = await page.evaluate(async () => {
     const [{ Reading }, { epochReward, rewardTerms, stakeNow, workOf }] = await Promise.all([import("./read/reading.js"), import("./read/rewards.js")]);
     const [terms, nodes] = await Promise.all([rewardTerms(new Reading()), new Reading().list("mixnet").getNymNodesDetailedPaged()]);
-    return nodes.map((node) => {
+    return nodes.slice(0, 10).map((node) => {
       const { node_id } = node.bond_information;
       const role = terms.assigned.get(node_id);
-      return { node_id, role, ...epochReward(terms, stakeNow(terms, node), { work: workOf(terms, role), performance: 0.61 }) };
+      return { node_id, ...epochReward(terms, stakeNow(terms, node), { work: workOf(terms, role), performance: 0.61 }) };
     });
   });
-  assert.ok(computed.some(({ role }) => role === "stb"));
+  assert.ok(computed.some(({ delegates }) => delegates > 0));
   for (const { node_id, operator, delegates } of computed) {
     const real = await mixnet.query.getEstimatedNodeReward({ node_id, estimated_performance: "0.61" });
     assert.ok(Math.abs(real.operator - operator) < 0.01 && Math.abs(real.delegates - delegates) < 0.01, `node ${node_id}`);

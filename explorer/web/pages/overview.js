@@ -25,7 +25,7 @@ export default () => ({
     panel("Node roles in this epoch", route, { every: 10 }),
     panel("Stake", stake, { half: true, every: 30 }),
     panel("Quorum", quorum, { half: true, every: 30 }),
-    panel("Supply", supply, { half: true, every: 120 }),
+    panel("Supply", supply, { half: true, every: 30 }),
     panel("Solvency", solvency, { half: true, every: 30 }),
     panel("Latest transactions", transactions),
   ],
