@@ -29,6 +29,7 @@ pub mod socks5;
 pub mod statistics;
 mod storage;
 pub mod stream;
+mod tls;
 pub mod topology;
 pub mod transport;
 mod wallet;
@@ -73,3 +74,4 @@ pub use storage::{
     StoragePaths,
 };
 pub use stream::{MixnetListener, MixnetStream, StreamId};
+pub use tls::use_bundled_tls_roots;

@@ -117,8 +117,8 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
         self
     }
 
-    /// Whether the gateway is reached by `wss://` only: at its host name, with a certificate that the system trusts. For networks
-    /// that let nothing else through; packets and deliveries are encrypted either way.
+    /// Whether the gateway is reached by `wss://` only: at its host name, with a certificate that the system trusts (see
+    /// [`super::use_bundled_tls_roots`]). For networks that let nothing else through; packets and deliveries are encrypted either way.
     #[must_use]
     pub fn force_tls(mut self, force_tls: bool) -> Self {
         self.settings.choice.force_tls = force_tls;

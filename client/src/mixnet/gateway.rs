@@ -239,9 +239,7 @@ impl std::fmt::Debug for Access {
 async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
     let failed = |error: &dyn Display| GatewayClientError::Unreachable(format!("{address}: {error}"));
     let (scheme, connector) = if access.force_tls {
-        let trust = nyxd_client::system_trust()
-            .map_err(|error| GatewayClientError::Connection { stage: "setting up TLS", reason: error.to_string() })?;
-        ("wss", Connector::Rustls(Arc::new(trust)))
+        ("wss", Connector::Rustls(Arc::new(super::tls::client_config()?)))
     } else {
         ("ws", Connector::Plain)
     };

@@ -51,6 +51,11 @@ async fn with_certificate(folder: &Path) {
     let mut client = connect_to("localhost").await.unwrap();
     client.send_plain_message(*client.nym_address(), "inside").await.unwrap();
     assert_eq!(client.next().await.unwrap().message, b"inside");
+
+    // Only `SSL_CERT_FILE` has the proxy's certificate.
+    nym_sdk::mixnet::use_bundled_tls_roots();
+    let error = connect_to("localhost").await.unwrap_err();
+    assert!(error.to_string().contains("UnknownIssuer"), "{error}");
 }
 
 /// Returns its port.
@@ -64,7 +69,7 @@ async fn proxy(folder: &Path, gateway: u16) -> u16 {
         loop {
             if let Ok(mut outside) = acceptor.accept(listener.accept().await.unwrap().0).await {
                 let mut inside = TcpStream::connect(("127.0.0.1", gateway)).await.unwrap();
-                let _ = tokio::io::copy_bidirectional(&mut outside, &mut inside).await;
+                tokio::spawn(async move { tokio::io::copy_bidirectional(&mut outside, &mut inside).await });
             }
         }
     });
