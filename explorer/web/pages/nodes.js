@@ -13,12 +13,16 @@ import { panel } from "../view/panel.js";
 import { badge, hundredths, roleBadge, saturation, score, scoreHistory } from "../view/parts.js";
 import { sorted, table } from "../view/table.js";
 
+const LEGEND = "Yield is what a new delegation earns in a year, without compounding, if the node keeps this epoch's role and score. "
+  + "Roles are drawn every epoch; “If active” assumes one as a gateway or in a layer. Score = delivery × configuration. "
+  + "Stake above 100\u00a0% saturation earns no additional rewards. Names and countries are the operators' own words.";
+
 /** @typedef {Awaited<ReturnType<typeof nodes>>[number]} Bonded */
 /** Yields are shares of 1; a node that is leaving has none. @typedef {Bonded & { expected?: number, ifActive?: number }} Row */
 
 /** @param {string} wanted @returns {Page} */
 export default function (wanted) {
-  const words = input({ type: "search", value: wanted, placeholder: "Name, country, host, role…", "aria-label": "Filter the nodes" });
+  const words = input({ type: "search", value: wanted, placeholder: "Name, country, host…", "aria-label": "Filter the nodes" });
   const amount = input({ inputmode: "decimal", size: "9", value: String(REFERENCE_AMOUNT / 1e6) });
   const [leastScore, mostMargin] = [input({ type: "number", min: "0", max: "1", step: "0.01" }), input({ type: "number", min: "0", max: "100", step: "any" })];
   const [withRole, unsaturated, marked] = [1, 2, 3].map(() => input({ type: "checkbox" }));
@@ -42,7 +46,8 @@ export default function (wanted) {
     return fill(place,
       !typed(amount) && h("p.warn", "Enter an amount such as 1000 or 12.5 to see yields."),
       table(rows, "No such node is bonded.", COLUMNS, state),
-      h("p.quiet", `${count(rows.length)} of ${count(all.length)} nodes`));
+      h("p.quiet", `${count(rows.length)} of ${count(all.length)} nodes`),
+      h("p.quiet", LEGEND));
   }
   /** @param {Reading} ask */
   async function list(ask) {
@@ -58,9 +63,7 @@ export default function (wanted) {
   controls.addEventListener("input", draw);
   return {
     title: "Nodes",
-    lead: "Yield is what a new delegation earns in a year, without compounding, if the node keeps this epoch's role and score. "
-      + "Roles are drawn every epoch; “If active” assumes one as a gateway or in a layer. Stake above 100 % saturation earns no additional rewards. "
-      + "Names and countries are the operators' own words.",
+    lead: "Yields are per year, in this epoch's role.",
     parts: [panel("Bonded nodes", list, { controls, every: 10 }), panel("Network monitors", monitors, { every: 60 })],
   };
 }
