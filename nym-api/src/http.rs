@@ -14,6 +14,7 @@ mod openapi;
 mod output;
 mod pages;
 mod payouts;
+mod profiles;
 mod progress;
 mod refusals;
 mod scores;
@@ -114,6 +115,7 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(directory::described_v1))
         .routes(route!(directory::announced))
         .routes(route!(directory::gateway_features))
+        .routes(route!(profiles::profiles))
         .routes(route!(directory::noise))
         .routes(route!(directory::stake_saturation))
         .routes(route!(directory::rewarded_set))

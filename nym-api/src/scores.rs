@@ -37,7 +37,7 @@ const DAYS: usize = 30;
 const SPREAD: i64 = 300;
 
 /// Score and delivery, by date and node.
-type Days = BTreeMap<String, BTreeMap<u32, [Hundredths; 2]>>;
+pub(crate) type Days = BTreeMap<String, BTreeMap<u32, [Hundredths; 2]>>;
 /// By monitor and kind.
 type Witnessed = BTreeMap<(MonitorId, &'static str), (Misconduct, u32)>;
 
@@ -199,6 +199,11 @@ impl Scoreboard {
     /// A node's last score and delivery of each day, the oldest first.
     pub(crate) fn days(&self, node_id: u32) -> Vec<(String, [Hundredths; 2])> {
         self.days.get().iter().filter_map(|(date, nodes)| Some((date.clone(), *nodes.get(&node_id)?))).collect()
+    }
+
+    /// The same for all nodes.
+    pub(crate) fn all_days(&self) -> Arc<Days> {
+        self.days.get()
     }
 
     /// Only the delivery, as upstream's routes have it.

@@ -53,6 +53,7 @@ async function load(node_id, amount) {
     h("label.field", "Epochs to estimate", epochs),
     result,
     [...ask.caveats].map((caveat) => h("p.warn", caveat)),
+    !known.has(node_id) && h("p.warn", "The node's score is unknown. These amounts assume the best one, and the node may earn far less."),
     next.later && h("p.warn", `The operator's costs change with the next interval, to a margin of ${percent(next.later.margin)}. The amounts allow for it; the yield does not.`),
     h("p.quiet", "This assumes that the node keeps its role ", roleBadge(role), ` and its score of ${hundredths(performance)}, `,
       "and that the reward budget and the other stakes stay. Roles are drawn anew every epoch."),

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::time::Duration;
 
 use nym_api_requests::directory::{
     AuxiliaryDetails, BuildInformation, NetworkRequester, ServiceAddress, Websockets, Wireguard,
 };
-use nym_node_requests::{GatewayFeatures, HostInformation, LewesProtocol, Roles, SignedDescription};
+use nym_node_requests::{GatewayFeatures, HostInformation, LewesProtocol, NodeDescription, Roles, SignedDescription};
 use nym_topology::{Asker as Nodes, AskingError};
 use nyxd_client::mixnet::contract::types::NymNode;
 use serde::{Deserialize, Serialize};
@@ -14,6 +15,10 @@ use url::Url;
 
 /// Longest exit policy. It has hundreds of rules, and none of them is kept.
 const LONGEST_POLICY: usize = 256 << 10;
+/// Characters of a moniker that are kept.
+const LONGEST_NAME: usize = 64;
+/// A node that is slow to tell its name is listed without one.
+const NAME_PATIENCE: Duration = Duration::from_secs(2);
 
 /// What a node says of itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -36,6 +41,9 @@ pub(crate) struct Description {
     pub(crate) lewes_protocol: Option<LewesProtocol>,
     #[serde(default)]
     pub(crate) features: Option<GatewayFeatures>,
+    /// What its operator calls it.
+    #[serde(default)]
+    pub(crate) name: Option<String>,
 }
 
 impl Description {
@@ -74,8 +82,9 @@ impl Asker {
         let found = self.nodes.find(node).await?;
         let (said, announcement) = self.nodes.signed(&found, &node.identity_key).await?;
         let (base, identity) = (found.base, &announcement.host.keys.ed25519_identity);
-        let (unsigned, build) =
-            tokio::try_join!(self.nodes.unsigned(&base, identity), self.nodes.get(&base, "build-information"))?;
+        let name = async { Ok(self.name(&base).await) };
+        let (unsigned, build, name) =
+            tokio::try_join!(self.nodes.unsigned(&base, identity), self.nodes.get(&base, "build-information"), name)?;
         let network_requester = match unsigned.network_requester {
             Some(address) => Some(NetworkRequester { address, uses_exit_policy: self.uses_exit_policy(&base).await }),
             None => None,
@@ -83,6 +92,7 @@ impl Asker {
         let features = if unsigned.wireguard.is_some() { self.features(&base, *identity).await } else { None };
         Ok(Description {
             features,
+            name,
             host: announcement.host,
             said,
             answered_from: found.answered_from,
@@ -96,6 +106,12 @@ impl Asker {
             wireguard: unsigned.wireguard,
             lewes_protocol: unsigned.lewes_protocol,
         })
+    }
+
+    async fn name(&self, base: &Url) -> Option<String> {
+        let asked = tokio::time::timeout(NAME_PATIENCE, self.nodes.get::<NodeDescription>(base, "description"));
+        let name: String = asked.await.ok()?.ok()?.moniker.trim().chars().take(LONGEST_NAME).collect();
+        (!name.is_empty()).then_some(name)
     }
 
     async fn features(&self, base: &Url, identity: [u8; 32]) -> Option<GatewayFeatures> {
@@ -147,6 +163,7 @@ pub(super) mod tests {
             wireguard: None,
             lewes_protocol: None,
             features: None,
+            name: None,
         }
     }
 }
