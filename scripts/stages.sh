@@ -121,7 +121,7 @@ nextest() {
 }
 
 # `workspace-hack` asks for the features that the tests want too, so that they share all dependencies (scripts/features).
-packages=(localnet nym-api nym-cli nym-client nym-node nym-vpnc nyxlet)
+packages=(localnet nym-api nym-cli nym-client nym-credential-proxy nym-node nym-vpnc nyxlet)
 programs=("${packages[@]}" nym-vpnd)
 programs_selection=(--bins "${packages[@]/#/--package=}" --package=workspace-hack)
 everything_selection=(--workspace --bins --tests --examples --bench '*')

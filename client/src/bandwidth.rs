@@ -31,6 +31,7 @@ use nym_ecash::SecretKeyUser;
 pub use nym_ecash::TicketType;
 use nym_network::{Network, NymNetworkDetails};
 use nym_ticketbooks::{Buyer, HttpApis};
+pub use nym_ticketbooks::{CredentialProxy, ProxyError};
 use nyxd_client::{AccountKey, QueryClient, QuorumContracts, SigningClient};
 
 use crate::{Error, Result};
@@ -69,6 +70,7 @@ pub(crate) struct Acquirer {
     buyer: Arc<Buyer<SigningClient, HttpApis>>,
     user: Arc<SecretKeyUser>,
     ticket_type: TicketType,
+    wallet: Arc<AccountKey>,
 }
 
 impl<St> BandwidthAcquireClient<St> {
@@ -78,6 +80,22 @@ impl<St> BandwidthAcquireClient<St> {
     /// [`Error::CredentialIssuanceError`], which says whether anything was paid, and what to do.
     pub async fn acquire(&self) -> Result<()> {
         self.0.buy().await
+    }
+
+    /// This wallet's account at a credential proxy, for vouchers and for [`Self::acquire_from`]. The wallet may be empty.
+    ///
+    /// # Errors
+    /// The URL cannot be used.
+    pub fn proxy(&self, url: &str) -> Result<CredentialProxy, ProxyError> {
+        CredentialProxy::new(url, self.0.wallet.clone())
+    }
+
+    /// Gets one ticketbook for the account's credit, or finishes an interrupted order. Nothing is sent to the chain.
+    ///
+    /// # Errors
+    /// Call it again after any of them: no credit is taken twice. A custom store is refused, because it cannot keep an order.
+    pub async fn acquire_from(&self, proxy: &CredentialProxy) -> Result<(), ProxyError> {
+        self.0.order(proxy.clone()).await
     }
 }
 
@@ -93,12 +111,24 @@ impl Acquirer {
         let unusable = |error| Error::BadValidatorDetails(Box::new(error));
         let queries = QueryClient::from_network(&network).map_err(unusable)?;
         let invalid = |_| nym_input::mnemonic(mnemonic).err().map_or(bip39::Error::InvalidChecksum, Into::into);
-        let signer = AccountKey::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?;
-        let chain = SigningClient::new(queries, signer);
+        let wallet = Arc::new(AccountKey::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?);
+        let chain = SigningClient::new(queries, wallet.clone());
         let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&network, chain).map_err(unusable)?;
         let apis = HttpApis::new(PATIENCE).map_err(|error| Error::new_unsupported(error.to_string()))?;
         let buyer = Buyer::new(purse.store().await.map_err(stored)?.clone(), ecash, dkg, apis);
-        Ok(Self { purse, buyer: Arc::new(buyer), user: Arc::new(user), ticket_type })
+        Ok(Self { purse, buyer: Arc::new(buyer), user: Arc::new(user), ticket_type, wallet })
+    }
+
+    fn order(&self, proxy: CredentialProxy) -> BoxFuture<'_, Result<(), ProxyError>> {
+        let unusable = |reason: &str| ProxyError::Unusable(reason.to_owned());
+        let (buyer, ticket_type) = (self.buyer.clone(), self.ticket_type);
+        Box::pin(async move {
+            if self.purse.is_custom() {
+                return Err(unusable("a custom store cannot keep orders; use the default storage"));
+            }
+            let ordering = elsewhere(async move || buyer.order(&proxy, ticket_type).await.map(drop));
+            ordering.await.ok_or_else(|| unusable("the runtime is stopping"))?
+        })
     }
 
     /// Boxed, so that it is compiled here and not in every program.

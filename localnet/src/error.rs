@@ -117,6 +117,9 @@ pub enum LocalnetError {
     /// The client of the VPN cannot begin.
     #[error(transparent)]
     Vpn(#[from] nym_vpnc::Error),
+    /// The credential proxy cannot start.
+    #[error(transparent)]
+    Proxy(#[from] nym_credential_proxy::Error),
     /// The e-cash scheme refuses something.
     #[error(transparent)]
     Ecash(#[from] nym_ecash::EcashError),

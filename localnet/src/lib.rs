@@ -42,6 +42,7 @@ mod process;
 mod program;
 mod prompt;
 mod provider;
+mod proxy;
 mod resume;
 mod setup;
 mod signer;

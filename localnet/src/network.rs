@@ -51,6 +51,7 @@ pub struct Localnet {
     /// The nodes, in the order of their operators. They go by the machine's clock, as published
     /// clients do, also where the chain's clock is moved.
     pub nodes: Vec<Node>,
+    pub(crate) proxy: Option<crate::proxy::LocalProxy>,
     pub(crate) setup: Setup,
     pub(crate) contracts: Contracts,
     pub(crate) codes: Codes,
@@ -125,7 +126,20 @@ impl Localnet {
         let nodes = Vec::new();
         let mixnet = Mixnet::new(chain.queries().clone(), contracts["mixnet"].clone());
         let quorum = quorum(&contracts, chain.queries().clone());
-        Ok(Self { accounts, mixnet, quorum, signers, nodes, setup, contracts, codes, steps, folder, chain })
+        Ok(Self {
+            accounts,
+            mixnet,
+            quorum,
+            signers,
+            nodes,
+            proxy: None,
+            setup,
+            contracts,
+            codes,
+            steps,
+            folder,
+            chain,
+        })
     }
 
     /// All steps up to nodes that are bonded and delegated to.
@@ -339,6 +353,7 @@ impl Localnet {
 
     /// Stops the nodes and the signers, then the chain.
     pub async fn stop(mut self) {
+        join_all(self.proxy.take().map(|proxy| proxy.service.stop())).await;
         join_all(self.nodes.drain(..).map(Node::stop)).await;
         join_all(self.signers.iter_mut().map(LocalSigner::stop)).await;
     }

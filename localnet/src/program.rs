@@ -259,7 +259,9 @@ async fn walk(network: &mut Localnet, leaving: bool) -> Result<(), LocalnetError
             network.steps.run("pay", bandwidth::pay(network, goes_on)).await?;
             network.steps.run("fetch", fetch::fetch(network)).await?;
             network.steps.run("tunnel", fetch::tunnel(network)).await?;
-            network.steps.run("vpn", Box::pin(vpn::vpn(network, goes_on))).await?;
+            let proxy = Box::pin(crate::proxy::LocalProxy::start(network)).await?;
+            network.steps.run("vpn", Box::pin(vpn::vpn(network, &proxy.service, goes_on))).await?;
+            network.proxy = Some(proxy);
             if leaving && keys_change_next(network).await? {
                 let change = conversation.change_keys(network, next_epoch(network));
                 network.steps.run("packet keys", change).await?;

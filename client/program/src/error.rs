@@ -8,7 +8,7 @@ use nym_keyfiles::settings::SettingsError;
 use nym_keyfiles::{FileError, KeyFileError};
 use nym_network::NetworkError;
 use nym_program::Exit;
-use nym_ticketbooks::TicketbookError;
+use nym_ticketbooks::{ProxyError, TicketbookError};
 use nym_topology::TopologyError;
 
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -50,6 +50,8 @@ pub enum Error {
     #[error(transparent)]
     Tickets(Box<TicketbookError>),
     #[error(transparent)]
+    Proxy(Box<ProxyError>),
+    #[error(transparent)]
     System(#[from] io::Error),
 }
 
@@ -67,6 +69,12 @@ impl Error {
         use nym_sdk::{ClientCoreError as Core, Error as Sdk};
         match self {
             Self::Usage(_) => Exit::Usage,
+            Self::Proxy(error) => match **error {
+                ProxyError::Unusable(_) => Exit::Input,
+                ProxyError::Refused { status: 402, .. } => Exit::NotFound,
+                ProxyError::Refused { status: ..429, .. } => Exit::Refused,
+                _ => Exit::Node,
+            },
             Self::NoNetwork
             | Self::Network(_)
             | Self::Client(Sdk::NoNymAPIUrl | Sdk::ClientCoreError(Core::ListOfNymApisIsEmpty)) => Exit::Network,
@@ -100,6 +108,12 @@ impl From<nym_sdk::Error> for Error {
             _ => false,
         };
         if is_the_networks { Self::Connection(error) } else { Self::Client(error) }
+    }
+}
+
+impl From<ProxyError> for Error {
+    fn from(error: ProxyError) -> Self {
+        Self::Proxy(Box::new(error))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Ticketbooks that were bought elsewhere, into a client's store.
+//! Ticketbooks that were bought elsewhere, or come from a credential proxy, into a client's store.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -9,8 +9,8 @@ use nym_ecash::{
     ImportableTicketBook, IssuedTicketBook, Stored,
 };
 use nym_network::{Network, NymNetworkDetails};
-use nym_ticketbooks::{ALL_TICKETS, Buyer, Encoded, HttpApis, Store, TicketbookError};
-use nyxd_client::{QueryClient, QuorumContracts, chain_time, machine_time};
+use nym_ticketbooks::{ALL_TICKETS, Buyer, CredentialProxy, Encoded, HttpApis, Store, TicketbookError};
+use nyxd_client::{AccountKey, QueryClient, QuorumContracts, chain_time, machine_time};
 use serde_json::{Value, json};
 
 use crate::Global;
@@ -40,6 +40,20 @@ pub enum Command {
     ImportExpirationDateSignatures(Import),
     /// Import the master verification key of a DKG epoch
     ImportMasterVerificationKey(Import),
+    /// Get a ticketbook from a credential proxy, or finish an interrupted order. The account's wallet needs no tokens
+    OrderTicketBook {
+        #[command(flatten)]
+        client: Id,
+        /// The proxy's URL
+        #[arg(long, value_name = "URL")]
+        proxy: String,
+        /// Add this voucher to the account's credit first
+        #[arg(long, value_name = "CODE")]
+        voucher: Option<String>,
+        /// The account's mnemonic. Prefer the variable: other users of this machine can see arguments
+        #[arg(long, env = "MNEMONIC", hide_env_values = true, value_name = "WORDS")]
+        mnemonic: nym_keyfiles::Secret,
+    },
     /// List the ticketbooks and their remaining tickets
     ShowTicketBooks(Id),
 }
@@ -64,21 +78,38 @@ impl Command {
         | Self::ImportCoinIndexSignatures(Import { client, .. })
         | Self::ImportExpirationDateSignatures(Import { client, .. })
         | Self::ImportMasterVerificationKey(Import { client, .. })
+        | Self::OrderTicketBook { client, .. }
         | Self::ShowTicketBooks(client)) = &self;
         let Home { config, paths, .. } = Home::open(kind, &client.id)?;
         let store = Store::open_or_take_over(
             config.client.credentials_store.as_ref().unwrap_or(&paths.credential_database_path),
         )
         .await?;
+        let pays = !config.client.disabled_credentials_mode || config.client.credentials_store.is_some();
+        let warn_unless_it_pays = || {
+            if !pays {
+                tracing::warn!(
+                    "this client does not spend tickets yet: pass --enabled-credentials-mode to init or run"
+                );
+            }
+        };
         let epoch = match self {
+            Self::OrderTicketBook { proxy, voucher, mnemonic, .. } => {
+                warn_unless_it_pays();
+                let network = Connection::default().setup(global, config, None).await?.network;
+                let key = AccountKey::from_mnemonic(mnemonic.expose(), 0, &network.chain_details.bech32_account_prefix);
+                let proxy = CredentialProxy::new(&proxy, key.map_err(|error| Error::value("the mnemonic", error))?)?;
+                let buyer = buyer(&store, &network.into()).ok_or(Error::Usage("this network has no quorum"))?;
+                if let Some(code) = voucher {
+                    proxy.redeem_voucher(&code).await?;
+                }
+                Box::pin(buyer.order(&proxy, nym_ecash::TicketType::V1MixnetEntry)).await?;
+                return show(&store).await;
+            }
             Self::ShowTicketBooks(_) => return show(&store).await,
             Self::ImportTicketBook { import, standalone, .. } => {
                 let data = import.encoded()?.read()?;
-                if config.client.disabled_credentials_mode && config.client.credentials_store.is_none() {
-                    tracing::warn!(
-                        "this client does not spend tickets yet: pass --enabled-credentials-mode to init or run"
-                    );
-                }
+                warn_unless_it_pays();
                 let network = Connection::default().setup(global, config, None).await?.network;
                 let today = EcashDay::containing(now(network.clone()).await).map_err(TicketbookError::from)?;
                 let insert = async || {

@@ -396,7 +396,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         format!("no answer within {} s", self.deadlines.answer.as_secs_f32())
     }
 
-    async fn today(&self) -> Result<EcashDay> {
+    pub(crate) async fn today(&self) -> Result<EcashDay> {
         let block = self.ecash.ledger().latest_block().await?;
         Ok(EcashDay::containing(block.time.cast_signed().max((self.clock)()))?)
     }

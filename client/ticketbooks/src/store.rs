@@ -8,6 +8,7 @@ mod books;
 mod by_index;
 mod emergency;
 mod globals;
+mod orders;
 mod published;
 mod purchases;
 mod unanswered;
@@ -111,6 +112,16 @@ CREATE TABLE IF NOT EXISTS payment_by_index (
     ticket INTEGER NOT NULL,
     provider BLOB NOT NULL,
     data BLOB NOT NULL
+) STRICT;
+CREATE TABLE IF NOT EXISTS proxy_order (
+    id INTEGER PRIMARY KEY AUTOINCREMENT,
+    account TEXT NOT NULL,
+    ticket_type INTEGER NOT NULL,
+    expiration INTEGER NOT NULL,
+    user_secret BLOB NOT NULL,
+    deposit_key BLOB NOT NULL,
+    request BLOB NOT NULL,
+    request_info BLOB NOT NULL
 ) STRICT;
 CREATE TABLE IF NOT EXISTS bookmark (
     book BLOB NOT NULL,
@@ -223,7 +234,8 @@ impl Store {
     /// # Errors
     /// When the database fails or a row is unusable.
     pub async fn is_worthless(&self) -> Result<bool> {
-        Ok(self.purchases().await?.is_empty() && self.ticketbooks().await?.iter().all(|held| held.left() == 0))
+        let is_idle = self.purchases().await?.is_empty() && self.orders(None).await?.is_empty();
+        Ok(is_idle && self.ticketbooks().await?.iter().all(|held| held.left() == 0))
     }
 
     async fn prepare_tables(&self, may_take_over: bool) -> Result<()> {

@@ -35,6 +35,8 @@ struct Report<'a> {
     addresses: BTreeMap<&'a str, &'a AccountId>,
     /// Mnemonics by role: test money only.
     mnemonics: BTreeMap<&'a str, String>,
+    /// `url`, the backends' `token`, an unused `voucher` and its `folder`; `null` without signers or nodes.
+    credential_proxy: Option<serde_json::Value>,
     /// The quorum's signers.
     signers: Vec<SignerReport<'a>>,
     /// The nodes.
@@ -159,6 +161,10 @@ pub fn write(
         contracts: &network.contracts,
         addresses: accounts().map(|(role, account)| (role, &account.address)).collect(),
         mnemonics: accounts().map(|(role, account)| (role, account.mnemonic.to_string())).collect(),
+        credential_proxy: network.proxy.as_ref().map(|proxy| {
+            let (url, folder) = (proxy.service.url(), network.path("credential-proxy"));
+            serde_json::json!({"url": url, "token": crate::proxy::TOKEN, "voucher": proxy.voucher, "folder": folder.to_string_lossy()})
+        }),
         signers: signers(network),
         nodes: network.nodes.iter().map(node).collect(),
         exits: network.exits().iter().map(exit).collect(),

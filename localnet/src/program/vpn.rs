@@ -1,8 +1,10 @@
 //! The fast way to the internet: curl gets a page through two hops of WireGuard, each of which is paid with a ticket.
+//! The tickets come from the credential proxy, for a voucher.
 
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
+use nym_credential_proxy::Service;
 use nym_vpnc::gateways::{Choice, Wish};
 use nym_vpnc::{Account, Home, HopStatus, Kind, ProxySettings, Settings, State, Status, Vpn, ticket_type};
 use tokio::process::Command;
@@ -21,8 +23,8 @@ const ENTRY: usize = super::bandwidth::GATEWAY;
 const EXIT: usize = 3;
 
 /// The exit gets its ticket's worth from the deposits, unless it was paid less than a day ago, in an earlier run.
-pub async fn vpn(network: &Localnet, was_paid: bool) -> Result<((), Outcome), LocalnetError> {
-    let account = Box::pin(buy(network)).await?;
+pub async fn vpn(network: &Localnet, proxy: &Service, was_paid: bool) -> Result<((), Outcome), LocalnetError> {
+    let account = Box::pin(buy(network, proxy)).await?;
     let deposits = async || network.chain.balance(network.quorum.ecash.address()).await;
     let before = deposits().await?;
     let [entry, exit] = [ENTRY, EXIT].map(|node| Wish::Id(bs58::encode(network.nodes[node].identity()).into_string()));
@@ -46,12 +48,13 @@ pub async fn vpn(network: &Localnet, was_paid: bool) -> Result<((), Outcome), Lo
     Ok(((), outcome))
 }
 
-/// A new person with tickets for both hops.
-async fn buy(network: &Localnet) -> Result<Account, LocalnetError> {
+/// A new person with an empty wallet, and tickets for both hops.
+async fn buy(network: &Localnet, proxy: &Service) -> Result<Account, LocalnetError> {
     let home = Home::open(&network.path("ticketbooks/vpn"))?;
     Account::forget(&home, true).await?;
     let account = Account::open(home, network.details()?.into()).await?;
-    account.set(&network.accounts.users[2].mnemonic.to_string())?;
+    let (credit, voucher) = (account.use_proxy(proxy.url()).await?, proxy.create_voucher(2).await?);
+    credit.redeem_voucher(&voucher).await.map_err(nym_vpnc::Error::from)?;
     for kind in [Kind::Entry, Kind::Exit] {
         account.buy(ticket_type(kind), &mut |step| tracing::debug!(%step, "ticketbook")).await?;
     }
@@ -83,5 +86,5 @@ async fn fetch(vpn: &Vpn) -> Result<Outcome, LocalnetError> {
     }
     let unpaid = [entry, exit].into_iter().filter(|hop| hop.tickets == 0);
     wrong.extend(unpaid.map(|HopStatus { identity, .. }| format!("{identity} received no ticket")));
-    Ok(Outcome::of(&wrong, format!("curl through two paid hops, up in {milliseconds} ms")))
+    Ok(Outcome::of(&wrong, format!("curl through two hops paid by voucher, up in {milliseconds} ms")))
 }

@@ -13,6 +13,7 @@ mod nym_node;
 mod payouts;
 mod peer;
 mod process;
+mod proxy;
 mod quorum;
 mod row;
 mod soak;
@@ -75,6 +76,8 @@ enum Group {
     Mixnet,
     /// Exits of the VPN, and connecting to them.
     Vpn,
+    /// Ticketbooks through a credential proxy.
+    Proxy,
     /// A gateway's tickets, and a long payout table.
     Payouts,
     /// What clients read of the topology, and the gas of approvals.
@@ -112,6 +115,7 @@ async fn main() -> Result<ExitCode> {
         Group::Soak => soak::measure(&options).await?,
         Group::Payouts => payouts::measure(&options).await?,
         Group::Topology => topology::measure(&options).await?,
+        Group::Proxy => proxy::measure(&options).await?,
         Group::Vpn => vpn::measure(&options).await?,
     };
     println!("{}\n{}", row::machine(), row::table(&rows));

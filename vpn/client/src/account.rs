@@ -11,7 +11,7 @@ use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
 use nym_ticketbooks::store::HeldTicketbook;
-use nym_ticketbooks::{Buyer, HttpApis, Progress, Store, TicketbookError};
+use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
 use nym_topology::Sources;
 use nyxd_client::{
     AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time, redacted,
@@ -26,6 +26,8 @@ use crate::{Error, Home, Kind, Result, access};
 pub const TICKETS: &str = "tickets.db";
 /// In the folder: the wallet's mnemonic.
 pub const WORDS: &str = "mnemonic";
+/// Exists once the account has been used at a credential proxy.
+const HAS_CREDIT: &str = "credential-proxy.used";
 const DEVICE: &str = "device.pem";
 const USER: &str = "private_identity.pem";
 /// For a signer's answer.
@@ -111,6 +113,35 @@ impl Account {
         Ok(QuorumContracts::of(&self.network, queries(&self.network)?)?.ecash.default_deposit().await?.amount.u128())
     }
 
+    /// From now on ticketbooks are ordered from this credential proxy, if it answers. A folder without a wallet gets a new one, which
+    /// names its account there.
+    ///
+    /// # Errors
+    /// The URL cannot be used, or no proxy answers there.
+    pub async fn use_proxy(&self, url: &str) -> Result<CredentialProxy> {
+        let (words, is_new) = match self.words() {
+            Err(Error::NoAccount) => {
+                let words = bip39::Mnemonic::from_entropy(&*Zeroizing::new(rand::random::<[u8; 32]>()));
+                (Zeroizing::new(words.map_err(std::io::Error::other)?.to_string()), true)
+            }
+            words => (words?, false),
+        };
+        let proxy = CredentialProxy::new(url, self.signer(&words)?)?;
+        proxy.credit().await?;
+        if is_new {
+            self.set(&words)?;
+        }
+        write_private(&self.home.path(HAS_CREDIT), b"")?;
+        self.home.change_options(|options| options.credential_proxy = url.trim().to_owned())?;
+        Ok(proxy)
+    }
+
+    /// `None` if the wallet pays.
+    pub(crate) fn proxy(&self) -> Result<Option<CredentialProxy>> {
+        let url = Some(self.home.options()?.credential_proxy).filter(|url| !url.is_empty());
+        url.map(|url| Ok(CredentialProxy::new(&url, self.signer(&self.words()?)?)?)).transpose()
+    }
+
     /// Buys a ticketbook, or finishes a purchase of this type that was interrupted.
     ///
     /// # Errors
@@ -126,6 +157,14 @@ impl Account {
             let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&self.network, chain)?;
             let apis = HttpApis::new(PATIENCE).map_err(std::io::Error::other)?;
             let buyer = Buyer::new(self.store.clone(), ecash, dkg, apis);
+            if let Some(proxy) = self.proxy()? {
+                // Deposits that the wallet has paid before are used first. This makes no new one.
+                let recovered = Box::pin(buyer.recover(progress)).await?;
+                if !recovered.iter().any(|one| matches!(one, Recovered::Issued(book) if book.ticketbook_type == kind)) {
+                    Box::pin(buyer.order(&proxy, kind)).await?;
+                }
+                return Ok(());
+            }
             // Behind a censor, signers without a front would stay out of reach until the deposit has lapsed.
             if !access::fronts(&self.network)?.is_empty() && !self.unfinished().await?.contains(&kind) {
                 check_signers(&buyer.generation().await?).await?;
@@ -146,11 +185,14 @@ impl Account {
         Ok(books)
     }
 
-    /// The types of purchases that were interrupted.
+    /// The types of purchases that were interrupted; with a credential proxy, of the orders there.
     ///
     /// # Errors
     /// Their file cannot be read.
     pub async fn unfinished(&self) -> Result<Vec<TicketType>> {
+        if let Some(proxy) = self.proxy()? {
+            return Ok(self.store.ordered(&proxy).await?);
+        }
         let purchases = self.store.purchases().await?.into_iter().filter(|purchase| !purchase.stage.is_missed());
         Ok(purchases.map(|purchase| purchase.ticket_type).collect())
     }
@@ -168,15 +210,19 @@ impl Account {
         {
             wipe(&home.path(name))?;
         }
+        if home.path(HAS_CREDIT).exists() {
+            home.change_options(|options| options.credential_proxy.clear())?;
+            wipe(&home.path(HAS_CREDIT))?;
+        }
         crate::mixnet::forget(home)
     }
 
-    /// Whether the folder has neither tickets nor unfinished purchases.
+    /// Whether the folder has no tickets, no unfinished purchases, and no proxy at which it may have credit.
     pub(crate) async fn is_worthless(home: &Home) -> Result<bool> {
         let store = Store::open(&home.path(TICKETS)).await?;
         let is_worthless = store.is_worthless().await?;
         store.close().await;
-        Ok(is_worthless)
+        Ok(is_worthless && !home.path(HAS_CREDIT).exists())
     }
 
     /// The key that names this installation. Gateways never see it.

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use nym_program::Exit;
-use nym_ticketbooks::TicketbookError;
+use nym_ticketbooks::{ProxyError, TicketbookError};
 
 use crate::Kind;
 
@@ -36,7 +36,7 @@ pub enum Error {
          `nym-vpnc account forget`"
     )]
     HasAccount,
-    #[error("tickets or unfinished purchases would be lost: see `nym-vpnc account summary`, or add --yes")]
+    #[error("tickets, unfinished purchases or credit would be lost: see `nym-vpnc account summary`, or add --yes")]
     Valuable,
     #[error("a client is running in {}: stop it first with `nym-vpnc disconnect`", .0.display())]
     InUse(PathBuf),
@@ -139,5 +139,22 @@ impl From<nyxd_client::ClientError> for Error {
 impl From<nym_topology::TopologyError> for Error {
     fn from(error: nym_topology::TopologyError) -> Self {
         Self::Topology(Box::new(error))
+    }
+}
+
+impl From<ProxyError> for Error {
+    fn from(error: ProxyError) -> Self {
+        let exit = match error {
+            ProxyError::Ticketbook(error) => return error.into(),
+            ProxyError::Unusable(_) => Exit::Input,
+            ProxyError::Refused { status: 402, .. } => {
+                let advice =
+                    "the account has no credit at its credential proxy: add some with `nym-vpnc account voucher`";
+                return Self::because(Exit::NotFound, advice);
+            }
+            ProxyError::Refused { status: ..429, .. } => Exit::Refused,
+            _ => Exit::Node,
+        };
+        Self::because(exit, error)
     }
 }

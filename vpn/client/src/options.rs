@@ -34,6 +34,8 @@ pub(crate) struct Options {
     pub(crate) dns_servers: Vec<IpAddr>,
     /// DNS over HTTPS, for the names of the chain and the nym-apis while the system's resolver is blocked.
     pub(crate) encrypted_dns: Vec<Url>,
+    /// The URL of a credential proxy that ticketbooks are ordered from. Empty to pay from the wallet.
+    pub(crate) credential_proxy: String,
     pub(crate) mixnet: Timing,
 }
 
@@ -73,6 +75,7 @@ impl Default for Options {
             custom_dns: false,
             dns_servers: Vec::new(),
             encrypted_dns: ENCRYPTED_DNS.iter().filter_map(|url| url.parse().ok()).collect(),
+            credential_proxy: String::new(),
             mixnet: Timing::default(),
         }
     }
@@ -121,6 +124,9 @@ impl Options {
         }
         if self.dns_servers.len().max(self.encrypted_dns.len()) > MOST_SERVERS {
             return Err(format!("give at most {MOST_SERVERS} DNS servers"));
+        }
+        if !self.credential_proxy.is_empty() {
+            nym_ticketbooks::CredentialProxy::check_url(&self.credential_proxy).map_err(|error| error.to_string())?;
         }
         if self.custom_dns && self.dns_servers.is_empty() {
             return Err("custom DNS needs a server: store one with `nym-vpnc dns set`".to_owned());

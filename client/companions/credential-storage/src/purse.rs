@@ -87,6 +87,11 @@ impl Purse {
         self.working.store().await
     }
 
+    /// Whether the application has given a store of its own. [`Self::store`] is then in memory.
+    pub fn is_custom(&self) -> bool {
+        self.memory.is_some()
+    }
+
     /// Gives the store something.
     pub async fn insert(&self, item: Item<'_>) -> Result<()> {
         self.storage.insert(item).await

@@ -319,7 +319,7 @@ pub(super) async fn insert(file: impl SqliteExecutor<'_>, purchase: &Purchase) -
     Ok(inserted.last_insert_rowid())
 }
 
-fn read(row: &SqliteRow) -> Result<Purchase> {
+pub(super) fn read(row: &SqliteRow) -> Result<Purchase> {
     let corrupt = || TicketbookError::corrupt("purchase");
     let number = u8::try_from(unsigned(row, "ticket_type")?).unwrap_or(u8::MAX);
     let id_of = |number: Option<i64>| number.and_then(|number| u32::try_from(number).ok());

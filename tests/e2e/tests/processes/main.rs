@@ -17,6 +17,7 @@ mod node_doctor;
 mod operators;
 mod payouts;
 mod programs;
+mod proxy;
 mod readme;
 mod services;
 mod tickets;

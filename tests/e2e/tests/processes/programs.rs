@@ -6,11 +6,12 @@ use localnet::{beside, command};
 use serde_json::Value;
 
 /// Every program, a mistake that it finds after it has read its arguments, and the exit code of that.
-const MISTAKES: [(&str, &str, i32); 8] = [
+const MISTAKES: [(&str, &str, i32); 9] = [
     ("nym-cli", "block current-height", 3),
     ("nym-api", "config check --folder /dev/null/signer", 9),
     ("nym-node", "run --init-only --folder node -c missing.env", 3),
     ("nym-client", "socks5 run --port 0", 3),
+    ("nym-credential-proxy", "voucher --books 1 --folder /dev/null/proxy", 9),
     ("nym-vpnc", "connect --wait", 3),
     ("nym-vpnd", "--mode proxy --folder /dev/null/daemon", 9),
     ("nyxlet", "--rpc 127.0.0.1:0 --mnemonic word", 4),

@@ -12,6 +12,8 @@ use nym_ticketbooks::Store;
 use nym_vpnc::{Kind, TICKETS, ticket_type};
 use person::{Person, download, server, soon, tickets};
 
+use crate::proxy::{Proxy, TOKEN};
+
 /// The nodes in CH and in JP.
 const HOPS: [usize; 2] = [0, 3];
 const TICKET: u64 = 1_000_000;
@@ -59,6 +61,72 @@ async fn a_stranger_buys_tickets_runs_out_of_them_in_a_download_and_outlives_bot
     person.fails("account get", 4, "no account").await;
     assert_eq!(person.left().await, [0; 2]);
     drop(restarted);
+    soon(network.discard()).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_voucher_is_enough_for_the_vpn_and_for_clients_of_the_mixnet() {
+    let (network, _) = begin(None).await;
+    let (person, proxy) =
+        (Person::new(beside("nym-vpnc").unwrap(), |_| network.env_file(), None), Proxy::start(&network, "").await);
+    person.fails("account proxy http://proxy.example", 9, "https").await;
+    person.types(&format!("account proxy {}", proxy.url)).await;
+    person.fails("account obtain-ticketbooks", 10, "account voucher").await;
+    let voucher = proxy.voucher(4).await;
+    person.types(&format!("account voucher {voucher}")).await;
+    person.types("account proxy off").await;
+    person.fails("account forget", 1, "credit").await;
+    person.types(&format!("account proxy {}", proxy.url)).await;
+    person.types("account obtain-ticketbooks").await;
+    person.connects().await;
+    person.gets_through(server().await).await;
+    person.types("disconnect").await;
+
+    let words = std::fs::read_to_string(person.home.path(nym_vpnc::WORDS)).unwrap();
+    let builder =
+        nym_sdk::mixnet::MixnetClientBuilder::new_ephemeral().network_details(network.details().unwrap().into());
+    let client = builder.enable_credentials_mode().build().unwrap();
+    let buyer = client.create_bandwidth_client(words.clone(), nym_ecash::TicketType::V1MixnetEntry).await.unwrap();
+    buyer.acquire_from(&buyer.proxy(&proxy.url).unwrap()).await.unwrap();
+    client.connect_to_mixnet().await.unwrap().disconnect().await;
+    // The gateway takes only clients that pay.
+    let order = format!("ecash order-ticket-book --id a --proxy {} --voucher {voucher}", proxy.url);
+    for line in ["init --id a --enabled-credentials-mode", &order] {
+        let mut command = localnet::command("nym-client").unwrap();
+        command.arg("-c").arg(network.env_file()).arg("websocket").args(line.split(' '));
+        let output = tokio::process::Command::from(command)
+            .env("HOME", network.path(""))
+            .env("MNEMONIC", &words)
+            .output()
+            .await
+            .unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+    }
+    let balance = person.types("account balance").await;
+    assert_eq!((&balance["amount"], &balance["credit"], person.left().await), (&"0".into(), &0.into(), [49; 2]));
+    drop(proxy);
+    soon(network.discard()).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a package from npm: scripts/credential-proxy"]
+async fn a_gateway_takes_a_ticket_that_upstreams_buyer_got_from_the_proxy() {
+    use nym_ecash::Stored;
+    let (network, _) = begin(None).await;
+    let (proxy, mut node) = (Proxy::start(&network, "").await, tokio::process::Command::new("node"));
+    node.args([concat!(env!("CARGO_MANIFEST_DIR"), "/../credential-proxy/buy.js"), &proxy.url, TOKEN]);
+    let output = soon(node.output()).await.unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let book = bs58::decode(output.stdout.trim_ascii()).into_vec().unwrap();
+    let book = nym_ecash::IssuedTicketBook::unpack(&book, nym_ecash::IssuedTicketBook::REVISION).unwrap();
+
+    let builder =
+        nym_sdk::mixnet::MixnetClientBuilder::new_ephemeral().network_details(network.details().unwrap().into());
+    let client = builder.enable_credentials_mode().build().unwrap();
+    client.begin_bandwidth_import().import_ticketbook(&nym_sdk::bandwidth::IssuedTicketBook(book)).await.unwrap();
+    // The gateway takes only clients that pay.
+    client.connect_to_mixnet().await.unwrap().disconnect().await;
+    drop(proxy);
     soon(network.discard()).await.unwrap();
 }
 

@@ -50,6 +50,18 @@ pub enum Command {
         #[arg(long, hide = true, value_parser = ["smartcontract"])]
         source: Option<String>,
     },
+    /// Order ticketbooks from a credential proxy instead of paying on the chain; makes an account if there is none
+    Proxy {
+        /// The proxy's URL, or `off`
+        url: String,
+    },
+    /// Add a voucher to the credit at the credential proxy
+    Voucher { code: String },
+    /// Add a transfer of NYM to the credit at the credential proxy
+    Transfer {
+        /// The transaction's hash
+        hash: String,
+    },
     /// Buy ticketbooks automatically before tickets run out
     AutoBuy { switch: Switch },
     /// Delete the mnemonic, keys and all tickets
@@ -83,7 +95,7 @@ impl Command {
     }
 
     pub fn changes_account(&self) -> bool {
-        matches!(self, Self::Set { .. } | Self::Forget { .. })
+        matches!(self, Self::Set { .. } | Self::Forget { .. } | Self::Proxy { .. })
     }
 
     pub async fn run(self, mut context: Context) -> Result<()> {
@@ -102,8 +114,29 @@ impl Command {
             }
             Self::Balance => {
                 let (amount, denom) = (context.account().await?.balance().await?, denom(&context)?);
-                (coins(amount, &denom), json!({"amount": amount.to_string(), "denom": denom.base}))
+                let (mut text, mut object) =
+                    (coins(amount, &denom), json!({"amount": amount.to_string(), "denom": denom.base}));
+                if let Some(proxy) = context.account().await?.proxy()? {
+                    let (line, credit) = credit(proxy.credit().await?);
+                    (text, object["credit"]) = (format!("{text}\n{line}"), credit["credit"].clone());
+                }
+                (text, object)
             }
+            Self::Proxy { url } if url == "off" => {
+                context.change(|options| options.credential_proxy.clear()).await?;
+                ("ticketbooks are paid from the wallet; credit stays at the proxy".to_owned(), json!({"credit": null}))
+            }
+            Self::Proxy { url } => {
+                let account = context.account().await?;
+                let (is_new, proxy) = (account.address().is_err(), account.use_proxy(&url).await?);
+                if is_new {
+                    context
+                        .note(format_args!("made an account: back up {}", context.home.path(crate::WORDS).display()));
+                }
+                credit(proxy.credit().await?)
+            }
+            Self::Voucher { code } => credit(proxy(&context).await?.redeem_voucher(&code).await?),
+            Self::Transfer { hash } => credit(proxy(&context).await?.claim_transfer(&hash).await?),
             Self::Summary => summary(&context, &context.account().await?).await?,
             Self::Links { .. } => {
                 let (address, details) = (context.account().await?.address()?, context.network()?.details);
@@ -145,6 +178,15 @@ pub fn device(context: &Context) -> Result<()> {
     Ok(())
 }
 
+async fn proxy(context: &Context) -> Result<nym_ticketbooks::CredentialProxy> {
+    let missing = || Error::because(Exit::NotFound, "no credential proxy is set: run `nym-vpnc account proxy URL`");
+    context.account().await?.proxy()?.ok_or_else(missing)
+}
+
+fn credit(books: u64) -> (String, Value) {
+    (format!("credit at the credential proxy, in ticketbooks: {books}"), json!({"credit": books}))
+}
+
 async fn obtain(context: &Context, books: Option<Books>, amount: u8) -> Result<(String, Value)> {
     let account = context.account().await?;
     account.address()?;
@@ -159,7 +201,10 @@ async fn obtain(context: &Context, books: Option<Books>, amount: u8) -> Result<(
     // A run that was interrupted had bought the types before that one.
     let unfinished = account.unfinished().await?;
     let bought = types.iter().position(|kind| unfinished.contains(kind)).unwrap_or(0);
-    let price = coins(account.price().await?, &denom(context)?);
+    let price = match account.proxy()? {
+        Some(_) => "one unit of credit".to_owned(),
+        None => coins(account.price().await?, &denom(context)?),
+    };
     for kind in types.repeat(amount.into()).into_iter().skip(bought) {
         context.note(format!("getting a {kind} ticketbook; one costs {price}"));
         account.buy(kind, &mut |step| tracing::info!("{step}")).await?;

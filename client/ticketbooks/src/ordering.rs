@@ -1,0 +1,152 @@
+//! Buying through a credential proxy. The order is stored before it leaves, and repeated unchanged until its ticketbook is stored.
+//! The proxy is trusted with the credit only: its shares are verified under the chain's keys.
+
+use nym_api_requests::KeyGeneration;
+use nym_ecash::{BlindedSignature, EcashDay, IssuedTicketBook, SecretKeyUser, TicketType};
+use nyxd_client::Ledger;
+use rand::rngs::OsRng;
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::collection::Collection;
+use crate::proxy::quote;
+use crate::store::Purchase;
+use crate::{Apis, Buyer, CredentialProxy, ProxyError, Result, TicketbookError};
+
+/// How often one call asks for an order that is pending.
+const ASKINGS: u32 = 3;
+
+#[derive(Deserialize)]
+struct Order {
+    status: String,
+    message: Option<String>,
+    blinded_shares: Option<Shares>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Shares {
+    epoch_id: u64,
+    shares: Vec<Share>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Share {
+    node_index: u64,
+    bs58_encoded_share: String,
+}
+
+impl<L: Ledger, A: Apis> Buyer<L, A> {
+    /// Gets a ticketbook for one unit of the account's credit. An interrupted order of this account and type is finished instead, if
+    /// there is one. Nothing is sent to the chain, so the buyer needs no account there.
+    ///
+    /// # Errors
+    /// Call it again after any of them: no credit is taken twice.
+    pub async fn order(
+        &self,
+        proxy: &CredentialProxy,
+        ticket_type: TicketType,
+    ) -> Result<IssuedTicketBook, ProxyError> {
+        let generation = self.generation().await?;
+        let (order, is_new) = match self.unfinished_order(proxy, ticket_type).await? {
+            Some(order) => (order, false),
+            None => (self.new_order(proxy, ticket_type, &generation).await?, true),
+        };
+        let shares = self.shares_of(proxy, &order, is_new).await?;
+        let generation =
+            if shares.epoch_id == generation.epoch_id { generation } else { self.keys_of(&order, &shares).await? };
+        self.fetch_public_data(&generation, order.expiration).await?;
+        let mut collection = Collection::new(&order, &generation);
+        for Share { node_index, bs58_encoded_share } in shares.shares.iter().take(generation.signers.len()) {
+            let mut bytes = [0; 96];
+            let share = bs58::decode(bs58_encoded_share).onto(&mut bytes).ok();
+            let share = share.and_then(|length| BlindedSignature::from_bytes(&bytes[..length]).ok());
+            if let Some((signer, share)) = generation.signer(*node_index).zip(share) {
+                let _counted_if_valid = collection.take(signer, share);
+            }
+        }
+        let forged =
+            |error| ProxyError::Unanswered(format!("its shares do not verify under the chain's keys: {error}"));
+        let book = collection.finish().map_err(forged)?;
+        self.store.end_order(order.id, Some(&book)).await?;
+        if is_new {
+            self.store.mark_unspent(&book).await;
+        }
+        Ok(book)
+    }
+
+    /// Orders that have expired by the chain's clock are removed. The proxy gives back the credit of those that it has not finished.
+    async fn unfinished_order(&self, proxy: &CredentialProxy, ticket_type: TicketType) -> Result<Option<Purchase>> {
+        for order in self.store.orders(Some(&proxy.account)).await? {
+            let today = EcashDay::containing(self.ecash.ledger().latest_block().await?.time.cast_signed())?;
+            if order.expiration.is_expired(today) {
+                self.store.end_order(order.id, None).await?;
+            } else if order.ticket_type == ticket_type {
+                return Ok(Some(order));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn new_order(
+        &self,
+        proxy: &CredentialProxy,
+        ticket_type: TicketType,
+        generation: &KeyGeneration,
+    ) -> Result<Purchase, ProxyError> {
+        // An order keeps its date. One that is stored while the proxy is away would give a ticketbook with fewer days.
+        let (credit, today) = futures::join!(proxy.credit(), self.today());
+        let (_, expiration) = (credit?, today?.default_expiration().map_err(TicketbookError::from)?);
+        self.fetch_public_data(generation, expiration).await?;
+        let order = Purchase::new(&SecretKeyUser::random(&mut OsRng), ticket_type, expiration, &mut OsRng);
+        Ok(self.store.keep_order(&proxy.account, order).await?)
+    }
+
+    async fn shares_of(&self, proxy: &CredentialProxy, order: &Purchase, is_new: bool) -> Result<Shares, ProxyError> {
+        let route = format!("device/{}/zknym", order.deposit_public_key());
+        let request = json!({
+            "withdrawalRequest": bs58::encode(order.request.to_bytes()).into_string(),
+            "ecashPubkey": order.user.public_key().to_base58(),
+            "expirationDate": order.expiration,
+            "ticketbookType": order.ticket_type,
+        });
+        let mut reason = String::new();
+        for asking in 0..ASKINGS {
+            if asking > 0 {
+                tokio::time::sleep(self.deadlines.look_pause).await;
+            }
+            let refusal = match proxy.call(&route, Some(request.clone())).await {
+                Ok(Order { blinded_shares: Some(shares), .. }) => return Ok(shares),
+                Ok(Order { status, message, .. }) => {
+                    reason = quote(message.as_ref().unwrap_or(&status));
+                    if status != "error" {
+                        continue;
+                    }
+                    ProxyError::Refused { status: 410, message: reason }
+                }
+                // Only then is it certain that no earlier copy of the request can still be taken.
+                Err(refusal @ ProxyError::Refused { status: 400 | 402, .. }) if is_new && asking == 0 => refusal,
+                Err(error) => return Err(error),
+            };
+            self.store.end_order(order.id, None).await?;
+            return Err(refusal);
+        }
+        Err(ProxyError::Pending(reason))
+    }
+
+    /// For shares of other keys than those that were in service a moment ago.
+    async fn keys_of(&self, order: &Purchase, Shares { epoch_id, .. }: &Shares) -> Result<KeyGeneration, ProxyError> {
+        let accepted = KeyGeneration::accepted(&self.dkg).await.map_err(TicketbookError::from)?;
+        if let Some(generation) = accepted.iter().find(|generation| generation.epoch_id == *epoch_id) {
+            self.keep_key_of(generation).await?;
+            return Ok(generation.clone());
+        }
+        // Later keys may only be unknown to a node that lags.
+        if accepted.iter().any(|generation| generation.epoch_id > *epoch_id) {
+            self.store.end_order(order.id, None).await?;
+            return Err(ProxyError::Retired { epoch_id: *epoch_id });
+        }
+        Err(ProxyError::Unanswered(format!("the chain does not accept its shares of epoch {epoch_id}")))
+    }
+}

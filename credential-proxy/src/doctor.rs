@@ -1,0 +1,74 @@
+//! `doctor`: whether the proxy can sell. It pays nothing, and works beside a running proxy.
+
+use futures::future::join_all;
+use nym_api_requests::NymApiClient;
+use serde::Serialize;
+
+use crate::error::Result;
+use crate::service::Proxy;
+
+#[derive(Serialize)]
+pub(crate) struct Check {
+    pub(crate) name: &'static str,
+    pub(crate) ok: bool,
+    pub(crate) detail: String,
+}
+
+impl Proxy {
+    pub(crate) async fn diagnose(&self) -> Vec<Check> {
+        let checks =
+            [("wallet", self.wallet().await), ("signers", self.signers().await), ("stock", self.stock().await)];
+        let checks = checks.into_iter().chain([("url", Ok(self.public_url()))]).map(|(name, outcome)| {
+            let (ok, detail) = outcome.unwrap_or_else(|error| (false, error.to_string()));
+            Check { name, ok, detail }
+        });
+        checks.collect()
+    }
+
+    async fn wallet(&self) -> Result<(bool, String)> {
+        let (price, balance) = (self.price().await?, self.chain.balance(&self.address, &self.denom).await?);
+        let deposits = balance.amount.u128() / u128::from(price.max(1));
+        let is_a_loss = self.config.book_price.is_some_and(|asked| self.units(asked) < price);
+        let advice = match deposits {
+            0 => ": send NYM to it",
+            _ if is_a_loss => ": --book-price is below that",
+            _ if self.units(self.config.daily_limit) < price => ": --daily-limit is below that",
+            _ => "",
+        };
+        Ok((
+            advice.is_empty(),
+            format!("{} can pay {deposits} deposits of {price}{}{advice}", self.address, self.denom),
+        ))
+    }
+
+    async fn signers(&self) -> Result<(bool, String)> {
+        let generation = self.generation().await?;
+        let asking = generation.signers.iter().map(async |signer| {
+            let status = NymApiClient::over(self.http.clone(), signer.api.clone()).signer_status().await;
+            status.is_ok_and(|status| status.body.has_signing_keys)
+        });
+        let (ready, needed) =
+            (join_all(asking).await.into_iter().filter(|is_ready| *is_ready).count(), generation.threshold);
+        Ok((ready >= needed, format!("{ready} of {} are ready, {needed} are needed", generation.signers.len())))
+    }
+
+    async fn stock(&self) -> Result<(bool, String)> {
+        let (stock, limit) = (self.database.stock().await?, self.units(self.config.daily_limit));
+        let can_buy = stock.spent.saturating_add(self.price().await?) <= limit;
+        let detail = format!("{} deposits; {} of {limit}{} spent in 24 hours", stock.free, stock.spent, self.denom);
+        Ok((stock.free > 0 || can_buy, detail))
+    }
+
+    fn public_url(&self) -> (bool, String) {
+        match &self.config.public_url {
+            Some(url) => match nym_ticketbooks::CredentialProxy::check_url(url.as_str()) {
+                Ok(url) => (true, url.into()),
+                Err(error) => (false, error.to_string()),
+            },
+            None => (
+                self.config.bind_address.ip().is_loopback(),
+                "only buyers on this machine are served: set --public-url for others".to_owned(),
+            ),
+        }
+    }
+}

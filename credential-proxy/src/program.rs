@@ -1,0 +1,133 @@
+//! The command line.
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use clap::{Parser, Subcommand, value_parser};
+use nym_network::{Network, NetworkChoice};
+use nym_program::{Common, Exit};
+use serde_json::json;
+
+use crate::database::{self, Database};
+use crate::error::Result;
+use crate::http::backends::MOST_BOOKS;
+use crate::service::Proxy;
+use crate::{Config, Error, Service};
+
+/// Pays the deposits of ticketbooks, so that your users need no NYM and do not appear on the chain.
+#[derive(Parser)]
+#[command(name = "nym-credential-proxy", version = nym_program::VERSION)]
+struct Cli {
+    #[command(subcommand)]
+    command: Command,
+    /// Env file of the network
+    #[arg(short, long, global = true, value_name = "FILE")]
+    config_env_file: Option<PathBuf>,
+    /// Built-in network: mainnet or sandbox
+    #[arg(long, global = true, value_name = "NAME")]
+    network: Option<String>,
+    /// Folder for deposits, accounts and orders
+    #[arg(
+        long,
+        global = true,
+        value_name = "DIR",
+        env = "NYM_CREDENTIAL_PROXY_FOLDER",
+        default_value = "/var/lib/nym-credential-proxy"
+    )]
+    folder: PathBuf,
+    #[command(flatten)]
+    common: Common,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    /// Serve until stopped
+    Run(Config),
+    /// Check the wallet, the signers and the stock, without paying anything
+    Doctor(Config),
+    /// Make vouchers and print their codes, which cannot be shown again
+    Voucher {
+        /// Ticketbooks for each voucher
+        #[arg(long, value_parser = value_parser!(u32).range(1..=i64::from(MOST_BOOKS)))]
+        books: u32,
+        /// Number of vouchers
+        #[arg(long, default_value_t = 1, value_parser = value_parser!(u16).range(1..=10_000))]
+        count: u16,
+    },
+    /// Write a copy of the database, also while the proxy runs
+    Backup {
+        /// A new file; it holds the keys of deposits
+        file: PathBuf,
+    },
+}
+
+/// The whole program.
+#[tokio::main]
+pub async fn main() -> ExitCode {
+    let cli: Cli = nym_program::parse();
+    match cli.command {
+        Command::Run(_) => cli.common.start_service_log("warn,nym_credential_proxy=info"),
+        _ => cli.common.start_log("warn"),
+    }
+    Box::pin(cli.run()).await.map_or_else(|error| cli.common.output.fail(&error, error.exit()), |()| ExitCode::SUCCESS)
+}
+
+impl Cli {
+    async fn run(&self) -> Result<()> {
+        let output = self.common.output;
+        match &self.command {
+            Command::Run(config) => {
+                let stop = nym_program::stop_signal().map_err(|error| Error::setup(Exit::Other, error))?;
+                let service = Service::start(&self.folder, &self.network()?, config.clone()).await?;
+                nym_program::notify_systemd();
+                output.print(format_args!("serving {}", service.url()), &json!({"url": service.url()}));
+                stop.await;
+                service.stop().await;
+            }
+            Command::Doctor(config) => {
+                let checks = Proxy::open(&self.folder, &self.network()?, config.clone()).await?.diagnose().await;
+                let lines = checks.iter().map(|check| {
+                    format!("{:5} {:8} {}", if check.ok { "ok" } else { "BAD" }, check.name, check.detail)
+                });
+                output.print(Vec::from_iter(lines).join("\n"), &json!({"checks": checks}));
+                if checks.iter().any(|check| !check.ok) {
+                    return Err(Error::setup(Exit::Other, "some checks have failed"));
+                }
+            }
+            Command::Voucher { books, count } => {
+                let codes = existing(&self.folder).await?.create_vouchers(*count, *books).await?;
+                output.print(codes.join("\n"), &json!({"books": books, "codes": codes}));
+            }
+            Command::Backup { file } => {
+                let database = existing(&self.folder).await?;
+                nym_keyfiles::create_private(file, b"")?;
+                sqlx::query("VACUUM INTO ?").bind(file.to_string_lossy()).execute(&database.0).await?;
+                output.print(format_args!("wrote {}", file.display()), &json!({"file": file.to_string_lossy()}));
+            }
+        }
+        Ok(())
+    }
+
+    fn network(&self) -> Result<Network> {
+        let choice = NetworkChoice {
+            env_file: self.config_env_file.clone(),
+            network: self.network.clone(),
+            ..NetworkChoice::default()
+        };
+        let variables =
+            std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+        choice.resolve(&variables.collect()).map_err(|error| Error::setup(Exit::Network, error))
+    }
+}
+
+/// Vouchers in a mistyped folder would be worthless.
+async fn existing(folder: &Path) -> Result<Database> {
+    if let Err(error) = folder.join(database::FILE).metadata() {
+        let advice = "pass its --folder, as the user that runs it";
+        return Err(Error::setup(
+            Exit::Input,
+            format_args!("no proxy's database in {} ({error}): {advice}", folder.display()),
+        ));
+    }
+    Database::open(folder).await
+}

@@ -1,0 +1,191 @@
+//! Starting and stopping, and what all parts share.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use nym_admission::RateLimit;
+use nym_api_requests::KeyGeneration;
+use nym_api_requests::client::http_client;
+use nym_keyfiles::{FileLock, Secret};
+use nym_network::Network;
+use nym_program::Exit;
+use nym_ticketbooks::{Buyer, HttpApis, Store};
+use nyxd_client::{AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient};
+use tokio::net::TcpListener;
+use tokio::runtime::Handle;
+use tokio::sync::{Mutex, Notify, Semaphore, watch};
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio_util::task::TaskTracker;
+
+use crate::database::Database;
+use crate::error::Result;
+use crate::{Config, Error, http};
+
+/// For a signer, and for the webhook.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// For requests under way when the end comes.
+const GRACE: Duration = Duration::from_secs(10);
+/// For which the keys in service are not read again, unless signers refuse.
+const KEYS_KEPT: Duration = Duration::from_secs(60);
+/// Orders that signers are asked for at once, and requests that are served at once.
+const MOST_SIGNED: usize = 8;
+const MOST_REQUESTS: usize = 512;
+/// Requests that one address may make at once; then it gets one a second.
+const BURST: u32 = 60;
+const SHORTEST_TOKEN: usize = 16;
+
+/// A running proxy. Dropping it stops it.
+pub struct Service {
+    proxy: Arc<Proxy>,
+    stop: DropGuard,
+    _lock: FileLock,
+}
+
+pub(crate) struct Proxy {
+    pub(crate) config: Config,
+    /// The one that buyers sign for, without a final slash.
+    pub(crate) url: String,
+    pub(crate) database: Database,
+    pub(crate) buyer: Buyer<SigningClient, HttpApis>,
+    pub(crate) chain: QueryClient,
+    pub(crate) address: AccountId,
+    pub(crate) denom: String,
+    /// Base units of one NYM.
+    unit: u64,
+    pub(crate) http: reqwest::Client,
+    keys: Mutex<Option<(Instant, Arc<KeyGeneration>)>>,
+    /// Held from a look at the daily limit until the payment is recorded.
+    pub(crate) spending: Mutex<()>,
+    /// A deposit was taken or is needed.
+    pub(crate) wanted: Notify,
+    /// Changes when deposits have come, or with the reason why none will.
+    pub(crate) stocked: watch::Sender<Option<&'static str>>,
+    /// There is something for the webhook.
+    pub(crate) finished: Notify,
+    pub(crate) signing: Semaphore,
+    pub(crate) requests: Semaphore,
+    pub(crate) rate: RateLimit,
+    pub(crate) began: Instant,
+    pub(crate) tasks: TaskTracker,
+}
+
+impl Service {
+    /// Opens the folder and listens. The chain need not answer yet.
+    ///
+    /// # Errors
+    /// An option, the folder or the address cannot be used; nothing was paid.
+    pub async fn start(folder: &Path, network: &Network, config: Config) -> Result<Self, Error> {
+        let address = SocketAddr::new(config.bind_address.ip(), config.port.unwrap_or(config.bind_address.port()));
+        let mut proxy = Proxy::open(folder, network, config).await?;
+        let busy = || Error::setup(Exit::Other, format_args!("another proxy is running in {}", folder.display()));
+        let lock = FileLock::try_new(&folder.join("lock"))?.ok_or_else(busy)?;
+        let unusable = |error| Error::setup(Exit::Other, format_args!("cannot listen on {address}: {error}"));
+        let listener = TcpListener::bind(address).await.map_err(unusable)?;
+        let own = format!("http://{}", listener.local_addr().map_err(unusable)?);
+        proxy.url = proxy.config.public_url.as_ref().map_or(own, |url| url.as_str().trim_end_matches('/').to_owned());
+
+        let (proxy, stop) = (Arc::new(proxy), CancellationToken::new());
+        let routes = http::router(proxy.clone()).into_make_service_with_connect_info::<SocketAddr>();
+        let listener = axum::serve::ListenerExt::tap_io(listener, |stream| drop(stream.set_nodelay(true)));
+        proxy
+            .tasks
+            .spawn(axum::serve(listener, routes).with_graceful_shutdown(stop.clone().cancelled_owned()).into_future());
+        // A purchase verifies signatures, and its future is not `Send`.
+        let (keeper, stopped) = (proxy.clone(), stop.clone());
+        proxy.tasks.spawn_blocking(move || {
+            let keeping = futures::future::join(Box::pin(keeper.keep_stock()), Box::pin(keeper.keep_up()));
+            Handle::current().block_on(stopped.run_until_cancelled(keeping));
+        });
+        Ok(Self { proxy, stop: stop.drop_guard(), _lock: lock })
+    }
+
+    /// The URL that buyers use.
+    pub fn url(&self) -> &str {
+        &self.proxy.url
+    }
+
+    /// Makes a voucher for so many ticketbooks, and returns its code.
+    ///
+    /// # Errors
+    /// The database fails.
+    pub async fn create_voucher(&self, books: u32) -> Result<String, Error> {
+        Ok(self.proxy.database.create_vouchers(1, books).await?.concat())
+    }
+
+    /// Lets requests under way finish, for a few seconds. Whatever is interrupted goes on at the next start.
+    pub async fn stop(self) {
+        drop(self.stop);
+        self.proxy.tasks.close();
+        let _late = timeout(GRACE, self.proxy.tasks.wait()).await;
+        self.proxy.database.0.close().await;
+    }
+}
+
+impl Proxy {
+    pub(crate) async fn open(folder: &Path, network: &Network, mut config: Config) -> Result<Self> {
+        let chain = QueryClient::from_network(network).map_err(|error| Error::setup(Exit::Network, error))?;
+        let missing =
+            || Error::setup(Exit::Secret, "there is no wallet to pay with: set NYM_CREDENTIAL_PROXY_MNEMONIC");
+        let words = config.mnemonic.take().or(Secret::credential("mnemonic")?).ok_or_else(missing)?;
+        let key = AccountKey::from_mnemonic(words.expose(), 0, chain.prefix());
+        let key = key.map_err(|error| Error::setup(Exit::Secret, error))?;
+        config.http_auth_token = config.http_auth_token.or(Secret::credential("token")?);
+        if config.http_auth_token.as_ref().is_some_and(|token| token.expose().len() < SHORTEST_TOKEN) {
+            let advice = "make one with `openssl rand -hex 32`";
+            return Err(Error::setup(
+                Exit::Secret,
+                format_args!("the token needs {SHORTEST_TOKEN} characters: {advice}"),
+            ));
+        }
+        let (address, denom) = (key.address().clone(), &network.details.chain_details.mix_denom);
+        let contracts = QuorumContracts::of(network, SigningClient::new(chain.clone(), key));
+        let QuorumContracts { ecash, dkg, .. } = contracts.map_err(|error| Error::setup(Exit::Network, error))?;
+        let no_http = |error| Error::setup(Exit::Other, error);
+        let database = Database::open(folder).await?;
+        let store =
+            Store::open(&folder.join("purchases.db")).await.map_err(|error| Error::setup(Exit::Input, error))?;
+        Ok(Self {
+            config,
+            url: String::new(),
+            database,
+            buyer: Buyer::new(store, ecash, dkg, HttpApis::new(PATIENCE).map_err(no_http)?),
+            chain,
+            address,
+            denom: denom.base.clone(),
+            unit: 10_u64.saturating_pow(denom.display_exponent),
+            http: http_client(PATIENCE).map_err(no_http)?,
+            keys: Mutex::default(),
+            spending: Mutex::default(),
+            wanted: Notify::new(),
+            stocked: watch::Sender::default(),
+            finished: Notify::new(),
+            signing: Semaphore::new(MOST_SIGNED),
+            requests: Semaphore::new(MOST_REQUESTS),
+            rate: RateLimit::new(BURST, 1),
+            began: Instant::now(),
+            tasks: TaskTracker::new(),
+        })
+    }
+
+    /// Whole NYM in base units.
+    pub(crate) fn units(&self, whole: u32) -> u64 {
+        self.unit.saturating_mul(whole.into()).min(i64::MAX.cast_unsigned())
+    }
+
+    /// The keys in service.
+    pub(crate) async fn generation(&self) -> Result<Arc<KeyGeneration>> {
+        let mut keys = self.keys.lock().await;
+        match keys.as_ref().filter(|(read, _)| read.elapsed() < KEYS_KEPT) {
+            Some((_, generation)) => Ok(generation.clone()),
+            None => Ok(keys.insert((Instant::now(), Arc::new(self.buyer.generation().await?))).1.clone()),
+        }
+    }
+
+    pub(crate) async fn has_new_keys(&self, known: &KeyGeneration) -> Result<bool> {
+        self.keys.lock().await.take();
+        Ok(*self.generation().await? != *known)
+    }
+}

@@ -1,0 +1,273 @@
+//! The credential proxy as a process: its books are paid once, whatever fails.
+
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::time::Duration;
+
+use localnet::{Account, Localnet, User, beside, free_port};
+use nym_ecash::TicketType::V1MixnetEntry;
+use nym_ticketbooks::store::Purchase;
+use nym_ticketbooks::{CredentialProxy, ProxyError};
+use nyxd_client::AccountKey;
+use rand::rngs::OsRng;
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::{Child, Command};
+use tokio::sync::mpsc;
+
+use crate::network::{Processes, eventually};
+use crate::user::ticket_of;
+
+pub const TOKEN: &str = "a-token-of-the-backend";
+
+pub struct Proxy {
+    pub url: String,
+    folder: PathBuf,
+    env_file: PathBuf,
+    wallet: Account,
+    process: Option<Child>,
+}
+
+impl Proxy {
+    pub async fn start(network: &Localnet, options: &str) -> Self {
+        let (url, wallet) = (format!("http://127.0.0.1:{}", free_port().unwrap()), network.accounts.users[1].clone());
+        let mut proxy =
+            Self { url, folder: network.path("proxy"), env_file: network.env_file(), wallet, process: None };
+        proxy.restart(options).await;
+        proxy
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut command = Command::new(beside("nym-credential-proxy").unwrap());
+        command.args(line.split_whitespace()).args(["-o", "json", "--log", "warn", "-c"]).arg(&self.env_file);
+        command
+            .env("NYM_CREDENTIAL_PROXY_MNEMONIC", self.wallet.mnemonic.to_string())
+            .env("NYM_CREDENTIAL_PROXY_AUTH_TOKEN", TOKEN);
+        command.env("NYM_CREDENTIAL_PROXY_BIND_ADDRESS", &self.url["http://".len()..]);
+        command.arg("--folder").arg(&self.folder).stdout(Stdio::piped()).kill_on_drop(true);
+        command
+    }
+
+    async fn kill(&mut self) {
+        if let Some(mut process) = self.process.take() {
+            process.kill().await.unwrap();
+        }
+    }
+
+    async fn restart(&mut self, options: &str) {
+        self.kill().await;
+        let mut process = self.command(&format!("run {options}")).spawn().unwrap();
+        BufReader::new(process.stdout.as_mut().unwrap()).lines().next_line().await.unwrap().unwrap();
+        self.process = Some(process);
+    }
+
+    async fn types(&self, line: &str) -> Value {
+        let output = self.command(line).output().await.unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+        serde_json::from_slice(&output.stdout).unwrap()
+    }
+
+    pub async fn voucher(&self, books: u32) -> String {
+        self.types(&format!("voucher --books {books}")).await["codes"][0].as_str().unwrap().to_owned()
+    }
+
+    async fn call(&self, route: &str, token: &str, body: Option<&Value>) -> (u16, String) {
+        let (http, url) = (reqwest::Client::builder().no_proxy().build().unwrap(), format!("{}{route}", self.url));
+        let request = body.map_or_else(|| http.get(&url), |body| http.post(&url).body(body.to_string()));
+        let response = request.bearer_auth(token).send().await.unwrap();
+        (response.status().as_u16(), response.text().await.unwrap())
+    }
+
+    async fn figure(&self, name: &str) -> u64 {
+        let (metrics, name) = (self.call("/metrics", TOKEN, None).await.1, format!("nym_credential_proxy_{name} "));
+        metrics.lines().find_map(|line| line.strip_prefix(&name)).unwrap().parse().unwrap()
+    }
+
+    fn account(&self, account: &Account) -> CredentialProxy {
+        CredentialProxy::new(&self.url, key(account)).unwrap()
+    }
+}
+
+fn key(account: &Account) -> AccountKey {
+    AccountKey::from_mnemonic(&account.mnemonic.to_string(), 0, "n").unwrap()
+}
+
+async fn stranger(network: &Localnet, name: &str) -> (Account, User) {
+    let account = Account::derive(&network.accounts.master.mnemonic, name).unwrap();
+    (account.clone(), network.user(&account, name).await.unwrap())
+}
+
+async fn deposits(network: &Localnet) -> u64 {
+    network.quorum.ecash.latest_deposit().await.unwrap().map_or(0, |deposit| u64::from(deposit.id) + 1)
+}
+
+fn status<T: std::fmt::Debug>(outcome: Result<T, ProxyError>) -> u16 {
+    let Err(ProxyError::Refused { status, .. }) = outcome else { panic!("{outcome:?}") };
+    status
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_deposit_or_credit_is_lost_or_used_twice_when_the_proxy_is_killed_and_a_signer_is_down() {
+    const ON_DEMAND: &str = "--deposits-buffer-size 0";
+    let mut network = Processes::with_keys(4).await;
+    let ((account, user), mut proxy) = (stranger(&network, "stranger").await, Proxy::start(&network, ON_DEMAND).await);
+    let credit = proxy.account(&account);
+    credit.redeem_voucher(&proxy.voucher(1000).await).await.unwrap();
+    network.signer(4).kill().await;
+    user.buyer.order(&credit, V1MixnetEntry).await.unwrap();
+
+    // Each kill comes later than the last, until one comes too late. So they pass through all steps of a purchase.
+    let (mut delay, mut interruptions) = (Duration::from_millis(5), 0);
+    loop {
+        let killing = async {
+            while user.buyer.store.ordered(&credit).await.unwrap().is_empty() {
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+            tokio::time::sleep(delay).await;
+            proxy.kill().await;
+            std::future::pending().await
+        };
+        let outcome = tokio::select! {
+            outcome = user.buyer.order(&credit, V1MixnetEntry) => outcome,
+            never = killing => never,
+        };
+        proxy.restart(ON_DEMAND).await;
+        if outcome.is_ok() {
+            break;
+        }
+        eventually("the interrupted order", async || user.buyer.order(&credit, V1MixnetEntry).await.is_ok()).await;
+        (delay, interruptions) = (delay * 3 / 2, interruptions + 1);
+    }
+    assert!(interruptions > 0);
+
+    // Below the threshold the order keeps its credit and its deposit.
+    network.signer(3).kill().await;
+    assert!(matches!(user.buyer.order(&credit, V1MixnetEntry).await, Err(ProxyError::Pending(_))));
+    proxy.restart(ON_DEMAND).await;
+    network.start_signers().await.unwrap();
+    eventually("the pending order", async || user.buyer.order(&credit, V1MixnetEntry).await.is_ok()).await;
+    let books = user.buyer.store.ticketbooks().await.unwrap().len() as u64;
+    assert_eq!((books, credit.credit().await.unwrap()), (interruptions + 3, 1000 - books));
+    assert_eq!(deposits(&network).await, books + proxy.figure("deposits").await);
+    assert!(network.accepts(&ticket_of(&user).await, account.address.as_ref()).await >= 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn credit_counts_once_and_spending_has_a_limit_also_after_a_restore() {
+    const OPTIONS: &str = "--deposits-buffer-size 2 --book-price 100 --daily-limit 300";
+    let network = Processes::with_keys(1).await;
+    let ((account, user), mut proxy) = (stranger(&network, "stranger").await, Proxy::start(&network, OPTIONS).await);
+    let (payer, code) = (&network.accounts.users[0], proxy.voucher(2).await);
+    let (credit, other) = (proxy.account(&account), proxy.account(payer));
+    assert_eq!(status(user.buyer.order(&credit, V1MixnetEntry).await), 402);
+    assert_eq!(status(credit.redeem_voucher("AAAAA").await), 404);
+    for typed in [code.clone(), code.to_lowercase().replace('-', " ")] {
+        assert_eq!(credit.redeem_voucher(&typed).await.unwrap(), 2);
+    }
+    assert_eq!(status(other.redeem_voucher(&code).await), 409);
+    for (token, books, expected) in
+        [("guess", 1, 401), (TOKEN, 1, 200), (TOKEN, 1, 200), (TOKEN, 2, 409), (TOKEN, 0, 400)]
+    {
+        let payment = json!({"paymentId": "invoice 1", "account": account.address, "books": books});
+        assert_eq!(proxy.call("/api/v1/credit", token, Some(&payment)).await.0, expected);
+    }
+    // One and a half books each.
+    for expected in [4, 6] {
+        let (coins, memo) = (vec![cosmwasm_std::coin(150_000_000, "unym")], account.address.to_string());
+        let hash = network.client(payer).send(&proxy.wallet.address, coins, &memo).await.unwrap().hash.to_string();
+        assert_eq!(status(other.claim_transfer(&hash).await), 403);
+        for typed in [hash.to_lowercase(), hash] {
+            assert_eq!(credit.claim_transfer(&typed).await.unwrap(), expected);
+        }
+    }
+    // A token that was signed for another proxy.
+    let elsewhere = CredentialProxy::new(&proxy.url.replace("127.0.0.1", "localhost"), key(&account)).unwrap();
+    assert_eq!(status(elsewhere.credit().await), 401);
+
+    // The backup holds two deposits as free, of which one is then used.
+    eventually("a full stock", async || proxy.figure("deposits").await == 2).await;
+    let backup = network.path("backup.db");
+    proxy.types(&format!("backup {}", backup.display())).await;
+    proxy.restart("--deposits-buffer-size 0").await;
+    user.buyer.order(&credit, V1MixnetEntry).await.unwrap();
+    proxy.kill().await;
+    std::fs::remove_dir_all(&proxy.folder).unwrap();
+    std::fs::create_dir(&proxy.folder).unwrap();
+    std::fs::rename(backup, proxy.folder.join("proxy.db")).unwrap();
+    proxy.restart(OPTIONS).await;
+    for _ in 0..3 {
+        user.buyer.order(&credit, V1MixnetEntry).await.unwrap();
+    }
+    let limited = user.buyer.order(&credit, V1MixnetEntry).await;
+    assert!(matches!(&limited, Err(ProxyError::Pending(reason)) if reason.contains("daily")), "{limited:?}");
+    assert_eq!((deposits(&network).await, proxy.figure("shortage").await), (4, 1));
+    proxy.restart("--deposits-buffer-size 1").await;
+    user.buyer.order(&credit, V1MixnetEntry).await.unwrap();
+
+    // The deposit in stock is topped up after a rise of the price.
+    eventually("a full stock", async || proxy.figure("deposits").await == 1).await;
+    proxy.restart("--deposits-buffer-size 0").await;
+    let admin = network.accounts.admin("ecash");
+    network.quorum_of(admin).ecash.update_default_deposit(cosmwasm_std::coin(80_000_000, "unym")).await.unwrap();
+    user.buyer.order(&credit, V1MixnetEntry).await.unwrap();
+    assert_eq!((deposits(&network).await, credit.credit().await.unwrap()), (6, 1));
+    assert_eq!(proxy.types("doctor").await["checks"].as_array().unwrap().len(), 4);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backends_get_true_statuses_one_deposit_for_a_repeated_request_and_their_webhook() {
+    let (network, (calls, mut called)) = (Processes::with_keys(1).await, mpsc::unbounded_channel());
+    let webhook = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let options = format!(
+        "--deposits-buffer-size 0 --webhook-url http://{}/hook --webhook-client-id us --webhook-client-secret word",
+        webhook.local_addr().unwrap()
+    );
+    let taking = axum::routing::post(async move |body: String| calls.send(body).unwrap());
+    tokio::spawn(axum::serve(webhook, axum::Router::new().route("/hook/us", taking)).into_future());
+    let proxy = Proxy::start(&network, &options).await;
+    let today = nym_ecash::EcashDay::containing(nyxd_client::chain_time(network.queries()).await.unwrap()).unwrap();
+    let request = |days| {
+        let Purchase { request, user, expiration, .. } = Purchase::new(
+            &nym_ecash::SecretKeyUser::random(&mut OsRng),
+            V1MixnetEntry,
+            today.plus_days(days).unwrap(),
+            &mut OsRng,
+        );
+        json!({
+            "withdrawalRequest": bs58::encode(request.to_bytes()).into_string(), "ecashPubkey": user.public_key().to_base58(),
+            "expirationDate": expiration, "ticketbookType": V1MixnetEntry, "deviceId": "d", "credentialId": "c", "secret": "s",
+        })
+    };
+    let post =
+        async |route: &str, body: &Value| proxy.call(&format!("/api/v1/ticketbook/{route}"), TOKEN, Some(body)).await;
+    let mut forged = request(6);
+    forged["ticketbookType"] = "v1-wireguard-exit".into();
+    for (body, expected) in [(forged, 400), (request(30), 400), (json!({}), 400), (json!("x".repeat(9000)), 413)] {
+        assert_eq!(post("obtain", &body).await.0, expected);
+    }
+    assert_eq!(deposits(&network).await, 0);
+
+    let repeated = request(6);
+    let answers = futures::future::join_all([0; 5].map(|_| post("obtain?full-response=true", &repeated))).await;
+    assert!(answers.iter().all(|answer| answer.0 == 200 && *answer == answers[0]), "{answers:?}");
+    assert_eq!(deposits(&network).await, 1);
+
+    assert_eq!(post("obtain-async", &request(6)).await.0, 200);
+    assert_eq!(post("obtain-async", &request(6)).await.0, 409);
+    let result: Value = serde_json::from_str(&called.recv().await.unwrap()).unwrap();
+    let (_, shares) = proxy.call("/api/v1/ticketbook/shares/device/d/credential/c", TOKEN, None).await;
+    assert_eq!(
+        result["ticketbookWalletShares"]["data"]["shares"],
+        serde_json::from_str::<Value>(&shares).unwrap()["shares"]
+    );
+    assert_eq!((&result["secret"], &result["ticketbookWalletShares"]["status"]), (&json!("s"), &json!("issued")));
+    assert_eq!(proxy.call("/api/v1/ticketbook/shares/99", TOKEN, None).await.0, 404);
+    assert!(proxy.call("/api/v1/openapi.json", "", None).await.1.contains("/api/public/v1/account/{account}/freepass"));
+
+    let http = reqwest::Client::builder().no_proxy().build().unwrap();
+    let ask = async || {
+        http.get(format!("{}/api/public/v1/health", proxy.url)).header("x-forwarded-for", "192.0.2.1").send().await
+    };
+    let statuses = futures::future::join_all([0; 150].map(async |_| ask().await.unwrap().status().as_u16())).await;
+    assert!(statuses.contains(&200) && statuses.contains(&429));
+}
