@@ -89,14 +89,16 @@ impl Proxy {
         if affordable == 0 {
             return Err(Error::refused(503, LIMIT_REACHED));
         }
-        // Interrupted purchases come first: they may have been paid.
+        // Interrupted purchases come first: they may have been paid. The chain may need minutes to tell, so no order waits for them.
         let unfinished = self.buyer.store.purchases().await?;
         let mut users: Vec<_> =
             (0..AT_ONCE).map(|number| SecretKeyUser::from_seed(&[&b"stock"[..], &[number]].concat())).collect();
-        users.sort_by_key(|user| {
-            !unfinished.iter().any(|purchase| !purchase.stage.is_missed() && is_of(purchase, user))
-        });
-        let buying = users.iter().zip(0..affordable.min(missing.into())).map(async |(user, _)| {
+        let is_busy = |user: &SecretKeyUser| {
+            unfinished.iter().any(|purchase| !purchase.stage.is_missed() && is_of(purchase, user))
+        };
+        users.sort_by_key(|user| !is_busy(user));
+        let wanted = u64::from(missing) + users.iter().filter(|user| is_busy(user)).count() as u64;
+        let buying = users.iter().zip(0..affordable.min(wanted)).map(async |(user, _)| {
             let paid = self.buyer.deposit_with_new_key(user, TicketType::V1MixnetEntry, &mut drop).await?;
             self.take_in(&paid, price).await
         });
@@ -106,6 +108,7 @@ impl Proxy {
     async fn take_in(&self, paid: &IssuanceTicketBook, price: u64) -> Result<()> {
         self.database.add_deposit(paid.deposit_id, &paid.signing_key, price).await?;
         tracing::info!(deposit = paid.deposit_id, "a deposit is in stock");
+        self.stocked.send_replace(None);
         Ok(self.buyer.store.drop_pending(paid.deposit_id.into()).await?)
     }
 }

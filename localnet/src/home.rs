@@ -70,7 +70,10 @@ pub fn record(folder: &Path) -> Result<(), LocalnetError> {
 /// Removes only what a localnet made: a wrong `--home` must not cost anybody a folder.
 pub fn reset(folder: &Path, signers: u32) -> Result<(), LocalnetError> {
     let signers = (1..=signers).map(|number| format!("signer-{number}"));
-    let folders = ["chain", "credential-proxy", "epochs", "keys", "nodes", "ticketbooks"].map(String::from).into_iter().chain(signers);
+    let folders = ["chain", "credential-proxy", "epochs", "keys", "nodes", "ticketbooks"]
+        .map(String::from)
+        .into_iter()
+        .chain(signers);
     for file in folders.map(|name| folder.join(name)).filter(|path| path.exists()) {
         fs::remove_dir_all(&file).map_err(|source| LocalnetError::Write { file, source })?;
     }

@@ -8,6 +8,8 @@ const file = (name) => createRequire(import.meta.url).resolve(`@nymproject/nym-c
 // The package does not declare that it is a module, which older versions of Node need.
 const source = readFileSync(file("nym_credential_proxy_lib_wasm.js"), "base64");
 const { initSync, NymIssuanceTicketbook } = await import(`data:text/javascript;base64,${source}`);
+// The package logs to standard output.
+console.log = console.error;
 initSync({ module: readFileSync(file("nym_credential_proxy_lib_wasm_bg.wasm")) });
 
 async function call(route, body) {
@@ -22,4 +24,4 @@ const flags = ["master-verification-key", "coin-index-signatures", "expiration-d
 const query = flags.map((flag) => `include-${flag}=true`).join("&");
 const shares = await call(`obtain?${query}`, purchase.buildRequestPayload(false));
 const book = purchase.unblindWalletShares(shares, await call("partial-verification-keys"), shares.masterVerificationKey);
-console.log(book.serialise().bs58EncodedData);
+process.stdout.write(book.serialise().bs58EncodedData);

@@ -123,7 +123,7 @@ impl Cli {
             format.print("restored the firewall, routes and DNS", &json!({"state": "disconnected"}));
             return Ok(());
         }
-        supervisor.resume().await?;
+        supervisor.resume(opened.is_ok()).await?;
         let (_lock, home) = opened?;
         if has_device && !home.path("config.toml").exists() {
             home.store(&Settings {

@@ -148,7 +148,8 @@ async fn no_deposit_or_credit_is_lost_or_used_twice_when_the_proxy_is_killed_and
     eventually("the pending order", async || user.buyer.order(&credit, V1MixnetEntry).await.is_ok()).await;
     let books = user.buyer.store.ticketbooks().await.unwrap().len() as u64;
     assert_eq!((books, credit.credit().await.unwrap()), (interruptions + 3, 1000 - books));
-    assert_eq!(deposits(&network).await, books + proxy.figure("deposits").await);
+    let is_whole = async || deposits(&network).await == books + proxy.figure("deposits").await;
+    eventually("every deposit to be a book or in stock", is_whole).await;
     assert!(network.accepts(&ticket_of(&user).await, account.address.as_ref()).await >= 3);
 }
 

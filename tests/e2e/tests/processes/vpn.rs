@@ -89,7 +89,6 @@ async fn a_voucher_is_enough_for_the_vpn_and_for_clients_of_the_mixnet() {
     let buyer = client.create_bandwidth_client(words.clone(), nym_ecash::TicketType::V1MixnetEntry).await.unwrap();
     buyer.acquire_from(&buyer.proxy(&proxy.url).unwrap()).await.unwrap();
     client.connect_to_mixnet().await.unwrap().disconnect().await;
-    // The gateway takes only clients that pay.
     let order = format!("ecash order-ticket-book --id a --proxy {} --voucher {voucher}", proxy.url);
     for line in ["init --id a --enabled-credentials-mode", &order] {
         let mut command = localnet::command("nym-client").unwrap();
@@ -111,21 +110,21 @@ async fn a_voucher_is_enough_for_the_vpn_and_for_clients_of_the_mixnet() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a package from npm: scripts/credential-proxy"]
 async fn a_gateway_takes_a_ticket_that_upstreams_buyer_got_from_the_proxy() {
-    use nym_ecash::Stored;
     let (network, _) = begin(None).await;
     let (proxy, mut node) = (Proxy::start(&network, "").await, tokio::process::Command::new("node"));
     node.args([concat!(env!("CARGO_MANIFEST_DIR"), "/../credential-proxy/buy.js"), &proxy.url, TOKEN]);
     let output = soon(node.output()).await.unwrap();
     assert!(output.status.success(), "{output:?}");
     let book = bs58::decode(output.stdout.trim_ascii()).into_vec().unwrap();
-    let book = nym_ecash::IssuedTicketBook::unpack(&book, nym_ecash::IssuedTicketBook::REVISION).unwrap();
+    let (file, today) = (network.path("npm.db"), EcashDay::containing(nyxd_client::machine_time()).unwrap());
+    Store::open(&file).await.unwrap().import_bundle(&book, 1, nym_ticketbooks::ALL_TICKETS, today).await.unwrap();
 
     let builder =
         nym_sdk::mixnet::MixnetClientBuilder::new_ephemeral().network_details(network.details().unwrap().into());
-    let client = builder.enable_credentials_mode().build().unwrap();
-    client.begin_bandwidth_import().import_ticketbook(&nym_sdk::bandwidth::IssuedTicketBook(book)).await.unwrap();
+    let client = builder.with_ticket_store(file.clone()).build().unwrap();
     // The gateway takes only clients that pay.
     client.connect_to_mixnet().await.unwrap().disconnect().await;
+    assert_eq!(Store::open(&file).await.unwrap().ticketbooks().await.unwrap()[0].left(), 49);
     drop(proxy);
     soon(network.discard()).await.unwrap();
 }

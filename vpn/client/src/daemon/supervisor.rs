@@ -61,11 +61,11 @@ impl Supervisor {
     }
 
     /// Closes the firewall if the last run was connected, and otherwise removes what that may have left.
-    pub(super) async fn resume(&mut self) -> Result<()> {
+    pub(super) async fn resume(&mut self, has_folder: bool) -> Result<()> {
         if self.is_wanted {
             return self.close_firewall(true);
         }
-        if let Err(error) = self.disconnect().await {
+        if has_folder && let Err(error) = self.disconnect().await {
             tracing::warn!(%error, "cannot remove all that an earlier run has left");
         }
         Ok(())
