@@ -16,7 +16,7 @@ pub struct Config {
     /// Mnemonic of the wallet that pays. Prefer the variable, or the systemd credential `mnemonic`
     #[arg(long, env = "NYM_CREDENTIAL_PROXY_MNEMONIC", hide_env_values = true, value_name = "WORDS")]
     pub mnemonic: Option<Secret>,
-    /// Bearer token of your backends. Without it, or the systemd credential `token`, only the OrderAPI is served
+    /// Bearer token of your backends. Without it, or the systemd credential `token`, only buyers are served
     #[arg(long, env = "NYM_CREDENTIAL_PROXY_AUTH_TOKEN", hide_env_values = true, value_name = "TOKEN")]
     pub http_auth_token: Option<Secret>,
     /// Where to listen; put a reverse proxy with TLS in front
@@ -37,7 +37,7 @@ pub struct Config {
     /// Sell credit for transfers to the wallet, at so many whole NYM for a ticketbook
     #[arg(long, env = "NYM_CREDENTIAL_PROXY_BOOK_PRICE", value_name = "NYM", value_parser = clap::value_parser!(u32).range(1..))]
     pub book_price: Option<u32>,
-    /// Also accept upstream's account tokens. Whoever sees one can spend that account's credit for 30 s
+    /// Also serve upstream's VPN clients. Whoever sees one of their requests can spend that account's credit for 30 s
     #[arg(long, env = "NYM_CREDENTIAL_PROXY_ACCEPT_UNBOUND_TOKENS")]
     pub accept_unbound_tokens: bool,
     /// Where the results of /obtain-async are posted

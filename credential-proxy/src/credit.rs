@@ -49,7 +49,9 @@ impl Database {
         let known = query_as::<_, (String, i64)>("SELECT account, amount FROM payment WHERE id = ?").bind(id);
         match known.fetch_optional(&mut *change).await? {
             Some(known) if known == (address.to_owned(), amount) => return Ok(()),
-            Some(_) => return Err(Error::refused(409, "it has been used already, for another account or amount")),
+            Some(_) => {
+                return Err(Error::refused(409, "this voucher or paymentId was used for another account or amount"));
+            }
             None => {}
         }
         let payment = query("INSERT INTO payment VALUES (?, ?, ?, ?)").bind(id).bind(address).bind(amount);
@@ -103,8 +105,15 @@ impl Proxy {
         });
         let coins = paid.flat_map(|transfer| transfer.amount).filter(|coin| coin.denom.as_ref() == self.denom);
         let amount = i64::try_from(coins.fold(0, |sum: u128, coin| sum.saturating_add(coin.amount))).ok();
-        let other =
-            || Error::refused(403, format_args!("this transaction pays {} nothing for this account", self.address));
+        let other = || {
+            Error::refused(
+                403,
+                format_args!(
+                    "this transaction pays {} nothing for this account: it counts for the address in its memo, or else for its sender",
+                    self.address
+                ),
+            )
+        };
         let (amount, price) = (amount.filter(|amount| *amount > 0).ok_or_else(other)?, self.units(price).cast_signed());
         self.database.pay(&format!("transfer {hash} {address}"), address, Worth::Tokens { amount, price }).await
     }

@@ -31,8 +31,8 @@ impl Proxy {
         let is_a_loss = self.config.book_price.is_some_and(|asked| self.units(asked) < price);
         let advice = match deposits {
             0 => ": send NYM to it",
-            _ if is_a_loss => ": --book-price is below that",
-            _ if self.units(self.config.daily_limit) < price => ": --daily-limit is below that",
+            _ if is_a_loss => ": --book-price is below the price of a deposit",
+            _ if self.units(self.config.daily_limit) < price => ": --daily-limit is below the price of a deposit",
             _ => "",
         };
         Ok((

@@ -85,6 +85,9 @@ impl Proxy {
             return Ok(false);
         }
         let price = self.price().await?;
+        if self.config.book_price.is_some_and(|asked| self.units(asked) < price) {
+            tracing::warn!("credit is sold at a loss: --book-price is below the {price}{} of a deposit", self.denom);
+        }
         let affordable = self.units(self.config.daily_limit).saturating_sub(stock.spent) / price.max(1);
         if affordable == 0 {
             return Err(Error::refused(503, LIMIT_REACHED));

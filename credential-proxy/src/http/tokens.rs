@@ -59,7 +59,10 @@ pub(super) async fn of_account(
         Some(digest) if digest == request_digest(request.method().as_str(), &url, body) => BOUND_AGE,
         None if proxy.config.accept_unbound_tokens => UNBOUND_AGE,
         _ => {
-            return Err(Error::refused(401, format_args!("the token is not signed for this request at {}", proxy.url)));
+            return Err(Error::refused(
+                401,
+                format_args!("the request is not signed for this proxy: use the URL {}", proxy.url),
+            ));
         }
     };
     if claims.iat.abs_diff(machine_time()) > age {
