@@ -104,6 +104,10 @@ impl Names {
         if servers.is_empty() {
             servers = default_servers(self.is_mixnet);
             servers.sort_by_key(|server| Some(server) != self.preferred.get());
+            // Only the exit can answer for a local name. Refusing it in another server's turn would make that one preferred.
+            if query.forwarded(0, |_| true).is_err() && servers[0] == GATEWAY_IPV4 {
+                servers.truncate(1);
+            }
         }
         let ask = async |(turn, server): (u32, IpAddr)| {
             if turn > 0 {
