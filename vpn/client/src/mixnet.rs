@@ -26,7 +26,7 @@ const FOLDER: &str = "mixnet";
 /// Entries that get tickets on one day without the user's asking.
 const MOST_PAID: usize = 3;
 /// Bytes of a packet, and how many leave in a second by default.
-const PACKET: f64 = 2413.0;
+pub(crate) const PACKET: f64 = 2413.0;
 const USUAL_RATE: f64 = 55.0;
 /// For the entry, and for the packet router.
 const PATIENCE: Duration = Duration::from_secs(30);

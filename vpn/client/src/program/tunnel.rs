@@ -13,11 +13,9 @@ use serde_json::json;
 use super::control::Request;
 use super::remote::Reply;
 use super::{Context, Switch, on_or_off};
+use crate::mixnet::PACKET;
 use crate::options::{COVER_DELAYS, MTUS, Options, PACKET_DELAYS, SENDING_DELAYS, Timing};
 use crate::{Error, ProxySettings, Result};
-
-/// Bytes of a packet of the mixnet, about.
-const PACKET: f64 = 2413.0;
 
 #[derive(Subcommand)]
 pub enum Socks5 {
