@@ -319,7 +319,7 @@ fn node_info(rpc: &Rpc) -> Vec<u8> {
             default_node_id: hex::encode(rpc.chain.validator().address()),
             listen_addr: "tcp://127.0.0.1:26656".into(),
             network: rpc.chain.genesis().chain_id.clone(),
-            version: "0.38.21".into(),
+            version: "0.38.26".into(),
             channels: vec![0x40, 0x20, 0x21, 0x22, 0x23, 0x30, 0x38, 0x60, 0x61, 0x00],
             moniker: "nyxlet".into(),
             other: Some(DefaultNodeInfoOther { tx_index: "on".into(), rpc_address: format!("tcp://{}", rpc.address) }),
@@ -328,7 +328,7 @@ fn node_info(rpc: &Rpc) -> Vec<u8> {
             name: "nyxlet".into(),
             app_name: "nyxlet".into(),
             version: version.into(),
-            cosmos_sdk_version: "v0.53.6".into(),
+            cosmos_sdk_version: "v0.53.9".into(),
             ..VersionInfo::default()
         }),
     }

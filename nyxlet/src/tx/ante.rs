@@ -151,13 +151,15 @@ fn validate_basic(tx: &Tx, signers: Result<&Vec<Vec<u8>>, &SdkError>) -> Result<
 
 fn require_in_time(ctx: &Context, tx: &Tx) -> Result<(), SdkError> {
     let (height, timeout) = (ctx.block.height, tx.body.timeout_height);
-    if timeout > 0 && height > timeout {
+    // On entry, the context is that of the last committed block, and the transaction can only be in a later one.
+    let is_committed = ctx.mode != ExecMode::Deliver && height > 0;
+    if timeout > 0 && (height > timeout || is_committed && height == timeout) {
         return Err(Root::TxTimeoutHeight.wrap(format!("block height: {height}, timeout height: {timeout}")));
     }
     if let Some(limit) = &tx.body.timeout_timestamp {
         let nanos = i128::from(limit.seconds) * 1_000_000_000 + i128::from(limit.nanos);
-        if limit.seconds != 0 && nanos < i128::from(ctx.block.time_nanos) {
-            let block = ctx.block.time_nanos;
+        let block = i128::from(ctx.block.time_nanos);
+        if limit.seconds != 0 && (nanos < block || is_committed && nanos == block) {
             return Err(Root::TxTimeout.wrap(format!("block time: {block}ns, timeout timestamp: {nanos}ns")));
         }
     }
@@ -199,8 +201,13 @@ fn pay_for_size(ctx: &Context, tx: &Tx, signers: &[Vec<u8>]) -> ExecResult<()> {
 
 /// Stores the public keys of accounts that sign for the first time.
 fn set_public_keys(ctx: &Context, tx: &Tx, signers: &[Vec<u8>], impersonated: &[&[u8]]) -> ExecResult<()> {
-    let simulate = ctx.mode == ExecMode::Simulate;
-    for (index, info) in tx.auth_info.signer_infos.iter().enumerate() {
+    let (simulate, infos) = (ctx.mode == ExecMode::Simulate, &tx.auth_info.signer_infos);
+    if infos.len() != signers.len() {
+        return Err(Root::TxDecode
+            .wrap(format!("expected {} signer infos, got {}", signers.len(), infos.len()))
+            .into());
+    }
+    for (index, info) in infos.iter().enumerate() {
         let signer = signer_at(signers, index)?;
         let key = match &info.public_key {
             Some(key) => key.clone(),

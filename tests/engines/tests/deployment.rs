@@ -53,6 +53,19 @@ fn every_metric_of_dashboard_and_alerts_is_one_that_a_signer_exports() {
 }
 
 #[test]
+fn the_registry_names_the_versions_that_nyxd_is_built_from() {
+    let (codebase, modules) = (json("registry/chain.json")["codebase"].take(), read("nyxd/go.mod"));
+    assert_eq!(codebase["recommended_version"], format!("v{}", read("nyxd/VERSION").trim()));
+    for (module, version) in [
+        ("cosmos/cosmos-sdk", &codebase["cosmos_sdk_version"]),
+        ("CosmWasm/wasmd", &codebase["cosmwasm_version"]),
+        ("cometbft/cometbft", &codebase["consensus"]["version"]),
+    ] {
+        assert!(modules.contains(&format!("github.com/{module} {}", version.as_str().unwrap())), "{module}");
+    }
+}
+
+#[test]
 fn wallets_and_registries_are_told_what_the_network_is() {
     let network = Network::local("http://127.0.0.1:26657", "http://127.0.0.1:8000/").unwrap();
     let (chain, assets, keplr) =

@@ -99,10 +99,29 @@ fn memo_and_timeouts() {
     let chain = TestChain::new();
     chain.block(&[]);
     chain.block(&[]);
-    let late = body(TxBody { timeout_height: 1, ..TxBody::default() });
-    let tx = chain.alice.sign(vec![chain.alice.send(&chain.bob.address(), vec![coin(1, "unym")])], &late);
-    let answer = chain.app.check_tx(&tx);
+    let until = |timeout_height| {
+        let late = body(TxBody { timeout_height, ..TxBody::default() });
+        let tx = chain.alice.sign(vec![chain.alice.send(&chain.bob.address(), vec![coin(1, "unym")])], &late);
+        chain.app.check_tx(&tx)
+    };
+    let answer = until(1);
     assert_eq!((answer.code, answer.log.as_str()), (30, "block height: 2, timeout height: 1: tx timeout height"));
+    assert_eq!([until(2).code, until(3).code], [30, 0]);
+}
+
+#[test]
+fn a_surplus_signer_info_is_a_malformed_transaction() {
+    use cosmos_sdk_proto::cosmos::tx::v1beta1::{AuthInfo, TxRaw};
+    use prost::Message;
+
+    let chain = TestChain::new();
+    let tx = chain.alice.sign(vec![chain.alice.send(&chain.bob.address(), vec![coin(1, "unym")])], &Tweak::sequence(0));
+    let mut raw = TxRaw::decode(&tx[..]).unwrap();
+    let mut auth = AuthInfo::decode(&raw.auth_info_bytes[..]).unwrap();
+    auth.signer_infos.extend_from_within(..);
+    raw.auth_info_bytes = auth.encode_to_vec();
+    let answer = chain.app.check_tx(&raw.encode_to_vec());
+    assert_eq!((answer.code, answer.log.as_str()), (2, "expected 1 signer infos, got 2: tx parse error"));
 }
 
 #[test]

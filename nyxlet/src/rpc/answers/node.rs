@@ -10,7 +10,7 @@ use crate::chain::validator::{VOTING_POWER, Validator};
 use crate::rpc::json::{Base64, Text, UpperHex};
 
 /// The version of CometBFT whose answers these are.
-const COMET_VERSION: &str = "0.38.21";
+const COMET_VERSION: &str = "0.38.26";
 
 /// What `status` answers.
 #[derive(Serialize)]
