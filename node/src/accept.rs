@@ -1,5 +1,6 @@
 //! Taking connections, a bounded number at a time.
 
+use std::borrow::Borrow;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
 use std::time::Duration;
@@ -11,7 +12,7 @@ use tokio::task::JoinSet;
 /// Serves every connection in a task of its own, `most` at a time, of which each address gets its fair share.
 /// After `until` it closes the port and returns when the connections have ended. When the future is dropped, so are they.
 pub(crate) async fn accept<F>(
-    listener: TcpListener,
+    listener: impl Borrow<TcpListener>,
     most: usize,
     until: impl Future<Output = ()>,
     serve: impl Fn(TcpStream, SocketAddr) -> F,
@@ -24,19 +25,19 @@ pub(crate) async fn accept<F>(
 /// As [`accept`], where `peer` says which addresses are proxies.
 pub(crate) async fn accept_as<F>(
     peer: impl Fn(IpAddr) -> Peer,
-    listener: TcpListener,
+    listener: impl Borrow<TcpListener>,
     most: usize,
     until: impl Future<Output = ()>,
     serve: impl Fn(TcpStream, SocketAddr) -> F,
 ) where
     F: Future<Output = ()> + Send + 'static,
 {
-    let mut connections = JoinSet::new();
+    let (port, mut connections): (&TcpListener, _) = (listener.borrow(), JoinSet::new());
     let (places, mut until) = (Places::new(most), pin!(until));
     loop {
         let accepted = tokio::select! {
             // While all places are taken, callers wait in the system's queue.
-            accepted = listener.accept(), if connections.len() < most => accepted,
+            accepted = port.accept(), if connections.len() < most => accepted,
             Some(_) = connections.join_next() => continue,
             () = &mut until => break,
         };

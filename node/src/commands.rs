@@ -37,15 +37,19 @@ use settings::Settings;
 /// What a command lacks; each has an exit code of its own.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Missing {
-    #[error("there is no node in {}: create one with `nym-node run`, or select another with --id or --folder", .0.display())]
+    #[error(
+        "there is no node in {}: select yours with --id or --folder (the package's is /var/lib/nym-node), or create \
+         one with `nym-node run`",
+        .0.display()
+    )]
     Node(PathBuf),
     #[error(
         "no network is configured: pass --config-env-file, --network or --nym-api-urls, or --local for a test network"
     )]
     Network,
     #[error(
-        "{} does not exist, and a node that has a configuration gets no new identity: restore the key, or move the \
-         configuration away to create another node",
+        "{} does not exist, and this node gets no new identity by itself: restore the key, or create another node with \
+         `run --init-only` and an empty data folder",
         .0.display()
     )]
     Identity(PathBuf),
@@ -218,8 +222,7 @@ impl Instance {
     fn settings_on(&self, network: &NetworkArguments) -> anyhow::Result<(Settings, Option<Network>)> {
         let mut settings = self.settings()?;
         let network = network.of(&settings)?;
-        endpoints::Endpoints::read(settings.files.folder(), network.as_ref(), &settings.mixnet)
-            .apply(&mut settings.mixnet);
+        endpoints::Endpoints::read(&settings, network.as_ref()).apply(&mut settings.mixnet);
         network.iter().for_each(|network| settings.follow(network));
         Ok((settings, network))
     }

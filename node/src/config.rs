@@ -96,6 +96,9 @@ pub struct GatewayOptions {
     pub upgrade_mode: Option<(String, String)>,
     /// What a VPN gateway offers beyond WireGuard.
     pub vpn: VpnOptions,
+    /// Whether a node without Sphinx keys waits for its chain and contracts, instead of failing. Meanwhile its HTTP port answers
+    /// with 503, and systemd is told that it has started.
+    pub waits_for_network: bool,
 }
 
 /// Further settings of a VPN gateway.
@@ -127,6 +130,7 @@ impl Default for GatewayOptions {
             landing_page: None,
             upgrade_mode: None,
             vpn: VpnOptions::default(),
+            waits_for_network: false,
         }
     }
 }

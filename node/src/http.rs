@@ -12,12 +12,13 @@ mod prometheus;
 mod services;
 mod topology;
 
+use std::borrow::Borrow;
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use axum::Router;
-use axum::http::Method;
+use axum::http::{Method, StatusCode};
 use axum::response::Redirect;
 use axum::routing::get;
 use hyper::server::conn::http1;
@@ -89,7 +90,7 @@ pub(crate) struct Told {
 type State = axum::extract::State<Arc<Told>>;
 
 /// Answers for ever.
-pub(crate) async fn listen(listener: TcpListener, router: Router) {
+pub(crate) async fn listen(listener: impl Borrow<TcpListener>, router: Router) {
     accept(listener, MOST_CONNECTIONS, std::future::pending(), |stream, _| serve(stream, router.clone())).await;
 }
 
@@ -102,6 +103,12 @@ pub(crate) async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin, router: R
     if let Ok(Err(error)) = timeout(LIFETIME, connection).await {
         tracing::debug!(%error, "an HTTP connection ended");
     }
+}
+
+/// Answers every request with 503 and this reason.
+pub(crate) fn unavailable(reason: &'static str) -> Router {
+    Router::new()
+        .fallback(async move || (StatusCode::SERVICE_UNAVAILABLE, axum::Json(serde_json::json!({ "message": reason }))))
 }
 
 /// All routes.

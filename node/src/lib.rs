@@ -43,6 +43,7 @@ mod sessions;
 pub mod standing;
 mod verloc;
 mod vpn;
+mod waiting;
 
 pub use config::{About, Config, GatewayOptions, Mode, Shown, Tickets, Vpn, VpnOptions};
 pub use counters::{Counters, DropReason, LoopCounts};

@@ -124,6 +124,7 @@ impl Node {
             landing_page,
             upgrade_mode,
             vpn,
+            waits_for_network,
         } = options;
         if config.public_ips.is_empty() {
             return Err(NodeError::NoPublicIp);
@@ -153,10 +154,12 @@ impl Node {
             packet_keys.keep(EVERY_ROTATION, EVERY_ROTATION..=EVERY_ROTATION, &mut OsRng)?;
             None
         } else {
-            let (next_hops, packet_keys) = (next_hops.clone(), packet_keys.clone());
-            let (identity, cache) = (keys.identity.clone(), cache.clone());
-            let network = NetworkListener { next_hops, packet_keys, identity, topology: known, cache };
-            Some(network.begin(&config).await?)
+            let begin = || {
+                let (next_hops, packet_keys) = (next_hops.clone(), packet_keys.clone());
+                let (identity, cache) = (keys.identity.clone(), cache.clone());
+                NetworkListener { next_hops, packet_keys, identity, topology: known.clone(), cache }.begin(&config)
+            };
+            Some(if waits_for_network { crate::waiting::for_network(&requests, begin).await? } else { begin().await? })
         };
         packet_keys.remember()?;
         let vpn = vpn::Ports::open(&config, vpn, &keys.services, next_hops.clone()).await?;

@@ -240,7 +240,7 @@ impl Cli {
 
 impl Init {
     async fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
-        let path = self.instance.file();
+        let (path, started) = (self.instance.file(), std::time::SystemTime::now());
         instance::check_config_format(&path)?;
         if path.exists() {
             return Err(ConfigError::Exists { path }.into());
@@ -264,6 +264,7 @@ impl Init {
         let identity = identity::load_or_create(&config.base.storage_paths)?;
         MonitorPurchases::with_daily_limit(self.monitor_daily_limit).store(&config)?;
         config.store(&path)?;
+        nym_program::internals::give_to_folder_owner(&self.instance.folder(), started)?;
         let (path, identity) = (path.to_string_lossy(), upkeep::words(&identity));
         output.print(format!("wrote {path}\nidentity {identity}"), &json!({ "config": path, "identity": identity }));
         Ok(ExitCode::SUCCESS)

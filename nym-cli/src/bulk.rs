@@ -20,7 +20,7 @@ use self::plan::Plan;
 use crate::invocation::Mode;
 use crate::journal::{Intent, Journal};
 use crate::mixnet::moments;
-use crate::output::{can_ask, confirm, progress, say};
+use crate::output::{confirm, progress, say};
 use crate::table::DecimalMark;
 use crate::{CliError, Receipt};
 
@@ -100,12 +100,12 @@ impl<'a> Run<'a> {
         Err(CliError::Refused(busy))
     }
 
-    /// Shows the plan, and asks if somebody is there to answer.
-    fn approve(&self, plan: &Plan) -> Result<(), CliError> {
+    /// Shows the plan, and asks for confirmation if `is_attended`.
+    fn approve(&self, plan: &Plan, is_attended: bool) -> Result<(), CliError> {
         if plan.steps.is_empty() {
             return Ok(());
         }
-        if self.options.yes || !can_ask() {
+        if self.options.yes || !is_attended {
             progress(&plan.summary.to_string());
             return Ok(());
         }

@@ -5,6 +5,7 @@ use std::io::{BufRead, IsTerminal, Read, Write};
 
 use comfy_table::{ContentArrangement, Table, presets};
 use cosmwasm_std::Coin;
+use nix::unistd::{getpid, getsid, tcgetpgrp};
 use nym_input::{escape, escape_json, escape_lines};
 use nym_network::ChainDetails;
 use nyxd_client::Transaction;
@@ -91,6 +92,13 @@ pub(crate) fn progress(line: &str) {
 /// Whether somebody would see a question and could answer it.
 pub(crate) fn can_ask() -> bool {
     std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+}
+
+/// Whether a person typed this command. An interactive shell makes it the leader of the terminal's foreground process group. In a
+/// script it stays in the script's group, and under `ssh -t` or `docker run -t` it leads the whole session.
+pub(crate) fn is_typed() -> bool {
+    let own = Ok(getpid());
+    can_ask() && tcgetpgrp(std::io::stdin()) == own && getsid(None) != own
 }
 
 /// Asks on the terminal. Anything but yes is [`CliError::NotConfirmed`].

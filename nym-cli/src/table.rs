@@ -17,7 +17,7 @@ use nym_network::ChainDetails;
 use self::columns::Columns;
 use self::lines::{Line, Lines};
 use crate::CliError;
-use crate::output::progress;
+use crate::output::say;
 
 const MAX_ROWS: usize = 200_000;
 
@@ -85,7 +85,8 @@ fn parse<Key>(
         columns: &columns,
         mark: mark.or_else(|| rows().flatten().find_map(|line| three_decimals(line.cell(columns.amount)))),
         is_mark_given: mark.is_some(),
-        is_comma_separated: lines.separator == ',',
+        uses_points: lines.separator == ','
+            && !rows().flatten().any(|line| has_decimal_comma(line.cell(columns.amount))),
         base_unit_comment: lines.comments().find(|(_, text)| layout.mentions_base_unit(text)).map(|(line, _)| line),
     };
     let read_row = |line: &Line| {
@@ -124,7 +125,8 @@ struct Amounts<'a> {
     columns: &'a Columns,
     mark: Option<DecimalMark>,
     is_mark_given: bool,
-    is_comma_separated: bool,
+    /// Whether commas separate the cells, and no amount has a decimal comma.
+    uses_points: bool,
     /// Line of a comment that names the base unit, such as a header behind a `#`.
     base_unit_comment: Option<u64>,
 }
@@ -163,8 +165,7 @@ impl Amounts<'_> {
         match self.mark {
             Some(DecimalMark::Point) => number.contains('.'),
             Some(DecimalMark::Comma) => number.contains(','),
-            // Scripts write 12.345 between commas. Round thousands are what people type.
-            None => self.is_comma_separated && number.contains('.') && !number.ends_with("00"),
+            None => self.uses_points && number.contains('.'),
         }
     }
 
@@ -178,7 +179,7 @@ impl Amounts<'_> {
             && let Some(line) = rows.find(is_ambiguous)
         {
             let (amount, line) = (line.cell(self.columns.amount), line.number);
-            progress(&format!("note: {amount} in line {line} is read as a decimal fraction (see --decimal-mark)"));
+            say(&format!("note: {amount} in line {line} is read as a decimal fraction (see --decimal-mark)"));
         }
     }
 
@@ -212,6 +213,11 @@ fn three_decimals(cell: &str) -> Option<DecimalMark> {
     let (whole, decimals) = number.split_once(['.', ','])?;
     let mark = if number.contains('.') { DecimalMark::Point } else { DecimalMark::Comma };
     (decimals.len() == 3 && (whole == "0" || whole.len() > 3)).then_some(mark)
+}
+
+/// As in `1,5` and `1.234,50`, but not in `1,234.5`.
+fn has_decimal_comma(cell: &str) -> bool {
+    cell.rsplit_once(',').is_some_and(|(_, rest)| !rest.contains('.'))
 }
 
 /// The Cosmos SDK's form of a denom.

@@ -9,8 +9,9 @@ use std::process::ExitCode;
 use clap::ValueEnum;
 use nym_input::{escape, escape_json, escape_lines, shell_word, shorten};
 use serde_json::{Value, json};
+use tracing::Level;
 
-use crate::Exit;
+use crate::{Exit, journal};
 
 /// Characters of an error or a log entry, which may quote a peer.
 pub(crate) const LONGEST_MESSAGE: usize = 4000;
@@ -36,7 +37,8 @@ impl Format {
 
     /// Prints an error with its causes, and returns what `main` ends with.
     pub fn fail(self, error: &dyn Error, exit: Exit) -> ExitCode {
-        let _closed = writeln!(std::io::stderr().lock(), "{}", self.report(&sentence(error), exit, None));
+        let (priority, report) = (journal::prefix(Level::ERROR), self.report(&sentence(error), exit, None));
+        let _closed = writeln!(std::io::stderr().lock(), "{priority}{report}");
         exit.into()
     }
 

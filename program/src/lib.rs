@@ -27,9 +27,12 @@ mod completions;
 mod exit;
 mod format;
 pub mod heap;
+mod journal;
 mod json;
 mod log;
 mod man;
+#[cfg(feature = "internals")]
+mod owner;
 #[cfg(unix)]
 mod ready;
 mod stop;
@@ -42,6 +45,12 @@ pub use log::KeptLog;
 #[cfg(unix)]
 pub use ready::notify_systemd;
 pub use stop::{end_of_stdin, hangup, stop_signal};
+
+/// For this project's programs alone. These items may change in any release.
+#[cfg(feature = "internals")]
+pub mod internals {
+    pub use crate::owner::give_to_folder_owner;
+}
 
 /// The commit that this program was built from, or `unknown`.
 pub const COMMIT: &str = env!("NYM_PROGRAM_COMMIT");

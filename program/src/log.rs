@@ -5,16 +5,17 @@ use std::io::{self, IsTerminal, Write, stderr};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use nym_input::{escape, escape_json, shorten};
+use tracing::{Level, Metadata};
 use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::fmt::format::{DefaultFields, FormatFields, Writer};
-use tracing_subscriber::fmt::layer;
+use tracing_subscriber::fmt::{MakeWriter, layer};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer};
 
-use crate::Common;
 use crate::format::LONGEST_MESSAGE;
+use crate::{Common, journal};
 
 /// Entries of a [`KeptLog`].
 const MOST_KEPT: usize = 10_000;
@@ -33,7 +34,8 @@ impl Common {
         if stderr().is_terminal() {
             return self.start_log(default);
         }
-        let log = tracing_subscriber::fmt().with_env_filter(self.filter_or(default)).with_writer(|| EscapedJson);
+        let log =
+            tracing_subscriber::fmt().with_env_filter(self.filter_or(default)).with_writer(EscapedJson(Level::INFO));
         let _has_one = log.json().try_init();
         first_line();
     }
@@ -105,12 +107,25 @@ impl<'writer> FormatFields<'writer> for EscapedFields {
     }
 }
 
-/// Standard error for a JSON log, which writes one whole entry at a time.
-struct EscapedJson;
+/// Standard error for a JSON log, which writes one whole entry of this level at a time.
+struct EscapedJson(Level);
+
+impl MakeWriter<'_> for EscapedJson {
+    type Writer = Self;
+
+    fn make_writer(&self) -> Self {
+        Self(self.0)
+    }
+
+    fn make_writer_for(&self, entry: &Metadata<'_>) -> Self {
+        Self(*entry.level())
+    }
+}
 
 impl Write for EscapedJson {
     fn write(&mut self, entry: &[u8]) -> io::Result<usize> {
-        stderr().write_all(escape_json(&String::from_utf8_lossy(entry)).as_bytes())?;
+        let line = format!("{}{}", journal::prefix(self.0), escape_json(&String::from_utf8_lossy(entry)));
+        stderr().write_all(line.as_bytes())?;
         Ok(entry.len())
     }
 

@@ -144,6 +144,11 @@ impl Arguments {
         host.mistakes().next().map_or(Ok(()), |mistake| Err(clap::Error::raw(ErrorKind::InvalidValue, mistake + "\n")))
     }
 
+    /// The nym-apis and the chain endpoints that were given.
+    pub(super) fn endpoints(&self) -> [Vec<Url>; 2] {
+        [self.nym_api_urls.clone(), self.nyxd_urls.clone()]
+    }
+
     fn apply_host(&self, host: &mut Host) {
         let unless_empty = |text: &str| (!text.is_empty()).then(|| text.to_owned());
         let location = self.location.as_deref().map(|text| nym_input::country(text).unwrap_or(text));

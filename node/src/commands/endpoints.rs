@@ -7,7 +7,8 @@ use nym_network::{Network, TrustAnchor};
 use serde::{Deserialize, Serialize};
 use url::Url;
 
-use super::settings::Mixnet;
+use super::identity::IDENTITY_FILE;
+use super::settings::{Mixnet, Settings};
 
 const FILE: &str = "endpoints.json";
 
@@ -24,24 +25,32 @@ pub(super) struct Endpoints {
 #[serde(default)]
 struct List {
     latest: Vec<Url>,
-    /// Earlier releases copied the env file's list into `config.toml`. One that once equalled it is taken for such a copy.
+    /// Earlier releases copied the env file's list into `config.toml`. If the two are equal when this release first opens
+    /// the folder, it is taken for such a copy.
     copied: Vec<Url>,
 }
 
 impl Endpoints {
-    /// What is recorded in the folder `data`, brought up to date with the env file's `network`.
-    pub(super) fn read(data: &Path, network: Option<&Network>, configured: &Mixnet) -> Self {
+    /// What is recorded in the folder of the `stored` settings, brought up to date with the env file's `network`.
+    pub(super) fn read(stored: &Settings, network: Option<&Network>) -> Self {
+        let (data, configured) = (stored.files.folder(), &stored.mixnet);
         let text = read(&data.join(FILE)).ok().flatten();
         let mut endpoints: Self = text.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
         if let Some(network) = network {
+            let may_copy = !data.join("node.version").exists() && stored.files.path(IDENTITY_FILE).exists();
             endpoints.trust_anchor = network.details.trust_anchor().map(|anchor| anchor.to_string());
             let details = network.details.clone().without_trust_anchor();
             let nym_apis = details.nym_api_urls.into_iter().flatten().map(|api| api.url).collect();
-            endpoints.nym_apis.update(nym_apis, &configured.nym_api_urls, "mixnet.nym_api_urls");
+            endpoints.nym_apis.update(nym_apis, &configured.nym_api_urls, may_copy, "mixnet.nym_api_urls");
             let nyxds = details.endpoints.into_iter().map(|endpoint| endpoint.nyxd_url).collect();
-            endpoints.nyxds.update(nyxds, &configured.nyxd_urls, "mixnet.nyxd_urls");
+            endpoints.nyxds.update(nyxds, &configured.nyxd_urls, may_copy, "mixnet.nyxd_urls");
         }
         endpoints
+    }
+
+    /// Makes the nym-apis and chain endpoints of flags and variables the operator's own. Returns whether one was taken for a copy.
+    pub(super) fn choose(&mut self, [nym_apis, nyxds]: &[Vec<Url>; 2]) -> bool {
+        self.nym_apis.choose(nym_apis) | self.nyxds.choose(nyxds)
     }
 
     /// Only its owner may read it, since URLs can hold passwords.
@@ -51,8 +60,8 @@ impl Endpoints {
 
     /// Fills in the lists that the operator has not chosen.
     pub(super) fn apply(&self, mixnet: &mut Mixnet) {
-        self.nym_apis.apply(&mut mixnet.nym_api_urls);
-        self.nyxds.apply(&mut mixnet.nyxd_urls);
+        self.nym_apis.apply(&mut mixnet.nym_api_urls, "--nym-api-urls");
+        self.nyxds.apply(&mut mixnet.nyxd_urls, "--nyxd-urls");
         if let Some(anchor) = self.trust_anchor.as_ref().and_then(|anchor| anchor.parse::<TrustAnchor>().ok()) {
             mixnet.nyxd_urls.iter_mut().for_each(|url| anchor.attach(url));
         }
@@ -60,19 +69,37 @@ impl Endpoints {
 }
 
 impl List {
-    fn update(&mut self, latest: Vec<Url>, configured: &[Url], key: &str) {
-        if configured == latest {
+    fn update(&mut self, latest: Vec<Url>, configured: &[Url], may_copy: bool, key: &str) {
+        if may_copy && configured == latest {
             self.copied.clone_from(&latest);
-        } else if !configured.is_empty() && configured != self.copied && latest != self.latest {
-            tracing::warn!(
-                "{key} is set, so the env file's endpoints are not used: set it to [] to follow the env file"
-            );
+        } else if configured != self.copied {
+            self.copied.clear();
+            if !configured.is_empty() && configured != latest && latest != self.latest {
+                tracing::warn!(
+                    "{key} is set, so the env file's endpoints are not used: set it to [] to follow the env file"
+                );
+            }
         }
         self.latest = latest;
     }
 
-    fn apply(&self, configured: &mut Vec<Url>) {
-        if configured.is_empty() || *configured == self.copied {
+    fn choose(&mut self, named: &[Url]) -> bool {
+        let was_copy = !named.is_empty() && named == self.copied;
+        if was_copy {
+            self.copied.clear();
+        }
+        was_copy
+    }
+
+    fn apply(&self, configured: &mut Vec<Url>, flag: &str) {
+        let is_copy = !configured.is_empty() && *configured == self.copied;
+        if is_copy && *configured != self.latest {
+            tracing::warn!(
+                "the env file's endpoints replace those that an earlier release copied into config.toml: to keep \
+                 those, pass them once with {flag}"
+            );
+        }
+        if configured.is_empty() || is_copy {
             configured.clone_from(&self.latest);
         }
     }
@@ -82,29 +109,51 @@ impl List {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+    use nym_node::NodeFiles;
+
     use super::*;
 
-    /// The chain endpoints after a start with each of these env files.
-    fn after_starts(configured: &[&str], files: &[Option<&str>]) -> Vec<String> {
-        let (data, mut used) = (tempfile::tempdir().unwrap(), Vec::new());
-        for file in files {
-            let mut mixnet =
-                Mixnet { nyxd_urls: configured.iter().map(|url| url.parse().unwrap()).collect(), ..Mixnet::default() };
-            let network = file.map(|nyxd| Network::local(nyxd, "http://127.0.0.1:8000/").unwrap());
-            let endpoints = Endpoints::read(data.path(), network.as_ref(), &mixnet);
-            endpoints.store(data.path()).unwrap();
-            endpoints.apply(&mut mixnet);
-            used = mixnet.nyxd_urls.iter().map(Url::to_string).collect();
+    const A: &str = "http://127.0.0.1:1/";
+    const B: &str = "http://127.0.0.1:2/";
+    const OWN: &str = "http://127.0.0.1:3/";
+
+    /// The chain endpoint after these starts, each with an env file and a flag.
+    fn used(is_earlier_release: bool, configured: Option<&str>, starts: &[(Option<&str>, Option<&str>)]) -> String {
+        let list = |url: Option<&str>| Vec::from_iter(url.map(|url| url.parse::<Url>().unwrap()));
+        let (data, mut mixnet) = (tempfile::tempdir().unwrap(), Mixnet::default());
+        let mut stored = Settings { files: NodeFiles::new(data.path()), ..Settings::default() };
+        stored.mixnet.nyxd_urls = list(configured);
+        if is_earlier_release {
+            std::fs::write(data.path().join(IDENTITY_FILE), "").unwrap();
         }
-        used
+        for (file, flag) in starts {
+            let network = file.map(|nyxd| Network::local(nyxd, "http://127.0.0.1:8000/").unwrap());
+            let mut endpoints = Endpoints::read(&stored, network.as_ref());
+            nym_node::FOLDER_FORMAT.record(data.path()).unwrap();
+            std::fs::write(data.path().join(IDENTITY_FILE), "").unwrap();
+            endpoints.choose(&[Vec::new(), list(*flag)]);
+            endpoints.store(data.path()).unwrap();
+            mixnet = Mixnet { nyxd_urls: list(flag.or(configured)), ..Mixnet::default() };
+            endpoints.apply(&mut mixnet);
+        }
+        mixnet.nyxd_urls.iter().map(Url::as_str).collect()
     }
 
     #[test]
     fn a_changed_env_file_takes_effect_unless_the_operator_chose_the_endpoints() {
-        let (first, second, own) = ("http://127.0.0.1:1/", "http://127.0.0.1:2/", "http://127.0.0.1:3/");
-        assert_eq!(after_starts(&[], &[Some(first), Some(second)]), [second]);
-        assert_eq!(after_starts(&[], &[Some(first), Some(second), None]), [second]);
-        assert_eq!(after_starts(&[first], &[Some(first), Some(second)]), [second], "an earlier release's copy");
-        assert_eq!(after_starts(&[own], &[Some(first), Some(second)]), [own]);
+        let changed = [(Some(A), None), (Some(B), None)];
+        assert_eq!(used(false, None, &changed), B);
+        assert_eq!(used(false, None, &[(Some(A), None), (Some(B), None), (None, None)]), B);
+        assert_eq!(used(true, Some(A), &changed), B, "an earlier release's copy");
+        assert_eq!(used(true, Some(OWN), &changed), OWN);
+        assert_eq!(used(false, Some(A), &changed), A, "this release makes no copies");
+        assert_eq!(used(true, Some(B), &[(Some(A), None), (Some(B), None), (Some(A), None)]), B, "equal only later");
+    }
+
+    #[test]
+    fn a_flag_wins_over_a_copy_and_makes_it_the_operators_choice() {
+        assert_eq!(used(true, Some(A), &[(Some(A), None), (Some(B), Some(A))]), A);
+        assert_eq!(used(true, Some(A), &[(Some(A), None), (Some(B), Some(A)), (Some(B), None)]), A);
+        assert_eq!(used(true, Some(A), &[(Some(A), None), (Some(B), Some(OWN)), (Some(B), None)]), B);
     }
 }

@@ -112,7 +112,8 @@ impl Alone {
         let mut providers = Providers::default();
         self.arguments.apply(&mut providers)?;
         providers.complete(&network);
-        let exit = providers.exit(kind, &self.public_ips)?;
+        let mut exit = providers.exit(kind, &self.public_ips)?;
+        limit_sockets(&mut exit);
 
         let folder = self.instance.data()?.join(exit.service.name());
         let mut builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?)
@@ -175,7 +176,7 @@ impl Providers {
     }
 
     fn exit(&self, kind: Kind, own: &[IpAddr]) -> anyhow::Result<Exit> {
-        let (mut service, allows_local) = match kind {
+        let (service, allows_local) = match kind {
             Kind::NetworkRequester => {
                 let Requester { anonymous_only, allow_local_ips } = self.network_requester;
                 (
@@ -188,14 +189,6 @@ impl Providers {
                 (Service::IpPacketRouter(packet_router::Settings { tun, ..Default::default() }), allow_local_ips)
             }
         };
-        let files = share_of_files();
-        if files.is_some_and(|files| service.keep_within(files)) {
-            tracing::warn!(
-                files,
-                "the open file limit restricts the {} to fewer connections: raise it with `ulimit -n 65536`",
-                service.name()
-            );
-        }
         if allows_local {
             tracing::warn!("anybody can reach this machine and its private networks through the {}", service.name());
         }
@@ -236,6 +229,18 @@ impl Providers {
 /// A quarter of what the process may open, for each exit and for the VPN: the rest is for the node's links and clients.
 pub(super) fn share_of_files() -> Option<usize> {
     nym_admission::most_files(&std::fs::read_to_string("/proc/self/limits").unwrap_or_default()).map(|files| files / 4)
+}
+
+/// Fits an exit that is about to serve into this process's limit on open files.
+pub(super) fn limit_sockets(exit: &mut Exit) {
+    let files = share_of_files();
+    if files.is_some_and(|files| exit.service.keep_within(files)) {
+        tracing::warn!(
+            files,
+            "the open file limit restricts the {} to fewer connections: raise it with `ulimit -n 65536`",
+            exit.service.name()
+        );
+    }
 }
 
 fn warn_of_mistakes(policy: &ExitPolicy) {

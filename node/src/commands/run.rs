@@ -4,7 +4,7 @@ use std::fs::create_dir_all;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
-use std::time::Duration;
+use std::time::SystemTime;
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
@@ -12,15 +12,15 @@ use nym_exits::policy::source_addresses;
 use nym_keyfiles::settings::SettingsError;
 use nym_keyfiles::{FileLock, Secret, folder_of};
 use nym_network::Network;
-use nym_node::{Config, GatewayOptions, Node, NodeError, NodeFiles, NodeKeys};
+use nym_node::{Config, Node, NodeKeys};
+use nym_program::internals::give_to_folder_owner;
 use nym_program::{Format, end_of_stdin, notify_systemd, stop_signal};
-use nym_topology::TopologyError;
-use nyxd_client::ClientError;
 use serde_json::json;
 
 use super::arguments::Arguments;
 use super::bonding::{Terms, bonding_json, instructions};
 use super::endpoints::Endpoints;
+use super::exits::limit_sockets;
 use super::identity::IDENTITY_FILE;
 use super::ignored::Ignored;
 use super::network::NetworkArguments;
@@ -35,9 +35,6 @@ pub(super) const NO_TERMS: &str = "this node's score is 0 and it earns nothing u
 /// What an operator is told whose gateway has no network.
 pub(super) const NO_TICKETS: &str =
     "no network is named, so this gateway takes no tickets: pass --config-env-file or --network";
-
-/// Between two attempts of a first start to reach the network.
-const START_PAUSE: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Args)]
 pub(super) struct Run {
@@ -72,7 +69,7 @@ impl Run {
             tracing::warn!("{name} has no effect: this node does not implement that feature");
         }
         let (data, file) = (self.instance.data()?, self.instance.config_file()?);
-        let (folder, is_new) = (folder_of(&data), !file.exists());
+        let (folder, is_new, started) = (folder_of(&data), !file.exists(), SystemTime::now());
         ensure!(
             !(is_new && self.deny_init),
             "there is no node in {}, and --deny-init prevents creating one",
@@ -86,23 +83,29 @@ impl Run {
         if !stored.review.obstacles.is_empty() {
             bail!(SettingsError::Syntax { path: file, reason: stored.review.obstacles.join("; ") });
         }
-        let identity = stored.files.path(IDENTITY_FILE);
-        ensure!(is_new || !matches!(identity.try_exists(), Ok(false)), Missing::Identity(identity));
+        if !is_new {
+            check_identity(&stored, self.deny_init)?;
+        }
         let mnemonic = self.arguments.mnemonic.clone();
         let credential = Secret::credential("mnemonic")?.filter(|_| mnemonic.is_none());
         let access_token = Secret::credential("access-token")?.filter(|_| self.arguments.http_access_token.is_none());
-        let mut settings = stored.clone();
+        let (mut settings, named) = (stored.clone(), self.arguments.endpoints());
         self.arguments.apply(&mut settings)?;
         let (has_changes, network) = (settings != stored, choice.of(&settings)?);
         let offer = self.terms.offer(network.as_ref());
 
         create_dir_all(&data).with_context(|| format!("cannot create {}", data.display()))?;
         let _lock = lock(&data)?;
+        // Before the version is recorded, since its absence identifies the folder of an earlier release.
+        let mut endpoints = Endpoints::read(&stored, network.as_ref());
+        if endpoints.choose(&named) || network.is_some() {
+            endpoints.store(&data)?;
+        }
         nym_node::FOLDER_FORMAT.record(&data)?;
         for mistake in settings.host.mistakes() {
             tracing::warn!("{mistake}");
         }
-        let (endpoints, given) = (Endpoints::read(&data, network.as_ref(), &settings.mixnet), settings.mixnet.clone());
+        let given = settings.mixnet.clone();
         endpoints.apply(&mut settings.mixnet);
         complete(&mut settings, network.as_ref())?;
         let mut to_store = settings.clone();
@@ -111,8 +114,7 @@ impl Run {
         for warning in &settings.review.warnings {
             tracing::warn!("{}: {warning}", file.display());
         }
-        let (exits, vpn) = (settings.exits()?, settings.vpn()?);
-        // Before the configuration, beside which no identity is made.
+        let (mut exits, vpn) = (settings.exits()?, settings.vpn()?);
         let keys = NodeKeys::open(&settings.files, &mut rand::rngs::OsRng)?;
         let tickets = match network.as_ref() {
             None if self.init_only => None,
@@ -127,10 +129,12 @@ impl Run {
         } else if self.init_only && has_changes {
             tracing::warn!("the node already exists, so these options were not saved: add --write-changes");
         }
-        if network.is_some() {
-            endpoints.store(&data)?;
-        } else if settings.modes.entry && !self.init_only && (settings.review.is_upstream || !settings.debug.testnet) {
+        let needs_network = settings.modes.entry && (settings.review.is_upstream || !settings.debug.testnet);
+        if network.is_none() && needs_network && !self.init_only {
             tracing::warn!("{NO_TICKETS}");
+        }
+        if self.init_only {
+            give_to_folder_owner(folder, started)?;
         }
         if let Some(file) = &self.bonding_information_output {
             let information = bonding_json(&settings)?;
@@ -158,7 +162,9 @@ impl Run {
 
         // Only now, so that it is not stored.
         settings.http.access_token = access_token.or(settings.http.access_token.take());
-        let (mut options, files) = (settings.options(), settings.files.clone());
+        exits.iter_mut().for_each(limit_sockets);
+        let mut options = settings.options();
+        options.waits_for_network = true;
         (options.payee, options.vpn) = (accounts.payee, settings.vpn_options()?);
         let config = Config { tickets, exits, vpn, ..settings.config()? };
         let (signal, until_stdin_ends) = (stop_signal()?, self.until_stdin_ends);
@@ -170,7 +176,7 @@ impl Run {
         });
         let mut node = tokio::select! {
             biased;
-            node = start(config, keys, options, &files) => node?,
+            node = Node::start_with(config, keys, options) => node?,
             () = &mut stop => return Ok(()),
         };
         notify_systemd();
@@ -190,34 +196,19 @@ impl Run {
     }
 }
 
-/// Starts the node. One that has no Sphinx key yet has to learn the key rotation first, and waits until the network exists.
-async fn start(config: Config, mut keys: NodeKeys, options: GatewayOptions, files: &NodeFiles) -> anyhow::Result<Node> {
-    let mut attempts = 0_u64;
-    loop {
-        let error = match Node::start_with(config.clone(), keys, options.clone()).await {
-            Err(NodeError::Topology(error)) if may_pass(&error) => error,
-            started => return Ok(started?),
-        };
-        attempts += 1;
-        if attempts.is_power_of_two() {
-            tracing::warn!(%error, attempts, "waiting for the chain and its contracts");
-            // Otherwise `systemctl start` would block, and then end the node.
-            notify_systemd();
-        }
-        tokio::time::sleep(START_PAUSE).await;
-        keys = NodeKeys::read(files)?;
+/// Refuses to replace an identity that is lost. A configuration that was prepared for a new node gets one.
+fn check_identity(settings: &Settings, denies_init: bool) -> anyhow::Result<()> {
+    let identity = settings.files.path(IDENTITY_FILE);
+    if !matches!(identity.try_exists(), Ok(false)) {
+        return Ok(());
     }
-}
-
-/// False for mistakes in the settings.
-fn may_pass(error: &TopologyError) -> bool {
-    !matches!(
-        error,
-        TopologyError::NoSource
-            | TopologyError::Chain(
-                ClientError::Endpoint { .. } | ClientError::Address { .. } | ClientError::OtherChain { .. }
-            )
-    )
+    let is_of_a_node = |name: &str| ["ed25519_", "x25519_", "clients."].iter().any(|start| name.starts_with(start));
+    let mut entries = std::fs::read_dir(settings.files.folder()).into_iter().flatten().flatten();
+    let has_run =
+        settings.review.is_upstream || entries.any(|entry| is_of_a_node(&entry.file_name().to_string_lossy()));
+    ensure!(!has_run && !denies_init, Missing::Identity(identity));
+    tracing::warn!("{} has no keys yet: creating a new node for its configuration", settings.files.folder().display());
+    Ok(())
 }
 
 /// Two nodes with the same keys would take each other's packets.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::{Command, Output, Stdio};
 
 use nym_node::{About, Config, Mode, Node, NodeKeys, Shown};
 use nym_node_requests::{NodeDescription, Roles};
@@ -59,6 +59,51 @@ fn a_new_node_says_how_to_bond_it() {
     assert_eq!(modes(&folder), true);
     ok(&folder, &[&NEW[..], &["--mode", "mixnode", "--write-changes"]].concat());
     assert_eq!(modes(&folder), false);
+}
+
+#[test]
+fn a_prepared_configuration_makes_a_node_but_a_lost_identity_is_not_replaced() {
+    let folder = tempfile::tempdir().unwrap();
+    let (folder, identity) = (folder.path(), folder.path().join("data/ed25519_identity"));
+    nym_keyfiles::write_private(
+        &folder.join("config/config.toml"),
+        b"[debug]\ntestnet = true\n[host]\npublic_ips = []\n",
+    )
+    .unwrap();
+    // A first attempt that fails must not count as an earlier node.
+    assert!(
+        refused(folder, &["run", "--init-only", "--public-ips", "::1", "--mode", "exit"]).contains("needs a policy")
+    );
+    assert!(refused(folder, &["run", "--deny-init"]).contains("gets no new identity"));
+    ok(folder, &NEW);
+    assert!(identity.exists());
+
+    std::fs::remove_file(&identity).unwrap();
+    let output = nym_node(folder, &NEW);
+    assert!(output.status.code() == Some(4) && !identity.exists(), "{output:?}");
+}
+
+#[test]
+fn the_journal_gets_the_priority_of_warnings_and_errors() {
+    use std::os::unix::fs::MetadataExt;
+
+    let folder = tempfile::tempdir().unwrap();
+    let log = folder.path().join("log");
+    let logged = |arguments: &[&str], is_journal: bool| {
+        let stream = std::fs::File::create(&log).unwrap();
+        let about = stream.metadata().unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_nym-node"));
+        command.env("JOURNAL_STREAM", format!("{}:{}", about.dev(), about.ino() + u64::from(!is_journal)));
+        command.args(arguments).arg("--folder").arg(folder.path()).env_remove("RUST_LOG").stdout(Stdio::null());
+        command.stdin(Stdio::null()).stderr(stream).status().unwrap();
+        std::fs::read_to_string(&log).unwrap()
+    };
+    assert!(logged(&["run", "--deny-init"], true).contains("<3>error: "));
+    let warning = |log: String| log.lines().find(|line| line.contains("score is 0")).unwrap().to_owned();
+    let mut run = vec!["run", "--local", "--public-ips=127.0.0.1", "--mode=mixnode", "--until-stdin-ends"];
+    run.extend(["--mixnet-bind-address=127.0.0.1:0", "--http-bind-address=127.0.0.1:0"]);
+    assert!(warning(logged(&run, true)).starts_with("<4>{"));
+    assert!(warning(logged(&run, false)).starts_with('{'));
 }
 
 #[test]
@@ -252,8 +297,6 @@ async fn an_exit_gateway_declares_the_exits_that_it_runs() {
 
 #[tokio::test]
 async fn an_exit_on_its_own_answers_and_keeps_its_address() {
-    use std::process::Stdio;
-
     use nym_sdk::mixnet::MixnetMessageSender;
     use tokio::io::{AsyncBufReadExt, BufReader};
 

@@ -13,7 +13,11 @@ use nyxd_client::{ClientError, Stage};
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Missing {
-    #[error("{} does not exist: run `nym-api init` first, or pass --id or --folder", .0.display())]
+    #[error(
+        "{} does not exist: select your signer with --id or --folder (the package's is /var/lib/nym-api), or create \
+         one with `nym-api init`",
+        .0.display()
+    )]
     Configuration(PathBuf),
     #[error("no network specified: pass its env file with --config-env-file, or set NYMAPI_CONFIG_ENV_FILE_ARG")]
     Network,

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::SystemTime;
 
 use anyhow::Context;
 use clap::Subcommand;
@@ -11,6 +12,7 @@ use nym_api::dkg::Store;
 use nym_api::{identity, instance, node};
 use nym_network::Network;
 use nym_program::Format;
+use nym_program::internals::give_to_folder_owner;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{AccountKey, SigningClient};
 use serde_json::json;
@@ -39,8 +41,9 @@ pub(super) async fn backup(instance: &Instance, folder: &Path, output: Format) -
 }
 
 pub(super) async fn restore(instance: &Instance, backup: &Path, output: Format) -> anyhow::Result<ExitCode> {
-    let folder = std::path::absolute(instance.folder())?;
+    let (folder, started) = (std::path::absolute(instance.folder())?, SystemTime::now());
     let config = instance::restore(backup, &folder).await?;
+    give_to_folder_owner(&folder, started)?;
     let advice = "the original instance must never run again";
     let (id, folder) = (&config.base.id, folder.to_string_lossy());
     output.print(format!("restored {id} to {folder}\n{advice}"), &json!({ "id": id, "folder": folder }));

@@ -113,7 +113,7 @@ pub async fn check_chain(ledger: Arc<dyn Ledger>, checkup: &Checkup) -> Vec<Chec
         (Ok(group), Ok(multisig)) => checks.extend([
             versions::check(reader.dkg().ledger().as_ref(), &[(versions::DKG, Some(checkup.dkg_contract.as_ref()))])
                 .await,
-            check_membership(&group, &checkup.account).await,
+            check_membership(&group, multisig.address(), &checkup.account).await,
             check_voting(&multisig, &group, reader.dkg()).await,
         ]),
         (Err(error), _) | (_, Err(error)) => {
@@ -159,20 +159,20 @@ async fn check_balance(queries: &QueryClient, checkup: &Checkup) -> Check {
     }
 }
 
-async fn check_membership(group: &Group<Arc<dyn Ledger>>, account: &AccountId) -> Check {
+async fn check_membership(group: &Group<Arc<dyn Ledger>>, multisig: &AccountId, account: &AccountId) -> Check {
     let name = "membership";
     match group.member(account).await {
         Ok(Some(weight)) if weight > 0 => good(name, format!("{account} votes with weight {weight}")),
         Ok(_) => {
+            let is_governed = group.admin().await.is_ok_and(|admin| admin.as_deref() == Some(multisig.as_ref()));
             let group = group.address();
-            let message = format!(r#"{{"update_members":{{"add":[{{"addr":"{account}","weight":1}}],"remove":[]}}}}"#);
-            let command = format!("nym-cli cosmwasm execute {group} '{message}'");
-            bad(
-                name,
-                format!(
-                    "{account} is not a voting member of group {group}: its admin can add it with {command}, or the quorum by a vote (docs/governance.md)"
-                ),
-            )
+            let remedy = if is_governed {
+                format!("a member can propose to add it with nym-cli quorum propose add-member {account}")
+            } else {
+                let add = format!(r#"{{"update_members":{{"add":[{{"addr":"{account}","weight":1}}],"remove":[]}}}}"#);
+                format!("its admin can add it with nym-cli cosmwasm execute {group} '{add}'")
+            };
+            bad(name, format!("{account} is not a voting member of group {group}: {remedy}"))
         }
         Err(error) => bad(name, error.to_string()),
     }

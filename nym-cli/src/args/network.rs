@@ -1,5 +1,8 @@
 //! Founding a network, and checking one.
 
+mod code;
+mod registry;
+
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -67,6 +70,29 @@ pub(super) enum Command {
         /// Repeat until all checks pass, for at most this long, like 90m
         #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
         wait: Option<Duration>,
+    },
+    /// Compare the contracts on the chain, or in a proposal, with wasm files. Needs no account
+    Code {
+        /// Compare the code that this proposal of the quorum migrates to
+        #[arg(long, value_name = "ID")]
+        proposal: Option<u64>,
+        #[command(flatten)]
+        contracts: Contracts,
+    },
+    /// Write chain.json and assetlist.json for the Cosmos chain registry, and keplr.json for wallets
+    Registry {
+        /// The network's genesis
+        #[arg(default_value = "genesis.json")]
+        genesis: PathBuf,
+        /// A public REST endpoint of the chain, which wallets need
+        #[arg(long, value_name = "URL")]
+        rest: Url,
+        /// Describe the network as one whose tokens have no value
+        #[arg(long)]
+        testnet: bool,
+        /// Folder for the files
+        #[arg(long, value_name = "DIR", default_value = ".")]
+        out: PathBuf,
     },
     /// Verify a published genesis against its hash, and write genesis.json and network.env
     Env {
@@ -144,6 +170,11 @@ impl Command {
             Self::Check { genesis, wait } => {
                 let founding = genesis.as_deref().map(read_genesis).transpose()?;
                 check(&network(session, founding.as_ref())?, founding.as_ref(), wait.unwrap_or_default()).await
+            }
+            Self::Code { proposal, contracts } => code::compare(session, &contracts.folder(), proposal).await,
+            Self::Registry { genesis, rest, testnet, out } => {
+                session.refuse_preview(NO_TRANSACTION)?;
+                registry::write(&read_genesis(&genesis)?.network()?, &rest, testnet, &out)
             }
             Self::Env { source, hash, files } => {
                 session.refuse_preview(NO_TRANSACTION)?;

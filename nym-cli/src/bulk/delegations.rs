@@ -18,7 +18,7 @@ use super::plan::{Plan, is_refused, name_refused_row};
 use super::{Log, Options, Run, Step};
 use crate::invocation::Mode;
 use crate::mixnet::delegators::{Change, MultiDelegation, pending_requests};
-use crate::output::{Output, for_people, progress};
+use crate::output::{Output, for_people, is_typed, progress};
 use crate::table::{self, DecimalMark, Layout};
 use crate::{CliError, Receipt};
 
@@ -115,7 +115,7 @@ async fn send_difference(
     if let Some(undecided) = log_earlier(run, sequence).await?.filter(|_| changes.is_empty()) {
         return Err(undecided.into());
     }
-    run.approve(&plan)?;
+    run.approve(&plan, is_typed())?;
     let sent = run.send(&mut plan, Some(sequence)).await;
     done.extend(changes.into_iter().take(plan.sent));
     Ok(sent?)

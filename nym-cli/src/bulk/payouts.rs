@@ -93,7 +93,7 @@ pub(crate) async fn run(
     if !Mode::sends() {
         return plan.preview(client, memo, "transfers", &unpaid.into_iter().map(transfer).collect::<Vec<_>>()).await;
     }
-    run.approve(&plan)?;
+    run.approve(&plan, can_ask())?;
     let sent = run.send(&mut plan, None).await;
     sent.map_err(|cause| run.stopped(already_paid + plan.sent, cause.into()))?;
     drop(plan);

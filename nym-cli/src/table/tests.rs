@@ -61,6 +61,8 @@ fn three_digits_after_a_mark_need_a_reason_to_be_read() {
     assert_eq!(staked("4,25.000", Some(DecimalMark::Comma)), Ok(vec![(4, 25_000_000_000)]));
     assert_eq!(staked("4,25.000\n5,0.125", None), Ok(vec![(4, 25_000_000), (5, 125_000)]));
     assert_eq!(staked("4,12.345", None), Ok(vec![(4, 12_345_000)]));
+    assert_eq!(staked("4,12.500\n5,25.000", None), Ok(vec![(4, 12_500_000), (5, 25_000_000)]));
+    assert_eq!(paid("@,12.500,nym"), Ok(vec!["12500000unym".to_owned()]));
 }
 
 #[test]
@@ -87,7 +89,9 @@ fn refusals_name_the_line_and_the_cause() {
         (&endless, 1, "longer than"),
     ];
     let delegations = [
-        ("4,25.000", 1, "--decimal-mark"),
+        ("4;25.000", 1, "--decimal-mark"),
+        ("3,\"1,5\"\n4,25.000", 2, "--decimal-mark"),
+        ("4,\"25,000\"", 1, "--decimal-mark"),
         ("3;1,5\n4;12.345", 2, "--decimal-mark"),
         ("4,25,000", 1, "extra number"),
         ("node,amount,note\n4,25,000,mine", 2, "extra number"),

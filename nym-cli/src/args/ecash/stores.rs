@@ -11,7 +11,7 @@ use nyxd_client::machine_time;
 use super::{buyer, encoded, existing_store, ticket_type};
 use crate::args::Ran;
 use crate::ecash::{self, Form, Holdings, QuorumBuyer, Ticketbook, Which};
-use crate::output::{Output, can_ask, confirm, say};
+use crate::output::{Output, confirm, is_typed, say};
 use crate::{CliError, Session};
 
 #[derive(Debug, Args)]
@@ -140,7 +140,7 @@ impl Generate {
             let notice = ecash::spending_notice(&store, self.ticketbook_type, which, &provider, now).await?;
             let Some(notice) = notice.filter(|notice| agreed.as_ref() != Some(notice)) else { break now };
             say(&format!("note: {notice}"));
-            if self.yes || !can_ask() {
+            if self.yes || !is_typed() {
                 break now;
             }
             confirm("Continue?")?;

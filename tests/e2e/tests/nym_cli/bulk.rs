@@ -132,6 +132,24 @@ fn a_terminal_is_asked() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn a_table_of_delegations_is_confirmed_only_if_a_person_typed_the_command() {
+    let world = World::start();
+    let _ = (world.deploy_mixnet(), world.node_key());
+    world.types(1, "mixnet operators nymnode bond --host a.example --amount 100nym --private-key node.pem", 0, "");
+    world.save("stake.csv", "1,100");
+    world.save("answer", "n\n");
+    // With job control, a shell runs commands as an interactive one does.
+    for (shell, code, words) in [("set -m;", 2, "Send this? [y/N]"), ("", 0, "in block")] {
+        let line = format!("{shell} \"$CLI\" -c network.env --mnemonic-file words {STAKE}; exit $?");
+        let mut script = std::process::Command::new("script");
+        script.args(["-qec", &line, "/dev/null"]).current_dir(&world.folder).env_clear();
+        script.env("HOME", world.folder.path()).env("CLI", crate::nym_cli(&[]).get_program());
+        crate::typing::answers(script.stdin(fs::File::open(world.path("answer")).unwrap()), code, words);
+    }
+}
+
 #[tokio::test]
 async fn stake_follows_the_latest_table() {
     let world = World::start();

@@ -183,6 +183,8 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     founders.on_chain(DEPLOYER, "network deploy", 0, "in block");
     assert!(!founders.on_chain(DEPLOYER, "network deploy", 0, "are deployed").contains("in block"));
     assert_eq!(founders.failures("genesis.json"), [""; 0]);
+    let compared = founders.on_chain(5, "network code --contracts target/contracts", 0, "");
+    assert_eq!(compared.lines().filter(|line| line.starts_with("same ")).count(), 9, "{compared}");
     founders.on_chain(DEPLOYER, "quorum propose price 1nym", 6, "not a voting member");
 
     founders.on_chain(SIGNERS[0], "quorum propose places --mixnodes 0", 6, "could not execute");
@@ -213,14 +215,21 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
         founders.pass(&format!("message multisig {ALL_THREE}"), "percentage: 0.67"),
     ];
     founders.on_chain(5, &delayed[0], 6, "after the delay");
+    founders.on_chain(5, "network code --proposal 2 --contracts .", 0, "same     group     code 10");
+    founders.on_chain(5, "network code --proposal 2 --contracts target/contracts", 11, "DIFFERS  group");
+    founders.on_chain(5, "network code --proposal 3 --contracts .", 9, "it migrates no contract");
     founders.on_chain(5, "quorum proposals --governance --limit 1", 0, "proposal 3: passed, can be executed from");
     founders.on_chain(SIGNERS[0], "quorum propose price 70nym --dry-run", 0, "proposal 3 is about the same");
     let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
     let multisig = contracts.multisig_contract_address.unwrap();
     let future_code = json!({"wasm": {"migrate": {"contract_addr": multisig, "new_code_id": 11, "msg": "e30="}}});
-    let proposal = json!({"propose_governance": {"description": "", "msgs": [future_code]}});
+    let payment =
+        json!({"bank": {"send": {"to_address": founders.address(5), "amount": [{"denom": "unym", "amount": "1"}]}}});
+    let proposal = json!({"propose_governance": {"description": "", "msgs": [future_code, payment]}});
     founders.on_chain(SIGNERS[0], &format!("cosmwasm execute {multisig} {proposal}"), 0, "");
     founders.on_chain(SIGNERS[1], &format!("quorum vote {} yes", delayed.len() + 2), 6, "does not exist yet");
+    let premature = format!("network code --proposal {} --contracts target/contracts", delayed.len() + 2);
+    founders.on_chain(5, &premature, 11, "code 11: does not exist yet\nnot compared: message 2");
     founders.on_chain(5, "quorum show 3", 0, "the proposer says: cheaper");
     founders.on_chain(5, &founders.pass("ceremony cancel", "end the running ceremony"), 0, "");
     let replacement = format!("replace-member {} {}", founders.address(SIGNERS[2]), founders.address(6));
@@ -235,8 +244,26 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
         [contracts.ecash_contract_address, contracts.name_service_contract_address].map(Option::unwrap);
     founders.on_chain(5, &format!(r#"cosmwasm query {ecash} {{"get_default_deposit_amount":{{}}}}"#), 0, "60000000");
     founders.on_chain(5, &format!(r#"cosmwasm execute {names} {{"accept_admin":{{}}}}"#), 0, "");
+    founders.on_chain(5, "network code --contracts target/contracts", 11, "DIFFERS  group");
     assert_eq!(founders.failures(""), ["links", "admins", "governance", "threshold", "reward pool", "epochs"]);
     founders.on_chain(5, "mixnet advance-epoch", 0, "epoch 0 has ended");
+}
+
+#[test]
+fn the_registry_and_keplr_get_the_founded_chain() {
+    let founders = Founders::new();
+    founders.genesis(&format!("plan.toml {JOINS}"), 0, "");
+    founders.types(0, "network registry --rest https://me:secret@rpc.test/", 9, "no credentials");
+    founders.types(0, "network registry --rest https://rpc.test/rest/ --testnet --out wallets", 0, "keplr.json");
+    let [chain, assets, keplr] = ["chain", "assetlist", "keplr"].map(|name| {
+        let text = founders.read(&format!("wallets/{name}.json"));
+        assert!(!text.contains("local") && !text.contains("this machine"), "{text}");
+        serde_json::from_str::<Value>(&text).unwrap()
+    });
+    assert_eq!([&chain["chain_id"], &keplr["chainId"]], ["test-1"; 2]);
+    assert_eq!([&chain["chain_name"], &assets["chain_name"]], ["testtestnet"; 2]);
+    assert_eq!([&chain["apis"]["rpc"][0]["address"], &keplr["rpc"]], ["http://127.0.0.1:1"; 2]);
+    assert_eq!([&chain["apis"]["rest"][0]["address"], &keplr["rest"]], ["https://rpc.test/rest"; 2]);
 }
 
 #[test]

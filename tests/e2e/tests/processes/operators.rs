@@ -78,7 +78,7 @@ fn a_signer_is_installed_without_its_words_and_every_slip_is_named() {
         assert!(output.status.code() == Some(code) && said.contains(expected), "{line}: {}: {said}", output.status);
         said
     };
-    types("run --folder one", 9, "error: one/config/config.toml does not exist: run `nym-api init` first");
+    types("run --folder one", 9, "error: one/config/config.toml does not exist: select your signer");
     types("epoch --verify 1", 3, "error: no network specified: pass its env file with --config-env-file");
     types("epoch --verify 1 -o json", 3, r#""exit_code":3"#);
     types("config --help", 0, "Show or check");

@@ -89,6 +89,9 @@ async fn a_node_and_a_signer_wait_for_their_chain_and_the_printed_command_bonds_
     for log in ["nym-node.log", "nym-api.log"] {
         eventually(log, async || fs::read_to_string(folder.join(log)).unwrap().contains("waiting for the chain")).await;
     }
+    let waiting = reqwest::get(format!("http://{http}/api/v1/health")).await.unwrap();
+    assert_eq!(waiting.status(), 503);
+    assert!(waiting.text().await.unwrap().contains("waiting for the chain"));
     let has =
         async |line: &str| get(format!("http://{metrics}/metrics")).await.contains(&format!("\nnym_api_{line}\n"));
     eventually("the count of RPC nodes", || has("rpc_nodes 1")).await;
