@@ -209,6 +209,14 @@ mod tests {
         let server = server();
         let accepting = async { server.accept().await.unwrap().accept().await };
         let (client, accepted) = tokio::join!(dial(&server, [9; 32]), accepting);
-        assert!(client.is_err() && accepted.is_err());
+        let cause = |error: io::Error| error.downcast::<quinn::ConnectionError>().unwrap();
+        // TLS's alert `access_denied`, which only the check of the key sends.
+        let denied = quinn::TransportErrorCode::crypto(49);
+        let (client, accepted) = (cause(client.err().unwrap()), cause(accepted.err().unwrap()));
+        assert!(matches!(&client, quinn::ConnectionError::TransportError(error) if error.code == denied), "{client}");
+        assert!(
+            matches!(&accepted, quinn::ConnectionError::ConnectionClosed(close) if close.error_code == denied),
+            "{accepted}"
+        );
     }
 }

@@ -144,7 +144,17 @@ proptest! {
     }
 
     #[test]
-    fn no_text_causes_a_panic(text in "[0-9eTZé’#:=.,( /\"\n-]{0,12}") {
+    fn no_text_causes_a_panic(text in "[0-9eTZé’#:=.,( /\"\n-]{0,12}|[0-9.,' ]{13,60}|\\PC{0,200}") {
         let _any = (base_units(&text, 6, Spreadsheet), unix_seconds(&text), country(&text), check_host(&text), mnemonic(&text));
+    }
+
+    #[test]
+    fn a_mnemonic_among_other_characters_is_read_exactly_or_refused(
+        gaps in prop::collection::vec("[ \n,]|[ \n,]|[ \n,]|[ \n,]| [0-9é’#:=.,(/\"\t-]{0,3} ", 13),
+    ) {
+        let text: String = gaps.iter().zip(WORDS.split(' ').chain([""])).flat_map(|(gap, word)| [gap, word]).collect();
+        if let Ok(read) = mnemonic(&text) {
+            prop_assert_eq!(read.to_string(), WORDS);
+        }
     }
 }
