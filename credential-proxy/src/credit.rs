@@ -124,3 +124,26 @@ fn voucher_hash(code: &str) -> String {
     let letters: String = code.chars().filter(char::is_ascii_alphanumeric).collect();
     hex::encode(Sha256::digest(letters.to_ascii_uppercase().replace('O', "0").replace(['I', 'L'], "1")))
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_released_database_keeps_stock_credit_and_vouchers() {
+        const BUYER: &str = "n1deatz5fv99mvdhykf7w07m5zw7wmsjluj2350t";
+        let (released, folder) = (std::path::Path::new("tests/released/5f2fba63"), tempfile::tempdir().unwrap());
+        for name in ["proxy.db", "credential-proxy.version"] {
+            std::fs::copy(released.join(name), folder.path().join(name)).unwrap();
+        }
+        let database = Database::open(folder.path()).await.unwrap();
+        assert_eq!(database.stock().await.unwrap().free, 2);
+        // The buyer has redeemed the first voucher already.
+        for (code, credit) in [("NXJHR-3DR3W-ZX0WZ-C99N7", 1), ("W3BXS-11ZS8-KH1J0-QG1EG", 4)] {
+            database.redeem_voucher(code, BUYER).await.unwrap();
+            assert_eq!(database.account(BUYER).await.unwrap().unwrap().0, credit);
+        }
+    }
+}

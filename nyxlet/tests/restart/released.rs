@@ -1,6 +1,6 @@
 //! What earlier releases stored and offered.
 //!
-//! `tests/released/96829f30` was written by that commit's `nyxlet --home H --accounts 2 --faucet 7000 --dump-state state.json`,
+//! Each folder of `tests/released` was written by that commit's `nyxlet --home H --accounts 2 --faucet 7000 --dump-state state.json`,
 //! after one payment of the faucet to account 0 and a warp of a million seconds. `answers.json` has its answers to GET requests.
 
 use std::collections::BTreeMap;
@@ -29,21 +29,29 @@ use crate::support::{account, balance, get, succeed, transfer};
 /// The unym of account 0.
 const BALANCE: u128 = 1_000_000_000_007_000;
 
-fn fixture(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/96829f30").join(name)
+/// The first one wrote no version file.
+const RELEASES: [&str; 2] = ["96829f30", "5f2fba63"];
+
+fn fixture(release: &str, name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(release).join(name)
 }
 
 fn released_home() -> TempDir {
+    home_of(RELEASES[0])
+}
+
+fn home_of(release: &str) -> TempDir {
     let home = tempfile::tempdir().unwrap();
-    let mut database = GzDecoder::new(File::open(fixture("state.redb.gz")).unwrap());
+    let mut database = GzDecoder::new(File::open(fixture(release, "state.redb.gz")).unwrap());
     std::io::copy(&mut database, &mut File::create(home.path().join("state.redb")).unwrap()).unwrap();
-    fs::copy(fixture("validator_key.json"), home.path().join("validator_key.json")).unwrap();
+    fs::copy(fixture(release, "validator_key.json"), home.path().join("validator_key.json")).unwrap();
     home
 }
 
-fn assert_resumes(home: &Path) {
+fn assert_resumes(release: &str, home: &Path) {
     let chain = Nyxlet::start(config(home)).unwrap();
-    let answers: BTreeMap<String, Value> = serde_json::from_slice(&fs::read(fixture("answers.json")).unwrap()).unwrap();
+    let answers: BTreeMap<String, Value> =
+        serde_json::from_slice(&fs::read(fixture(release, "answers.json")).unwrap()).unwrap();
     for (path, before) in answers {
         assert_eq!(get(chain.address(), &path).1.parse::<Value>().unwrap(), before, "{path}");
     }
@@ -56,7 +64,9 @@ fn assert_resumes(home: &Path) {
 
 #[test]
 fn a_home_keeps_its_blocks_balances_validator_and_clock() {
-    assert_resumes(released_home().path());
+    for release in RELEASES {
+        assert_resumes(release, home_of(release).path());
+    }
 }
 
 /// The copy is what a kill leaves: a database that was not closed, and no version file yet.
@@ -65,7 +75,7 @@ fn an_interrupted_first_start_loses_nothing() {
     let (home, copy) = (released_home(), released_home());
     let _open = Db::open(home.path()).unwrap();
     fs::copy(home.path().join("state.redb"), copy.path().join("state.redb")).unwrap();
-    assert_resumes(copy.path());
+    assert_resumes(RELEASES[0], copy.path());
 }
 
 #[test]
@@ -89,10 +99,12 @@ fn a_newer_or_damaged_version_is_refused_and_nothing_is_written() {
 
 #[test]
 fn a_dumped_state_loads() {
-    let config = Config { load_state: Some(fixture("state.json")), accounts: 0, ..Config::default() };
-    let chain = Nyxlet::start(config).unwrap();
-    assert_eq!(chain.chain().tip().height(), 4);
-    assert_eq!(balance(chain.address(), &account(0).address, 0), BALANCE);
+    for release in RELEASES {
+        let config = Config { load_state: Some(fixture(release, "state.json")), accounts: 0, ..Config::default() };
+        let chain = Nyxlet::start(config).unwrap();
+        assert_eq!(chain.chain().tip().height(), 4);
+        assert_eq!(balance(chain.address(), &account(0).address, 0), BALANCE);
+    }
 }
 
 #[test]

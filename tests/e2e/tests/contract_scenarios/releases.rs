@@ -58,7 +58,16 @@ fn contracts_released_as_ccd6d9b_migrate_and_pay_out() {
 
 #[test]
 fn contracts_released_as_96829f30_migrate_and_pay_out() {
-    let release = load("96829f30");
+    assert_all_contracts_migrate_and_pay_out("96829f30");
+}
+
+#[test]
+fn contracts_released_as_5f2fba63_migrate_and_pay_out() {
+    assert_all_contracts_migrate_and_pay_out("5f2fba63");
+}
+
+fn assert_all_contracts_migrate_and_pay_out(commit: &str) {
+    let release = load(commit);
     let mut engine = migrated(&release);
     assert_the_quorum_works(&mut engine, &release);
 

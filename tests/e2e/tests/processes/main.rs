@@ -19,6 +19,7 @@ mod payouts;
 mod programs;
 mod proxy;
 mod readme;
+mod released;
 mod services;
 mod tickets;
 mod vpn;
