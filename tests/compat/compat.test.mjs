@@ -1,8 +1,9 @@
 // The comparisons find breaks, and allow additions.
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { flagBreaks, pageFacts } from "./flags.mjs";
+import { defaultFacts, flagBreaks, pageFacts } from "./flags.mjs";
 import { outputBreaks, valueFacts } from "./output.mjs";
+import { changedFacts } from "./results.mjs";
 import { schemaBreaks, schemaFacts } from "./schemas.mjs";
 import { versionBreaks } from "./versions.mjs";
 
@@ -13,6 +14,12 @@ test("a flag may be hidden, but neither removed nor made required", () => {
   deepEqual(breaks(page("", ""), ""), []);
   deepEqual(breaks(page("", ""), "error: unexpected argument '--memo' found"), ["gone: pay: --memo=1"]);
   deepEqual(breaks(page("--memo <TEXT>", memo), ""), ["new: pay: requires --memo"]);
+});
+
+test("a default keeps its value", () => {
+  const facts = (value) => defaultFacts("run", `Usage: run\n\nOptions:\n      --bind <ADDRESS>  Where [default: ${value}]\n      --id <ID>  Who [default: the last one]\n`);
+  deepEqual(facts("[::]:80"), ["run: --bind is [::]:80"]);
+  deepEqual(changedFacts(facts("[::]:80"), facts("[::]:81")), ["gone: run: --bind is [::]:80"]);
 });
 
 test("a message may get optional fields and variants", () => {

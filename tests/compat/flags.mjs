@@ -30,11 +30,19 @@ export function pageFacts(command, page) {
   return facts.map((fact) => `${command}: ${fact}`);
 }
 
-export function flagFacts(programs, command) {
+/** Defaults that are values. Those that are described in words can be reworded. */
+export function defaultFacts(command, page) {
+  return page.split(/^(?= {2}(?:(?:-\w,| {3}) --|[<[][A-Z]))/m).slice(1).flatMap((entry) => {
+    const value = entry.match(/\[default: (\S+?)\](?:\s|$)/)?.[1];
+    return value ? [`${command}: ${entry.match(/--[\w-]+|[<[]\w+[>\]]/)[0]} is ${value}`] : [];
+  });
+}
+
+/** The help pages of a command and of all below it, as pairs of command and page. */
+export function pages(programs, command) {
   const page = help(programs, command).stdout;
   const commands = page.match(/^Commands:\n(.+\n)+/m)?.[0].match(/(?<=^ {2})[\w-]+/gm) ?? [];
-  const below = commands.filter((name) => name !== "help").flatMap((name) => flagFacts(programs, `${command} ${name}`));
-  return [...pageFacts(command, page), ...below];
+  return [[command, page], ...commands.filter((name) => name !== "help").flatMap((name) => pages(programs, `${command} ${name}`))];
 }
 
 /** `ask(command, ...flags)` runs --help. It finds the commands, flags and values that the pages hide. */

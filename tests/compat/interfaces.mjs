@@ -2,9 +2,11 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { flagBreaks, flagFacts, help } from "./flags.mjs";
+import { defaultFacts, flagBreaks, help, pageFacts, pages } from "./flags.mjs";
+import { withLocalnet } from "./localnet.mjs";
 import { outputBreaks, outputFacts } from "./output.mjs";
 import { record, recorded, releases, report } from "./releases.mjs";
+import { changedFacts, resultFacts } from "./results.mjs";
 import { contractFacts, routeFacts, schemaBreaks } from "./schemas.mjs";
 import { versionBreaks, versionFacts } from "./versions.mjs";
 
@@ -12,25 +14,38 @@ const programs = resolve("target/release");
 const openapi = (program) => JSON.parse(execFileSync(join(programs, program), ["openapi"], { maxBuffer: 1 << 26 }));
 const contracts = readdirSync("schema").filter((name) => existsSync(`schema/${name}/api.json`));
 
+const names = ["localnet", "nym-api", "nym-cli", "nym-client", "nym-credential-proxy", "nym-node", "nym-vpnc", "nym-vpnd", "nyxlet"];
+const helpPages = names.flatMap((name) => pages(programs, name));
+const [proxyApi, output, results] = await withLocalnet(programs, resolve("target/contracts"), async (network) => [
+  await (await fetch(new URL("/api/v1/openapi.json", network.report.credential_proxy.url))).json(),
+  outputFacts(network),
+  resultFacts(network),
+]);
+const apis = { "nym-api": openapi("nym-api"), "nym-node": openapi("nym-node"), "nym-credential-proxy": proxyApi };
+
 const parts = {
   flags: [
-    () => ["localnet", "nym-api", "nym-cli", "nym-client", "nym-node", "nym-vpnc", "nyxlet"].flatMap((name) => flagFacts(programs, name)),
+    () => helpPages.flatMap((page) => pageFacts(...page)),
     (released, current) => flagBreaks(released, current, (...words) => help(programs, ...words)),
   ],
-  routes: [() => ["nym-api", "nym-node"].flatMap((name) => [...routeFacts(name, openapi(name))]), schemaBreaks],
+  defaults: [() => helpPages.flatMap((page) => defaultFacts(...page)), changedFacts],
+  routes: [() => Object.entries(apis).flatMap((api) => [...routeFacts(...api)]), schemaBreaks],
   schemas: [() => contracts.flatMap((name) => [...contractFacts(name, JSON.parse(readFileSync(`schema/${name}/api.json`)))]), schemaBreaks],
   versions: [() => versionFacts("."), versionBreaks],
-  output: [() => outputFacts(programs, resolve("target/contracts")), outputBreaks],
+  output: [() => output, outputBreaks],
+  results: [() => results, changedFacts],
 };
 
 const [action, newRelease] = process.argv.slice(2);
 for (const [name, [facts, breaks]] of Object.entries(parts)) {
-  const current = await facts();
+  const current = facts();
   if (action === "record") {
     record(newRelease, name, current);
     continue;
   }
   for (const release of releases) {
+    // The first release lacks the programs that results.sh runs.
+    if (release === "ccd6d9b" && name === "results") continue;
     const released = recorded(release, name);
     report(release, name, breaks(released, current), released.length);
   }
