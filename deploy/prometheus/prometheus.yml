@@ -4,9 +4,7 @@ global:
   scrape_interval: 15s
   evaluation_interval: 15s
 rule_files:
-  - nym-api.rules.yml
-  - nym-node.rules.yml
-  - nyxd.rules.yml
+  - "*.rules.yml"
 scrape_configs:
   - job_name: nym-api
     metrics_path: /metrics
@@ -21,6 +19,11 @@ scrape_configs:
   - job_name: nyxd
     static_configs:
       - targets: ["127.0.0.1:26660"]
+  - job_name: nym-credential-proxy
+    authorization:
+      credentials: "the proxy's NYM_CREDENTIAL_PROXY_AUTH_TOKEN"
+    static_configs:
+      - targets: ["127.0.0.1:8090"]
   # Free disk space, from Prometheus's node exporter.
   - job_name: node-exporter
     static_configs:

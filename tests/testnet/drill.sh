@@ -5,12 +5,13 @@
 # Operators who watch only their own service.
 declare -A watched=([s1]=nym-api [v1]=nyxd [n1]=nym-node)
 
-# background HOST NAME COMMAND…
-background() { on "$1" setsid --fork "${@:3}" </dev/null >"$lab/$1/$2.log" 2>&1; }
+# background HOST NAME COMMAND…: runs a program of this machine with that host's address.
+background() { on_switch ip netns exec "$1" env --chdir="$(home "$1")" setsid --fork "${@:3}" </dev/null >"$lab/$1/$2.log" 2>&1; }
 contract() { sed -n "s/^$1_CONTRACT_ADDRESS=//p" "$(home coordinator)/network.env"; }
 ask() { nym user cosmwasm query "$(contract "$1")" "$2"; }
 holds() { "${@:2}" | jq -e "$1"; }
 messages() { cat "$(home user)/messages.json"; }
+buy_ticketbook() { nym user ecash issue-ticket-book --client-config "$(find "$(home user)/.nym" -path '*/drill/*' -name config.toml)" >/dev/null; }
 supply() { on r1 nyxd query bank total --output json | jq -c .supply; }
 
 firing() {
@@ -28,7 +29,7 @@ start_prometheus() {
     local host job
     for host in "${!watched[@]}"; do
         job=${watched[$host]}
-        cp deploy/prometheus/*.rules.yml "$(home "$host")"
+        on "$host" cp "/usr/share/doc/$job/examples/$job.rules.yml" .
         awk -v job="$job" '/job_name:/ { skips = $3 != job } !skips' deploy/prometheus/prometheus.yml |
             sed 's/credentials: .*/credentials: testnet/' >"$(home "$host")/prometheus.yml"
         # nyxd's gRPC has the default port.
@@ -45,8 +46,8 @@ start_client() {
     type_block user "newcomer: env" GENESIS_URL=http://r1.test/.well-known/acme-challenge/genesis.json \
         HASH="$(sed -n 's/^genesis hash //p' "$lab/coordinator/typed.log")"
     on user nym-client -c network.env websocket init --id drill --force-tls-gateway --enabled-credentials-mode --no-cover >/dev/null
-    nym user ecash issue-ticket-book --client-config "$(find "$(home user)/.nym" -name config.toml)" >/dev/null
-    background user client nym-client websocket run --id drill
+    buy_ticketbook
+    on user setsid --fork nym-client websocket run --id drill </dev/null >"$lab/user/client.log" 2>&1
     eventually 120 "the client" on user bash -c ': </dev/tcp/127.0.0.1/1977'
     background user sender "$node_js" --experimental-websocket "$repo/tests/testnet/sender.mjs"
     goes_on
@@ -95,23 +96,22 @@ migrate() {
     local checksum
     checksum=$(sha256sum <"$(home s1)/next/mixnet_contract.wasm" | cut -c1-64)
     holds ".actions[0] | contains(\"$checksum\")" nym user quorum show "$(cat "$lab/migration")" >/dev/null
+    [[ $(nym user network code --proposal "$(cat "$lab/migration")" 2>&1) = *"DIFFERS  mixnet"* ]] ||
+        fail "other code passes for the proposed one"
+    nym s1 network code --proposal "$(cat "$lab/migration")" --contracts next >/dev/null
     eventually 300 "the migration" nym user quorum execute "$(cat "$lab/migration")"
     nym user network check | grep -q "mixnet ${checksum:0:12}" || fail "the mixnet contract does not run the new code"
 }
 
 lose_and_return() {
     is_silent || fail "alerts fire on the healthy network"
-    on v4 systemctl kill nyxd
-    on r1 systemctl kill nyxd
-    on s4 systemctl kill nym-api
-    nym user ecash issue-ticket-book --client-config "$(find "$(home user)/.nym" -name config.toml)" >/dev/null
+    halt v4 && halt r1 && halt s4
+    buy_ticketbook
     eventually 420 "the alert of the lost validator" fires s1 ValidatorsAbsent
     eventually 420 "the alert of the lost RPC node" fires s1 RpcNodesMissing
     eventually 420 "the alert of the lost signer" fires s1 SignersMissing
     goes_on
-    on v4 systemctl start nyxd
-    on r1 systemctl start nyxd
-    on s4 systemctl start nym-api
+    boot v4 && boot r1 && boot s4
     eventually 420 "the alerts to end" is_silent
 }
 
@@ -122,28 +122,29 @@ replace_signer() {
     nym user account send "$(account_of s5)" 10000nym >/dev/null
     cp "$(home coordinator)"/{plan.toml,*.join} "$(home s5)"
     mnemonic_of s5 | type_block s5 "signer: start"
+    [[ $(on s5 sudo -u nym-api nym-api doctor --folder /var/lib/nym-api 2>&1) = *"quorum propose add-member"* ]] ||
+        fail "doctor does not tell a new signer how to become a member"
     nym user quorum execute "$(pass replace-member "$(account_of s4)" "$(account_of s5)")" >/dev/null
     eventually 600 "the new key shares" holds ".in_service | .epoch_id > $before and .verified_keys == 4" \
         ask COCONUT_DKG '{"get_key_generations":{}}'
     on s4 systemctl stop nym-api
 }
 
-last_proposal() { on v1 nyxd query gov proposals --output json | jq '.proposals | length'; }
-
 upgrade_chain() {
-    local host package before at version=99.0.0
-    local tx=(--from operator --keyring-backend test --chain-id example-1 --gas 400000 --gas-prices 0.025unym --yes --output json)
-    package=$(deploy/debian/build --package nyxd "$(scripts/nyxd build --version $version)" "$lab/packages/next")
-    for host in "${validators[@]}" "${rpcs[@]}"; do on "$host" dpkg --install --force-depends "$package" >/dev/null; done
+    local host package at version=99.0.0 preamble
+    local given=(rpc=https://r2.test:443 chain_id=example-1 NYXD_KEYRING_BACKEND=test NYXD_YES=true)
+    package=$(deploy/debian/build --package nyxd "$(scripts/nyxd build --version $version)" "$shared/packages/next")
+    for host in "${validators[@]}" "${rpcs[@]}"; do on "$host" apt-get install -y "$package" >/dev/null 2>&1; done
     for host in v1 v2 v3; do
         on "$host" rm -rf .nyxd/keyring-test
         mnemonic_of "$host" | on "$host" nyxd keys add operator --recover --keyring-backend test >/dev/null 2>&1
     done
-    before=$(last_proposal) at=$(($(height) + 50))
-    holds '.code == 0' on v1 nyxd tx upgrade software-upgrade v$version --upgrade-height $at --no-validate --title v$version \
-        --summary "Upgrade to $version" --deposit 1000000000unyx "${tx[@]}" >/dev/null
-    eventually 60 "the proposal" on v1 nyxd query gov proposal $((before + 1))
-    for host in v1 v2 v3; do holds '.code == 0' on "$host" nyxd tx gov vote $((before + 1)) yes "${tx[@]}" >/dev/null & done
+    # shellcheck disable=SC2034 # type_block reads it
+    preamble=$(block "validator: transactions") at=$(($(height) + 60))
+    type_block v1 "validator: propose an upgrade" "${given[@]}" VERSION=$version HEIGHT=$at
+    for host in v1 v2 v3; do
+        type_block "$host" "validator: vote" "${given[@]}" ID="$(on v1 nyxd query gov proposals --output json | jq '.proposals | length')" &
+    done
     for host in v1 v2 v3; do wait -n || fail "a validator could not vote"; done
     eventually 120 "the vote's end" holds ".plan.name == \"v$version\"" on v1 nyxd query upgrade plan --output json
     eventually 400 "blocks after the upgrade" has_height $((at + 3))
@@ -160,7 +161,7 @@ pool_adds_up() {
 }
 
 nothing_is_lost() {
-    nym user ecash issue-ticket-book --client-config "$(find "$(home user)/.nym" -name config.toml)" >/dev/null
+    buy_ticketbook
     goes_on
     touch "$(home user)/stop"
     eventually 300 "all messages" holds .isDone messages
@@ -180,6 +181,12 @@ drill() {
     stage "the migration, after its delay" migrate
     stage "a validator, an RPC node and a signer are lost" lose_and_return
     stage "a signer is replaced" replace_signer
+    stage "a signer is backed up and restored" restore_signer
+    stage "a signer's package is removed and installed again" reinstall_signer
+    stage "a node's upgrade fails" fail_node_upgrade
+    stage "a bridge on port 443" bridge_on_443
+    stage "a credential proxy beside a node" proxy_beside_node
+    stage "files for wallets" wallet_files
     stage "the chain is upgraded" upgrade_chain
     stage "nothing is lost" nothing_is_lost
     print_stages

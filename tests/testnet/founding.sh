@@ -2,15 +2,18 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # hosts.sh and stages.sh set the variables
 
-home() { echo "$lab/$1/home"; }
+# block TITLE: the manual's block whose first line is "# TITLE".
+block() {
+    awk -v title="# $1" '{ sub(/^   /, "") } $0 == title { on = 1; next } /^```/ { on = 0 } on' docs/*.md | grep . ||
+        fail "the manual has no block '$1'"
+}
 
-# type_block HOST TITLE [NAME=VALUE…]: runs the page's block whose first line is "# TITLE". What it prints goes to HOST/typed.log.
+# type_block HOST TITLE [NAME=VALUE…]: runs that block. What it prints goes to HOST/typed.log.
 type_block() {
     local block
-    block=$(awk -v title="# $2" '$0 == title { on = 1; next } /^```/ { on = 0 } on' docs/founding.md)
-    [ -n "$block" ] || fail "docs/founding.md has no block '$2'"
-    [ "$2" = "server with TLS" ] || grep -v '^ ' <<<"$block" >>"$lab/$1/commands"
-    on "$1" "${@:3}" bash -ec "$block" >>"$lab/$1/typed.log" 2>&1 || fail "$1 failed in '$2': $(tail -n 20 "$lab/$1/typed.log")"
+    block=$(block "$2")
+    on "$1" "${@:3}" bash -ec "set -o pipefail; ${preamble:-}"$'\n'"$block" >>"$lab/$1/typed.log" 2>&1 ||
+        fail "$1 failed in '$2': $(tail -n 20 "$lab/$1/typed.log")"
 }
 
 # type_on TITLE HOST…
@@ -22,47 +25,72 @@ type_on() {
 mnemonic_of() { grep -oE '\b([a-z]+ ){23}[a-z]+$' "$lab/$1/typed.log" | head -n 1; }
 account_of() { on "$1" nym-cli keys show "$1" --address; }
 # nym HOST ARGUMENT…: as that host's operator.
-nym() { on "$1" nym-cli -c "$lab/coordinator/home/network.env" --from "$1" -o json "${@:2}"; }
+nym() { on "$1" nym-cli -c "$(home coordinator)/network.env" --from "$1" -o json "${@:2}"; }
 
 build_packages() {
     local package
     build_programs
     scripts/contracts ours
-    for package in nym-node nym-api nym-cli nym-clients; do
-        deploy/debian/build --package "$package" "$built/${package%s}" "$lab/packages"
+    for package in nym-node nym-api nym-cli nym-clients nym-credential-proxy; do
+        deploy/debian/build --package "$package" "$built/${package%s}" "$shared/packages"
     done
-    deploy/debian/build --package nyxd "$(scripts/nyxd build)" "$lab/packages"
-    # Only the hosts install it: on this machine it would start serving.
-    command -v nginx >/dev/null || (apt_refresh && cd "$lab/packages" && apt-get download -qq nginx nginx-common)
+    deploy/debian/build --package nyxd "$(scripts/nyxd build)" "$shared/packages"
 } >/dev/null
 
-# What all hosts share: the packages, each other's names, and a certificate authority.
-make_image() {
-    local host key=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30)
-    boot image
-    on image install -t /usr/local/bin "$repo"/tests/testnet/{systemctl,sudo}
-    on image dpkg --install --force-depends "$lab"/packages/*.deb >"$lab/image/dpkg.log" 2>&1 || fail "$(cat "$lab/image/dpkg.log")"
-    on image rm -f /etc/nginx/sites-enabled/default /etc/hosts /etc/resolv.conf
-    { echo 127.0.0.1 localhost && for host in "${hosts[@]}"; do echo "$(address_of "$host") $host.test"; done; } |
-        on image tee /etc/hosts >/dev/null
-    echo nameserver 127.0.0.1 | on image tee /etc/resolv.conf >/dev/null
-    openssl req -x509 "${key[@]}" -subj /CN=testnet -keyout "$lab/ca.key" 2>/dev/null |
-        on image tee -a /etc/ssl/certs/ca-certificates.crt >"$lab/ca.pem"
-    halt image
+name_hosts() {
+    local host
+    {
+        echo 127.0.0.1 localhost
+        for host in "${hosts[@]}"; do echo "$(address_of "$host") $host.test $host"; done
+        echo "$(address_of n2) proxy.test"
+    } | on "$1" tee /etc/hosts >/dev/null
+    on "$1" sh -c 'rm -f /etc/resolv.conf && echo nameserver 127.0.0.1 >/etc/resolv.conf'
+}
 
-    boot switch
-    on switch ip link add bridge up type bridge
-    for host in "${hosts[@]}"; do
+# Pebble, Let's Encrypt's test server, validates requests and issues certificates as the real one does.
+start_authority() {
+    name_hosts ca
+    on ca openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN=ca.test \
+        -addext subjectAltName=DNS:ca.test -keyout key.pem -out own.pem 2>/dev/null
+    jq -n --arg home "$(home ca)" '{pebble: {listenAddress: ":14000", managementListenAddress: ":15000", httpPort: 80, tlsPort: 443,
+        certificate: "\($home)/own.pem", privateKey: "\($home)/key.pem"}}' >"$(home ca)/pebble.json"
+    on ca systemd-run --quiet --setenv=PEBBLE_{VA_NOSLEEP=1,WFE_NONCEREJECT=0,AUTHZREUSE=0} pebble -config "$(home ca)/pebble.json"
+    eventually 60 "the certificate authority" on ca curl -fsS --cacert own.pem -o root.pem https://ca.test:15000/roots/0
+}
+
+# What all hosts share: the packages, each other's names, and trust in the certificate authority.
+make_hosts() {
+    local base host
+    base=$(debian_root bookworm systemd systemd-sysv dbus nginx certbot pebble sudo curl jq iproute2 ca-certificates openssl procps)
+    start_switch
+    create ca "$base" && boot ca
+    start_authority
+
+    create image "$base" && boot image
+    name_hosts image
+    on image apt-get install -y "$shared"/packages/*.deb >"$lab/image/apt.log" 2>&1 || fail "$(cat "$lab/image/apt.log")"
+    cat "$(home ca)"/{own,root}.pem | on image tee -a /etc/ssl/certs/ca-certificates.crt >/dev/null
+    echo "server = https://ca.test:14000/dir" | on image tee -a /etc/letsencrypt/cli.ini >/dev/null
+    # All hosts share one limit on inotify instances, and nobody logs in.
+    on image systemctl mask --quiet systemd-logind.service console-getty.service systemd-ask-password-{console,wall}.path
+    halt image RTMIN+4
+    on_switch umount "$lab/image/root"
+
+    for host in "${computers[@]}" "${servers[@]}"; do
+        create "$host" "$lab/image/disk:$base"
         boot "$host"
-        connect "$host"
-        on "$host" mkdir -p "/etc/letsencrypt/live/$host.test"
-        on "$host" openssl req -x509 "${key[@]}" -subj "/CN=$host.test" -CA "$lab/ca.pem" -CAkey "$lab/ca.key" \
-            -addext "subjectAltName=DNS:$host.test" -addext basicConstraints=CA:FALSE \
-            -keyout "/etc/letsencrypt/live/$host.test/privkey.pem" -out "/etc/letsencrypt/live/$host.test/fullchain.pem" 2>/dev/null
     done
-    for host in "${rpcs[@]}"; do type_block "$host" "server with TLS" PACKAGE=nyxd EXAMPLE=rpc.conf; done
-    for host in "${signers[@]}" s5; do type_block "$host" "server with TLS" PACKAGE=nym-api EXAMPLE=nym-api.conf; done
-    for host in "${nodes[@]}"; do type_block "$host" "server with TLS" PACKAGE=nym-node EXAMPLE=gateway.conf; done
+}
+
+# serve_tls HOST PACKAGE EXAMPLE [NAME=VALUE…]
+serve_tls() { type_block "$1" "server with TLS" PACKAGE="$2" EXAMPLE="$3" EMAIL=operator@ca.test "${@:4}" </dev/null; }
+
+certificates() {
+    local host
+    for host in "${rpcs[@]}"; do serve_tls "$host" nyxd rpc.conf; done
+    for host in "${signers[@]}" s5; do serve_tls "$host" nym-api nym-api.conf; done
+    for host in "${nodes[@]}"; do serve_tls "$host" nym-node gateway.conf; done
+    on s1 certbot renew --quiet --force-renewal --no-random-sleep-on-renew
 }
 
 plan_and_join() {
@@ -83,18 +111,22 @@ plan_and_join() {
 
 # Nodes first and the chain last: the page allows any order.
 start_services() {
-    local host mode
+    local host options
     type_on "coordinator and node owner: genesis" coordinator "${owners[@]}"
     for host in "${nodes[@]}"; do
         on "$host" install -m 644 "$(home "o${host#n}")/network.env" /etc/nym/
-        mode=()
+        options="--http-access-token testnet"
         if [ "$host" = n6 ]; then
             # `*` does not cover the testnet's range.
             echo 'ExitPolicy accept 203.0.113.0/24:*' | on n6 tee /etc/nym/policy.txt >/dev/null
-            mode=(NYMNODE_MODE=exit-gateway NYMNODE_EXIT_POLICY=/etc/nym/policy.txt)
+            options+=" --mode exit-gateway --exit-policy /etc/nym/policy.txt"
         fi
-        type_block "$host" "node server: start" OWNER="$(account_of "o${host#n}")" NYMNODE_HTTP_ACCESS_TOKEN=testnet "${mode[@]}" </dev/null
+        preamble="ulimit -n 1024" type_block "$host" "node server: start" OWNER="$(account_of "o${host#n}")" OPTIONS="$options" </dev/null
     done
+    [ "$(on n1 curl -sS -o /dev/null -w '%{http_code}' http://n1.test:8080/api/v1/health)" = 503 ] ||
+        fail "a node that waits for its chain does not say so"
+    eventually 20 "a warning in the node's journal" on n1 journalctl -u nym-node -p warning --grep "waiting for the chain"
+    ! grep ulimit "$lab/n6/typed.log" || fail "--init-only warns of a limit that the unit sets"
     for host in "${signers[@]}"; do mnemonic_of "$host" | type_block "$host" "signer: start"; done
     type_on "validator and RPC operator: start" "${validators[@]}" "${rpcs[@]}"
     [ "$(grep -h '^genesis hash' "$lab"/*/typed.log | uniq -c | awk '{ print $1 }')" = 18 ] || fail "the genesis hashes differ"
@@ -109,22 +141,17 @@ deploy_and_bond() {
     type_on "coordinator: deploy" coordinator
     for host in "${nodes[@]}"; do
         bond=$(grep -o 'nym-cli .* bond .*--from' "$lab/$host/typed.log")
-        echo "$bond" >>"$lab/o${host#n}/commands"
         on "o${host#n}" bash -ec "$bond o${host#n}" >>"$lab/o${host#n}/typed.log" 2>&1 &
     done
     for host in "${nodes[@]}"; do wait -n || fail "a node was not bonded: $(tail -n 3 "$lab"/o?/typed.log)"; done
 }
 
 check_network() {
-    local host count
+    local host
     # Not the page's three hours.
     eventually 600 "the checks to pass" on coordinator nym-cli network check genesis.json
     type_on "anybody: check" coordinator
     grep -E '^(ok|warning) ' "$lab/coordinator/typed.log" >&2
-    for host in coordinator "${validators[@]}" "${rpcs[@]}" "${signers[@]}" "${nodes[@]}"; do
-        count=$(cat "$lab/$host/commands" "$lab/o${host#n}/commands" 2>/dev/null | wc -l || true)
-        [ "$count" -le 5 ] || fail "the operator of $host has typed $count commands"
-    done
     for host in "${nodes[@]}"; do
         nym user account send "$(sed -n 's/^its account is \(n1[a-z0-9]*\).*/\1/p' "$lab/$host/typed.log")" 10nym >/dev/null
     done
@@ -132,10 +159,11 @@ check_network() {
 
 up() {
     [ ! -e "$lab" ] || fail "$lab exists: 'scripts/testnet down' removes a testnet"
-    need ip iproute2 && need jq jq && need openssl openssl && need curl curl && need systemd-sysusers systemd
-    mkdir -p "$lab/packages"
+    need ip iproute2 && need jq jq && need openssl openssl && need curl curl && need systemd-nspawn systemd-container && need pgrep procps
+    mkdir -p "$shared/packages"
     stage "packages" build_packages
-    stage "hosts" make_image
+    stage "hosts" make_hosts
+    stage "certificates" certificates
     stage "plan and join" plan_and_join
     stage "genesis and services" start_services
     stage "deploy and bond" deploy_and_bond

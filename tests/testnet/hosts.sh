@@ -3,8 +3,14 @@
 : "${lab:?}" "${repo:?}"
 
 validators=(v1 v2 v3 v4) rpcs=(r1 r2 r3) signers=(s1 s2 s3 s4) nodes=(n1 n2 n3 n4 n5 n6) owners=(o1 o2 o3 o4 o5 o6)
-# s5 replaces a signer in the drill.
-hosts=(coordinator user "${validators[@]}" "${rpcs[@]}" "${signers[@]}" s5 "${nodes[@]}" "${owners[@]}")
+# s5 replaces a signer in the drill. Computers run no services, and so no systemd.
+servers=("${validators[@]}" "${rpcs[@]}" "${signers[@]}" s5 "${nodes[@]}") computers=(coordinator user "${owners[@]}")
+hosts=(ca "${computers[@]}" "${servers[@]}")
+# All hosts see this folder, which holds the packages and their operators' homes.
+shared=$lab/shared
+cgroup=$(findmnt --types cgroup2 --first-only --noheadings --output TARGET || true)/nym-testnet-$(sha256sum <<<"$lab" | cut -c1-8)
+
+home() { echo "$shared/$1"; }
 
 # Programs take this documentation range for public addresses, so none needs --local.
 address_of() {
@@ -15,57 +21,81 @@ address_of() {
     fail "there is no host $1"
 }
 
-# Its first process, if that still is the one that was started.
-pid_of() {
+# The switch's first process, if that still is the one that was started. All hosts run inside its namespaces, and end with it.
+switch_pid() {
     local pid
-    pid=$(cat "$lab/$1/pid" 2>/dev/null) && grep -qzxF "$lab/$1" "/proc/$pid/cmdline" 2>/dev/null && echo "$pid"
+    pid=$(cat "$lab/switch/pid" 2>/dev/null) && grep -qzxF "$lab/switch" "/proc/$pid/cmdline" 2>/dev/null && echo "$pid"
 }
 
-# on HOST [NAME=VALUE…] COMMAND…
-on() {
+# on_switch COMMAND…: with this machine's files.
+on_switch() {
     local pid
-    pid=$(pid_of "$1") || fail "the host $1 does not run: start it with 'scripts/testnet up'"
-    nsenter --target "$pid" --net --mount --uts --pid env --chdir="$lab/$1/home" -i HOME="$lab/$1/home" LANG=C.UTF-8 \
-        PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin NAME="$1" HOST="$1.test" NYM_KEY_PASSPHRASE="passphrase of $1" \
-        LOGS="$lab/$1" "${@:2}"
+    pid=$(switch_pid) || fail "the testnet does not run: start it with 'scripts/testnet up'"
+    nsenter --target "$pid" --net --mount --pid --cgroup env --chdir="$lab/switch" LOGS="$lab/switch" "$@"
 }
 
-# boot HOST: namespaces in which the system's folders are overlays, above those of the host `image`. Killing the first process
-# ends all others.
-boot() {
-    local folder=$lab/$1
-    mkdir -p "$folder"/{home,changes/{etc,usr,opt,var},scratch/{etc,usr,opt,var}}
+start_switch() {
+    [[ $cgroup = /*/* ]] || fail "systemd needs a mounted cgroup2 file system"
+    mkdir -p "$lab/switch" "$cgroup"
     # shellcheck disable=SC2016 # the inner shell expands it
-    setsid --fork unshare --net --mount --uts --pid --fork bash -ec '
+    setsid --fork sh -c 'echo $$ >"$0/cgroup.procs" && exec "$@"' "$cgroup" unshare --net --mount --pid --cgroup --fork bash -ec '
         read -r pid _ </proc/self/stat
-        for part in etc usr opt var; do
-            lower=/$part
-            [ "$1" = image ] || lower=${0%/*}/image/changes/$part:$lower
-            mount -t overlay -o "lowerdir=$lower,upperdir=$0/changes/$part,workdir=$0/scratch/$part" overlay "/$part"
-        done
         mount -t tmpfs tmpfs /run
         mount -t proc proc /proc
-        echo "$1" >/proc/sys/kernel/hostname
-        ip link set lo up
+        mount -t tmpfs tmpfs /sys/fs/cgroup
+        mount -t cgroup2 none /sys/fs/cgroup
+        ip link add bridge up type bridge
         echo "$pid" >"$0/pid"
-        while true; do sleep 3600 || true; done' "$folder" "$1" </dev/null >"$folder/boot.log" 2>&1
-    eventually 20 "the host $1 to boot ($folder/boot.log)" pid_of "$1"
+        while true; do sleep 3600 || true; done' "$lab/switch" </dev/null >"$lab/switch/boot.log" 2>&1
+    eventually 20 "the switch to start ($lab/switch/boot.log)" switch_pid
 }
 
-halt() {
-    local pid
-    pid=$(pid_of "$1") || return 0
-    kill -KILL "$pid"
-    eventually 60 "the host $1 to end" test ! -e "/proc/$pid"
+# on HOST [NAME=VALUE…] COMMAND…: as root, in its operator's home.
+on() {
+    [ -s "$lab/$1/pid" ] || fail "the host $1 does not run"
+    on_switch nsenter --target "$(cat "$lab/$1/pid")" --all --root env --chdir="$(home "$1")" -i HOME="$(home "$1")" LANG=C.UTF-8 \
+        PATH=/usr/sbin:/usr/bin NAME="$1" HOST="$1.test" NYM_KEY_PASSPHRASE="passphrase of $1" SYSTEMD_PAGER= "${@:2}"
 }
 
-connect() {
-    on switch ip link add "$1" master bridge up type veth peer name "$1-end"
-    nsenter --target "$(pid_of switch)" --net ip link set "$1-end" netns "$(pid_of "$1")" name eth0
-    on "$1" ip address add "$(address_of "$1")/24" dev eth0
-    on "$1" ip link set eth0 up
+# create HOST LAYERS: its disk, as an overlay on these folders, and its link.
+create() {
+    local folder=$lab/$1
+    mkdir -p "$folder"/{disk/etc,work,root} "$(home "$1")"
+    echo "$1" >"$folder/disk/etc/hostname"
+    tr -d - </proc/sys/kernel/random/uuid >"$folder/disk/etc/machine-id"
+    on_switch mount -t overlay -o "lowerdir=$2,upperdir=$folder/disk,workdir=$folder/work" overlay "$folder/root"
+    on_switch ip netns add "$1"
+    on_switch ip -n "$1" link set lo up
+    [ "$1" != image ] || return 0
+    on_switch ip link add "$1" master bridge up type veth peer name eth0 netns "$1"
+    on_switch ip -n "$1" address add "$(address_of "$1")/24" dev eth0
+    on_switch ip -n "$1" link set eth0 up
     # Through a router that does not exist, so that programs find their own address as on a server.
-    on "$1" ip route add default via 203.0.113.1
+    on_switch ip -n "$1" route add default via 203.0.113.1
+}
+
+# Without bpf, systemd would silently ignore the units' device policies.
+boot() {
+    local folder=$lab/$1 first=(--boot) init=systemd
+    [[ " ${computers[*]} " != *" $1 "* ]] || { first=(sleep infinity) init=sleep; }
+    rm -f "$folder"/{pid,nspawn}
+    # shellcheck disable=SC2016 # the inner shell expands it
+    on_switch setsid --fork sh -ec 'mkdir -p "/sys/fs/cgroup/$0"; echo $$ | tee "$1" >"/sys/fs/cgroup/$0/cgroup.procs"; shift; exec "$@"' \
+        "$1" "$folder/nspawn" env SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 systemd-nspawn --directory "$folder/root" --machine "$1" \
+        --register=no --keep-unit --system-call-filter=bpf --capability=CAP_BPF --network-namespace-path "/run/netns/$1" \
+        --resolv-conf=off --link-journal=no --console=passive --bind "$shared" "${first[@]}" </dev/null >"$folder/boot.log" 2>&1
+    eventually 60 "the host $1 to start ($folder/boot.log)" on_switch pgrep --pidfile "$folder/nspawn" --exact systemd-nspawn
+    eventually 60 "the first process of $1 ($folder/boot.log)" on_switch pgrep --parent "$(cat "$folder/nspawn")" --exact $init
+    cp "$lab/last.log" "$folder/pid"
+    [ $init = sleep ] || eventually 120 "the host $1 to boot" on "$1" systemctl is-active --quiet multi-user.target
+}
+
+# halt HOST [SIGNAL]: by default a power cut.
+halt() {
+    on_switch kill -s "${2:-KILL}" "$(cat "$lab/$1/pid")"
+    eventually 60 "the host $1 to end" on_switch test ! -e "/proc/$(cat "$lab/$1/nspawn")"
+    rm "$lab/$1/pid"
+    on_switch find "/sys/fs/cgroup/$1" -depth -type d -delete
 }
 
 # A filter in user space between two tap devices, because not every kernel has netem.
@@ -85,7 +115,7 @@ set_link() {
     done
     [ "$delay$loss" = 00 ] || { need vde_switch vde-switch && need wirefilter vde-wirefilter; }
     on "$host" ip link set eth0 mtu "$mtu"
-    on switch bash "$repo/tests/testnet/filter" "$host" "$delay" "$loss" "$mtu"
+    on_switch bash "$repo/tests/testnet/filter" "$host" "$delay" "$loss" "$mtu"
 }
 
 # eventually SECONDS WHAT COMMAND…
@@ -99,12 +129,16 @@ eventually() {
 }
 
 stop_hosts() {
-    local host
-    for host in "${hosts[@]}" switch image; do halt "$host"; done
+    local pid
+    if pid=$(switch_pid); then
+        kill -KILL "$pid"
+        eventually 120 "the hosts to end" test ! -e "/proc/$pid"
+    fi
+    [ ! -d "$cgroup" ] || eventually 20 "their control groups to be free" find "$cgroup" -depth -type d -delete
 }
 
 down() {
-    [ -e "$lab/packages" ] || return 0
+    [ -e "$shared/packages" ] || return 0
     stop_hosts
-    rm -rf "$lab"
+    rm -rf --one-file-system "$lab"
 }

@@ -1,0 +1,24 @@
+groups:
+  - name: nym-credential-proxy
+    rules:
+      - alert: CredentialProxyDown
+        expr: up{job="nym-credential-proxy"} == 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: the credential proxy does not answer
+          what_to_do: Read `journalctl -u nym-credential-proxy`, and check the token in prometheus.yml.
+      - alert: CredentialProxyCannotBuy
+        expr: nym_credential_proxy_shortage == 1
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: the credential proxy cannot buy deposits
+          what_to_do: Run the proxy's doctor. Its wallet is empty, its daily limit is reached, or the chain is unreachable.
+      - alert: CredentialProxyOrdersWait
+        expr: nym_credential_proxy_orders_pending > 0 and delta(nym_credential_proxy_orders_issued[15m]) <= 0
+        for: 15m
+        labels: { severity: notice }
+        annotations:
+          summary: orders wait, and none is signed
+          what_to_do: Run the proxy's doctor, which says whether enough signers answer.

@@ -1,0 +1,80 @@
+# What operators do with their packages and units, by the manual. Part of the drill; sourced by scripts/testnet.
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # hosts.sh and stages.sh set the variables
+
+signs() { holds .body.hasSigningKeys on user curl -fsS "https://$1.test/v1/ecash/signer-status"; }
+
+restore_signer() {
+    local identity round backup
+    identity=$(on s2 sudo -u nym-api nym-api identity show --folder /var/lib/nym-api)
+    type_block s2 "signer: back up"
+    on s2 systemctl is-active --quiet nym-api-backup.timer || fail "the backup's timer does not run"
+    for round in 2 3; do
+        # The folders are named by the second.
+        sleep 1
+        on s2 systemctl start nym-api-backup || fail "backup $round failed: $(on s2 journalctl -n 20 -u nym-api-backup)"
+    done
+    [ "$(on s2 ls /var/backups/nym-api | wc -l)" = 2 ] || fail "the timer does not keep exactly two backups"
+    backup=/var/backups/nym-api/$(on s2 ls /var/backups/nym-api | tail -n 1)
+    on s2 sh -c 'systemctl stop nym-api && rm -r /var/lib/nym-api/data'
+    for round in 4 5; do
+        sleep 1
+        if on s2 systemctl start nym-api-backup 2>/dev/null; then fail "backup $round of a signer without data is reported as good"; fi
+    done
+    type_block s2 "signer: restore" BACKUP="$backup"
+    eventually 120 "the restored signer" signs s2
+    [ "$(on s2 sudo -u nym-api nym-api identity show --folder /var/lib/nym-api)" = "$identity" ] || fail "it has another identity"
+    # Three of four signers are needed, so this purchase needs the restored one.
+    on s3 systemctl stop nym-api
+    eventually 300 "a ticketbook from the restored signer" buy_ticketbook
+    on s3 systemctl start nym-api
+}
+
+reinstall_signer() {
+    on s4 apt-get remove -y nym-api >/dev/null 2>&1
+    [[ $(on s4 apt-get install -y "$shared"/packages/nym-api_*.deb 2>&1) = *"systemctl enable --now nym-api"* ]] ||
+        fail "the installation does not say that the signer is disabled"
+}
+
+fail_node_upgrade() {
+    local broken=$lab/broken/nym-node package before
+    before=$(on n3 nym-node --version)
+    # It can be packaged, but does not serve.
+    printf '#!/bin/sh\ncase "$*" in *run*) exit 1 ;; esac\n' | install -D /dev/stdin "$broken"
+    package=$(deploy/debian/build "$broken" "$shared/packages/broken" 99)
+    if on n3 apt-get install -y "$package" >"$lab/n3/apt.log" 2>&1; then fail "the failed upgrade is reported as done"; fi
+    [ "$(on n3 nym-node --version)" = "$before" ] || fail "the earlier node is not back: $(cat "$lab/n3/apt.log")"
+    on n3 curl -fsS http://n3.test:8080/api/v1/health >/dev/null
+    on n3 apt-get install -y --reinstall "$shared"/packages/nym-cli_*.deb >"$lab/n3/apt.log" 2>&1 ||
+        fail "apt is unusable: $(cat "$lab/n3/apt.log")"
+    [ -z "$(on n3 dpkg --audit)" ] || fail "a package is left half configured"
+}
+
+bridge_on_443() {
+    type_block n5 "node server: bridge on port 443"
+    on n5 ss -Hlun 'sport = :443' | grep -q . || fail "nothing listens on 443/udp"
+}
+
+proxy_beside_node() {
+    local code
+    on n2 nym-cli keys add n2 >"$lab/n2/typed.log" 2>&1
+    nym user account send "$(account_of n2)" 5000nym >/dev/null
+    serve_tls n2 nym-credential-proxy credential-proxy.conf HOST=proxy.test
+    block "/etc/nym/credential-proxy.env" | sed "s/\"…\"/\"$(mnemonic_of n2)\"/; s/…/$(openssl rand -hex 32)/; s/proxy.example/proxy.test/" |
+        on n2 install -m 600 /dev/stdin /etc/nym/credential-proxy.env
+    type_block n2 "proxy: start"
+    code=$(tail -n 1 "$lab/n2/typed.log")
+    eventually 60 "the proxy's doctor" on n2 bash -ec "$(block "proxy: check")"
+    on user nym-vpnc -c network.env account proxy https://proxy.test >/dev/null
+    on user nym-vpnc account voucher "$code" >/dev/null
+    on user nym-vpnc account obtain-ticketbooks >/dev/null
+}
+
+wallet_files() {
+    local rest
+    type_block r3 "RPC operator: serve REST"
+    type_block coordinator "anybody: files for wallets" REST=https://r3.test/rest
+    rest=$(jq -r .rest "$(home coordinator)/keplr.json")
+    eventually 120 "the REST endpoint" holds ".default_node_info.network == $(jq .chainId "$(home coordinator)/keplr.json")" \
+        on user curl -fsS "$rest/cosmos/base/tendermint/v1beta1/node_info"
+}
