@@ -27,6 +27,34 @@ choose_compiler() {
     linker="-C linker=wasm-ld -C link-arg=--allow-undefined"
 }
 
+# What a release's contracts are built with. Any other version of either gives other bytes.
+release_rustc="rustc 1.95.0 (59807616e 2026-04-14)"
+release_wasm_opt=108
+
+# In place of choose_compiler: selects those tools, or says how to get them.
+choose_release_tools() {
+    local version=${release_rustc#rustc }
+    version=${version%% *}
+    [ "$(git rev-parse --show-toplevel --is-shallow-repository 2>/dev/null | paste -sd' ')" = "$(pwd -P) false" ] ||
+        fail "the contracts name their last commit, so a release needs a git clone with its history: git fetch --unshallow"
+    [ "$(uname -sm)" = "Linux x86_64" ] || fail "releases of the contracts are built on x86-64 Linux"
+    [ "$(rustc --version)" = "$release_rustc" ] || export RUSTUP_TOOLCHAIN=$version RUSTUP_AUTO_INSTALL=0
+    if [ "$(rustc --version 2>/dev/null)" != "$release_rustc" ] ||
+        ! { [ -d "$(library_source)" ] || { [ -z "${NYM_NO_INSTALL:-}" ] && rustup component add rust-src >&2; }; }; then
+        fail "a release needs $release_rustc: run 'rustup toolchain install $version --profile minimal --component rust-src'"
+    fi
+    export RUSTC_BOOTSTRAP=1
+    unset CARGO_ENCODED_RUSTFLAGS RUSTC "${!CARGO_PROFILE_@}" "${!BINARYEN_@}"
+    has_release_wasm_opt && return
+    export PATH=$repo/deploy/wasm-opt/node_modules/.bin:$PATH
+    need node nodejs
+    has_release_wasm_opt || { need npm npm && npm ci --prefix deploy/wasm-opt --silent --no-audit --no-fund --prefer-offline; }
+    hash -r
+    has_release_wasm_opt || fail "a release needs wasm-opt $release_wasm_opt, and deploy/wasm-opt does not provide it"
+}
+
+has_release_wasm_opt() { [ "$(wasm-opt --version 2>/dev/null | cut -d' ' -f3)" = "$release_wasm_opt" ]; }
+
 library_source() { printf '%s/lib/rustlib/src/rust/library' "$(rustc --print sysroot)"; }
 
 need_package() {
