@@ -14,6 +14,12 @@ fail() {
     exit 1
 }
 
+# skipped REASON: something could not be tested here. The summary of scripts/test repeats the reason.
+skipped() {
+    say "SKIPPED: $*"
+    [ -z "${NYM_SKIP_LOG:-}" ] || echo "$*" >>"$NYM_SKIP_LOG"
+}
+
 # stage NAME COMMAND...: runs it, prints how long it took, stops at the first failure.
 stage() {
     local name=$1 started=$SECONDS status
@@ -92,6 +98,7 @@ need_cargo_tool() {
     CARGO_PROFILE_DEV_DEBUG=false env -u CARGO_TARGET_DIR cargo install --locked --debug --root "$folder" "$name@$version"
 }
 need_nextest() { need_cargo_tool cargo-nextest 0.9.132 conda; }
+need_cargo_deny() { need_cargo_tool cargo-deny 0.19.0 conda; }
 
 # Cargo for the root workspace. If NYM_CLIPPY holds a lint option, clippy compiles our crates. That lints and builds in one
 # pass, where `cargo clippy` would check every dependency once more.
