@@ -253,8 +253,11 @@ async fn a_transaction_stands_in_no_block_after_its_last_one() {
     let height = alice.queries().latest_block().await.unwrap().height;
     let until = |height| Terms { last_block: Some(height), ..Terms::default() };
     let message = bank_send(alice.address(), client(&chain, 1).address(), &unym(1));
-    // The node takes it while that block is the last one, and it comes to nothing in the next.
-    let late = alice.submit(vec![message.clone()], "", until(height)).await.unwrap().included().await.unwrap_err();
+    // The node refuses it, and the next block shows that no earlier copy can take effect either.
+    let late = async { alice.submit(vec![message.clone()], "", until(height)).await?.included().await };
+    let (late, mined) = tokio::join!(late, chain.chain().mine(1, None));
+    mined.unwrap();
+    let late = late.unwrap_err();
     assert_eq!(late.chain_failure().map(|failure| failure.code), Some(30), "{late}");
     let sent = alice.submit(vec![message], "", until(height + 2)).await.unwrap().included().await.unwrap();
     assert_eq!(sent.height, height + 2);

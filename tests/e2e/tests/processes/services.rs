@@ -129,7 +129,8 @@ async fn a_monitor_buys_one_ticketbook_and_only_within_its_limit() {
     let mut network = localnet::mixing(setup).await.unwrap();
     let described = nym_network::Network::read_env_file(&network.env_file()).unwrap();
     let chain = nyxd_client::QueryClient::from_network(&described).unwrap();
-    let ecash = nyxd_client::QuorumContracts::of(&described, chain).unwrap().ecash;
+    let ecash = nyxd_client::QuorumContracts::of(&described, chain.clone()).unwrap().ecash;
+    let today = async || chain.latest_block().await.unwrap().time / 86_400;
     let price = u64::try_from(ecash.default_deposit().await.unwrap().amount.u128()).unwrap();
     let (home, url) = (network.signers[0].home.clone(), network.signers[0].url().clone());
     let config = Config::load(&home.join("config/config.toml")).unwrap();
@@ -146,6 +147,7 @@ async fn a_monitor_buys_one_ticketbook_and_only_within_its_limit() {
         (Some(price - 1), "nym_api_monitor_purchase_failures_total", None, "0 of the daily limit"),
         (Some(3 * price), "nym_api_monitor_loops_returned_total", Some(0), &format!("{price} of {} spent", 3 * price)),
     ] {
+        let first_day = today().await;
         if let Some(limit) = limit {
             network.signers[0].stop().await;
             MonitorPurchases::with_daily_limit(limit).store(&config).unwrap();
@@ -160,7 +162,9 @@ async fn a_monitor_buys_one_ticketbook_and_only_within_its_limit() {
         }
         assert_eq!(ecash.latest_deposit().await.unwrap().map(|deposit| deposit.id), deposit);
         let line = tokio::task::block_in_place(doctor);
-        assert!(line.contains(diagnosis), "{line}");
+        // The epochs may have led into another day, in which nothing is spent yet.
+        let is_reset = today().await != first_day && line.contains(&format!(" 0 of {} spent", 3 * price));
+        assert!(line.contains(diagnosis) || is_reset, "{line}");
     }
     network.discard().await.unwrap();
 }

@@ -78,9 +78,13 @@ fn using_up_tickets_is_announced(network: &Localnet) {
     assert!(notes.contains("gives up the 43 unspent"), "{notes}");
 
     for (answer, tickets) in [("n", 3), ("y", 0)] {
-        // `script` provides the terminal.
+        // `script` provides the terminal. With job control, a shell runs commands as an interactive one does.
         let mut terminal = Command::new("script");
-        terminal.args(["-qec", &format!(r#""$CLI" -c "$NETWORK" ecash {generate} --full"#), "/dev/null"]);
+        terminal.args([
+            "-qec",
+            &format!(r#"set -m; "$CLI" -c "$NETWORK" ecash {generate} --full; exit $?"#),
+            "/dev/null",
+        ]);
         terminal
             .env("CLI", beside("nym-cli").unwrap())
             .env("NETWORK", network.env_file())
