@@ -86,7 +86,7 @@ fn parse<Key>(
         mark: mark.or_else(|| rows().flatten().find_map(|line| three_decimals(line.cell(columns.amount)))),
         is_mark_given: mark.is_some(),
         uses_points: lines.separator == ','
-            && !rows().flatten().any(|line| has_decimal_comma(line.cell(columns.amount))),
+            && !rows().flatten().any(|line| excludes_decimal_point(line.cell(columns.amount))),
         base_unit_comment: lines.comments().find(|(_, text)| layout.mentions_base_unit(text)).map(|(line, _)| line),
     };
     let read_row = |line: &Line| {
@@ -116,6 +116,11 @@ fn parse<Key>(
         return Err((1, "the table has no rows below its header".into()));
     }
     amounts.note_assumption(rows().flatten());
+    if lines.separator == ','
+        && let Some(warning) = rows().flatten().find_map(|line| columns.split_warning(&line))
+    {
+        say(&warning);
+    }
     Ok(read)
 }
 
@@ -125,7 +130,7 @@ struct Amounts<'a> {
     columns: &'a Columns,
     mark: Option<DecimalMark>,
     is_mark_given: bool,
-    /// Whether commas separate the cells, and no amount has a decimal comma.
+    /// Whether commas separate the cells, and no amount has a decimal comma or groups its digits with points.
     uses_points: bool,
     /// Line of a comment that names the base unit, such as a header behind a `#`.
     base_unit_comment: Option<u64>,
@@ -179,7 +184,8 @@ impl Amounts<'_> {
             && let Some(line) = rows.find(is_ambiguous)
         {
             let (amount, line) = (line.cell(self.columns.amount), line.number);
-            say(&format!("note: {amount} in line {line} is read as a decimal fraction (see --decimal-mark)"));
+            let others = if rows.any(|line| is_ambiguous(&line)) { ", as are later amounts of this form" } else { "" };
+            say(&format!("note: {amount} in line {line} is read as a decimal fraction{others} (see --decimal-mark)"));
         }
     }
 
@@ -215,9 +221,9 @@ fn three_decimals(cell: &str) -> Option<DecimalMark> {
     (decimals.len() == 3 && (whole == "0" || whole.len() > 3)).then_some(mark)
 }
 
-/// As in `1,5` and `1.234,50`, but not in `1,234.5`.
-fn has_decimal_comma(cell: &str) -> bool {
-    cell.rsplit_once(',').is_some_and(|(_, rest)| !rest.contains('.'))
+/// True for `1,5`, `1.234,50` and `1.250.000`, but not for `1,234.5`.
+fn excludes_decimal_point(cell: &str) -> bool {
+    cell.rsplit_once(',').is_some_and(|(_, rest)| !rest.contains('.')) || cell.matches('.').count() > 1
 }
 
 /// The Cosmos SDK's form of a denom.

@@ -156,7 +156,7 @@ async fn vote(session: &Session, multisig: &Multisig<SigningClient>, id: u64, ba
 }
 
 /// Of an unknown proposal the contract names only the key in its storage.
-async fn known(multisig: &Multisig<impl Ledger>, id: u64) -> Result<Proposal, CliError> {
+pub(super) async fn known(multisig: &Multisig<impl Ledger>, id: u64) -> Result<Proposal, CliError> {
     multisig.proposal(id).await.map_err(|error| {
         let is_unknown = error.chain_failure().is_some_and(|failure| failure.log.contains("] not found"));
         if is_unknown { CliError::NoProposal(id) } else { error.into() }

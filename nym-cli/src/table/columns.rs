@@ -94,6 +94,20 @@ impl Columns {
         }
     }
 
+    /// In a comma-separated row, `1,500` before an empty last cell is also a valid row with an amount of 1.
+    pub(super) fn split_warning(&self, line: &Line) -> Option<String> {
+        let (amount, next) = (line.cell(self.amount), line.cell(self.amount + 1));
+        let is_digits = |cell: &str| !cell.is_empty() && cell.bytes().all(|byte| byte.is_ascii_digit());
+        (self.amount + 1 != self.key && is_digits(amount) && is_number(next)).then(|| {
+            format!(
+                "warning: the amount in line {} is read as {amount}, and {} as the next column: if they are one number, \
+                 put it in quotes, in later rows too",
+                line.number,
+                quote(next)
+            )
+        })
+    }
+
     fn named(header: &Line, layout: &Layout<'_>) -> Result<Self, String> {
         let column = |role, name: &str| {
             let found: Vec<_> =

@@ -91,6 +91,7 @@ fn refusals_name_the_line_and_the_cause() {
     let delegations = [
         ("4;25.000", 1, "--decimal-mark"),
         ("3,\"1,5\"\n4,25.000", 2, "--decimal-mark"),
+        ("3,12.500\n4,1.250.000", 1, "--decimal-mark"),
         ("4,\"25,000\"", 1, "--decimal-mark"),
         ("3;1,5\n4;12.345", 2, "--decimal-mark"),
         ("4,25,000", 1, "extra number"),

@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::args::Ran;
+use crate::args::quorum::known;
 use crate::output::Output;
 use crate::{CliError, Session};
 
@@ -30,7 +31,7 @@ pub(super) async fn compare(session: &Session, folder: &Path, proposal: Option<u
     let addresses = addresses_of(&network)?;
     let (mut used, mut unchecked): (Vec<(String, u64)>, Vec<String>) = Default::default();
     if let Some(id) = proposal {
-        let messages = QuorumContracts::of(&network, chain.clone())?.multisig.proposal(id).await?.msgs;
+        let messages = known(&QuorumContracts::of(&network, chain.clone())?.multisig, id).await?.msgs;
         for (index, message) in messages.into_iter().enumerate() {
             if let CosmosMsg::Wasm(WasmMsg::Migrate { contract_addr, new_code_id, .. }) = message {
                 used.push((contract_addr, new_code_id));

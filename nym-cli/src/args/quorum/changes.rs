@@ -320,6 +320,11 @@ impl Builder<'_> {
 
     async fn migration(&self, name: &str, code_id: Option<u64>, folder: Contracts) -> Messages {
         let address = self.address(name)?;
+        let current = self.chain.contract_info(address).await?;
+        // Before the upload, which costs a fee.
+        if current.admin.as_ref() != Some(self.address("multisig")?) {
+            return Err(CliError::Refused(format!("the multisig is not the wasm admin of the {name} contract")));
+        }
         let new_code_id = match code_id {
             Some(code_id) => code_id,
             None => {
@@ -332,13 +337,18 @@ impl Builder<'_> {
                         self.session
                             .refuse_preview("the code is not on the chain yet: `nym-cli cosmwasm upload` it first")?;
                         progress(&format!("uploading {}", contract.file));
-                        self.session.signing()?.upload(&wasm.bytes, "contract upload").await?.0
+                        let code_id = self.session.signing()?.upload(&wasm.bytes, "contract upload").await?.0;
+                        progress(&format!(
+                            "uploaded as code {code_id}: its fee is paid even if the proposal is refused, and another \
+                             attempt reuses the code"
+                        ));
+                        code_id
                     }
                 }
             }
         };
         // Only a migration links these two to other contracts, so theirs can be useful with the same code.
-        if !["mixnet", "multisig"].contains(&name) && self.chain.contract_info(address).await?.code_id == new_code_id {
+        if !["mixnet", "multisig"].contains(&name) && current.code_id == new_code_id {
             return Err(CliError::Refused(format!("the {name} contract runs this code already")));
         }
         let msg = Binary::from(migrate_message(name, &self.addresses).to_string().into_bytes());

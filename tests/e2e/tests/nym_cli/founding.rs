@@ -230,6 +230,7 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     founders.on_chain(SIGNERS[1], &format!("quorum vote {} yes", delayed.len() + 2), 6, "does not exist yet");
     let premature = format!("network code --proposal {} --contracts target/contracts", delayed.len() + 2);
     founders.on_chain(5, &premature, 11, "code 11: does not exist yet\nnot compared: message 2");
+    founders.on_chain(5, "network code --proposal 99 --contracts target/contracts", 10, "there is no proposal 99");
     founders.on_chain(5, "quorum show 3", 0, "the proposer says: cheaper");
     founders.on_chain(5, &founders.pass("ceremony cancel", "end the running ceremony"), 0, "");
     let replacement = format!("replace-member {} {}", founders.address(SIGNERS[2]), founders.address(6));

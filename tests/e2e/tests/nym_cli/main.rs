@@ -515,6 +515,7 @@ async fn the_quorum_votes_a_node_out_and_sweeps_old_deposits() {
     });
     world.types(0, "quorum vote 88 yes", 10, "there is no proposal 88");
     world.types(0, "quorum execute 88", 10, "there is no proposal 88");
+    world.types(0, "quorum propose migrate group", 6, "not the wasm admin of the group contract");
     let pass = |proposal: &Value| {
         world.types(0, &format!("quorum vote {proposal} yes"), 0, "has passed");
         run(1, &format!("quorum execute {proposal}"));

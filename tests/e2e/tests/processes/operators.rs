@@ -60,6 +60,18 @@ fn a_signer_is_set_up_and_its_secrets_stay_hidden() {
     assert!(restored.status.success(), "{}", words(&restored));
     let identity = |home: &str| words(&nym_api(&["identity", "show", "--folder", home]));
     assert!(words(&made).contains(identity(home).trim()) && identity(elsewhere) == identity(home));
+    for run in [&copied, &restored] {
+        assert!(
+            words(run).contains("has no key share") && !words(run).contains("has no identity key"),
+            "{}",
+            words(run)
+        );
+    }
+    fs::remove_file(format!("{backup}/data/private_identity.pem")).unwrap();
+    let third = folder.path().join("third");
+    let refused = nym_api(&["restore", backup, "--folder", third.to_str().unwrap()]);
+    assert!(!refused.status.success() && words(&refused).contains("is not a backup"), "{}", words(&refused));
+    assert!(!third.exists());
 
     fs::write(&config, "[base]\nmnemonic = \"secret words\" x\n").unwrap();
     let broken = nym_api(&["config", "check", "--folder", home]);
