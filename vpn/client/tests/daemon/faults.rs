@@ -88,12 +88,14 @@ async fn nothing_leaks_whatever_happens_to_the_machine() {
     assert!(machine.run(&format!("{} status", as_user(1))).await.contains("connected in"));
 
     let own = machine.daemon.as_ref().unwrap().id().unwrap();
+    // Two hours, but not beyond 23:45 UTC: the gateways' clocks do not jump, and they refuse a ticket dated tomorrow.
+    let jump = (86_400u64 - 900).saturating_sub(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() % 86_400).min(7200);
     for fault in [
         "echo 'nameserver 192.168.2.1' >/etc/resolv.conf",
         "ip link delete nym0",
         "ip rule delete priority 334",
         "nft flush ruleset; until nft list table inet nym; do sleep 0.1; done 2>&1",
-        &format!("kill -STOP {own}; echo +2h >clock; sleep 2; kill -CONT {own}"),
+        &format!("kill -STOP {own}; echo +{jump} >clock; sleep 2; kill -CONT {own}"),
     ] {
         machine.run(fault).await;
         machine.gets_through().await;
