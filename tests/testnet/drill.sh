@@ -140,13 +140,13 @@ upgrade_chain() {
         mnemonic_of "$host" | on "$host" nyxd keys add operator --recover --keyring-backend test >/dev/null 2>&1
     done
     # shellcheck disable=SC2034 # type_block reads it
-    preamble=$(block "validator: transactions") at=$(($(height) + 60))
+    preamble=$(block "validator: transactions") at=$(($(height) + 120))
     type_block v1 "validator: propose an upgrade" "${given[@]}" VERSION=$version HEIGHT=$at
     for host in v1 v2 v3; do
         type_block "$host" "validator: vote" "${given[@]}" ID="$(on v1 nyxd query gov proposals --output json | jq '.proposals | length')" &
     done
     for host in v1 v2 v3; do wait -n || fail "a validator could not vote"; done
-    eventually 120 "the vote's end" holds ".plan.name == \"v$version\"" on v1 nyxd query upgrade plan --output json
+    eventually 240 "the vote's end" holds ".plan.name == \"v$version\"" on v1 nyxd query upgrade plan --output json
     eventually 400 "blocks after the upgrade" has_height $((at + 3))
     for host in "${validators[@]}" "${rpcs[@]}"; do
         eventually 120 "the new version on $host" holds ".result.response.version == \"$version\"" \
