@@ -13,6 +13,8 @@ const MASKED_TEXTS = [
   [/^block height: \d+,/g, "block height: H,"],
   // The line of the node's Go source from which an error came.
   [/ \[[\w./@-]+\.go:\d+\]/g, ""],
+  // Go's protobuf library chooses between two kinds of space by a hash of the binary.
+  [/proto:\u00a0/g, "proto: "],
 ];
 
 // Steps that differ on purpose. They run, and count as not equal.
