@@ -66,9 +66,21 @@ pub async fn copy(config: &Config, folder: &Path) -> Result<Config> {
 /// Copies a copy to where it shall run, wherever it was taken.
 ///
 /// # Errors
-/// As [`copy`].
+/// As [`copy`], and [`CopyError::Config`] if the folder holds no signer.
 pub async fn restore(backup: &Path, folder: &Path) -> Result<Config> {
-    copy(&in_folder(&Config::load(&config_file(backup))?, backup), folder).await
+    let config = in_folder(&Config::load(&config_file(backup))?, backup);
+    // Another program's `config.toml` can pass for a signer's. A file that cannot be checked is left to the copy, which
+    // reports the cause.
+    let files = [
+        &config.base.storage_paths.private_identity_key_file,
+        &config.ecash_signer.storage_paths.ecash_key_path,
+        &config.node_status_api.storage_paths.database_path,
+    ];
+    if !files.iter().any(|file| file.try_exists().unwrap_or(true)) {
+        let reason = "is not a backup of a signer: it has no identity key, key share or database";
+        return Err(ConfigError::Invalid(format!("{} {reason}", backup.display())).into());
+    }
+    copy(&config, folder).await
 }
 
 /// The same configuration with all files under a folder, by the names that they have.

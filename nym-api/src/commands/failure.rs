@@ -19,8 +19,6 @@ pub(super) enum Missing {
         .0.display()
     )]
     Configuration(PathBuf),
-    #[error("{} is not a backup of a signer: it has no identity key, key share or database", .0.display())]
-    Backup(PathBuf),
     #[error("no network specified: pass its env file with --config-env-file, or set NYMAPI_CONFIG_ENV_FILE_ARG")]
     Network,
     #[error(
@@ -32,7 +30,7 @@ pub(super) enum Missing {
 pub(crate) fn exit_of(error: &anyhow::Error) -> Exit {
     if let Some(missing) = error.downcast_ref() {
         match missing {
-            Missing::Configuration(_) | Missing::Backup(_) => Exit::Input,
+            Missing::Configuration(_) => Exit::Input,
             Missing::Network => Exit::Network,
             Missing::Account => Exit::Secret,
         }

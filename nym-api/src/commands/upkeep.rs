@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::SystemTime;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use clap::Subcommand;
 use ed25519_dalek::SigningKey;
 use nym_api::config::Config;
@@ -42,7 +42,6 @@ pub(super) async fn backup(instance: &Instance, folder: &Path, output: Format) -
 
 pub(super) async fn restore(instance: &Instance, backup: &Path, output: Format) -> anyhow::Result<ExitCode> {
     let (folder, started) = (std::path::absolute(instance.folder())?, SystemTime::now());
-    require_signer_data(backup)?;
     let config = instance::restore(backup, &folder).await?;
     warn_of_missing_keys(&config);
     give_to_folder_owner(&folder, started)?;
@@ -50,23 +49,6 @@ pub(super) async fn restore(instance: &Instance, backup: &Path, output: Format) 
     let (id, folder) = (&config.base.id, folder.to_string_lossy());
     output.print(format!("restored {id} to {folder}\n{advice}"), &json!({ "id": id, "folder": folder }));
     Ok(ExitCode::SUCCESS)
-}
-
-/// Other programs' folders have a `config/config.toml` too, and it can pass for a signer's.
-fn require_signer_data(backup: &Path) -> anyhow::Result<()> {
-    let config = Config::load(&instance::config_file(backup))?;
-    let files = [
-        &config.base.storage_paths.private_identity_key_file,
-        &config.ecash_signer.storage_paths.ecash_key_path,
-        &config.node_status_api.storage_paths.database_path,
-    ];
-    let mut names = files.into_iter().filter_map(|file| file.file_name());
-    // A file that cannot be checked is left to the copy, which reports the cause.
-    ensure!(
-        names.any(|name| backup.join("data").join(name).try_exists().unwrap_or(true)),
-        Missing::Backup(backup.into())
-    );
-    Ok(())
 }
 
 fn warn_of_missing_keys(copy: &Config) {
