@@ -82,9 +82,8 @@ impl Columns {
         let unit = self.unit.map(|index| line.cell(index));
         let mut cells = unit.into_iter().chain(line.cells().skip(self.width));
         // With a column of notes after the amount, the split shows only in the length of the row.
-        let pushed = Some(line.cell(self.amount + 1)).filter(|_| line.cells().count() > self.width);
-        let pushed = pushed.filter(|_| self.amount + 1 != self.key && line.filled().any(|index| index >= self.width));
-        match cells.find(|cell| is_number(cell)).or(pushed.filter(|cell| is_number(cell))) {
+        let pushed = self.number_after_amount(line).filter(|_| line.filled().any(|index| index >= self.width));
+        match cells.find(|cell| is_number(cell)).or(pushed) {
             Some(cell) => Err(format!(
                 "the extra number {} may be part of the amount: put an amount that has a comma in quotes, and give \
                  other columns a header",
@@ -96,9 +95,8 @@ impl Columns {
 
     /// In a comma-separated row, `1,500` before an empty last cell is also a valid row with an amount of 1.
     pub(super) fn split_warning(&self, line: &Line) -> Option<String> {
-        let (amount, next) = (line.cell(self.amount), line.cell(self.amount + 1));
-        let is_digits = |cell: &str| !cell.is_empty() && cell.bytes().all(|byte| byte.is_ascii_digit());
-        (self.amount + 1 != self.key && is_digits(amount) && is_number(next)).then(|| {
+        let (amount, next) = (line.cell(self.amount), self.number_after_amount(line)?);
+        amount.bytes().all(|byte| byte.is_ascii_digit()).then(|| {
             format!(
                 "warning: the amount in line {} is read as {amount}, and {} as the next column: if they are one number, \
                  put it in quotes, in later rows too",
@@ -106,6 +104,10 @@ impl Columns {
                 quote(next)
             )
         })
+    }
+
+    fn number_after_amount<'a>(&self, line: &'a Line) -> Option<&'a str> {
+        Some(line.cell(self.amount + 1)).filter(|cell| self.amount + 1 != self.key && is_number(cell))
     }
 
     fn named(header: &Line, layout: &Layout<'_>) -> Result<Self, String> {

@@ -57,11 +57,11 @@ pub(super) async fn compare(session: &Session, folder: &Path, proposal: Option<u
     let mut comparisons = Vec::new();
     for (address, code_id) in used {
         let checksum = codes.iter().find(|code| code.id == code_id).map(|code| hex::encode(&code.checksum));
-        let known = CONTRACTS.iter().find(|one| addresses.get(one.name).is_some_and(|own| own.as_ref() == address));
-        let local = known.map(|known| Wasm::read(&folder.join(known.file))).transpose()?;
+        let ours = CONTRACTS.iter().find(|one| addresses.get(one.name).is_some_and(|own| own.as_ref() == address));
+        let local = ours.map(|one| Wasm::read(&folder.join(one.file))).transpose()?;
         let local_checksum = local.map(|wasm| hex::encode(wasm.checksum));
         let matches = checksum.is_some() && checksum == local_checksum;
-        let contract = known.map_or(address, |known| known.name.to_owned());
+        let contract = ours.map_or(address, |one| one.name.to_owned());
         comparisons.push(Comparison { contract, code_id, checksum, local_checksum, matches });
     }
     let mut lines: Vec<String> = comparisons.iter().map(Comparison::line).collect();
