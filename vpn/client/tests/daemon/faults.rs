@@ -74,6 +74,9 @@ async fn nothing_leaks_whoever_is_killed_in_whichever_state() {
 #[ignore = "needs root"]
 async fn nothing_leaks_whatever_happens_to_the_machine() {
     let (internet, mut machine) = Internet::start(Some(3_000_000), [1, 5, 0]).await;
+    // The daemon's clock will jump by two hours. Late in the day it starts behind, because gateways refuse a ticket dated tomorrow.
+    let ahead = if std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() % 86_400 < 21 * 3600 { 7200 } else { 0 };
+    machine.run(&format!("echo {:+} >clock", ahead - 7200)).await;
     machine.start_daemon().await;
     machine.vpnc("connect --wait").await;
     let (capture, _programs) = (machine.capture().await, keep_trying(&machine));
@@ -88,14 +91,12 @@ async fn nothing_leaks_whatever_happens_to_the_machine() {
     assert!(machine.run(&format!("{} status", as_user(1))).await.contains("connected in"));
 
     let own = machine.daemon.as_ref().unwrap().id().unwrap();
-    // Two hours, but not beyond 23:45 UTC: the gateways' clocks do not jump, and they refuse a ticket dated tomorrow.
-    let jump = (86_400u64 - 900).saturating_sub(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() % 86_400).min(7200);
     for fault in [
         "echo 'nameserver 192.168.2.1' >/etc/resolv.conf",
         "ip link delete nym0",
         "ip rule delete priority 334",
         "nft flush ruleset; until nft list table inet nym; do sleep 0.1; done 2>&1",
-        &format!("kill -STOP {own}; echo +{jump} >clock; sleep 2; kill -CONT {own}"),
+        &format!("kill -STOP {own}; echo {ahead:+} >clock; sleep 2; kill -CONT {own}"),
     ] {
         machine.run(fault).await;
         machine.gets_through().await;
