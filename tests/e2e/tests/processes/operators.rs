@@ -71,6 +71,11 @@ fn a_signer_is_set_up_and_its_secrets_stay_hidden() {
     let third = folder.path().join("third");
     let refused = nym_api(&["restore", backup, "--folder", third.to_str().unwrap()]);
     assert!(!refused.status.success() && words(&refused).contains("is not a backup"), "{}", words(&refused));
+    // A client's folder has the same file names.
+    fs::copy(format!("{home}/data/private_identity.pem"), format!("{backup}/data/private_identity.pem")).unwrap();
+    fs::write(format!("{backup}/config/config.toml"), "[core.client]\nid = \"client\"\n").unwrap();
+    let refused = nym_api(&["restore", backup, "--folder", third.to_str().unwrap()]);
+    assert!(!refused.status.success() && words(&refused).contains("is not a backup"), "{}", words(&refused));
     assert!(!third.exists());
 
     fs::write(&config, "[base]\nmnemonic = \"secret words\" x\n").unwrap();
