@@ -96,7 +96,9 @@ impl Columns {
     /// In a comma-separated row, `1,500` before an empty last cell is also a valid row with an amount of 1.
     pub(super) fn split_warning(&self, line: &Line) -> Option<String> {
         let (amount, next) = (line.cell(self.amount), self.number_after_amount(line)?);
-        amount.bytes().all(|byte| byte.is_ascii_digit()).then(|| {
+        // Not a date or a time.
+        let continues = !next.contains(['-', '/', ':']) && next.matches('.').count() < 2;
+        (continues && !amount.contains(char::is_alphabetic)).then(|| {
             format!(
                 "warning: the amount in line {} is read as {amount}, and {} as the next column: if they are one number, \
                  put it in quotes, in later rows too",
@@ -106,8 +108,11 @@ impl Columns {
         })
     }
 
+    /// The cell that may be the rest of the amount. If that is the node ID's column, the real ID would follow it.
     fn number_after_amount<'a>(&self, line: &'a Line) -> Option<&'a str> {
-        Some(line.cell(self.amount + 1)).filter(|cell| self.amount + 1 != self.key && is_number(cell))
+        let next = self.amount + 1;
+        let is_id = |cell: &str| cell.parse::<u32>().is_ok();
+        Some(line.cell(next)).filter(|cell| is_number(cell) && (next != self.key || is_id(line.cell(next + 1))))
     }
 
     fn named(header: &Line, layout: &Layout<'_>) -> Result<Self, String> {

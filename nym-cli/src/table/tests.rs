@@ -96,6 +96,7 @@ fn refusals_name_the_line_and_the_cause() {
         ("3;1,5\n4;12.345", 2, "--decimal-mark"),
         ("4,25,000", 1, "extra number"),
         ("node,amount,note\n4,25,000,mine", 2, "extra number"),
+        ("amount,node_id,note\n1,500,7,mine", 2, "extra number"),
         ("3,1\n4,1\n3,2", 3, "node 3 is listed twice, first in line 1"),
         ("node,amount (µNYM)\n3,1", 1, "unclear"),
         ("node,amount_usd\n3,1", 1, "unclear"),

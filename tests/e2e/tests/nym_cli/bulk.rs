@@ -178,13 +178,14 @@ async fn stake_follows_the_latest_table() {
     world.turn_epoch(&contract, &[], &[]).await;
     assert_eq!(stake("1,800000000", 6, "the old stake returns only at the end of the epoch"), json!([]));
     assert_eq!(stake("1,25", 0, ""), json!([null, "25000000"]));
-    world.save("stake.csv", "node_id,amount,note\n1,25,000");
-    world.types(
-        2,
-        &format!("{STAKE} --dry-run"),
-        0,
-        "the amount in line 2 is read as 25, and \"000\" as the next column",
-    );
+    for (table, warning) in [
+        ("node_id,amount,note\n1,25,000", "the amount in line 2 is read as 25, and \"000\" as the next column"),
+        ("amount,node_id,note\n25,1,7", "the amount in line 2 is read as 25, and \"1\" as the next column"),
+        ("node_id,amount,note\n1,25.125,50", "the amount in line 2 is read as 25.125, and \"50\" as the next column"),
+    ] {
+        world.save("stake.csv", table);
+        world.types(2, &format!("{STAKE} --dry-run"), 0, warning);
+    }
     world.save("stake.csv", "1,0");
     world.types(2, &format!("{STAKE} --dry-run"), 0, "25 nym becomes 0 nym");
     assert_eq!(stake("1,900000000", 0, "25 nym becomes"), json!([]));
