@@ -12,8 +12,10 @@ use tokio::sync::watch;
 
 use crate::person::soon;
 
-/// A datagram with a payment in it is longer; questions and handshakes are not.
+/// Datagrams with a payment, an MTU probe or its echo are longer; questions and handshakes are not.
 const LONG: usize = 1000;
+/// A payment fills at least this many long datagrams.
+const PAYMENT_DATAGRAMS: usize = 3;
 /// One with an answer of HTTP is longer; acknowledgements are not.
 const SHORT: usize = 190;
 
@@ -37,7 +39,7 @@ pub enum Cut {
 struct Wire {
     cut: Cut,
     has_cut: bool,
-    has_payment: bool,
+    long_datagrams: usize,
     connections: usize,
 }
 
@@ -120,7 +122,7 @@ impl Tap {
                     sockets.entry(client).or_insert(far).clone()
                 }
             };
-            self.0.send_modify(|wire| wire.has_payment |= length > LONG);
+            self.0.send_modify(|wire| wire.long_datagrams += usize::from(length > LONG));
             if !self.loses(|wire| wire.cut == Cut::Datagrams) {
                 far.send_to(&buffer[..length], gateway).await?;
             }
@@ -132,7 +134,7 @@ impl Tap {
         loop {
             let (length, _) = far.recv_from(&mut buffer).await?;
             let is_lost = |wire: &mut Wire| match wire.cut {
-                Cut::Receipt => wire.has_payment && length > SHORT,
+                Cut::Receipt => wire.long_datagrams >= PAYMENT_DATAGRAMS && length > SHORT && length <= LONG,
                 cut => cut == Cut::Downloads && length > LONG,
             };
             if !self.loses(is_lost) {
