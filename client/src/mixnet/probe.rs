@@ -37,6 +37,9 @@ use crate::{DebugConfig, GatewayClientError, Result};
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Bytes with which [`Probe::MOST_PACKETS`] can be sent.
 const BANDWIDTH: i64 = 8_000_000;
+/// Unwanted frames that are read without yielding, so that a gateway that floods cannot keep the caller from its deadline. Yielding
+/// after each one would let the late packets of an earlier session use up that deadline on a busy runtime.
+const MAX_SKIPPED_FRAMES: u32 = 64;
 
 /// A node on a route: where it takes packets, and its packet key.
 pub type Waypoint = (SocketAddr, [u8; 32]);
@@ -249,12 +252,16 @@ impl<'p> Session<'p> {
 
     /// Waits until one more packet is back unchanged. False if the connection is over. It may be cancelled.
     pub async fn receive(&mut self) -> bool {
+        let mut skipped = 0_u32;
         while let Some(Ok(frame)) = self.connection.socket.next().await {
             if self.part_in(frame).is_some_and(|part| self.awaited.remove(&part).is_some()) {
                 return true;
             }
-            // A gateway that floods must not keep the caller from its deadline.
-            tokio::task::yield_now().await;
+            skipped += 1;
+            if skipped == MAX_SKIPPED_FRAMES {
+                skipped = 0;
+                tokio::task::yield_now().await;
+            }
         }
         false
     }

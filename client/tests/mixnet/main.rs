@@ -11,6 +11,7 @@ mod moving;
 mod network;
 #[path = "../../ticketbooks/tests/ticketbooks/own_store.rs"]
 mod own_store;
+mod probe;
 mod streams;
 mod tcp_proxy;
 mod tls;
