@@ -76,7 +76,8 @@ fn parse<Key>(
     let lines = Lines::new(text)?;
     let columns = Columns::find(&lines, layout)?;
     let rows = || lines.rows().skip(usize::from(columns.has_header));
-    let holds_key = |text: &str| lines.cells(text).nth(columns.key).is_some_and(|cell| key(cell).is_ok());
+    let is_key = |cell: &str| key(cell).is_ok();
+    let holds_key = |text: &str| lines.cells(text).nth(columns.key).is_some_and(is_key);
     if let Some((line, _)) = lines.comments().find(|(_, text)| columns.key > 0 && holds_key(text)) {
         return Err((line, "it starts with #, so it may be a comment or a row: delete the line or the #".into()));
     }
@@ -101,7 +102,7 @@ fn parse<Key>(
             }
             cell => key(cell)?,
         };
-        columns.check_surplus(line)?;
+        columns.check_surplus(line, is_key)?;
         Ok(Row { line: line.number, key, amount: amounts.read(line)? })
     };
     let mut read = Vec::new();
@@ -117,7 +118,7 @@ fn parse<Key>(
     }
     amounts.note_assumption(rows().flatten());
     if lines.separator == ','
-        && let Some(warning) = rows().flatten().find_map(|line| columns.split_warning(&line))
+        && let Some(warning) = rows().flatten().find_map(|line| columns.split_warning(&line, is_key))
     {
         say(&warning);
     }

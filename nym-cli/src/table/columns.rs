@@ -78,11 +78,11 @@ impl Columns {
     }
 
     /// Notes may follow a row, but a number without a header may be the rest of an amount that a comma has split.
-    pub(super) fn check_surplus(&self, line: &Line) -> Result<(), String> {
+    pub(super) fn check_surplus(&self, line: &Line, is_key: impl Fn(&str) -> bool) -> Result<(), String> {
         let unit = self.unit.map(|index| line.cell(index));
         let mut cells = unit.into_iter().chain(line.cells().skip(self.width));
         // With a column of notes after the amount, the split shows only in the length of the row.
-        let pushed = self.number_after_amount(line).filter(|_| line.filled().any(|index| index >= self.width));
+        let pushed = self.number_after_amount(line, is_key).filter(|_| line.filled().any(|index| index >= self.width));
         match cells.find(|cell| is_number(cell)).or(pushed) {
             Some(cell) => Err(format!(
                 "the extra number {} may be part of the amount: put an amount that has a comma in quotes, and give \
@@ -94,11 +94,9 @@ impl Columns {
     }
 
     /// In a comma-separated row, `1,500` before an empty last cell is also a valid row with an amount of 1.
-    pub(super) fn split_warning(&self, line: &Line) -> Option<String> {
-        let (amount, next) = (line.cell(self.amount), self.number_after_amount(line)?);
-        // Not a date or a time.
-        let continues = !next.contains(['-', '/', ':']) && next.matches('.').count() < 2;
-        (continues && !amount.contains(char::is_alphabetic)).then(|| {
+    pub(super) fn split_warning(&self, line: &Line, is_key: impl Fn(&str) -> bool) -> Option<String> {
+        let (amount, next) = (line.cell(self.amount), self.number_after_amount(line, is_key)?);
+        (!starts_with_date_or_time(next) && !amount.contains(char::is_alphabetic)).then(|| {
             format!(
                 "warning: the amount in line {} is read as {amount}, and {} as the next column: if they are one number, \
                  put it in quotes, in later rows too",
@@ -109,10 +107,9 @@ impl Columns {
     }
 
     /// The cell that may be the rest of the amount. If that is the node ID's column, the real ID would follow it.
-    fn number_after_amount<'a>(&self, line: &'a Line) -> Option<&'a str> {
+    fn number_after_amount<'a>(&self, line: &'a Line, is_key: impl Fn(&str) -> bool) -> Option<&'a str> {
         let next = self.amount + 1;
-        let is_id = |cell: &str| cell.parse::<u32>().is_ok();
-        Some(line.cell(next)).filter(|cell| is_number(cell) && (next != self.key || is_id(line.cell(next + 1))))
+        Some(line.cell(next)).filter(|cell| is_number(cell) && (next != self.key || is_key(line.cell(next + 1))))
     }
 
     fn named(header: &Line, layout: &Layout<'_>) -> Result<Self, String> {
@@ -216,6 +213,13 @@ fn is_header(line: &Line) -> bool {
 
 fn is_number(cell: &str) -> bool {
     cell.trim_start_matches(['.', '\'']).starts_with(char::is_numeric)
+}
+
+fn starts_with_date_or_time(cell: &str) -> bool {
+    let marks = ['-', '/', ':', '.'];
+    let start = cell.split(|letter: char| !letter.is_numeric() && !marks.contains(&letter)).next().unwrap_or(cell);
+    let start = start.trim_end_matches(marks);
+    start.contains(['-', '/', ':']) || start.matches('.').count() > 1
 }
 
 /// In lower case. `amountUnym` is two words, `uNYM` is one.

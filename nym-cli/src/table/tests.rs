@@ -3,7 +3,9 @@
 use nym_network::ChainDetails;
 use tempfile::NamedTempFile;
 
-use super::DecimalMark;
+use super::columns::Columns;
+use super::lines::Lines;
+use super::{DecimalMark, Layout};
 use crate::bulk::{delegations, payouts};
 
 /// `@` stands for an address.
@@ -97,6 +99,8 @@ fn refusals_name_the_line_and_the_cause() {
         ("4,25,000", 1, "extra number"),
         ("node,amount,note\n4,25,000,mine", 2, "extra number"),
         ("amount,node_id,note\n1,500,7,mine", 2, "extra number"),
+        ("amount,node_id,note\n1,500,7.0,mine", 2, "extra number"),
+        ("amount,node_id,note\n1,500,\"1,207\",mine", 2, "extra number"),
         ("3,1\n4,1\n3,2", 3, "node 3 is listed twice, first in line 1"),
         ("node,amount (µNYM)\n3,1", 1, "unclear"),
         ("node,amount_usd\n3,1", 1, "unclear"),
@@ -109,5 +113,23 @@ fn refusals_name_the_line_and_the_cause() {
     for (error, line, cause) in payouts.into_iter().chain(delegations) {
         assert!(error.starts_with(&format!("line {line} ")) && error.contains(cause), "{line}, {cause}: {error}");
         assert!(error.len() < 500);
+    }
+}
+
+#[test]
+fn a_number_after_the_amount_gets_a_warning_unless_it_is_a_date_or_time() {
+    let chain = ChainDetails::nyx();
+    let layout = Layout { key: "node_id", synonyms: &["node"], default_unit: Some("nym"), chain: &chain };
+    let warns = |note: &str| {
+        let text = format!("node_id,amount,note\n7,1,{note}");
+        let lines = Lines::new(&text).unwrap();
+        let row = lines.rows().nth(1).unwrap().unwrap();
+        Columns::find(&lines, &layout).unwrap().split_warning(&row, |_| true).is_some()
+    };
+    for note in ["500", "500.25", "500 - rent", "500/month", "500: rent", "500.25 for Jan. and Feb."] {
+        assert!(warns(note), "{note}");
+    }
+    for note in ["rent", "2026-01-31", "1/31/2026", "31.01.2026", "12:30 UTC"] {
+        assert!(!warns(note), "{note}");
     }
 }
