@@ -235,6 +235,11 @@ impl Config {
     /// # Errors
     /// [`ConfigError::File`], also if it has a newer format; [`ConfigError::Syntax`].
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
+        Ok(Self::load_noting_base(path)?.0)
+    }
+
+    /// Also returns whether the file has a `[base]` section.
+    pub(crate) fn load_noting_base(path: &Path) -> Result<(Self, bool), ConfigError> {
         format::check_config_format(path)?;
         let settings::Settings { values: mut config, written, unknown } = settings::load::<Self>(path, &EARLIER)?;
         // Files of other releases have more keys than this one reads. A misspelt one is a mistake.
@@ -245,7 +250,7 @@ impl Config {
         let knows_second = written.get("base").is_some_and(|base| base.get("second_validator").is_some());
         let presumed = config.base.local_validator.as_ref().is_some_and(|url| url.as_str() == PRESUMED_NODE);
         config.base.local_validator_is_presumed = presumed && !knows_second;
-        Ok(config)
+        Ok((config, written.get("base").is_some()))
     }
 
     /// Writes a file that only its owner may read, since it holds the mnemonic.

@@ -9,9 +9,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use futures::future::BoxFuture;
-use nym_keyfiles::{FileError, failed, read, settings, write_private, write_public};
-use serde::Deserialize;
-use serde::de::IgnoredAny;
+use nym_keyfiles::{FileError, failed, read, write_private, write_public};
 
 use crate::config::{Config, ConfigError, MonitorPurchases};
 use crate::format;
@@ -70,8 +68,9 @@ pub async fn copy(config: &Config, folder: &Path) -> Result<Config> {
 /// # Errors
 /// As [`copy`], and [`CopyError::Config`] if the folder holds no signer.
 pub async fn restore(backup: &Path, folder: &Path) -> Result<Config> {
-    let config = in_folder(&Config::load(&config_file(backup))?, backup);
-    if !is_signer(&config, backup)? {
+    let (config, has_base) = Config::load_noting_base(&config_file(backup))?;
+    let config = in_folder(&config, backup);
+    if !is_signer(&config, has_base) {
         let reason = "is not a backup of a signer: it has no signer's identity key, key share or database";
         return Err(ConfigError::Invalid(format!("{} {reason}", backup.display())).into());
     }
@@ -79,17 +78,12 @@ pub async fn restore(backup: &Path, folder: &Path) -> Result<Config> {
 }
 
 /// Another program's `config.toml` can pass for a signer's, and a client's identity key has the same file name.
-fn is_signer(config: &Config, folder: &Path) -> Result<bool> {
-    #[derive(Deserialize)]
-    struct Sections {
-        base: Option<IgnoredAny>,
-    }
-    let sections: Sections = settings::read(&config_file(folder)).map_err(ConfigError::from)?;
+fn is_signer(config: &Config, has_base: bool) -> bool {
     // A file that cannot be checked is left to the copy, which reports the cause.
     let exists = |file: &Path| file.try_exists().unwrap_or(true);
-    Ok(exists(&config.ecash_signer.storage_paths.ecash_key_path)
+    exists(&config.ecash_signer.storage_paths.ecash_key_path)
         || exists(&config.node_status_api.storage_paths.database_path)
-        || (sections.base.is_some() && exists(&config.base.storage_paths.private_identity_key_file)))
+        || (has_base && exists(&config.base.storage_paths.private_identity_key_file))
 }
 
 /// The same configuration with all files under a folder, by the names that they have.
