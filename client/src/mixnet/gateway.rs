@@ -26,6 +26,9 @@ use crate::error::{GatewayClientError, GatewayResult};
 
 /// Longest message of a gateway: the content of the largest packet takes 33 KiB.
 const LONGEST_MESSAGE: usize = 128 << 10;
+/// Bytes that are read at once. Tokio lets a task read 128 times in a row, so this limits how long a gateway that floods with empty
+/// frames keeps other work of the task waiting.
+const READ_BUFFER: usize = 8 << 10;
 /// Bytes that a gateway may deliver before it answers: twice the largest mailbox.
 const MOST_EARLY: usize = 32 << 20;
 /// Bytes that may wait in the socket. On a slow line the sending schedule then slows down, instead of delaying every packet.
@@ -243,8 +246,10 @@ async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
     } else {
         ("ws", Connector::Plain)
     };
-    let config =
-        WebSocketConfig::default().max_message_size(Some(LONGEST_MESSAGE)).max_frame_size(Some(LONGEST_MESSAGE));
+    let config = WebSocketConfig::default()
+        .read_buffer_size(READ_BUFFER)
+        .max_message_size(Some(LONGEST_MESSAGE))
+        .max_frame_size(Some(LONGEST_MESSAGE));
     let opening = async {
         let stream = match nyxd_client::Proxy::for_destination(&address, access.force_tls) {
             Some(proxy) => proxy.tunnel(access.dial(&proxy.address()).await?).await?,

@@ -11,6 +11,7 @@ use std::time::Duration;
 use futures::{SinkExt, StreamExt};
 use nym_credential_storage::{Purse, ReadyStorage};
 use nym_network::NymNetworkDetails;
+use nym_node_requests::ClientMessage;
 use nym_packets::{
     ForwardForm, ForwardRequest, FragmentId, Fragments, Hop, KeyRotation, Message, OutgoingPacket, PacketSize,
     PublicKey, Reassembler, SetId, SphinxKey,
@@ -37,9 +38,9 @@ use crate::{DebugConfig, GatewayClientError, Result};
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Bytes with which [`Probe::MOST_PACKETS`] can be sent.
 const BANDWIDTH: i64 = 8_000_000;
-/// Unwanted frames that are read without yielding, so that a gateway that floods cannot keep the caller from its deadline. Yielding
+/// Frames that are read without yielding, so that a gateway that floods cannot keep the caller from its deadline. Yielding
 /// after each one would let the late packets of an earlier session use up that deadline on a busy runtime.
-const MAX_SKIPPED_FRAMES: u32 = 64;
+const MAX_FRAMES_PER_YIELD: u32 = 64;
 
 /// A node on a route: where it takes packets, and its packet key.
 pub type Waypoint = (SocketAddr, [u8; 32]);
@@ -78,6 +79,7 @@ pub struct Session<'p> {
     /// The numbers of packets that are not back, by their content, which nobody else can guess.
     awaited: HashMap<Vec<u8>, usize>,
     made: usize,
+    frames_since_yield: u32,
     /// Making a key ready costs as much as using it.
     keys: HashMap<[u8; 32], SphinxKey>,
 }
@@ -114,7 +116,12 @@ impl Probe {
     /// Those of registration and authentication.
     pub async fn listen(&mut self, websocket: SocketAddr) -> Result<Session<'_>, GatewayClientError> {
         self.account.gateway.addresses = vec![websocket];
-        Ok(Session::new(&self.format, self.account.connect().await?))
+        let mut connection = self.account.connect().await?;
+        // Our gateways deliver to a client that has just registered only after its next message. A broken connection shows when
+        // the session reads.
+        let request = Frame::Text(ClientMessage::SupportedProtocol.to_json().into());
+        let _ = timeout(PATIENCE, connection.socket.send(request)).await;
+        Ok(Session::new(&self.format, connection))
     }
 
     /// The same with bandwidth for sending: for nothing if the gateway gives it, or else for a ticket, at most twice a day.
@@ -144,7 +151,7 @@ impl Probe {
 
 impl<'p> Session<'p> {
     fn new(format: &'p Sphinx, connection: Connection) -> Self {
-        Self { format, connection, awaited: HashMap::new(), made: 0, keys: HashMap::new() }
+        Self { format, connection, awaited: HashMap::new(), made: 0, frames_since_yield: 0, keys: HashMap::new() }
     }
 
     /// The next packet; they are numbered from 0. Both routes end at the probe's gateway.
@@ -203,9 +210,8 @@ impl<'p> Session<'p> {
     /// Waits for the answer to [`Self::exit_request`], and says whether it has data from the target. It may be cancelled.
     pub async fn exit_answers(&mut self) -> bool {
         let mut parts = Reassembler::default();
-        while let Some(Ok(frame)) = self.connection.socket.next().await {
-            if let Some(part) = self.part_in(frame)
-                && let Ok(Some(message)) = parts.insert(&part, Duration::ZERO)
+        while let Some(part) = self.next_part().await {
+            if let Ok(Some(message)) = parts.insert(&part, Duration::ZERO)
                 && let Ok(Message::Plain(message)) = Message::from_bytes(&message)
                 && let Ok(Response { content: ResponseContent::ProviderData(response), .. }) =
                     Response::<Socks5Request>::try_from_bytes(&message)
@@ -216,9 +222,23 @@ impl<'p> Session<'p> {
                     _ => {}
                 }
             }
-            tokio::task::yield_now().await;
         }
         false
+    }
+
+    /// `None` if the connection is over. It may be cancelled.
+    async fn next_part(&mut self) -> Option<Vec<u8>> {
+        loop {
+            if self.frames_since_yield == MAX_FRAMES_PER_YIELD {
+                self.frames_since_yield = 0;
+                tokio::task::yield_now().await;
+            }
+            let frame = self.connection.socket.next().await?.ok()?;
+            self.frames_since_yield += 1;
+            if let Some(part) = self.part_in(frame) {
+                return Some(part);
+            }
+        }
     }
 
     fn part_in(&self, frame: Frame) -> Option<Vec<u8>> {
@@ -252,15 +272,9 @@ impl<'p> Session<'p> {
 
     /// Waits until one more packet is back unchanged. False if the connection is over. It may be cancelled.
     pub async fn receive(&mut self) -> bool {
-        let mut skipped = 0_u32;
-        while let Some(Ok(frame)) = self.connection.socket.next().await {
-            if self.part_in(frame).is_some_and(|part| self.awaited.remove(&part).is_some()) {
+        while let Some(part) = self.next_part().await {
+            if self.awaited.remove(&part).is_some() {
                 return true;
-            }
-            skipped += 1;
-            if skipped == MAX_SKIPPED_FRAMES {
-                skipped = 0;
-                tokio::task::yield_now().await;
             }
         }
         false

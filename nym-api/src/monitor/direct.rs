@@ -32,8 +32,6 @@ pub(super) const TRIES: usize = 3;
 const PASSES: usize = 5;
 /// Nodes that are tested at the same time.
 pub(super) const AT_ONCE: usize = 32;
-/// The same for a monitor that keeps stalling.
-const MIN_AT_ONCE: usize = 4;
 /// For a connection to a mix port, and for writing to it.
 const LINK_PATIENCE: Duration = Duration::from_secs(5);
 /// For one try, whatever node and witness do to drag it out.
@@ -58,15 +56,13 @@ impl Round<'_> {
         let subject = |bond| Subject { bond, mixes: self.mixes(bond), tries: Vec::new(), target: None };
         let mut subjects: Vec<_> = self.snapshot.registry().bonds().map(subject).collect();
         subjects.shuffle(&mut OsRng);
-        let mut at_once = AT_ONCE;
         for pass in 1..=PASSES {
             for mixes in [false, true] {
                 let witnesses: Vec<_> = subjects.iter().filter_map(Subject::as_witness).collect();
                 let open =
                     subjects.iter_mut().filter(|subject| subject.mixes == mixes && verdict(&subject.tries).is_none());
                 let tries: Vec<_> = open.map(|subject| self.try_once(subject, &witnesses)).collect();
-                let stalls: Vec<_> = stream::iter(tries).buffer_unordered(at_once).collect().await;
-                at_once = next_concurrency(at_once, &stalls);
+                stream::iter(tries).buffer_unordered(AT_ONCE).count().await;
             }
             if pass < PASSES && subjects.iter().any(|subject| verdict(&subject.tries).is_none()) {
                 sleep(self.monitor.settings.retry_pause).await;
@@ -88,8 +84,7 @@ impl Round<'_> {
         }
     }
 
-    /// Returns whether the monitor stalled during the try.
-    async fn try_once(&self, subject: &mut Subject<'_>, witnesses: &[Target]) -> bool {
+    async fn try_once(&self, subject: &mut Subject<'_>, witnesses: &[Target]) {
         let mut seen = Measurement { node: subject.bond.node_id, ..Measurement::default() };
         let (result, has_stalled) =
             watched(timeout(TRY_PATIENCE, Box::pin(self.test(subject, witnesses, &mut seen)))).await;
@@ -103,7 +98,6 @@ impl Round<'_> {
             fault: result.err(),
             ..seen
         });
-        has_stalled
     }
 
     /// How many packets come back. What else there is to see goes into `seen`.
@@ -193,12 +187,6 @@ impl Subject<'_> {
     }
 }
 
-/// If most tries stalled, the tests themselves may overload the monitor, and the same load would spoil the next tries too.
-fn next_concurrency(at_once: usize, stalls: &[bool]) -> usize {
-    let stalled = stalls.iter().filter(|has_stalled| **has_stalled).count();
-    if 2 * stalled > stalls.len() { (at_once.min(stalls.len()) / 2).max(MIN_AT_ONCE) } else { at_once }
-}
-
 /// The try that counts; `None` while another one is needed.
 fn verdict(tries: &[Measurement]) -> Option<Measurement> {
     let last = tries.last()?;
@@ -255,16 +243,6 @@ mod tests {
         assert_eq!(verdict(&[down, gives(50)]), Some(gives(50)));
         assert_eq!(verdict(&[gives(0), gives(49), down]), Some(gives(49)));
         assert_eq!(verdict(&[down, away]), Some(away));
-    }
-
-    #[test]
-    fn a_monitor_that_stalls_in_most_tries_tests_half_as_many_nodes_at_once() {
-        let next =
-            |at_once, stalled, others| next_concurrency(at_once, &[vec![true; stalled], vec![false; others]].concat());
-        assert_eq!(
-            [next(32, 0, 0), next(32, 50, 50), next(32, 51, 49), next(32, 12, 0), next(4, 9, 0)],
-            [32, 32, 16, 6, 4]
-        );
     }
 
     #[test]
