@@ -106,10 +106,12 @@ impl Columns {
         })
     }
 
-    /// The cell that may be the rest of the amount. If that is the node ID's column, the real ID would follow it.
+    /// The cell that may be the rest of the amount. If that is the node ID's column, the real ID or three more digits
+    /// would follow it.
     fn number_after_amount<'a>(&self, line: &'a Line, is_key: impl Fn(&str) -> bool) -> Option<&'a str> {
         let next = self.amount + 1;
-        Some(line.cell(next)).filter(|cell| is_number(cell) && (next != self.key || is_key(line.cell(next + 1))))
+        let continues = |cell: &str| is_key(cell) || cell.bytes().take_while(u8::is_ascii_digit).count() == 3;
+        Some(line.cell(next)).filter(|cell| is_number(cell) && (next != self.key || continues(line.cell(next + 1))))
     }
 
     fn named(header: &Line, layout: &Layout<'_>) -> Result<Self, String> {

@@ -100,7 +100,7 @@ fn refusals_name_the_line_and_the_cause() {
         ("node,amount,note\n4,25,000,mine", 2, "extra number"),
         ("amount,node_id,note\n1,500,7,mine", 2, "extra number"),
         ("amount,node_id,note\n1,500,7.0,mine", 2, "extra number"),
-        ("amount,node_id,note\n1,500,\"1,207\",mine", 2, "extra number"),
+        ("amount,node_id,name,note\n1,250,000.50,7,mine", 2, "extra number"),
         ("3,1\n4,1\n3,2", 3, "node 3 is listed twice, first in line 1"),
         ("node,amount (µNYM)\n3,1", 1, "unclear"),
         ("node,amount_usd\n3,1", 1, "unclear"),
@@ -119,7 +119,7 @@ fn refusals_name_the_line_and_the_cause() {
 #[test]
 fn a_number_after_the_amount_gets_a_warning_unless_it_is_a_date_or_time() {
     let chain = ChainDetails::nyx();
-    let layout = Layout { key: "node_id", synonyms: &["node"], default_unit: Some("nym"), chain: &chain };
+    let layout = Layout { key: "node_id", synonyms: &["id"], default_unit: Some("nym"), chain: &chain };
     let warns = |note: &str| {
         let text = format!("node_id,amount,note\n7,1,{note}");
         let lines = Lines::new(&text).unwrap();
