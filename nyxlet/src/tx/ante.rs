@@ -279,8 +279,10 @@ fn pay_for_key(ctx: &Context, params: &Params, key: Option<&Any>, signed: &Signe
             let text = "expected *signing.MultiSignatureData, got, *signing.SingleSignatureData";
             return Err(SdkError::unregistered(text).into());
         };
-        let marked = members.marked(&key.public_keys)?;
-        return marked.into_iter().try_for_each(|(_, key, signed)| pay_for_key(ctx, params, Some(key), signed));
+        return members.marked(&key.public_keys).map_err(SdkError::unregistered)?.try_for_each(|member| {
+            let (_, key, signed) = member.map_err(SdkError::unregistered)?;
+            pay_for_key(ctx, params, Some(key), signed)
+        });
     }
     let (cost, what) = match key.map_or("<nil>", |key| &key.type_url) {
         "/cosmos.crypto.secp256k1.PubKey" => (params.sig_verify_cost_secp256k1, "ante verify: secp256k1"),

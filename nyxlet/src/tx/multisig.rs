@@ -9,7 +9,7 @@ use cosmos_sdk_proto::cosmos::tx::v1beta1::mode_info::Sum;
 use prost::{Message, Name, encoding};
 
 use super::Tx;
-use crate::error::{ExecError, ExecResult, SdkError};
+use crate::error::{ExecError, ExecResult, Root, SdkError};
 use crate::modules::auth::secp256k1_key;
 
 /// What amino puts before a key of several.
@@ -18,7 +18,9 @@ const AMINO_MULTISIG: [u8; 4] = [0x22, 0xc1, 0xf7, 0xe2];
 const AMINO_SECP256K1: [u8; 5] = [0xeb, 0x5a, 0xe9, 0x87, 33];
 
 /// How deep signatures may be nested. Their events double with each level, before any key is looked at.
-const MOST_LEVELS: u8 = 4;
+const MAX_DEPTH: u8 = 2;
+/// Signatures in one list.
+const MAX_BREADTH: usize = 32;
 
 /// Threshold and members; `None` for another kind of key.
 pub fn multisig_key(key: &Any) -> Option<LegacyAminoPubKey> {
@@ -62,36 +64,31 @@ pub(super) struct Members {
     pub(super) signed: Vec<Signed>,
 }
 
+type Member<'a> = (usize, &'a Any, &'a Signed);
+
 impl Signed {
     /// That of the signer number `index`.
     pub(super) fn of(tx: &Tx, index: usize) -> ExecResult<Self> {
         let mode = tx.auth_info.signer_infos.get(index).and_then(|info| info.mode_info.as_ref());
-        Self::read(mode, tx.signatures.get(index).cloned().unwrap_or_default(), 0)
+        Self::read(mode, tx.signatures.get(index).cloned().unwrap_or_default())
     }
 
-    fn read(mode: Option<&ModeInfo>, signature: Vec<u8>, level: u8) -> ExecResult<Self> {
+    fn read(mode: Option<&ModeInfo>, signature: Vec<u8>) -> ExecResult<Self> {
         let multi = match mode.and_then(|mode| mode.sum.as_ref()) {
             None => return Ok(Self::Missing),
             Some(Sum::Single(single)) => return Ok(Self::Single { mode: single.mode, signature }),
             Some(Sum::Multi(multi)) => multi,
         };
-        if level == MOST_LEVELS {
-            return Err(SdkError::unregistered(format!("nest multisig keys at most {MOST_LEVELS} deep")).into());
-        }
         let list = MultiSignature::decode(&signature[..]).map_err(|error| SdkError::unregistered(error.to_string()))?;
         // Nobody signs these bytes: whoever passes them on could pad them until the gas runs out.
         if list.encoded_len() != signature.len() {
             return Err(SdkError::unregistered("rejecting unrecognized fields found in MultiSignature").into());
         }
-        let count = list.signatures.len();
-        if multi.mode_infos.len() > count {
-            return Err(out_of_range(count, count));
+        let (modes, count) = (multi.mode_infos.len(), list.signatures.len());
+        if modes != count {
+            return Err(SdkError::unregistered(format!("expected {modes} multisig signatures, got {count}")).into());
         }
-        let signed = list
-            .signatures
-            .into_iter()
-            .enumerate()
-            .map(|(at, one)| Self::read(multi.mode_infos.get(at), one, level + 1));
+        let signed = multi.mode_infos.iter().zip(list.signatures).map(|(mode, one)| Self::read(Some(mode), one));
         let marks = multi.bitarray.clone().unwrap_or_default();
         Ok(Self::Multi(Members { marks, signed: signed.collect::<ExecResult<_>>()? }))
     }
@@ -116,13 +113,21 @@ impl Signed {
 
     /// What events name: each member's signature, and after them the list of all that went before.
     pub(super) fn into_listed(self) -> Result<Vec<Vec<u8>>, SdkError> {
+        self.flatten(0).map_err(|reason| Root::TooManySignatures.wrap(reason))
+    }
+
+    fn flatten(self, depth: u8) -> Result<Vec<Vec<u8>>, String> {
         match self {
-            Self::Missing => Err(SdkError::unregistered("got empty SignatureData")),
+            Self::Missing => Err("SignatureData is required".into()),
+            _ if depth > MAX_DEPTH => Err(format!("max depth of {MAX_DEPTH} reached")),
             Self::Single { signature, .. } => Ok(vec![signature]),
+            Self::Multi(members) if members.signed.len() > MAX_BREADTH => {
+                Err(format!("max breadth of {MAX_BREADTH} reached"))
+            }
             Self::Multi(members) => {
                 let mut list = MultiSignature::default();
                 for one in members.signed {
-                    list.signatures.extend(one.into_listed()?);
+                    list.signatures.extend(one.flatten(depth + 1)?);
                 }
                 list.signatures.push(list.encode_to_vec());
                 Ok(list.signatures)
@@ -133,7 +138,7 @@ impl Signed {
 
 impl Members {
     /// For how many members there is a mark, set or not.
-    pub(super) fn size(&self) -> usize {
+    fn size(&self) -> usize {
         let bits = self.marks.elems.len() * 8;
         match self.marks.extra_bits_stored as usize {
             0 => bits,
@@ -142,22 +147,27 @@ impl Members {
     }
 
     /// Place, key and signature of each member that is marked. The first member has the highest bit.
-    pub(super) fn marked<'a>(&'a self, keys: &'a [Any]) -> ExecResult<Vec<(usize, &'a Any, &'a Signed)>> {
-        let mut marked = Vec::new();
-        for place in 0..self.size() {
-            if at(&self.marks.elems, place / 8)? & (0x80 >> (place % 8)) != 0 {
-                marked.push((place, at(keys, place)?, at(&self.signed, marked.len())?));
-            }
+    /// A mark without a signature is an error only when it is reached, because a node charges gas for the members before it.
+    pub(super) fn marked<'a>(
+        &'a self,
+        keys: &'a [Any],
+    ) -> Result<impl Iterator<Item = Result<Member<'a>, String>>, String> {
+        if self.size() != keys.len() {
+            return Err(format!("bit array size is incorrect, expecting: {}", keys.len()));
         }
-        Ok(marked)
+        let is_marked =
+            |place: usize| self.marks.elems.get(place / 8).is_some_and(|byte| byte & (0x80 >> (place % 8)) != 0);
+        let marked = keys.iter().enumerate().filter(move |(place, _)| is_marked(*place));
+        Ok(marked.enumerate().map(|(index, (place, key))| match self.signed.get(index) {
+            Some(signed) => Ok((place, key, signed)),
+            None => Err(format!("signature size is incorrect {}", self.signed.len())),
+        }))
     }
 }
 
 /// An item, or the panic of a node that looks for it.
 pub(super) fn at<T>(items: &[T], index: usize) -> ExecResult<&T> {
-    items.get(index).ok_or_else(|| out_of_range(index, items.len()))
-}
-
-fn out_of_range(index: usize, length: usize) -> ExecError {
-    ExecError::Panic(format!("runtime error: index out of range [{index}] with length {length}"))
+    let length = items.len();
+    let panic = || ExecError::Panic(format!("runtime error: index out of range [{index}] with length {length}"));
+    items.get(index).ok_or_else(panic)
 }

@@ -82,13 +82,11 @@ impl VerifiedSignatures {
     /// Every marked member's signature must hold, also those beyond the threshold.
     fn verify_members(&self, key: &LegacyAminoPubKey, members: &Members, hash: Hasher<'_>) -> Result<(), String> {
         let (least, most) = (key.threshold as usize, key.public_keys.len());
-        if members.size() != most {
-            return Err(format!("bit array size is incorrect, expecting: {most}"));
-        }
+        let marked = members.marked(&key.public_keys)?;
         if !(least..=most).contains(&members.signed.len()) {
             return Err(format!("signature size is incorrect {}", members.signed.len()));
         }
-        let marked = members.marked(&key.public_keys).map_err(|error| error.to_string())?;
+        let marked = marked.collect::<Result<Vec<_>, _>>()?;
         if marked.len() < least {
             return Err(format!("not enough signatures set, have {}, expected {least}", marked.len()));
         }

@@ -54,8 +54,8 @@ fn two_of_three_must_sign_also_after_a_dump() {
         (0b100, &[0, 1], 1, "not enough signatures set"),
         (0b110, &[0, 0], 1, "unable to verify signature at index 1"),
         (0b111, &[0, 1, 3], 1, "unable to verify signature at index 2"),
-        (0b111, &[0, 1], 1, "index out of range"),
-        (0b110, &[0, 1], 28, "at most 4 deep"),
+        (0b111, &[0, 1], 1, "signature size is incorrect 2"),
+        (0b110, &[0, 1], 28, "max depth of 2 reached"),
     ] {
         let answer = broadcast(chain, &transfer(0, marks, signers, depth));
         assert!(answer["log"].as_str().unwrap().contains(reason), "{reason}: {answer}");

@@ -16,7 +16,6 @@ import * as wasmTypes from "cosmjs-types/cosmwasm/wasm/v1/tx";
 import { GROUP, STRANGER, WORDS, call } from "./chain.mjs";
 
 const FEE = { amount: coins(100_000, "unym"), gas: "4000000" };
-const PANIC = 111_222;
 const MEMO = "<&> ü";
 const wasm = (name, value) => ({ typeUrl: `/cosmwasm.wasm.v1.${name}`, value: wasmTypes[name].fromPartial(value) });
 const json = (value) => toUtf8(JSON.stringify(value));
@@ -34,8 +33,7 @@ export async function signEverything(rpc) {
     assert.equal(code, expected, `${name}: ${log}`);
     // A check pays for reading the fees that are not handed on yet, which the next block does.
     while (Number((await call(rpc, "abci_info")).response.last_block_height) <= Number(height)) await setTimeout(50);
-    // To a panic on entry a node adds its stack, and the gas of a meter that is not the transaction's.
-    return (steps[name] = { code, log: log.split("\n")[0], gas: code === PANIC ? null : gas_used, events });
+    return (steps[name] = { code, log, gas: gas_used, events });
   }
   async function simulate(name, tx) {
     const { response } = await call(rpc, "abci_query", { path: "/app/simulate", data: toHex(TxRaw.encode(tx).finish()) });
@@ -117,6 +115,10 @@ async function multisig({ client, accounts }, deliver, simulate) {
       return { ...tx, authInfoBytes: AuthInfo.encode(auth).finish(), signatures: [MultiSignature.encode(list).finish()] };
     };
   }
+  function nestFirst({ bitarray, modeInfos, signatures }) {
+    modeInfos[0] = { multi: { bitarray, modeInfos: [modeInfos[0]] } };
+    signatures[0] = MultiSignature.encode({ signatures: [signatures[0]] }).finish();
+  }
   const signed = await account(keys);
   const unsigned = ({ signatures }) => signatures.fill(new Uint8Array());
   await simulate("before the key is known", await signed([0, 2], unsigned));
@@ -129,13 +131,16 @@ async function multisig({ client, accounts }, deliver, simulate) {
     ["one signature twice", 4, ({ signatures }) => signatures.fill(signatures[0])],
     ["signatures swapped", 4, ({ signatures }) => signatures.reverse()],
     ["one mark", 4, ({ bitarray }) => bitarray.elems.fill(0x80)],
-    ["three marks", PANIC, ({ bitarray }) => bitarray.elems.fill(0xe0)],
-    ["marks for four", 4, ({ bitarray }) => (bitarray.extraBitsStored = 4)],
-    ["marks beyond their bytes", PANIC, ({ bitarray }) => (bitarray.extraBitsStored = 2 ** 31)],
+    ["three marks", 1, ({ bitarray }) => bitarray.elems.fill(0xe0)],
+    ["marks for four", 1, ({ bitarray }) => (bitarray.extraBitsStored = 4)],
+    ["marks beyond their bytes", 1, ({ bitarray }) => (bitarray.extraBitsStored = 2 ** 31)],
     ["a mode is missing", 1, ({ modeInfos }) => modeInfos.pop()],
-    ["a signature is missing", PANIC, ({ signatures }) => signatures.pop()],
+    ["a signature is missing", 1, ({ signatures }) => signatures.pop()],
     ["a member in direct mode", 4, ({ modeInfos }) => (modeInfos[1].single.mode = 1)],
     ["as a single signer", 1, ({ info }) => (info.modeInfo = { single: { mode: 127 } })],
+    ["no mode", 14, ({ info }) => (info.modeInfo = undefined)],
+    ["nested twice more", 14, (parts) => [1, 2].forEach(() => nestFirst(parts))],
+    ["33 signatures", 14, (parts) => [parts.modeInfos, parts.signatures].forEach((list) => list.push(...Array(31).fill(list[0])))],
     ["a lower threshold", 8, ({ info }) => (info.publicKey.value[1] = 1)],
   ]) {
     await deliver(name, await signed([0, 2], change), code);
