@@ -350,8 +350,11 @@ fn require_account(ctx: &Context, address: &[u8]) -> ExecResult<Account> {
         .ok_or_else(|| Root::UnknownAddress.wrap(format!("account {} does not exist", address::encode(address))).into())
 }
 
-fn signer_at(signers: &[Vec<u8>], index: usize) -> ExecResult<&[u8]> {
-    multisig::at(signers, index).map(Vec::as_slice)
+/// A signer, or the panic of a node that does not find it.
+pub(super) fn signer_at(signers: &[Vec<u8>], index: usize) -> ExecResult<&[u8]> {
+    let length = signers.len();
+    let panic = || ExecError::Panic(format!("runtime error: index out of range [{index}] with length {length}"));
+    signers.get(index).map(Vec::as_slice).ok_or_else(panic)
 }
 
 fn simulation_key() -> Any {

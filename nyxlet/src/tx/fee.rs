@@ -83,8 +83,7 @@ fn required(price: u128, gas: u64) -> u128 {
 
 fn payer(fee: &Fee, signers: &[Vec<u8>]) -> ExecResult<Vec<u8>> {
     if fee.payer.is_empty() {
-        let first = signers.first().cloned();
-        return first.ok_or_else(|| ExecError::Panic("runtime error: index out of range [0] with length 0".into()));
+        return super::ante::signer_at(signers, 0).map(<[u8]>::to_vec);
     }
     address::decode(&fee.payer).map_err(ExecError::Panic)
 }

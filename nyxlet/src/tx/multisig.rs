@@ -9,7 +9,7 @@ use cosmos_sdk_proto::cosmos::tx::v1beta1::mode_info::Sum;
 use prost::{Message, Name, encoding};
 
 use super::Tx;
-use crate::error::{ExecError, ExecResult, Root, SdkError};
+use crate::error::{ExecResult, Root, SdkError};
 use crate::modules::auth::secp256k1_key;
 
 /// What amino puts before a key of several.
@@ -70,13 +70,15 @@ impl Signed {
     /// That of the signer number `index`.
     pub(super) fn of(tx: &Tx, index: usize) -> ExecResult<Self> {
         let mode = tx.auth_info.signer_infos.get(index).and_then(|info| info.mode_info.as_ref());
-        Self::read(mode, tx.signatures.get(index).cloned().unwrap_or_default())
+        Self::read(mode, tx.signatures.get(index).cloned().unwrap_or_default(), 0)
     }
 
-    fn read(mode: Option<&ModeInfo>, signature: Vec<u8>) -> ExecResult<Self> {
+    fn read(mode: Option<&ModeInfo>, signature: Vec<u8>, depth: u8) -> ExecResult<Self> {
         let multi = match mode.and_then(|mode| mode.sum.as_ref()) {
             None => return Ok(Self::Missing),
             Some(Sum::Single(single)) => return Ok(Self::Single { mode: single.mode, signature }),
+            // Each level copies the signature. `flatten` refuses this one, at the step at which nyxd does.
+            Some(Sum::Multi(_)) if depth > MAX_DEPTH => return Ok(Self::Single { mode: 0, signature }),
             Some(Sum::Multi(multi)) => multi,
         };
         let list = MultiSignature::decode(&signature[..]).map_err(|error| SdkError::unregistered(error.to_string()))?;
@@ -88,7 +90,8 @@ impl Signed {
         if modes != count {
             return Err(SdkError::unregistered(format!("expected {modes} multisig signatures, got {count}")).into());
         }
-        let signed = multi.mode_infos.iter().zip(list.signatures).map(|(mode, one)| Self::read(Some(mode), one));
+        let signed =
+            multi.mode_infos.iter().zip(list.signatures).map(|(mode, one)| Self::read(Some(mode), one, depth + 1));
         let marks = multi.bitarray.clone().unwrap_or_default();
         Ok(Self::Multi(Members { marks, signed: signed.collect::<ExecResult<_>>()? }))
     }
@@ -165,9 +168,25 @@ impl Members {
     }
 }
 
-/// An item, or the panic of a node that looks for it.
-pub(super) fn at<T>(items: &[T], index: usize) -> ExecResult<&T> {
-    let length = items.len();
-    let panic = || ExecError::Panic(format!("runtime error: index out of range [{index}] with length {length}"));
-    items.get(index).ok_or_else(panic)
+#[cfg(test)]
+mod tests {
+    use cosmos_sdk_proto::cosmos::tx::v1beta1::mode_info::Multi;
+
+    use super::*;
+
+    #[test]
+    fn signatures_below_the_deepest_level_are_not_decoded() {
+        let (mut mode, mut signature) = (ModeInfo::default(), vec![1]);
+        for _ in 0..40 {
+            mode = ModeInfo { sum: Some(Sum::Multi(Multi { bitarray: None, mode_infos: vec![mode] })) };
+            signature = MultiSignature { signatures: vec![signature] }.encode_to_vec();
+        }
+        let (signed, mut depth) = (Signed::read(Some(&mode), signature, 0).unwrap(), 0);
+        let mut level = &signed;
+        while let Signed::Multi(members) = level {
+            (level, depth) = (&members.signed[0], depth + 1);
+        }
+        assert_eq!(depth, MAX_DEPTH + 1);
+        assert_eq!(signed.flatten(0).unwrap_err(), "max depth of 2 reached");
+    }
 }
