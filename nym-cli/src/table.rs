@@ -128,7 +128,7 @@ fn parse<Key>(
 /// All that a table says about its amounts.
 struct Amounts<'a> {
     layout: &'a Layout<'a>,
-    columns: &'a Columns,
+    columns: &'a Columns<'a>,
     mark: Option<DecimalMark>,
     is_mark_given: bool,
     /// Whether commas separate the cells, and no amount has a decimal comma or groups its digits with points.

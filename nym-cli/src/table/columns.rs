@@ -34,7 +34,8 @@ const SCALES: [&str; 20] = [
 /// Rows that are searched for a header below a title.
 const TITLE_ROWS: usize = 10;
 
-pub(super) struct Columns {
+pub(super) struct Columns<'a> {
+    layout: &'a Layout<'a>,
     pub(super) has_header: bool,
     pub(super) key: usize,
     pub(super) amount: usize,
@@ -52,8 +53,8 @@ enum Role {
     Unit,
 }
 
-impl Columns {
-    pub(super) fn find(lines: &Lines<'_>, layout: &Layout<'_>) -> Result<Self, Fault> {
+impl<'l> Columns<'l> {
+    pub(super) fn find(lines: &Lines<'_>, layout: &'l Layout<'l>) -> Result<Self, Fault> {
         let mut rows = lines.rows();
         let first = rows.next().ok_or((1, "the file has no rows".to_owned()))??;
         let names_both = |line: &Line| {
@@ -74,7 +75,7 @@ impl Columns {
             return Self::named(&first, layout).map_err(|reason| (first.number, reason));
         }
         let unit = layout.default_unit.is_none().then_some(2);
-        Ok(Self { has_header: false, key: 0, amount: 1, unit, header_unit: None, width: layout.width() })
+        Ok(Self { layout, has_header: false, key: 0, amount: 1, unit, header_unit: None, width: layout.width() })
     }
 
     /// Notes may follow a row, but a number without a header may be the rest of an amount that a comma has split.
@@ -106,15 +107,22 @@ impl Columns {
         })
     }
 
-    /// The cell that may be the rest of the amount. If that is the node ID's column, the real ID or three more digits
-    /// would follow it.
+    /// The cell that may be the rest of the amount. If that is the node ID's column, the real ID or the amount's last
+    /// group of digits would follow it.
     fn number_after_amount<'a>(&self, line: &'a Line, is_key: impl Fn(&str) -> bool) -> Option<&'a str> {
         let next = self.amount + 1;
-        let continues = |cell: &str| is_key(cell) || cell.bytes().take_while(u8::is_ascii_digit).count() == 3;
+        let continues = |cell: &str| is_key(cell) || (line.cell(next).len() > 1 && self.ends_amount(cell));
         Some(line.cell(next)).filter(|cell| is_number(cell) && (next != self.key || continues(line.cell(next + 1))))
     }
 
-    fn named(header: &Line, layout: &Layout<'_>) -> Result<Self, String> {
+    /// Whether a cell has three digits, followed at most by a fraction and a unit.
+    fn ends_amount(&self, cell: &str) -> bool {
+        let word = cell.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == '.').trim();
+        cell.bytes().take_while(u8::is_ascii_digit).count() == 3
+            && (word.is_empty() || self.layout.resembles_unit(word))
+    }
+
+    fn named(header: &Line, layout: &'l Layout<'l>) -> Result<Self, String> {
         let column = |role, name: &str| {
             let found: Vec<_> =
                 header.filled().filter(|index| layout.role(header.cell(*index)) == Some(role)).collect();
@@ -141,7 +149,7 @@ impl Columns {
         let header_unit = layout.unit_of(header.cell(amount))?;
         let unit = named[2].or_else(|| others.next().filter(|_| header_unit.is_none()));
         let width = header.filled().last().map_or(0, |last| last + 1);
-        Ok(Self { has_header: true, key, amount, unit, header_unit, width })
+        Ok(Self { layout, has_header: true, key, amount, unit, header_unit, width })
     }
 }
 

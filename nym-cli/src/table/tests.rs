@@ -68,6 +68,12 @@ fn three_digits_after_a_mark_need_a_reason_to_be_read() {
 }
 
 #[test]
+fn a_note_that_starts_with_three_digits_is_no_part_of_the_amount() {
+    assert_eq!(staked("amount,node_id,note\n100,7,250 shares,x", None), Ok(vec![(7, 100_000_000)]));
+    assert_eq!(staked("amount,node_id,note\n100,123,250 shares,x", None), Ok(vec![(123, 100_000_000)]));
+}
+
+#[test]
 fn refusals_name_the_line_and_the_cause() {
     let (long, endless) = (format!("{},1,nym", "x".repeat(60_000)), "x".repeat(70_000));
     let payouts = [
@@ -101,6 +107,7 @@ fn refusals_name_the_line_and_the_cause() {
         ("amount,node_id,note\n1,500,7,mine", 2, "extra number"),
         ("amount,node_id,note\n1,500,7.0,mine", 2, "extra number"),
         ("amount,node_id,name,note\n1,250,000.50,7,mine", 2, "extra number"),
+        ("amount,node_id,name,note\n1,250,000 NYM,7,mine", 2, "extra number"),
         ("3,1\n4,1\n3,2", 3, "node 3 is listed twice, first in line 1"),
         ("node,amount (µNYM)\n3,1", 1, "unclear"),
         ("node,amount_usd\n3,1", 1, "unclear"),
