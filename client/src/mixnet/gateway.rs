@@ -26,9 +26,6 @@ use crate::error::{GatewayClientError, GatewayResult};
 
 /// Longest message of a gateway: the content of the largest packet takes 33 KiB.
 const LONGEST_MESSAGE: usize = 128 << 10;
-/// Bytes that are read at once. Tokio lets a task read 128 times in a row, so this limits how long a gateway that floods with empty
-/// frames keeps other work of the task waiting.
-const READ_BUFFER: usize = 8 << 10;
 /// Bytes that a gateway may deliver before it answers: twice the largest mailbox.
 const MOST_EARLY: usize = 32 << 20;
 /// Bytes that may wait in the socket. On a slow line the sending schedule then slows down, instead of delaying every packet.
@@ -55,6 +52,8 @@ pub(super) struct Access {
     /// For each step.
     pub(super) patience: Duration,
     pub(super) force_tls: bool,
+    /// Bytes that are read at once, if not the library's default.
+    pub(super) read_buffer: Option<usize>,
     pub(super) on_socket: Option<SocketCallback>,
     pub(super) latest: Arc<Mutex<GatewayConnection>>,
 }
@@ -204,6 +203,14 @@ impl Account {
     }
 }
 
+impl Connection {
+    /// What a client sends if it only wants to receive. Our gateways deliver to a client that has just registered only after its
+    /// next message (3.5). Such a client has no bandwidth; the others have sent a request for it.
+    pub(super) fn delivery_request(&self) -> Option<Frame> {
+        (self.bandwidth == 0).then(|| Frame::Text(ClientMessage::SupportedProtocol.to_json().into()))
+    }
+}
+
 impl Access {
     pub(super) fn new(patience: Duration) -> Self {
         Self { patience, ..Self::default() }
@@ -246,8 +253,9 @@ async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
     } else {
         ("ws", Connector::Plain)
     };
-    let config = WebSocketConfig::default()
-        .read_buffer_size(READ_BUFFER)
+    let config = WebSocketConfig::default();
+    let config = config
+        .read_buffer_size(access.read_buffer.unwrap_or(config.read_buffer_size))
         .max_message_size(Some(LONGEST_MESSAGE))
         .max_frame_size(Some(LONGEST_MESSAGE));
     let opening = async {

@@ -11,7 +11,6 @@ use std::time::Duration;
 use futures::{SinkExt, StreamExt};
 use nym_credential_storage::{Purse, ReadyStorage};
 use nym_network::NymNetworkDetails;
-use nym_node_requests::ClientMessage;
 use nym_packets::{
     ForwardForm, ForwardRequest, FragmentId, Fragments, Hop, KeyRotation, Message, OutgoingPacket, PacketSize,
     PublicKey, Reassembler, SetId, SphinxKey,
@@ -41,6 +40,9 @@ const BANDWIDTH: i64 = 8_000_000;
 /// Frames that are read without yielding, so that a gateway that floods cannot keep the caller from its deadline. Yielding
 /// after each one would let the late packets of an earlier session use up that deadline on a busy runtime.
 const MAX_FRAMES_PER_YIELD: u32 = 64;
+/// Bytes that are read at once. Tokio lets a task read 128 times in a row, so this limits how long a gateway that floods with empty
+/// frames keeps other work of the task waiting.
+const READ_BUFFER: usize = 8 << 10;
 
 /// A node on a route: where it takes packets, and its packet key.
 pub type Waypoint = (SocketAddr, [u8; 32]);
@@ -101,7 +103,8 @@ impl Probe {
         let (identity, format) = (keys.identity_keypair(), Sphinx::new(keys, gateway));
         let wallet = tickets.map(|Tickets(store, network)| Arc::new(Wallet::new(store, gateway.to_bytes(), network)));
         let gateway = Gateway { identity: gateway, addresses: Vec::new(), tls: None };
-        let account = Account::new(identity, gateway, None, Access::new(PATIENCE));
+        let access = Access { read_buffer: Some(READ_BUFFER), ..Access::new(PATIENCE) };
+        let account = Account::new(identity, gateway, None, access);
         Self { account, format, wallet, payments: Allowance::default() }
     }
 
@@ -117,10 +120,10 @@ impl Probe {
     pub async fn listen(&mut self, websocket: SocketAddr) -> Result<Session<'_>, GatewayClientError> {
         self.account.gateway.addresses = vec![websocket];
         let mut connection = self.account.connect().await?;
-        // Our gateways deliver to a client that has just registered only after its next message. A broken connection shows when
-        // the session reads.
-        let request = Frame::Text(ClientMessage::SupportedProtocol.to_json().into());
-        let _ = timeout(PATIENCE, connection.socket.send(request)).await;
+        if let Some(request) = connection.delivery_request() {
+            // A broken connection shows when the session reads.
+            let _ = timeout(PATIENCE, connection.socket.send(request)).await;
+        }
         Ok(Session::new(&self.format, connection))
     }
 

@@ -11,9 +11,9 @@ use mixnet_rig::{TestMixnet, details, quiet, quiet_config};
 use nym_mixnet_client::forwarder::mix_forwarding_channels;
 use nym_sdk::config::PacketSize;
 use nym_sdk::mixnet::{
-    AnonymousSenderTag, ClientRequest, DerivationMaterial, Ephemeral, EventSender, GatewaysDetailsStore, IncludedSurbs,
-    InputMessage, KeyStore, MixTrafficEvent, MixnetClient, MixnetClientEvent, MixnetClientStorage, MixnetMessageSender,
-    MixnetMessageSink, NodeIdentity, PacketType, RawFd, StoragePaths, TransmissionLane,
+    AnonymousSenderTag, ClientKeys, ClientRequest, DerivationMaterial, Ephemeral, EventSender, GatewaysDetailsStore,
+    IncludedSurbs, InputMessage, KeyStore, MixTrafficEvent, MixnetClient, MixnetClientEvent, MixnetClientStorage,
+    MixnetMessageSender, MixnetMessageSink, NodeIdentity, PacketType, RawFd, Recipient, StoragePaths, TransmissionLane,
 };
 use nym_sdk::{
     DebugConfig, ErasedGatewayError, Error, ForgetMe, GatewayClientError, GatewayReceiver, GatewaySender,
@@ -67,6 +67,20 @@ async fn a_client_needs_nothing_but_a_file_of_nodes_and_takes_a_transport() {
     let mut client = client.connect_to_mixnet().await.unwrap();
     answers_itself(&mut client, 10).await;
     assert_eq!(in_time(seen_acks.next()).await.unwrap()[0].len(), 21);
+    assert!(in_time(seen_parts.next()).await.unwrap()[0].len() > 1000);
+}
+
+#[tokio::test]
+async fn a_gateway_client_that_only_registers_receives() {
+    let network = TestMixnet::start(1).await;
+    let (other, keys) = (network.connect(quiet()).await.unwrap(), ClientKeys::generate_new(&mut rand::rngs::OsRng));
+    let ((acks, _acks), (parts, mut seen_parts)) = (mpsc::unbounded(), mpsc::unbounded());
+    let router = PacketRouter::new(acks, parts, Default::default());
+    let mut gateway = gateway_client(&nodes(&network).await, keys.identity_keypair(), router, None);
+    gateway.perform_initial_authentication().await.unwrap();
+    gateway.start_listening_for_mixnet_messages().unwrap();
+    let (identity, encryption) = (*keys.identity_keypair().public_key(), *keys.encryption_keypair().public_key());
+    other.send_plain_message(Recipient::new(identity, encryption, gateway.gateway_identity()), "hello").await.unwrap();
     assert!(in_time(seen_parts.next()).await.unwrap()[0].len() > 1000);
 }
 

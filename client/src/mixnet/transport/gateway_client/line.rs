@@ -42,6 +42,9 @@ impl Line {
         token: ShutdownToken,
     ) -> Self {
         let (frames, waiting) = mpsc::channel(WAITING);
+        if let Some(request) = connection.delivery_request() {
+            frames.try_send(request).expect("a new channel has room");
+        }
         let requests = frames.downgrade();
         let task = tokio::spawn(async move {
             if let Some(Err(error)) =
