@@ -17,6 +17,7 @@ use nym_epochs::{Driver, Evidence, Mixnet, Observer, Offers, Sheet, Step, fetch_
 use nyxd_client::QueryClient;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::mixnet::contract::types::{EpochId, Holder};
+use prometheus::IntGauge;
 use url::Url;
 
 use crate::metrics::EpochMetrics;
@@ -40,6 +41,7 @@ pub(crate) struct Rewarder {
     pub(crate) nym_apis: Vec<Url>,
     pub(crate) roles: Roles,
     pub(crate) metrics: EpochMetrics,
+    pub(crate) unpaid_epochs: IntGauge,
     /// Between two looks at the chain.
     pub(crate) look: Duration,
 }

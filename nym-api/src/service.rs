@@ -160,6 +160,7 @@ impl Service {
                     nym_apis: network.details.nym_apis().cloned().collect(),
                     roles: handle.roles.clone(),
                     metrics: handle.metrics.epochs.clone(),
+                    unpaid_epochs: handle.metrics.unpaid_epochs.clone(),
                     look: config.rewarding.debug.epoch_polling_rate,
                 });
                 handle.tasks.push(tasks::spawn(rewarder.run(handle.shutdown.clone())));
