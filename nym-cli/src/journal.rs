@@ -19,7 +19,7 @@ use crate::{CliError, Receipt};
 
 /// For this many seconds, the same payment after an interruption counts as a retry. Later it may as well be the next
 /// regular payment, and the user has to decide.
-pub(crate) const RETRY_WINDOW: i64 = 12 * 3600;
+const RETRY_WINDOW: i64 = 12 * 3600;
 
 /// Makes a payment, unless an interrupted run has made it. `what` describes it and tells it from other payments.
 pub(crate) async fn once(
@@ -219,7 +219,7 @@ pub(crate) fn effect(signed: &SignedTransaction, outcome: Outcome) -> Result<Opt
 
 /// Refuses to report an old payment as the result of this run.
 fn ensure_retry(signed_at: i64, hash: &str) -> Result<(), CliError> {
-    if machine_time().saturating_sub(signed_at) <= RETRY_WINDOW {
+    if is_within_retry_window(signed_at) {
         return Ok(());
     }
     Err(CliError::Refused(format!(
@@ -227,4 +227,9 @@ fn ensure_retry(signed_at: i64, hash: &str) -> Result<(), CliError> {
          all records of that run with `nym-cli tx forget` (`nym-cli tx unfinished` lists them)",
         moment(signed_at)
     )))
+}
+
+/// Whether a command that is repeated now counts as a retry of one at `time`.
+pub(crate) fn is_within_retry_window(time: i64) -> bool {
+    machine_time().saturating_sub(time) <= RETRY_WINDOW
 }

@@ -15,7 +15,7 @@ use super::plan::{Plan, name_refused_row};
 use super::{Log, Options, Run, Step, count};
 use crate::account::{Sent, Transfer};
 use crate::invocation::Mode;
-use crate::journal::{self, RETRY_WINDOW, Record};
+use crate::journal::{self, Record, is_within_retry_window};
 use crate::output::{Output, can_ask, for_people, moment, once_sent, progress, say};
 use crate::table::{self, DecimalMark, Layout};
 use crate::{CliError, Receipt};
@@ -162,7 +162,7 @@ async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row], repeat: Repeat) -> Resul
     }
     if let Some((time, hash)) = last
         && !repeat.resume
-        && machine_time().saturating_sub(time) > RETRY_WINDOW
+        && !is_within_retry_window(time)
     {
         return Err(CliError::Refused(format!(
             "a run that was interrupted at {} already paid {} of these rows, last in transaction {hash}: pass --resume \
@@ -258,7 +258,7 @@ impl Finished {
     /// Scripts pay the same table regularly. But a repeat during a run, or soon after a recovery, is likely a mistake.
     fn check_repeat(&self, was_concurrent: bool, is_dry: bool) -> Result<(), CliError> {
         let paid = format!("this table was already paid at {}, in transaction {}", moment(self.time), self.hash);
-        let is_recovering = self.was_resumed && machine_time().saturating_sub(self.time) <= RETRY_WINDOW;
+        let is_recovering = self.was_resumed && is_within_retry_window(self.time);
         if (was_concurrent || is_recovering) && !is_dry {
             return Err(CliError::Refused(format!("{paid}: pass --again to pay it once more")));
         }

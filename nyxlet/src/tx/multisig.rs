@@ -170,6 +170,8 @@ impl Members {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
     use cosmos_sdk_proto::cosmos::tx::v1beta1::mode_info::Multi;
 
     use super::*;
