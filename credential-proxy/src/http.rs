@@ -4,21 +4,24 @@ mod accounts;
 pub(crate) mod backends;
 mod tokens;
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes, to_bytes};
-use axum::extract::{ConnectInfo, Request, State};
+use axum::extract::{Request, State};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
-use axum::{Json, Router};
-use nym_admission::Peer;
+use axum::{Extension, Json, Router};
+use nym_admission::{Peer, Places};
+use nym_io::http::Limits;
+use prometheus::{Gauge, Registry, TextEncoder};
 use serde::de::DeserializeOwned;
 use serde_json::json;
+use tokio::net::TcpListener;
 use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
 use utoipa::OpenApi;
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
 use utoipa_axum::router::OpenApiRouter;
@@ -31,6 +34,15 @@ type Shared = State<Arc<Proxy>>;
 
 const LONGEST_BODY: usize = 8 << 10;
 const BODY_PATIENCE: Duration = Duration::from_secs(10);
+/// With the proxy's other files, this fits into the usual limit of 1024.
+const MAX_CONNECTIONS: usize = 900;
+/// The grace period lets an order finish that waits for a deposit and for the signers.
+const LIMITS: Limits = Limits {
+    header_timeout: Duration::from_secs(75),
+    max_header: None,
+    lifetime: Duration::from_secs(600),
+    grace: Duration::from_secs(300),
+};
 const DOCUMENT: &str = "/api/v1/openapi.json";
 
 /// Ticketbooks for people without tokens. Errors are `{"message", "status", "uuid"}`, with the statuses of
@@ -39,7 +51,23 @@ const DOCUMENT: &str = "/api/v1/openapi.json";
 #[openapi(info(title = "nym-credential-proxy"))]
 struct Document;
 
-pub(crate) fn router(proxy: Arc<Proxy>) -> Router {
+/// Serves until `stop`, and then lets requests under way finish.
+pub(crate) async fn serve(listener: TcpListener, proxy: Arc<Proxy>, stop: CancellationToken) {
+    let (router, places) = (router(proxy), Places::new(MAX_CONNECTIONS));
+    nym_io::accept::serve(listener, MAX_CONNECTIONS, stop.cancelled(), |stream, address, _| {
+        let address = address.ip().to_canonical();
+        // A reverse proxy on this machine names its client.
+        let peer = if address.is_loopback() { Peer::Proxy } else { Peer::at(address) };
+        let (place, router, stop) = (places.take(peer, 1)?, router.clone(), stop.clone());
+        Some(async move {
+            nym_io::http::serve(stream, router, peer, LIMITS, stop.cancelled()).await;
+            drop(place);
+        })
+    })
+    .await;
+}
+
+fn router(proxy: Arc<Proxy>) -> Router {
     let for_backends = backends::routes().routes(routes!(metrics));
     let (routes, mut document) = OpenApiRouter::with_openapi(Document::openapi())
         .merge(for_backends.route_layer(from_fn_with_state(proxy.clone(), tokens::of_backend)))
@@ -60,13 +88,11 @@ pub(crate) fn router(proxy: Arc<Proxy>) -> Router {
 /// Also reads the body, and passes it on as an extension too.
 async fn limit(
     State(proxy): Shared,
-    ConnectInfo(caller): ConnectInfo<SocketAddr>,
+    Extension(peer): Extension<Peer>,
     request: Request,
     next: Next,
 ) -> Result<Response> {
     let (mut head, body) = request.into_parts();
-    // A reverse proxy on this machine names its client.
-    let peer = if caller.ip().to_canonical().is_loopback() { Peer::Proxy } else { Peer::at(caller.ip()) };
     let peer = peer.forwarding(head.headers.get_all("x-forwarded-for").iter().next_back().map(HeaderValue::as_bytes));
     if !tokens::is_backend(&proxy, &head.headers) && proxy.rate.take(peer, proxy.began.elapsed().as_secs()).is_err() {
         return Err(Error::refused(429, "too many requests from this address: try again in a moment"));
@@ -101,11 +127,17 @@ async fn metrics(State(proxy): Shared) -> Result<String> {
         ("orders_failed", "Stored orders that have failed", failed),
         ("orders_pending", "Orders that are neither", all - issued - failed),
     ];
-    let lines = figures.map(|(name, help, value): (_, _, u64)| {
-        let name = format!("nym_credential_proxy_{name}");
-        format!("# HELP {name} {help}\n# TYPE {name} gauge\n{name} {value}\n")
-    });
-    Ok(lines.concat())
+    Ok(encode(&figures).expect("the names are valid and differ"))
+}
+
+fn encode(figures: &[(&str, &str, u64)]) -> prometheus::Result<String> {
+    let registry = Registry::new();
+    for &(name, help, value) in figures {
+        let gauge = Gauge::new(format!("nym_credential_proxy_{name}"), help)?;
+        gauge.set(value as f64);
+        registry.register(Box::new(gauge))?;
+    }
+    TextEncoder::new().encode_to_string(&registry.gather())
 }
 
 impl IntoResponse for Error {

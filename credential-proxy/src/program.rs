@@ -114,9 +114,7 @@ impl Cli {
             network: self.network.clone(),
             ..NetworkChoice::default()
         };
-        let variables =
-            std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-        choice.resolve(&variables.collect()).map_err(|error| Error::setup(Exit::Network, error))
+        choice.resolve(&nym_io::environment::variables()).map_err(|error| Error::setup(Exit::Network, error))
     }
 }
 

@@ -88,11 +88,7 @@ impl Service {
         proxy.url = proxy.config.public_url.as_ref().map_or(own, |url| url.as_str().trim_end_matches('/').to_owned());
 
         let (proxy, stop) = (Arc::new(proxy), CancellationToken::new());
-        let routes = http::router(proxy.clone()).into_make_service_with_connect_info::<SocketAddr>();
-        let listener = axum::serve::ListenerExt::tap_io(listener, |stream| drop(stream.set_nodelay(true)));
-        proxy
-            .tasks
-            .spawn(axum::serve(listener, routes).with_graceful_shutdown(stop.clone().cancelled_owned()).into_future());
+        proxy.tasks.spawn(http::serve(listener, proxy.clone(), stop.clone()));
         // A purchase verifies signatures, and its future is not `Send`.
         let (keeper, stopped) = (proxy.clone(), stop.clone());
         proxy.tasks.spawn_blocking(move || {

@@ -50,11 +50,7 @@ impl Proxy {
 
     /// What a deposit costs this wallet, in base units.
     pub(crate) async fn price(&self) -> Result<u64> {
-        let price = match self.buyer.ecash.reduced_deposit(&self.address).await? {
-            Some(reduced) => reduced,
-            None => self.buyer.ecash.default_deposit().await?,
-        };
-        Ok(price.amount.u128().try_into().unwrap_or(u64::MAX))
+        Ok(self.buyer.ecash.price_for(&self.address).await?.amount.u128().try_into().unwrap_or(u64::MAX))
     }
 
     /// Pays what a deposit lacks because the price has risen or it has lapsed. False if the chain says that it lacks nothing.

@@ -2,7 +2,6 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use ed25519_dalek::SigningKey;
 use nym_exits::{Exit, Service};
@@ -80,7 +79,7 @@ impl Host {
         if let Some(last) = last.as_ref().filter(|last| last.data == announcement) {
             return last.clone();
         }
-        let signed_at = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
+        let signed_at = crate::unix_time();
         last.insert(Signed::new(Announcement { signed_at, ..announcement }, &self.identity)).clone()
     }
 

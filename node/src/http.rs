@@ -12,7 +12,6 @@ mod prometheus;
 mod services;
 mod topology;
 
-use std::borrow::Borrow;
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
@@ -21,15 +20,13 @@ use axum::Router;
 use axum::http::{Method, StatusCode};
 use axum::response::Redirect;
 use axum::routing::get;
-use hyper::server::conn::http1;
-use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::service::TowerToHyperService;
+use nym_io::accept::Listener;
+use nym_io::http::Limits;
+use nym_io::net::TcpStream;
 use nym_keyfiles::Secret;
 use nym_topology::{Cache, Topology};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpListener;
 use tokio::sync::watch;
-use tokio::time::timeout;
 use tower_http::cors::{Any, CorsLayer};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
@@ -90,19 +87,15 @@ pub(crate) struct Told {
 type State = axum::extract::State<Arc<Told>>;
 
 /// Answers for ever.
-pub(crate) async fn listen(listener: impl Borrow<TcpListener>, router: Router) {
+pub(crate) async fn listen(listener: impl Listener<Stream = TcpStream>, router: Router) {
     accept(listener, MOST_CONNECTIONS, std::future::pending(), |stream, _| serve(stream, router.clone())).await;
 }
 
 /// Answers on one connection, for a minute at most.
 pub(crate) async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin, router: Router) {
-    let connection = http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(HEADER_PATIENCE)
-        .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
-    if let Ok(Err(error)) = timeout(LIFETIME, connection).await {
-        tracing::debug!(%error, "an HTTP connection ended");
-    }
+    let limits =
+        Limits { header_timeout: HEADER_PATIENCE, max_header: None, lifetime: LIFETIME, grace: Duration::ZERO };
+    nym_io::http::serve(stream, router, (), limits, std::future::pending()).await;
 }
 
 /// Answers every request with 503 and this reason.

@@ -64,7 +64,7 @@ pub const FOLDER_FORMAT: nym_keyfiles::FolderFormat = nym_keyfiles::FolderFormat
 
 /// Seconds since the start of 1970 by the machine's clock.
 pub fn unix_time() -> u64 {
-    std::time::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_secs())
+    nym_io::clock::unix_seconds()
 }
 
 /// What decides in a node, without sockets and clocks, for the simulation (`tests/simulation`) and the bench. It changes as the

@@ -1,12 +1,13 @@
 //! Following the network (7): which nodes there are, and which packet keys are in use.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
 use futures::future::join_all;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::KeyRotationInfo;
+use nym_io::clock;
 use nym_topology::{Agents, Cache, Follower, Settings, Sources, Topology};
 use nyxd_client::machine_time;
 use rand::rngs::OsRng;
@@ -106,7 +107,7 @@ impl NetworkListener {
     fn keep_keys(&self, schedule: &mut KeySchedule, rotation: &KeyRotationInfo) -> Result<bool, NodeError> {
         let held: Vec<u32> = self.packet_keys.all().iter().map(|key| key.rotation).collect();
         let (current, kept) =
-            (rotation.progress.current_key_rotation_id, schedule.keep(rotation, &held, machine_time(), Instant::now()));
+            (rotation.progress.current_key_rotation_id, schedule.keep(rotation, &held, machine_time(), clock::now()));
         let announced = |first: u32, key: u32| key == first || Some(key) == first.checked_add(1);
         let was_announced = |key: u32| held.contains(&key) && announced(held[0], key);
         let is_new = kept.iter().any(|key| announced(current, *key) && !was_announced(*key));

@@ -4,14 +4,16 @@ use std::net::SocketAddr;
 use std::num::NonZero;
 use std::sync::Arc;
 use std::thread::available_parallelism;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::{BoxFuture, OptionFuture};
 use nym_api_requests::{NymApiClient, ProviderClient};
+use nym_io::clock;
+use nym_io::net::TcpListener;
+use nym_io::runtime::is_simulated;
 use nym_topology::{Cache, Topology};
 use nyxd_client::AccountId;
 use rand::rngs::OsRng;
-use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -208,7 +210,8 @@ impl Node {
             tasks.spawn(standing::follow(apis, keys.identity.clone(), standing));
         }
         tasks.spawn(packet_keys::write_down(packet_keys));
-        for _ in 0..available_parallelism().map_or(1, NonZero::get) {
+        // A simulation is to repeat on any machine.
+        for _ in 0..available_parallelism().ok().filter(|_| !is_simulated()).map_or(1, NonZero::get) {
             tasks.spawn(work(data_plane.clone(), config.local));
         }
         if let Some(average) = Duration::from_secs(60).checked_div(config.loops_per_minute) {
@@ -258,7 +261,7 @@ impl Node {
             topology: topology.clone(),
             cache,
             access_token: config.about.access_token,
-            started: Instant::now(),
+            started: clock::now(),
             mixing: Default::default(),
             rates: Default::default(),
             data_plane: Arc::downgrade(&data_plane),
@@ -379,7 +382,7 @@ pub(crate) async fn listen(what: &'static str, address: SocketAddr) -> Result<(T
 
 /// `[::]` takes IPv4 too, whatever `net.ipv6.bindv6only` says, and only IPv4 on a machine without IPv6.
 async fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
-    if address.ip() != std::net::Ipv6Addr::UNSPECIFIED {
+    if address.ip() != std::net::Ipv6Addr::UNSPECIFIED || is_simulated() {
         return TcpListener::bind(address).await;
     }
     let Ok(socket) = tokio::net::TcpSocket::new_v6() else {
@@ -388,13 +391,13 @@ async fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
     socket2::SockRef::from(&socket).set_only_v6(false)?;
     socket.set_reuseaddr(true)?;
     socket.bind(address)?;
-    socket.listen(BACKLOG)
+    socket.listen(BACKLOG).map(TcpListener::from)
 }
 
 async fn sweep(clients: Arc<Clients>, store: Store) {
     loop {
         tokio::time::sleep(SWEEP).await;
-        clients.forget_old(Instant::now());
+        clients.forget_old(clock::now());
         let now = crate::unix_time();
         store.write(clients.forget_absent(now).into_iter().map(Item::Client).collect()).await;
     }

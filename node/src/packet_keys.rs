@@ -13,6 +13,7 @@ use nym_keyfiles::{create_private, failed, wipe};
 use nym_packets::{KeyRotation, SecretKey};
 use parking_lot::{Mutex, RwLock};
 use rand::{CryptoRng, RngCore};
+use tokio::sync::Notify;
 
 use crate::mixing::replay::{Journal, ReplayFilter};
 use crate::{NodeError, NodeFiles};
@@ -37,6 +38,8 @@ pub struct PacketKeys {
     /// Where upstream's program looks for its primary and secondary key, if it has made the folder.
     upstream: Option<[PathBuf; 2]>,
     keys: RwLock<Arc<[Arc<PacketKey>]>>,
+    /// Notified after packets have entered a replay filter.
+    pub(crate) has_packets: Notify,
 }
 
 /// A packet key and the packets that have come for it.
@@ -61,7 +64,12 @@ impl PacketKeys {
         let key =
             |(rotation, secret)| Arc::new(PacketKey::new(rotation, secret, Some(files::numbered(folder, rotation))));
         let keys = RwLock::new(secrets.into_iter().rev().map(key).collect());
-        Ok(Self { folder: Some(folder.to_owned()), upstream: files::of_upstream(node), keys })
+        Ok(Self {
+            folder: Some(folder.to_owned()),
+            upstream: files::of_upstream(node),
+            keys,
+            has_packets: Notify::new(),
+        })
     }
 
     pub(crate) fn erase(node: &NodeFiles) -> Result<(), NodeError> {
@@ -134,15 +142,17 @@ pub(crate) async fn write_down(keys: Arc<PacketKeys>) {
     if keys.folder.is_none() {
         return std::future::pending().await;
     }
-    let mut pauses = 0_u32;
     loop {
-        tokio::time::sleep(PAUSE).await;
-        pauses = pauses.wrapping_add(1);
-        let (keys, syncs) = (keys.all(), pauses.is_multiple_of(PAUSES_UNTIL_SYNC));
-        let writing = move || keys.iter().try_for_each(|key| key.write_down(syncs));
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(writing).await {
-            tracing::warn!(%error, "cannot write the replay journal: recent packets could be replayed after a restart");
-            tokio::time::sleep(REST).await;
+        keys.has_packets.notified().await;
+        for pause in 1..=PAUSES_UNTIL_SYNC {
+            tokio::time::sleep(PAUSE).await;
+            let (all, syncs) = (keys.all(), pause == PAUSES_UNTIL_SYNC);
+            let writing = move || all.iter().try_for_each(|key| key.write_down(syncs));
+            if let Ok(Err(error)) = nym_io::runtime::spawn_blocking(writing).await {
+                tracing::warn!(%error, "cannot write the replay journal: recent packets could be replayed after a restart");
+                tokio::time::sleep(REST).await;
+                keys.has_packets.notify_one();
+            }
         }
     }
 }

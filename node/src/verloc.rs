@@ -2,17 +2,18 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use futures::{StreamExt, stream};
 use nym_api_requests::NymApiClient;
+use nym_io::clock;
+use nym_io::net::{TcpListener, TcpStream};
 use nym_topology::is_allowed;
 use parking_lot::Mutex;
 use serde::{Serialize, Serializer};
 use time::OffsetDateTime;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{sleep, timeout};
 
 use crate::accept::accept;
@@ -164,13 +165,13 @@ async fn time_echoes(
     for sequence in first..first + echoes {
         let mut request = [sequence.to_be_bytes().as_slice(), identity.verifying_key().as_bytes()].concat();
         request.extend(identity.sign(&request).to_bytes());
-        let (sent, mut reply) = (Instant::now(), [0; REQUEST + Signature::BYTE_SIZE]);
+        let (sent, mut reply) = (clock::now(), [0; REQUEST + Signature::BYTE_SIZE]);
         let exchange = async {
             stream.write_all(&request).await?;
             stream.read_exact(&mut reply).await
         };
         timeout(ECHO_TIMEOUT, exchange).await.ok()?.ok()?;
-        times.push(sent.elapsed());
+        times.push(clock::elapsed(sent));
         key.verify_strict(&request, &Signature::from_slice(&reply[REQUEST..]).ok()?).ok()?;
         sleep(PAUSE).await;
     }

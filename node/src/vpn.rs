@@ -22,12 +22,12 @@ use futures::future::OptionFuture;
 use listed::Listed;
 use nym_admission::Places;
 use nym_exits::{Counters, Link, Policy};
+use nym_io::net::TcpListener;
 use nym_node_requests::{BridgeParameters, Declaration, Digest, Kem, LewesDetails, Signed, Vpn};
 use nym_topology::Topology;
 use nym_tunnels::{MetadataConnection, PublicKey, Settings, StaticSecret, Tunnels};
 use nym_vpn_requests::lp::{Digests, Keys};
 use peers::Peers;
-use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 
 use crate::gateway::payments::Payments;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use nym_io::net::TcpListener;
 use nym_topology::TopologyError;
 use nyxd_client::ClientError;
-use tokio::net::TcpListener;
 
 use crate::{NodeError, http};
 

@@ -389,7 +389,7 @@ async fn dkg_status(
 fn network(env_file: Option<PathBuf>, config: &Config) -> anyhow::Result<Network> {
     let remembered = Some(config.base.network_env_file.clone()).filter(|file| !file.as_os_str().is_empty());
     let choice = NetworkChoice { env_file: env_file.or(remembered), ..NetworkChoice::default() };
-    match choice.resolve(&std::env::vars().collect()) {
+    match choice.resolve(&nym_io::environment::variables()) {
         Err(NetworkError::NotChosen) => Err(Missing::Network.into()),
         network => Ok(network?),
     }

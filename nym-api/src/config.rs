@@ -11,7 +11,7 @@ mod rewarding;
 mod validator_rewarder;
 mod validators;
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 pub use directory::{DescribeCache, DescribeCacheDebug};
@@ -170,7 +170,7 @@ impl Default for Base {
             second_validator: None,
             bind_address: SocketAddr::from(([0, 0, 0, 0], 8000)),
             metrics_address: None,
-            reverse_proxies: [IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)].map(Into::into).into(),
+            reverse_proxies: nym_admission::internals::localhost().into(),
             explorer: false,
             utility_routes_bearer: None,
             mnemonic: None,

@@ -1,7 +1,6 @@
 //! What a command works with: the network, the chain, the account. Each is looked for when it is first needed, so a
 //! command that needs no network runs without one.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cosmwasm_std::Coin;
@@ -65,10 +64,7 @@ impl Session {
     }
 
     fn resolve(&self) -> Result<(Network, Option<String>), NetworkError> {
-        let environment: BTreeMap<String, String> = std::env::vars_os()
-            .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-            .collect();
-        self.network.resolve_with_single_variables(&environment)
+        self.network.resolve_with_single_variables(&nym_io::environment::variables())
     }
 
     /// What an amount is on this network. One without a unit counts base units, as scripts expect; people are told, who mean

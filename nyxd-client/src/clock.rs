@@ -1,13 +1,10 @@
 //! What time it is, in Unix seconds.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use crate::{ClientError, Ledger};
 
 /// This machine's time.
 pub fn machine_time() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
+    i64::try_from(nym_io::clock::unix_seconds()).unwrap_or(i64::MAX)
 }
 
 /// A chain's time: the later of its last block's and the machine's. A chain without transactions makes no blocks, and one

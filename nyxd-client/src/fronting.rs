@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
+use nym_io::http;
 use reqwest::dns::{Name, Resolve, Resolving};
 use reqwest::header::{HOST, HeaderValue};
 use reqwest::{ClientBuilder, Request, RequestBuilder, Response};
@@ -74,18 +75,18 @@ pub fn configure(policy: Policy, fronts: BTreeMap<String, Vec<String>>, resolver
 /// # Errors
 /// That of the last route.
 pub async fn send(request: RequestBuilder) -> reqwest::Result<Response> {
-    let Some(settings) = settings() else { return request.send().await };
+    let Some(settings) = settings() else { return http::send(request).await };
     let (client, request) = request.build_split();
     let mut request = request?;
     let Some(routes) = request.url().host_str().and_then(|host| settings.hosts.get(host)) else {
         let front = (settings.policy == Policy::Always).then_some(NO_FRONT);
-        return client.execute(through(front, request)).await;
+        return http::execute(&client, through(front, request)).await;
     };
     let (mut route, mut left) = (routes.current.load(Relaxed), routes.fronts.len());
     loop {
         let spare = request.try_clone();
         let front = routes.fronts[route].as_deref();
-        let outcome = client.execute(through(front, request)).await;
+        let outcome = http::execute(&client, through(front, request)).await;
         if outcome.as_ref().is_ok_and(|response| front.is_none() || !REFUSALS.contains(&response.status().as_u16())) {
             return outcome;
         }

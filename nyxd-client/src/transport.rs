@@ -1,36 +1,21 @@
 //! What all outgoing HTTP and WebSocket connections share: trusted roots, proxies, and URLs that are safe to print.
 
 use std::io;
-use std::sync::{Arc, LazyLock};
 
 use http::Uri;
 use hyper_util::client::legacy::connect::proxy::{SocksV5, Tunnel};
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use hyper_util::rt::TokioIo;
-use rustls::client::WebPkiServerVerifier;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::ring;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use nym_io::http::tls;
+use rustls::ClientConfig;
 use tokio::net::TcpStream;
 use tower::{Service as _, service_fn};
 use url::Url;
 
-/// Reading the system's roots takes tens of milliseconds, so it waits for the first TLS connection.
-static VERIFIER: LazyLock<Arc<WebPkiServerVerifier>> = LazyLock::new(|| {
-    let mut roots = RootCertStore::empty();
-    if roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs).0 == 0 {
-        tracing::warn!("this system has no root certificates, so the bundled ones are used: check SSL_CERT_FILE");
-        roots.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
-    }
-    let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(ring::default_provider()));
-    verifier.build().expect("there are roots and no revocation lists")
-});
-
 /// The start of every HTTP client: it trusts what [`system_trust`] does, and obeys `HTTP_PROXY`, `HTTPS_PROXY`, `ALL_PROXY` and
 /// `NO_PROXY`.
 pub fn http_builder() -> reqwest::ClientBuilder {
-    crate::fronting::prepare(reqwest::Client::builder().use_preconfigured_tls(tls()))
+    crate::fronting::prepare(nym_io::http::builder())
 }
 
 /// TLS settings that trust the system's roots, or those in `SSL_CERT_FILE`. A system without any gets the bundled ones.
@@ -146,53 +131,8 @@ async fn connect(address: &str) -> io::Result<TcpStream> {
     TcpStream::connect(&crate::fronting::lookup(host, port).await?[..]).await
 }
 
-pub(crate) fn tls() -> ClientConfig {
-    let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
-    let builder = builder.with_safe_default_protocol_versions().expect("ring supports the default versions");
-    builder.dangerous().with_custom_certificate_verifier(Arc::new(SystemRoots)).with_no_client_auth()
-}
-
 fn host_and_port(url: &Url) -> Option<String> {
     Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?))
-}
-
-/// Hands every check to [`VERIFIER`].
-#[derive(Debug)]
-struct SystemRoots;
-
-impl ServerCertVerifier for SystemRoots {
-    fn verify_server_cert(
-        &self,
-        end_entity: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        server_name: &ServerName<'_>,
-        ocsp_response: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        VERIFIER.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now)
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        VERIFIER.verify_tls12_signature(message, certificate, signature)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        VERIFIER.verify_tls13_signature(message, certificate, signature)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        VERIFIER.supported_verify_schemes()
-    }
 }
 
 #[cfg(test)]

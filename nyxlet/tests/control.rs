@@ -19,7 +19,7 @@ mod program;
 mod snapshots;
 mod support;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use nym_network::LOCAL_CHAIN_ID;
 use nyxlet::chain::Mining;
@@ -27,17 +27,10 @@ use nyxlet::clock::Nanos;
 use nyxlet::{Config, Nyxlet};
 use serde_json::json;
 use support::{account, broadcast, call, call_raw, commit, post, refusal, transfer};
+use test_support::wait_for;
 
 fn number(value: &serde_json::Value) -> u64 {
     value.as_str().unwrap().parse().unwrap()
-}
-
-fn wait_for(mut done: impl FnMut() -> bool) {
-    let start = Instant::now();
-    while !done() {
-        assert!(start.elapsed() < Duration::from_secs(60), "it does not come");
-        std::thread::sleep(Duration::from_millis(5));
-    }
 }
 
 #[test]

@@ -6,6 +6,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use nym_io::http::{BodyError, read_body, send};
 use nym_node_requests::{Announcement, Signed, SignedDescription, SignedHostInformation};
 use nyxd_client::innermost;
 use nyxd_client::mixnet::contract::types::NymNode;
@@ -131,7 +132,7 @@ impl Asker {
     /// What a node's clock shows: the `Date` of an answer.
     pub async fn date(&self, node: &NymNode) -> Option<String> {
         for base in places(node, self.is_local) {
-            if let Ok(answer) = self.http.get(format!("{base}api/v1/roles")).send().await {
+            if let Ok(answer) = send(self.http.get(format!("{base}api/v1/roles"))).await {
                 return answer.headers().get("date")?.to_str().ok().map(str::to_owned);
             }
         }
@@ -201,15 +202,12 @@ impl Asker {
     ) -> Result<(T, Option<IpAddr>), AskingError> {
         let url = format!("{base}api/v1/{route}");
         let silent = |error: reqwest::Error| AskingError::Silent { url: url.clone(), reason: innermost(&error) };
-        let mut response = self.http.get(&url).send().await.map_err(silent)?.error_for_status().map_err(silent)?;
+        let response = send(self.http.get(&url)).await.map_err(silent)?.error_for_status().map_err(silent)?;
         let from = response.remote_addr().map(|address| address.ip().to_canonical());
-        let mut answer = Vec::new();
-        while let Some(part) = response.chunk().await.map_err(silent)? {
-            if answer.len() + part.len() > limit {
-                return Err(AskingError::TooLong { url, limit });
-            }
-            answer.extend_from_slice(&part);
-        }
+        let answer = read_body(response, limit).await.map_err(|error| match error {
+            BodyError::TooLong(limit) => AskingError::TooLong { url: url.clone(), limit },
+            BodyError::Transport(error) => silent(error),
+        })?;
         let answer = serde_json::from_slice(&answer);
         answer.map(|answer| (answer, from)).map_err(|error| AskingError::Unreadable { url, reason: error.to_string() })
     }

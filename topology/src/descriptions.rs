@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::{IpAddr, SocketAddr};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::StreamExt;
 use nym_api_requests::directory::{AnnouncedNode, EntryDetails, NodeRole, SupportedRoles};
@@ -11,6 +11,7 @@ use nym_contracts_common::Percent;
 use nym_node_requests::{Announcement, SignedDescription};
 use nyxd_client::mixnet::contract::directory::decode_scores;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode};
+use tokio::time::Instant;
 
 use crate::asking::identity;
 use crate::body::{List, percent};

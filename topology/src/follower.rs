@@ -2,13 +2,14 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use nym_api_requests::NymApiClient;
 use nym_api_requests::client::{USER_AGENT, http_client_as};
 use nym_api_requests::directory::{KeyRotationInfo, KeyRotationProgress};
 use nyxd_client::machine_time;
 use nyxd_client::mixnet::contract::directory::Hash;
+use tokio::time::Instant;
 
 use crate::asking::Asker;
 use crate::chain::{Agreed, Chain, Epoch, Head, Registry};

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use nym_io::http::{BodyError, read_body};
 use nyxd_client::{innermost, redacted};
 use reqwest::StatusCode;
 use reqwest::redirect::Policy;
@@ -82,7 +83,7 @@ impl Mirror {
             let contents = body.parse().ok_or(MirrorError::Invalid("its body is malformed"))?;
             Ok((body, Arc::new(contents)))
         };
-        tokio::task::spawn_blocking(read).await.map_err(|error| MirrorError::Silent(error.to_string()))?
+        nym_io::runtime::spawn_blocking(read).await.map_err(|error| MirrorError::Silent(error.to_string()))?
     }
 
     async fn get(&self, path: &str, limit: usize) -> Result<Vec<u8>, MirrorError> {
@@ -92,13 +93,9 @@ impl Mirror {
         if response.status() == StatusCode::NOT_FOUND {
             return Err(MirrorError::Missing);
         }
-        let (mut response, mut file) = (response.error_for_status().map_err(silent)?, Vec::new());
-        while let Some(chunk) = response.chunk().await.map_err(silent)? {
-            if file.len() + chunk.len() > limit {
-                return Err(MirrorError::Invalid("its answer is too long"));
-            }
-            file.extend_from_slice(&chunk);
-        }
-        Ok(file)
+        read_body(response.error_for_status().map_err(silent)?, limit).await.map_err(|error| match error {
+            BodyError::TooLong(_) => MirrorError::Invalid("its answer is too long"),
+            BodyError::Transport(error) => silent(error),
+        })
     }
 }

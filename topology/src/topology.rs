@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use nym_api_requests::directory::{EntryDetails, KeyRotationInfo, NodeRole, NoiseKey, SemiSkimmedNode, SupportedRoles};
 use nym_contracts_common::Percent;
@@ -142,5 +142,5 @@ pub fn packet_key(keys: &HostKeys, rotation: u32) -> Option<[u8; 32]> {
 
 /// By the machine's clock, in Unix seconds.
 pub(crate) fn now() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
+    nym_io::clock::unix_seconds()
 }

@@ -191,14 +191,12 @@ pub fn base58(key: &[u8; 32]) -> String {
 }
 
 fn network(Config { client, .. }: &Config) -> Result<NymNetworkDetails> {
-    let variables =
-        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     let choice = NetworkChoice {
         env_file: client.env_file.clone(),
         network: client.network.clone(),
         ..NetworkChoice::default()
     };
-    let mut network = match choice.resolve(&variables.collect()) {
+    let mut network = match choice.resolve(&nym_io::environment::variables()) {
         Err(NetworkError::NotChosen) if !client.nym_api_urls.is_empty() => {
             tracing::warn!(
                 "only nym-apis are configured, so their list of nodes is not checked against a chain: pass an env file with -c"

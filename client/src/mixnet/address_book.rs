@@ -1,11 +1,12 @@
 //! Names that have been looked up.
 
 use std::collections::HashMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use nym_network::NymNetworkDetails;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use super::{Recipient, resolve_recipient};
 use crate::Result;

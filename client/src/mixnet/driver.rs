@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures::stream::{SplitSink, SplitStream};
 use futures::{FutureExt, SinkExt, StreamExt};
+use nym_io::backoff::Backoff;
 use nym_node_requests::GatewayMessage;
 use nym_packets::{ForwardForm, SessionKey};
 use rand::rngs::OsRng;
@@ -193,7 +194,7 @@ async fn search(
     wallet: Option<&Arc<Wallet>>,
     listings: &watch::Receiver<Arc<Listing>>,
 ) -> GatewayResult<Connection> {
-    let (mut pause, mut refused) = (Duration::from_millis(100), None);
+    let (mut backoff, mut refused) = (Backoff::new(Duration::from_millis(100), LONGEST_PAUSE), None);
     loop {
         // It may have moved.
         if let Some(gateway) = listings.borrow().gateway(account.gateway.identity) {
@@ -214,8 +215,7 @@ async fn search(
             Err(error) if refused.get_or_insert_with(Instant::now).elapsed() > REFUSALS => return Err(error),
             Err(error) => tracing::info!(%error, "cannot reconnect to the gateway yet"),
         }
-        sleep(pause).await;
-        pause = (pause * 2).min(LONGEST_PAUSE);
+        sleep(backoff.fail()).await;
     }
 }
 

@@ -3,16 +3,16 @@
 use std::borrow::BorrowMut;
 use std::fmt::Display;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use futures::{SinkExt, StreamExt};
+use nym_io::net::TcpStream;
 use nym_node_requests::{
     Authentication, ClientMessage, ClientRegistration, GatewayMessage, HandshakePayload, PROTOCOL, REGISTERED,
 };
 use nym_packets::SessionKey;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
-use tokio::net::{TcpSocket, TcpStream, lookup_host};
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{self, Bytes, Message as Frame};
@@ -168,8 +168,7 @@ impl Account {
     }
 
     fn next_authentication(&self) -> u64 {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
-        now.max(self.last_authentication + 1)
+        nym_io::clock::unix_seconds().max(self.last_authentication + 1)
     }
 
     async fn authenticate_now(&self, key: SessionKey) -> GatewayResult<Connection> {
@@ -217,25 +216,16 @@ impl Access {
     }
 
     async fn dial(&self, host_and_port: &str) -> std::io::Result<TcpStream> {
-        let mut result = Err(std::io::ErrorKind::HostUnreachable.into());
-        for address in lookup_host(host_and_port).await? {
-            let Ok(socket) = (if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() })
-                .map_err(|error| result = Err(error))
-            else {
-                continue;
-            };
+        TcpStream::connect_with(host_and_port, |_socket| {
             #[cfg(unix)]
             {
-                let descriptor = std::os::fd::AsRawFd::as_raw_fd(&socket);
+                let descriptor = std::os::fd::AsRawFd::as_raw_fd(_socket);
                 self.on_socket.iter().for_each(|tell| tell(descriptor));
                 self.latest.lock().gateway_ws_fd = Some(descriptor);
             }
-            result = socket.connect(address).await;
-            if result.is_ok() {
-                break;
-            }
-        }
-        result
+            Ok(())
+        })
+        .await
     }
 }
 
@@ -260,12 +250,14 @@ async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
         .max_frame_size(Some(LONGEST_MESSAGE));
     let opening = async {
         let stream = match nyxd_client::Proxy::for_destination(&address, access.force_tls) {
-            Some(proxy) => proxy.tunnel(access.dial(&proxy.address()).await?).await?,
+            Some(proxy) => proxy.tunnel(access.dial(&proxy.address()).await?.into_system()?).await?.into(),
             None => access.dial(&address).await?,
         };
         stream.set_nodelay(true)?;
         #[cfg(any(target_os = "linux", target_os = "android"))]
-        if let Err(error) = socket2::SockRef::from(&stream).set_tcp_notsent_lowat(MOST_UNSENT) {
+        if let Some(stream) = stream.as_system()
+            && let Err(error) = socket2::SockRef::from(stream).set_tcp_notsent_lowat(MOST_UNSENT)
+        {
             tracing::debug!(%error, "cannot limit the socket's queue");
         }
         client_async_tls_with_config(format!("{scheme}://{address}/"), stream, Some(config), Some(connector)).await

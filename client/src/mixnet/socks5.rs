@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, FutureExt};
+use nym_io::net::TcpListener;
 use nym_service_providers_common::interface::ProviderInterfaceVersion;
 use nym_service_providers_common::socks5::{Socks5ProtocolVersion, Versions};
 use nym_topology::{NymTopology, NymTopologyError};
@@ -24,7 +25,6 @@ use selector::Candidates;
 pub use selector::NetworkRequesterSelector;
 use serde::{Deserialize, Serialize};
 use session::Manners;
-use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 use super::connecting::Plan;

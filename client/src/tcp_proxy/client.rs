@@ -5,15 +5,16 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use futures::future::BoxFuture;
 use nym_client_core::streams::Peer;
+use nym_io::accept::retrying;
+use nym_io::net::{TcpListener, TcpStream};
 use parking_lot::Mutex;
-use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use uuid::Uuid;
 
 use super::session::{IDLE, Link, REPLY_BLOCKS, Session};
@@ -33,8 +34,6 @@ const SHORTEST_TICK: Duration = Duration::from_secs(2);
 const LONGEST_TICK: Duration = Duration::from_secs(5);
 /// For the last bytes of a connection to arrive.
 const FAREWELL: Duration = Duration::from_secs(120);
-/// After the system has refused to accept.
-const PAUSE: Duration = Duration::from_millis(200);
 const NEVER_ANSWERED: &str = "the server has never answered: check its address, and that it runs";
 
 /// Carries the connections to a local port to a [`NymProxyServer`](super::NymProxyServer). Clones are the same proxy.
@@ -71,7 +70,7 @@ impl NymProxyClient {
     ) -> Result<Self> {
         let address = format!("{listen_address}:{listen_port}");
         let listener = TcpListener::bind(&address).await.with_context(|| format!("cannot listen on {address}"))?;
-        Ok(Self::with_builder(server, listener, Duration::from_secs(close_timeout_secs), super::builder(env)?, pool))
+        Ok(Self::listening(server, listener, Duration::from_secs(close_timeout_secs), super::builder(env)?, pool))
     }
 
     /// On 127.0.0.1:8080, with 60 seconds and two clients in reserve.
@@ -88,6 +87,27 @@ impl NymProxyClient {
     /// or ten seconds if that is more. An open connection is reset within a minute if the server is killed, and so is one to a
     /// server that has never answered.
     pub fn with_builder(
+        server: Recipient,
+        listener: tokio::net::TcpListener,
+        close_timeout: Duration,
+        builder: MixnetClientBuilder,
+        pool: usize,
+    ) -> Self {
+        Self::listening(server, listener.into(), close_timeout, builder, pool)
+    }
+
+    /// [`Self::with_builder`] for a port that may be simulated. For this project's tests alone; it may change in any release.
+    #[cfg(feature = "internals")]
+    pub fn with_any_listener(
+        server: Recipient,
+        listener: TcpListener,
+        close_timeout: Duration,
+        builder: MixnetClientBuilder,
+    ) -> Self {
+        Self::listening(server, listener, close_timeout, builder, 0)
+    }
+
+    fn listening(
         server: Recipient,
         listener: TcpListener,
         close_timeout: Duration,
@@ -137,13 +157,9 @@ impl NymProxyClient {
             let (mut filling, mut connections) = (Box::pin(self.0.pool.start()), JoinSet::new());
             loop {
                 tokio::select! {
-                    accepted = self.0.accept(), if connections.len() < MOST_CONNECTIONS => match accepted {
-                        Ok((socket, _)) => drop(connections.spawn(self.0.clone().serve(Socket::new(socket)))),
-                        Err(error) => {
-                            tracing::warn!(%error, "cannot accept a connection");
-                            sleep(PAUSE).await;
-                        }
-                    },
+                    (socket, _) = retrying(|| self.0.accept()), if connections.len() < MOST_CONNECTIONS => {
+                        connections.spawn(self.0.clone().serve(Socket::new(socket)));
+                    }
                     Some(served) = connections.join_next() => if let Err(error) = served? {
                         tracing::warn!("cannot forward a connection to the server: {error:#}");
                     },

@@ -2,18 +2,18 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use dashmap::DashSet;
 use futures::StreamExt;
 use futures::future::BoxFuture;
 use nym_client_core::streams::Peer;
+use nym_io::net::TcpStream;
 use parking_lot::Mutex;
-use tokio::net::TcpStream;
 use tokio::sync::{RwLock, mpsc, watch};
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
 use super::ProxiedMessage;

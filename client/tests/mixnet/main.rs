@@ -17,14 +17,11 @@ mod tcp_proxy;
 mod tls;
 mod world;
 
+use test_support::in_time;
+
 /// Every place has a number of its own, so that nothing can be missing, twice or out of order.
 fn numbered(len: usize) -> Vec<u8> {
     (0u32..).flat_map(u32::to_le_bytes).take(len).collect()
-}
-
-/// Fails a test that would wait for ever.
-async fn in_time<T>(work: impl Future<Output = T>) -> T {
-    tokio::time::timeout(std::time::Duration::from_secs(240), work).await.expect("it does not come")
 }
 
 /// Held by the tests that keep a core busy with packets: side by side they would mostly repeat late ones.

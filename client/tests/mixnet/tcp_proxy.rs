@@ -5,20 +5,27 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use mixnet_rig::{TestMixnet, quiet};
+use nym_io::net::{TcpListener, TcpStream};
 use nym_packets::{StreamFrame, StreamFrameKind};
-use nym_sdk::mixnet::{MixnetMessageSender, Recipient};
+use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, NodeIdentity, Recipient};
 use nym_sdk::tcp_proxy::{MessageBuffer, NymProxyClient, NymProxyServer, Payload, ProxiedMessage};
+use test_support::{Fault, Network, simulate};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
 
 use crate::{in_time, numbered};
+
+/// The gateways follow the three mixnodes.
+fn at_gateway(network: &TestMixnet, gateway: usize) -> MixnetClientBuilder {
+    let identity = NodeIdentity::from_bytes(&network.nodes[3 + gateway].identity()).unwrap();
+    quiet().request_gateway(identity.to_string())
+}
 
 /// A service, and the address of the server before it.
 async fn service(network: &TestMixnet) -> (TcpListener, Recipient) {
     let service = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let mut server = NymProxyServer::with_client(
         &service.local_addr().unwrap().to_string(),
-        network.connect(quiet()).await.unwrap(),
+        network.connect(at_gateway(network, 0)).await.unwrap(),
     );
     let address = *server.nym_address();
     tokio::spawn(async move { server.run_with_shutdown().await });
@@ -40,9 +47,11 @@ pub async fn echo(network: &TestMixnet) -> Recipient {
 }
 
 async fn connect(network: &TestMixnet, server: Recipient, close_timeout: u64) -> TcpStream {
-    let (listener, builder) =
-        (TcpListener::bind("127.0.0.1:0").await.unwrap(), quiet().network_details(network.details().into()));
-    let proxy = NymProxyClient::with_builder(server, listener, Duration::from_secs(close_timeout), builder, 0);
+    let (listener, builder) = (
+        TcpListener::bind("127.0.0.1:0").await.unwrap(),
+        at_gateway(network, 0).network_details(network.details().into()),
+    );
+    let proxy = NymProxyClient::with_any_listener(server, listener, Duration::from_secs(close_timeout), builder);
     let connection = TcpStream::connect(proxy.local_addr().unwrap()).await.unwrap();
     tokio::spawn(async move { proxy.run().await });
     connection
@@ -77,7 +86,7 @@ async fn a_service_that_breaks_off_does_not_look_as_if_it_had_finished() {
     let (mut served, _) = in_time(service.accept()).await.unwrap();
     served.write_all(b"half").await.unwrap();
     in_time(connection.read_exact(&mut [0; 4])).await.unwrap();
-    served.set_zero_linger().unwrap();
+    served.set_reset_on_drop(true).unwrap();
     drop(served);
     assert_eq!(all_of(&mut connection).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
 }
@@ -118,26 +127,30 @@ async fn connections_to_a_server_that_has_stopped_are_reset() {
     serving.abort();
     serving.await.unwrap_err();
 
-    let mut second = TcpStream::connect(first.peer_addr().unwrap()).await.unwrap();
+    let mut second = TcpStream::connect(first.as_system().unwrap().peer_addr().unwrap()).await.unwrap();
     second.write_all(b"anybody?").await.unwrap();
     assert_eq!(all_of(&mut second).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
 }
 
-#[tokio::test]
-async fn a_killed_or_absent_server_is_an_error_and_a_quiet_one_is_not() {
-    let (network, service) = (TestMixnet::start(1).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+#[test]
+fn a_killed_or_absent_server_is_an_error_and_a_quiet_one_is_not() {
+    simulate(1, kill_a_server);
+}
+
+async fn kill_a_server(lines: &Network) {
+    let (network, service) = (TestMixnet::start(2).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
     let upstream = service.local_addr().unwrap().to_string();
     let mut idle = connect(&network, echo(&network).await, 4).await;
-    // The runtime of its client ends without a word to anybody, as in a process that is killed.
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-    let connecting = quiet().network_details(network.details().into()).build().unwrap().connect_to_mixnet();
-    let mut server = NymProxyServer::with_client(&upstream, runtime.spawn(connecting).await.unwrap().unwrap());
+    let mut server = NymProxyServer::with_client(&upstream, network.connect(at_gateway(&network, 1)).await.unwrap());
     let (address, mut killed) = (*server.nym_address(), connect(&network, *server.nym_address(), 4).await);
     tokio::spawn(async move { server.run_with_shutdown().await });
     let (mut served, _) = in_time(service.accept()).await.unwrap();
     served.write_all(b"!").await.unwrap();
     in_time(killed.read_u8()).await.unwrap();
-    runtime.shutdown_background();
+    // To everybody else, this is the same as a server whose process is killed.
+    let port = network.directory.nodes[4].entry.as_ref().unwrap().ws_port;
+    lines.partition(port, Duration::from_secs(3600));
+    lines.break_connections(port, Fault::Reset);
 
     let mut absent = connect(&network, address, 4).await;
     absent.write_all(b"anybody?").await.unwrap();
@@ -161,7 +174,7 @@ async fn the_server_takes_the_messages_of_a_published_client_in_any_order() {
     assert_eq!(answers, [published(Some(b"one two"), [5; 16], 0), published(None, [5; 16], 1)]);
 
     let application = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (_, mut writer) = TcpStream::connect(application.local_addr().unwrap()).await.unwrap().into_split();
+    let (_, mut writer) = tokio::net::TcpStream::connect(application.local_addr().unwrap()).await.unwrap().into_split();
     let mut buffer = MessageBuffer::new();
     for (answer, ends) in answers.iter().rev().zip([false, true]) {
         buffer.push(bincode::deserialize(answer).unwrap());
@@ -221,7 +234,7 @@ async fn a_service_that_speaks_first_is_heard_though_its_server_is_late() {
 
 #[tokio::test]
 async fn a_proxy_that_has_ended_lets_go_of_its_port() {
-    let (network, listener) = (TestMixnet::start(1).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let (network, listener) = (TestMixnet::start(1).await, tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap());
     let builder = quiet().network_details(network.details().into());
     let proxy = NymProxyClient::with_builder(echo(&network).await, listener, Duration::from_secs(60), builder, 0);
     // It waits in the system's queue, which ends with the port. Binding the port anew could meet another test.

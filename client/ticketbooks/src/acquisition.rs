@@ -118,12 +118,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<IssuedTicketBook> {
-        for purchase in self.unfinished(user, ticket_type).await? {
-            // Signers would refuse it and withhold its deposit.
-            if key == PurchaseKey::New && purchase.user == *user && self.is_blacklisted(user).await? {
-                tracing::warn!("a purchase remains unfinished until the quorum pardons its blacklisted key");
-                continue;
-            }
+        for purchase in self.unfinished(user, key, ticket_type).await? {
             match self.resume(purchase, progress).await {
                 Ok(Some(book)) => return Ok(book),
                 Ok(None) => {}
@@ -143,11 +138,23 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         Ok(self.ecash.blacklisted_account(&key.public_key().to_base58()).await?.is_some_and(|entry| entry.is_final()))
     }
 
-    pub(crate) async fn unfinished(&self, user: &SecretKeyUser, ticket_type: TicketType) -> Result<Vec<Purchase>> {
+    /// The purchases to resume before a new one is paid for.
+    pub(crate) async fn unfinished(
+        &self,
+        user: &SecretKeyUser,
+        key: PurchaseKey,
+        ticket_type: TicketType,
+    ) -> Result<Vec<Purchase>> {
         let mut purchases = self.store.purchases().await?;
         purchases.retain(|purchase| {
             purchase.ticket_type == ticket_type && belongs_to(user, &purchase.user, purchase.deposit_key.as_bytes())
         });
+        // Signers would refuse those of a blacklisted key, and withhold their deposits.
+        let is_own = |purchase: &Purchase| purchase.user == *user;
+        if key == PurchaseKey::New && purchases.iter().any(is_own) && self.is_blacklisted(user).await? {
+            tracing::warn!("a purchase remains unfinished until the quorum pardons its blacklisted key");
+            purchases.retain(|purchase| !is_own(purchase));
+        }
         Ok(purchases)
     }
 

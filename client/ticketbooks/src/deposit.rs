@@ -54,12 +54,10 @@ impl<L: Ledger, A: Sync> Buyer<L, A> {
 
     /// What a ticketbook costs the account that pays.
     async fn price(&self) -> Result<Coin, ClientError> {
-        if let Some(payer) = self.ecash.ledger().sender()
-            && let Some(reduced) = self.ecash.reduced_deposit(payer).await?
-        {
-            return Ok(reduced);
+        match self.ecash.ledger().sender() {
+            Some(payer) => self.ecash.price_for(payer).await,
+            None => self.ecash.default_deposit().await,
         }
-        self.ecash.default_deposit().await
     }
 
     pub(crate) async fn deposited(

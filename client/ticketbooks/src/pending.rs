@@ -52,7 +52,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<IssuanceTicketBook> {
-        for purchase in self.unfinished(user, ticket_type).await? {
+        for purchase in self.unfinished(user, key, ticket_type).await? {
             if !purchase.is_second_request
                 && let Some(deposit_id) = self.deposit_of(&purchase, progress).await?
             {

@@ -127,14 +127,10 @@ impl CredentialProxy {
         let (url, body) = (format!("{}/{route}", self.account), body.map(|body| body.to_string()).unwrap_or_default());
         let token = self.token(&request_digest(method.as_str(), &url, body.as_bytes()))?;
         let request = self.http.request(method, url).bearer_auth(token).header("content-type", "application/json");
-        let unanswered = |error: reqwest::Error| ProxyError::Unanswered(innermost(&error.without_url()));
-        let (mut response, mut bytes) = (fronting::send(request.body(body)).await.map_err(unanswered)?, Vec::new());
-        while bytes.len() < LONGEST_ANSWER
-            && let Some(chunk) = response.chunk().await.map_err(unanswered)?
-        {
-            bytes.extend(chunk);
-        }
+        let unanswered = |error: &dyn std::error::Error| ProxyError::Unanswered(innermost(error));
+        let response = fronting::send(request.body(body)).await.map_err(|error| unanswered(&error.without_url()))?;
         let status = response.status();
+        let bytes = nym_io::http::read_body(response, LONGEST_ANSWER).await.map_err(|error| unanswered(&error))?;
         if status.is_success() {
             return serde_json::from_slice(&bytes).map_err(|error| ProxyError::Unanswered(quote(&error.to_string())));
         }

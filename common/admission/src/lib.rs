@@ -9,6 +9,24 @@ pub use places::{Peer, Places, Taken};
 pub use range::AddressRange;
 pub use rate::RateLimit;
 
+/// For this project's programs alone. These items may change in any release.
+#[cfg(feature = "internals")]
+pub mod internals {
+    use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+    use crate::{AddressRange, Peer};
+
+    /// The reverse proxies that are trusted by default.
+    pub fn localhost() -> [AddressRange; 2] {
+        [IpAddr::V4(Ipv4Addr::LOCALHOST).into(), IpAddr::V6(Ipv6Addr::LOCALHOST).into()]
+    }
+
+    /// Who is at an address, given the trusted reverse proxies.
+    pub fn peer_among(proxies: &[AddressRange], address: IpAddr) -> Peer {
+        if proxies.iter().any(|range| range.contains(address)) { Peer::Proxy } else { Peer::at(address) }
+    }
+}
+
 /// The files that a process may open, by the text of Linux's `/proc/self/limits`; `None` if that names no limit.
 pub fn most_files(limits: &str) -> Option<usize> {
     limits.lines().find_map(|line| line.strip_prefix("Max open files"))?.split_whitespace().next()?.parse().ok()

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use nym_ecash::{BlindedSignature, EcashDay, VerificationKeyAuth};
+use nym_io::http::{BodyError, read_body};
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -436,18 +437,12 @@ pub fn http_client_as(timeout: Duration, user_agent: &str) -> Result<reqwest::Cl
 }
 
 /// At most `limit` bytes, whatever the peer announces.
-async fn read(mut response: Response, limit: usize, url: &str) -> Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    loop {
-        match response.chunk().await {
-            Ok(Some(chunk)) if bytes.len() + chunk.len() > limit => {
-                return Err(ClientError::TooLong { url: url.into(), limit });
-            }
-            Ok(Some(chunk)) => bytes.extend_from_slice(&chunk),
-            Ok(None) => return Ok(bytes),
-            Err(error) => return Err(transport(response.url(), error)),
-        }
-    }
+async fn read(response: Response, limit: usize, url: &str) -> Result<Vec<u8>> {
+    let source = response.url().clone();
+    read_body(response, limit).await.map_err(|error| match error {
+        BodyError::TooLong(limit) => ClientError::TooLong { url: url.into(), limit },
+        BodyError::Transport(error) => transport(&source, error),
+    })
 }
 
 fn transport(base: &Url, error: reqwest::Error) -> ClientError {

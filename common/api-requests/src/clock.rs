@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
 use nym_ecash::{EcashDay, EcashError};
+use nym_io::clock;
 use nyxd_client::{Ledger, machine_time};
 use parking_lot::Mutex;
 
@@ -73,21 +74,21 @@ impl ChainTime {
     async fn now(&self) -> i64 {
         let last = *self.last.lock();
         if let Some((seconds, heard)) = last
-            && heard.elapsed() < FRESH
+            && clock::elapsed(heard) < FRESH
         {
             return seconds;
         }
         match self.ledger.latest_block().await {
             Ok(block) => {
                 let seconds = block.time.cast_signed();
-                *self.last.lock() = Some((seconds, Instant::now()));
+                *self.last.lock() = Some((seconds, clock::now()));
                 seconds
             }
             Err(error) => {
                 tracing::debug!(%error, "cannot read the block time; continuing from the last known one");
                 match last {
                     Some((seconds, heard)) => {
-                        seconds.saturating_add(i64::try_from(heard.elapsed().as_secs()).unwrap_or(i64::MAX))
+                        seconds.saturating_add(i64::try_from(clock::elapsed(heard).as_secs()).unwrap_or(i64::MAX))
                     }
                     None => machine_time(),
                 }

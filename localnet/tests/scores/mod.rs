@@ -5,14 +5,13 @@ mod outages;
 mod outsiders;
 mod payments;
 
-use std::time::Duration;
-
 use ed25519_dalek::SigningKey;
 use localnet::{Localnet, Setup};
 use nym_api_requests::scores::{Count, Fault, Hundredths, Maintenance, Measurement, Monitors};
 use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_mixnet_contract::types::NodeConfigUpdate;
 use serde_json::Value;
+use test_support::eventually;
 
 /// Epochs are long, and end when a test says so.
 fn measuring() -> Setup {
@@ -26,15 +25,6 @@ async fn get(network: &Localnet, path: &str) -> String {
 
 async fn json(network: &Localnet, path: &str) -> Value {
     serde_json::from_str(&get(network, path).await).unwrap()
-}
-
-async fn eventually(what: &str, holds: impl AsyncFn() -> bool) {
-    let waiting = async {
-        while !holds().await {
-            tokio::time::sleep(Duration::from_millis(100)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(120), waiting).await.expect(what);
 }
 
 async fn announce_maintenance(network: &Localnet, node_id: u32) {

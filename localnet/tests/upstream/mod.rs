@@ -11,6 +11,7 @@ use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use localnet::Localnet;
 use nym_mixnet_contract::types::NodeConfigUpdate;
 use nym_sdk::mixnet::MixnetClient;
+use test_support::eventually;
 use tokio::net::TcpListener;
 use url::Url;
 
@@ -46,15 +47,6 @@ async fn proxy(
     let url = format!("http://{}/", listener.local_addr().unwrap()).parse().unwrap();
     tokio::spawn(async { axum::serve(listener, axum::Router::new().fallback(forward)).await });
     url
-}
-
-async fn eventually(what: &str, holds: impl AsyncFn() -> bool) {
-    let waiting = async {
-        while !holds().await {
-            tokio::time::sleep(Duration::from_millis(100)).await;
-        }
-    };
-    tokio::time::timeout(PATIENCE, waiting).await.expect(what);
 }
 
 async fn next_message(client: &mut MixnetClient) -> Vec<u8> {

@@ -49,7 +49,7 @@ pub enum Refusal {
 impl Policy {
     /// With the operator's own rules.
     pub fn new(rules: ExitPolicy) -> Self {
-        let rules = Arc::new(RwLock::new((rules, SystemTime::now())));
+        let rules = Arc::new(RwLock::new((rules, nym_io::clock::system_time())));
         Self { rules, upstream: None, allows_local: false, own: Vec::new() }
     }
 
@@ -119,7 +119,7 @@ impl Policy {
         loop {
             let pause = match fetch(url).await {
                 Ok(rules) => {
-                    *self.rules.write() = (rules, SystemTime::now());
+                    *self.rules.write() = (rules, nym_io::clock::system_time());
                     REFRESH
                 }
                 Err(error) => {
@@ -157,11 +157,7 @@ pub fn source_addresses() -> impl Iterator<Item = IpAddr> {
 
 async fn fetch(url: &Url) -> Result<ExitPolicy, Box<dyn std::error::Error + Send + Sync>> {
     let client = nyxd_client::http_builder().timeout(RETRY).build()?;
-    let (mut response, mut text) = (client.get(url.clone()).send().await?.error_for_status()?, Vec::new());
-    while text.len() <= Kind::ExitPolicy.limit()
-        && let Some(chunk) = response.chunk().await?
-    {
-        text.extend_from_slice(&chunk);
-    }
+    let response = nym_io::http::send(client.get(url.clone())).await?.error_for_status()?;
+    let text = nym_io::http::read_body(response, Kind::ExitPolicy.limit()).await?;
     Ok(Kind::ExitPolicy.text_from(text.as_slice())?.parse()?)
 }

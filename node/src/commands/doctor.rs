@@ -13,6 +13,7 @@ use anyhow::Context;
 use ed25519_dalek::SigningKey;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, PortPurpose};
+use nym_io::health::Verdict;
 use nym_mixnet_contract::constants::CONTRACT_VERSION;
 use nym_network::TrustAnchor;
 use nym_node::standing::{Standing, be_asked};
@@ -53,23 +54,23 @@ struct Checks {
 
 impl Checks {
     fn good(&mut self, name: &str, detail: impl std::fmt::Display) {
-        self.note("ok", "good", name, &detail.to_string());
+        self.note(Verdict::Good, name, &detail.to_string());
     }
 
     fn doubtful(&mut self, name: &str, detail: impl std::fmt::Display) {
-        self.note("warning", "doubtful", name, &detail.to_string());
+        self.note(Verdict::Doubtful, name, &detail.to_string());
     }
 
     fn bad(&mut self, name: &str, detail: impl std::fmt::Display) {
         self.failed = true;
-        self.note("FAILED", "bad", name, &detail.to_string());
+        self.note(Verdict::Bad, name, &detail.to_string());
     }
 
     /// People see each at once, programs get all at the end, in the form of `nym-api doctor`.
-    fn note(&mut self, mark: &str, result: &str, name: &str, detail: &str) {
+    fn note(&mut self, result: Verdict, name: &str, detail: &str) {
         let check = json!({ "name": name, "result": result, "detail": detail });
         match self.output {
-            Format::Text => self.output.print(format!("{mark:<8} {name:<10} {}", nym_input::escape(detail)), &check),
+            Format::Text => self.output.print(result.line(name, 10, &nym_input::escape(detail)), &check),
             Format::Json => self.found.push(check),
         }
     }

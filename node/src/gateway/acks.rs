@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use nym_io::clock;
 use tokio::sync::mpsc;
 use tokio::time::sleep_until;
 
@@ -44,7 +45,7 @@ pub(crate) async fn release(
     let mut next = arrivals.recv().await;
     while let Some(first) = &next {
         sleep_until((first.at + GRACE + GROUP).into()).await;
-        let (now, mut group) = (Instant::now(), Vec::new());
+        let (now, mut group) = (clock::now(), Vec::new());
         while let Some(arrival) = next.take_if(|arrival| arrival.at + GRACE <= now) {
             group.push(arrival);
             next = arrivals.try_recv().ok();

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{SinkExt, StreamExt};
+use nym_admission::internals::peer_among;
 use nym_admission::{AddressRange, Peer, Places};
+use nym_io::net::{TcpListener, TcpStream};
 use nym_node_requests::GatewayMessage;
-use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
@@ -19,7 +20,7 @@ use tokio_tungstenite::{WebSocketStream, accept_hdr_async_with_config};
 use url::Url;
 
 use super::session::{Gateway, Incoming, Reaction, Session};
-use crate::accept::{accept_as, peer_among};
+use crate::accept::accept_as;
 use crate::data_plane::DataPlane;
 use crate::mixing::egress::Load;
 

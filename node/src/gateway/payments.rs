@@ -135,7 +135,7 @@ impl Pace {
     };
 
     fn backoff(self, failures: u32) -> Duration {
-        self.retry.min(Duration::from_millis(250 << failures.min(16)))
+        nym_io::backoff::doubled(Duration::from_millis(250), failures, self.retry)
     }
 }
 
@@ -261,7 +261,7 @@ impl Payments {
     /// Runs curve arithmetic on one of the workers.
     async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
         let worker = self.workers.clone().acquire_owned().await.ok()?;
-        let computing = tokio::task::spawn_blocking(move || {
+        let computing = nym_io::runtime::spawn_blocking(move || {
             let _worker = worker;
             work()
         });

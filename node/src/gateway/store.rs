@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 
 use nym_api_requests::KeyGeneration;
 use nym_ecash::SerialNumber;
+use nym_io::clock;
 use parking_lot::{Mutex, RwLock};
 use redb::backends::FileBackend;
 use redb::{Database, DatabaseError, ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition};
@@ -120,11 +121,10 @@ impl Store {
             path: path.to_owned(),
             database: database.clone(),
             summary: Summary::new(path, &ledger),
-            retry_at: Instant::now(),
+            retry_at: clock::now(),
             unwritten: HashSet::new(),
         };
-        // Not a task: it waits for the disk. It ends when the last sender is dropped.
-        std::thread::spawn(move || writer.run(receiver));
+        writer.start(receiver);
         Ok((Self { changes: Some(changes), database, keys }, clients, ledger))
     }
 
@@ -154,7 +154,7 @@ impl Store {
         read: impl FnOnce(&ReadTransaction) -> Result<Option<T>, redb::Error> + Send + 'static,
     ) -> Option<T> {
         let database = self.database.clone();
-        let reading = tokio::task::spawn_blocking(move || match &*database.read() {
+        let reading = nym_io::runtime::spawn_blocking(move || match &*database.read() {
             Some(database) => read(&database.begin_read()?),
             None => Ok(None),
         });
@@ -218,30 +218,45 @@ fn open(path: &Path) -> Result<Database, DatabaseError> {
 }
 
 impl Writer {
-    fn run(mut self, mut changes: mpsc::Receiver<Change>) {
+    /// Writes on a thread, because it waits for the disk. It ends when the last sender is dropped.
+    fn start(mut self, mut changes: mpsc::Receiver<Change>) {
         let mut batch = Vec::new();
-        while changes.blocking_recv_many(&mut batch, BATCH) > 0 {
-            let (mut items, mut waiting) = (Vec::new(), Vec::new());
-            for Change { begin, items: changed, written } in batch.drain(..) {
-                begin();
-                items.extend(changed);
-                waiting.push(written);
-            }
-            items.extend(self.memory.clients.take_obsolete().into_iter().map(Item::Message));
-            items.extend(self.memory.peers.iter().flat_map(|peers| peers.take_changed()).map(Item::Peer));
-            if self.write(items) {
-                for written in waiting {
-                    // Whoever has asked may be gone.
-                    let _ = written.send(());
+        if nym_io::runtime::is_simulated() {
+            tokio::spawn(async move {
+                while changes.recv_many(&mut batch, BATCH).await > 0 {
+                    self.apply(&mut batch);
                 }
-            }
-            self.summary.update(&self.memory.ledger);
+            });
+        } else {
+            std::thread::spawn(move || {
+                while changes.blocking_recv_many(&mut batch, BATCH) > 0 {
+                    self.apply(&mut batch);
+                }
+            });
         }
+    }
+
+    fn apply(&mut self, batch: &mut Vec<Change>) {
+        let (mut items, mut waiting) = (Vec::new(), Vec::new());
+        for Change { begin, items: changed, written } in batch.drain(..) {
+            begin();
+            items.extend(changed);
+            waiting.push(written);
+        }
+        items.extend(self.memory.clients.take_obsolete().into_iter().map(Item::Message));
+        items.extend(self.memory.peers.iter().flat_map(|peers| peers.take_changed()).map(Item::Peer));
+        if self.write(items) {
+            for written in waiting {
+                // Whoever has asked may be gone.
+                let _ = written.send(());
+            }
+        }
+        self.summary.update(&self.memory.ledger);
     }
 
     /// Writes these items and those that failed before. False if they are not on disk.
     fn write(&mut self, items: Vec<Item>) -> bool {
-        let began = Instant::now();
+        let began = clock::now();
         if began >= self.retry_at {
             let all: HashSet<_> = self.unwritten.iter().chain(&items).copied().collect();
             let is_retry = self.database.read().is_none();
@@ -256,7 +271,7 @@ impl Writer {
                  no new clients or tickets, and acknowledges no messages for offline clients"
             );
             // Opening reads the whole file, and acks wait meanwhile: that shall take a tenth of the time at most.
-            self.retry_at = Instant::now() + if is_retry { REST.max(10 * began.elapsed()) } else { REST };
+            self.retry_at = clock::now() + if is_retry { REST.max(10 * clock::elapsed(began)) } else { REST };
         }
         let room = MOST_UNWRITTEN.saturating_sub(self.unwritten.len());
         self.unwritten.extend(items.into_iter().take(room));
@@ -298,7 +313,7 @@ impl Memory {
             Ok((*client.value(), Record::from_bytes(record.value(), bandwidth.unwrap_or_default().into())))
         });
         let clients = Clients::restore(clients.collect::<Result<_, redb::Error>>()?);
-        let now = Instant::now();
+        let now = clock::now();
         for entry in transaction.open_table(MESSAGES)?.iter()? {
             let (number, message) = entry?;
             let (client, expires, content) = message.value();
@@ -320,7 +335,7 @@ impl Memory {
     }
 
     fn write(&self, database: &Database, items: &HashSet<Item>, changes: Option<&Changes>) -> Result<(), redb::Error> {
-        let (now, unix_now) = (Instant::now(), unix_time());
+        let (now, unix_now) = (clock::now(), unix_time());
         let transaction = database.begin_write()?;
         if let Some(changes) = changes {
             tickets::write(&transaction, changes)?;

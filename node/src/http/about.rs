@@ -1,6 +1,7 @@
 //! Who and where the node is.
 
 use axum::response::Response;
+use nym_io::clock;
 use nym_node_requests::{
     Announcement, AuxiliaryDetails, BuildInformation, Health, NodeDescription, Roles, Signed, SignedHostInformation,
 };
@@ -13,7 +14,7 @@ use crate::standing::Standing;
 /// Status and uptime.
 #[utoipa::path(get, path = "/health", tag = "node", params(OutputQuery), responses((status = 200, body = Health)))]
 pub(super) async fn health(told: State, output: Output) -> Response {
-    output.write(&Health { status: "up".to_owned(), uptime: told.started.elapsed().as_secs() })
+    output.write(&Health { status: "up".to_owned(), uptime: clock::elapsed(told.started).as_secs() })
 }
 
 /// Its addresses and keys, signed with its identity.

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use nym_exits::Counted;
+use nym_io::clock;
 use nym_node_requests::PacketStats;
 use parking_lot::Mutex;
 use prometheus::{Gauge, IntCounter, IntGauge, Opts, Registry, TEXT_FORMAT, TextEncoder};
@@ -27,7 +28,7 @@ pub(crate) struct Rates(Mutex<(Instant, [u64; RATES], [f64; RATES])>);
 
 impl Default for Rates {
     fn default() -> Self {
-        Self(Mutex::new((Instant::now(), [0; RATES], [0.0; RATES])))
+        Self(Mutex::new((clock::now(), [0; RATES], [0.0; RATES])))
     }
 }
 
@@ -85,11 +86,13 @@ fn render(told: &Told) -> prometheus::Result<String> {
     ] {
         scrape.counter(Opts::new(name, "Packets since the node started"), value)?;
     }
-    scrape
-        .gauge(Opts::new("process_uptime_seconds", "Time since the node started"), told.started.elapsed().as_secs())?;
+    scrape.gauge(
+        Opts::new("process_uptime_seconds", "Time since the node started"),
+        clock::elapsed(told.started).as_secs(),
+    )?;
     scrape.traffic(told, &packets, &vpn)?;
     let status = told.topology.borrow().as_ref().map(|topology| topology.status);
-    let age = status.map_or(told.started.elapsed(), |status| status.age()).as_secs();
+    let age = status.map_or(clock::elapsed(told.started), |status| status.age()).as_secs();
     scrape.gauge(
         Opts::new("topology_age_seconds", "Time since the chain confirmed this node's view of the network"),
         age,
@@ -155,8 +158,7 @@ impl Scrape {
             ("wireguard_bytes_tx_rate", sent),
             ("wireguard_bytes_rx_rate", received),
         ];
-        for ((name, _), rate) in growing.iter().zip(told.rates.sample(Instant::now(), growing.map(|(_, value)| value)))
-        {
+        for ((name, _), rate) in growing.iter().zip(told.rates.sample(clock::now(), growing.map(|(_, value)| value))) {
             let gauge =
                 Gauge::with_opts(Opts::new(*name, "Per second, since the last scrape").namespace(Self::NAMESPACE))?;
             gauge.set(rate);

@@ -25,7 +25,7 @@ pub(super) async fn diff(told: State, Path((version, base)): Path<(String, Strin
 
 async fn file(told: &State, path: String) -> Response {
     let cache = told.cache.clone();
-    match tokio::task::spawn_blocking(move || cache.file(&path)).await {
+    match nym_io::runtime::spawn_blocking(move || cache.file(&path)).await {
         Ok(Some(file)) => {
             ([(CONTENT_TYPE, file.content_type), (CACHE_CONTROL, file.cache_control)], file.bytes).into_response()
         }

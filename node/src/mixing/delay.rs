@@ -5,7 +5,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
+use nym_io::{clock, runtime};
 use parking_lot::{Condvar, Mutex, MutexGuard};
+use tokio::sync::Notify;
+use tokio::time::timeout_at;
 
 /// Between two times at which packets leave, when many are due: they leave together then, which costs less.
 const TICK: Duration = Duration::from_micros(100);
@@ -20,6 +23,8 @@ pub(crate) struct Delays<T>(Arc<Shared<T>>);
 struct Shared<T> {
     waiting: Mutex<Waiting<T>>,
     changed: Condvar,
+    /// The same for the task that replaces the thread in a simulation.
+    changed_in_simulation: Notify,
 }
 
 struct Waiting<T> {
@@ -43,9 +48,13 @@ impl<T: Send + 'static> Delays<T> {
             has_backlog: false,
             has_ended: false,
         });
-        let shared = Arc::new(Shared { waiting, changed: Condvar::new() });
+        let shared = Arc::new(Shared { waiting, changed: Condvar::new(), changed_in_simulation: Notify::new() });
         let released = shared.clone();
-        thread::Builder::new().name("delays".to_owned()).spawn(move || released.release(send))?;
+        if runtime::is_simulated() {
+            tokio::spawn(async move { released.release_in_simulation(send).await });
+        } else {
+            thread::Builder::new().name("delays".to_owned()).spawn(move || released.release(send))?;
+        }
         Ok(Self(shared))
     }
 
@@ -58,7 +67,7 @@ impl<T: Send + 'static> Delays<T> {
         let is_earlier = waiting.queue.next_due().is_some_and(|due| before.is_none_or(|before| due < before));
         drop(waiting);
         if is_earlier {
-            self.0.changed.notify_one();
+            self.0.notify();
         }
         refused
     }
@@ -82,11 +91,28 @@ impl<T: Send + 'static> Delays<T> {
 impl<T> Drop for Delays<T> {
     fn drop(&mut self) {
         self.0.waiting.lock().has_ended = true;
-        self.0.changed.notify_one();
+        self.0.notify();
     }
 }
 
 impl<T> Shared<T> {
+    fn notify(&self) {
+        self.changed.notify_one();
+        self.changed_in_simulation.notify_one();
+    }
+
+    async fn release_in_simulation(&self, send: impl Fn(Vec<T>)) {
+        while !self.waiting.lock().has_ended {
+            let due: Vec<_> = std::iter::from_fn(|| self.waiting.lock().queue.pop_due(clock::now())).collect();
+            send(due);
+            let (next, changed) = (self.waiting.lock().queue.next_due(), self.changed_in_simulation.notified());
+            match next {
+                Some(next) => timeout_at(next.into(), changed).await.unwrap_or(()),
+                None => changed.await,
+            }
+        }
+    }
+
     fn release(&self, send: impl Fn(Vec<T>)) {
         let mut waiting = self.waiting.lock();
         while !waiting.has_ended {

@@ -7,11 +7,12 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use nym_io::backoff::Backoff;
+use nym_io::net::TcpStream;
 use nym_node_links::{LinkError, LinkKey, Sealer, dial};
 use nym_packets::{Frame, FrameVersion, KeyRotation, OutgoingPacket, SecretKey};
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::mpsc::{self};
@@ -185,7 +186,7 @@ struct Connection {
 impl Link {
     /// Sends what comes, on as many connections as it takes, until nothing comes any more.
     async fn serve(mut self) {
-        let (mut rest, mut retry_at, mut failures) = (FIRST_REST, Instant::now(), 0);
+        let (mut backoff, mut retry_at, mut failures) = (Backoff::new(FIRST_REST, LONGEST_REST), Instant::now(), 0);
         let mut expected_until = Instant::now();
         let mut batch = Vec::new();
         while !batch.is_empty() || self.next(&mut batch, 1).await {
@@ -201,7 +202,7 @@ impl Link {
             }
             match connected {
                 Ok(connection) => {
-                    rest = FIRST_REST;
+                    backoff.reset();
                     if let Err(error) = self.write(connection, &mut batch).await {
                         tracing::debug!(address = %self.address, %error, "a connection to another node ended");
                         self.give_up(&mut batch);
@@ -212,8 +213,7 @@ impl Link {
                     tracing::debug!(address = %self.address, %error, "another node does not answer");
                     self.give_up(&mut batch);
                     failures += 1;
-                    retry_at = Instant::now() + rest;
-                    rest = LONGEST_REST.min(2 * rest);
+                    retry_at = Instant::now() + backoff.fail();
                 }
             }
         }
@@ -260,8 +260,8 @@ impl Link {
     /// Writes packets until the other side closes or has another key, or nothing comes for long. What is not written stays in
     /// `batch`: another key is only noticed when there are packets, and they belong on the next connection.
     async fn write(&mut self, connection: Connection, batch: &mut Vec<Bytes>) -> Result<(), LinkError> {
-        let Connection { stream, mut encryption } = connection;
-        let (mut reader, mut writer) = stream.into_split();
+        let Connection { mut stream, mut encryption } = connection;
+        let (mut reader, mut writer) = stream.split();
         let mut nothing = [0];
         // The other side never writes: whatever is read is the end.
         let mut closed = pin!(reader.read(&mut nothing));
@@ -293,9 +293,9 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
     use nym_api_requests::directory::NoiseKey;
+    use nym_io::net::TcpListener;
     use nym_node_links::answer;
     use rand::rngs::OsRng;
-    use tokio::net::TcpListener;
 
     use super::*;
 

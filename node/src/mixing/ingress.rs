@@ -4,12 +4,13 @@ use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use nym_io::clock;
+use nym_io::net::{TcpListener, TcpStream};
 use nym_node_links::{LinkError, Opener, answer};
 use nym_packets::{Frame, PacketError, SecretKey};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
@@ -134,7 +135,7 @@ impl Ingress {
             if read == 0 {
                 return Ok(());
             }
-            let arrived = Instant::now();
+            let arrived = clock::now();
             let frames = match &mut opener {
                 Some(opener) => {
                     let read = opener.open(&bytes, &mut opened).inspect_err(|_| self.count_malformed())?;

@@ -6,6 +6,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use nym_io::clock;
 use nym_packets::{
     AckKey, Acknowledged, Destination, FragmentId, HeaderPlan, PacketError, PacketSize, PublicKey, ReplyBlock, SetId,
     Version, seal_cover,
@@ -131,12 +132,12 @@ impl State {
 
 /// Sends loops for ever, at random times with this average between them.
 pub(crate) async fn send(data_plane: Arc<DataPlane>, average: Duration) {
-    let mut next = Instant::now();
+    let mut next = clock::now();
     loop {
         next += exponential(average, &mut OsRng);
         tokio::time::sleep_until((next.checked_sub(LEAD).unwrap_or(next)).into()).await;
         let Router { loops, next_hops, .. } = data_plane.router();
-        loops.give_up(Instant::now());
+        loops.give_up(clock::now());
         match loops.send(&next_hops.ring(), next) {
             Ok(Some(packet)) => data_plane.delay([(next, packet)]),
             Ok(None) => {}

@@ -50,6 +50,7 @@ impl Processor {
     /// What each packet wants, in the order of the packets. Many at a time cost less each.
     pub(crate) fn process(&self, mut received: Vec<Received>) -> Vec<Result<Wish, DropReason>> {
         let secrets = self.authenticate(&received);
+        self.keys.has_packets.notify_one();
         let fresh = secrets
             .iter()
             .zip(&mut received)

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use nym_admission::RateLimit;
+use nym_io::clock;
+use nym_io::net::{TcpListener, TcpStream};
 use nym_tunnels::Kind;
 use nym_vpn_requests::lp::{Answer, Forward, Keys, Request, Role, Server};
 use nym_vpn_requests::{Error, Refusal};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
 use super::desk::Desk;
@@ -58,13 +59,13 @@ pub(super) async fn listen(listener: TcpListener, door: Arc<Door>) {
 impl Door {
     pub(super) fn new(keys: Keys, desk: Arc<Desk>) -> Arc<Self> {
         let [strangers, entries] = [RATE, RATE_OF_ENTRIES].map(|(burst, interval)| RateLimit::new(burst, interval));
-        Arc::new(Self { desk, keys, strangers, entries, opened: Instant::now() })
+        Arc::new(Self { desk, keys, strangers, entries, opened: clock::now() })
     }
 
     pub(super) async fn serve(self: Arc<Self>, stream: impl AsyncRead + AsyncWrite + Unpin + Send, caller: IpAddr) {
         let desk = &*self.desk;
         let limit = if desk.listed.is_entry(caller) { &self.entries } else { &self.strangers };
-        if limit.take(peer(caller), self.opened.elapsed().as_millis().try_into().unwrap_or(u64::MAX)).is_err() {
+        if limit.take(peer(caller), clock::elapsed(self.opened).as_millis().try_into().unwrap_or(u64::MAX)).is_err() {
             return desk.peers.counters.drop("lp_too_often");
         }
         let Ok(Ok(server)) = timeout(HANDSHAKE_PATIENCE, Server::accept(stream, &self.keys)).await else {

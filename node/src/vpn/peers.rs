@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use nym_exits::Counters;
+use nym_io::clock;
 use nym_tunnels::{Kind, Tunnels, Usage};
 use nym_vpn_requests::Addresses;
 use parking_lot::Mutex;
@@ -85,10 +86,10 @@ impl Peers {
     /// A place for a newcomer.
     pub(super) fn offer(&self) -> Result<Place, Unserved> {
         let (mut registry, mut found_full) = (self.registry.lock(), self.found_full.lock());
-        if registry.offer(&mut OsRng).is_none() && found_full.is_none_or(|at| at.elapsed() > REST) {
+        if registry.offer(&mut OsRng).is_none() && found_full.is_none_or(|at| clock::elapsed(at) > REST) {
             let usages = self.read_meters(&mut registry);
             let dispensable = registry.dispensable(usages);
-            *found_full = dispensable.is_empty().then(Instant::now);
+            *found_full = dispensable.is_empty().then(clock::now);
             dispensable.into_iter().for_each(|key| self.remove(&mut registry, key));
         }
         registry.offer(&mut OsRng).ok_or(Unserved::Full)
@@ -131,8 +132,8 @@ impl Peers {
     /// Reads the meters and forgets the absent, for ever.
     pub(super) async fn keep(&self) {
         loop {
-            let began = Instant::now();
-            while began.elapsed() < HOUR {
+            let began = clock::now();
+            while clock::elapsed(began) < HOUR {
                 self.read_meters(&mut self.registry.lock());
                 sleep(METERING).await;
             }

@@ -16,6 +16,7 @@ use nym_node::{DropReason, Mode};
 use nym_sdk::DebugConfig;
 use nym_sdk::mixnet::{IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetMessageSender};
 use tempfile::TempDir;
+use test_support::in_time;
 
 use crate::process::Process;
 
@@ -93,21 +94,7 @@ impl Traffic {
     }
 }
 
-/// Fails instead of waiting for ever.
-#[track_caller]
-fn in_time<T>(event: impl Future<Output = T>) -> impl Future<Output = T> {
-    let caller = std::panic::Location::caller();
-    async move {
-        let result = tokio::time::timeout(Duration::from_secs(120), event).await;
-        result.unwrap_or_else(|_| panic!("what {caller} waits for has not happened"))
-    }
-}
-
 #[track_caller]
 fn until(holds: impl AsyncFn() -> bool) -> impl Future<Output = ()> {
-    in_time(async move {
-        while !holds().await {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    })
+    test_support::eventually("the condition", holds)
 }

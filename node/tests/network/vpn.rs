@@ -15,6 +15,7 @@ use nym_ecash::TicketType;
 use nym_node_requests::{LewesDetails, ServiceProvider, Signed, Wireguard, WireguardStats};
 use nym_vpn_requests::{Error, Refusal, metadata};
 use nym_wireguard::{Hop, Path, Settings, Side};
+use test_support::in_time;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
@@ -113,10 +114,6 @@ fn refusal<T>(answer: Result<T, Error>) -> Refusal {
         Some(Error::Refused(refusal)) => refusal,
         other => panic!("no refusal: {other:?}"),
     }
-}
-
-async fn in_time(test: impl Future<Output = ()>) {
-    tokio::time::timeout(PATIENCE, Box::pin(test)).await.expect("the test ends");
 }
 
 /// Between two looks.

@@ -5,7 +5,7 @@ pub(crate) mod versions;
 
 use std::fmt;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use cosmwasm_std::{Decimal, Uint128};
 use cw_utils::{Duration as VotingPeriod, ThresholdResponse};
@@ -13,6 +13,7 @@ use ed25519_dalek::VerifyingKey;
 use futures::{StreamExt as _, TryStreamExt as _};
 use nym_api_requests::issued::SignerStatusBody;
 use nym_api_requests::signed::SignedMessage;
+use nym_io::health::Verdict;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::group::Group;
 use nyxd_client::multisig::Multisig;
@@ -76,12 +77,12 @@ pub enum CheckResult {
 
 impl fmt::Display for Check {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mark = match self.result {
-            CheckResult::Good => "ok",
-            CheckResult::Doubtful => "warning",
-            CheckResult::Bad => "FAILED",
+        let verdict = match self.result {
+            CheckResult::Good => Verdict::Good,
+            CheckResult::Doubtful => Verdict::Doubtful,
+            CheckResult::Bad => Verdict::Bad,
         };
-        write!(f, "{mark:<8} {:<12} {}", self.name, self.detail)
+        f.write_str(&verdict.line(self.name, 12, &self.detail))
     }
 }
 
@@ -132,7 +133,7 @@ async fn check_clock(ledger: &dyn Ledger, chain_time: bool) -> Check {
     if chain_time {
         return good(name, format!("using the time of block {} instead of the system clock", block.height));
     }
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
+    let now = nym_io::clock::unix_seconds();
     let (behind, ahead) = (now.saturating_sub(block.time), block.time.saturating_sub(now));
     if ahead > CLOCK_TOLERANCE {
         bad(name, format!("this machine is {ahead} s behind block {}: set up time synchronisation", block.height))
@@ -280,16 +281,9 @@ async fn check_address(http: &reqwest::Client, checkup: &Checkup) -> Check {
 }
 
 async fn fetch(http: &reqwest::Client, url: &str) -> Result<Vec<u8>, String> {
-    let mut answer =
-        http.get(url).send().await.and_then(|answer| answer.error_for_status()).map_err(|e| e.to_string())?;
-    let mut body = Vec::new();
-    while let Some(part) = answer.chunk().await.map_err(|error| error.to_string())? {
-        body.extend_from_slice(&part);
-        if body.len() > MOST_ANSWER {
-            return Err(format!("more than {MOST_ANSWER} bytes"));
-        }
-    }
-    Ok(body)
+    let answer = nym_io::http::send(http.get(url)).await.and_then(reqwest::Response::error_for_status);
+    let answer = answer.map_err(|error| error.to_string())?;
+    nym_io::http::read_body(answer, MOST_ANSWER).await.map_err(|error| error.to_string())
 }
 
 #[cfg(test)]

@@ -1,18 +1,13 @@
 //! Accepting connections, with a bound on them, on each address's share, and on the patience for slow ones.
 
-use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use axum::Router;
-use hyper::server::conn::http1;
-use hyper::service::{Service, service_fn};
-use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::service::TowerToHyperService;
-use nym_admission::{Peer, Places};
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
-use tokio::sync::Semaphore;
-use tokio::task::JoinSet;
+use nym_admission::Places;
+use nym_admission::internals::peer_among;
+use nym_io::http::Limits;
+use tokio::net::{TcpListener, TcpSocket};
 
 use super::progress::{PATIENCE, Progress};
 use crate::config::AddressRange;
@@ -49,13 +44,6 @@ pub(crate) struct Access {
     pub(crate) shutdown: Shutdown,
 }
 
-impl Access {
-    fn peer(&self, address: IpAddr) -> Peer {
-        let address = address.to_canonical();
-        if self.proxies.iter().any(|range| range.contains(address)) { Peer::Proxy } else { Peer::at(address) }
-    }
-}
-
 /// Takes an address for [`serve`].
 pub(crate) fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
@@ -69,80 +57,25 @@ pub(crate) fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
 /// Serves until the end, then lets requests under way finish.
 pub(crate) async fn serve(listener: TcpListener, router: Router, access: Access) {
     let most = most_connections(&std::fs::read_to_string("/proc/self/limits").unwrap_or_default());
-    let (permits, places) = (Arc::new(Semaphore::new(most)), Places::new(most));
-    let mut connections = JoinSet::new();
-    loop {
-        let permit = tokio::select! {
-            permit = permits.clone().acquire_owned() => permit,
-            () = access.shutdown.triggered() => break,
-        };
-        let Ok(permit) = permit else { break };
-        let (stream, address) = tokio::select! {
-            accepted = listener.accept() => match accepted {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    // Out of file descriptors, or a connection that ended before it began.
-                    tracing::warn!(%error, "a connection was not accepted");
-                    tokio::time::sleep(Duration::from_millis(20)).await;
-                    continue;
-                }
-            },
-            () = access.shutdown.triggered() => break,
-        };
-        let peer = access.peer(address.ip());
+    let places = Places::new(most);
+    nym_io::accept::serve(listener, most, access.shutdown.triggered(), |stream, address, open| {
+        let peer = peer_among(&access.proxies, address.ip());
         let Some(place) = places.take(peer, 1) else {
             access.metrics.refused_connections.inc();
             tracing::debug!(%address, "per-address connection limit reached");
-            continue;
+            return None;
         };
-        let patience = if permits.available_permits() < most / 2 { CROWDED_PATIENCE } else { HEADER_PATIENCE };
-        let (router, access) = (router.clone(), access.clone());
-        connections.spawn(async move {
-            access.metrics.connections.inc();
-            converse(stream, router, peer, patience, &access.shutdown).await;
-            access.metrics.connections.dec();
-            drop((place, permit));
-        });
-        while connections.try_join_next().is_some() {}
-    }
-    drop(listener);
-    while connections.join_next().await.is_some() {}
-}
-
-/// Answers the requests of one connection.
-async fn converse(stream: TcpStream, router: Router, peer: Peer, patience: Duration, shutdown: &Shutdown) {
-    if let Err(error) = stream.set_nodelay(true) {
-        tracing::debug!(%error, "no TCP_NODELAY");
-    }
-    let routes = TowerToHyperService::new(router);
-    let service = service_fn(move |mut request: hyper::Request<hyper::body::Incoming>| {
-        request.extensions_mut().insert(peer);
-        routes.call(request)
-    });
-    let connection = http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(patience)
-        .max_buf_size(LONGEST_HEADER)
-        .serve_connection(TokioIo::new(Progress::new(stream, PATIENCE)), service);
-    tokio::pin!(connection);
-    let ended = tokio::select! {
-        ended = connection.as_mut() => Some(ended),
-        () = shutdown.triggered() => None,
-        () = tokio::time::sleep(LIFETIME) => None,
-    };
-    let ended = match ended {
-        Some(ended) => ended,
-        None => {
-            connection.as_mut().graceful_shutdown();
-            match tokio::time::timeout(GRACE, connection).await {
-                Ok(ended) => ended,
-                Err(_) => Ok(()),
-            }
-        }
-    };
-    if let Err(error) = ended {
-        tracing::debug!(%error, "a connection ended");
-    }
+        let header_timeout = if open >= most / 2 { CROWDED_PATIENCE } else { HEADER_PATIENCE };
+        let limits = Limits { header_timeout, max_header: Some(LONGEST_HEADER), lifetime: LIFETIME, grace: GRACE };
+        let (router, Access { metrics, shutdown, .. }) = (router.clone(), access.clone());
+        Some(async move {
+            metrics.connections.inc();
+            nym_io::http::serve(Progress::new(stream, PATIENCE), router, peer, limits, shutdown.triggered()).await;
+            metrics.connections.dec();
+            drop(place);
+        })
+    })
+    .await;
 }
 
 /// How many connections fit beside the other files that a process may open, by Linux's description of its limits.

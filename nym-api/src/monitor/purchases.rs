@@ -162,10 +162,7 @@ impl Purchases {
 
 /// What a ticketbook costs this account, and its balance in that denom.
 async fn quote<L: Ledger>(ecash: &Ecash<L>, account: &AccountId) -> Result<(Coin, u128), ClientError> {
-    let price = match ecash.reduced_deposit(account).await? {
-        Some(reduced) => reduced,
-        None => ecash.default_deposit().await?,
-    };
+    let price = ecash.price_for(account).await?;
     let balance = ecash.ledger().balance(account, &price.denom).await?;
     Ok((price, balance.amount.u128()))
 }

@@ -18,6 +18,7 @@ use nym_ecash::{
 use rand::rngs::OsRng;
 use sqlx::{Connection, SqliteConnection};
 use tempfile::TempDir;
+pub use test_support::eventually;
 
 use crate::chain::{CHAIN, Chain, Dealer, MEMBER};
 
@@ -352,15 +353,4 @@ pub async fn settled<T, E>(mut ask: impl AsyncFnMut() -> Result<T, E>) -> T {
     })
     .await;
     answer.unwrap()
-}
-
-/// Waits for background tasks, with a deadline.
-pub async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> bool) {
-    for _ in 0..2400 {
-        if condition().await {
-            return;
-        }
-        tokio::time::sleep(Duration::from_millis(25)).await;
-    }
-    panic!("{what} did not happen within a minute");
 }

@@ -9,6 +9,8 @@ use std::time::{Duration, Instant, SystemTime};
 use clap::{Args, Subcommand};
 use nym_founding::{Draft, Finding, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm};
 use nym_input::Kind;
+use nym_io::health;
+use nym_io::http::{BodyError, read_body, send};
 use nym_keyfiles::{failed, write_public};
 use nym_network::Network;
 use nyxd_client::{AccountKey, ClientError, QueryClient, http_builder, innermost, redacted};
@@ -299,15 +301,11 @@ async fn fetch(source: &str) -> Result<(Vec<u8>, String), CliError> {
     };
     let unreachable = |error| ClientError::Rpc { what: "the download", url: redacted(&url), reason: innermost(&error) };
     let client = http_builder().read_timeout(Duration::from_secs(30)).timeout(Duration::from_secs(900)).build();
-    let answer =
-        client.map_err(unreachable)?.get(url.clone()).send().await.and_then(|answer| answer.error_for_status());
-    let (mut answer, mut bytes) = (answer.map_err(unreachable)?, Vec::new());
-    while let Some(chunk) = answer.chunk().await.map_err(unreachable)? {
-        bytes.extend_from_slice(&chunk);
-        if bytes.len() > LARGEST_DOWNLOAD {
-            return Err(CliError::value("the genesis", redacted(&url), "it is larger than 64 MiB"));
-        }
-    }
+    let answer = send(client.map_err(unreachable)?.get(url.clone())).await.and_then(|answer| answer.error_for_status());
+    let bytes = read_body(answer.map_err(unreachable)?, LARGEST_DOWNLOAD).await.map_err(|error| match error {
+        BodyError::TooLong(_) => CliError::value("the genesis", redacted(&url), "it is larger than 64 MiB"),
+        BodyError::Transport(error) => unreachable(error).into(),
+    })?;
     Ok((bytes, redacted(&url)))
 }
 
@@ -362,11 +360,11 @@ async fn check(network: &Network, founding: Option<&Founding>, patience: Duratio
 
 fn line(finding: &Finding) -> String {
     let verdict = match finding.verdict {
-        Verdict::Ok => "ok",
-        Verdict::Warning => "warning",
-        _ => "FAILED",
+        Verdict::Ok => health::Verdict::Good,
+        Verdict::Warning => health::Verdict::Doubtful,
+        _ => health::Verdict::Bad,
     };
-    format!("{verdict:8} {:14} {}", finding.check, nym_input::escape(&finding.detail))
+    verdict.line(finding.check, 14, &nym_input::escape(&finding.detail))
 }
 
 impl From<FoundingError> for CliError {

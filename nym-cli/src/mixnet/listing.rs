@@ -196,15 +196,9 @@ async fn profiles(apis: Vec<Url>) -> Result<BTreeMap<NodeId, Profile>, String> {
 async fn ask(api: Url) -> Result<Profiles, String> {
     let failed = |error: &dyn std::error::Error| format!("{}: {}", nyxd_client::redacted(&api), innermost(error));
     let url = format!("{}/v1/nym-nodes/profiles", api.as_str().trim_end_matches('/'));
-    let sent = http_client(PATIENCE).map_err(|error| failed(&error))?.get(url).send().await;
-    let mut answer = sent.and_then(|answer| answer.error_for_status()).map_err(|error| failed(&error.without_url()))?;
-    let mut bytes = Vec::new();
-    while let Some(chunk) = answer.chunk().await.map_err(|error| failed(&error.without_url()))? {
-        if bytes.len() + chunk.len() > LONGEST_ANSWER {
-            return Err(failed(&std::io::Error::other("the answer is too long")));
-        }
-        bytes.extend_from_slice(&chunk);
-    }
+    let sent = nym_io::http::send(http_client(PATIENCE).map_err(|error| failed(&error))?.get(url)).await;
+    let answer = sent.and_then(|answer| answer.error_for_status()).map_err(|error| failed(&error.without_url()))?;
+    let bytes = nym_io::http::read_body(answer, LONGEST_ANSWER).await.map_err(|error| failed(&error))?;
     serde_json::from_slice(&bytes).map_err(|_| failed(&std::io::Error::other("the answer is no list of nodes")))
 }
 

@@ -38,6 +38,14 @@ impl<L: Ledger> Ecash<L> {
         self.ask(&QueryMsg::GetReducedDepositAmount { address: account.to_string() }).await
     }
 
+    /// What a ticketbook costs this account: its reduced price, or else the default one.
+    pub async fn price_for(&self, account: &AccountId) -> Result<Coin, ClientError> {
+        match self.reduced_deposit(account).await? {
+            Some(reduced) => Ok(reduced),
+            None => self.default_deposit().await,
+        }
+    }
+
     /// The reduced price of an account, and what is left of the subsidy for it.
     pub async fn subsidy(&self, account: &AccountId) -> Result<SubsidyResponse, ClientError> {
         self.ask(&QueryMsg::GetSubsidy { address: account.to_string() }).await

@@ -4,6 +4,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
+use nym_io::backoff::doubled;
+use nym_io::http::{BodyError, read_body};
 use reqwest::header::{CONTENT_TYPE, LOCATION, RETRY_AFTER};
 use reqwest::redirect::Policy;
 use reqwest::{Response, StatusCode};
@@ -164,14 +166,14 @@ impl Endpoint {
             _ => {
                 health.status = None;
                 health.failures = health.failures.saturating_add(1);
-                Duration::from_secs(1 << health.failures.min(6)).min(LONGEST_BACKOFF)
+                doubled(Duration::from_secs(1), health.failures, LONGEST_BACKOFF)
             }
         };
         health.rests_until = Some(Instant::now() + pause);
     }
 
     async fn exchange(&self, method: Method, request: reqwest::RequestBuilder) -> Result<Answer, Silence> {
-        let mut response = crate::fronting::send(request).await.map_err(|error| self.failed(&error))?;
+        let response = crate::fronting::send(request).await.map_err(|error| self.failed(&error))?;
         // A node answers its refusals with 200 as well; anything else comes from what stands before it.
         if response.status() != StatusCode::OK {
             return Err(self.refusal(&response));
@@ -183,13 +185,10 @@ impl Endpoint {
             Method::Genesis => LONGEST_BLOCKS,
             _ => LONGEST_ANSWER,
         };
-        let mut bytes = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|error| self.failed(&error))? {
-            if bytes.len() + chunk.len() > limit {
-                return Err(Silence::Failed(format!("its answer is longer than {} MiB", limit >> 20)));
-            }
-            bytes.extend_from_slice(&chunk);
-        }
+        let bytes = read_body(response, limit).await.map_err(|error| match error {
+            BodyError::TooLong(_) => Silence::Failed(format!("its answer is longer than {} MiB", limit >> 20)),
+            BodyError::Transport(error) => self.failed(&error),
+        })?;
         // A proxy's error page may have status 200 too.
         if !bytes.trim_ascii_start().starts_with(b"{") {
             return Err(Silence::NotRpc);

@@ -8,6 +8,8 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use futures::{SinkExt, StreamExt};
+use nym_io::backoff::Backoff;
+use nym_io::http::tls;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use tokio::sync::Notify;
@@ -16,7 +18,7 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{Connector, client_async_tls_with_config};
 use url::Url;
 
-use crate::transport::{dial, redacted, tls};
+use crate::transport::{dial, redacted};
 
 /// The subscription is dropped when nobody has waited for this long.
 const IDLE: Duration = Duration::from_secs(10);
@@ -99,7 +101,7 @@ impl Drop for Waiter {
 }
 
 async fn listen(inclusions: Arc<Inclusions>, url: Url) {
-    let mut pause = Duration::from_millis(200);
+    let mut backoff = Backoff::new(Duration::from_millis(200), LONGEST_PAUSE);
     loop {
         match subscribed(&inclusions, &url).await {
             Ok(()) => return,
@@ -108,8 +110,7 @@ async fn listen(inclusions: Arc<Inclusions>, url: Url) {
             }
         }
         inclusions.state().connected = false;
-        tokio::time::sleep(pause).await;
-        pause = (pause * 2).min(LONGEST_PAUSE);
+        tokio::time::sleep(backoff.fail()).await;
         if inclusions.stop_if_idle() {
             return;
         }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use cosmos_sdk_proto::cosmos::base::query::v1beta1::{PageRequest, PageResponse};
+use nym_io::http::{BodyError, read_body};
 use prost::Message;
 use reqwest::StatusCode;
 use reqwest::header::CONTENT_TYPE;
@@ -34,7 +35,7 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) async fn at(url: Url, height: Option<u64>) -> Result<Self, String> {
-        let http = reqwest::Client::builder().timeout(PATIENCE).build().map_err(unreachable)?;
+        let http = nym_io::http::builder().timeout(PATIENCE).build().map_err(unreachable)?;
         let mut node = Self { http, url, height: 0, received: 0 };
         // `status` names a block already before its state can be asked about.
         let info = node.call("abci_info", json!({})).await?;
@@ -90,7 +91,7 @@ impl Node {
     async fn call(&mut self, method: &str, params: Value) -> Result<Value, String> {
         let request = json!({ "jsonrpc": "2.0", "id": 1, "method": method, "params": params }).to_string();
         let mut pauses = PAUSES.into_iter();
-        let mut response = loop {
+        let response = loop {
             let post = self.http.post(self.url.clone()).header(CONTENT_TYPE, "application/json");
             let response = post.body(request.clone()).send().await.map_err(unreachable)?;
             match pauses.next().filter(|_| response.status() == StatusCode::TOO_MANY_REQUESTS) {
@@ -98,14 +99,12 @@ impl Node {
                 None => break response.error_for_status().map_err(unreachable)?,
             }
         };
-        let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
-            body.extend_from_slice(&chunk);
-            self.received += chunk.len();
-            if body.len() > LARGEST_ANSWER || self.received > ALL_ANSWERS {
-                return Err("the node sends too much; name fewer contracts, or --load-state an export".into());
-            }
-        }
+        let limit = LARGEST_ANSWER.min(ALL_ANSWERS - self.received);
+        let body = read_body(response, limit).await.map_err(|error| match error {
+            BodyError::TooLong(_) => "the node sends too much; name fewer contracts, or --load-state an export".into(),
+            BodyError::Transport(error) => unreachable(error),
+        })?;
+        self.received += body.len();
         let mut answer = nym_program::plain_value(&body).ok_or_else(strange)?;
         match answer.get("error") {
             Some(error) => Err(refused(error)),

@@ -1,7 +1,6 @@
 //! HTTP: connections, bodies, and which answer goes where.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::{Body, Bytes, HttpBody as _};
 use axum::extract::{Request, State, WebSocketUpgrade};
@@ -42,21 +41,9 @@ pub(super) async fn accept(listener: TcpListener, rpc: Arc<Rpc>, mut stop: watch
     loop {
         let Ok(permit) = rpc.connections.clone().acquire_owned().await else { return };
         let (stream, peer) = tokio::select! {
-            accepted = listener.accept() => match accepted {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    // Out of file descriptors, or a connection that ended before it began.
-                    tracing::warn!(%error, "a connection was not accepted");
-                    tokio::time::sleep(Duration::from_millis(20)).await;
-                    continue;
-                }
-            },
+            accepted = nym_io::accept::next(&listener) => accepted,
             _ = stop.changed() => return,
         };
-        // Answers are small and wanted at once.
-        if let Err(error) = stream.set_nodelay(true) {
-            tracing::debug!(%error, "no TCP_NODELAY");
-        }
         let service = TowerToHyperService::new(router.clone().layer(Extension(Peer(peer.ip()))));
         let rpc = rpc.clone();
         connections.spawn(async move {

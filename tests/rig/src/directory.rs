@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use axum::extract::State;
 use axum::routing::get;
@@ -13,16 +13,18 @@ use nym_api_requests::directory::{
     SupportedRoles,
 };
 use nym_contracts_common::Percent;
+use nym_io::http::Limits;
+use nym_io::net::TcpListener;
 use nym_mixnet_contract::types::{Interval, KeyRotationState};
 use nym_node_requests::{AuxiliaryDetails, GatewayFeatures, HostInformation, Roles, SignedHostInformation, Websockets};
 use serde::de::DeserializeOwned;
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 const EPOCH: Duration = Duration::from_secs(3600);
+const LIMITS: Limits = Limits { header_timeout: EPOCH, max_header: None, lifetime: EPOCH, grace: Duration::ZERO };
 
-/// A directory of a network that stays in one epoch.
+/// A directory of a network that stays in one epoch until it is told to advance.
 pub struct Directory {
     /// Where it answers.
     pub url: String,
@@ -35,8 +37,7 @@ pub struct Directory {
 }
 
 struct Answers {
-    interval: Interval,
-    rotation: KeyRotationInfo,
+    epoch: watch::Sender<(Interval, KeyRotationState)>,
     /// None until they have been described.
     nodes: watch::Sender<Vec<SemiSkimmedNode>>,
     exits: watch::Sender<Vec<DescribedNode>>,
@@ -58,19 +59,36 @@ impl Directory {
     /// The same at another address.
     pub async fn at(address: SocketAddr, epoch: u32) -> Self {
         // Clients go by the machine's clock, so the epoch has just begun.
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
+        let now = nym_io::clock::unix_seconds();
         let first = Interval::beginning(720, EPOCH, now - u64::from(epoch) * EPOCH.as_secs()).unwrap();
         let interval = (0..epoch).fold(first, |interval, _| interval.advanced());
         let state = KeyRotationState { validity_epochs: 24, initial_epoch_id: 0 };
-        let rotation = KeyRotationInfo::new(&interval, state);
+        let epoch = watch::Sender::new((interval, state));
         let (nodes, exits, announced, features) = Default::default();
-        let answers = Arc::new(Answers { interval, rotation, nodes, exits, announced, features });
+        let answers = Arc::new(Answers { epoch, nodes, exits, announced, features });
         let listener = TcpListener::bind(address).await.unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
         let router = router(answers.clone());
         let mut server = JoinSet::new();
-        server.spawn(async move { axum::serve(listener, router).await.unwrap() });
+        server.spawn(nym_io::accept::serve(listener, usize::MAX, std::future::pending(), move |stream, _, _| {
+            Some(nym_io::http::serve(stream, router.clone(), (), LIMITS, std::future::pending()))
+        }));
         Self { url, nodes: Vec::new(), listed: Vec::new(), answers, _server: server }
+    }
+
+    /// Sets for how many epochs packet keys are used.
+    pub fn rotate_every(&self, epochs: u32) {
+        self.answers.epoch.send_modify(|(_, state)| state.validity_epochs = epochs);
+    }
+
+    /// Begins the next epoch.
+    pub fn advance(&self) {
+        self.answers.epoch.send_modify(|(interval, _)| *interval = interval.advanced());
+    }
+
+    /// The rotation whose packet keys are in use.
+    pub fn rotation_id(&self) -> u32 {
+        self.answers.rotation().progress.current_key_rotation_id
     }
 
     /// Asks the nodes at these HTTP addresses what they are. Mixnodes get the layers in turn.
@@ -106,7 +124,7 @@ impl Directory {
 
 fn router(answers: Arc<Answers>) -> Router {
     Router::new()
-        .route("/v1/epoch/key-rotation-info", get(async |State(answers): Asked| Json(answers.rotation)))
+        .route("/v1/epoch/key-rotation-info", get(async |State(answers): Asked| Json(answers.rotation())))
         .route("/v1/nym-nodes/rewarded-set", get(async |State(answers): Asked| Json(answers.rewarded_set().await)))
         .route(
             "/v2/unstable/nym-nodes/skimmed",
@@ -142,6 +160,11 @@ fn router(answers: Arc<Answers>) -> Router {
 type Asked = State<Arc<Answers>>;
 
 impl Answers {
+    fn rotation(&self) -> KeyRotationInfo {
+        let (interval, state) = *self.epoch.borrow();
+        KeyRotationInfo::new(&interval, state)
+    }
+
     async fn nodes(&self) -> Vec<SemiSkimmedNode> {
         self.nodes.subscribe().wait_for(|nodes| !nodes.is_empty()).await.unwrap().clone()
     }
@@ -151,11 +174,12 @@ impl Answers {
     }
 
     fn list<N>(&self, nodes: Vec<N>) -> NodeList<N> {
+        let interval = self.epoch.borrow().0;
         let metadata = ListMetadata {
-            status: Some(ListStatus::Fresh(self.interval)),
-            absolute_epoch_id: self.rotation.current_absolute_epoch_id,
-            rotation_id: self.rotation.progress.current_key_rotation_id,
-            refreshed_at: self.interval.current_epoch_start(),
+            status: Some(ListStatus::Fresh(interval)),
+            absolute_epoch_id: self.rotation().current_absolute_epoch_id,
+            rotation_id: self.rotation().progress.current_key_rotation_id,
+            refreshed_at: interval.current_epoch_start(),
         };
         NodeList { metadata, nodes: Paged::whole(nodes) }
     }
@@ -165,7 +189,7 @@ impl Answers {
         let nodes = nodes.iter().map(|node| &node.basic);
         let ids = |role: NodeRole| nodes.clone().filter(|node| node.role == role).map(|node| node.node_id).collect();
         RewardedSet {
-            epoch_id: self.rotation.current_absolute_epoch_id,
+            epoch_id: self.rotation().current_absolute_epoch_id,
             entry_gateways: ids(NodeRole::EntryGateway),
             layer1: ids(NodeRole::Mixnode { layer: 1 }),
             layer2: ids(NodeRole::Mixnode { layer: 2 }),
@@ -205,12 +229,8 @@ async fn describe(node_id: u32, address: SocketAddr, layers: &mut impl Iterator<
 }
 
 async fn features_of(node: &SkimmedNode, http: SocketAddr) -> Option<GatewayFeatures> {
-    let get = async |route: &str| {
-        let client = reqwest::Client::builder().no_proxy().build().unwrap();
-        client.get(format!("http://{http}/api/v1/{route}")).send().await.ok()?.bytes().await.ok()
-    };
-    let declared = serde_json::from_slice(&get("gateway/declaration").await?).ok();
-    let bridges = serde_json::from_slice(&get("bridges/client-params").await?).ok();
+    let (declared, bridges) =
+        (try_ask(http, "gateway/declaration").await, try_ask(http, "bridges/client-params").await);
     GatewayFeatures::new(node.ed25519_identity_pubkey, declared, bridges.as_ref())
 }
 
@@ -220,7 +240,7 @@ async fn describe_exit(node: &SkimmedNode, http: SocketAddr) -> Option<Described
         ask::<SignedHostInformation>(http, "host-information").await.data;
     let requester = if roles.exit_nr { ask(http, "network-requester").await } else { None };
     let description = NodeDescription {
-        last_polled: SystemTime::now().into(),
+        last_polled: nym_io::clock::system_time().into(),
         host_information: HostInformation { ip_address, hostname, keys: keys.into() },
         declared_role: roles,
         auxiliary_details: ask(http, "auxiliary-details").await,
@@ -238,5 +258,11 @@ async fn describe_exit(node: &SkimmedNode, http: SocketAddr) -> Option<Described
 
 /// What a node answers.
 pub async fn ask<T: DeserializeOwned>(address: SocketAddr, route: &str) -> T {
-    reqwest::get(format!("http://{address}/api/v1/{route}")).await.unwrap().json().await.unwrap()
+    try_ask(address, route).await.unwrap_or_else(|| panic!("{address} has no valid answer at {route}"))
+}
+
+/// The same for a node that may be down, or may not have the route.
+pub async fn try_ask<T: DeserializeOwned>(address: SocketAddr, route: &str) -> Option<T> {
+    let client = nym_io::http::builder().no_proxy().build().unwrap();
+    nym_io::http::send(client.get(format!("http://{address}/api/v1/{route}"))).await.ok()?.json().await.ok()
 }

@@ -126,13 +126,8 @@ pub(crate) async fn by_https(server: &Url, name: &str) -> io::Result<Vec<IpAddr>
     let ask = async |family| {
         let question = Question::new(0, name, family)?;
         let request = http.post(server.clone()).header("content-type", "application/dns-message");
-        let mut response = request.body(question.to_bytes()).send().await.map_err(io::Error::other)?;
-        let mut message = Vec::new();
-        while message.len() < LONGEST_RESPONSE
-            && let Some(chunk) = response.chunk().await.map_err(io::Error::other)?
-        {
-            message.extend(chunk);
-        }
+        let response = nym_io::http::send(request.body(question.to_bytes())).await.map_err(io::Error::other)?;
+        let message = nym_io::http::read_body(response, LONGEST_RESPONSE).await.map_err(io::Error::other)?;
         question.addresses(&message).ok_or_else(|| io::Error::other("the server sent no answer to the question"))
     };
     let (ipv4, ipv6) = tokio::join!(ask(Family::V4), ask(Family::V6));

@@ -105,12 +105,17 @@ impl Account {
         Ok(queries(&self.network)?.balance(&self.address()?, denom).await?.amount.u128())
     }
 
-    /// What a ticketbook costs, in base units.
+    /// What a ticketbook costs this account, in base units. Without an account it is the default price.
     ///
     /// # Errors
     /// The chain does not answer.
     pub async fn price(&self) -> Result<u128> {
-        Ok(QuorumContracts::of(&self.network, queries(&self.network)?)?.ecash.default_deposit().await?.amount.u128())
+        let ecash = QuorumContracts::of(&self.network, queries(&self.network)?)?.ecash;
+        let price = match self.address() {
+            Ok(address) => ecash.price_for(&address).await?,
+            Err(_) => ecash.default_deposit().await?,
+        };
+        Ok(price.amount.u128())
     }
 
     /// From now on ticketbooks are ordered from this credential proxy, if it answers. A folder without a wallet gets a new one, which

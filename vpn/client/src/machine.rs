@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use nym_io::backoff::doubled;
 use nym_program::{Exit, sentence};
 use rand::Rng;
 use serde::{Deserialize, Serialize};
@@ -137,9 +138,10 @@ impl Machine {
                 State::Error { reason, exit_code: exit.number() }
             }
         };
-        let pause = Duration::from_secs(2_u64.saturating_pow(self.failures) / 2).min(LONGEST_PAUSE);
+        let pause =
+            self.failures.checked_sub(1).map(|doublings| doubled(Duration::from_secs(1), doublings, LONGEST_PAUSE));
         self.failures = self.failures.saturating_add(1);
-        pause.mul_f64(rng.gen_range(0.75..=1.0))
+        pause.unwrap_or_default().mul_f64(rng.gen_range(0.75..=1.0))
     }
 
     /// The person has changed something: pauses begin anew.

@@ -15,7 +15,7 @@ use server::Server;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::way::{Sockets, Used, Way};
 use crate::{Error, Result};
@@ -26,8 +26,6 @@ const MOST_CONNECTIONS: usize = 256;
 const MOST_ADDRESSES: usize = 4;
 /// For an application's request, for a tunnel that is being made, and for each address of a server.
 const PATIENCE: Duration = Duration::from_secs(20);
-/// After the system has given no connection, mostly for want of files.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 const BUFFER: usize = 32 * 1024;
 
 /// It listens, and its connections last, until it is dropped.
@@ -50,26 +48,19 @@ impl Proxy {
 }
 
 async fn accept(listener: TcpListener, tunnel: Tunnel) {
-    let mut connections = JoinSet::new();
-    loop {
-        tokio::select! {
-            accepted = listener.accept(), if connections.len() < MOST_CONNECTIONS => match accepted {
-                Ok((socket, _)) => drop(connections.spawn(serve(socket, tunnel.clone()))),
-                Err(error) => {
-                    tracing::warn!(%error, "the proxy cannot accept a connection");
-                    sleep(ACCEPT_PAUSE).await;
-                }
-            },
-            Some(ended) = connections.join_next() => if let Ok(Err(error)) = ended {
+    nym_io::accept::serve(listener, MOST_CONNECTIONS, std::future::pending(), |socket, _, _| {
+        let served = serve(socket, tunnel.clone());
+        Some(async move {
+            if let Err(error) = served.await {
                 // Only the kind: its words may name a destination.
                 tracing::debug!(reason = %error.kind(), "an application's connection has failed");
             }
-        }
-    }
+        })
+    })
+    .await;
 }
 
 async fn serve(mut socket: TcpStream, tunnel: Tunnel) -> io::Result<()> {
-    socket.set_nodelay(true)?;
     let mut first = [0];
     timeout(PATIENCE, socket.peek(&mut first)).await??;
     if first[0].is_ascii_alphabetic() {

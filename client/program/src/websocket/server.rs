@@ -14,7 +14,7 @@ use nym_sdk::mixnet::{
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Mutex, Notify, watch};
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::Message as Frame;
 use tokio_tungstenite::tungstenite::handshake::server as handshake;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
@@ -29,8 +29,6 @@ const MOST_CONNECTIONS: usize = 128;
 const LONGEST_FRAME: usize = 32 << 20;
 /// For a handshake, and for a program to take a frame. The others wait for their messages that long.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// After the system has refused a connection, for lack of files for instance.
-const PAUSE: Duration = Duration::from_millis(100);
 
 type Socket = WebSocketStream<TcpStream>;
 
@@ -83,21 +81,15 @@ impl Server {
     }
 
     async fn accept(self: Arc<Self>, listener: TcpListener) {
-        let (places, mut connections) = (Places::new(MOST_CONNECTIONS), JoinSet::new());
-        loop {
-            while connections.try_join_next().is_some() {}
-            let Ok((stream, from)) = listener.accept().await else {
-                sleep(PAUSE).await;
-                continue;
-            };
-            if let Some(place) = places.take(Peer::at(from.ip()), 1) {
-                let server = self.clone();
-                connections.spawn(async move {
-                    server.serve(stream).await;
-                    drop(place);
-                });
-            }
-        }
+        let places = Places::new(MOST_CONNECTIONS);
+        nym_io::accept::serve(listener, MOST_CONNECTIONS, std::future::pending(), |stream, from, _| {
+            let (place, server) = (places.take(Peer::at(from.ip()), 1)?, self.clone());
+            Some(async move {
+                server.serve(stream).await;
+                drop(place);
+            })
+        })
+        .await;
     }
 
     async fn serve(&self, stream: TcpStream) {
@@ -113,7 +105,6 @@ impl Server {
     #[allow(clippy::result_large_err, reason = "the library says what a refusal is")]
     async fn admit(&self, stream: TcpStream) -> Option<(Arc<Program>, SplitStream<Socket>)> {
         let (local, mut reads_text) = (stream.local_addr().ok()?, false);
-        stream.set_nodelay(true).ok()?;
         let check = |request: &handshake::Request, response: handshake::Response| {
             reads_text = parameter(request, "form").is_some_and(|form| form == "text");
             self.door.check(request, local).map(|()| response).map_err(|(status, reason)| {

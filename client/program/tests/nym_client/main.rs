@@ -8,13 +8,13 @@ mod released;
 mod websocket;
 
 use std::process::{Output, Stdio};
-use std::time::Duration;
 
 use mixnet_rig::{TestMixnet, quiet};
 use nix::sys::signal::{SIGTERM, kill};
 use nix::unistd::Pid;
 use nym_exits::{Exit, Policy};
 use serde_json::Value;
+use test_support::in_time as soon;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
@@ -91,8 +91,4 @@ impl Running {
         kill(Pid::from_raw(self.process.id().unwrap().cast_signed()), SIGTERM).unwrap();
         assert!(soon(self.process.wait()).await.unwrap().success());
     }
-}
-
-async fn soon<T>(event: impl Future<Output = T>) -> T {
-    tokio::time::timeout(Duration::from_secs(120), event).await.unwrap()
 }

@@ -14,21 +14,10 @@ mod wire;
 
 use std::time::Duration;
 
+use test_support::{in_time as soon, until};
+
 /// Only a test that fails waits so long.
 const LONG: Duration = Duration::from_secs(120);
-
-async fn soon<T>(work: impl Future<Output = T>) -> T {
-    tokio::time::timeout(LONG, work).await.expect("this waits for ever")
-}
-
-async fn until(holds: impl Fn() -> bool) {
-    soon(async {
-        while !holds() {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-    })
-    .await;
-}
 
 /// Bytes in which a shift or a swap shows.
 fn counting(len: usize) -> Vec<u8> {

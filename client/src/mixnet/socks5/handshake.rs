@@ -4,7 +4,7 @@ use std::io::{Error, Result};
 use std::net::{IpAddr, SocketAddr};
 
 use nym_service_providers_common::socks5::Failure;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 const CONNECT: u8 = 1;
@@ -39,6 +39,10 @@ pub enum Request {
 /// # Errors
 /// It speaks something else, or wants something else and has been told so.
 pub async fn request(socket: &mut TcpStream) -> Result<Request> {
+    read_request(socket).await
+}
+
+async fn read_request(socket: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> Result<Request> {
     let (socks, (command, target)) = match socket.read_u8().await? {
         4 => (Socks::Four, request_4(socket).await?),
         5 => (Socks::Five, request_5(socket).await?),
@@ -52,8 +56,8 @@ pub async fn request(socket: &mut TcpStream) -> Result<Request> {
 }
 
 /// As [`request`], for exits that carry no datagrams.
-pub(super) async fn target(socket: &mut TcpStream) -> Result<(Socks, String)> {
-    match request(socket).await? {
+pub(super) async fn target(socket: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> Result<(Socks, String)> {
+    match read_request(socket).await? {
         Request::Connect(socks, target) => Ok((socks, target)),
         Request::Associate => Socks::Five.unsupported(socket).await,
     }
@@ -95,6 +99,14 @@ impl Socks {
     /// # Errors
     /// It has left.
     pub async fn answer(self, socket: &mut TcpStream, failure: Option<Failure>) -> Result<()> {
+        self.write_answer(socket, failure).await
+    }
+
+    pub(super) async fn write_answer(
+        self,
+        socket: &mut (impl AsyncRead + AsyncWrite + Unpin),
+        failure: Option<Failure>,
+    ) -> Result<()> {
         let code = failure.map_or(SUCCEEDED, |failure| match failure {
             Failure::Reset | Failure::Overloaded | Failure::Lost => 1,
             Failure::Forbidden => 2,
@@ -106,12 +118,12 @@ impl Socks {
         self.reply(socket, code).await
     }
 
-    async fn unsupported<T>(self, socket: &mut TcpStream) -> Result<T> {
+    async fn unsupported<T>(self, socket: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> Result<T> {
         self.reply(socket, UNSUPPORTED_COMMAND).await?;
         Err(Error::other("its SOCKS command is not supported"))
     }
 
-    async fn reply(self, socket: &mut TcpStream, code: u8) -> Result<()> {
+    async fn reply(self, socket: &mut (impl AsyncRead + AsyncWrite + Unpin), code: u8) -> Result<()> {
         match self {
             Self::Four => socket.write_all(&[0, if code == SUCCEEDED { 0x5a } else { 0x5b }, 0, 0, 127, 0, 0, 1]).await,
             Self::Five => socket.write_all(&[5, code, 0, 1, 127, 0, 0, 1, 0, 0]).await,
@@ -119,7 +131,7 @@ impl Socks {
     }
 }
 
-async fn request_4(socket: &mut TcpStream) -> Result<(u8, String)> {
+async fn request_4(socket: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> Result<(u8, String)> {
     let (command, port, address) = (socket.read_u8().await?, socket.read_u16().await?, array(socket).await?);
     let _user = terminated(socket).await?;
     let target = match address {
@@ -129,7 +141,7 @@ async fn request_4(socket: &mut TcpStream) -> Result<(u8, String)> {
     Ok((command, target))
 }
 
-async fn request_5(socket: &mut TcpStream) -> Result<(u8, String)> {
+async fn request_5(socket: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> Result<(u8, String)> {
     if !counted(socket).await?.contains(&NO_AUTHENTICATION) {
         socket.write_all(&[5, NO_METHOD]).await?;
         return Err(Error::other("it requires authentication: configure it without a username and password"));
@@ -161,7 +173,7 @@ async fn counted(socket: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8>> {
     Ok(bytes)
 }
 
-async fn terminated(socket: &mut TcpStream) -> Result<Vec<u8>> {
+async fn terminated(socket: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     while bytes.len() <= LONGEST_NAME {
         match socket.read_u8().await? {

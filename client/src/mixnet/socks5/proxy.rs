@@ -4,12 +4,12 @@ use std::future::poll_fn;
 use std::sync::Arc;
 use std::time::Duration;
 
+use nym_io::net::{TcpListener, TcpStream};
 use nym_service_providers_common::socks5::Failure;
 use parking_lot::Mutex;
-use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
-use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
+use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::handshake;
 use super::selector::Candidates;
@@ -24,8 +24,6 @@ const INSPECTION: Duration = Duration::from_secs(1);
 /// Exits that one connection is tried at, if they do not answer.
 const MOST_EXITS: usize = 3;
 const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(10);
-/// After the system has given no connection, mostly for want of files.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// For connections to tell the exit that they end.
 const FAREWELL: Duration = Duration::from_secs(2);
 
@@ -58,13 +56,9 @@ impl Proxy {
                     None => return,
                 },
                 () = self.leaving.notified() => break,
-                accepted = listener.accept(), if connections.len() < MOST_CONNECTIONS => match accepted {
-                    Ok((socket, _)) => drop(connections.spawn(self.clone().serve(socket))),
-                    Err(error) => {
-                        tracing::warn!(%error, "the proxy cannot accept a connection");
-                        sleep(ACCEPT_PAUSE).await;
-                    }
-                },
+                (socket, _) = nym_io::accept::next(&listener), if connections.len() < MOST_CONNECTIONS => {
+                    connections.spawn(self.clone().serve(socket));
+                }
                 _ = inspections.tick(), if connections.len() >= MOST_CONNECTIONS => self.latest().make_room(),
                 Some(_) = connections.join_next() => {}
             }
@@ -85,7 +79,7 @@ impl Proxy {
         };
         let opened = self.open(&target).await;
         // If the application has left, the relay notices it and tells the exit.
-        let _ = socks.answer(&mut socket, opened.as_ref().err().copied()).await;
+        let _ = socks.write_answer(&mut socket, opened.as_ref().err().copied()).await;
         match async { opened?.carry(socket).await }.await {
             // Applications and servers do that all the time.
             Ok(()) | Err(Failure::Reset) => {}

@@ -12,10 +12,9 @@ use async_trait::async_trait;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 pub use inbound::Inbound;
+use nym_io::net::{ReadHalf, TcpStream, WriteHalf};
 use nym_service_providers_common::socks5::{Failure, Segment};
 use tokio::io::AsyncWriteExt;
-use tokio::net::TcpStream;
-use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::MutexGuard;
 use tokio::time::timeout;
 
@@ -57,6 +56,16 @@ pub trait Peer: Sync {
 /// # Errors
 /// Why the connection has not ended in good order. The peer has been told, as far as its protocol allows.
 pub fn relay<'a>(
+    socket: tokio::net::TcpStream,
+    inbound: &'a Inbound,
+    peer: &'a dyn Peer,
+    window: Option<u64>,
+) -> BoxFuture<'a, Result<(), Failure>> {
+    carry(socket.into(), inbound, peer, window)
+}
+
+/// [`relay`] for a socket that may be simulated.
+pub(super) fn carry<'a>(
     socket: TcpStream,
     inbound: &'a Inbound,
     peer: &'a dyn Peer,
@@ -80,6 +89,22 @@ pub fn relay<'a>(
         result
     }
     .boxed()
+}
+
+/// For this project's programs alone. These items may change in any release.
+#[cfg(feature = "internals")]
+pub mod internals {
+    use super::{BoxFuture, Failure, Inbound, Peer, TcpStream};
+
+    /// [`super::relay`] for a socket that may be simulated.
+    pub fn relay<'a>(
+        socket: TcpStream,
+        inbound: &'a Inbound,
+        peer: &'a dyn Peer,
+        window: Option<u64>,
+    ) -> BoxFuture<'a, Result<(), Failure>> {
+        super::carry(socket, inbound, peer, window)
+    }
 }
 
 struct Relay<'a> {

@@ -6,17 +6,17 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use nym_io::net::TcpStream;
 use nym_service_providers_common::interface::{ControlResponse, Response, ResponseContent};
 use nym_service_providers_common::socks5::{
     Connect, Failure, Greeting, Segment, Socks5Request, Socks5RequestContent, Socks5ResponseContent, Versions,
 };
 use parking_lot::Mutex;
-use tokio::net::TcpStream;
 use tokio::sync::{MutexGuard, Notify, watch};
 use tokio::time::{Instant, timeout};
 
 use super::Socks5Debug;
-use super::relay::{Inbound, KEEP_ALIVE, PACKET_BYTES, Peer, UPLOAD_WINDOW, WINDOW_STEP, relay};
+use super::relay::{Inbound, KEEP_ALIVE, PACKET_BYTES, Peer, UPLOAD_WINDOW, WINDOW_STEP, carry};
 use crate::DebugConfig;
 use crate::mixnet::engine::Received;
 use crate::mixnet::{InputMessage, MixnetClientSender, MixnetMessageSender, Recipient, TransmissionLane};
@@ -305,7 +305,7 @@ impl Entry {
 
 impl Connection {
     pub(super) async fn carry(&self, socket: TcpStream) -> Result<(), Failure> {
-        relay(socket, &self.entry.inbound, self, self.is_extended.then_some(UPLOAD_WINDOW)).await
+        carry(socket, &self.entry.inbound, self, self.is_extended.then_some(UPLOAD_WINDOW)).await
     }
 }
 

@@ -177,6 +177,17 @@ async fn a_blacklisted_user_buys_with_new_keys_and_resumes_such_a_purchase() {
 }
 
 #[tokio::test]
+async fn a_deposit_with_a_new_key_does_not_resume_the_purchase_of_a_blacklisted_one() {
+    let quorum = Issuers::new(3).await;
+    let buyer = quorum.buyer(Store::in_memory().await.unwrap());
+    let unfinished = buyer.deposit(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    quorum.blacklist(&user(1).public_key()).await;
+    let pending = buyer.deposit_with_new_key(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    assert_ne!(pending.deposit_id, unfinished.deposit_id);
+    buyer.issue_pending(&pending, &mut |_| {}).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_quorum_without_keys_takes_nothing() {
     let quorum = Issuers::without_keys(3).await;
     let error = quorum.buyer(Store::in_memory().await.unwrap()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap_err();

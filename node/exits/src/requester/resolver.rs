@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use nym_netstack::dns::{read_message, write_message};
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::timeout;
@@ -111,10 +111,9 @@ async fn ask(server: SocketAddr, query: &[u8]) -> io::Result<Vec<u8>> {
         socket.recv_buf(&mut response).await?;
     }
     if response[2] & TRUNCATED != 0 {
-        let (mut stream, len) = (TcpStream::connect(server).await?, u16::try_from(query.len()));
-        stream.write_all(&[&len.map_err(io::Error::other)?.to_be_bytes(), query].concat()).await?;
-        response.resize(stream.read_u16().await?.into(), 0);
-        stream.read_exact(&mut response).await?;
+        let mut stream = TcpStream::connect(server).await?;
+        write_message(&mut stream, query).await?;
+        return read_message(&mut stream).await;
     }
     Ok(response)
 }

@@ -8,6 +8,7 @@ use futures::StreamExt;
 use mixnet_rig::directory::{Directory, ask};
 use mixnet_rig::{TestMixnet, quiet};
 use nym_exits::{Counters, Exit};
+use nym_io::net::{TcpListener, TcpStream};
 use nym_node::{About, Config, Mode, Node, NodeKeys};
 use nym_node_requests::{Announcement, Signed};
 use nym_sdk::mixnet::{MixnetMessageSender, NetworkRequesterSelector, Socks5, Socks5MixnetClient, StoragePaths};
@@ -15,10 +16,8 @@ use nym_sdk::{ClientCoreError, Error};
 use nym_service_providers_common::interface::ProviderInterfaceVersion::Legacy;
 use rand::RngCore;
 use rand::rngs::OsRng;
+use test_support::{Network, simulate};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::watch;
 
 use crate::rig::{Rig, bound, echo, endless, loopback, server, soon, until};
 
@@ -196,48 +195,31 @@ async fn a_killed_exit_resets_the_download_and_another_takes_the_next() {
 }
 
 /// Nothing passes between the client and its gateway for so long, in the middle of an exchange.
-async fn a_connection_outlasts(outage: Duration) {
-    let (mut network, _) = network(&["CH"]).await;
-    let (listener, is_up) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), watch::Sender::new(true));
-    let entry = network.directory.listed[3].basic.entry.as_mut().unwrap();
-    let port = std::mem::replace(&mut entry.ws_port, listener.local_addr().unwrap().port());
-    network.directory.publish();
-    let carry = async |mut from: OwnedReadHalf, mut to: OwnedWriteHalf, mut is_up: watch::Receiver<bool>| {
-        let mut bytes = Vec::new();
-        while from.read_buf(&mut bytes).await.ok()? > 0 {
-            is_up.wait_for(|is_up| *is_up).await.ok()?;
-            to.write_all(&std::mem::take(&mut bytes)).await.ok()?;
-        }
-        Some(())
-    };
-    let line = is_up.subscribe();
+async fn a_connection_outlasts(lines: &Network, outage: Duration) {
+    let ((network, _), server) = (network(&["CH"]).await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let (proxy, address) = (proxy(&network, Socks5::new("any")).await.unwrap(), server.local_addr().unwrap());
     tokio::spawn(async move {
-        while let Ok((client, _)) = listener.accept().await {
-            let gateway = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
-            let ((from_client, to_client), (from_gateway, to_gateway)) = (client.into_split(), gateway.into_split());
-            tokio::spawn(carry(from_client, to_gateway, line.clone()));
-            tokio::spawn(carry(from_gateway, to_client, line.clone()));
-        }
+        let (mut socket, _) = server.accept().await?;
+        let (mut reader, mut writer) = socket.split();
+        tokio::io::copy(&mut reader, &mut writer).await
     });
-    let proxy = proxy(&network, Socks5::new("any")).await.unwrap();
-    let mut socket = connect(&proxy, echo()).await.unwrap();
+    let mut socket = connect(&proxy, address).await.unwrap();
     socket.write_all(&[7; 60_000]).await.unwrap();
     soon(socket.read_exact(&mut [0; 1])).await.unwrap();
-    is_up.send_replace(false);
+    lines.partition(network.directory.nodes[3].entry.as_ref().unwrap().ws_port, outage);
     tokio::time::sleep(outage).await;
-    is_up.send_replace(true);
     soon(socket.read_exact(&mut vec![0; 59_999])).await.unwrap();
     echoes(socket, 10).await;
 }
 
-#[tokio::test]
-async fn an_outage_of_the_clients_line_is_not_held_against_the_exit() {
-    a_connection_outlasts(Duration::from_secs(12)).await;
+#[test]
+fn an_outage_of_the_clients_line_is_not_held_against_the_exit() {
+    simulate(1, async |lines| a_connection_outlasts(lines, Duration::from_secs(12)).await);
 }
 
-#[tokio::test]
-async fn a_connection_outlasts_a_minute_without_a_line() {
-    a_connection_outlasts(Duration::from_secs(60)).await;
+#[test]
+fn a_connection_outlasts_a_minute_without_a_line() {
+    simulate(1, async |lines| a_connection_outlasts(lines, Duration::from_secs(60)).await);
 }
 
 #[tokio::test]

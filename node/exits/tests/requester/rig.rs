@@ -1,7 +1,6 @@
 //! A requester whose messages are handed to it, and servers on loopback.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use nym_exits::requester::Settings;
 use nym_exits::{Counters, Direct, DirectClient, Exit, Link, Policy, Service};
@@ -9,6 +8,7 @@ use nym_service_providers_common::interface::{Response, ResponseContent};
 use nym_service_providers_common::socks5::{
     Connect, Failure, Greeting, Segment, Socks5Request, Socks5RequestContent, Socks5ResponseContent as Answer, Versions,
 };
+pub use test_support::{in_time as soon, until};
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpSocket, TcpStream};
 
@@ -135,18 +135,4 @@ pub fn mute() -> SocketAddr {
         let _open = socket;
         std::future::pending().await
     })
-}
-
-pub async fn until(holds: impl Fn() -> bool) {
-    soon(async {
-        while !holds() {
-            tokio::time::sleep(Duration::from_millis(2)).await;
-        }
-    })
-    .await;
-}
-
-/// Only a test that fails waits so long.
-pub async fn soon<T>(work: impl Future<Output = T>) -> T {
-    tokio::time::timeout(Duration::from_secs(240), work).await.expect("this waits for ever")
 }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use cosmwasm_std::Timestamp;
 use nym_api_requests::{KeyGeneration, KeyGenerationError};
+use nym_io::clock;
 use nyxd_client::SigningClient;
 use nyxd_client::dkg::Dkg;
 use tokio::sync::{Mutex, Notify, watch};
@@ -41,7 +42,7 @@ impl Keys {
         } else {
             store.set_keys(&known).await;
         }
-        let (accepted, followed) = (watch::Sender::new(Arc::new(known)), watch::Sender::new((Instant::now(), false)));
+        let (accepted, followed) = (watch::Sender::new(Arc::new(known)), watch::Sender::new((clock::now(), false)));
         Self { dkg, store, accepted, read: Mutex::default(), requested: Notify::new(), followed }
     }
 
@@ -64,7 +65,7 @@ impl Keys {
 
     pub(super) async fn follow(&self, interval: Duration) {
         loop {
-            let began = Instant::now();
+            let began = clock::now();
             let refreshed = self.refresh().await;
             let (_, had_failed) = self.followed.send_replace((began, refreshed.is_err()));
             if let (Err(error), false) = (refreshed, had_failed) {
@@ -79,7 +80,7 @@ impl Keys {
 
     /// Returns after a refresh that began after the call. Concurrent callers share it.
     pub(super) async fn request_refresh(&self) {
-        let (asked, mut followed) = (Instant::now(), self.followed.subscribe());
+        let (asked, mut followed) = (clock::now(), self.followed.subscribe());
         self.requested.notify_one();
         drop(followed.wait_for(|(began, _)| *began >= asked).await);
     }
@@ -90,13 +91,13 @@ impl Keys {
         let (in_service, outgoing) = self.dkg.accepted_keys().await?;
         let listing: Listing =
             in_service.iter().chain(&outgoing).map(|keys| (keys.epoch_id, keys.usable_until)).collect();
-        if read.as_ref().is_some_and(|(at, known)| *known == listing && at.elapsed() < REREAD_INTERVAL) {
+        if read.as_ref().is_some_and(|(at, known)| *known == listing && clock::elapsed(*at) < REREAD_INTERVAL) {
             return Ok(());
         }
         let generations = KeyGeneration::accepted(&self.dkg).await?;
         // The second query may have reached a node that lags.
         if generations.first().map(|first| first.epoch_id) == listing.first().map(|(epoch, _)| *epoch) {
-            *read = Some((Instant::now(), listing));
+            *read = Some((clock::now(), listing));
         }
         if generations != *self.accepted() {
             self.store.set_keys(&generations).await;

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{ClientError, ErrorCode, ProviderError};
 use nym_ecash::{CredentialSpendingData, SerialNumber};
+use nym_io::clock;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
@@ -59,9 +60,9 @@ pub(super) async fn run(payments: Arc<Payments>) {
 impl Payments {
     async fn present_to(self: Arc<Self>, signer: Signer) {
         let (id, mut news) = (SignerId::of(&signer.owner), self.news.subscribe());
-        let (mut requests, mut failures, mut resume_at) = (FuturesUnordered::new(), 0_u32, Instant::now());
+        let (mut requests, mut failures, mut resume_at) = (FuturesUnordered::new(), 0_u32, clock::now());
         loop {
-            let (now, limit) = (Instant::now(), if failures == 0 { IN_FLIGHT } else { 1 });
+            let (now, limit) = (clock::now(), if failures == 0 { IN_FLIGHT } else { 1 });
             while now >= resume_at && requests.len() < limit {
                 let Some((serial, job)) = self.ledger.lock().next_job(id, now) else { break };
                 requests.push(self.present(serial, &signer).map(move |result| (job, result)));
@@ -72,7 +73,7 @@ impl Payments {
                 _ = news.changed() => continue,
                 () = sleep(TICK), if !is_idle => continue,
             };
-            let now = Instant::now();
+            let now = clock::now();
             if result.is_err() {
                 self.ledger.lock().retry(id, job, now + self.pace.backoff(job.failures));
             }

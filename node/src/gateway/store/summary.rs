@@ -4,6 +4,8 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use nym_io::clock;
+
 use super::{format, tickets, unusable};
 use crate::gateway::ledger::{Ledger, SharedLedger};
 use crate::{Earnings, NodeError};
@@ -29,7 +31,7 @@ pub(super) struct Summary {
 
 impl Summary {
     pub(super) fn new(database: &Path, ledger: &SharedLedger) -> Self {
-        let mut summary = Self { file: file(database), written: Ledger::default().earnings(), due: Instant::now() };
+        let mut summary = Self { file: file(database), written: Ledger::default().earnings(), due: clock::now() };
         // It may belong to a database that has been replaced.
         let _absent = std::fs::remove_file(&summary.file);
         summary.update(ledger);
@@ -37,10 +39,10 @@ impl Summary {
     }
 
     pub(super) fn update(&mut self, ledger: &SharedLedger) {
-        if Instant::now() < self.due {
+        if clock::now() < self.due {
             return;
         }
-        self.due = Instant::now() + INTERVAL;
+        self.due = clock::now() + INTERVAL;
         let earnings = ledger.lock().earnings();
         if earnings != self.written {
             match self.write(&earnings) {

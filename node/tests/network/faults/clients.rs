@@ -4,16 +4,20 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use futures::StreamExt;
+use futures::future::join_all;
+use mixnet_rig::{TestMixnet, quiet};
 use nix::sys::signal::Signal;
 use nym_node::{DropReason, unix_time};
 use nym_node_requests::GatewayMessage;
 use nym_packets::{AckKey, Acknowledged, Frame, FrameVersion, HeaderPlan, KeyRotation, PacketSize, ReplyBlock};
+use nym_sdk::mixnet::MixnetMessageSender;
 use rand::rngs::OsRng;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio_tungstenite::client_async;
 
 use super::{GATEWAY, Mixnet, Traffic, in_time, until};
-use crate::client::{Client, Socket};
+use crate::client::Client;
 use crate::round_trip;
 
 #[tokio::test]
@@ -45,21 +49,24 @@ async fn a_slow_client_fills_its_own_mailbox_only() {
     .await;
 }
 
-#[tokio::test]
-async fn silent_callers_are_sent_away() {
-    let mixnet = Mixnet::start(3, 1).await;
-    let client = Client::register(&mixnet.directory.nodes).await;
-    let websocket = Socket::connect(Ipv4Addr::LOCALHOST, client.gateway).await;
-    let mut streams = Vec::new();
-    for port in [client.gateway, client.route[0].address.socket_addr(), mixnet.nodes[0].http_address] {
-        streams.push(TcpStream::connect(port).await.unwrap());
-    }
-    in_time(round_trip(client)).await;
-    in_time(websocket.closed()).await;
-    for mut stream in streams {
-        // A reset is an end, too.
-        let _ = in_time(stream.read_to_end(&mut Vec::new())).await;
-    }
+#[test]
+fn silent_callers_are_sent_away() {
+    test_support::simulate(1, async |_| {
+        let mixnet = TestMixnet::start(1).await;
+        let gateway = (Ipv4Addr::LOCALHOST, mixnet.directory.nodes[GATEWAY].entry.as_ref().unwrap().ws_port).into();
+        let connect = async |address| nym_io::net::TcpStream::connect(address).await.unwrap();
+        let (mut websocket, _) = client_async("ws://gateway/", connect(gateway).await).await.unwrap();
+        let streams =
+            join_all([gateway, mixnet.nodes[0].mixnet_address(), mixnet.nodes[0].http_address()].map(connect)).await;
+        let mut client = mixnet.connect(quiet()).await.unwrap();
+        client.send_plain_message(*client.nym_address(), "served meanwhile").await.unwrap();
+        assert_eq!(in_time(client.next()).await.unwrap().message, b"served meanwhile");
+        while let Some(Ok(_)) = in_time(websocket.next()).await {}
+        for mut stream in streams {
+            // A reset is an end, too.
+            let _ = in_time(stream.read_to_end(&mut Vec::new())).await;
+        }
+    });
 }
 
 #[tokio::test]

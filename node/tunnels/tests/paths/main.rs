@@ -14,6 +14,7 @@ use nym_exits::requester::Resolver;
 use nym_exits::{Counters, Policy};
 use nym_tunnels::{Kind, MetadataConnection, Peer, PublicKey, Settings, StaticSecret, Tunnels, Usage};
 use nym_wireguard::{Hop, Path};
+use test_support::{in_time, until};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, UdpSocket};
 use tokio::sync::mpsc;
@@ -150,14 +151,4 @@ async fn next_datagram(socket: &UdpSocket) -> (Vec<u8>, SocketAddr) {
     let mut datagram = Vec::with_capacity(2048);
     let (_, from) = socket.recv_buf_from(&mut datagram).await.unwrap();
     (datagram, from)
-}
-
-async fn until(is_so: impl Fn() -> bool) {
-    while !is_so() {
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
-}
-
-async fn in_time(test: impl Future<Output = ()>) {
-    tokio::time::timeout(PATIENCE, Box::pin(test)).await.expect("the test ends");
 }

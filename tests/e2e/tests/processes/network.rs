@@ -2,7 +2,7 @@
 
 use std::ops::{Deref, DerefMut};
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::TryStreamExt;
 use futures::future::join_all;
@@ -16,7 +16,6 @@ use crate::chain::Chain;
 
 /// How long signers may take for anything, on a machine that has other things to do.
 pub const PATIENCE: Duration = Duration::from_secs(120);
-const LOOK: Duration = Duration::from_millis(100);
 /// How long a phase of a ceremony may last on the chain's clock. It ends when all have acted.
 const PHASE: Duration = Duration::from_secs(600);
 
@@ -164,9 +163,5 @@ impl Drop for Processes {
 
 /// Waits for something, with a deadline.
 pub async fn eventually<F: Future<Output = bool>>(what: &str, mut condition: impl FnMut() -> F) {
-    let began = Instant::now();
-    while !condition().await {
-        assert!(began.elapsed() < PATIENCE, "{what} did not happen");
-        tokio::time::sleep(LOOK).await;
-    }
+    test_support::eventually(what, async || condition().await).await;
 }

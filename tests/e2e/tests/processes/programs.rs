@@ -1,5 +1,7 @@
 //! All programs behave alike (`docs/programs.md`).
 
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
 use std::process::Command;
 
 use localnet::{beside, command};
@@ -22,6 +24,8 @@ const MISTAKES: [(&str, &str, i32); 9] = [
 fn types(rust_log: &str, program: &str, line: &str, code: i32) -> [String; 2] {
     let (home, mut command) = (tempfile::tempdir().unwrap(), command(program).unwrap());
     command.args(line.split(' ')).env("RUST_LOG", rust_log).env("HOME", home.path()).current_dir(home.path());
+    // No program may mind a variable that is not UTF-8.
+    command.env("UNRELATED", OsStr::from_bytes(b"\xff"));
     let output = command.output().unwrap();
     let said = [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap());
     assert_eq!(output.status.code(), Some(code), "{program} {line}: {said:?}");
@@ -55,6 +59,11 @@ fn logs_are_asked_for_alike_and_have_no_colour_in_files() {
         }
         assert!(types("", program, "--log verbose", 2)[1].contains("debug or trace"), "{program}");
     }
+}
+
+#[test]
+fn a_signer_looks_for_its_network_among_variables_that_are_not_utf8() {
+    assert!(types("", "nym-api", "dkg status", 3)[1].contains("network"));
 }
 
 #[test]

@@ -6,10 +6,11 @@ mod restored;
 
 use std::time::{Duration, Instant};
 
+use cosmwasm_std::Coin;
 use localnet::{Localnet, Process, Setup, beside};
 use nym_ecash::EcashDay;
 use nym_ticketbooks::Store;
-use nym_vpnc::{Kind, TICKETS, ticket_type};
+use nym_vpnc::{Account, Home, Kind, TICKETS, ticket_type};
 use person::{Person, download, server, soon, tickets};
 
 use crate::proxy::{Proxy, TOKEN};
@@ -19,6 +20,19 @@ const HOPS: [usize; 2] = [0, 3];
 const TICKET: u64 = 1_000_000;
 /// Of two ticketbooks, in whole NYM.
 const PRICE: u128 = 150;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_price_that_is_shown_is_the_accounts_own() {
+    let network = Localnet::deploy(Setup { nodes: Some(0), signers: 1, ..Setup::default() }).await.unwrap();
+    let (user, ecash) = (&network.accounts.users[0], network.quorum_of(network.accounts.admin("ecash")).ecash);
+    let description = nym_network::Network::read_env_file(&network.env_file()).unwrap();
+    let account = Account::open(Home::open(&network.path("vpn")).unwrap(), description).await.unwrap();
+    account.set(&user.mnemonic.to_string()).unwrap();
+    assert_eq!(account.price().await.unwrap(), 75_000_000);
+    ecash.set_reduced_deposit(&user.address, Coin::new(70_000_000_u128, "unym")).await.unwrap();
+    network.quorum_of(user).ecash.pay_subsidy(&user.address, Coin::new(500_000_000_u128, "unym")).await.unwrap();
+    assert_eq!(account.price().await.unwrap(), 70_000_000);
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stranger_buys_tickets_runs_out_of_them_in_a_download_and_outlives_both_gateways() {
@@ -168,10 +182,5 @@ async fn begin(vpn_ticket_bytes: Option<u64>) -> (Localnet, Person) {
 }
 
 async fn until(is_so: impl AsyncFn() -> bool) {
-    soon(async {
-        while !is_so().await {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    })
-    .await;
+    test_support::eventually("the condition", is_so).await;
 }

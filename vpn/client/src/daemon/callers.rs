@@ -7,7 +7,6 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::path::Path;
 use std::pin::pin;
-use std::time::Duration;
 
 use clap::Parser;
 use nix::unistd::{Gid, Group, Uid, User, getgrouplist};
@@ -18,7 +17,7 @@ use tokio::net::unix::UCred;
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::program::Cli;
 use crate::program::context::{Daemon, Output};
@@ -30,8 +29,6 @@ use crate::{Error, Home, Result};
 const MOST_CALLERS: usize = 64;
 /// Replies that wait for a caller.
 const MOST_REPLIES: usize = 256;
-/// After the system has given no connection.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 pub(super) struct Listener {
     socket: UnixListener,
@@ -56,14 +53,11 @@ impl Listener {
         let mut callers = JoinSet::new();
         loop {
             tokio::select! {
-                accepted = self.socket.accept(), if callers.len() < MOST_CALLERS => match accepted {
-                    Ok((stream, _)) => {
-                        let is_root = stream.peer_cred().ok().and_then(|caller| self.admit(caller));
-                        let daemon = is_root.map(|is_caller_root| Daemon { is_caller_root, ..daemon.clone() });
-                        callers.spawn_local(converse(stream, home.clone(), daemon));
-                    }
-                    Err(_) => sleep(ACCEPT_PAUSE).await,
-                },
+                (stream, _) = nym_io::accept::retrying(|| self.socket.accept()), if callers.len() < MOST_CALLERS => {
+                    let is_root = stream.peer_cred().ok().and_then(|caller| self.admit(caller));
+                    let daemon = is_root.map(|is_caller_root| Daemon { is_caller_root, ..daemon.clone() });
+                    callers.spawn_local(converse(stream, home.clone(), daemon));
+                }
                 Some(_) = callers.join_next() => {}
             }
         }

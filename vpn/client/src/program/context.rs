@@ -129,9 +129,8 @@ impl Output {
 /// The folder's network. From now on this process reaches it as the folder's options say.
 pub(crate) fn network(home: &Home, settings: &Settings) -> Result<Network> {
     let Settings { env_file, network, .. } = settings.clone();
-    let variables =
-        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let network = match (NetworkChoice { env_file, network, ..NetworkChoice::default() }).resolve(&variables.collect())
+    let network = match (NetworkChoice { env_file, network, ..NetworkChoice::default() })
+        .resolve(&nym_io::environment::variables())
     {
         Err(NetworkError::NotChosen) => return Err(Error::NoNetwork),
         network => network?,

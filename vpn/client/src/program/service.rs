@@ -5,6 +5,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::net::SocketAddr;
 use std::time::Duration;
 
+use nym_io::accept::retrying;
 use nym_keyfiles::failed;
 use nym_program::{hangup, sentence, stop_signal};
 use serde_json::json;
@@ -12,7 +13,7 @@ use tokio::io::{AsyncReadExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{interval, sleep, timeout};
+use tokio::time::{interval, timeout};
 
 use super::connection::describe;
 use super::context::{self, Context};
@@ -50,10 +51,9 @@ pub async fn run(context: Context) -> Result<()> {
                 let status = news.borrow_and_update().clone();
                 context.output.print(describe(&context, &status), &json!(status));
             }
-            accepted = listener.accept(), if callers.len() + listeners.len() < MOST_CALLERS => match accepted {
-                Ok((stream, _)) => drop(callers.spawn(request(stream, owner))),
-                Err(_) => sleep(LOOK).await,
-            },
+            (stream, _) = retrying(|| listener.accept()), if callers.len() + listeners.len() < MOST_CALLERS => {
+                callers.spawn(request(stream, owner));
+            }
             Some(called) = callers.join_next() => if let Ok(Some((line, request))) = called {
                 let done = match request {
                     Request::Disconnect => break Some(line),

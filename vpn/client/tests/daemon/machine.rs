@@ -1,7 +1,6 @@
 //! The user's machine: namespaces for network and mounts, with two lines to the internet of which it uses one.
 
 use std::process::{Output, Stdio};
-use std::time::Duration;
 
 use mixnet_rig::vpn::Mint;
 use nym_ecash::{EcashDay, TicketType};
@@ -10,6 +9,7 @@ use nym_ticketbooks::Store;
 use nym_vpnc::gateways::{Choice, Wish};
 use nym_vpnc::{Home, ProxySettings, Settings, TICKETS};
 use serde_json::Value;
+pub use test_support::in_time as soon;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::process::{Child, Command};
 
@@ -181,8 +181,4 @@ impl Capture {
         ))
         .await
     }
-}
-
-pub async fn soon<T>(event: impl Future<Output = T>) -> T {
-    tokio::time::timeout(Duration::from_secs(120), Box::pin(event)).await.unwrap()
 }

@@ -11,6 +11,7 @@ use axum::routing::get;
 use nym_vpnc::gateways::{Choice, Wish};
 use nym_vpnc::{Home, Kind, ProxySettings, Settings, State, Status, ticket_type};
 use serde_json::Value;
+pub use test_support::in_time as soon;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 use tokio::process::Command;
@@ -151,10 +152,6 @@ pub async fn download(status: &Status, port: u16, bytes: u64) -> (u64, Output) {
 /// Tickets that entry and exit have got.
 pub fn tickets(status: &Status) -> [u64; 2] {
     [&status.entry, &status.exit].map(|hop| hop.as_ref().map_or(0, |hop| hop.tickets))
-}
-
-pub async fn soon<T>(event: impl Future<Output = T>) -> T {
-    tokio::time::timeout(Duration::from_secs(120), Box::pin(event)).await.unwrap()
 }
 
 fn block(number: u64) -> Bytes {

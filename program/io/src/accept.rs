@@ -1,0 +1,90 @@
+//! Accepting connections, a limited number at a time.
+
+use std::io;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+
+use crate::net::{TcpListener, TcpStream};
+
+/// After an error, which usually means that the process is out of file descriptors.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// A TCP port.
+pub trait Listener: Sync {
+    /// Its connections.
+    type Stream;
+
+    /// The next connection, with `TCP_NODELAY` set if the system allows it.
+    fn accept(&self) -> impl Future<Output = io::Result<(Self::Stream, SocketAddr)>> + Send;
+}
+
+/// Serves each connection in a task of its own, at most `max` at a time; further ones wait in the system's queue. `serve` also
+/// gets the number of open connections, and refuses a connection by returning `None`.
+///
+/// After `until` this closes the port, and returns when the connections have ended. Dropping the future ends them at once.
+pub async fn serve<L: Listener, F: Future<Output = ()> + Send + 'static>(
+    listener: L,
+    max: usize,
+    until: impl Future<Output = ()>,
+    mut serve: impl FnMut(L::Stream, SocketAddr, usize) -> Option<F>,
+) {
+    let (mut connections, mut until) = (JoinSet::new(), pin!(until));
+    loop {
+        tokio::select! {
+            biased;
+            () = &mut until => break,
+            Some(_) = connections.join_next() => {}
+            (stream, address) = next(&listener), if connections.len() < max => {
+                if let Some(served) = serve(stream, address, connections.len()) {
+                    connections.spawn(served);
+                }
+            }
+        }
+    }
+    drop(listener);
+    while connections.join_next().await.is_some() {}
+}
+
+/// The next connection, for a loop that has other events too. It may be cancelled.
+pub async fn next<L: Listener>(listener: &L) -> (L::Stream, SocketAddr) {
+    retrying(|| listener.accept()).await
+}
+
+/// Repeats `accept` until it succeeds.
+pub async fn retrying<T, F: Future<Output = io::Result<T>>>(mut accept: impl FnMut() -> F) -> T {
+    loop {
+        match accept().await {
+            Ok(accepted) => return accepted,
+            Err(error) => tracing::warn!(%error, "cannot accept a connection"),
+        }
+        tokio::time::sleep(RETRY_DELAY).await;
+    }
+}
+
+impl Listener for TcpListener {
+    type Stream = TcpStream;
+
+    async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
+        // A connection on which this fails also fails when it is used.
+        Self::accept(self).await.inspect(|(stream, _)| drop(stream.set_nodelay(true)))
+    }
+}
+
+impl Listener for tokio::net::TcpListener {
+    type Stream = tokio::net::TcpStream;
+
+    async fn accept(&self) -> io::Result<(Self::Stream, SocketAddr)> {
+        Self::accept(self).await.inspect(|(stream, _)| drop(stream.set_nodelay(true)))
+    }
+}
+
+impl<L: Listener> Listener for &L {
+    type Stream = L::Stream;
+
+    fn accept(&self) -> impl Future<Output = io::Result<(Self::Stream, SocketAddr)>> + Send {
+        L::accept(self)
+    }
+}

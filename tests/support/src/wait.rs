@@ -1,0 +1,57 @@
+//! Waiting for events. A wait that times out fails the test, and names the line that waited.
+
+use std::panic::Location;
+use std::time::Duration;
+
+use nym_io::backoff::Backoff;
+use nym_io::clock;
+use tokio::time::{sleep, timeout};
+
+/// Long enough for a slow machine that runs other tests too.
+const TIMEOUT: Duration = Duration::from_secs(240);
+/// Short waits end quickly, and long ones cost little CPU time.
+const POLLING: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_millis(100));
+
+/// Awaits an event. The future is boxed, because some are too large for a test's stack.
+#[track_caller]
+pub fn in_time<T>(event: impl Future<Output = T>) -> impl Future<Output = T> {
+    limited("the event", event)
+}
+
+/// Polls a condition until it holds.
+#[track_caller]
+pub fn until(holds: impl Fn() -> bool) -> impl Future<Output = ()> {
+    in_time(async move {
+        let mut polling = POLLING;
+        while !holds() {
+            sleep(polling.fail()).await;
+        }
+    })
+}
+
+/// The same for a condition that sends requests. `what` describes it in the failure.
+#[track_caller]
+pub fn eventually(what: &str, mut holds: impl AsyncFnMut() -> bool) -> impl Future<Output = ()> {
+    limited(what, async move {
+        let mut polling = POLLING;
+        while !holds().await {
+            sleep(polling.fail()).await;
+        }
+    })
+}
+
+/// [`until`] for a test without a runtime.
+#[track_caller]
+pub fn wait_for(mut holds: impl FnMut() -> bool) {
+    let (started, mut polling) = (clock::now(), POLLING);
+    while !holds() {
+        assert!(clock::elapsed(started) < TIMEOUT, "timed out waiting for the condition");
+        std::thread::sleep(polling.fail());
+    }
+}
+
+#[track_caller]
+fn limited<T>(what: &str, event: impl Future<Output = T>) -> impl Future<Output = T> {
+    let (caller, event) = (Location::caller(), Box::pin(event));
+    async move { timeout(TIMEOUT, event).await.unwrap_or_else(|_| panic!("timed out waiting for {what} at {caller}")) }
+}
