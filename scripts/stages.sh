@@ -101,10 +101,11 @@ need_nextest() { need_cargo_tool cargo-nextest 0.9.132 conda; }
 need_cargo_deny() { need_cargo_tool cargo-deny 0.19.0 conda; }
 
 # Cargo for the root workspace. If NYM_CLIPPY holds a lint option, clippy compiles our crates. That lints and builds in one
-# pass, where `cargo clippy` would check every dependency once more.
+# pass, where `cargo clippy` would check every dependency once more. Such builds are for tests, and name no real commit: most crates
+# contain it, and would be compiled again after every commit.
 workspace_cargo() {
     if [ -n "${NYM_CLIPPY:-}" ]; then
-        RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=$NYM_CLIPPY cargo "$@"
+        NYM_COMMIT=${NYM_COMMIT:-000000000000} RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=$NYM_CLIPPY cargo "$@"
     else
         cargo "$@"
     fi
@@ -122,9 +123,20 @@ loopback_only="--config=target.'cfg(unix)'.runner = ['$repo/tests/loopback-only'
 
 # One test more runs than there are cores, because many of them wait.
 nextest() {
+    local report=$repo/target/nextest/default/junit.xml status=0
     PATH=$PATH:/usr/sbin:/sbin need ip iproute2
+    rm -f "$report"
     NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} workspace_cargo nextest run --cargo-profile "$NYM_PROFILE" \
-        --locked --workspace "$loopback_only" "$@"
+        --locked --workspace "$loopback_only" "$@" || status=$?
+    [ ! -f "$report" ] || print_slowest "$report"
+    return "$status"
+}
+
+# print_slowest REPORT: from nextest's JUnit file.
+print_slowest() {
+    say "slowest tests"
+    sed -nE 's/.*<testcase name="([^"]*)" classname="([^"]*)".* time="([0-9.]*)".*/\3 \2 \1/p' "$1" | LC_ALL=C sort -rn |
+        LC_ALL=C awk 'NR <= 30 { printf "%7.1f s  %s %s\n", $1, $2, $3 } { sum += $1 } END { printf "%7.1f s  for all %d\n", sum, NR }' >&2
 }
 
 # `workspace-hack` asks for the features that the tests want too, so that they share all dependencies (scripts/features).

@@ -1,0 +1,35 @@
+// The choice of stages for a change, and the lists of public items and direct I/O.
+import { deepEqual } from "node:assert/strict";
+import { test } from "node:test";
+import { select } from "./changed.mjs";
+import { directUses, publicItems } from "./growth.mjs";
+
+const packages = [
+  { name: "nym-node", folder: "node" },
+  { name: "nym-exits", folder: "node/exits" },
+];
+
+test("a change selects the tests of its crate and of those that depend on it", () => {
+  deepEqual(select(["node/exits/src/lib.rs", "node/tests/network/main.rs"], packages), {
+    stages: ["formatting", "lints", "documents", "tests"],
+    filter: "rdeps(=nym-exits) | package(=nym-node)",
+  });
+  deepEqual(select(["deploy/nginx/node.conf"], packages), { stages: ["documents", "deployment"], filter: "" });
+  deepEqual(select(["deploy/a.json"], packages, ["node/src/a.rs"]).filter, "rdeps(=nym-node)");
+  deepEqual(select(["Cargo.lock"], packages).filter, "all()");
+  deepEqual(select([], packages).stages, []);
+});
+
+test("only the system's clocks and sockets count, and not in tests", () => {
+  const body = "fn f() { Instant::now(); TcpStream::connect(a); }\n#[cfg(test)]\nmod tests {\n SystemTime::now() }";
+  deepEqual(directUses(`use tokio::time::Instant;\nuse nym_io::net::TcpStream;\n${body}`), []);
+  deepEqual(directUses(`use std::time::{Duration, Instant};\nuse tokio::net::TcpStream;\n${body}`), [
+    ["monotonic-clock", 1],
+    ["tcp", 1],
+  ]);
+});
+
+test("items count if they are public", () => {
+  const source = "pub const fn a() {}\npub(crate) fn b() {}\n    pub const C: u8 = 0;\n/// pub fn d()\npub use e::{\n    F, G};";
+  deepEqual(publicItems(source), ["const C", "fn a", "use e::{ F, G}"]);
+});
