@@ -368,7 +368,7 @@ mod tests {
         }
         let endless = server("200 OK", "x".repeat(1_000_000)).await;
         let check = check_address(&http, &checkup(Some(endless))).await;
-        assert!(check.result == CheckResult::Bad && check.detail.contains("more than"), "{check}");
+        assert!(check.result == CheckResult::Bad && check.detail.contains("longer than"), "{check}");
 
         let nobody = "http://127.0.0.1:1/".parse().unwrap();
         assert_eq!(check_address(&http, &checkup(Some(nobody))).await.result, CheckResult::Bad);
