@@ -111,15 +111,17 @@ impl<'l> Columns<'l> {
     /// group of digits would follow it.
     fn number_after_amount<'a>(&self, line: &'a Line, is_key: impl Fn(&str) -> bool) -> Option<&'a str> {
         let next = self.amount + 1;
-        let continues = |cell: &str| is_key(cell) || (line.cell(next).len() > 1 && self.ends_amount(cell));
+        let continues = |cell: &str| {
+            is_key(cell) || (line.cell(next).len() > 1 && self.ends_amount(cell, is_key(line.cell(next + 2))))
+        };
         Some(line.cell(next)).filter(|cell| is_number(cell) && (next != self.key || continues(line.cell(next + 1))))
     }
 
-    /// Whether a cell has three digits, followed at most by a fraction and a unit.
-    fn ends_amount(&self, cell: &str) -> bool {
+    /// Whether a cell has three digits, followed at most by a fraction and a unit. Before a node ID, any text may follow them.
+    fn ends_amount(&self, cell: &str, precedes_key: bool) -> bool {
         let word = cell.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == '.').trim();
         cell.bytes().take_while(u8::is_ascii_digit).count() == 3
-            && (word.is_empty() || self.layout.resembles_unit(word))
+            && (precedes_key || word.is_empty() || self.layout.resembles_unit(word))
     }
 
     fn named(header: &Line, layout: &'l Layout<'l>) -> Result<Self, String> {

@@ -108,6 +108,7 @@ fn refusals_name_the_line_and_the_cause() {
         ("amount,node_id,note\n1,500,7.0,mine", 2, "extra number"),
         ("amount,node_id,name,note\n1,250,000.50,7,mine", 2, "extra number"),
         ("amount,node_id,name,note\n1,250,000 NYM,7,mine", 2, "extra number"),
+        ("amount,node_id,name,note\n1,250,000 tokens,7,mine", 2, "extra number"),
         ("3,1\n4,1\n3,2", 3, "node 3 is listed twice, first in line 1"),
         ("node,amount (µNYM)\n3,1", 1, "unclear"),
         ("node,amount_usd\n3,1", 1, "unclear"),
