@@ -68,6 +68,15 @@ fn finished_messages_are_not_delivered_twice() {
 }
 
 #[test]
+fn another_message_with_the_id_of_a_finished_one_is_delivered() {
+    let mut reassembler = Reassembler::default();
+    for message in [message(5000, 1), message(5000, 2), message(10, 3)] {
+        let fragments = cut(&message, 1);
+        assert_eq!(insert(&mut reassembler, &[&fragments[..], &fragments].concat(), MINUTE), [message]);
+    }
+}
+
+#[test]
 fn unfinished_messages_are_dropped_half_an_hour_after_their_last_fragment() {
     let fragments = cut(&message(5000, 1), 1);
     let mut reassembler = Reassembler::default();

@@ -218,6 +218,32 @@ fn a_machine_too_slow_for_its_cover_still_sends_messages() {
 }
 
 #[test]
+fn fragments_that_are_retransmitted_hours_later_complete_their_message_once() {
+    let mut world = World::new(0.0, quiet());
+    let to_bob = world.clients[BOB].engine.address();
+    world.send(ALICE, InputMessage::new_anonymous(to_bob, vec![1], 20, LANE, None));
+    world.run(Duration::MAX);
+    let tag = world.take_received(BOB)[0].sender_tag.unwrap();
+    world.send(ALICE, InputMessage::new_regular(to_bob, vec![7; 2000], LANE, None));
+    world.send(BOB, InputMessage::new_reply(tag, vec![7; 2000], LANE, None));
+    world.run(world.now);
+    for recipient in [ALICE, BOB] {
+        let arrivals = world.arrivals.values().filter(|(client, bytes)| *client == recipient && bytes.len() > 1000);
+        let fragments: Vec<_> = arrivals.map(|(_, bytes)| bytes).collect();
+        // A reply block works only once, so a reply cannot be replayed like this.
+        let times = [(0, 1), (1, 3), (0, 5), (1, 5)].into_iter().take(if recipient == BOB { 4 } else { 2 });
+        for (index, hours) in times {
+            let received = world.clients[recipient].engine.receive(fragments[index], Duration::from_secs(3600 * hours));
+            assert_eq!(
+                received.unwrap().into_iter().count(),
+                usize::from(hours == 3),
+                "client {recipient}, hour {hours}"
+            );
+        }
+    }
+}
+
+#[test]
 fn every_message_and_every_answer_arrives_once_whatever_is_lost() {
     let mut world = World::new(0.25, quiet());
     let to_bob = world.clients[BOB].engine.address();

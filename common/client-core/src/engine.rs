@@ -28,8 +28,8 @@ use given::{Correspondent, Given};
 use held::Held;
 use lanes::Lanes;
 use nym_packets::{
-    FragmentId, Fragments, KeyedReplyBlock, Message, PacketSize, Reassembler, Recipient, Repliable, Reply, ReplyBlocks,
-    SenderTag,
+    FragmentId, Fragments, KeyedReplyBlock, Message, PacketSize, Reassembler, ReassemblyLimits, Recipient, Repliable,
+    Reply, ReplyBlocks, SenderTag,
 };
 use poisson::Stream;
 pub use poisson::exponential;
@@ -43,6 +43,9 @@ use super::{AnonymousSenderTag, ClientKeys, InputMessage, NodeIdentity, Reconstr
 use crate::DebugConfig;
 pub use crate::{Error, Result};
 
+/// How long received fragments and the IDs of finished messages are kept. Their senders may retransmit after a long outage, and a
+/// gateway stores messages for as long.
+const REASSEMBLY_AGE: Duration = Duration::from_secs(24 * 3600);
 /// Packets that only wait for their turn, about 26 MB, with which no more messages should be given.
 const MOST_READY: usize = 1 << 14;
 /// The same for these together with those that wait for their acks.
@@ -106,6 +109,10 @@ impl Engine {
     }
 }
 
+fn reassembler() -> Reassembler {
+    Reassembler::new(ReassemblyLimits { age: REASSEMBLY_AGE, ..ReassemblyLimits::default() })
+}
+
 impl<F: PacketFormat> Engine<F> {
     /// A client with this address whose packets have another format.
     ///
@@ -133,7 +140,7 @@ impl<F: PacketFormat> Engine<F> {
             topology: topology.mixing(!traffic.disable_mix_hops),
             earlier_topology: None,
             rng,
-            reassembler: Reassembler::default(),
+            reassembler: reassembler(),
             answers: Answers::default(),
             unacknowledged: Unacknowledged::default(),
             lanes: Lanes::default(),

@@ -1,6 +1,7 @@
 //! Putting messages together again, from fragments in any order, with bounded memory.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::hash::{DefaultHasher, Hasher};
 use std::time::Duration;
 
 use super::header::{FragmentHeader, Link, SetId};
@@ -38,7 +39,8 @@ pub struct Reassembler {
     /// The same sets, those first whose last fragment came first.
     by_age: BTreeSet<(Duration, SetId)>,
     bytes: usize,
-    finished: HashSet<SetId>,
+    /// With the checksums of their fragments. An ID has only 31 bits, so a new message may have that of a finished set.
+    finished: HashMap<SetId, Vec<[u8; 2]>>,
     /// The same sets with the time when they were finished, oldest first.
     finished_at: VecDeque<(Duration, SetId)>,
 }
@@ -67,6 +69,13 @@ fn cost(data: &[u8]) -> usize {
     FRAGMENT_OVERHEAD + data.len()
 }
 
+fn checksum(data: &[u8]) -> [u8; 2] {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(data);
+    let [first, second, ..] = hasher.finish().to_le_bytes();
+    [first, second]
+}
+
 impl Reassembler {
     /// An empty one.
     pub fn new(limits: ReassemblyLimits) -> Self {
@@ -82,8 +91,11 @@ impl Reassembler {
     pub fn insert(&mut self, fragment: &[u8], now: Duration) -> Result<Option<Vec<u8>>, PacketError> {
         let (header, data) = FragmentHeader::split_from(fragment)?;
         self.forget_old(now);
-        if self.finished.contains(&header.id.set) {
-            return Ok(None);
+        if let Some(checksums) = self.finished.get(&header.id.set) {
+            if checksums.get(usize::from(header.id.index).wrapping_sub(1)) == Some(&checksum(data)) {
+                return Ok(None);
+            }
+            self.finished.remove(&header.id.set);
         }
         if !self.store(&header, data, now)? {
             return Ok(None);
@@ -171,7 +183,7 @@ impl Reassembler {
             let set = self.remove(*id).expect("a chain consists of sets that are there");
             message.reserve_exact(set.fragments.values().map(Vec::len).sum());
             set.fragments.values().for_each(|data| message.extend_from_slice(data));
-            self.finished.insert(*id);
+            self.finished.insert(*id, set.fragments.values().map(|data| checksum(data)).collect());
             self.finished_at.push_back((now, *id));
         }
         message.truncate(padding::strip(&message)?.len());

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use nym_packets::{PacketError, Reassembler, SenderTag};
 
+use super::reassembler;
+
 /// Of all correspondents. Beyond it the one that has most loses its unfinished answers.
 const MOST_BYTES: usize = 64 << 20;
 
@@ -24,14 +26,14 @@ impl Answers {
         part: &[u8],
         now: Duration,
     ) -> Result<Option<Vec<u8>>, PacketError> {
-        let parts = self.by_tag.entry(tag).or_default();
+        let parts = self.by_tag.entry(tag).or_insert_with(reassembler);
         self.bytes -= parts.bytes();
         let message = parts.insert(part, now);
         self.bytes += parts.bytes();
         if self.bytes > MOST_BYTES
             && let Some(most) = self.by_tag.values_mut().max_by_key(|parts| parts.bytes())
         {
-            self.bytes -= std::mem::take(most).bytes();
+            self.bytes -= std::mem::replace(most, reassembler()).bytes();
         }
         message
     }
