@@ -14,7 +14,7 @@ use crate::error::Result;
 
 pub(crate) const FILE: &str = "proxy.db";
 const FORMAT: FolderFormat = FolderFormat::new("credential-proxy", 1);
-pub(crate) const DAY: i64 = 86_400;
+pub(crate) const DAY: i64 = nym_io::clock::SECONDS_PER_DAY.cast_signed();
 /// An order without a deposit has one bought for so many seconds after somebody has last asked for it.
 const DEMAND: i64 = 60;
 

@@ -14,6 +14,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Extension, Json, Router};
+use nym_admission::internals::holding;
 use nym_admission::{Peer, Places};
 use nym_io::http::Limits;
 use prometheus::{Gauge, Registry, TextEncoder};
@@ -58,11 +59,8 @@ pub(crate) async fn serve(listener: TcpListener, proxy: Arc<Proxy>, stop: Cancel
         let address = address.ip().to_canonical();
         // A reverse proxy on this machine names its client.
         let peer = if address.is_loopback() { Peer::Proxy } else { Peer::at(address) };
-        let (place, router, stop) = (places.take(peer, 1)?, router.clone(), stop.clone());
-        Some(async move {
-            nym_io::http::serve(stream, router, peer, LIMITS, stop.cancelled()).await;
-            drop(place);
-        })
+        let served = nym_io::http::serve(stream, router.clone(), peer, LIMITS, stop.clone().cancelled_owned());
+        Some(holding(places.take(peer, 1)?, served))
     })
     .await;
 }

@@ -113,7 +113,7 @@ pub(crate) fn config(setup: &Setup) -> NetworkMonitor {
         packet_patience: Duration::from_secs(1),
         packets_per_try,
         loops_per_node: (u16::from(packets_per_try.get()) * 4).div_ceil(5),
-        exchange_rate: Duration::from_millis(500),
+        exchange_rate: Duration::from_millis(500) * setup.polling_factor(),
     };
     NetworkMonitor { enabled: true, use_stress_testing_data: true, debug, ..NetworkMonitor::default() }
 }

@@ -334,5 +334,6 @@ fn country(network: &Localnet, operator: &Account) -> &'static str {
 
 /// The more nodes there are, the less each may ask of the one machine.
 fn look(network: &Localnet) -> Duration {
-    Duration::from_millis(u64::from(network.setup.node_count()).pow(2).max(SHORTEST_LOOK))
+    let shortest = SHORTEST_LOOK * u64::from(network.setup.polling_factor());
+    Duration::from_millis(u64::from(network.setup.node_count()).pow(2).max(shortest))
 }

@@ -164,6 +164,12 @@ impl Setup {
         if self.no_quorum { 0 } else { u32::from(self.signers) }
     }
 
+    /// A multiple for the services' polling intervals. Polling is most of an idle localnet's work, but epochs that are skipped
+    /// should follow each other quickly.
+    pub(crate) fn polling_factor(&self) -> u32 {
+        if self.warp { 1 } else { 3 }
+    }
+
     /// The epoch length on the chain's clock.
     pub fn epoch_length(&self) -> Duration {
         self.epoch.unwrap_or(if self.warp { Duration::from_secs(3600) } else { Duration::from_secs(10) })

@@ -261,14 +261,15 @@ fn config(account: &Account, address: SocketAddr, url: &Url, home: &Path, setup:
     config.ecash_signer.enabled = true;
     config.ecash_signer.announce_address = Some(url.clone());
     config.rewarding.enabled = setup.node_count() > 0;
-    config.rewarding.debug.epoch_polling_rate = SIGNERS_LOOK;
+    let interval = SIGNERS_LOOK * setup.polling_factor();
+    config.rewarding.debug.epoch_polling_rate = interval;
     let debug = &mut config.ecash_signer.debug;
-    // A ceremony waits for a look twice in each of its five phases.
-    debug.dkg_contract_polling_rate = SIGNERS_LOOK / 2;
-    debug.quorum_polling_rate = SIGNERS_LOOK * 2;
+    // During a ceremony the contract is polled ten times as often.
+    debug.dkg_contract_polling_rate = SIGNERS_LOOK * 5;
+    debug.quorum_polling_rate = interval * 2;
     debug.dkg_stagger = SIGNERS_LOOK;
     // Every signer asks every other one, and checks signatures on the answers.
-    debug.spent_tickets_polling_rate = SIGNERS_LOOK * 3;
+    debug.spent_tickets_polling_rate = interval * 3;
     debug.accept_payments_without_coin_index_proof = setup.compat_payments_without_coin_index_proof;
     config
 }

@@ -17,6 +17,7 @@ use nym_packets::SessionKey;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
 use nym_ticketbooks::Store;
 use rand::rngs::OsRng;
+use test_support::eventually;
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 /// Bytes for a ticket.
@@ -183,9 +184,7 @@ async fn both_hops_of_the_vpn_are_paid_and_a_copy_gives_nothing(network: &Localn
     if let Err(refusal) = cheater.pay(&ticket).await {
         return assert!(refusal.to_string().contains("spent"), "{refusal}");
     }
-    while cheater.balance().await > 0 {
-        tokio::time::sleep(LOOK).await;
-    }
+    eventually("the revocation", async || cheater.balance().await == 0).await;
     cheater.pay(&ticket).await.unwrap();
     assert_eq!(cheater.balance().await, 0);
 }
@@ -202,9 +201,7 @@ fn tickets(network: &Localnet, payee: &Account) -> Tickets {
 
 /// Returns once the contract has paid for so many tickets in all.
 async fn paid(network: &Localnet, tickets: u64) {
-    while network.quorum.ecash.pool().await.unwrap().tickets_paid < tickets {
-        tokio::time::sleep(LOOK).await;
-    }
+    eventually("the payout", async || network.quorum.ecash.pool().await.unwrap().tickets_paid >= tickets).await;
     let pool = network.quorum.ecash.pool().await.unwrap();
     let price = network.quorum.ecash.default_deposit().await.unwrap().amount.u128();
     assert_eq!(pool.tickets_paid, tickets);

@@ -91,12 +91,7 @@ async fn nodes_follow(network: &Localnet) {
         let known = node.in_process().unwrap().topology();
         known.is_some_and(|known| known.status.epoch >= epoch && known.nodes.len() == network.nodes.len())
     };
-    let waiting = async {
-        while !network.nodes.iter().all(follows) {
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(120), waiting).await.expect("a node stays in an old epoch");
+    test_support::until(|| network.nodes.iter().all(follows)).await;
 }
 
 fn sources(network: &Localnet, nym_apis: &[&Url], endpoints: &[&Url]) -> Sources {

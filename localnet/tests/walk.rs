@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use terminal::Terminal;
+use test_support::process::KilledOnDrop;
 
 fn contracts() -> PathBuf {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/contracts");
@@ -243,23 +244,10 @@ fn signers_end_with_a_localnet_that_is_killed() {
 
 /// Waits until the processes of a report have ended, and sees that they did so in order.
 fn have_stopped(services: &Value) {
-    let (pids, started) = (numbers(services, "pid"), Instant::now());
-    while pids.iter().any(|pid| is_running(*pid)) {
-        assert!(started.elapsed() < Duration::from_secs(60), "processes outlive their localnet");
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    test_support::wait_for(|| !numbers(services, "pid").into_iter().any(is_running));
     for service in services.as_array().unwrap() {
         let log = fs::read_to_string(service["log"].as_str().unwrap()).unwrap();
         assert!(log.contains("stopping"), "{log}");
-    }
-}
-
-/// A localnet that a failed test does not leave behind.
-struct KilledOnDrop(Child);
-
-impl Drop for KilledOnDrop {
-    fn drop(&mut self) {
-        let _ = self.0.kill().and_then(|()| self.0.wait());
     }
 }
 
@@ -356,11 +344,7 @@ fn addresses_are_the_same_every_time_and_a_localnet_ends_with_its_reader() {
     let said: Vec<_> = objects.take_while(|object| object["epoch"] != 3).collect();
     assert_eq!(said[0]["step"]["name"], "chain");
     assert_eq!(said.last().unwrap()["last_rewards"].as_object().unwrap().len(), 5);
-    let started = Instant::now();
-    while localnet.0.try_wait().unwrap().is_none() {
-        assert!(started.elapsed() < Duration::from_secs(120), "it goes on without a reader");
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    test_support::wait_for(|| localnet.0.try_wait().unwrap().is_some());
     assert_eq!(fs::read_to_string(foreign).unwrap(), "mine");
     let second = read(&files.path().join("report.json"));
     let (first, second) = (first.unwrap(), second.unwrap());

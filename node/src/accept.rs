@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use nym_admission::internals::{localhost, peer_among};
+use nym_admission::internals::{holding, localhost, peer_among};
 use nym_admission::{Peer, Places};
 use nym_io::accept::Listener;
 
@@ -31,11 +31,7 @@ pub(crate) async fn accept_as<L: Listener, F>(
 {
     let places = Places::new(most);
     nym_io::accept::serve(listener, most, until, |stream, address, _| {
-        let (place, served) = (places.take(peer(address.ip()), 1)?, serve(stream, address));
-        Some(async move {
-            served.await;
-            drop(place);
-        })
+        Some(holding(places.take(peer(address.ip()), 1)?, serve(stream, address)))
     })
     .await;
 }

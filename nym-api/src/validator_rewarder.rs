@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 pub use journal::{Journal, Payment, PaymentState};
+use nym_io::clock::SECONDS_PER_DAY as DAY;
 use nym_keyfiles::FileError;
 use nym_network::Network;
 use nyxd_client::dkg::Dkg;
@@ -23,8 +24,6 @@ use crate::metrics::{Metrics, ValidatorRewards};
 use crate::node;
 use crate::shutdown::Shutdown;
 
-/// In seconds.
-const DAY: u64 = 86_400;
 /// Days for which the account should hold the budget.
 const DAYS_AHEAD: u128 = 7;
 

@@ -70,6 +70,19 @@ where
         ledger::query(&self.ledger, &self.address, serde_json::to_vec(question)).await?.decode()
     }
 
+    /// Reads a value from its storage. Unlike a query, this also works with a version of the contract that does not know the value.
+    pub(crate) async fn stored_value<T: DeserializeOwned>(
+        &self,
+        key: &[u8],
+        what: &str,
+    ) -> Result<Option<T>, ClientError> {
+        let stored = self.ledger.stored(&self.address, key).await?;
+        if stored.is_empty() {
+            return Ok(None);
+        }
+        serde_json::from_slice(&stored).map_err(|reason| ClientError::answer(what, reason))
+    }
+
     /// Sends any message.
     pub async fn execute(&self, message: &Execute, funds: Vec<Coin>, memo: &str) -> Sent {
         self.execute_on(message, funds, memo, Terms::default()).await

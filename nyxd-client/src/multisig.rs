@@ -12,7 +12,6 @@ use futures::stream::BoxStream;
 pub use nym_multisig_contract as contract;
 use nym_multisig_contract::msg::{AnyExecuteMsg, ExecuteMsg, QueryMsg};
 use nym_multisig_contract::state::{Config, LAST_SCHEDULED, RULES, Rules, SCHEDULES, Schedule};
-use serde::de::DeserializeOwned;
 
 use crate::contract::{Sent, number};
 #[allow(deprecated, reason = "kept for programs written against earlier releases")]
@@ -94,23 +93,17 @@ impl<L: Ledger> Multisig<L> {
 
     /// The periods of governance proposals, if they were ever set.
     pub async fn rules(&self) -> Result<Option<Rules>, ClientError> {
-        self.read(RULES.as_slice()).await
+        self.stored_value(RULES.as_slice(), "the multisig's rules").await
     }
 
     /// When a governance proposal can be executed; `None` for other proposals.
     pub async fn schedule(&self, proposal_id: u64) -> Result<Option<Schedule>, ClientError> {
-        self.read(&SCHEDULES.key(proposal_id)).await
+        self.stored_value(&SCHEDULES.key(proposal_id), "a proposal's schedule").await
     }
 
     /// The latest governance proposal. Its schedule names the one before.
     pub async fn last_governance_proposal(&self) -> Result<Option<u64>, ClientError> {
-        self.read(LAST_SCHEDULED.as_slice()).await
-    }
-
-    async fn read<T: DeserializeOwned>(&self, key: &[u8]) -> Result<Option<T>, ClientError> {
-        let stored = self.ledger().stored(self.address(), key).await?;
-        let read = (!stored.is_empty()).then(|| serde_json::from_slice(&stored)).transpose();
-        read.map_err(|reason| ClientError::answer(format!("the storage of {}", self.address()), reason))
+        self.stored_value(LAST_SCHEDULED.as_slice(), "the last scheduled proposal").await
     }
 
     /// Proposes that the multisig sends messages, and votes yes. Returns the proposal's id.

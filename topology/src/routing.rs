@@ -238,7 +238,7 @@ impl From<&Topology> for NymTopology {
             layer3: with(NodeRole::Mixnode { layer: 3 }),
             standby: with(NodeRole::Standby),
         };
-        let read_at = OffsetDateTime::from(nym_io::clock::system_time()) - status.age();
+        let read_at = nym_io::clock::now_utc() - status.age();
         let metadata = NymTopologyMetadata::new(rotation.progress.current_key_rotation_id, status.epoch, read_at);
         Self::new(metadata, roles, nodes.iter().filter_map(RoutingNode::of).collect())
     }
@@ -253,7 +253,7 @@ impl NymTopologyMetadata {
 
 impl Default for NymTopologyMetadata {
     fn default() -> Self {
-        Self::new(u32::MAX, 0, OffsetDateTime::from(nym_io::clock::system_time()))
+        Self::new(u32::MAX, 0, nym_io::clock::now_utc())
     }
 }
 

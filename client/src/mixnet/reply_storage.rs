@@ -143,11 +143,8 @@ impl CombinedReplyStorage {
     pub(super) fn of(saved: SavedReplies, settings: &ReplySurbs) -> Self {
         let empty =
             Self::new(settings.minimum_reply_surb_storage_threshold, settings.maximum_reply_surb_storage_threshold);
-        let (all, now, mut shared) = (
-            Self { rotation_id: saved.rotation_id, ..empty },
-            OffsetDateTime::from(nym_io::clock::system_time()),
-            HashMap::new(),
-        );
+        let (all, now, mut shared) =
+            (Self { rotation_id: saved.rotation_id, ..empty }, nym_io::clock::now_utc(), HashMap::new());
         for SavedKey { key, given_to, age } in saved.keys {
             all.add_key(SurbEncryptionKey(*key.as_bytes()), before(now, age), given_to, &mut shared);
         }
@@ -159,7 +156,7 @@ impl CombinedReplyStorage {
 
     /// For a client that starts. The blocks are taken out, so that a store that has kept a clone cannot give them a second time.
     pub(super) fn take(self) -> SavedReplies {
-        let now = OffsetDateTime::from(nym_io::clock::system_time());
+        let now = nym_io::clock::now_utc();
         let saved = |used: &UsedReplyKey| SavedKey {
             key: used.for_packets(),
             given_to: used.given_to.as_deref().copied(),

@@ -22,7 +22,7 @@ const MOST_REFUSALS: u32 = 3;
 /// Tickets that a gateway gets whatever was sent. It gets one more each day, because bandwidth expires, and twice what the packets cost.
 const ADVANCE: u64 = 4;
 const PATIENCE: Duration = Duration::from_secs(5);
-const SECONDS_PER_DAY: i64 = 86_400;
+const SECONDS_PER_DAY: i64 = nym_io::clock::SECONDS_PER_DAY.cast_signed();
 
 /// Payments for one gateway.
 #[derive(Debug)]

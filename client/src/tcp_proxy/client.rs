@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use futures::future::BoxFuture;
 use nym_client_core::streams::Peer;
-use nym_io::accept::retrying;
+use nym_io::accept::Acceptor;
 use nym_io::net::{TcpListener, TcpStream};
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
@@ -155,9 +155,10 @@ impl NymProxyClient {
         Box::pin(async move {
             self.0.builder.clone().build()?;
             let (mut filling, mut connections) = (Box::pin(self.0.pool.start()), JoinSet::new());
+            let mut acceptor = Acceptor::default();
             loop {
                 tokio::select! {
-                    (socket, _) = retrying(|| self.0.accept()), if connections.len() < MOST_CONNECTIONS => {
+                    (socket, _) = acceptor.retry(|| self.0.accept()), if connections.len() < MOST_CONNECTIONS => {
                         connections.spawn(self.0.clone().serve(Socket::new(socket)));
                     }
                     Some(served) = connections.join_next() => if let Err(error) = served? {

@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::time::Duration;
 
 use mixnet_rig::TestMixnet;
 use nym_packets::{Frame, FrameVersion, KeyRotation};
@@ -31,12 +30,7 @@ async fn listen<'p>(network: &TestMixnet, probe: &'p mut Probe, count: u64) -> S
         let frame = Frame { rotation: KeyRotation::Unknown, packet };
         link.write_all(&frame.to_bytes(FrameVersion::default()).unwrap()).await.unwrap();
     }
-    in_time(async {
-        while counters.sent() < acks {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    })
-    .await;
+    test_support::until(|| counters.sent() >= acks).await;
     session
 }
 

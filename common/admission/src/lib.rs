@@ -21,6 +21,12 @@ pub mod internals {
         [IpAddr::V4(Ipv4Addr::LOCALHOST).into(), IpAddr::V6(Ipv6Addr::LOCALHOST).into()]
     }
 
+    /// Keeps a place, or any other value, until `work` has ended or is dropped.
+    pub async fn holding<P>(place: P, work: impl Future<Output = ()>) {
+        work.await;
+        drop(place);
+    }
+
     /// Who is at an address, given the trusted reverse proxies.
     pub fn peer_among(proxies: &[AddressRange], address: IpAddr) -> Peer {
         if proxies.iter().any(|range| range.contains(address)) { Peer::Proxy } else { Peer::at(address) }

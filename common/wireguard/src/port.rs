@@ -1,10 +1,13 @@
 //! UDP with many datagrams to a system call, where the system can cut and join them (Linux's GSO and GRO).
 
+use std::future::poll_fn;
 use std::io::{self, ErrorKind, IoSliceMut};
 use std::mem;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
+use nym_io::runtime::{SimulatedUdpSocket, simulator};
 use quinn_udp::{RecvMeta, Transmit, UdpSocketState};
 use socket2::{Domain, Socket, Type};
 use tokio::io::Interest;
@@ -21,10 +24,15 @@ const SLOTS: usize = 16;
 /// A socket.
 #[derive(Debug)]
 pub struct Port {
-    socket: UdpSocket,
-    state: UdpSocketState,
+    kind: Kind,
     /// As at the start: the library gives up for good after one error, which a stranger can cause.
     most_joined: usize,
+}
+
+#[derive(Debug)]
+enum Kind {
+    System(UdpSocket, UdpSocketState),
+    Simulated(AssertUnwindSafe<Box<dyn SimulatedUdpSocket>>),
 }
 
 /// The way between a port and somebody else.
@@ -58,6 +66,10 @@ impl Port {
     /// # Errors
     /// Those of the system.
     pub fn bind(address: SocketAddr) -> io::Result<Arc<Self>> {
+        if let Some(simulator) = simulator() {
+            let kind = Kind::Simulated(AssertUnwindSafe(simulator.bind_udp(address)?));
+            return Ok(Arc::new(Self { kind, most_joined: 1 }));
+        }
         let socket = Socket::new(Domain::for_address(address), Type::DGRAM, None)?;
         if address.is_ipv6() {
             socket.set_only_v6(false)?;
@@ -67,10 +79,14 @@ impl Port {
     }
 
     pub(crate) fn of(socket: Socket) -> io::Result<Arc<Self>> {
+        if simulator().is_some() {
+            return Self::bind((std::net::UdpSocket::from(socket).local_addr()?.ip(), 0).into());
+        }
         // Smaller ones cost speed only.
         let _ = (socket.set_recv_buffer_size(KERNEL_BUFFER), socket.set_send_buffer_size(KERNEL_BUFFER));
         let state = UdpSocketState::new((&socket).into())?;
-        Ok(Arc::new(Self { socket: UdpSocket::from_std(socket.into())?, most_joined: state.max_gso_segments(), state }))
+        let most_joined = state.max_gso_segments();
+        Ok(Arc::new(Self { kind: Kind::System(UdpSocket::from_std(socket.into())?, state), most_joined }))
     }
 
     /// Any port that reaches this address. It is not connected, so it outlives a change of the machine's own address.
@@ -92,14 +108,19 @@ impl Port {
     /// # Errors
     /// Those of the system.
     pub fn address(&self) -> io::Result<SocketAddr> {
-        self.socket.local_addr()
+        match &self.kind {
+            Kind::System(socket, _) => socket.local_addr(),
+            Kind::Simulated(socket) => Ok(socket.local_addr()),
+        }
     }
 
     /// Returns when datagrams may have come.
     pub async fn readable(&self) {
-        // It fails only while the runtime ends.
-        if self.socket.readable().await.is_err() {
-            std::future::pending().await
+        match &self.kind {
+            // It fails only while the runtime ends.
+            Kind::System(socket, _) if socket.readable().await.is_err() => std::future::pending().await,
+            Kind::System(..) => {}
+            Kind::Simulated(socket) => poll_fn(|context| socket.poll_readable(context)).await,
         }
     }
 
@@ -107,11 +128,20 @@ impl Port {
     pub fn receive<'i>(&self, inbox: &'i mut Inbox) -> impl Iterator<Item = (Route, &'i [u8])> + use<'i> {
         let (mut rooms, mut count) = (inbox.bytes.chunks_mut(LONGEST_RECEIVED), 0);
         let mut rooms: [_; SLOTS] = std::array::from_fn(|_| IoSliceMut::new(rooms.next().unwrap_or_default()));
-        let _ = self.socket.try_io(Interest::READABLE, || {
-            count = self.state.recv((&self.socket).into(), &mut rooms, &mut inbox.slots)?;
-            // With room to spare it has read all, and need not be asked again.
-            if count < SLOTS.min(quinn_udp::BATCH_SIZE) { Err(ErrorKind::WouldBlock.into()) } else { Ok(()) }
-        });
+        match &self.kind {
+            Kind::System(socket, state) => drop(socket.try_io(Interest::READABLE, || {
+                count = state.recv(socket.into(), &mut rooms, &mut inbox.slots)?;
+                // With room to spare it has read all, and need not be asked again.
+                if count < SLOTS.min(quinn_udp::BATCH_SIZE) { Err(ErrorKind::WouldBlock.into()) } else { Ok(()) }
+            })),
+            Kind::Simulated(socket) => {
+                if let Some((sender, datagram)) = socket.try_receive() {
+                    let slot = &mut inbox.slots[0];
+                    rooms[0][..datagram.len()].copy_from_slice(&datagram);
+                    (slot.addr, slot.len, slot.stride, count) = (sender, datagram.len(), datagram.len(), 1);
+                }
+            }
+        }
         inbox.slots[..count].iter().zip(inbox.bytes.chunks(LONGEST_RECEIVED)).flat_map(|(slot, bytes)| {
             let route = Route { remote: slot.addr, local: slot.dst_ip };
             bytes[..slot.len.min(bytes.len())].chunks(slot.stride.max(1)).map(move |datagram| (route, datagram))
@@ -120,7 +150,13 @@ impl Port {
 
     fn send(&self, route: Route, contents: &[u8], segment_size: Option<usize>) -> bool {
         let transmit = Transmit { destination: route.remote, ecn: None, contents, segment_size, src_ip: route.local };
-        self.state.try_send((&self.socket).into(), &transmit).is_ok()
+        match &self.kind {
+            Kind::System(socket, state) => state.try_send(socket.into(), &transmit).is_ok(),
+            Kind::Simulated(socket) => {
+                socket.send_to(contents, route.remote);
+                true
+            }
+        }
     }
 }
 

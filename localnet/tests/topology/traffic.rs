@@ -14,7 +14,7 @@ use nyxlet::Nyxlet;
 use nyxlet::chain::{Mining, Moment};
 use nyxlet::clock::Nanos;
 use serde_json::{Value, json};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::Between;
 
@@ -45,12 +45,7 @@ async fn all_follow(network: &Localnet, client: &MixnetClient) {
         let known = node.in_process().unwrap().topology();
         known.is_some_and(|known| known.status.epoch >= epoch && known.nodes.len() == network.nodes.len())
     };
-    let waiting = async {
-        while client.network_status().epoch < epoch || !network.nodes.iter().all(follows) {
-            sleep(Duration::from_millis(50)).await;
-        }
-    };
-    timeout(PATIENCE, waiting).await.expect("somebody stays in an old epoch");
+    test_support::until(|| client.network_status().epoch >= epoch && network.nodes.iter().all(follows)).await;
 }
 
 /// Messages are sent before, during and after an event, and each arrives once.

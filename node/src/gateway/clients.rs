@@ -7,6 +7,7 @@ use std::collections::HashMap;
 pub use mailbox::{Attachment, MessageId};
 pub(super) use mailbox::{MOST_BYTES_IN_ALL, RETENTION};
 use mailbox::{Mailbox, Totals};
+pub(crate) use nym_io::clock::SECONDS_PER_DAY;
 use nym_packets::{Identity, SessionKey};
 use parking_lot::Mutex;
 
@@ -20,7 +21,6 @@ const FREE_BANDWIDTH: i64 = 64 << 30;
 const PAID_DAYS: u64 = 6;
 /// Bytes that a client may have sent since its bandwidth was last stored: a crash gives them back to it.
 const MOST_UNSTORED: i64 = 8_000_000;
-pub(crate) const SECONDS_PER_DAY: u64 = 24 * 3600;
 /// Clients that have not authenticated for so long are forgotten.
 pub(super) const ABSENCE: u64 = 30 * SECONDS_PER_DAY;
 const SHORT_ABSENCE: u64 = 3 * SECONDS_PER_DAY;

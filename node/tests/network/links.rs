@@ -7,7 +7,8 @@ use nym_node::DropReason;
 use nym_node_links::{LinkKey, Sealer, dial};
 use nym_packets::{Frame, FrameVersion, KeyRotation, NoiseVersion, PublicKey, SecretKey};
 use rand::rngs::OsRng;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
+use test_support::{Interference, Relay, until};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
@@ -120,17 +121,8 @@ async fn nobody_between_two_nodes_talks_them_out_of_encryption() {
         () = downgrade => {}
         () = deliver(&mut connection, b"read by others") => panic!("the message went past the one between"),
     }
-    let pass_on = async {
-        loop {
-            let (mut caller, _) = between.accept().await.unwrap();
-            let mut called = TcpStream::connect(node).await.unwrap();
-            let _ = copy_bidirectional(&mut caller, &mut called).await;
-        }
-    };
-    tokio::select! {
-        () = pass_on => {}
-        () = deliver(&mut connection, b"read by nobody") => {}
-    }
+    Relay::start(between, node, Interference::None).unwrap();
+    deliver(&mut connection, b"read by nobody").await;
 }
 
 #[tokio::test]
@@ -174,8 +166,6 @@ async fn silent_and_noisy_callers_stop_nobody() {
 async fn what_a_node_sends_to_itself_comes_back() {
     let network = listed_network(|_| {}).await;
     for node in &network.nodes {
-        while node.counters().loops().returned < 3 {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
+        until(|| node.counters().loops().returned >= 3).await;
     }
 }

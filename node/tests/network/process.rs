@@ -4,10 +4,9 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
 use nym_node::Mode;
 use serde_json::Value;
+use test_support::process::{self, Signal};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 use tokio::sync::watch;
@@ -89,7 +88,7 @@ impl Process {
     pub async fn restart_with_clock(&mut self, signal: Signal, ahead: i64) {
         // Waiting would close it, which also ends the node.
         let _stdin = self.child.stdin.take();
-        kill(Pid::from_raw(self.id().cast_signed()), signal).unwrap();
+        process::signal(self.id(), signal).unwrap();
         assert_eq!(self.child.wait().await.unwrap().success(), signal == Signal::SIGTERM);
         *self = Self::start_at(&self.http_address.ip().to_string(), &self.folder, self.mode, ahead).await;
     }
@@ -118,10 +117,8 @@ impl Process {
     }
 
     /// The most memory that it has had, in millions of bytes.
-    pub fn peak_megabytes(&self) -> u64 {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.id())).unwrap();
-        let kibibytes = status.split_whitespace().skip_while(|word| *word != "VmHWM:").nth(1).unwrap();
-        kibibytes.parse::<u64>().unwrap() * 1024 / 1_000_000
+    pub fn peak_megabytes(&self) -> f64 {
+        process::peak_megabytes(self.id()).unwrap()
     }
 
     fn id(&self) -> u32 {

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use mixnet_rig::TestMixnet;
 use nym_node::{Mode, NodeKeys};
@@ -71,9 +70,7 @@ async fn a_packet_from_before_the_upgrade_is_a_replay_and_counted_under_the_same
     stream.write_all(&frame).await.unwrap();
     let dropped = async |reason| node.metric(&format!("nym_node_packets_dropped{{reason=\"{reason}\"}}")).await;
     // Only its header is valid, so a node that has forgotten the packet finds it malformed.
-    while dropped("replayed").await + dropped("malformed").await == 0 {
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    test_support::eventually("the drop", async || dropped("replayed").await + dropped("malformed").await > 0).await;
     assert_eq!(dropped("replayed").await, 1);
 
     let (metrics, recorded) = (node.metrics().await, fs::read_to_string(fixture("metrics.txt")).unwrap());

@@ -10,12 +10,12 @@ use std::time::Duration;
 
 use mixnet_rig::directory::ask;
 use mixnet_rig::vpn::{Gateway, Gateways, Mint, gateway, paid_gateway};
-use nix::sys::signal::Signal;
 use nym_ecash::TicketType;
 use nym_node_requests::{LewesDetails, ServiceProvider, Signed, Wireguard, WireguardStats};
 use nym_vpn_requests::{Error, Refusal, metadata};
 use nym_wireguard::{Hop, Path, Settings, Side};
 use test_support::in_time;
+use test_support::process::Signal;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 

@@ -71,19 +71,23 @@ impl Tunnels {
     /// The port is taken, or the system has no thread.
     pub fn start(settings: Settings) -> io::Result<(Self, mpsc::Receiver<MetadataConnection>)> {
         let ((metadata, connections), (stop, mut stopped)) = (mpsc::channel(BACKLOG), watch::channel(()));
+        let open = move || {
+            let plane = Arc::new(Plane::new(settings, metadata)?);
+            let (table, outside) = (plane.table.clone(), plane.outside.clone());
+            io::Result::Ok((Self { table, outside, address: plane.port.address()?, stop }, plane))
+        };
+        if nym_io::runtime::is_simulated() {
+            let (tunnels, plane) = open()?;
+            tokio::spawn(async move { plane.serve(&mut stopped).await });
+            return Ok((tunnels, connections));
+        }
         let (tell, told) = std::sync::mpsc::channel();
         thread::Builder::new().name("tunnels".to_owned()).spawn(move || {
             let served = tokio::runtime::Builder::new_current_thread().enable_all().build().and_then(|runtime| {
                 runtime.block_on(async {
-                    let plane = Arc::new(Plane::new(settings, metadata)?);
-                    let (table, outside) = (plane.table.clone(), plane.outside.clone());
-                    let _ = tell.send(Ok(Self { table, outside, address: plane.port.address()?, stop }));
-                    tokio::select! {
-                        _ = tokio::spawn(plane.clone().receive()) => {}
-                        () = plane.tick() => {}
-                        _ = stopped.changed() => {}
-                    }
-                    plane.table.lock().peers.hang_up();
+                    let (tunnels, plane) = open()?;
+                    let _ = tell.send(Ok(tunnels));
+                    plane.serve(&mut stopped).await;
                     Ok(())
                 })
             });

@@ -15,8 +15,8 @@ use nym_wireguard::port::{Inbox, Outbox, Port};
 use nym_wireguard::tunnel::Scratch;
 use nym_wireguard::{INNER_MTU, Refused};
 use parking_lot::Mutex;
-use tokio::sync::{Semaphore, mpsc};
-use tokio::task::yield_now;
+use tokio::sync::{Semaphore, mpsc, watch};
+use tokio::task::{JoinSet, yield_now};
 use tokio::time::sleep;
 
 use crate::link::Link;
@@ -77,8 +77,19 @@ impl Plane {
         })
     }
 
+    /// Serves until `stopped` changes or closes, and then ends all tunnels.
+    pub(crate) async fn serve(self: Arc<Self>, stopped: &mut watch::Receiver<()>) {
+        let mut receiving = JoinSet::from_iter([self.clone().receive()]);
+        tokio::select! {
+            _ = receiving.join_next() => {}
+            () = self.tick() => {}
+            _ = stopped.changed() => {}
+        }
+        self.table.lock().peers.hang_up();
+    }
+
     /// Never returns.
-    pub(crate) async fn receive(self: Arc<Self>) {
+    async fn receive(self: Arc<Self>) {
         let mut scratch = Scratch::default();
         loop {
             self.port.readable().await;
@@ -112,7 +123,7 @@ impl Plane {
     }
 
     /// Never returns.
-    pub(crate) async fn tick(&self) {
+    async fn tick(&self) {
         loop {
             self.turn(|Table { peers, .. }, _, output| {
                 peers.tick(|route, message| output.outbox.push(&self.port, route, message));

@@ -43,7 +43,7 @@ pub struct EcashPaths {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct EcashDebug {
-    /// How often the driver of key generations looks at the chain.
+    /// How often the driver of key generations looks at the chain. During a ceremony it is a tenth of this, from 150 ms to 1 s.
     #[serde(with = "duration")]
     pub dkg_contract_polling_rate: Duration,
     /// How much longer each signer waits than the one before it, where one acts for all in a key generation.

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use nym_io::backoff::doubled;
+
 use super::CeremonyError;
 use super::controller::{Controller, Pass};
 use super::facts::Phase;
@@ -23,7 +25,7 @@ pub struct Pace {
 /// finds out from the chain how far it came.
 pub async fn run(mut controller: Controller, pace: Pace, shutdown: Shutdown) {
     let mut complaints = Complaints::default();
-    let mut silence = Duration::ZERO;
+    let mut failures = 0;
     let mut was_running = false;
     while !shutdown.is_triggered() {
         let pass = tokio::select! {
@@ -39,12 +41,12 @@ pub async fn run(mut controller: Controller, pace: Pace, shutdown: Shutdown) {
         let pause = match pass {
             Ok(Pass::Did(step)) => {
                 tracing::info!(?step, "completed a key generation step");
-                silence = Duration::ZERO;
+                failures = 0;
                 complaints.forget();
                 Duration::ZERO
             }
             Ok(Pass::Failed(step, error)) => {
-                silence = Duration::ZERO;
+                failures = 0;
                 // Whoever is late with a step that any may do is told so by the contract: nothing to worry about.
                 if error.is_refusal() && step.is_for_any() {
                     tracing::debug!(?step, %error, "another signer was faster");
@@ -54,14 +56,14 @@ pub async fn run(mut controller: Controller, pace: Pace, shutdown: Shutdown) {
                 Duration::ZERO
             }
             Ok(Pass::Idle(turn)) => {
-                silence = Duration::ZERO;
+                failures = 0;
                 turn.map_or(interval, |turn| turn.min(interval))
             }
             Err(CeremonyError::Moved) => Duration::ZERO,
             Err(error) => {
                 complaints.tell(&error.to_string());
-                silence = (silence * 2).clamp(interval, LONGEST_SILENCE.max(interval));
-                silence
+                failures += 1;
+                doubled(interval, failures - 1, LONGEST_SILENCE.max(interval))
             }
         };
         if !pause.is_zero() && !shutdown.sleep(pause).await {

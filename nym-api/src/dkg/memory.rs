@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_dkg::{Ceremony, DecryptionKey, DkgError, NodeIndex};
+use nym_io::backoff::doubled;
 
 use super::facts::{Facts, Phase};
 use super::machine::Elapsed;
@@ -81,7 +82,7 @@ impl Memory {
 
     /// A step failed: it rests twice as long as the last time.
     pub(super) fn failed(&mut self, kind: StepKind, now: Duration, first: Duration) {
-        let length = self.rests.get(&kind).map_or(first, |rest| (rest.length * 2).min(LONGEST_REST.max(first)));
+        let length = self.rests.get(&kind).map_or(first, |rest| doubled(rest.length, 1, LONGEST_REST.max(first)));
         self.rest(kind, now, length);
     }
 

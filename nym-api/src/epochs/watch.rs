@@ -1,9 +1,10 @@
 //! Whether epochs are on time, and whether they were turned as they should.
 
 use std::collections::BTreeMap;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use nym_epochs::{EpochError, Finding, Transition, Verdict, audit};
+use nym_io::backoff::doubled;
 use nyxd_client::mixnet::contract::types::EpochId;
 
 use super::Rewarder;
@@ -60,7 +61,8 @@ impl Rewarder {
                     tracing::warn!(epoch, %error, "an epoch cannot be audited yet");
                 }
                 progress.attempts += 1;
-                progress.rests_until = Some(Instant::now() + self.look * (1 << progress.attempts.min(DOUBLINGS)));
+                progress.rests_until =
+                    Some(Instant::now() + doubled(self.look, progress.attempts.min(DOUBLINGS), Duration::MAX));
                 is_changed = true;
             }
             if is_changed {

@@ -12,6 +12,7 @@ use futures::stream::FuturesUnordered;
 use nym_api_requests::SignedMessage;
 use nym_api_requests::memory::{DEPOSITS_PER_PAGE, DepositMemory, DepositPage, DepositsQuestion};
 use nym_api_requests::quorum::{KeyGeneration, Signer};
+use nym_io::backoff::doubled;
 
 use super::inheritance::{Witnesses, judge};
 use super::{Attempt, FORGETTABLE, Memory, incomplete};
@@ -153,7 +154,7 @@ impl Memory {
             let expiration = today.default_expiration().unwrap_or(today);
             self.storage.inherit(memory.epoch_id, page, expiration, list).await?;
         }
-        let rest = attempt.map_or(least, |last| last.rest * 2).min(LONGEST_REST);
+        let rest = attempt.map_or(least.min(LONGEST_REST), |last| doubled(last.rest, 1, LONGEST_REST));
         *attempt = Some(Attempt { at, rest });
         Ok(())
     }

@@ -3,12 +3,11 @@
 use std::path::PathBuf;
 
 use cosmwasm_std::Coin;
+use nym_io::clock::SECONDS_PER_DAY as DAY;
 use nym_keyfiles::{FileError, read, write_private};
 use serde::{Deserialize, Serialize};
 
 use crate::config::{Config, MonitorPurchases};
-
-const DAY: u64 = 24 * 3600;
 
 /// Why nothing may be bought now.
 #[derive(Debug, thiserror::Error)]

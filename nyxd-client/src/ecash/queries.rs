@@ -15,7 +15,6 @@ use nym_ecash_contract::types::{
     BlacklistProposal, Blacklisting, Deposit, DepositId, ForfeitProposal, ForfeitedDeposit, OpenProposal, PastPrice,
     Payout, ProposalId, ProposalKind, WhitelistedAccount,
 };
-use serde::de::DeserializeOwned;
 
 use super::Ecash;
 use crate::paging::paged;
@@ -192,14 +191,5 @@ impl<L: Ledger> Ecash<L> {
     /// The sweep that runs, and what sweeps have taken.
     pub async fn sweep(&self) -> Result<SweepResponse, ClientError> {
         self.ask(&QueryMsg::GetSweep {}).await
-    }
-
-    /// Unlike a query, this also works with a version of the contract that does not know the value.
-    async fn stored_value<T: DeserializeOwned>(&self, key: &[u8], what: &str) -> Result<Option<T>, ClientError> {
-        let stored = self.ledger().stored(self.address(), key).await?;
-        if stored.is_empty() {
-            return Ok(None);
-        }
-        serde_json::from_slice(&stored).map_err(|reason| ClientError::answer(what, reason))
     }
 }

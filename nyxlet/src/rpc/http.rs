@@ -12,6 +12,7 @@ use futures::StreamExt as _;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use nym_io::accept::Acceptor;
 use tokio::net::TcpListener;
 use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::task::JoinSet;
@@ -37,11 +38,11 @@ pub(super) async fn accept(listener: TcpListener, rpc: Arc<Rpc>, mut stop: watch
         .with_state(rpc.clone())
         .merge(nym_explorer::router(nym_explorer::Host::Chain));
     let patience = rpc.patience();
-    let mut connections = JoinSet::new();
+    let (mut connections, mut acceptor) = (JoinSet::new(), Acceptor::default());
     loop {
         let Ok(permit) = rpc.connections.clone().acquire_owned().await else { return };
         let (stream, peer) = tokio::select! {
-            accepted = nym_io::accept::next(&listener) => accepted,
+            accepted = acceptor.next(&listener) => accepted,
             _ = stop.changed() => return,
         };
         let service = TowerToHyperService::new(router.clone().layer(Extension(Peer(peer.ip()))));

@@ -6,6 +6,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
 
 use crate::net::{TcpListener, TcpStream};
 
@@ -31,13 +32,13 @@ pub async fn serve<L: Listener, F: Future<Output = ()> + Send + 'static>(
     until: impl Future<Output = ()>,
     mut serve: impl FnMut(L::Stream, SocketAddr, usize) -> Option<F>,
 ) {
-    let (mut connections, mut until) = (JoinSet::new(), pin!(until));
+    let (mut connections, mut until, mut acceptor) = (JoinSet::new(), pin!(until), Acceptor::default());
     loop {
         tokio::select! {
             biased;
             () = &mut until => break,
             Some(_) = connections.join_next() => {}
-            (stream, address) = next(&listener), if connections.len() < max => {
+            (stream, address) = acceptor.next(&listener), if connections.len() < max => {
                 if let Some(served) = serve(stream, address, connections.len()) {
                     connections.spawn(served);
                 }
@@ -48,19 +49,31 @@ pub async fn serve<L: Listener, F: Future<Output = ()> + Send + 'static>(
     while connections.join_next().await.is_some() {}
 }
 
-/// The next connection, for a loop that has other events too. It may be cancelled.
-pub async fn next<L: Listener>(listener: &L) -> (L::Stream, SocketAddr) {
-    retrying(|| listener.accept()).await
+/// Accepts connections for a loop that has other events too. Its methods may be cancelled: the pause after an error still holds.
+#[derive(Debug, Default)]
+pub struct Acceptor {
+    paused_until: Option<Instant>,
 }
 
-/// Repeats `accept` until it succeeds.
-pub async fn retrying<T, F: Future<Output = io::Result<T>>>(mut accept: impl FnMut() -> F) -> T {
-    loop {
-        match accept().await {
-            Ok(accepted) => return accepted,
-            Err(error) => tracing::warn!(%error, "cannot accept a connection"),
+impl Acceptor {
+    /// The next connection.
+    pub async fn next<L: Listener>(&mut self, listener: &L) -> (L::Stream, SocketAddr) {
+        self.retry(|| listener.accept()).await
+    }
+
+    /// Repeats `accept` until it succeeds.
+    pub async fn retry<T, F: Future<Output = io::Result<T>>>(&mut self, mut accept: impl FnMut() -> F) -> T {
+        loop {
+            if let Some(end) = self.paused_until {
+                sleep_until(end).await;
+                self.paused_until = None;
+            }
+            match accept().await {
+                Ok(accepted) => return accepted,
+                Err(error) => tracing::warn!(%error, "cannot accept a connection"),
+            }
+            self.paused_until = Some(Instant::now() + RETRY_DELAY);
         }
-        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
@@ -86,5 +99,23 @@ impl<L: Listener> Listener for &L {
 
     fn accept(&self) -> impl Future<Output = io::Result<(Self::Stream, SocketAddr)>> + Send {
         L::accept(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_pause_after_an_error_outlasts_cancellation() {
+        let (mut acceptor, mut attempts) = (Acceptor::default(), 0);
+        for _ in 0..15 {
+            let failing = acceptor.retry(|| {
+                attempts += 1;
+                std::future::ready(io::Result::<()>::Err(io::ErrorKind::Other.into()))
+            });
+            assert!(tokio::time::timeout(RETRY_DELAY / 10, failing).await.is_err());
+        }
+        assert_eq!(attempts, 2);
     }
 }

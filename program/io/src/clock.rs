@@ -2,6 +2,11 @@
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use time::OffsetDateTime;
+
+/// Unix time has no leap seconds.
+pub const SECONDS_PER_DAY: u64 = 86_400;
+
 /// The monotonic time, for code whose interface has the standard library's type.
 pub fn now() -> Instant {
     tokio::time::Instant::now().into_std()
@@ -15,6 +20,11 @@ pub fn elapsed(since: Instant) -> Duration {
 /// The wall clock.
 pub fn system_time() -> SystemTime {
     crate::runtime::simulator().map_or_else(SystemTime::now, |simulator| simulator.system_time())
+}
+
+/// The wall clock as a date.
+pub fn now_utc() -> OffsetDateTime {
+    system_time().into()
 }
 
 /// The wall clock in seconds since 1970, or 0 if it is set to an earlier time.

@@ -15,17 +15,13 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// The word with which text output marks it.
-    pub fn mark(self) -> &'static str {
-        match self {
+    /// A check as a line of text, in which the name takes `width` columns.
+    pub fn line(self, name: &str, width: usize, detail: &str) -> String {
+        let mark = match self {
             Self::Good => "ok",
             Self::Doubtful => "warning",
             Self::Bad => "FAILED",
-        }
-    }
-
-    /// A check as a line of text, in which the name takes `width` columns.
-    pub fn line(self, name: &str, width: usize, detail: &str) -> String {
-        format!("{:<8} {name:<width$} {detail}", self.mark())
+        };
+        format!("{mark:<8} {name:<width$} {detail}")
     }
 }

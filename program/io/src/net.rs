@@ -33,7 +33,7 @@ impl TcpListener {
         simulator.bind(address).map(|listener| Self(Port::Simulated(listener)))
     }
 
-    /// The next connection, and the address of its other end. [`crate::accept::next`] also handles the errors.
+    /// The next connection, and the address of its other end. [`crate::accept::Acceptor`] also handles the errors.
     ///
     /// # Errors
     /// The system's.

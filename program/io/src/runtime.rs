@@ -30,6 +30,12 @@ pub trait Simulator: Send + Sync {
     /// The address is in use.
     fn bind(&self, address: SocketAddr) -> io::Result<Box<dyn SimulatedListener>>;
 
+    /// Opens a UDP socket, in the same way.
+    ///
+    /// # Errors
+    /// The address is in use.
+    fn bind_udp(self: Arc<Self>, address: SocketAddr) -> io::Result<Box<dyn SimulatedUdpSocket>>;
+
     /// Opens a connection.
     fn connect(self: Arc<Self>, address: SocketAddr) -> BoxFuture<'static, io::Result<Box<dyn SimulatedStream>>>;
 
@@ -64,6 +70,21 @@ pub trait SimulatedStream: Debug + Send + Sync {
     fn set_reset_on_drop(&self, resets: bool);
 }
 
+/// A UDP socket of a [`Simulator`].
+pub trait SimulatedUdpSocket: Debug + Send + Sync {
+    /// Sends a datagram, which may be lost or overtaken.
+    fn send_to(&self, datagram: &[u8], target: SocketAddr);
+
+    /// Whether a datagram has arrived.
+    fn poll_readable(&self, context: &mut Context<'_>) -> Poll<()>;
+
+    /// Takes a datagram that has arrived, with its sender.
+    fn try_receive(&self) -> Option<(SocketAddr, Vec<u8>)>;
+
+    /// Where it is bound.
+    fn local_addr(&self) -> SocketAddr;
+}
+
 /// Makes all code on this thread use `simulator`, or the system again.
 pub fn set_simulator(simulator: Option<Arc<dyn Simulator>>) {
     SIMULATOR.set(simulator);
@@ -79,7 +100,20 @@ pub fn spawn_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     if is_simulated() { tokio::spawn(async move { work() }) } else { tokio::task::spawn_blocking(work) }
 }
 
-pub(crate) fn simulator() -> Option<Arc<dyn Simulator>> {
+/// Runs a future that blocks or is not `Send` on a thread for blocking work. A simulation must call this inside its `LocalSet`.
+pub fn block_on_thread<F>(start: impl FnOnce() -> F + Send + 'static) -> JoinHandle<F::Output>
+where
+    F: Future<Output: Send> + 'static,
+{
+    if is_simulated() {
+        tokio::task::spawn_local(start())
+    } else {
+        tokio::task::spawn_blocking(move || tokio::runtime::Handle::current().block_on(start()))
+    }
+}
+
+/// The simulation that this thread runs.
+pub fn simulator() -> Option<Arc<dyn Simulator>> {
     // Destructors of other thread-local values may read the clock.
     SIMULATOR.try_with(|simulator| simulator.borrow().clone()).ok().flatten()
 }

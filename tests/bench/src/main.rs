@@ -12,7 +12,6 @@ mod node;
 mod nym_node;
 mod payouts;
 mod peer;
-mod process;
 mod proxy;
 mod quorum;
 mod row;

@@ -1,16 +1,17 @@
 //! A chain under measurement: a program that we start and stop, and its JSON-RPC.
 
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use localnet::free_port;
 use serde_json::{Value, json};
+use test_support::process::{KilledOnDrop, resident_megabytes};
 
 /// A running node; killed when dropped.
 pub struct Node {
-    child: Option<Child>,
+    child: Option<KilledOnDrop>,
     /// Where its RPC answers.
     pub rpc: String,
     http: reqwest::Client,
@@ -32,7 +33,7 @@ impl Node {
             .spawn()
             .with_context(|| format!("cannot start {}", program.display()))?;
         let mut node = Self::at(format!("http://127.0.0.1:{port}"));
-        node.child = Some(child);
+        node.child = Some(KilledOnDrop(child));
         node.first_answer(started + Duration::from_secs(20)).await?;
         node.start = started.elapsed();
         Ok(node)
@@ -86,23 +87,6 @@ impl Node {
     /// Resident memory of the program in MB (VmRSS).
     pub fn resident_megabytes(&self) -> Result<f64> {
         let child = self.child.as_ref().context("the node is not ours to look into")?;
-        let status = std::fs::read_to_string(format!("/proc/{}/status", child.id()))?;
-        let kilobytes: f64 = status
-            .lines()
-            .find_map(|line| line.strip_prefix("VmRSS:"))
-            .and_then(|rest| rest.split_whitespace().next())
-            .context("no VmRSS in /proc")?
-            .parse()?;
-        Ok(kilobytes / 1024.0)
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        if let Some(child) = &mut self.child {
-            // It may have ended by itself; either way nothing is left to do.
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        Ok(resident_megabytes(child.0.id())?)
     }
 }

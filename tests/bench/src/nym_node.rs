@@ -53,12 +53,12 @@ impl Node {
 
     /// User and system time so far.
     pub fn processor_seconds(&self) -> Result<f64> {
-        crate::process::processor_seconds(self.pid()?)
+        Ok(test_support::process::processor_seconds(self.pid()?)?)
     }
 
     /// Its memory in millions of bytes.
     pub fn megabytes(&self) -> Result<f64> {
-        crate::process::resident_megabytes(self.pid()?)
+        Ok(test_support::process::resident_megabytes(self.pid()?)?)
     }
 
     pub fn pid(&self) -> Result<u32> {

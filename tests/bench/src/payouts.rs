@@ -12,9 +12,9 @@ use mixnet_rig::gateway::{GatewayProcess, TicketCounts};
 use nym_ecash::{TICKETBOOK_SIZE, TicketType};
 use nyxd_client::chain_time;
 use rand::rngs::OsRng;
+use test_support::process::{peak_megabytes, processor_seconds};
 
 use crate::Options;
-use crate::process::{peak_megabytes, processor_seconds};
 use crate::row::{Goal, Row, median};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;

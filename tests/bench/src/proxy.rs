@@ -67,7 +67,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     let began = Instant::now();
     try_join_all(accounts.iter().map(|account| user.buyer.order(account, V1MixnetEntry))).await?;
     let (seconds, megabytes) =
-        (began.elapsed().as_secs_f64(), crate::process::peak_megabytes(proxy.id().context("it has ended")?)?);
+        (began.elapsed().as_secs_f64(), test_support::process::peak_megabytes(proxy.id().context("it has ended")?)?);
     drop(proxy);
     network.discard().await?;
     let (direct, proxied) = (median(direct), median(proxied));

@@ -8,11 +8,11 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use localnet::{Localnet, Process, Setup, free_port};
 use nym_vpnc::{Account, Home, Kind, ProxySettings, Settings, State, Vpn, ticket_type};
+use test_support::process::{descriptors, heap_megabytes};
 use tokio::process::Command;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::Options;
-use crate::process::{descriptors, heap_megabytes};
 use crate::row::{Goal, Row, median};
 
 const EPOCH: Duration = Duration::from_secs(20);
@@ -136,7 +136,7 @@ async fn tunnel(network: &Localnet, page: &str, number: u32) -> Result<()> {
 
 impl Watched {
     fn sample(&mut self, step: u32) -> Result<()> {
-        let total = |of: fn(u32) -> Result<f64>| self.pids.iter().map(|pid| of(*pid)).sum::<Result<f64>>();
+        let total = |of: fn(u32) -> std::io::Result<f64>| self.pids.iter().map(|pid| of(*pid)).sum::<Result<f64, _>>();
         let mut sample =
             Sample { megabytes: total(heap_megabytes)?, descriptors: total(descriptors)?, files: BTreeMap::new() };
         self.folders.iter().try_for_each(|folder| add_files(folder, &mut sample.files))?;

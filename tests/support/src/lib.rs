@@ -1,8 +1,11 @@
-//! What the tests of all crates share: waiting for events, and a seeded network in virtual time.
+//! What tests and benchmarks share: waiting for events, child processes, a faulty relay, and a seeded network in virtual time.
 #![deny(unreachable_pub)]
 
 mod network;
+pub mod process;
+mod relay;
 mod wait;
 
-pub use network::{Fault, Network, simulate};
+pub use network::{Fault, Network, simulate, simulate_with_sqlite};
+pub use relay::{Interference, Relay};
 pub use wait::{eventually, in_time, until, wait_for};

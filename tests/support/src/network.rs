@@ -1,30 +1,35 @@
 //! A network in memory, whose time advances to the next timer whenever all tasks wait.
 //!
-//! It carries TCP. A lost segment delays the rest of its connection until it is retransmitted, so the data of different connections
-//! is reordered. All hosts share one address, so faults apply to the connections of a port.
+//! It carries TCP and UDP. A lost segment delays the rest of its connection until it is retransmitted, so the data of different
+//! connections is reordered. Faults apply to a port at all addresses.
 
 mod connection;
 mod http;
 #[cfg(test)]
 mod tests;
+mod udp;
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::io::{self, ErrorKind};
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::Range;
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures::future::BoxFuture;
-use nym_io::runtime::{SimulatedListener, SimulatedStream, Simulator, set_simulator};
+use nym_io::runtime::{SimulatedListener, SimulatedStream, SimulatedUdpSocket, Simulator, set_simulator};
 use parking_lot::Mutex;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use tokio::runtime::Builder;
 use tokio::sync::mpsc;
+use tokio::task::LocalSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use self::connection::Connection;
+use self::udp::{Inbox, UdpSocket};
 
 /// The wall clock at the start, in seconds since 1970.
 const START: u64 = 1_800_000_000;
@@ -44,7 +49,7 @@ pub struct Network {
 }
 
 /// How open connections break.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// Both ends get an error.
     Reset,
@@ -55,13 +60,14 @@ pub enum Fault {
 #[derive(Debug)]
 struct State {
     rng: ChaCha8Rng,
+    listeners: BTreeMap<SocketAddr, mpsc::UnboundedSender<Box<dyn SimulatedStream>>>,
+    udp_sockets: BTreeMap<SocketAddr, Weak<Inbox>>,
     ports: BTreeMap<u16, Port>,
     last_free_port: u16,
 }
 
 #[derive(Debug, Default)]
 struct Port {
-    listener: Option<mpsc::UnboundedSender<Box<dyn SimulatedStream>>>,
     connections: Vec<Weak<Connection>>,
     partitioned_until: Option<Instant>,
 }
@@ -76,16 +82,57 @@ struct Listener {
 ///
 /// The runtime has no I/O driver, so code that opens one of tokio's own sockets panics.
 pub fn simulate<T>(seed: u64, test: impl AsyncFnOnce(&Network) -> T) -> T {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
-    let result = runtime.expect("a runtime without I/O needs no resources").block_on(Box::pin(async {
-        let state =
-            State { rng: ChaCha8Rng::seed_from_u64(seed), ports: BTreeMap::new(), last_free_port: FREE_PORTS.start };
-        let network = Arc::new(Network { started: Instant::now(), state: Mutex::new(state) });
+    run(&mut Builder::new_current_thread(), seed, test)
+}
+
+/// The same for code that uses SQLite, which works on threads of its own: time stands still until they sleep. This needs Linux, is
+/// slower, and a seed no longer fixes the order of events.
+pub fn simulate_with_sqlite<T>(seed: u64, test: impl AsyncFnOnce(&Network) -> T) -> T {
+    let wait = || {
+        while is_sqlite_working().expect("Linux describes the threads of a process") {
+            std::thread::sleep(Duration::from_micros(200));
+        }
+    };
+    run(Builder::new_current_thread().on_thread_park(wait), seed, test)
+}
+
+fn is_sqlite_working() -> io::Result<bool> {
+    let (own, own_name) = (fs::read_link("/proc/thread-self")?, fs::read_to_string("/proc/thread-self/comm")?);
+    let others = fs::read_dir("/proc/self/task")?.flatten().filter(|thread| !own.ends_with(thread.file_name()));
+    // A new thread has its parent's name at first. The state follows the name in brackets.
+    let names = ["(sqlx".to_owned(), format!("({})", own_name.trim_end())];
+    let mut states = others.filter_map(|thread| fs::read_to_string(thread.path().join("stat")).ok());
+    Ok(states.any(|state| names.iter().any(|name| state.contains(name)) && !state.contains(") S ")))
+}
+
+fn run<T>(runtime: &mut Builder, seed: u64, test: impl AsyncFnOnce(&Network) -> T) -> T {
+    let runtime = runtime.enable_time().start_paused(true).build().expect("a runtime without I/O needs no resources");
+    let simulation = Box::pin(async {
+        let (rng, (listeners, udp_sockets, ports)) = (ChaCha8Rng::seed_from_u64(seed), Default::default());
+        let state = Mutex::new(State { rng, listeners, udp_sockets, ports, last_free_port: FREE_PORTS.start });
+        let network = Arc::new(Network { started: Instant::now(), state });
         set_simulator(Some(network.clone()));
         test(&network).await
-    }));
+    });
+    let result = LocalSet::new().block_on(&runtime, simulation);
     set_simulator(None);
     result
+}
+
+/// The socket that is bound to this address, or else to all addresses.
+fn bound_at<T: Clone>(sockets: &BTreeMap<SocketAddr, T>, address: SocketAddr) -> Option<T> {
+    let ips = [address.ip(), Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()];
+    ips.into_iter().find_map(|ip| sockets.get(&(ip, address.port()).into())).cloned()
+}
+
+impl State {
+    fn with_port(&mut self, mut address: SocketAddr) -> SocketAddr {
+        if address.port() == 0 {
+            self.last_free_port += 1;
+            address.set_port(self.last_free_port);
+        }
+        address
+    }
 }
 
 impl Network {
@@ -94,7 +141,7 @@ impl Network {
         self.started.elapsed()
     }
 
-    /// Lets nothing pass to or from a port for a while. What was sent meanwhile arrives afterwards.
+    /// Lets nothing pass to or from a port for a while. What TCP has sent meanwhile arrives afterwards.
     pub fn partition(&self, port: u16, duration: Duration) {
         let mut state = self.state.lock();
         let end = &mut state.ports.entry(port).or_default().partitioned_until;
@@ -114,10 +161,13 @@ impl Network {
         Duration::from_millis(rng.gen_range(DELAY)) + lost
     }
 
+    fn partition_end(&self, port: u16) -> Option<Instant> {
+        self.state.lock().ports.get(&port)?.partitioned_until.filter(|end| *end > Instant::now())
+    }
+
     /// Returns when no partition separates a port from the others.
     async fn passable(&self, port: u16) {
-        let end = || self.state.lock().ports.get(&port)?.partitioned_until.filter(|end| *end > Instant::now());
-        while let Some(end) = end() {
+        while let Some(end) = self.partition_end(port) {
             sleep_until(end).await;
         }
     }
@@ -128,19 +178,24 @@ impl Simulator for Network {
         UNIX_EPOCH + Duration::from_secs(START) + self.elapsed()
     }
 
-    fn bind(&self, mut address: SocketAddr) -> io::Result<Box<dyn SimulatedListener>> {
+    fn bind(&self, address: SocketAddr) -> io::Result<Box<dyn SimulatedListener>> {
         let mut state = self.state.lock();
-        if address.port() == 0 {
-            state.last_free_port += 1;
-            address.set_port(state.last_free_port);
-        }
-        let port = state.ports.entry(address.port()).or_default();
-        if port.listener.as_ref().is_some_and(|listener| !listener.is_closed()) {
+        let (address, (listener, accepted)) = (state.with_port(address), mpsc::unbounded_channel());
+        if bound_at(&state.listeners, address).is_some_and(|listener| !listener.is_closed()) {
             return Err(ErrorKind::AddrInUse.into());
         }
-        let (listener, accepted) = mpsc::unbounded_channel();
-        port.listener = Some(listener);
+        state.listeners.insert(address, listener);
         Ok(Box::new(Listener { address, accepted: Mutex::new(accepted) }))
+    }
+
+    fn bind_udp(self: Arc<Self>, address: SocketAddr) -> io::Result<Box<dyn SimulatedUdpSocket>> {
+        let mut state = self.state.lock();
+        let (address, inbox) = (state.with_port(address), Arc::default());
+        if bound_at(&state.udp_sockets, address).is_some_and(|inbox| inbox.strong_count() > 0) {
+            return Err(ErrorKind::AddrInUse.into());
+        }
+        state.udp_sockets.insert(address, Arc::downgrade(&inbox));
+        Ok(Box::new(UdpSocket { network: self.clone(), address, inbox }))
     }
 
     fn connect(self: Arc<Self>, address: SocketAddr) -> BoxFuture<'static, io::Result<Box<dyn SimulatedStream>>> {
@@ -154,7 +209,7 @@ impl Simulator for Network {
                 let port = state.ports.entry(port).or_default();
                 port.connections.retain(|connection| connection.strong_count() > 0);
                 port.connections.push(connection);
-                port.listener.clone()
+                bound_at(&state.listeners, address)
             };
             listener.and_then(|listener| listener.send(server).ok()).ok_or(ErrorKind::ConnectionRefused)?;
             Ok(client)

@@ -21,12 +21,7 @@ pub fn in_time<T>(event: impl Future<Output = T>) -> impl Future<Output = T> {
 /// Polls a condition until it holds.
 #[track_caller]
 pub fn until(holds: impl Fn() -> bool) -> impl Future<Output = ()> {
-    in_time(async move {
-        let mut polling = POLLING;
-        while !holds() {
-            sleep(polling.fail()).await;
-        }
-    })
+    eventually("the condition", async move || holds())
 }
 
 /// The same for a condition that sends requests. `what` describes it in the failure.

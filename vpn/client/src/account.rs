@@ -277,9 +277,9 @@ impl Account {
     pub(crate) async fn payment(&self, kind: Kind, gateway: [u8; 32]) -> Result<Vec<u8>> {
         let (store, now, turn) = (self.store.clone(), self.now().await, self.paying.clone().lock_owned().await);
         // On another thread, so that the other gateway is not kept waiting.
-        let paying = tokio::task::spawn_blocking(move || {
+        let paying = nym_io::runtime::block_on_thread(move || async move {
             let _turn = turn;
-            match tokio::runtime::Handle::current().block_on(store.payment(ticket_type(kind), &gateway, now)) {
+            match store.payment(ticket_type(kind), &gateway, now).await {
                 Err(TicketbookError::NoTickets { .. }) => Err(Error::NoTickets(kind)),
                 payment => Ok(payment?),
             }

@@ -190,16 +190,14 @@ impl Client {
     }
 
     fn spawn(self, directory: Directory, wanted: watch::Receiver<Wanted>) -> JoinHandle<()> {
-        tokio::task::spawn_blocking(move || {
-            tokio::runtime::Handle::current().block_on(async {
-                tokio::select! {
-                    () = Box::pin(self.run(directory, wanted)) => {}
-                    () = Box::pin(self.buy_ahead()) => {}
-                }
-                self.way.send_replace(Way::Closed);
-                self.leave_mixnet().await;
-                self.account.settled().await;
-            });
+        nym_io::runtime::block_on_thread(move || async move {
+            tokio::select! {
+                () = Box::pin(self.run(directory, wanted)) => {}
+                () = Box::pin(self.buy_ahead()) => {}
+            }
+            self.way.send_replace(Way::Closed);
+            self.leave_mixnet().await;
+            self.account.settled().await;
         })
     }
 

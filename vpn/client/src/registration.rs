@@ -3,11 +3,11 @@
 
 mod mixnet;
 
+use nym_io::net::TcpStream;
 use nym_vpn_requests::lp::{Carrier, Client, PublicKeys, Role};
 use nym_vpn_requests::{Addresses, Claim, Registered};
 use nym_wireguard::{Hop, StaticSecret};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 
 use crate::gateways::Listed;
 use crate::tab::{Answer, Tab, soon};

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use futures::stream::{SplitSink, SplitStream};
 use futures::{SinkExt, StreamExt};
+use nym_admission::internals::holding;
 use nym_admission::{Peer, Places};
 use nym_sdk::mixnet::{
     AddressBook, InputMessage, MixnetClient, MixnetClientSender, MixnetMessageSender, Recipient, TransmissionLane,
@@ -83,16 +84,12 @@ impl Server {
     async fn accept(self: Arc<Self>, listener: TcpListener) {
         let places = Places::new(MOST_CONNECTIONS);
         nym_io::accept::serve(listener, MOST_CONNECTIONS, std::future::pending(), |stream, from, _| {
-            let (place, server) = (places.take(Peer::at(from.ip()), 1)?, self.clone());
-            Some(async move {
-                server.serve(stream).await;
-                drop(place);
-            })
+            Some(holding(places.take(Peer::at(from.ip()), 1)?, self.clone().serve(stream)))
         })
         .await;
     }
 
-    async fn serve(&self, stream: TcpStream) {
+    async fn serve(self: Arc<Self>, stream: TcpStream) {
         let Some((program, frames)) = self.admit(stream).await else { return };
         self.programs.send_modify(|programs| programs.push(program.clone()));
         tokio::select! {

@@ -10,11 +10,10 @@ mod websocket;
 use std::process::{Output, Stdio};
 
 use mixnet_rig::{TestMixnet, quiet};
-use nix::sys::signal::{SIGTERM, kill};
-use nix::unistd::Pid;
 use nym_exits::{Exit, Policy};
 use serde_json::Value;
 use test_support::in_time as soon;
+use test_support::process::{Signal, signal};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
@@ -88,7 +87,7 @@ impl Running {
     }
 
     async fn stop(mut self) {
-        kill(Pid::from_raw(self.process.id().unwrap().cast_signed()), SIGTERM).unwrap();
+        signal(self.process.id().unwrap(), Signal::SIGTERM).unwrap();
         assert!(soon(self.process.wait()).await.unwrap().success());
     }
 }

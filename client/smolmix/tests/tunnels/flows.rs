@@ -178,8 +178,7 @@ async fn a_thousand_tunnels_need_less_than_400_mb() {
         held.push(stream);
     }
     assert_eq!((router.counters.get("clients"), router.counters.get("connections")), (1000, 1000));
-    let status = std::fs::read_to_string("/proc/self/status").unwrap();
-    let kib: u64 = status.split_whitespace().skip_while(|word| *word != "VmHWM:").nth(1).unwrap().parse().unwrap();
-    println!("1000 tunnels, with their clients and servers: {} MB", kib * 1024 / 1_000_000);
-    assert!(kib * 1024 < 400_000_000);
+    let megabytes = test_support::process::peak_megabytes(std::process::id()).unwrap();
+    println!("1000 tunnels, with their clients and servers: {megabytes:.0} MB");
+    assert!(megabytes < 400.0);
 }

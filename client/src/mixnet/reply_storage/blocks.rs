@@ -300,7 +300,7 @@ impl ReceivedReplySurbsMap {
     }
 
     fn of(&self, sender: &AnonymousSenderTag) -> RefMut<'_, AnonymousSenderTag, ReceivedReplySurbs> {
-        let none = || ReceivedReplySurbs::new_retrieved(Vec::new(), OffsetDateTime::from(nym_io::clock::system_time()));
+        let none = || ReceivedReplySurbs::new_retrieved(Vec::new(), nym_io::clock::now_utc());
         self.0.senders.entry(*sender).or_insert_with(none)
     }
 
@@ -310,7 +310,7 @@ impl ReceivedReplySurbsMap {
         sender: &AnonymousSenderTag,
         blocks: impl IntoIterator<Item = ReplySurbWithKeyRotation>,
     ) {
-        let (mut held, received_at) = (self.of(sender), OffsetDateTime::from(nym_io::clock::system_time()));
+        let (mut held, received_at) = (self.of(sender), nym_io::clock::now_utc());
         held.last_received_at = received_at;
         held.blocks.extend(blocks.into_iter().map(|surb| ReceivedReplySurb { surb, received_at }));
     }

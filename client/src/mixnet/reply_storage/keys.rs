@@ -104,7 +104,7 @@ impl SentReplyKeys {
 
     /// Adds some as given now.
     pub fn insert_multiple(&self, keys: Vec<SurbEncryptionKey>) {
-        let sent_at = OffsetDateTime::from(nym_io::clock::system_time());
+        let sent_at = nym_io::clock::now_utc();
         keys.into_iter().for_each(|key| self.insert(UsedReplyKey { key: key.into(), sent_at, given_to: None }));
     }
 

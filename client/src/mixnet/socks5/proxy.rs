@@ -4,6 +4,7 @@ use std::future::poll_fn;
 use std::sync::Arc;
 use std::time::Duration;
 
+use nym_io::accept::Acceptor;
 use nym_io::net::{TcpListener, TcpStream};
 use nym_service_providers_common::socks5::Failure;
 use parking_lot::Mutex;
@@ -46,7 +47,7 @@ impl Proxy {
 
     /// Until the client ends.
     pub(super) async fn run(self: Arc<Self>, listener: TcpListener, mut inbox: Inbox) {
-        let mut connections = JoinSet::new();
+        let (mut connections, mut acceptor) = (JoinSet::new(), Acceptor::default());
         let mut inspections = interval(INSPECTION);
         inspections.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -56,7 +57,7 @@ impl Proxy {
                     None => return,
                 },
                 () = self.leaving.notified() => break,
-                (socket, _) = nym_io::accept::next(&listener), if connections.len() < MOST_CONNECTIONS => {
+                (socket, _) = acceptor.next(&listener), if connections.len() < MOST_CONNECTIONS => {
                     connections.spawn(self.clone().serve(socket));
                 }
                 _ = inspections.tick(), if connections.len() >= MOST_CONNECTIONS => self.latest().make_room(),

@@ -175,9 +175,7 @@ trait Backend: Send + Sync {
 impl<B: ReplyStorageBackend + Send + Sync> Backend for B {
     async fn take_out(&mut self, settings: &ReplySurbs) -> Result<SavedReplies> {
         tolerated(self.start_storage_session().await)?;
-        let saved =
-            tolerated(self.load_surb_storage(OffsetDateTime::from(nym_io::clock::system_time()) - ROTATION).await)?
-                .take();
+        let saved = tolerated(self.load_surb_storage(nym_io::clock::now_utc() - ROTATION).await)?.take();
         let empty = CombinedReplyStorage::new(
             settings.minimum_reply_surb_storage_threshold,
             settings.maximum_reply_surb_storage_threshold,

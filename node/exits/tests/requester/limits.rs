@@ -137,9 +137,7 @@ async fn a_thousand_clients_with_endless_servers_take_less_than_400_mb() {
     }
     assert_eq!(rig.counters.get("clients"), 1000);
     rig.serves_others().await;
-    let status = std::fs::read_to_string("/proc/self/status").unwrap();
-    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB")).unwrap();
-    let megabytes = peak.trim().parse::<u64>().unwrap() * 1024 / 1_000_000;
-    println!("1000 clients: {megabytes} MB at most, their servers included; {} packets wait", rig.direct.backlog());
-    assert!(megabytes < 400);
+    let megabytes = test_support::process::peak_megabytes(std::process::id()).unwrap();
+    println!("1000 clients: {megabytes:.0} MB at most, their servers included; {} packets wait", rig.direct.backlog());
+    assert!(megabytes < 400.0);
 }

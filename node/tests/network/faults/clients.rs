@@ -6,12 +6,12 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::future::join_all;
 use mixnet_rig::{TestMixnet, quiet};
-use nix::sys::signal::Signal;
 use nym_node::{DropReason, unix_time};
 use nym_node_requests::GatewayMessage;
 use nym_packets::{AckKey, Acknowledged, Frame, FrameVersion, HeaderPlan, KeyRotation, PacketSize, ReplyBlock};
 use nym_sdk::mixnet::MixnetMessageSender;
 use rand::rngs::OsRng;
+use test_support::process::Signal;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_tungstenite::client_async;
@@ -51,7 +51,7 @@ async fn a_slow_client_fills_its_own_mailbox_only() {
 
 #[test]
 fn silent_callers_are_sent_away() {
-    test_support::simulate(1, async |_| {
+    test_support::simulate(1, async |network| {
         let mixnet = TestMixnet::start(1).await;
         let gateway = (Ipv4Addr::LOCALHOST, mixnet.directory.nodes[GATEWAY].entry.as_ref().unwrap().ws_port).into();
         let connect = async |address| nym_io::net::TcpStream::connect(address).await.unwrap();
@@ -66,6 +66,7 @@ fn silent_callers_are_sent_away() {
             // A reset is an end, too.
             let _ = in_time(stream.read_to_end(&mut Vec::new())).await;
         }
+        assert!(network.elapsed() < Duration::from_secs(60), "{:?}", network.elapsed());
     });
 }
 
@@ -165,6 +166,6 @@ async fn five_thousand_idle_clients_take_less_than_300_megabytes() {
         connection.settle().await;
     }
     let megabytes = mixnet.nodes[GATEWAY].peak_megabytes();
-    println!("a gateway with 5000 idle clients: {megabytes} MB");
-    assert!(megabytes < 300);
+    println!("a gateway with 5000 idle clients: {megabytes:.0} MB");
+    assert!(megabytes < 300.0);
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use nix::sys::signal::Signal;
 use nym_node::DropReason;
+use test_support::process::Signal;
 
 use super::{GATEWAY, Mixnet, Traffic, in_time, until};
 use crate::client::{Client, Connection, Delivery};

@@ -1,13 +1,13 @@
 //! Mixnodes that are killed, restarted, or bad.
 
 use std::net::SocketAddr;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use nix::sys::signal::Signal;
 use nym_node::DropReason;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use test_support::process::Signal;
+use test_support::{Interference, Relay};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::watch;
 
 use super::{Mixnet, Traffic, in_time, until};
 use crate::client::Client;
@@ -55,55 +55,32 @@ async fn a_mix_that_is_restarted_in_good_order_loses_no_packet() {
 
 #[tokio::test]
 async fn messages_arrive_although_a_node_of_each_layer_drops_everything() {
-    with_a_bad_node_in_each_layer(None).await;
+    with_a_bad_node_in_each_layer(Interference::Discard).await;
 }
 
 #[tokio::test]
 async fn messages_arrive_once_although_a_node_of_each_layer_delays_everything() {
-    with_a_bad_node_in_each_layer(Some(Duration::from_millis(500))).await;
+    with_a_bad_node_in_each_layer(Interference::Delay(Duration::from_millis(500))).await;
 }
 
-async fn with_a_bad_node_in_each_layer(delay: Option<Duration>) {
+async fn with_a_bad_node_in_each_layer(interference: Interference) {
     let mut mixnet = Mixnet::start(12, 1).await;
-    let mut were_used = Vec::new();
+    let mut relays = Vec::new();
     for node in &mut mixnet.directory.listed[..3] {
         let real = SocketAddr::new(node.basic.ip_addresses[0], node.basic.mix_port);
         let listener = TcpListener::bind((real.ip(), 0)).await.unwrap();
-        node.basic.mix_port = listener.local_addr().unwrap().port();
-        let (used, was_used) = watch::channel(false);
-        were_used.push(was_used);
-        tokio::spawn(async move {
-            while let Ok((caller, _)) = listener.accept().await {
-                tokio::spawn(obstruct(caller, real, delay, used.clone()));
-            }
-        });
+        let relay = Relay::start(listener, real, interference).unwrap();
+        node.basic.mix_port = relay.address.port();
+        relays.push(relay);
     }
     mixnet.directory.publish();
     let (mut traffic, mut sent) = (Traffic::between(&mixnet, [12, 12], ACK_WAIT).await, 0);
     // One more round after each has done its harm, in which late copies arrive.
     let mut is_last = false;
     while !is_last {
-        is_last = were_used.iter().all(|was_used| *was_used.borrow());
+        is_last = relays.iter().all(|relay| relay.bytes().load(Ordering::SeqCst) > 0);
         traffic.send(sent..sent + 10).await;
         sent += 10;
         traffic.receive(sent).await;
     }
-}
-
-/// Stands before a node's port and passes on what comes after `delay`, or never.
-async fn obstruct(
-    mut caller: TcpStream,
-    node: SocketAddr,
-    delay: Option<Duration>,
-    used: watch::Sender<bool>,
-) -> std::io::Result<()> {
-    let (mut node, mut bytes) = (TcpStream::connect(node).await?, vec![0; 1 << 20]);
-    while let read @ 1.. = caller.read(&mut bytes).await? {
-        if let Some(delay) = delay {
-            tokio::time::sleep(delay).await;
-            node.write_all(&bytes[..read]).await?;
-        }
-        used.send_replace(true);
-    }
-    Ok(())
 }

@@ -216,13 +216,7 @@ impl AsyncWrite for TcpStream {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match &mut self.get_mut().0 {
-            Kind::System(stream) => Pin::new(stream).poll_shutdown(context),
-            Kind::Simulated(stream) => {
-                stream.shutdown();
-                Poll::Ready(Ok(()))
-            }
-        }
+        Pin::new(&mut self.get_mut().split().1).poll_shutdown(context)
     }
 }
 

@@ -6,10 +6,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use localnet::{Localnet, Parameters, Setup};
 use nym_api_requests::scores::{Monitors, Report, ReportBody, Scores, WINDOW};
-use tokio::time::{sleep, timeout};
+use test_support::process::processor_seconds;
 
 use crate::Options;
-use crate::process::processor_seconds;
 use crate::row::{Goal, Row};
 
 const NODES: u32 = 1000;
@@ -70,14 +69,10 @@ async fn recomputing(setup: Setup, report: &ReportBody, options: &Options) -> Re
 
     network.start_signers().await?;
     network.make_keys().await?;
-    let exchanged = async {
-        for signer in &network.signers {
-            while !signer.api().scores().await.is_ok_and(|said| said == scores.list()) {
-                sleep(Duration::from_millis(200)).await;
-            }
-        }
-    };
-    timeout(Duration::from_secs(180), exchanged).await.context("members do not agree on the scores")?;
+    for signer in &network.signers {
+        let agrees = async || signer.api().scores().await.is_ok_and(|said| said == scores.list());
+        test_support::eventually("agreement on the scores", agrees).await;
+    }
     let mut explain = tokio::process::Command::new(options.programs.join("nym-api"));
     let started = Instant::now();
     let said = explain.arg("-c").arg(network.env_file()).args(["score", "--explain", "1"]).output().await?;

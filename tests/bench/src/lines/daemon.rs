@@ -81,7 +81,7 @@ impl Bench<'_> {
             }
         } else {
             self.connect("off").await?;
-            let megabytes = crate::process::resident_megabytes(daemon.pid().context("the daemon has ended")?)?;
+            let megabytes = test_support::process::resident_megabytes(daemon.pid().context("the daemon has ended")?)?;
             rows.push(Row::new("the connected daemon, idle after these downloads", megabytes, "MB", Goal::Below(50.0)));
         }
         self.run("nym-vpnc disconnect").await?;

@@ -8,11 +8,11 @@ use anyhow::{Context, Result, ensure};
 use mixnet_rig::directory::{Directory, ask};
 use nym_vpnc::gateways::{Choice, Wish};
 use nym_vpnc::{Home, ProxySettings, Settings};
+use test_support::process::written_bytes;
 use tokio::process::Command;
 
 use super::line::{Addressing, Line, shell};
 use crate::nym_node::Node;
-use crate::process::written_bytes;
 
 /// Of the entry, and of the exit.
 const COUNTRIES: [&str; 2] = ["CH", "JP"];
@@ -82,6 +82,6 @@ impl Network {
     }
 
     pub fn written_by_gateways(&self) -> Result<Vec<f64>> {
-        self.nodes[..2].iter().map(|node| written_bytes(node.pid()?)).collect()
+        self.nodes[..2].iter().map(|node| Ok(written_bytes(node.pid()?)?)).collect()
     }
 }

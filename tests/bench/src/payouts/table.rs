@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, ensure};
 use localnet::Localnet;
 use nyxd_client::AccountId;
+use test_support::process::peak_megabytes;
 use tokio::process::Command;
 
 use crate::Options;
-use crate::process::peak_megabytes;
 use crate::row::{Goal, Row};
 
 /// Between two readings of the peak memory, which the kernel reports only while the process runs.

@@ -4,8 +4,7 @@ use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use futures::{StreamExt, TryStreamExt};
-
-use crate::process;
+use test_support::process;
 
 /// A signer's process.
 pub struct LoadTarget {

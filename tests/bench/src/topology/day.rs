@@ -33,8 +33,8 @@ use rand::seq::IteratorRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 use reqwest::Url;
 use serde_json::{Value, json};
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
-use tokio::net::{TcpListener, TcpStream};
+use test_support::{Interference, Relay};
+use tokio::net::TcpListener;
 
 use crate::Options;
 use crate::node::Node;
@@ -91,7 +91,8 @@ async fn day(count: u32, status: &Value) -> Result<Cost> {
     network.begin_epoch(HOURS[0].0 - 1);
     network.publish(&servers);
 
-    let url = servers.clone().serve().await?;
+    let relay = servers.clone().serve().await?;
+    let url: Url = format!("http://{}", relay.address).parse()?;
     let contract = AccountId::new("n", &[1; 32]).map_err(anyhow::Error::msg)?;
     let chain = Some(ChainSource { endpoints: vec![url.clone(), url.clone()], contract, monitors: None });
     // A refresh is due at each of the SDK's looks, because five minutes have passed.
@@ -99,7 +100,7 @@ async fn day(count: u32, status: &Value) -> Result<Cost> {
     let settings = Settings { look, refresh, request_timeout, ..Settings::default() };
     let mut client = Follower::new(Sources { nym_apis: vec![url], chain }, settings)?;
     client.read().await?;
-    let mut cost = Cost { start: servers.take().0, ..Cost::default() };
+    let mut cost = Cost { start: servers.take(&relay).0, ..Cost::default() };
 
     for (epoch, weight) in HOURS {
         network.begin_epoch(epoch);
@@ -117,7 +118,7 @@ async fn day(count: u32, status: &Value) -> Result<Cost> {
             let is_current = seen.status.epoch == epoch && seen.status.confirmation == Confirmation::TwoEndpoints;
             ensure!(is_current, "in epoch {epoch} the client has {}", seen.status);
         }
-        let (bytes, chain_requests, api_requests) = servers.take();
+        let (bytes, chain_requests, api_requests) = servers.take(&relay);
         (cost.day, cost.last_hour) = (cost.day + weight * bytes, bytes);
         cost.chain_requests = cost.chain_requests.max(chain_requests);
         cost.api_requests += weight * f64::from(api_requests);
@@ -280,19 +281,18 @@ struct Servers {
     status: Value,
     commitment: Mutex<Vec<u8>>,
     cache: Cache,
-    bytes: AtomicU32,
     chain_requests: AtomicU32,
     api_requests: AtomicU32,
 }
 
 impl Servers {
     /// Bytes, chain requests and nym-api requests since the last time.
-    fn take(&self) -> (f64, u32, u32) {
+    fn take(&self, relay: &Relay) -> (f64, u32, u32) {
         let take = |counter: &AtomicU32| counter.swap(0, Ordering::SeqCst);
-        (take(&self.bytes).into(), take(&self.chain_requests), take(&self.api_requests))
+        (take(relay.bytes()).into(), take(&self.chain_requests), take(&self.api_requests))
     }
 
-    async fn serve(self: Arc<Self>) -> Result<Url> {
+    async fn serve(self: Arc<Self>) -> Result<Relay> {
         let file = async |State(servers): State<Arc<Self>>, Path(path): Path<String>| {
             servers.api_requests.fetch_add(1, Ordering::SeqCst);
             let file = tokio::task::block_in_place(|| servers.cache.file(&path)).ok_or(StatusCode::NOT_FOUND)?;
@@ -301,18 +301,9 @@ impl Servers {
         let rpc = async |State(servers): State<Arc<Self>>, uri: axum::http::Uri| Json(servers.answer(uri.path()));
         let routes = Router::new().route("/v1/topology/{*path}", get(file)).fallback(rpc).with_state(self.clone());
         let (inner, outer) = (TcpListener::bind("127.0.0.1:0").await?, TcpListener::bind("127.0.0.1:0").await?);
-        let (target, url) = (inner.local_addr()?, format!("http://{}", outer.local_addr()?).parse()?);
+        let relay = Relay::start(outer, inner.local_addr()?, Interference::None)?;
         tokio::spawn(axum::serve(inner, routes).into_future());
-        tokio::spawn(async move {
-            while let (Ok((mut client, _)), Ok(mut server)) = (outer.accept().await, TcpStream::connect(target).await) {
-                let servers = self.clone();
-                tokio::spawn(async move {
-                    let ((request, to_client), (answer, to_server)) = (client.split(), server.split());
-                    tokio::try_join!(servers.relay(request, to_server), servers.relay(answer, to_client))
-                });
-            }
-        });
-        Ok(url)
+        Ok(relay)
     }
 
     fn answer(&self, path: &str) -> Value {
@@ -328,15 +319,5 @@ impl Servers {
                 "proofOps": null, "height": "1", "codespace": ""}})
         };
         json!({"jsonrpc": "2.0", "id": -1, "result": result})
-    }
-
-    /// Counts bytes before it passes them on, so a client's are counted when it has its answer.
-    async fn relay(&self, mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> Result<()> {
-        let mut buffer = vec![0; 1 << 16];
-        while let length @ 1.. = from.read(&mut buffer).await? {
-            self.bytes.fetch_add(length.try_into()?, Ordering::SeqCst);
-            to.write_all(&buffer[..length]).await?;
-        }
-        Ok(to.shutdown().await?)
     }
 }

@@ -44,7 +44,7 @@ impl WireguardGo {
 
     /// User and system time so far.
     pub fn processor_seconds(&self) -> Result<f64> {
-        crate::process::processor_seconds(self.child.id().context("wireguard-go has ended")?)
+        Ok(test_support::process::processor_seconds(self.child.id().context("wireguard-go has ended")?)?)
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
 use nyxlet::chain::Mining;
 use serde_json::{Value, json};
@@ -21,11 +20,10 @@ impl World {
     }
 
     pub fn wait_for_mempool(&self, child: &mut Child, transactions: usize) {
-        let begun = Instant::now();
-        while self.chain.chain().waiting().0 < transactions {
-            assert!(child.try_wait().unwrap().is_none() && begun.elapsed() < Duration::from_secs(120));
-            std::thread::sleep(Duration::from_millis(10));
-        }
+        test_support::wait_for(|| {
+            assert_eq!(child.try_wait().unwrap(), None);
+            self.chain.chain().waiting().0 >= transactions
+        });
     }
 
     pub async fn resume_blocks(&self) {

@@ -5,13 +5,14 @@ use std::fs;
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::{Child, Output, Stdio};
+use std::process::{Output, Stdio};
 
 use bip39::Mnemonic;
 use cw4::Member;
 use localnet::command;
 use nym_api::{Config, Secret};
 use serde_json::Value;
+use test_support::process::KilledOnDrop;
 
 use crate::network::{Processes, eventually};
 use crate::user::{TYPE, ticket_of};
@@ -203,7 +204,7 @@ pub fn doctor(network: &Processes, index: usize) -> Output {
 
 /// `dkg status --watch`, as long as it is watched.
 pub struct Watch {
-    program: Child,
+    _program: KilledOnDrop,
     phases: Box<dyn Iterator<Item = String> + Send>,
     first: String,
 }
@@ -220,7 +221,7 @@ impl Watch {
         let statuses = lines.filter_map(|line| serde_json::from_str::<Value>(&line).ok());
         let mut phases = statuses.map(|status| status["phase"].as_str().unwrap().to_owned());
         let first = phases.next().expect("it shows a status before it ends");
-        Self { program, phases: Box::new(phases), first }
+        Self { _program: KilledOnDrop(program), phases: Box::new(phases), first }
     }
 
     /// The phases that it shows until the ceremony is over. How many those are depends on how busy the machine is.
@@ -234,12 +235,5 @@ impl Watch {
             }
         }
         seen
-    }
-}
-
-impl Drop for Watch {
-    fn drop(&mut self) {
-        let _ = self.program.kill();
-        let _ = self.program.wait();
     }
 }

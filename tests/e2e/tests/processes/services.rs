@@ -8,7 +8,8 @@ use localnet::{Setup, command, free_port};
 use nym_api::Config;
 use nym_api::config::MonitorPurchases;
 use serde_json::Value;
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use test_support::{Interference, Relay};
+use tokio::net::TcpSocket;
 
 use crate::network::eventually;
 
@@ -30,13 +31,6 @@ fn start(name: &str, folder: &Path) -> Child {
     let log = fs::File::create(folder.join(format!("{name}.log"))).unwrap();
     service.env("CREDENTIALS_DIRECTORY", folder.join("credentials")).env("RUST_LOG", "info");
     service.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(log).spawn().unwrap()
-}
-
-async fn forward(listener: TcpListener, target: String) {
-    while let Ok((mut caller, _)) = listener.accept().await {
-        let mut target = TcpStream::connect(&target).await.unwrap();
-        tokio::spawn(async move { tokio::io::copy_bidirectional(&mut caller, &mut target).await });
-    }
 }
 
 /// Empty unless the request succeeds.
@@ -97,7 +91,7 @@ async fn a_node_and_a_signer_wait_for_their_chain_and_the_printed_command_bonds_
     eventually("the count of RPC nodes", || has("rpc_nodes 1")).await;
     assert!(has("rpc_nodes_answering 0").await);
 
-    tokio::spawn(forward(port.listen(64).unwrap(), chain));
+    Relay::start(port.listen(64).unwrap(), chain.parse().unwrap(), Interference::None).unwrap();
     for line in ["rpc_nodes_answering 1", "validators 1", "quorum_signers_serving 1"] {
         eventually(line, || has(line)).await;
     }

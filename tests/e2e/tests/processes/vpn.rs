@@ -12,6 +12,7 @@ use nym_ecash::EcashDay;
 use nym_ticketbooks::Store;
 use nym_vpnc::{Account, Home, Kind, TICKETS, ticket_type};
 use person::{Person, download, server, soon, tickets};
+use test_support::process::{Signal, signal};
 
 use crate::proxy::{Proxy, TOKEN};
 
@@ -47,9 +48,7 @@ async fn a_stranger_buys_tickets_runs_out_of_them_in_a_download_and_outlives_bot
     let mut restarted = Vec::new();
     for node in HOPS.map(|hop| &network.nodes[hop]) {
         let (process, command) = (node.process().unwrap(), node.command().unwrap());
-        assert!(
-            std::process::Command::new("kill").args(["-KILL", &process.pid().to_string()]).status().unwrap().success()
-        );
+        signal(process.pid(), Signal::SIGKILL).unwrap();
         until(async || process.ended().is_some()).await;
         let arguments: Vec<_> = command[1..].iter().map(String::as_str).chain(["--until-stdin-ends"]).collect();
         restarted.push(Process::start(command[0].as_ref(), &arguments, process.log()).unwrap());

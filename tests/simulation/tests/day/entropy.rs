@@ -4,26 +4,24 @@
 //! through which Rust's libraries reach the `getrandom` system call.
 #![allow(unsafe_code, reason = "it defines and calls C functions")]
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::ffi::{c_long, c_uint, c_void};
 use std::sync::atomic::{AtomicPtr, Ordering};
+
+use rand::{RngCore, SeedableRng};
+use rand_chacha::ChaCha8Rng;
 
 type Syscall = unsafe extern "C" fn(c_long, ...) -> c_long;
 
 thread_local! {
-    static STATE: Cell<Option<u64>> = const { Cell::new(None) };
+    static RNG: RefCell<Option<ChaCha8Rng>> = const { RefCell::new(None) };
 }
 
 pub fn seed_this_thread(seed: u64) {
-    STATE.set(Some(seed));
-}
-
-/// SplitMix64.
-fn next(state: &mut u64) -> [u8; 8] {
-    *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    let mixed = (*state ^ (*state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    (mixed ^ (mixed >> 31)).to_le_bytes()
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    // The network draws from the first stream of this seed.
+    rng.set_stream(1);
+    RNG.set(Some(rng));
 }
 
 /// The C library's function. Locks call `syscall`, so this takes none.
@@ -39,13 +37,16 @@ fn system() -> Syscall {
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getrandom(buffer: *mut u8, len: usize, flags: c_uint) -> c_long {
-    // SAFETY: the caller's arguments are passed on.
-    let Some(mut state) = STATE.get() else { return unsafe { system()(libc::SYS_getrandom, buffer, len, flags) } };
-    for start in (0..len).step_by(8) {
-        // SAFETY: the caller has room for `len` bytes.
-        unsafe { buffer.add(start).copy_from(next(&mut state).as_ptr(), (len - start).min(8)) };
-    }
-    STATE.set(Some(state));
+    let Some(bytes) = RNG.with_borrow_mut(|rng| {
+        let (rng, mut bytes) = (rng.as_mut()?, vec![0; len]);
+        rng.fill_bytes(&mut bytes);
+        Some(bytes)
+    }) else {
+        // SAFETY: the caller's arguments are passed on.
+        return unsafe { system()(libc::SYS_getrandom, buffer, len, flags) };
+    };
+    // SAFETY: the caller has room for `len` bytes.
+    unsafe { buffer.copy_from(bytes.as_ptr(), len) };
     c_long::try_from(len).unwrap()
 }
 
@@ -54,7 +55,7 @@ unsafe extern "C" fn getrandom(buffer: *mut u8, len: usize, flags: c_uint) -> c_
 unsafe extern "C" fn syscall(number: c_long, a: *mut u8, b: usize, c: usize, d: usize, e: usize, f: usize) -> c_long {
     // SAFETY: the caller's arguments are passed on.
     unsafe {
-        if number == libc::SYS_getrandom && STATE.get().is_some() {
+        if number == libc::SYS_getrandom && RNG.with_borrow(Option::is_some) {
             getrandom(a, b, 0)
         } else {
             system()(number, a, b, c, d, e, f)

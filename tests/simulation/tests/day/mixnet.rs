@@ -15,13 +15,25 @@ use tempfile::TempDir;
 use test_support::{Fault, Network, in_time};
 use tokio::time::sleep;
 
+use self::Event::{Break, DirectoryOutage, Kill, Nothing, Partition, PowerCut, Stop};
+
 /// The nodes before them are the three mixnodes.
 pub const GATEWAYS: [usize; 2] = [3, 4];
 const DIRECTORY_PORT: u16 = 8000;
 const EPOCHS_PER_ROTATION: u32 = 4;
-/// How long a fault may last, in seconds. `NYM_LONGEST_FAULT` replaces the last: a recipient remembers messages for only 30 minutes, so
-/// faults that overlap for longer cause duplicates.
-const DURATIONS: [u32; 6] = [1, 5, 20, 90, 400, 500];
+/// How long a fault may last, in seconds.
+const DURATIONS: [u64; 6] = [1, 5, 20, 90, 400, 1500];
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Event {
+    Stop,
+    Kill,
+    PowerCut,
+    Partition,
+    Break(Fault),
+    DirectoryOutage,
+    Nothing,
+}
 
 pub struct Mixnet {
     pub directory: Directory,
@@ -79,30 +91,27 @@ impl Mixnet {
     }
 
     pub async fn cause_fault(&mut self, network: &Network, rng: &mut ChaCha8Rng) {
-        let mut durations = DURATIONS;
-        durations[5] = crate::setting("NYM_LONGEST_FAULT", durations[5]);
         let index = rng.gen_range(0..self.hosts.len());
-        let duration = Duration::from_secs((*durations.choose(rng).unwrap()).into());
+        let duration = Duration::from_secs(*DURATIONS.choose(rng).unwrap());
         let host = &mut self.hosts[index];
         let port = *host.ports().choose(rng).unwrap();
-        let faults = ["stop", "kill", "power cut", "partition", "reset", "blackhole", "directory outage", "none"];
-        let fault = *faults.choose(rng).unwrap();
-        println!("event {:?}: {fault} at node {index}, port {port}, for {duration:?}", network.elapsed());
-        match fault {
-            "partition" => network.partition(port, duration),
-            "reset" => network.break_connections(port, Fault::Reset),
-            "blackhole" => network.break_connections(port, Fault::Blackhole),
-            "directory outage" => network.partition(DIRECTORY_PORT, duration),
-            "power cut" => {
+        let [reset, blackhole] = [Fault::Reset, Fault::Blackhole].map(Break);
+        let event = *[Stop, Kill, PowerCut, Partition, reset, blackhole, DirectoryOutage, Nothing].choose(rng).unwrap();
+        println!("event {:?}: {event:?} at node {index}, port {port}, for {duration:?}", network.elapsed());
+        match event {
+            Partition => network.partition(port, duration),
+            Break(fault) => network.break_connections(port, fault),
+            DirectoryOutage => network.partition(DIRECTORY_PORT, duration),
+            PowerCut => {
                 for port in host.ports() {
                     network.break_connections(port, Fault::Blackhole);
                     network.partition(port, duration);
                 }
             }
-            _ => {}
+            Stop | Kill | Nothing => {}
         }
-        if let Some(node) = host.node.take_if(|_| ["stop", "kill", "power cut"].contains(&fault)) {
-            if fault == "stop" {
+        if let Some(node) = host.node.take_if(|_| [Stop, Kill, PowerCut].contains(&event)) {
+            if event == Stop {
                 node.stop().await;
             }
             host.restart_at = network.elapsed() + duration;

@@ -72,3 +72,18 @@ fn a_partition_delays_data_and_a_blackhole_loses_it() {
         }
     });
 }
+
+#[test]
+fn datagrams_are_reordered_and_some_are_lost() {
+    simulate(1, async |network| {
+        let bind = || nym_io::runtime::simulator().unwrap().bind_udp(([127, 0, 0, 1], 0).into()).unwrap();
+        let (sender, receiver) = (bind(), bind());
+        (0..1000_u16).for_each(|number| sender.send_to(&number.to_be_bytes(), receiver.local_addr()));
+        network.partition(receiver.local_addr().port(), Duration::from_secs(1));
+        sender.send_to(b"in the partition", receiver.local_addr());
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        let arrived: Vec<_> = std::iter::from_fn(|| receiver.try_receive()).collect();
+        assert!((950..1000).contains(&arrived.len()) && !arrived.is_sorted());
+        assert!(arrived.iter().all(|(from, datagram)| *from == sender.local_addr() && datagram.len() == 2));
+    });
+}

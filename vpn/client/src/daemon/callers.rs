@@ -10,6 +10,7 @@ use std::pin::pin;
 
 use clap::Parser;
 use nix::unistd::{Gid, Group, Uid, User, getgrouplist};
+use nym_io::accept::Acceptor;
 use nym_keyfiles::failed;
 use nym_program::{Exit, sentence};
 use tokio::io::{AsyncReadExt, BufReader};
@@ -50,10 +51,10 @@ impl Listener {
     }
 
     pub(super) async fn serve(self, home: Home, daemon: Daemon) -> Infallible {
-        let mut callers = JoinSet::new();
+        let (mut callers, mut acceptor) = (JoinSet::new(), Acceptor::default());
         loop {
             tokio::select! {
-                (stream, _) = nym_io::accept::retrying(|| self.socket.accept()), if callers.len() < MOST_CALLERS => {
+                (stream, _) = acceptor.retry(|| self.socket.accept()), if callers.len() < MOST_CALLERS => {
                     let is_root = stream.peer_cred().ok().and_then(|caller| self.admit(caller));
                     let daemon = is_root.map(|is_caller_root| Daemon { is_caller_root, ..daemon.clone() });
                     callers.spawn_local(converse(stream, home.clone(), daemon));

@@ -5,7 +5,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::net::SocketAddr;
 use std::time::Duration;
 
-use nym_io::accept::retrying;
+use nym_io::accept::Acceptor;
 use nym_keyfiles::failed;
 use nym_program::{hangup, sentence, stop_signal};
 use serde_json::json;
@@ -41,6 +41,7 @@ pub async fn run(context: Context) -> Result<()> {
     let (mut callers, mut listeners, mut looks, mut news) =
         (JoinSet::new(), JoinSet::new(), interval(LOOK), vpn.status());
     news.mark_changed();
+    let mut acceptor = Acceptor::default();
     // Whoever has asked for the end learns of it when the line closes.
     let _asker = loop {
         tokio::select! {
@@ -51,7 +52,7 @@ pub async fn run(context: Context) -> Result<()> {
                 let status = news.borrow_and_update().clone();
                 context.output.print(describe(&context, &status), &json!(status));
             }
-            (stream, _) = retrying(|| listener.accept()), if callers.len() + listeners.len() < MOST_CALLERS => {
+            (stream, _) = acceptor.retry(|| listener.accept()), if callers.len() + listeners.len() < MOST_CALLERS => {
                 callers.spawn(request(stream, owner));
             }
             Some(called) = callers.join_next() => if let Ok(Some((line, request))) = called {

@@ -44,10 +44,14 @@ async fn world_with(configs: Vec<Config>, ticket_bytes: Option<u64>, options: Vp
 
 /// So many tickets for entries, and for exits.
 async fn give(person: &Person, tickets: [u64; 2]) {
+    give_from(&MINT, person, tickets).await;
+}
+
+async fn give_from(mint: &Mint, person: &Person, tickets: [u64; 2]) {
     let store = Store::open(&person.home.path(TICKETS)).await.unwrap();
     let today = EcashDay::containing(nyxd_client::machine_time()).unwrap();
     for (kind, tickets) in [Kind::Entry, Kind::Exit].into_iter().zip(tickets).filter(|(_, tickets)| *tickets > 0) {
-        let (bundle, revision) = MINT.bundle(ticket_type(kind));
+        let (bundle, revision) = mint.bundle(ticket_type(kind));
         store.import_bundle(&bundle, revision, 0..tickets, today).await.unwrap();
     }
     store.close().await;

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use mixnet_rig::vpn::gateway;
-use nym_vpnc::{State, Status};
+use mixnet_rig::vpn::{Mint, gateway, paid_gateway};
+use nym_network::Network;
+use nym_vpnc::{Account, State, Status, Vpn};
 use tokio::net::UdpSocket;
 
 use crate::person::{Person, download, server, soon, tickets};
 use crate::proxies::socks;
 use crate::tap::{Cut, Tap};
-use crate::{ENTRY, EXIT, MINT, give, identity, paid, world};
+use crate::{ENTRY, EXIT, MINT, give, give_from, identity, paid, world};
 
 const TICKET: u64 = 1_000_000;
 
@@ -143,23 +144,34 @@ async fn an_exit_that_gets_its_entry_barred_is_barred_with_it() {
     assert!(status.avoided[&identity(&gateways, EXIT)].starts_with("may have flooded"), "{status}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "waits for five silences: scripts/test --all"]
-async fn tunnels_that_are_broken_as_soon_as_they_stand_empty_no_book() {
-    let configs = (0..7).map(|_| paid("JP", None)).chain([gateway("CH")]).collect();
-    let (mut gateways, person) = world(configs, None).await;
-    give(&person, [0, 50]).await;
-    let (mut status, mut broken) = (person.connects().await, Vec::new());
-    while let Some(exit) = status.exit {
-        gateways.kill((0..7).find(|number| identity(&gateways, *number) == exit.identity).unwrap());
-        broken.push(exit.identity);
-        let is_settled = |status: &Status| match status.state {
-            State::Connected { .. } => status.exit.as_ref().is_some_and(|exit| !broken.contains(&exit.identity)),
-            _ => matches!(status.state, State::Error { .. }),
+#[test]
+fn tunnels_that_are_broken_as_soon_as_they_stand_empty_no_book() {
+    test_support::simulate_with_sqlite(1, async |_| {
+        // The shared one has the system's date.
+        let mint = Mint::default();
+        let configs = (0..7).map(|_| paid_gateway("JP", mint.tickets(), None)).chain([gateway("CH")]).collect();
+        let (mut gateways, person) = world(configs, None).await;
+        give_from(&mint, &person, [0, 50]).await;
+        let mut settings = person.home.settings().unwrap();
+        settings.proxy.enabled = false;
+        let network = Network::read_env_file(settings.env_file.as_ref().unwrap()).unwrap();
+        let account = async || Account::open(person.home.clone(), network.clone()).await.unwrap();
+        let vpn = Vpn::start(account().await, settings).await.unwrap();
+        let (mut changes, mut broken) = (vpn.status(), Vec::new());
+        let status = loop {
+            let is_settled = |status: &Status| match status.state {
+                State::Connected { .. } => status.exit.as_ref().is_some_and(|exit| !broken.contains(&exit.identity)),
+                _ => matches!(status.state, State::Error { .. }),
+            };
+            let status = soon(changes.wait_for(is_settled)).await.unwrap().clone();
+            let Some(exit) = status.exit else { break status };
+            gateways.kill((0..7).find(|number| identity(&gateways, *number) == exit.identity).unwrap());
+            broken.push(exit.identity);
         };
-        status = person.sees(is_settled).await;
-    }
-    assert_eq!((broken.len(), person.left().await), (5, [0, 45]), "{status}");
+        soon(vpn.disconnect()).await;
+        let left: Vec<_> = account().await.ticketbooks().await.unwrap().iter().map(|book| book.left()).collect();
+        assert_eq!((broken.len(), left), (5, vec![45]), "{status}");
+    });
 }
 
 /// An application sends a datagram, and is answered without end: until the client is so.
