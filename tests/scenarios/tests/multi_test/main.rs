@@ -11,6 +11,7 @@ mod migration;
 mod owed;
 mod payments;
 mod together;
+mod upstream;
 mod vesting_tokens;
 
 use nym_contract_scenarios::{MultiTest, Scenario, leases, mixnet, quorum, vesting};
