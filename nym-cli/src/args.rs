@@ -164,6 +164,14 @@ enum Mixnet {
     Admin(admin::Command),
     /// End an epoch that the signers have left overdue, so that undelegations and unbondings take effect. Any account may
     AdvanceEpoch,
+    /// Execute undelegations and unbondings that have waited for two epochs, or for a day. Any account may
+    CompleteExits {
+        /// The staker whose requests to execute [default: your account]
+        address: Option<String>,
+        /// Execute the requests of all stakers
+        #[arg(long, conflicts_with = "address")]
+        all: bool,
+    },
 }
 
 impl Cli {
@@ -247,6 +255,9 @@ fn execute(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
             Command::Service(command) => command.run(&session).await,
             Command::Mixnet(Mixnet::Query(command)) => command.run(&session).await,
             Command::Mixnet(Mixnet::AdvanceEpoch) => admin::advance_epoch(&session).await,
+            Command::Mixnet(Mixnet::CompleteExits { address, all }) => {
+                admin::complete_exits(&session, address, all).await
+            }
             Command::Mixnet(Mixnet::Admin(command)) => command.run(&session).await,
             Command::Mixnet(Mixnet::Delegators(command)) => command.run(&session).await,
             Command::Mixnet(Mixnet::Operators(command)) => command.run(&session).await,

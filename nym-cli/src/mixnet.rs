@@ -1,6 +1,7 @@
 //! The mixnet contract: operators, delegators, and what anybody may ask.
 
 pub mod delegators;
+pub(crate) mod exits;
 pub(crate) mod listing;
 pub(crate) mod moments;
 pub mod operators;

@@ -10,7 +10,8 @@ use nym_contracts_common::{check_and_bump_contract_version, store_build_informat
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, INITIAL_MINIMUM_PLEDGE, PACKAGE_NAME};
 use crate::error::ContractError;
 use crate::msg::{
-    AnyExecuteMsg, AnyQueryMsg, ApprovalQuery, ExecuteMsg, InstantiateMsg, MigrateMsg, OnBehalf, QueryMsg,
+    AnyExecuteMsg, AnyQueryMsg, ApprovalQuery, ExecuteMsg, InstantiateMsg, MigrateMsg, OnBehalf, QueryMsg, StakeMsg,
+    StakeQuery,
 };
 use crate::state::{
     ADMIN, CUMULATIVE_EPOCH_WORK, EPOCH_STATUS, INTERVAL, LAST_EPOCH_EVENT, LAST_EXECUTED_EPOCH_EVENT,
@@ -22,8 +23,9 @@ use crate::types::{
 };
 use crate::vesting::Party;
 use crate::{
-    admin, approvals, delegations, directory, epochs, funds, handover, intervals, key_rotation, migration, nodes,
-    params, payments, pledges, queries, removals, rewarders, rewards, roles, settings, stakes, undo, versions, vesting,
+    admin, approvals, delegations, directory, epochs, exits, funds, handover, intervals, key_rotation, migration,
+    nodes, params, payments, pledges, queries, removals, rewarders, rewards, roles, settings, stakes, undo, versions,
+    vesting,
 };
 
 /// Begins a contract (`docs/protocol/mixnet-contract.md` §2.1).
@@ -106,6 +108,10 @@ pub fn execute_any(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMs
         AnyExecuteMsg::Approval(msg) => {
             funds::none(&info.funds)?;
             approvals::execute(deps, &env, &info, msg)
+        }
+        AnyExecuteMsg::Stake(StakeMsg::CompleteExit { event_id }) => {
+            funds::none(&info.funds)?;
+            exits::complete(deps, &env, event_id)
         }
     }
 }
@@ -284,6 +290,7 @@ pub fn query_any(deps: Deps, env: Env, msg: AnyQueryMsg) -> Result<Binary, Contr
         AnyQueryMsg::Approval(ApprovalQuery::GetEpochApprovals {}) => {
             Ok(to_json_binary(&approvals::query(deps, &env)?)?)
         }
+        AnyQueryMsg::Stake(StakeQuery::GetOldestExit {}) => Ok(to_json_binary(&exits::oldest(deps.storage)?)?),
     }
 }
 

@@ -5,11 +5,11 @@ use cosmwasm_std::{Coin, DepsMut, Env, Event, Response, StdError, StdResult, Sto
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::nodes::ensure_bonded;
-use crate::queue::{ensure_epoch_in_progress, push_epoch_event, replace_epoch_event};
+use crate::queue::{ensure_epoch_in_progress, replace_epoch_event};
 use crate::state::{DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, STATE, UNDELEGATING, delegations};
 use crate::types::{Delegation, EpochEventId, Matter, NodeId, Payment, PendingEpochEventKind};
 use crate::vesting::Party;
-use crate::{funds, payments};
+use crate::{exits, funds, payments};
 
 /// Queues a delegation of the coin that was sent, together with what waits already: an account has at most three places in
 /// the queue for each node, as everybody waits until all requests are executed.
@@ -52,7 +52,7 @@ pub(crate) fn delegate(deps: DepsMut, env: &Env, party: &Party, node_id: NodeId)
 }
 
 /// What a queued request would delegate.
-fn waiting_coin(storage: &dyn Storage, id: Option<EpochEventId>) -> StdResult<Option<Coin>> {
+pub(crate) fn waiting_coin(storage: &dyn Storage, id: Option<EpochEventId>) -> StdResult<Option<Coin>> {
     let Some(id) = id else { return Ok(None) };
     match EPOCH_EVENTS.may_load(storage, id)?.map(|event| event.kind) {
         Some(PendingEpochEventKind::Delegate { amount, .. }) => Ok(Some(amount)),
@@ -64,9 +64,12 @@ fn waiting_coin(storage: &dyn Storage, id: Option<EpochEventId>) -> StdResult<Op
 /// until all are executed.
 #[inline(never)]
 pub(crate) fn undelegate(deps: DepsMut, env: &Env, party: &Party, node_id: NodeId) -> Result<Response, ContractError> {
-    ensure_epoch_in_progress(deps.storage)?;
-    existing(deps.storage, node_id, party)?;
     let (owner, key) = (party.owner.clone(), party.delegation_key(node_id));
+    if let Err(error) = existing(deps.storage, node_id, party)
+        && (!DELEGATING.has(deps.storage, key.clone()) || exits::can_cancel(deps.storage, party)?)
+    {
+        return Err(error);
+    }
     let response = Response::new().add_event(
         Event::new(events::PENDING_UNDELEGATION)
             .add_attribute(attributes::DELEGATOR, &party.owner)
@@ -84,7 +87,7 @@ pub(crate) fn undelegate(deps: DepsMut, env: &Env, party: &Party, node_id: NodeI
         let payment = Payment::to(party, amount, Matter::Delegation { node_id });
         return Ok(response.add_messages(payments::pay(deps.storage, &payment)?));
     }
-    let id = push_epoch_event(deps.storage, env, kind)?;
+    let id = exits::push(deps.storage, env, kind)?;
     UNDELEGATING.save(deps.storage, key, &id)?;
     Ok(response)
 }

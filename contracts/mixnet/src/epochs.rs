@@ -7,8 +7,8 @@ use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::queue::ensure_epoch_in_progress;
 use crate::state::{
-    ACTIVE_BUCKET, CUMULATIVE_EPOCH_WORK, EPOCH_FUNDING, EPOCH_STATUS, HOLDER, INTERVAL, PENDING_POOL_CHANGE,
-    REWARDING_PARAMS, ROLES_METADATA, STATE, UNPAID_EPOCHS,
+    ACTIVE_BUCKET, CUMULATIVE_EPOCH_WORK, EPOCH_FUNDING, EPOCH_STATUS, FIRST_DEFERRED_EVENT, HOLDER, INTERVAL,
+    PENDING_POOL_CHANGE, REWARDING_PARAMS, ROLES_METADATA, STATE, UNPAID_EPOCHS,
 };
 use crate::types::{EpochId, EpochState, EpochStatus, Interval, PendingPoolChange, RewardedSetMetadata, Role};
 use crate::{directory, execution, intervals, key_rotation, queue, rewarders, rewards};
@@ -70,8 +70,9 @@ pub(crate) fn reconcile_epoch_events(
         execution::execute_interval_events(deps.storage, left, &mut response)?;
     }
 
-    let left = queue::lengths(deps.storage)?;
-    if left.epoch_events == 0 && (!ends_interval || left.interval_events == 0) {
+    if queue::due_epoch_events(deps.storage)? == 0
+        && (!ends_interval || queue::lengths(deps.storage)?.interval_events == 0)
+    {
         status.state = EpochState::RoleAssignment { next: Role::first() };
         EPOCH_STATUS.save(deps.storage, &status)?;
     }
@@ -88,6 +89,7 @@ pub(crate) fn advance_epoch(storage: &mut dyn Storage, status: EpochStatus) -> R
         EPOCH_FUNDING.remove(storage);
         UNPAID_EPOCHS.remove(storage);
     }
+    FIRST_DEFERRED_EVENT.remove(storage);
     let next = interval.advanced();
     INTERVAL.save(storage, &next)?;
     key_rotation::advance(storage, next.current_epoch_absolute_id())?;

@@ -5,22 +5,23 @@
 
 use cosmwasm_std::{Coin, Env, Event, Response, StdResult, Storage, SubMsg, Uint128, to_json_string};
 
+use crate::delegations::waiting_coin;
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::nodes::{is_bonded, pending_changes};
 use crate::payments::pay_or_keep;
 use crate::state::{
-    BOND_PROXIES, DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, INTERVAL_EVENTS, LAST_EXECUTED_EPOCH_EVENT,
+    BOND_PROXIES, DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, EXITS, INTERVAL_EVENTS, LAST_EXECUTED_EPOCH_EVENT,
     LAST_EXECUTED_INTERVAL_EVENT, NEXT_INTERVAL_CONFIG, PENDING_CHANGES, REWARDING, UNBONDING, UNDELEGATING, bonds,
     delegations, unbonded,
 };
 use crate::types::{
-    BlockHeight, Delegation, DelegationKey, Matter, NextIntervalConfig, NodeCostParams, NodeId, NodeRewarding,
-    NymNodeBond, Payment, PendingEpochEventData, PendingEpochEventKind, PendingIntervalEventData,
+    BlockHeight, Delegation, DelegationKey, EpochEventId, Matter, NextIntervalConfig, NodeCostParams, NodeId,
+    NodeRewarding, NymNodeBond, Payment, PendingEpochEventData, PendingEpochEventKind, PendingIntervalEventData,
     PendingIntervalEventKind, UnbondedNymNode,
 };
 use crate::vesting::Party;
-use crate::{directory, params, queue, stakes};
+use crate::{directory, exits, params, queue, stakes};
 
 /// Executes at most `limit` requests of the epoch queue, adds what they report and pay to
 /// `response`, and returns how many there were.
@@ -31,19 +32,34 @@ pub(crate) fn execute_epoch_events(
     response: &mut Response,
 ) -> Result<u32, ContractError> {
     let first = LAST_EXECUTED_EPOCH_EVENT.load(storage)?.saturating_add(1);
-    let count = queue::lengths(storage)?.epoch_events.min(limit);
+    let count = queue::due_epoch_events(storage)?.min(limit);
     for id in first..first.saturating_add(count) {
-        // A hole in the queue would be a contradiction, but no reason to stop the network.
-        if let Some(event) = EPOCH_EVENTS.may_load(storage, id)? {
-            EPOCH_EVENTS.remove(storage, id);
-            let EpochExecution { payment, event } = execute_epoch_event(storage, env, event)?;
-            response.messages.extend(payment);
-            response.events.extend(event);
-        }
-        LAST_EXECUTED_EPOCH_EVENT.save(storage, &id)?;
+        take_epoch_event(storage, env, id, response)?;
+    }
+    if count > 0 {
+        LAST_EXECUTED_EPOCH_EVENT.save(storage, &first.saturating_add(count - 1))?;
     }
     response.events.push(executed(events::EXECUTE_PENDING_EPOCH_EVENTS, count));
     Ok(count)
+}
+
+/// Takes a request out of the epoch queue and executes it. A request that was cancelled or completed has left a hole.
+#[inline(never)]
+pub(crate) fn take_epoch_event(
+    storage: &mut dyn Storage,
+    env: &Env,
+    id: EpochEventId,
+    response: &mut Response,
+) -> Result<(), ContractError> {
+    let Some(event) = EPOCH_EVENTS.may_load(storage, id)? else { return Ok(()) };
+    EPOCH_EVENTS.remove(storage, id);
+    if let PendingEpochEventKind::Undelegate { .. } | PendingEpochEventKind::UnbondNymNode { .. } = event.kind {
+        EXITS.remove(storage, id);
+    }
+    let EpochExecution { payment, event } = execute_epoch_event(storage, env, event)?;
+    response.messages.extend(payment);
+    response.events.extend(event);
+    Ok(())
 }
 
 /// Executes at most `limit` requests of the interval queue and adds what they report to
@@ -80,7 +96,7 @@ pub(crate) struct EpochExecution {
 /// Carries out one request of the epoch queue. An error means that storage itself fails; what is
 /// wrong with the request is in its event.
 #[inline(never)]
-pub(crate) fn execute_epoch_event(
+fn execute_epoch_event(
     storage: &mut dyn Storage,
     env: &Env,
     PendingEpochEventData { created_at, kind }: PendingEpochEventData,
@@ -151,9 +167,9 @@ fn delegate(
     amount: Coin,
 ) -> Result<EpochExecution, ContractError> {
     let key = party.delegation_key(node_id);
-    forget_waiting(storage, &key);
+    DELEGATING.remove(storage, key.clone());
     let outcome = match REWARDING.may_load(storage, node_id)? {
-        Some(node) if is_bonded(storage, node_id)? => {
+        Some(node) if is_bonded(storage, node_id)? || exits::is_unbonding_deferred(storage, node_id)? => {
             let old = delegations().may_load(storage, key.clone())?;
             merged(env, node, old, party, node_id, &amount).ok()
         }
@@ -204,11 +220,16 @@ pub(crate) fn merged(
     Ok((node, delegation))
 }
 
-/// Nothing is added to requests once their execution has begun, so that all three places of an account are free again.
-fn forget_waiting(storage: &mut dyn Storage, key: &DelegationKey) {
-    for place in [DELEGATING, UNDELEGATING, DELEGATING_AGAIN] {
-        place.remove(storage, key.clone());
+/// After a return, what was delegated behind it is the account's first request. An empty place behind it is given up.
+fn end_undelegating(storage: &mut dyn Storage, key: &DelegationKey) -> StdResult<()> {
+    UNDELEGATING.remove(storage, key.clone());
+    let Some(id) = DELEGATING_AGAIN.may_load(storage, key.clone())? else { return Ok(()) };
+    DELEGATING_AGAIN.remove(storage, key.clone());
+    if waiting_coin(storage, Some(id))?.is_some() {
+        return DELEGATING.save(storage, key.clone(), &id);
     }
+    EPOCH_EVENTS.remove(storage, id);
+    Ok(())
 }
 
 /// Gives back a delegation with its reward. One that has gone already leaves nothing to do.
@@ -220,7 +241,7 @@ pub(crate) fn undelegate(
     node_id: NodeId,
 ) -> Result<EpochExecution, ContractError> {
     let key = party.delegation_key(node_id);
-    forget_waiting(storage, &key);
+    end_undelegating(storage, &key)?;
     let Some(delegation) = delegations().may_load(storage, key.clone())? else {
         return Ok(EpochExecution::default());
     };

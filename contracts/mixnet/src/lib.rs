@@ -34,6 +34,7 @@ mod delegations;
 mod epochs;
 mod error;
 mod execution;
+mod exits;
 mod funds;
 mod handover;
 mod intervals;

@@ -4,6 +4,7 @@ mod approvals;
 mod execute;
 mod query;
 mod responses;
+mod stakes;
 mod tracking;
 mod tree;
 
@@ -14,4 +15,5 @@ pub use execute::{
 };
 pub use query::QueryMsg;
 pub use responses::*;
+pub use stakes::{QueuedExit, StakeMsg, StakeQuery};
 pub use tracking::TrackingMsg;

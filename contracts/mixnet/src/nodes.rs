@@ -6,7 +6,6 @@ use nym_contracts_common::{ED25519_SIGNATURE_LENGTH, MessageSignature, Percent, 
 use crate::constants::{DEFAULT_OPERATING_COST, DEFAULT_PROFIT_MARGIN, MAXIMUM_HOST_LENGTH};
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::queue::{ensure_epoch_in_progress, push_epoch_event};
 use crate::signing::SigningPayload;
 use crate::state::{
     BOND_PROXIES, INTERVAL, LAST_EPOCH_EVENT, LAST_NODE_ID, NONCES, PENDING_CHANGES, STATE, UNBONDING, bonds,
@@ -16,7 +15,7 @@ use crate::types::{
     NymNodeBond, PendingEpochEventKind, PendingNodeChanges,
 };
 use crate::vesting::Party;
-use crate::{directory, funds, payments, stakes};
+use crate::{directory, exits, funds, payments, stakes};
 
 /// Bonds a node with the coin that was sent.
 #[inline(never)]
@@ -188,10 +187,11 @@ fn save_new(storage: &mut dyn Storage, bond: &NymNodeBond, cost_params: NodeCost
 /// Marks the sender's node as leaving; it goes at the end of the epoch.
 #[inline(never)]
 pub(crate) fn unbond_nym_node(deps: DepsMut, env: &Env, party: &Party) -> Result<Response, ContractError> {
-    ensure_epoch_in_progress(deps.storage)?;
     let bond = bond_of(deps.storage, party)?;
     bond.ensure_not_unbonding()?;
-    ensure_no_pledge_change(deps.storage, bond.node_id)?;
+    if exits::can_cancel(deps.storage, party)? {
+        ensure_no_pledge_change(deps.storage, bond.node_id)?;
+    }
     let node_id = bond.node_id;
     let response = queue_unbonding(deps.storage, env, bond)?;
     let request = LAST_EPOCH_EVENT.load(deps.storage)?;
@@ -208,7 +208,7 @@ pub(crate) fn queue_unbonding(
 ) -> Result<Response, ContractError> {
     let leaving = NymNodeBond { is_unbonding: true, ..bond.clone() };
     bonds().replace(storage, bond.node_id, Some(&leaving), Some(&bond))?;
-    push_epoch_event(storage, env, PendingEpochEventKind::UnbondNymNode { node_id: bond.node_id })?;
+    exits::push(storage, env, PendingEpochEventKind::UnbondNymNode { node_id: bond.node_id })?;
     Ok(Response::new().add_event(
         Event::new(events::PENDING_NYM_NODE_UNBONDING)
             .add_attribute(attributes::NODE_ID, bond.node_id.to_string())

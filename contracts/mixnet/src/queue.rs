@@ -6,7 +6,7 @@ use cosmwasm_std::{Env, StdResult, Storage};
 use crate::error::ContractError;
 use crate::msg::NumberOfPendingEventsResponse;
 use crate::state::{
-    EPOCH_EVENTS, EPOCH_STATUS, INTERVAL_EVENTS, LAST_EPOCH_EVENT, LAST_EXECUTED_EPOCH_EVENT,
+    EPOCH_EVENTS, EPOCH_STATUS, FIRST_DEFERRED_EVENT, INTERVAL_EVENTS, LAST_EPOCH_EVENT, LAST_EXECUTED_EPOCH_EVENT,
     LAST_EXECUTED_INTERVAL_EVENT, LAST_INTERVAL_EVENT,
 };
 use crate::types::{
@@ -80,7 +80,20 @@ pub(crate) fn lengths(storage: &dyn Storage) -> StdResult<NumberOfPendingEventsR
     })
 }
 
-/// No transition is under way. Requests of users wait for that, and so does whatever a transition computes with: a change
+/// How many requests of the epoch queue the current transition still has to execute.
+pub(crate) fn due_epoch_events(storage: &dyn Storage) -> StdResult<u32> {
+    let last = match FIRST_DEFERRED_EVENT.may_load(storage)? {
+        Some(deferred) => deferred.saturating_sub(1),
+        None => LAST_EPOCH_EVENT.load(storage)?,
+    };
+    Ok(last.saturating_sub(LAST_EXECUTED_EPOCH_EVENT.load(storage)?))
+}
+
+pub(crate) fn is_epoch_in_progress(storage: &dyn Storage) -> StdResult<bool> {
+    Ok(EPOCH_STATUS.load(storage)?.state == EpochState::InProgress)
+}
+
+/// No transition is under way. Requests of users other than exits wait for that, and so does whatever a transition computes with: a change
 /// in its middle could make its end impossible.
 pub(crate) fn ensure_epoch_in_progress(storage: &dyn Storage) -> Result<(), ContractError> {
     let state = EPOCH_STATUS.load(storage)?.state;

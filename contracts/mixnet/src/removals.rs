@@ -13,7 +13,7 @@ use crate::error::ContractError;
 use crate::execution;
 use crate::nodes::queue_unbonding;
 use crate::queue::ensure_epoch_in_progress;
-use crate::state::{ADMIN, MULTISIG, UNBONDING, UNDELEGATING, bonds, delegations};
+use crate::state::{ADMIN, DELEGATING, MULTISIG, UNBONDING, UNDELEGATING, bonds, delegations};
 use crate::types::NodeId;
 use crate::vesting::Party;
 
@@ -124,8 +124,7 @@ fn remove(storage: &mut dyn Storage, env: &Env, node_id: NodeId) -> Result<Respo
 }
 
 /// Gives delegators of a node that has left their stake back, whoever asks for it: it earns nothing there. What was sent
-/// to the node too late comes back first, when the queue is executed: the vesting contract could not tell the one from the
-/// other.
+/// to the node too late comes back first: the vesting contract could not tell the one from the other.
 #[inline(never)]
 pub(crate) fn return_delegations(
     deps: DepsMut,
@@ -143,6 +142,9 @@ pub(crate) fn return_delegations(
     }
     let mut response = Response::new();
     for party in returning {
+        if let Some(id) = DELEGATING.may_load(deps.storage, party.delegation_key(node_id))? {
+            execution::take_epoch_event(deps.storage, env, id, &mut response)?;
+        }
         let returned = execution::undelegate(deps.storage, env.block.height, &party, node_id)?;
         response.messages.extend(returned.payment);
         response.events.extend(returned.event);

@@ -6,7 +6,7 @@ use cw_controllers::Admin;
 use cw_storage_plus::{Index, IndexList, IndexedMap, Item, Map, MultiIndex, UniqueIndex};
 use nym_contracts_common::IdentityKey;
 
-use crate::msg::EpochProposal;
+use crate::msg::{EpochProposal, QueuedExit};
 use crate::types::{
     ContractState, Delegation, DelegationKey, EpochEventId, EpochStatus, HistoricalNymNodeVersion, Holder, Interval,
     IntervalEventId, KeyRotationState, KeyValidity, NextIntervalConfig, NodeId, NodeRewarding, Nonce, NymNodeBond,
@@ -54,6 +54,10 @@ pub const LAST_EXECUTED_EPOCH_EVENT: Item<EpochEventId> = Item::new("lee");
 pub const LAST_EXECUTED_INTERVAL_EVENT: Item<IntervalEventId> = Item::new("lie");
 /// Requests that wait for the end of the epoch.
 pub const EPOCH_EVENTS: Map<EpochEventId, PendingEpochEventData> = Map::new("pee");
+/// The times of those among them that are undelegations or unbondings.
+pub(crate) const EXITS: Map<EpochEventId, QueuedExit> = Map::new("exits");
+/// The first of them that was made during the current transition, which ends without executing it.
+pub(crate) const FIRST_DEFERRED_EVENT: Item<EpochEventId> = Item::new("first_deferred_event");
 /// Requests that wait for the end of the interval.
 pub const INTERVAL_EVENTS: Map<IntervalEventId, PendingIntervalEventData> = Map::new("pie");
 /// Lengths that the next interval begins with; absent when they stay.

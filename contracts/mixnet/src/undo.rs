@@ -10,7 +10,7 @@ use crate::nodes::{bond_of, pending_changes};
 use crate::payments::pay;
 use crate::queue::ensure_epoch_in_progress;
 use crate::state::{
-    DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, INTERVAL_EVENTS, PENDING_CHANGES, UNBONDING, UNDELEGATING, bonds,
+    DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, EXITS, INTERVAL_EVENTS, PENDING_CHANGES, UNBONDING, UNDELEGATING, bonds,
 };
 use crate::types::{EpochEventId, Matter, NodeId, NymNodeBond, Payment, PendingEpochEventKind, QueuedRequest};
 use crate::vesting::Party;
@@ -40,6 +40,7 @@ fn take(storage: &mut dyn Storage, id: Option<EpochEventId>) -> Result<PendingEp
     let id = id.ok_or(ContractError::NothingQueued)?;
     let event = EPOCH_EVENTS.may_load(storage, id)?.ok_or(ContractError::NothingQueued)?;
     EPOCH_EVENTS.remove(storage, id);
+    EXITS.remove(storage, id);
     Ok(event.kind)
 }
 

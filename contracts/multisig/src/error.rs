@@ -74,6 +74,11 @@ pub enum GovernanceError {
     /// No proposal could pass any more.
     #[error("the group could not reach the threshold any more")]
     Ungovernable,
+    /// An undelegation or unbonding from before the end of the delay is still queued.
+    #[error(
+        "stakers who asked to leave during the delay are still waiting: try again after an epoch has ended, or send 'complete_exit' for them"
+    )]
+    ExitsWaiting,
 }
 
 impl From<StdError> for GovernanceError {

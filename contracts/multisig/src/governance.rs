@@ -15,11 +15,14 @@ use crate::error::{GovernanceError, MultisigError};
 use crate::msg::AnyExecuteMsg;
 use crate::propose::open;
 use crate::state::{
-    BALLOTS, CONFIG, Config, LAST_SCHEDULED, PROPOSAL_COUNT, PROPOSALS, RULES, Rules, SCHEDULES, Schedule,
+    BALLOTS, CONFIG, Config, LAST_SCHEDULED, MIXNET, PROPOSAL_COUNT, PROPOSALS, RULES, Rules, SCHEDULES, Schedule,
 };
 
 const MOST_MESSAGES: usize = 16;
 const MOST_BYTES: usize = 8192;
+/// How long a proposal waits for exits after its delay. Anybody can complete them within a day, unless the mixnet contract has a
+/// fault, and the proposal may be its repair.
+const MAX_EXIT_WAIT_SECS: u64 = 3 * 86_400;
 
 /// The messages of other contracts that are treated specially. All others wait out the delay.
 #[cw_serde]
@@ -38,6 +41,16 @@ enum Known {
 #[cw_serde]
 enum AdminAction<Action> {
     CarryOutAdminAction { action: Action },
+}
+
+#[cw_serde]
+enum MixnetQuery {
+    GetOldestExit {},
+}
+
+#[cw_serde]
+struct QueuedExit {
+    requested_at: u64,
 }
 
 #[inline(never)]
@@ -159,10 +172,21 @@ pub(crate) fn before_execution(deps: Deps, env: &Env, id: u64) -> Result<Option<
     if now > until {
         return Err(GovernanceError::TooLate { until });
     }
+    let waits_for_exits = schedule.delay_secs > 0 && now < from.saturating_add(MAX_EXIT_WAIT_SECS);
+    if waits_for_exits && oldest_exit(deps)?.is_some_and(|exit| exit.requested_at <= from) {
+        return Err(GovernanceError::ExitsWaiting);
+    }
     if !passes_today(deps, env, id, proposal)? {
         return Err(GovernanceError::VotesOutdated);
     }
     Ok(Some(to_itself(env, &AnyExecuteMsg::EnsureGovernable {})?))
+}
+
+/// A mixnet contract that does not answer has older code or a fault, and the proposal may be its migration.
+#[inline(never)]
+fn oldest_exit(deps: Deps) -> StdResult<Option<QueuedExit>> {
+    let Some(mixnet) = MIXNET.may_load(deps.storage)? else { return Ok(None) };
+    Ok(deps.querier.query_wasm_smart(mixnet, &MixnetQuery::GetOldestExit {}).unwrap_or(None))
 }
 
 /// Votes count by the weights at the proposal's start, so members who were removed since could otherwise still decide.

@@ -6,6 +6,7 @@ use nym_mixnet_contract::types::EpochState;
 
 use super::{NodeArgs, Ran};
 use crate::Session;
+use crate::mixnet::exits;
 use crate::output::{Done, Output, progress};
 
 #[derive(Debug, Subcommand)]
@@ -70,4 +71,10 @@ pub(super) async fn advance_epoch(session: &Session) -> Ran {
         }
         progress(&format!("epoch {epoch}: {}", transition.state));
     }
+}
+
+pub(super) async fn complete_exits(session: &Session, address: Option<String>, all: bool) -> Ran {
+    session.refuse_preview("this command sends several transactions")?;
+    let staker = (!all).then(|| session.address_or_own(address.as_deref())).transpose()?;
+    Output::of(&exits::complete(&session.mixnet_transactions()?, staker.as_ref()).await?)
 }

@@ -61,10 +61,13 @@ pub(super) enum Rewards {
         #[command(flatten)]
         node: NodeArgs,
     },
-    /// Claim the rewards of a delegation
+    /// Claim the rewards of a delegation, or of all
     Claim {
         #[command(flatten)]
         node: NodeArgs,
+        /// Claim from all nodes in one transaction
+        #[arg(long, group = "NodeArgs", conflicts_with_all = ["mix_id", "identity_key"])]
+        all: bool,
     },
 }
 
@@ -75,7 +78,10 @@ impl Command {
                 let delegator = session.address_or_own(address.as_deref())?;
                 Output::of(&delegators::list(&session.mixnet()?, &delegator).await?)
             }
-            Self::Rewards(Rewards::Claim { node }) => {
+            Self::Rewards(Rewards::Claim { all: true, .. }) => {
+                Output::of(&delegators::claim_all_rewards(&session.mixnet_transactions()?).await?)
+            }
+            Self::Rewards(Rewards::Claim { node, .. }) => {
                 let transactions = session.mixnet_transactions()?;
                 let node_id = node.name()?.resolve(&transactions).await?;
                 Output::of(&delegators::claim_rewards(&transactions, node_id).await?)

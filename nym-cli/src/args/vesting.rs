@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::vested_nodes::Signed;
 use super::{NodeArgs, Ran};
 use crate::journal::once;
-use crate::mixnet::moments::{epoch_end, send};
+use crate::mixnet::moments::{epoch_end, exit_time, send};
 use crate::output::{Output, for_people, moment};
 use crate::{Amount, CliError, Done, Receipt, Session, identity_key, vesting};
 
@@ -258,7 +258,7 @@ fn lacks_account(failure: &ChainFailure) -> bool {
 /// Says what happens at the end of the epoch, and when that is.
 pub(super) async fn queued(session: &Session, what: &str, sent: &Transaction) -> Ran {
     let when = match session.mixnet() {
-        Ok(mixnet) => epoch_end(&mixnet).await,
+        Ok(mixnet) => exit_time(&mixnet).await,
         // It is sent, which needs no more than the vesting contract.
         Err(_) => "at the end of the epoch".to_owned(),
     };

@@ -1,5 +1,6 @@
 //! What delegators do with their stake.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
@@ -7,18 +8,24 @@ use std::path::Path;
 use cosmwasm_std::{Coin, Uint128, coin};
 use futures::{FutureExt, TryStreamExt};
 use nym_mixnet_contract::events;
+use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::{Delegation, NodeId, PendingEpochEventKind};
 use nym_network::ChainDetails;
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::{AccountId, Ledger, SigningClient};
+use nyxd_client::{AccountId, Execution, Ledger, SigningClient, Terms};
 use serde::Serialize;
 
-use super::moments::{epoch_end, send};
+use super::moments::{epoch_end, exit_time, is_in_transition, send};
 use super::operators::{Claimed, in_display_units, nothing_to_claim};
 use crate::bulk::{delegations, log};
 use crate::journal::once;
-use crate::output::{display_amount, table};
+use crate::output::{display_amount, say, table};
 use crate::{CliError, Done, Receipt};
+
+/// Delegations that one transaction claims for.
+const MAX_CLAIMS: usize = 100;
+const VESTING_UNDELEGATE: &str = "yours is of vesting tokens: use `nym-cli mixnet delegators undelegate-vesting`";
+const VESTING_CLAIM: &str = "yours is of vesting tokens: use `nym-cli mixnet delegators rewards vesting-claim`";
 
 /// Delegates at the end of the epoch; base units of the mix denom.
 ///
@@ -38,9 +45,13 @@ pub async fn delegate(transactions: &Mixnet<SigningClient>, node_id: NodeId, amo
 /// # Errors
 /// What the contract refuses.
 pub async fn undelegate(transactions: &Mixnet<SigningClient>, node_id: NodeId) -> Result<Done, CliError> {
-    ensure_standing(transactions, node_id).await?;
+    match ensure_standing(transactions, node_id, VESTING_UNDELEGATE).await {
+        // A queued delegation cannot be cancelled then, so the contract takes this request instead.
+        Err(CliError::Refused(_)) if is_in_transition(transactions).await => {}
+        checked => checked?,
+    }
     let sent = send(|| transactions.undelegate(node_id)).await?;
-    let when = epoch_end(transactions).await;
+    let when = exit_time(transactions).await;
     Ok(Done::new(format!("your delegation to node {node_id} is returned {when}, with its rewards"), &sent))
 }
 
@@ -49,7 +60,7 @@ pub async fn undelegate(transactions: &Mixnet<SigningClient>, node_id: NodeId) -
 /// # Errors
 /// [`CliError::Refused`] when there are none, and what the contract refuses.
 pub async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id: NodeId) -> Result<Claimed, CliError> {
-    ensure_standing(transactions, node_id).await?;
+    ensure_standing(transactions, node_id, VESTING_CLAIM).await?;
     let delegator = transactions.ledger().address();
     let earned = transactions.pending_delegator_reward(delegator, node_id).await?;
     if !earned.node_still_fully_bonded {
@@ -65,21 +76,62 @@ pub async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id: NodeId
     Ok(Claimed::of(transactions, &sent, events::WITHDRAW_DELEGATOR_REWARD))
 }
 
+/// Pays out the rewards of the account's own delegations in one transaction, the largest first.
+pub(crate) async fn claim_all_rewards(transactions: &Mixnet<SigningClient>) -> Result<Claimed, CliError> {
+    let standing: Vec<Delegation> =
+        transactions.delegator_delegations(transactions.ledger().address()).try_collect().await?;
+    let mut claims = Vec::new();
+    for delegation in standing {
+        let (node_id, reward) = (delegation.node_id, transactions.pending_reward_of(&delegation).await?);
+        match reward.amount_earned.filter(|earned| !earned.amount.is_zero()) {
+            None => {}
+            Some(_) if delegation.proxy.is_some() => say(&format!("node {node_id} is left out; {VESTING_CLAIM}")),
+            Some(_) if !reward.node_still_fully_bonded => {
+                say(&format!("node {node_id} has left or is leaving: undelegate from it"))
+            }
+            Some(earned) => claims.push((Reverse(earned.amount), node_id)),
+        }
+    }
+    if claims.is_empty() {
+        return Err(nothing_to_claim(transactions).await);
+    }
+    claims.sort_unstable();
+    let claim = |&(_, node_id): &(Reverse<Uint128>, NodeId)| {
+        Execution::new(transactions.address(), &ExecuteMsg::WithdrawDelegatorReward { node_id }, Vec::new())
+    };
+    let messages = claims.iter().take(MAX_CLAIMS).map(claim).collect::<Result<_, _>>()?;
+    let sent =
+        Ledger::execute(transactions.ledger(), messages, "withdrawing delegator rewards", Terms::default()).await?;
+    if claims.len() > MAX_CLAIMS {
+        say(&format!("{} smaller rewards remain: run this again for them", claims.len() - MAX_CLAIMS));
+    }
+    Ok(Claimed::of(transactions, &sent, events::WITHDRAW_DELEGATOR_REWARD))
+}
+
 /// A delegation begins with the epoch after it was made. Until then the contract knows of none, which is not how its owner
 /// sees it.
-async fn ensure_standing(mixnet: &Mixnet<SigningClient>, node_id: NodeId) -> Result<(), CliError> {
+async fn ensure_standing(
+    mixnet: &Mixnet<SigningClient>,
+    node_id: NodeId,
+    vesting_hint: &'static str,
+) -> Result<(), CliError> {
     let delegator = mixnet.ledger().address();
     if mixnet.delegation(node_id, delegator).await?.delegation.is_some() {
         return Ok(());
     }
-    let waits = pending_requests(mixnet, delegator).await?.iter().any(|request| request.node_id == node_id);
-    Err(if waits {
+    let (own, vesting): (Vec<_>, Vec<_>) = pending_requests(mixnet, delegator)
+        .await?
+        .into_iter()
+        .filter(|request| request.node_id == node_id)
+        .partition(|request| request.proxy.is_none());
+    if !own.is_empty() {
         let when = epoch_end(mixnet).await;
-        CliError::Refused(format!("your delegation to node {node_id} begins {when}: try again then"))
-    } else {
-        let what = format!("a delegation of {delegator} to node {node_id}");
-        CliError::NotFound { what, hint: "`nym-cli mixnet delegators list` shows yours" }
-    })
+        return Err(CliError::Refused(format!("your delegation to node {node_id} begins {when}: try again then")));
+    }
+    let standing: Vec<Delegation> = mixnet.delegator_delegations(delegator).try_collect().await?;
+    let is_vesting = !vesting.is_empty() || standing.iter().any(|delegation| delegation.node_id == node_id);
+    let hint = if is_vesting { vesting_hint } else { "`nym-cli mixnet delegators list` shows yours" };
+    Err(CliError::NotFound { what: format!("a delegation of {delegator} to node {node_id}"), hint })
 }
 
 /// An account's stake: what is delegated, and what waits for the end of the epoch.
@@ -124,11 +176,13 @@ impl fmt::Display for Delegations {
         if self.delegations.is_empty() && self.pending.is_empty() {
             return f.write_str("No delegations");
         }
+        let node =
+            |node_id: NodeId, is_vesting: bool| format!("{node_id}{}", if is_vesting { " (vesting)" } else { "" });
         let standing = self.delegations.iter().map(|standing| {
             let record = &standing.delegation;
             let reward = standing.pending_reward.as_ref().map(|reward| display_amount(reward, self.exponent));
             [
-                record.node_id.to_string(),
+                node(record.node_id, record.proxy.is_some()),
                 display_amount(&record.amount, self.exponent),
                 reward.unwrap_or_else(|| "-".into()),
                 record.height.to_string(),
@@ -140,7 +194,7 @@ impl fmt::Display for Delegations {
                 Some(amount) => (display_amount(amount, self.exponent), "added at the end of the epoch"),
                 None => ("all".into(), "undelegated at the end of the epoch"),
             };
-            [request.node_id.to_string(), amount, "-".into(), String::new(), what.into()]
+            [node(request.node_id, request.proxy.is_some()), amount, "-".into(), String::new(), what.into()]
         });
         f.write_str(&table(&["Node Id", "Amount", "Reward", "Since block", "Pending"], standing.chain(pending)))
     }

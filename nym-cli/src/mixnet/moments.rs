@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use nym_mixnet_contract::types::EpochState;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{ClientError, Ledger};
 use tokio::time::{Instant, sleep};
@@ -23,6 +24,19 @@ pub(crate) async fn epoch_end(mixnet: &Mixnet<impl Ledger>) -> String {
         Some(_) => "at the end of the epoch, which is due now".to_owned(),
         None => "at the end of the epoch".to_owned(),
     }
+}
+
+/// The same for an undelegation or unbonding that was just queued.
+pub(crate) async fn exit_time(mixnet: &Mixnet<impl Ledger>) -> String {
+    if is_in_transition(mixnet).await {
+        "at the end of the epoch that begins now".to_owned()
+    } else {
+        epoch_end(mixnet).await
+    }
+}
+
+pub(crate) async fn is_in_transition(mixnet: &Mixnet<impl Ledger>) -> bool {
+    mixnet.epoch_status().await.is_ok_and(|status| status.state != EpochState::InProgress)
 }
 
 /// "at the end of the interval, in 12 days (2027-01-16)".

@@ -14,7 +14,7 @@ use nyxd_client::mixnet::{Mixnet, UnsignedBonding, check_host};
 use nyxd_client::{ClientError, SigningClient, Transaction};
 use serde::Serialize;
 
-use super::moments::{epoch_end, interval_end, send};
+use super::moments::{epoch_end, exit_time, interval_end, send};
 use super::overview::{describe_costs, queued_costs};
 #[allow(deprecated, reason = "kept for programs written against earlier releases")]
 pub use crate::deprecated::{cost_params, payload_for};
@@ -116,7 +116,7 @@ pub async fn unbond(transactions: &Mixnet<SigningClient>) -> Result<Done, CliErr
     );
     let node_id = own.bond_information.node_id;
     let operator = own.rewarding_details.operator.to_uint_floor().u128();
-    let (operator, when) = (in_display_units(transactions, operator), epoch_end(transactions).await);
+    let (operator, when) = (in_display_units(transactions, operator), exit_time(transactions).await);
     Ok(Done::new(format!("node {node_id} unbonds {when}; {operator} of pledge and rewards are returned then"), &sent))
 }
 
@@ -229,9 +229,12 @@ pub struct Claimed {
 }
 
 impl Claimed {
-    /// Reads what a transaction has paid from its event of this kind.
+    /// Reads what a transaction has paid from its events of this kind.
     pub(super) fn of(mixnet: &Mixnet<SigningClient>, sent: &Transaction, event: &str) -> Self {
-        let paid = sent.parsed::<Coin>(&format!("wasm-{event}"), "amount");
+        let kind = format!("wasm-{event}");
+        let amounts = sent.events_of(&kind).filter_map(|event| event.attribute("amount")?.parse::<Coin>().ok());
+        let paid = sent.parsed::<Coin>(&kind, "amount");
+        let paid = paid.map(|first| Coin { amount: amounts.map(|paid| paid.amount).sum(), ..first });
         let amount = once_sent("the amount is not known", paid);
         let shown =
             amount.as_ref().map_or_else(|| "the rewards".into(), |paid| in_display_units(mixnet, paid.amount.u128()));

@@ -6,6 +6,7 @@ mod changes;
 mod delegations;
 mod deployment;
 mod epochs;
+mod exits;
 mod explorers;
 mod funding;
 mod identity;
@@ -53,11 +54,17 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         epochs::key_rotation,
         epochs::catching_up,
         epochs::takeover,
+        exits::requested_in_a_transition_they_wait_for_the_next,
+        exits::a_rewarder_that_stops_keeps_nobody,
+        exits::longer_epochs_keep_nobody,
+        exits::completed_out_of_turn_they_strand_no_coins,
+        exits::a_delayed_proposal_waits_for_them,
         rewarders::members_take_turns,
         rewarders::a_rewarder_that_crawls_is_relieved,
         rewarders::rewards_and_roles_are_checked,
         rewarders::an_absurd_set_holds_no_epoch,
         rewarders::a_new_contract_needs_three_of_four,
+        rewarders::a_group_that_holds_the_transition_keeps_nobody,
         admin::admin_and_validator,
         admin::handover_in_two_steps,
         admin::settings,

@@ -20,6 +20,7 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         accounts::withdrawing_what_is_vested,
         accounts::other_owners_and_stakers,
         delegations::delegating_and_undelegating,
+        delegations::leaving_while_no_epoch_ends,
         delegations::two_delegations_of_one_owner,
         delegations::what_comes_too_late_comes_back_alone,
         delegations::caps,

@@ -49,10 +49,13 @@ fn render(version: &str, mut api: Api) -> String {
         answers.insert("get_payout_restriction".to_owned(), schema_for!(PayoutRestrictionResponse));
     }
     if api.contract_name == "nym-mixnet-contract" {
-        use nym_mixnet_contract::msg::{ApprovalMsg, ApprovalQuery, EpochApprovals};
+        use nym_mixnet_contract::msg::{ApprovalMsg, ApprovalQuery, EpochApprovals, QueuedExit, StakeMsg, StakeQuery};
         extend(&mut api.execute, schema_for!(ApprovalMsg));
         extend(&mut api.query, schema_for!(ApprovalQuery));
         answers.insert("get_epoch_approvals".to_owned(), schema_for!(EpochApprovals));
+        extend(&mut api.execute, schema_for!(StakeMsg));
+        extend(&mut api.query, schema_for!(StakeQuery));
+        answers.insert("get_oldest_exit".to_owned(), schema_for!(Option<QueuedExit>));
     }
     if api.contract_name == "nym-multisig-contract" {
         // The queries are the stock contract's, but this answer has two members more.

@@ -4,7 +4,7 @@
 use cosmwasm_schema::{QueryResponses, cw_serde};
 use cosmwasm_std::{Addr, Binary};
 
-use super::{ExecuteMsg, QueryMsg};
+use super::{ExecuteMsg, QueryMsg, StakeMsg, StakeQuery};
 use crate::types::{EpochId, RoleAssignment};
 
 /// Messages that approve and advance an epoch.
@@ -105,6 +105,8 @@ pub enum AnyExecuteMsg {
     Base(ExecuteMsg),
     /// An [`ApprovalMsg`].
     Approval(ApprovalMsg),
+    /// A [`StakeMsg`].
+    Stake(StakeMsg),
 }
 
 /// Any query that the contract answers. Its JSON is that of the inner query.
@@ -115,4 +117,6 @@ pub enum AnyQueryMsg {
     Base(QueryMsg),
     /// An [`ApprovalQuery`].
     Approval(ApprovalQuery),
+    /// A [`StakeQuery`].
+    Stake(StakeQuery),
 }

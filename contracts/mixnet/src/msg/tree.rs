@@ -31,12 +31,13 @@ through_a_tree!(ExecuteMsg, QueryMsg);
 
 /// Chooses the enum by the message's name, so that errors still say what is wrong with a malformed message.
 macro_rules! by_name {
-    ($($any:ident: $base:ident or $names:pat),*) => {$(
+    ($($any:ident: $base:ident or $approvals:pat, or $stakes:pat),*) => {$(
         impl<'de> Deserialize<'de> for $any {
             fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
                 let tree = Tree::deserialize(deserializer)?;
                 let message = match tree.name() {
-                    $names => Deserialize::deserialize(&tree).map(Self::Approval),
+                    $approvals => Deserialize::deserialize(&tree).map(Self::Approval),
+                    $stakes => Deserialize::deserialize(&tree).map(Self::Stake),
                     _ => $base::deserialize(&tree).map(Self::Base),
                 };
                 message.map_err(de::Error::custom)
@@ -47,8 +48,8 @@ macro_rules! by_name {
 
 by_name! {
     AnyExecuteMsg: ExecuteMsg or
-        "require_epoch_approvals" | "propose_epoch" | "approve_epoch" | "approve_roles" | "advance_epoch",
-    AnyQueryMsg: QueryMsg or "get_epoch_approvals"
+        "require_epoch_approvals" | "propose_epoch" | "approve_epoch" | "approve_roles" | "advance_epoch", or "complete_exit",
+    AnyQueryMsg: QueryMsg or "get_epoch_approvals", or "get_oldest_exit"
 }
 
 /// A JSON value. Members keep their order, and one that stands twice does so here, to be refused later.

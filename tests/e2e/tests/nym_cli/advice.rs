@@ -3,8 +3,10 @@
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
+use std::time::Duration;
 
 use nym_network::NymContracts;
+use nyxlet::chain::Moment;
 
 use crate::World;
 
@@ -38,12 +40,13 @@ async fn a_delegator_is_told_what_happens_and_when() {
 
     // A command that meets the turn of the epoch waits for its end.
     world.begin_turn(&contract).await;
-    let mut unbond = world.typed(1, "mixnet operators nymnode unbond");
-    let mut unbond = unbond.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-    let mut notes = BufReader::new(unbond.stderr.take().unwrap()).lines();
+    let mut delegate = world.typed(3, "mixnet delegators delegate --mix-id 1 --amount 1nym");
+    let mut delegate = delegate.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut notes = BufReader::new(delegate.stderr.take().unwrap()).lines();
     assert_eq!(notes.next().unwrap().unwrap(), "the next epoch is being prepared: waiting until it has begun");
     world.finish_turn(&contract, &[], &[]);
-    assert!(unbond.wait().unwrap().success(), "{:?}", notes.next());
+    assert!(delegate.wait().unwrap().success(), "{:?}", notes.next());
+    node("unbond", 0, "node 1 unbonds at the end of the epoch, in ");
     waits("node 1 unbonds");
 
     world.turn_epoch(&contract, &[], &[]).await;
@@ -53,6 +56,49 @@ async fn a_delegator_is_told_what_happens_and_when() {
     let before = world.balance(2);
     stake("undelegate --mix-id 1", 6, "is already undelegating");
     assert_eq!(world.balance(2), before);
+}
+
+#[tokio::test]
+async fn stakers_claim_at_once_and_leave_a_network_whose_rewarder_has_stopped() {
+    let world = World::start();
+    let (contract, _) = (world.deploy_mixnet(), world.node_key());
+    world.types(
+        1,
+        "mixnet operators nymnode bond --host a.example --amount 150nym --private-key node.pem",
+        0,
+        "bonded",
+    );
+    world.types(0, "mixnet operators identity-key generate --private-key second.pem", 0, "");
+    world.types(
+        3,
+        "mixnet operators nymnode bond --host b.example --amount 150nym --private-key second.pem",
+        0,
+        "bonded",
+    );
+    let stake = |line: &str, code, words: &str| world.types(2, &format!("mixnet delegators {line}"), code, words);
+    stake("delegate --mix-id 1 --amount 400000nym", 0, "are delegated");
+    stake("delegate --mix-id 2 --amount 400000nym", 0, "are delegated");
+    let roles: &[(&str, &[u32])] = &[("xg", &[1]), ("eg", &[2])];
+    world.turn_epoch(&contract, &[], roles).await;
+    stake("rewards claim --all", 6, "there is nothing to claim");
+    stake("rewards claim --all --mix-id 1", 2, "cannot be used with");
+    world.turn_epoch(&contract, &[1, 2], roles).await;
+    let units = |coin: &serde_json::Value| coin["amount"].as_str().unwrap().parse::<u128>().unwrap();
+    let listed = world.ok_as(2, &["mixnet", "delegators", "list"]);
+    let earned = [0, 1].map(|index| units(&listed["delegations"][index]["pending_reward"]));
+    let claimed = world.ok_as(2, &["mixnet", "delegators", "rewards", "claim", "--all"]);
+    assert!(!earned.contains(&0) && units(&claimed["amount"]) == earned[0] + earned[1], "{listed} {claimed}");
+
+    world.begin_turn(&contract).await;
+    stake("undelegate --mix-id 1", 0, "is returned at the end of the epoch that begins now");
+    world.types(1, "mixnet operators nymnode unbond", 0, "unbonds at the end of the epoch that begins now");
+    world.types(0, "mixnet complete-exits", 10, "a queued undelegation or unbonding");
+    world.types(2, "mixnet complete-exits", 6, "can be completed in 7");
+    world.chain.chain().warp(Moment::By(Duration::from_secs(7200))).await.unwrap();
+    let before = world.balance(2);
+    world.types(0, &format!("mixnet complete-exits {}", world.account(2)), 0, "completed 1 of 1");
+    assert_eq!(world.balance(2) - before, 400_000_000_000);
+    world.types(0, "mixnet complete-exits --all", 0, "completed 1 of 1");
 }
 
 #[test]
@@ -96,6 +142,8 @@ fn a_node_of_vesting_tokens_gets_the_same_care() {
     world.types(5, "mixnet delegators delegate --mix-id 1 --amount 5nym", 0, &format!("own balance ({custodian})"));
     let for_owner = format!("mixnet delegators delegate-vesting --mix-id 1 --amount 5nym --on-behalf-of {owner}");
     world.types(5, &for_owner, 0, &format!("from the vesting account of {owner}"));
+    world.types(4, "mixnet delegators list", 0, "1 (vesting)");
+    world.types(4, "mixnet delegators undelegate --mix-id 1", 10, "undelegate-vesting");
     let costs = "mixnode settings vesting-update-cost-parameters";
     node(&format!("{costs} --profit-margin-percent 130"), 2, "from 0 to 100");
     node(&format!("{costs} --profit-margin-percent 30"), 0, "45 nym an interval first, then 30 %");

@@ -157,12 +157,10 @@ pub(super) fn of_operators<E: Engine>(engine: &mut E) {
     mixnet.begin();
     let frozen = "the next epoch is being prepared";
     for (message, funds) in [
-        (ExecuteMsg::UnbondNymNode {}, &[][..]),
-        (ExecuteMsg::PledgeMore {}, &[nym(1)]),
+        (ExecuteMsg::PledgeMore {}, &[nym(1)][..]),
         (decrease(nym(1)), &[]),
         (ExecuteMsg::UpdateCostParams { new_costs: new_costs.clone() }, &[]),
         (ExecuteMsg::Delegate { node_id }, &[nym(1)]),
-        (ExecuteMsg::Undelegate { node_id }, &[]),
     ] {
         mixnet.refuses(&owner, &message, funds, frozen);
     }

@@ -242,3 +242,20 @@ pub(super) fn a_new_contract_needs_three_of_four<E: Engine>(engine: &mut E) {
     let layer = mixnet.ask_json(r#"{"get_role_assignment":{"role":"l1"}}"#);
     assert_eq!(layer, r#"{"epoch_id":2,"nodes":[1]}"#);
 }
+
+/// Forty members with an hour each put the deadline for approvals far beyond the epoch.
+pub(super) fn a_group_that_holds_the_transition_keeps_nobody<E: Engine>(engine: &mut E) {
+    let mut mixnet = Mixnet::deploy(engine);
+    let (operator, node_id) = mixnet.bond(1, 100_000_000, usual_costs());
+    let (member, advance) = (mixnet.appoint(1, waits()).remove(0), ApprovalMsg::AdvanceEpoch { epoch: 0, limit: 10 });
+    mixnet.wait(1);
+    let propose = ApprovalMsg::ProposeEpoch { epoch: 0, sheet: "5e".repeat(32), height: 1, performances: [].into() };
+    for message in [&propose, &advance] {
+        mixnet.approves(&member, message).expect("it is the whole group");
+    }
+    mixnet.appoint(40, waits());
+    mixnet.takes(&operator, &ExecuteMsg::UnbondNymNode {}, &[]);
+    mixnet.complete_exits_after(2 * HOUR);
+    assert!(mixnet.approves(&operator, &advance).is_err_and(|refusal| refusal.contains("still have time")));
+    assert_eq!((mixnet.details(node_id), mixnet.balance(&operator)), (None, 100_000_000));
+}

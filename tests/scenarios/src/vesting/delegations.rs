@@ -249,3 +249,18 @@ pub(super) fn the_admin_makes_stakes_their_owners_own<E: Engine>(engine: &mut E)
     vesting.mixnet.takes(&owners[3], &MixnetMsg::Undelegate { node_id: 1 }, &[]);
     vesting.mixnet.takes(operator, &MixnetMsg::UnbondNymNode {}, &[]);
 }
+
+/// The vesting contract cannot cancel requests, so its exits follow whatever is queued.
+pub(super) fn leaving_while_no_epoch_ends<E: Engine>(engine: &mut E) {
+    let mut vesting = Vesting::deploy(engine);
+    let [operator, delegator] = ["operator", "delegator"].map(|name| vesting.create(name, 1_000_000_000));
+    vesting.takes(&operator, &vesting.bond_message(&operator, 1, 100_000_000));
+    vesting.takes(&operator, &ExecuteMsg::PledgeMore { amount: nym(5) });
+    vesting.takes(&delegator, &delegate(1, 700));
+    vesting.takes(&delegator, &undelegate(1));
+    vesting.takes(&operator, &ExecuteMsg::UnbondMixnode {});
+    vesting.mixnet.complete_exits_after(2 * HOUR);
+    for owner in [operator, delegator] {
+        assert_eq!(vesting.standing(&owner), [250_000_000, 750_000_000, 0, 0]);
+    }
+}

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use cosmwasm_std::{Addr, Coin, Decimal, Uint128, coin, to_json_vec};
-use nym_contract_scenarios::mixnet::{Mixnet, NodeIdentity, nym};
+use nym_contract_scenarios::mixnet::{Mixnet, NodeIdentity, nym, usual_costs};
 use nym_contract_scenarios::{Engine, Executed, MultiTest};
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::msg::{
@@ -54,6 +54,8 @@ pub enum Step {
     Wait {
         share: u64,
     },
+    /// A stranger completes the exits whose deadlines have passed.
+    CompleteExits,
     /// One transaction of the rewarder, if there is something to do.
     Act,
     /// A whole transition. An account that was replaced meanwhile may leave it to its successor.
@@ -186,6 +188,7 @@ pub fn step() -> impl Strategy<Value = Step> {
         2 => (1..6u32, 1..9u8).prop_map(|(node_id, number)| Step::Identity { node_id, number }),
         1 => Just(Step::Replace),
         3 => (0..3000u64).prop_map(|share| Step::Wait { share }),
+        2 => Just(Step::CompleteExits),
         8 => Just(Step::Act),
         3 => any::<bool>().prop_map(|abandoned| Step::Epoch { abandoned }),
     ]
@@ -252,6 +255,7 @@ impl<'e> World<'e> {
                 let length = self.mixnet.interval().interval.epoch_length().as_secs();
                 self.mixnet.engine.advance_time(length * share / 1000);
             }
+            Step::CompleteExits => self.mixnet.exits().into_iter().for_each(|id| drop(self.mixnet.complete_exit(id))),
             Step::Act => {
                 let status = self.status();
                 if status.state != EpochState::InProgress {
@@ -455,5 +459,43 @@ proptest! {
             world.end_epoch(abandoned);
         }
         world.pay_the_unpaid();
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 32, max_shrink_iters: 300, ..ProptestConfig::default() })]
+
+    /// The admin acts without any delay here, and the rewarder stops wherever it is.
+    #[test]
+    fn in_every_state_a_staker_leaves_within_two_epochs(
+        before in proptest::collection::vec(step(), 0..30),
+        after in proptest::collection::vec(step(), 0..30),
+    ) {
+        let mut engine = MultiTest::default();
+        let mut world = World::new(&mut engine, 250_000_000_000_000);
+        let (operator, node_id) = world.mixnet.bond(99, 100_000_000, usual_costs());
+        let delegator = world.mixnet.delegate("staker", node_id, 1_000_000);
+        world.end_epoch(false);
+        before.iter().for_each(|step| world.take(step));
+        let length = world.mixnet.interval().interval.epoch_length().as_secs();
+        let deadline = world.mixnet.engine.block_time() + (2 * length).min(24 * 3600);
+        // The admin may have removed the node, and anybody may have returned its delegations.
+        if world.mixnet.details(node_id).is_some_and(|node| !node.bond_information.is_unbonding) {
+            world.mixnet.takes(&operator, &ExecuteMsg::UnbondNymNode {}, &[]);
+        }
+        if world.mixnet.balance(&delegator) == 0 {
+            world.mixnet.takes(&delegator, &ExecuteMsg::Undelegate { node_id }, &[]);
+        }
+        for step in after.iter().filter(|step| !matches!(step, Step::Wait { .. } | Step::Epoch { .. })) {
+            world.take(step);
+        }
+        world.mixnet.engine.advance_to(deadline);
+        world.take(&Step::CompleteExits);
+        prop_assert!(world.mixnet.balance(&delegator) >= 1_000_000);
+        // The deadline of an earlier removal goes by the epochs of that time.
+        world.mixnet.engine.advance_time(24 * 3600);
+        world.take(&Step::CompleteExits);
+        prop_assert!(world.mixnet.balance(&operator) >= 100_000_000);
+        world.end_epoch(true);
     }
 }
