@@ -41,6 +41,8 @@ export function select(files, packages, includers = []) {
     if (!owner) return [];
     // These tests run the program without depending on its crate.
     if (owner.name === "nym-client") return ["package(=nym-client)", "package(=e2e)"];
+    // They share a package with its tests, and do not use it.
+    if (file.startsWith("nym-cli/src/")) return ["(rdeps(=nym-cli) - binary(=contract_scenarios))"];
     return [`${file.startsWith(`${owner.folder}/tests/`) ? "package" : "rdeps"}(=${owner.name})`];
   };
   const filter = [...new Set([...files, ...includers].flatMap(testsOf))].join(" | ");
