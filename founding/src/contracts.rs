@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use cw2::ContractVersion;
+use nym_contracts_common::compare_contract_versions;
 use nym_input::Kind;
 use nym_keyfiles::failed;
 use nym_network::{Network, NymContracts};
@@ -19,6 +20,12 @@ use crate::error::{Result, invalid};
 
 /// The first version of the multisig through which members can administer and migrate every contract.
 pub const GOVERNING_MULTISIG: &str = "2.0.0+nym.0.2.0";
+
+/// Whether a multisig of this cw2 version is ours, and not older than [`GOVERNING_MULTISIG`]. For this project's programs alone.
+#[doc(hidden)]
+pub fn can_govern(version: &str) -> bool {
+    version.contains("+nym.") && compare_contract_versions(version, GOVERNING_MULTISIG).is_ok_and(|order| order.is_ge())
+}
 
 /// A contract as this release knows it.
 #[derive(Debug)]
@@ -140,4 +147,15 @@ pub(crate) async fn stored(
     key: &str,
 ) -> std::result::Result<Value, ClientError> {
     Ok(serde_json::from_slice(&chain.raw_query(contract, key.as_bytes()).await?).unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::can_govern;
+
+    #[test]
+    fn only_a_multisig_that_can_migrate_may_be_admin() {
+        assert_eq!(["2.0.0+nym.0.2.0", "2.0.0+nym.0.10.0"].map(can_govern), [true; 2]);
+        assert_eq!(["2.0.0+nym.0.1.1", "2.0.0", "3.0.0", ""].map(can_govern), [false; 4]);
+    }
 }

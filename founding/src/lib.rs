@@ -16,7 +16,9 @@ mod plan;
 mod validator;
 
 pub use check::{Finding, Verdict, check};
-pub use contracts::{Addresses, CONTRACTS, Contract, GOVERNING_MULTISIG, Wasm, addresses_of, deployed, version};
+pub use contracts::{
+    Addresses, CONTRACTS, Contract, GOVERNING_MULTISIG, Wasm, addresses_of, can_govern, deployed, version,
+};
 pub use deployment::{Deployment, migrate_message};
 pub use error::FoundingError;
 pub use genesis::Founding;

@@ -8,7 +8,6 @@ use cosmrs::proto::traits::Message;
 use cw_utils::ThresholdResponse;
 use futures::future::join_all;
 use futures::{StreamExt, TryStreamExt};
-use nym_contracts_common::compare_contract_versions;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::group::Group;
 use nyxd_client::mixnet::Mixnet;
@@ -20,7 +19,7 @@ use sha2::{Digest, Sha256};
 use url::Url;
 
 use super::{Checked, Checker, Report};
-use crate::contracts::{CONTRACTS, GOVERNING_MULTISIG, deployed, stored, version};
+use crate::contracts::{CONTRACTS, can_govern, deployed, stored, version};
 use crate::deployment::{Deployment, broken_links};
 use crate::parameters::{DENOM, TOKEN, shares_needed, votes_needed};
 
@@ -129,7 +128,7 @@ impl Checker<'_> {
     pub(super) async fn governance(&self) -> Checked {
         let (multisig, mixnet): (Multisig, Mixnet) = (self.contract("multisig"), self.contract("mixnet"));
         let (mut report, version) = (Report::default(), version(&self.chain, multisig.address()).await?);
-        if !compare_contract_versions(&version, GOVERNING_MULTISIG).is_ok_and(|order| order.is_ge()) {
+        if !can_govern(&version) {
             report
                 .failures
                 .push(format!("members cannot propose in multisig {version}: migrate it before it becomes an admin"));

@@ -1,9 +1,8 @@
 //! Checks that a contract's new admin will be able to act. Nobody can undo a handover to one that cannot.
 
-use nym_founding::GOVERNING_MULTISIG;
+use nym_founding::{GOVERNING_MULTISIG, can_govern};
 use nym_multisig_contract::constants::CONTRACT_NAME;
 use nyxd_client::{AccountId, QueryClient};
-use semver::Version;
 use serde::Deserialize;
 
 use crate::CliError;
@@ -38,24 +37,4 @@ pub(crate) async fn ensure_can_act(
     Err(CliError::Refused(format!(
         "{admin} {doubt}, so the contract might be locked for good: pass --force to hand it over anyway"
     )))
-}
-
-/// Semantic versions do not order by what follows the `+`, so both parts are compared.
-fn can_govern(version: &str) -> bool {
-    let parts = |version: &str| {
-        let (stock, ours) = version.split_once("+nym.")?;
-        Version::parse(stock).ok().zip(Version::parse(ours).ok())
-    };
-    parts(version) >= parts(GOVERNING_MULTISIG)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::can_govern;
-
-    #[test]
-    fn only_a_multisig_that_can_migrate_may_be_admin() {
-        assert_eq!(["2.0.0+nym.0.2.0", "2.0.0+nym.0.10.0"].map(can_govern), [true; 2]);
-        assert_eq!(["2.0.0+nym.0.1.1", "2.0.0", "3.0.0", ""].map(can_govern), [false; 4]);
-    }
 }
