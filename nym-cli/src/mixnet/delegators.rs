@@ -80,6 +80,13 @@ pub async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id: NodeId
 pub(crate) async fn claim_all_rewards(transactions: &Mixnet<SigningClient>) -> Result<Claimed, CliError> {
     let standing: Vec<Delegation> =
         transactions.delegator_delegations(transactions.ledger().address()).try_collect().await?;
+    if standing.is_empty() {
+        let what = format!("a delegation of {}", transactions.ledger().address());
+        return Err(CliError::NotFound {
+            what,
+            hint: "operators claim with `nym-cli mixnet operators nymnode rewards claim`",
+        });
+    }
     let mut claims = Vec::new();
     for delegation in standing {
         let (node_id, reward) = (delegation.node_id, transactions.pending_reward_of(&delegation).await?);

@@ -22,13 +22,15 @@ pub(crate) async fn complete(mixnet: &Mixnet<SigningClient>, staker: Option<&Acc
         }
     }
     let Some(last) = completed.last() else {
-        let hint = "`nym-cli mixnet query pending-events` lists the queue";
-        return Err(
-            refusal.map_or(CliError::NotFound { what: "a queued undelegation or unbonding".into(), hint }, Into::into)
+        let whose = staker.map_or_else(String::new, |staker| format!(" of {staker}"));
+        let (what, hint) = (
+            format!("a queued undelegation or unbonding{whose}"),
+            "`nym-cli mixnet query pending-events` lists the queue",
         );
+        return Err(refusal.map_or(CliError::NotFound { what, hint }, Into::into));
     };
-    if let Some(refusal) = refusal {
-        say(&CliError::from(refusal).to_string());
+    if refusal.is_some() {
+        say("the contract has refused some requests: run this again to see when they can be completed");
     }
     Ok(Done::new(
         format!("completed {} of {} queued undelegations and unbondings", completed.len(), queued.len()),

@@ -29,7 +29,7 @@ pub(crate) async fn epoch_end(mixnet: &Mixnet<impl Ledger>) -> String {
 /// The same for an undelegation or unbonding that was just queued.
 pub(crate) async fn exit_time(mixnet: &Mixnet<impl Ledger>) -> String {
     if is_in_transition(mixnet).await {
-        "at the end of the epoch that begins now".to_owned()
+        "at the end of the epoch, which is only now beginning".to_owned()
     } else {
         epoch_end(mixnet).await
     }

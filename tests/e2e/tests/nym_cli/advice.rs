@@ -76,6 +76,7 @@ async fn stakers_claim_at_once_and_leave_a_network_whose_rewarder_has_stopped() 
         "bonded",
     );
     let stake = |line: &str, code, words: &str| world.types(2, &format!("mixnet delegators {line}"), code, words);
+    stake("rewards claim --all", 10, "operators claim with");
     stake("delegate --mix-id 1 --amount 400000nym", 0, "are delegated");
     stake("delegate --mix-id 2 --amount 400000nym", 0, "are delegated");
     let roles: &[(&str, &[u32])] = &[("xg", &[1]), ("eg", &[2])];
@@ -90,8 +91,13 @@ async fn stakers_claim_at_once_and_leave_a_network_whose_rewarder_has_stopped() 
     assert!(!earned.contains(&0) && units(&claimed["amount"]) == earned[0] + earned[1], "{listed} {claimed}");
 
     world.begin_turn(&contract).await;
-    stake("undelegate --mix-id 1", 0, "is returned at the end of the epoch that begins now");
-    world.types(1, "mixnet operators nymnode unbond", 0, "unbonds at the end of the epoch that begins now");
+    stake("undelegate --mix-id 1", 0, "is returned at the end of the epoch, which is only now beginning");
+    world.types(
+        1,
+        "mixnet operators nymnode unbond",
+        0,
+        "unbonds at the end of the epoch, which is only now beginning",
+    );
     world.types(0, "mixnet complete-exits", 10, "a queued undelegation or unbonding");
     world.types(2, "mixnet complete-exits", 6, "can be completed in 7");
     world.chain.chain().warp(Moment::By(Duration::from_secs(7200))).await.unwrap();
