@@ -7,6 +7,7 @@ use cosmwasm_std::{
 };
 use nym_contracts_common::{check_and_bump_contract_version, store_build_information};
 
+use crate::cache::Cache;
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, INITIAL_MINIMUM_PLEDGE, PACKAGE_NAME};
 use crate::error::ContractError;
 use crate::msg::{
@@ -24,15 +25,14 @@ use crate::types::{
 use crate::vesting::Party;
 use crate::{
     admin, approvals, delegations, directory, epochs, exits, funds, handover, intervals, key_rotation, migration,
-    nodes, params, payments, pledges, queries, removals, rewarders, rewards, roles, settings, stakes, undo, versions,
-    vesting,
+    moves, nodes, params, payments, pledges, queries, removals, rewarders, rewards, roles, settings, stakes, undo,
+    versions, vesting,
 };
 
 /// Begins a contract (`docs/protocol/mixnet-contract.md` §2.1).
 ///
 /// # Errors
 /// When an address is malformed or a parameter impossible.
-#[cfg_attr(feature = "entry-points", entry_point)]
 pub fn instantiate(
     mut deps: DepsMut,
     env: Env,
@@ -103,23 +103,57 @@ pub fn instantiate(
 /// # Errors
 /// When the message is refused; each reason is a [`ContractError`].
 pub fn execute_any(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
-    match msg {
+    if !matches!(msg, AnyExecuteMsg::Base(_)) {
+        funds::none(&info.funds)?;
+    }
+    let mut cache = Cache::new(deps.storage);
+    let deps = DepsMut { storage: &mut cache, api: deps.api, querier: deps.querier };
+    let response = match msg {
         AnyExecuteMsg::Base(msg) => execute(deps, env, info, msg),
-        AnyExecuteMsg::Approval(msg) => {
-            funds::none(&info.funds)?;
-            approvals::execute(deps, &env, &info, msg)
+        AnyExecuteMsg::Approval(msg) => approvals::execute(deps, &env, &info, msg),
+        AnyExecuteMsg::Stake(msg) => execute_stake(deps, &env, info.sender, msg),
+    };
+    cache.flush();
+    response
+}
+
+#[inline(never)]
+fn execute_stake(deps: DepsMut, env: &Env, sender: Addr, msg: StakeMsg) -> Result<Response, ContractError> {
+    match msg {
+        StakeMsg::CompleteExit { event_id } => exits::complete(deps, env, event_id),
+        StakeMsg::UndelegatePart { node_id, amount } => {
+            moves::request(deps, env, sender, (node_id, None), Some(amount))
         }
-        AnyExecuteMsg::Stake(StakeMsg::CompleteExit { event_id }) => {
-            funds::none(&info.funds)?;
-            exits::complete(deps, &env, event_id)
+        StakeMsg::Redelegate { node_id, to_node_id, amount } => {
+            moves::request(deps, env, sender, (node_id, Some(to_node_id)), amount)
         }
+        StakeMsg::CancelMove { event_id } => moves::cancel(deps, &sender, event_id),
     }
 }
 
-/// Exports [`execute_any`] and [`query_any`] under the names that chains call.
+/// Exports the entry points whose messages are read through a tree.
 #[cfg(all(feature = "entry-points", target_arch = "wasm32"))]
 mod export {
-    use super::{AnyExecuteMsg, AnyQueryMsg, Binary, ContractError, Deps, DepsMut, Env, MessageInfo, Response};
+    use super::{
+        AnyExecuteMsg, AnyQueryMsg, Binary, ContractError, Deps, DepsMut, Env, InstantiateMsg, MessageInfo, MigrateMsg,
+        Response,
+    };
+    use crate::msg::tree::ViaTree;
+
+    #[cosmwasm_std::entry_point]
+    fn instantiate(
+        deps: DepsMut,
+        env: Env,
+        info: MessageInfo,
+        msg: ViaTree<InstantiateMsg>,
+    ) -> Result<Response, ContractError> {
+        super::instantiate(deps, env, info, msg.0)
+    }
+
+    #[cosmwasm_std::entry_point]
+    fn migrate(deps: DepsMut, env: Env, msg: ViaTree<MigrateMsg>) -> Result<Response, ContractError> {
+        super::migrate(deps, env, msg.0)
+    }
 
     #[cosmwasm_std::entry_point]
     fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
@@ -291,6 +325,10 @@ pub fn query_any(deps: Deps, env: Env, msg: AnyQueryMsg) -> Result<Binary, Contr
             Ok(to_json_binary(&approvals::query(deps, &env)?)?)
         }
         AnyQueryMsg::Stake(StakeQuery::GetOldestExit {}) => Ok(to_json_binary(&exits::oldest(deps.storage)?)?),
+        AnyQueryMsg::Stake(StakeQuery::GetPendingMoves { owner, start_after, limit }) => {
+            Ok(to_json_binary(&moves::page(deps, owner.as_deref(), start_after, limit)?)?)
+        }
+        AnyQueryMsg::Stake(StakeQuery::GetUptime {}) => Ok(to_json_binary(&epochs::uptime(deps.storage)?)?),
     }
 }
 
@@ -307,7 +345,6 @@ pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> Result<Binary, ContractErro
 ///
 /// # Errors
 /// When the stored contract is another or newer one, or the address is malformed.
-#[cfg_attr(feature = "entry-points", entry_point)]
 pub fn migrate(mut deps: DepsMut, env: Env, msg: MigrateMsg) -> Result<Response, ContractError> {
     store_build_information(deps.storage, PACKAGE_NAME, CONTRACT_VERSION)?;
     check_and_bump_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;

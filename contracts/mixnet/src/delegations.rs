@@ -7,7 +7,7 @@ use crate::events::{self, attributes};
 use crate::nodes::ensure_bonded;
 use crate::queue::{ensure_epoch_in_progress, replace_epoch_event};
 use crate::state::{DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, STATE, UNDELEGATING, delegations};
-use crate::types::{Delegation, EpochEventId, Matter, NodeId, Payment, PendingEpochEventKind};
+use crate::types::{Delegation, EpochEventId, Matter, NodeId, PendingEpochEventKind};
 use crate::vesting::Party;
 use crate::{exits, funds, payments};
 
@@ -70,11 +70,9 @@ pub(crate) fn undelegate(deps: DepsMut, env: &Env, party: &Party, node_id: NodeI
     {
         return Err(error);
     }
-    let response = Response::new().add_event(
-        Event::new(events::PENDING_UNDELEGATION)
-            .add_attribute(attributes::DELEGATOR, &party.owner)
-            .add_attribute(attributes::MIX_ID, node_id.to_string()),
-    );
+    let event = Event::new(events::PENDING_UNDELEGATION)
+        .add_attribute(attributes::DELEGATOR, &party.owner)
+        .add_attribute(attributes::MIX_ID, node_id.to_string());
     let kind = PendingEpochEventKind::Undelegate { owner: owner.clone(), node_id, proxy: party.proxy.clone() };
     if let Some(pending_event_id) = UNDELEGATING.may_load(deps.storage, key.clone())? {
         let added = DELEGATING_AGAIN.may_load(deps.storage, key)?;
@@ -84,12 +82,13 @@ pub(crate) fn undelegate(deps: DepsMut, env: &Env, party: &Party, node_id: NodeI
         // What was added since is no delegation yet and goes back at once. Its place in the queue stays, with a request that
         // finds nothing to return, for what may be added next.
         replace_epoch_event(deps.storage, env, added, kind)?;
-        let payment = Payment::to(party, amount, Matter::Delegation { node_id });
-        return Ok(response.add_messages(payments::pay(deps.storage, &payment)?));
+        let mut refund = payments::refund(deps.storage, party, node_id, amount, Matter::Delegation { node_id })?;
+        refund.events.insert(0, event);
+        return Ok(refund);
     }
     let id = exits::push(deps.storage, env, kind)?;
     UNDELEGATING.save(deps.storage, key, &id)?;
-    Ok(response)
+    Ok(Response::new().add_event(event))
 }
 
 /// The delegation of an account to a node.

@@ -1,17 +1,20 @@
 //! The transition from one epoch to the next (`docs/protocol/mixnet-contract.md` §8.2–§8.4):
 //! rewards, queued requests, roles. One account at a time performs it.
 
-use cosmwasm_std::{Addr, Decimal, DepsMut, Env, Event, MessageInfo, Response, Storage};
+use cosmwasm_std::{Addr, Decimal, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage};
 
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::queue::ensure_epoch_in_progress;
 use crate::state::{
     ACTIVE_BUCKET, CUMULATIVE_EPOCH_WORK, EPOCH_FUNDING, EPOCH_STATUS, FIRST_DEFERRED_EVENT, HOLDER, INTERVAL,
-    PENDING_POOL_CHANGE, REWARDING_PARAMS, ROLES_METADATA, STATE, UNPAID_EPOCHS,
+    PENDING_POOL_CHANGE, REWARDING_PARAMS, ROLES_METADATA, STATE, UNPAID_EPOCHS, UPTIME, UPTIME_AT,
 };
 use crate::types::{EpochId, EpochState, EpochStatus, Interval, PendingPoolChange, RewardedSetMetadata, Role};
 use crate::{directory, execution, intervals, key_rotation, queue, rewarders, rewards};
+
+/// The most that the end of an epoch adds to the uptime: the chain may have been halted for the rest.
+const MAX_UPTIME_STEP_SECS: u64 = 3600;
 
 /// Begins the transition.
 #[inline(never)]
@@ -80,7 +83,11 @@ pub(crate) fn reconcile_epoch_events(
 }
 
 /// Begins the next epoch, and the next interval after the last epoch of one. Returns what is to be reported.
-pub(crate) fn advance_epoch(storage: &mut dyn Storage, status: EpochStatus) -> Result<Vec<Event>, ContractError> {
+pub(crate) fn advance_epoch(
+    storage: &mut dyn Storage,
+    env: &Env,
+    status: EpochStatus,
+) -> Result<Vec<Event>, ContractError> {
     let interval = INTERVAL.load(storage)?;
     if interval.is_last_epoch() {
         close_interval(storage, interval.epochs_in_interval())?;
@@ -90,6 +97,7 @@ pub(crate) fn advance_epoch(storage: &mut dyn Storage, status: EpochStatus) -> R
         UNPAID_EPOCHS.remove(storage);
     }
     FIRST_DEFERRED_EVENT.remove(storage);
+    count_uptime(storage, env.block.time.seconds())?;
     let next = interval.advanced();
     INTERVAL.save(storage, &next)?;
     key_rotation::advance(storage, next.current_epoch_absolute_id())?;
@@ -100,6 +108,19 @@ pub(crate) fn advance_epoch(storage: &mut dyn Storage, status: EpochStatus) -> R
     let reconfigured = intervals::begin_with_new_config(storage)?;
     directory::commit_roles(storage)?;
     Ok([Some(advanced), reconfigured].into_iter().flatten().collect())
+}
+
+/// Answers `get_uptime`.
+pub(crate) fn uptime(storage: &dyn Storage) -> StdResult<u64> {
+    Ok(UPTIME.may_load(storage)?.unwrap_or(0))
+}
+
+/// Counts time and not epochs, because all epochs that a halt has delayed can end in one block.
+fn count_uptime(storage: &mut dyn Storage, now: u64) -> StdResult<()> {
+    let elapsed = now.saturating_sub(UPTIME_AT.may_load(storage)?.unwrap_or(now));
+    let total = uptime(storage)? + elapsed.min(MAX_UPTIME_STEP_SECS);
+    UPTIME.save(storage, &total)?;
+    UPTIME_AT.save(storage, &now)
 }
 
 /// Takes an interval's rewards from the pool.

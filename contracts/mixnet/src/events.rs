@@ -34,6 +34,16 @@ pub const DELEGATION: &str = "v2_delegation";
 pub const PENDING_UNDELEGATION: &str = "v2_pending_undelegation";
 /// Stake was taken back.
 pub const UNDELEGATION: &str = "v2_undelegation";
+/// A partial undelegation or a redelegation was queued.
+pub const PENDING_MOVE: &str = "v2_pending_move";
+/// A part of a delegation was paid back.
+pub const PARTIAL_UNDELEGATION: &str = "v2_partial_undelegation";
+/// Stake left a node for another. A [`DELEGATION`] follows.
+pub const REDELEGATION: &str = "v2_redelegation";
+/// Coins that were queued were paid back before they became stake.
+pub const REFUND: &str = "v2_refund";
+/// Stake that the vesting contract had placed became its owner's own.
+pub const VESTED_STAKE_MIGRATION: &str = "v2_vested_stake_migration";
 /// A delegator was paid.
 pub const WITHDRAW_DELEGATOR_REWARD: &str = "v2_withdraw_delegator_reward";
 /// A payment at the end of an epoch failed, and is kept for its recipient.
@@ -99,6 +109,18 @@ pub mod attributes {
     pub const DELEGATOR: &str = "delegator";
     /// A coin.
     pub const AMOUNT: &str = "amount";
+    /// Whose stake an event is about.
+    pub const ACCOUNT: &str = "account";
+    /// The node that this stake is on.
+    pub const NODE: &str = "node";
+    /// The stake that the event moves, as a coin.
+    pub const PRINCIPAL: &str = "principal";
+    /// The rewards that it pays or adds to the stake, as a coin.
+    pub const REWARD: &str = "reward";
+    /// The vesting contract, if the stake is held through it.
+    pub const PROXY: &str = "proxy";
+    /// A place in the epoch queue.
+    pub const EVENT_ID: &str = "event_id";
     /// Height of the block in which a queued request was made.
     pub const CREATED_AT: &str = "created_at";
     /// JSON of cost parameters.

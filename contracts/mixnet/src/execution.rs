@@ -5,13 +5,14 @@
 
 use cosmwasm_std::{Coin, Env, Event, Response, StdResult, Storage, SubMsg, Uint128, to_json_string};
 
+use crate::addition::Addition;
 use crate::delegations::waiting_coin;
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::nodes::{is_bonded, pending_changes};
+use crate::nodes::pending_changes;
 use crate::payments::pay_or_keep;
 use crate::state::{
-    BOND_PROXIES, DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, EXITS, INTERVAL_EVENTS, LAST_EXECUTED_EPOCH_EVENT,
+    BOND_PROXIES, DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, INTERVAL_EVENTS, LAST_EXECUTED_EPOCH_EVENT,
     LAST_EXECUTED_INTERVAL_EVENT, NEXT_INTERVAL_CONFIG, PENDING_CHANGES, REWARDING, UNBONDING, UNDELEGATING, bonds,
     delegations, unbonded,
 };
@@ -21,7 +22,7 @@ use crate::types::{
     PendingIntervalEventKind, UnbondedNymNode,
 };
 use crate::vesting::Party;
-use crate::{directory, exits, params, queue, stakes};
+use crate::{directory, moves, params, queue, stakes};
 
 /// Executes at most `limit` requests of the epoch queue, adds what they report and pay to
 /// `response`, and returns how many there were.
@@ -34,7 +35,7 @@ pub(crate) fn execute_epoch_events(
     let first = LAST_EXECUTED_EPOCH_EVENT.load(storage)?.saturating_add(1);
     let count = queue::due_epoch_events(storage)?.min(limit);
     for id in first..first.saturating_add(count) {
-        take_epoch_event(storage, env, id, response)?;
+        execute_queued(storage, env, id, response)?;
     }
     if count > 0 {
         LAST_EXECUTED_EPOCH_EVENT.save(storage, &first.saturating_add(count - 1))?;
@@ -45,17 +46,15 @@ pub(crate) fn execute_epoch_events(
 
 /// Takes a request out of the epoch queue and executes it. A request that was cancelled or completed has left a hole.
 #[inline(never)]
-pub(crate) fn take_epoch_event(
+pub(crate) fn execute_queued(
     storage: &mut dyn Storage,
     env: &Env,
     id: EpochEventId,
     response: &mut Response,
 ) -> Result<(), ContractError> {
-    let Some(event) = EPOCH_EVENTS.may_load(storage, id)? else { return Ok(()) };
-    EPOCH_EVENTS.remove(storage, id);
-    if let PendingEpochEventKind::Undelegate { .. } | PendingEpochEventKind::UnbondNymNode { .. } = event.kind {
-        EXITS.remove(storage, id);
-    }
+    let Some(event) = queue::take_epoch_event(storage, id)? else {
+        return Ok(moves::execute(storage, env, id, response)?);
+    };
     let EpochExecution { payment, event } = execute_epoch_event(storage, env, event)?;
     response.messages.extend(payment);
     response.events.extend(event);
@@ -166,58 +165,16 @@ fn delegate(
     node_id: NodeId,
     amount: Coin,
 ) -> Result<EpochExecution, ContractError> {
-    let key = party.delegation_key(node_id);
-    DELEGATING.remove(storage, key.clone());
-    let outcome = match REWARDING.may_load(storage, node_id)? {
-        Some(node) if is_bonded(storage, node_id)? || exits::is_unbonding_deferred(storage, node_id)? => {
-            let old = delegations().may_load(storage, key.clone())?;
-            merged(env, node, old, party, node_id, &amount).ok()
-        }
-        _ => None,
-    };
-    let target = node_id.to_string();
-    let Some((node, delegation)) = outcome else {
+    DELEGATING.remove(storage, party.delegation_key(node_id));
+    let Ok(addition) = Addition::to_bonded(storage, env, party, node_id, &amount) else {
         let event = Event::new(events::DELEGATION)
             .add_attribute(attributes::DELEGATOR, &party.owner)
-            .add_attribute(attributes::DELEGATION_TARGET, target);
+            .add_attribute(attributes::DELEGATION_TARGET, node_id.to_string());
+        let event = party.report(event, node_id, &amount, Uint128::zero());
         let payment = Payment::to(party, amount, Matter::Delegation { node_id });
         return Ok(EpochExecution { payment: pay_or_keep(storage, &payment)?, event: Some(event) });
     };
-    delegations().save(storage, key, &delegation)?;
-    stakes::save(storage, node_id, &node)?;
-    let event = Event::new(events::DELEGATION)
-        .add_attribute(attributes::CREATED_AT, created_at.to_string())
-        .add_attribute(attributes::DELEGATOR, &party.owner)
-        .add_attribute(attributes::AMOUNT, amount.to_string())
-        .add_attribute(attributes::DELEGATION_TARGET, target)
-        .add_attribute(attributes::UNIT_REWARD, node.total_unit_reward.to_string());
-    Ok(EpochExecution { payment: None, event: Some(event) })
-}
-
-/// The node and the delegation after `added` has joined what its owner has there already.
-pub(crate) fn merged(
-    env: &Env,
-    mut node: NodeRewarding,
-    old: Option<Delegation>,
-    party: &Party,
-    node_id: NodeId,
-    added: &Coin,
-) -> Result<(NodeRewarding, Delegation), ContractError> {
-    let mut amount = added.clone();
-    if let Some(old) = old {
-        amount.amount =
-            amount.amount.checked_add(node.undelegate(&old)?).map_err(crate::rewards::ArithmeticError::from)?;
-    }
-    node.add_delegation(amount.amount)?;
-    let delegation = Delegation {
-        owner: party.owner.clone(),
-        node_id,
-        cumulative_reward_ratio: node.total_unit_reward,
-        amount,
-        height: env.block.height,
-        proxy: party.proxy.clone(),
-    };
-    Ok((node, delegation))
+    Ok(EpochExecution { payment: None, event: Some(addition.save(storage, created_at, party, &amount)?) })
 }
 
 /// After a return, what was delegated behind it is the account's first request. An empty place behind it is given up.
@@ -242,25 +199,35 @@ pub(crate) fn undelegate(
 ) -> Result<EpochExecution, ContractError> {
     let key = party.delegation_key(node_id);
     end_undelegating(storage, &key)?;
-    let Some(delegation) = delegations().may_load(storage, key.clone())? else {
+    let Some(delegation) = delegations().may_load(storage, key)? else {
         return Ok(EpochExecution::default());
     };
     let mut node = REWARDING.load(storage, node_id)?;
     let amount = node.undelegate(&delegation)?;
-    delegations().replace(storage, key, None, Some(&delegation))?;
-    if node.unique_delegations == 0 && !bonds().has(storage, node_id) {
-        // The last one of a node that has left: nobody asks for its account any more.
-        stakes::remove(storage, node_id)?;
-    } else {
-        stakes::save(storage, node_id, &node)?;
-    }
+    remove_delegation(storage, &delegation, &node)?;
     let event = Event::new(events::UNDELEGATION)
         .add_attribute(attributes::CREATED_AT, created_at.to_string())
         .add_attribute(attributes::DELEGATOR, &party.owner)
         .add_attribute(attributes::MIX_ID, node_id.to_string());
+    let event = party.report(event, node_id, &delegation.amount, amount - delegation.amount.amount);
     let whole = Coin { amount, denom: delegation.amount.denom };
     let payment = Payment::to(party, whole, Matter::Delegation { node_id });
     Ok(EpochExecution { payment: pay_or_keep(storage, &payment)?, event: Some(event) })
+}
+
+/// Removes a delegation that `node` no longer counts.
+#[inline(never)]
+pub(crate) fn remove_delegation(
+    storage: &mut dyn Storage,
+    delegation: &Delegation,
+    node: &NodeRewarding,
+) -> StdResult<()> {
+    delegations().replace(storage, delegation.key(), None, Some(delegation))?;
+    if node.unique_delegations == 0 && !bonds().has(storage, delegation.node_id) {
+        // The last one of a node that has left: nobody asks for its account any more.
+        return stakes::remove(storage, delegation.node_id);
+    }
+    stakes::save(storage, delegation.node_id, node)
 }
 
 enum PledgeChange {
@@ -305,7 +272,7 @@ fn try_change_pledge(
 ) -> Result<EpochExecution, ContractError> {
     let old = bonds().may_load(storage, node_id)?.ok_or(ContractError::NymNodeBondNotFound { node_id })?;
     let mut node = REWARDING.load(storage, node_id)?;
-    let mut new = old.clone();
+    let (mut new, party) = (old.clone(), Party::operator(storage, &old)?);
     let payment = match change {
         PledgeChange::Increase(Coin { amount, .. }) => {
             node.increase_pledge(*amount)?;
@@ -315,8 +282,7 @@ fn try_change_pledge(
         PledgeChange::Decrease(coin) => {
             node.decrease_pledge(coin.amount)?;
             new.original_pledge.amount = checked(new.original_pledge.amount.checked_sub(coin.amount))?;
-            let payment = Payment::to_operator(storage, &old, coin.clone(), Matter::PartOfPledge)?;
-            pay_or_keep(storage, &payment)?
+            pay_or_keep(storage, &Payment::to(&party, coin.clone(), Matter::PartOfPledge))?
         }
     };
     bonds().replace(storage, node_id, Some(&new), Some(&old))?;
@@ -325,7 +291,7 @@ fn try_change_pledge(
         .add_attribute(attributes::CREATED_AT, created_at.to_string())
         .add_attribute(attributes::NODE_ID, node_id.to_string())
         .add_attribute(attributes::AMOUNT, change.amount().to_string());
-    Ok(EpochExecution { payment, event: Some(event) })
+    Ok(EpochExecution { payment, event: Some(party.report(event, node_id, change.amount(), Uint128::zero())) })
 }
 
 fn checked(result: Result<Uint128, cosmwasm_std::OverflowError>) -> Result<Uint128, ContractError> {
@@ -358,9 +324,9 @@ pub(crate) fn settle_with_operator(
     let node_id = bond.node_id;
     let node = REWARDING.load(storage, node_id)?;
     let NymNodeBond { owner, original_pledge, node: description, .. } = bond.clone();
-    let stake = Coin { amount: node.operator.to_uint_floor(), denom: original_pledge.denom };
-    let payment = Payment::to_operator(storage, bond, stake, Matter::Pledge)?;
-    let payment = pay_or_keep(storage, &payment)?;
+    let (party, stake) = (Party::operator(storage, bond)?, node.operator.to_uint_floor());
+    let principal = Coin { amount: original_pledge.amount.min(stake), ..original_pledge };
+    let payment = pay_or_keep(storage, &Payment::to(&party, Coin::new(stake, &principal.denom), Matter::Pledge))?;
     BOND_PROXIES.remove(storage, node_id);
     UNBONDING.remove(storage, node_id);
     if node.unique_delegations == 0 {
@@ -375,7 +341,7 @@ pub(crate) fn settle_with_operator(
     let event = Event::new(events::NYM_NODE_UNBONDING)
         .add_attribute(attributes::CREATED_AT, created_at.to_string())
         .add_attribute(attributes::NODE_ID, node_id.to_string());
-    Ok(EpochExecution { payment, event: Some(event) })
+    Ok(EpochExecution { payment, event: Some(party.report(event, node_id, &principal, stake - principal.amount)) })
 }
 
 /// Changes what an operator keeps, if the operator is still there.
@@ -412,7 +378,7 @@ fn or_dropped(
     }))
 }
 
-fn dropped(name: &str, created_at: BlockHeight, error: &ContractError) -> Event {
+pub(crate) fn dropped(name: &str, created_at: BlockHeight, error: &ContractError) -> Event {
     Event::new(name)
         .add_attribute(attributes::CREATED_AT, created_at.to_string())
         .add_attribute(attributes::ERROR_MESSAGE, error.to_string())

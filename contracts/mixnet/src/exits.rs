@@ -8,7 +8,7 @@ use cw_storage_plus::Bound;
 
 use crate::approvals::refusal;
 use crate::error::ContractError;
-use crate::execution::take_epoch_event;
+use crate::execution::execute_queued;
 use crate::msg::QueuedExit;
 use crate::nodes::pending_changes;
 use crate::queue::{is_epoch_in_progress, push_epoch_event};
@@ -27,13 +27,19 @@ const MAX_WAIT_SECS: u64 = 86_400;
 #[inline(never)]
 pub(crate) fn push(storage: &mut dyn Storage, env: &Env, kind: PendingEpochEventKind) -> StdResult<EpochEventId> {
     let event_id = push_epoch_event(storage, env, kind)?;
+    set_deadline(storage, env, event_id)?;
+    Ok(event_id)
+}
+
+/// Makes the request that was just queued an exit.
+#[inline(never)]
+pub(crate) fn set_deadline(storage: &mut dyn Storage, env: &Env, event_id: EpochEventId) -> StdResult<()> {
     if !is_epoch_in_progress(storage)? && !FIRST_DEFERRED_EVENT.exists(storage) {
         FIRST_DEFERRED_EVENT.save(storage, &event_id)?;
     }
     let requested_at = env.block.time.seconds();
     let deadline = requested_at + INTERVAL.load(storage)?.epoch_length().as_secs().saturating_mul(2).min(MAX_WAIT_SECS);
-    EXITS.save(storage, event_id, &QueuedExit { event_id, requested_at, deadline })?;
-    Ok(event_id)
+    EXITS.save(storage, event_id, &QueuedExit { event_id, requested_at, deadline })
 }
 
 /// Whether the party could take back a queued delegation or pledge change now. If not, its exit may follow that request.
@@ -62,6 +68,8 @@ pub(crate) fn complete(deps: DepsMut, env: &Env, event_id: EpochEventId) -> Resu
             DELEGATING.may_load(storage, key)?
         }
         Some(PendingEpochEventKind::UnbondNymNode { node_id }) => pending_changes(storage, node_id)?.pledge_change,
+        // A partial undelegation.
+        None if EXITS.has(storage, event_id) => None,
         _ => return Err(no_exit()),
     };
     let left = deadline(storage, event_id)?.saturating_sub(env.block.time.seconds());
@@ -72,7 +80,7 @@ pub(crate) fn complete(deps: DepsMut, env: &Env, event_id: EpochEventId) -> Resu
     }
     let mut response = Response::new();
     for id in before.filter(|before| *before < event_id).into_iter().chain([event_id]) {
-        take_epoch_event(storage, env, id, &mut response)?;
+        execute_queued(storage, env, id, &mut response)?;
     }
     Ok(response)
 }

@@ -1,7 +1,7 @@
 //! Nodes that get another owner or another identity, with everything that is staked on them
 //! (`docs/protocol/mixnet-contract.md` §3.6).
 
-use cosmwasm_std::{DepsMut, Event, MessageInfo, Response};
+use cosmwasm_std::{DepsMut, Event, MessageInfo, Response, Uint128};
 use nym_contracts_common::{IdentityKey, MessageSignature, decode_identity_key};
 
 use crate::directory;
@@ -40,12 +40,11 @@ pub(crate) fn accept_node(deps: DepsMut, info: &MessageInfo, node_id: NodeId) ->
     NODE_OFFERS.remove(deps.storage, node_id);
     let new = NymNodeBond { owner, ..old.clone() };
     bonds().replace(deps.storage, node_id, Some(&new), Some(&old))?;
-    Ok(Response::new().add_event(
-        Event::new(events::NYM_NODE_HANDOVER)
-            .add_attribute(attributes::NODE_ID, node_id.to_string())
-            .add_attribute(attributes::FROM, old.owner)
-            .add_attribute(attributes::OWNER, new.owner),
-    ))
+    let event = Event::new(events::NYM_NODE_HANDOVER)
+        .add_attribute(attributes::NODE_ID, node_id.to_string())
+        .add_attribute(attributes::FROM, old.owner)
+        .add_attribute(attributes::OWNER, &new.owner);
+    Ok(Response::new().add_event(Party::own(new.owner).report(event, node_id, &new.original_pledge, Uint128::zero())))
 }
 
 /// Gives the sender's node another identity, which has signed the same as if it were bonded anew.

@@ -28,8 +28,10 @@ pub mod signing;
 pub mod state;
 pub mod types;
 
+mod addition;
 mod admin;
 mod approvals;
+mod cache;
 mod delegations;
 mod epochs;
 mod error;
@@ -40,6 +42,7 @@ mod handover;
 mod intervals;
 mod key_rotation;
 mod migration;
+mod moves;
 mod nodes;
 mod params;
 mod payments;

@@ -10,6 +10,7 @@ use serde::Deserialize;
 
 use crate::error::ContractError;
 use crate::execution::settle_with_operator;
+use crate::msg::tree::ViaTree;
 use crate::nodes::{default_costs, ensure_allowed_host, find_bond_of_owner, next_node_id};
 use crate::state::{
     BOND_PROXIES, EPOCH_EVENTS, INTERVAL, INTERVAL_EVENTS, PENDING_CHANGES, REWARDING, STATE, TOTALS, bonds, legacy,
@@ -36,15 +37,15 @@ pub(crate) fn convert(storage: &mut dyn Storage, env: &Env) -> Result<Response, 
     let mut response = Response::new();
     for (key, stored) in drain(storage, legacy::MIXNODES, usize::MAX) {
         let changes = take(storage, legacy::PENDING_CHANGES, &key).map(from_json).transpose()?.unwrap_or_default();
-        adopt(storage, env, NodeId::from_vec(key)?, from_json(stored)?, changes, &mut response)?;
+        adopt(storage, env, NodeId::from_vec(key)?, from_json::<ViaTree<_>>(stored)?.0, changes, &mut response)?;
     }
     for (identity, stored) in drain(storage, legacy::GATEWAYS, usize::MAX) {
-        let gateway: OldBond = from_json(stored)?;
+        let ViaTree::<OldBond>(gateway) = from_json(stored)?;
         let node_id = open_account(storage, &identity, &gateway.original_pledge)?;
         adopt(storage, env, node_id, gateway, PendingNodeChanges::default(), &mut response)?;
     }
     for (key, stored) in drain(storage, legacy::UNBONDED, HISTORY_AT_ONCE) {
-        let UnbondedMixNode { identity_key, owner, unbonding_height, .. } = from_json(stored)?;
+        let ViaTree(UnbondedMixNode { identity_key, owner, unbonding_height, .. }) = from_json(stored)?;
         let node_id = NodeId::from_vec(key)?;
         unbonded().save(storage, node_id, &UnbondedNymNode { identity_key, node_id, owner, unbonding_height })?;
     }

@@ -6,7 +6,7 @@ mod query;
 mod responses;
 mod stakes;
 mod tracking;
-mod tree;
+pub(crate) mod tree;
 
 pub use approvals::{AnyExecuteMsg, AnyQueryMsg, ApprovalMsg, ApprovalQuery, EpochApprovals, EpochProposal};
 pub use execute::{
@@ -15,5 +15,5 @@ pub use execute::{
 };
 pub use query::QueryMsg;
 pub use responses::*;
-pub use stakes::{QueuedExit, StakeMsg, StakeQuery};
+pub use stakes::{PendingMove, PendingMovesResponse, QueuedExit, StakeMsg, StakeQuery};
 pub use tracking::TrackingMsg;

@@ -3,12 +3,14 @@
 use cosmwasm_std::{Addr, Api, Coin, DepsMut, Env, Event, Response, StdResult, Storage, Uint128};
 use nym_contracts_common::{ED25519_SIGNATURE_LENGTH, MessageSignature, Percent, decode_identity_key};
 
+use crate::approvals::refusal;
 use crate::constants::{DEFAULT_OPERATING_COST, DEFAULT_PROFIT_MARGIN, MAXIMUM_HOST_LENGTH};
 use crate::error::ContractError;
 use crate::events::{self, attributes};
+use crate::pledges::{MAX_BONDS, minimum_pledge};
 use crate::signing::SigningPayload;
 use crate::state::{
-    BOND_PROXIES, INTERVAL, LAST_EPOCH_EVENT, LAST_NODE_ID, NONCES, PENDING_CHANGES, STATE, UNBONDING, bonds,
+    BOND_PROXIES, INTERVAL, LAST_EPOCH_EVENT, LAST_NODE_ID, NONCES, PENDING_CHANGES, STATE, TOTALS, UNBONDING, bonds,
 };
 use crate::types::{
     ContractState, Gateway, MixNode, NodeConfigUpdate, NodeCostParams, NodeId, NodeRewarding, Nonce, NymNode,
@@ -102,7 +104,10 @@ fn bond(
     ensure_allowed_host(&node.host)?;
     let public_key = decode_identity_key(&node.identity_key)?;
     let state = STATE.load(deps.storage)?;
-    let pledge = funds::pledge(&party.funds, &state.rewarding_denom, &state.params.operators_params.minimum_pledge)?;
+    if TOTALS.load(deps.storage)?.nodes >= MAX_BONDS {
+        return Err(refusal("10000 nodes are bonded, which is the maximum: try again after one has left"));
+    }
+    let pledge = funds::pledge(&party.funds, &state.rewarding_denom, &minimum_pledge(deps.storage, &state)?)?;
     ensure_allowed_costs(&state, &cost_params)?;
     if let Some(owned) = find_bond_of_owner(deps.storage, &party.owner)? {
         let owner = party.owner.clone();

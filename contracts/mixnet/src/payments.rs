@@ -14,8 +14,8 @@ use cosmwasm_std::{
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::msg::TrackingMsg;
-use crate::state::{BOND_PROXIES, EPOCH_EVENTS, OWED, TOTALS, UNPAID, UNPAID_VESTED};
-use crate::types::{Matter, NymNodeBond, Payment, PendingEpochEventKind};
+use crate::state::{EPOCH_EVENTS, OWED, TOTALS, UNPAID, UNPAID_VESTED};
+use crate::types::{Matter, NodeId, Payment, PendingEpochEventKind};
 use crate::vesting::Party;
 
 /// The number of the only reply that is asked for.
@@ -35,17 +35,6 @@ impl Payment {
     /// A payment to whom a message acts for.
     pub(crate) fn to(party: &Party, amount: Coin, matter: Matter) -> Self {
         Payment { owner: party.owner.clone(), amount, proxy: party.proxy.clone(), matter }
-    }
-
-    /// A payment to a node's operator.
-    pub(crate) fn to_operator(
-        storage: &dyn Storage,
-        bond: &NymNodeBond,
-        amount: Coin,
-        matter: Matter,
-    ) -> StdResult<Self> {
-        let proxy = BOND_PROXIES.may_load(storage, bond.node_id)?;
-        Ok(Payment { owner: bond.owner.clone(), amount, proxy, matter })
     }
 
     fn message(&self) -> StdResult<CosmosMsg> {
@@ -93,6 +82,19 @@ pub(crate) fn pay(storage: &mut dyn Storage, payment: &Payment) -> StdResult<Opt
     }
     settle(storage, payment.amount.amount)?;
     payment.message().map(Some)
+}
+
+/// Pays back coins that were queued for a node.
+#[inline(never)]
+pub(crate) fn refund(
+    storage: &mut dyn Storage,
+    party: &Party,
+    node_id: NodeId,
+    amount: Coin,
+    matter: Matter,
+) -> StdResult<Response> {
+    let event = party.report(Event::new(events::REFUND), node_id, &amount, Uint128::zero());
+    Ok(Response::new().add_messages(pay(storage, &Payment::to(party, amount, matter))?).add_event(event))
 }
 
 /// The payment that nobody waits for; if it fails, it is kept for the recipient. None overtakes another that the vesting

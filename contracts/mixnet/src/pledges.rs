@@ -1,15 +1,33 @@
 //! Changes of a pledge and of what an operator keeps.
 
-use cosmwasm_std::{Coin, DepsMut, Env, Event, Response, StdResult, Storage, to_json_string};
+use cosmwasm_std::{Coin, DepsMut, Env, Event, Response, StdResult, Storage, Uint128, to_json_string};
 
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::nodes::{bond_of, ensure_allowed_costs, ensure_no_pledge_change, pending_changes};
 use crate::queue::{ensure_epoch_in_progress, push_epoch_event, replace_interval_event};
-use crate::state::{PENDING_CHANGES, STATE};
-use crate::types::{NodeCostParams, NodeId, NymNodeBond, PendingEpochEventKind, PendingIntervalEventKind};
+use crate::state::{PENDING_CHANGES, STATE, TOTALS};
+use crate::types::{
+    ContractState, NodeCostParams, NodeId, NymNodeBond, PendingEpochEventKind, PendingIntervalEventKind,
+};
 use crate::vesting::Party;
 use crate::{funds, payments};
+
+/// The most bonded nodes: a monitor's report holds no more.
+pub(crate) const MAX_BONDS: u32 = 10_000;
+/// The minimum pledge doubles at this number of bonded nodes, and again after each step.
+const FIRST_DOUBLING: u32 = 5_000;
+const DOUBLING_STEP: u32 = 400;
+
+/// The minimum pledge, which rises as the list of nodes fills. With a fixed one, whoever could pay it [`MAX_BONDS`] times could keep
+/// everybody else out.
+#[inline(never)]
+pub(crate) fn minimum_pledge(storage: &dyn Storage, state: &ContractState) -> StdResult<Coin> {
+    let above = TOTALS.load(storage)?.nodes.min(MAX_BONDS).checked_sub(FIRST_DOUBLING);
+    let (base, doublings) =
+        (&state.params.operators_params.minimum_pledge, above.map_or(0, |above| above / DOUBLING_STEP + 1));
+    Ok(Coin::new(base.amount.saturating_mul((1_u32 << doublings).into()), &base.denom))
+}
 
 /// Queues an addition to the sender's pledge.
 #[inline(never)]
@@ -20,7 +38,8 @@ pub(crate) fn pledge_more(deps: DepsMut, env: &Env, party: &Party) -> Result<Res
     payments::receive(deps.storage, amount.amount)?;
     let kind = PendingEpochEventKind::NymNodePledgeMore { node_id, amount: amount.clone() };
     queue_pledge_change(deps.storage, env, node_id, kind)?;
-    Ok(pending_event(events::PENDING_PLEDGE_INCREASE, node_id, &amount))
+    let event = pending_event(events::PENDING_PLEDGE_INCREASE, node_id, &amount);
+    Ok(Response::new().add_event(party.report(event, node_id, &amount, Uint128::zero())))
 }
 
 /// Queues a reduction of the sender's pledge.
@@ -32,7 +51,7 @@ pub(crate) fn decrease_pledge(
     decrease_by: Coin,
 ) -> Result<Response, ContractError> {
     let bond = changeable_bond(deps.storage, party)?;
-    let minimum = STATE.load(deps.storage)?.params.operators_params.minimum_pledge;
+    let minimum = minimum_pledge(deps.storage, &STATE.load(deps.storage)?)?;
     funds::ensure_denom(&decrease_by, &bond.original_pledge.denom)?;
     if decrease_by.amount.is_zero() {
         return Err(ContractError::ZeroCoinAmount);
@@ -44,7 +63,7 @@ pub(crate) fn decrease_pledge(
     let node_id = bond.node_id;
     let kind = PendingEpochEventKind::NymNodeDecreasePledge { node_id, decrease_by: decrease_by.clone() };
     queue_pledge_change(deps.storage, env, node_id, kind)?;
-    Ok(pending_event(events::PENDING_PLEDGE_DECREASE, node_id, &decrease_by))
+    Ok(Response::new().add_event(pending_event(events::PENDING_PLEDGE_DECREASE, node_id, &decrease_by)))
 }
 
 /// Queues a change of what the sender keeps as an operator. It takes the place of one that waits already: only the last
@@ -93,10 +112,8 @@ fn queue_pledge_change(
     PENDING_CHANGES.save(storage, node_id, &changes)
 }
 
-fn pending_event(name: &str, node_id: NodeId, amount: &Coin) -> Response {
-    Response::new().add_event(
-        Event::new(name)
-            .add_attribute(attributes::NODE_ID, node_id.to_string())
-            .add_attribute(attributes::AMOUNT, amount.to_string()),
-    )
+fn pending_event(name: &str, node_id: NodeId, amount: &Coin) -> Event {
+    Event::new(name)
+        .add_attribute(attributes::NODE_ID, node_id.to_string())
+        .add_attribute(attributes::AMOUNT, amount.to_string())
 }

@@ -6,8 +6,8 @@ use cosmwasm_std::{Env, StdResult, Storage};
 use crate::error::ContractError;
 use crate::msg::NumberOfPendingEventsResponse;
 use crate::state::{
-    EPOCH_EVENTS, EPOCH_STATUS, FIRST_DEFERRED_EVENT, INTERVAL_EVENTS, LAST_EPOCH_EVENT, LAST_EXECUTED_EPOCH_EVENT,
-    LAST_EXECUTED_INTERVAL_EVENT, LAST_INTERVAL_EVENT,
+    EPOCH_EVENTS, EPOCH_STATUS, EXITS, FIRST_DEFERRED_EVENT, INTERVAL_EVENTS, LAST_EPOCH_EVENT,
+    LAST_EXECUTED_EPOCH_EVENT, LAST_EXECUTED_INTERVAL_EVENT, LAST_INTERVAL_EVENT,
 };
 use crate::types::{
     EpochEventId, EpochState, IntervalEventId, PendingEpochEventData, PendingEpochEventKind, PendingIntervalEventData,
@@ -20,11 +20,31 @@ pub(crate) fn push_epoch_event(
     env: &Env,
     kind: PendingEpochEventKind,
 ) -> StdResult<EpochEventId> {
-    let id = LAST_EPOCH_EVENT.load(storage)?.saturating_add(1);
-    LAST_EPOCH_EVENT.save(storage, &id)?;
+    let id = next_epoch_event_id(storage)?;
     let created_at = env.block.height;
     EPOCH_EVENTS.save(storage, id, &PendingEpochEventData { created_at, kind })?;
     Ok(id)
+}
+
+/// Reserves the next place in the epoch queue.
+pub(crate) fn next_epoch_event_id(storage: &mut dyn Storage) -> StdResult<EpochEventId> {
+    let id = LAST_EPOCH_EVENT.load(storage)?.saturating_add(1);
+    LAST_EPOCH_EVENT.save(storage, &id)?;
+    Ok(id)
+}
+
+/// Takes a request out of the epoch queue, which leaves a hole.
+#[inline(never)]
+pub(crate) fn take_epoch_event(
+    storage: &mut dyn Storage,
+    id: EpochEventId,
+) -> StdResult<Option<PendingEpochEventData>> {
+    let Some(event) = EPOCH_EVENTS.may_load(storage, id)? else { return Ok(None) };
+    EPOCH_EVENTS.remove(storage, id);
+    if let PendingEpochEventKind::Undelegate { .. } | PendingEpochEventKind::UnbondNymNode { .. } = event.kind {
+        EXITS.remove(storage, id);
+    }
+    Ok(Some(event))
 }
 
 /// Queues a request for the end of the epoch in the place of an older one, if that still waits.

@@ -143,7 +143,7 @@ pub(crate) fn return_delegations(
     let mut response = Response::new();
     for party in returning {
         if let Some(id) = DELEGATING.may_load(deps.storage, party.delegation_key(node_id))? {
-            execution::take_epoch_event(deps.storage, env, id, &mut response)?;
+            execution::execute_queued(deps.storage, env, id, &mut response)?;
         }
         let returned = execution::undelegate(deps.storage, env.block.height, &party, node_id)?;
         response.messages.extend(returned.payment);

@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::rewards::{fix_funding, funded_params, note_work_due};
-use crate::state::{ADMIN, EPOCH_STATUS, HOLDER, INTERVAL, LAST_TURNED_AT, REWARDERS, REWARDING_PARAMS, STATE};
+use crate::state::{
+    ADMIN, EPOCH_STATUS, HOLDER, INTERVAL, LAST_TURNED_AT, REWARDERS, REWARDING_PARAMS, STATE, WORK_DUE,
+};
 use crate::types::{EpochId, EpochRecord, EpochState, EpochStatus, EpochTransition, Holder, Rewarders, Role, Turn};
 use crate::{approvals, epochs};
 
@@ -98,7 +100,10 @@ pub(crate) fn hold(
         EpochState::RoleAssignment { .. } => EpochState::RoleAssignment { next: Role::first() },
         state => state,
     };
-    if let (EpochState::Rewarding { last_rewarded, .. }, None) = (state, &standing.holder) {
+    if let EpochState::Rewarding { last_rewarded, .. } = state
+        && being_advanced_by != env.contract.address
+        && !WORK_DUE.has(deps.storage, last_rewarded)
+    {
         let params = REWARDING_PARAMS.load(deps.storage)?;
         note_work_due(deps.storage, &params, last_rewarded)?;
     }

@@ -69,7 +69,7 @@ pub(crate) fn assign_roles(
     }
     let filled = ACTIVE_BUCKET.load(deps.storage)?.other();
     ACTIVE_BUCKET.save(deps.storage, &filled)?;
-    Ok(response.add_events(advance_epoch(deps.storage, status)?))
+    Ok(response.add_events(advance_epoch(deps.storage, env, status)?))
 }
 
 /// Begins the epoch after `epoch` with the same roles.
@@ -81,7 +81,7 @@ pub(crate) fn keep(storage: &mut dyn Storage, env: &Env, epoch: EpochId) -> Resu
     HOLDER.remove(storage);
     LAST_TURNED_AT.save(storage, &env.block.time.seconds())?;
     let status = EPOCH_STATUS.load(storage)?;
-    advance_epoch(storage, status)
+    advance_epoch(storage, env, status)
 }
 
 /// A holder gives roles to bonded nodes only, and one to each.

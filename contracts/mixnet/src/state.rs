@@ -6,7 +6,7 @@ use cw_controllers::Admin;
 use cw_storage_plus::{Index, IndexList, IndexedMap, Item, Map, MultiIndex, UniqueIndex};
 use nym_contracts_common::IdentityKey;
 
-use crate::msg::{EpochProposal, QueuedExit};
+use crate::msg::{EpochProposal, PendingMove, QueuedExit};
 use crate::types::{
     ContractState, Delegation, DelegationKey, EpochEventId, EpochStatus, HistoricalNymNodeVersion, Holder, Interval,
     IntervalEventId, KeyRotationState, KeyValidity, NextIntervalConfig, NodeId, NodeRewarding, Nonce, NymNodeBond,
@@ -30,6 +30,10 @@ pub const REWARDERS: Item<Rewarders> = Item::new("rewarders");
 pub const HOLDER: Item<Holder> = Item::new("holder");
 /// When the last transition with a holder ended, in Unix seconds.
 pub const LAST_TURNED_AT: Item<u64> = Item::new("last_turned_at");
+/// The answer to `get_uptime`.
+pub(crate) const UPTIME: Item<u64> = Item::new("uptime");
+/// When that was last updated, in Unix seconds.
+pub(crate) const UPTIME_AT: Item<u64> = Item::new("uptime_at");
 /// Present while a group's rewards and roles need a threshold of approvals.
 pub(crate) const APPROVALS_REQUIRED: Item<u32> = Item::new("approvals_required");
 /// Each rewarder's latest proposal.
@@ -58,6 +62,10 @@ pub const EPOCH_EVENTS: Map<EpochEventId, PendingEpochEventData> = Map::new("pee
 pub(crate) const EXITS: Map<EpochEventId, QueuedExit> = Map::new("exits");
 /// The first of them that was made during the current transition, which ends without executing it.
 pub(crate) const FIRST_DEFERRED_EVENT: Item<EpochEventId> = Item::new("first_deferred_event");
+/// Partial undelegations and redelegations. Their IDs are holes in [`EPOCH_EVENTS`].
+pub(crate) const MOVES: Map<EpochEventId, PendingMove> = Map::new("moves");
+/// Their index, by owner, and by node and ID in one number. Its values are raw bytes without meaning.
+pub(crate) const MOVES_BY_OWNER: Map<(Addr, u64), ()> = Map::new("moves_owner");
 /// Requests that wait for the end of the interval.
 pub const INTERVAL_EVENTS: Map<IntervalEventId, PendingIntervalEventData> = Map::new("pie");
 /// Lengths that the next interval begins with; absent when they stay.

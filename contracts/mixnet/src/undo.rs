@@ -7,12 +7,10 @@ use cosmwasm_std::{Coin, DepsMut, Response, StdResult, Storage};
 
 use crate::error::ContractError;
 use crate::nodes::{bond_of, pending_changes};
-use crate::payments::pay;
-use crate::queue::ensure_epoch_in_progress;
-use crate::state::{
-    DELEGATING, DELEGATING_AGAIN, EPOCH_EVENTS, EXITS, INTERVAL_EVENTS, PENDING_CHANGES, UNBONDING, UNDELEGATING, bonds,
-};
-use crate::types::{EpochEventId, Matter, NodeId, NymNodeBond, Payment, PendingEpochEventKind, QueuedRequest};
+use crate::payments::refund;
+use crate::queue::{ensure_epoch_in_progress, take_epoch_event};
+use crate::state::{DELEGATING, DELEGATING_AGAIN, INTERVAL_EVENTS, PENDING_CHANGES, UNBONDING, UNDELEGATING, bonds};
+use crate::types::{EpochEventId, Matter, NodeId, NymNodeBond, PendingEpochEventKind, QueuedRequest};
 use crate::vesting::Party;
 
 /// Takes a request of the sender back.
@@ -27,21 +25,18 @@ pub(crate) fn cancel_request(deps: DepsMut, party: &Party, request: QueuedReques
         QueuedRequest::Delegation { node_id } => cancel_delegation(storage, party, node_id)?,
         QueuedRequest::Undelegation { node_id } => cancel_undelegation(storage, party, node_id)?,
     };
-    let matter = match request {
-        QueuedRequest::Delegation { node_id } => Matter::Delegation { node_id },
-        _ => Matter::PartOfPledge,
+    let Some(amount) = returned else { return Ok(Response::new()) };
+    let (node_id, matter) = match request {
+        QueuedRequest::Delegation { node_id } => (node_id, Matter::Delegation { node_id }),
+        _ => (bond_of(storage, party)?.node_id, Matter::PartOfPledge),
     };
-    let payment = returned.map(|amount| pay(storage, &Payment::to(party, amount, matter))).transpose()?;
-    Ok(Response::new().add_messages(payment.flatten()))
+    Ok(refund(storage, party, node_id, amount, matter)?)
 }
 
 /// Takes a request out of the epoch queue.
 fn take(storage: &mut dyn Storage, id: Option<EpochEventId>) -> Result<PendingEpochEventKind, ContractError> {
     let id = id.ok_or(ContractError::NothingQueued)?;
-    let event = EPOCH_EVENTS.may_load(storage, id)?.ok_or(ContractError::NothingQueued)?;
-    EPOCH_EVENTS.remove(storage, id);
-    EXITS.remove(storage, id);
-    Ok(event.kind)
+    Ok(take_epoch_event(storage, id)?.ok_or(ContractError::NothingQueued)?.kind)
 }
 
 fn cancel_pledge_change(storage: &mut dyn Storage, party: &Party) -> Result<Option<Coin>, ContractError> {

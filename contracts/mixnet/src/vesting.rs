@@ -4,17 +4,21 @@
 //! Who acts on a bond or a delegation comes the way it was made. Coins go back that way, together with a message that says
 //! what they are: an account that could have them sent to itself would have unlocked them.
 
-use cosmwasm_std::{Addr, Coin, Deps, DepsMut, Empty, Env, MessageInfo, Response, StdResult, WasmMsg, to_json_binary};
+use cosmwasm_std::{
+    Addr, Coin, Deps, DepsMut, Empty, Env, Event, MessageInfo, Response, StdResult, Storage, Uint128, WasmMsg,
+    to_json_binary,
+};
 
+use crate::addition::Addition;
 use crate::error::ContractError;
-use crate::execution::merged;
+use crate::events::{self, attributes};
 use crate::msg::{DelegatorOnBehalf, ExecuteMsg, OnBehalf, TrackingMsg, VestedDelegation};
 use crate::nodes::{ensure_bonded, ensure_no_pledge_change};
 use crate::payments::waits_for_vesting;
 use crate::queue::ensure_epoch_in_progress;
 use crate::state::{ADMIN, BOND_PROXIES, DELEGATING, FORMER_VESTING, REWARDING, STATE, UNDELEGATING, delegations};
-use crate::types::{DelegationKey, NodeConfigUpdate, NodeId, delegation_key};
-use crate::{delegations as requests, nodes, pledges, rewards, stakes};
+use crate::types::{DelegationKey, NodeConfigUpdate, NodeId, NymNodeBond, delegation_key};
+use crate::{delegations as requests, nodes, pledges, rewards};
 
 /// Who asks for something: an account, by itself or through the vesting contract.
 pub(crate) struct Party {
@@ -33,6 +37,30 @@ impl From<&MessageInfo> for Party {
 }
 
 impl Party {
+    /// An account by itself, without coins.
+    pub(crate) const fn own(owner: Addr) -> Self {
+        Party { owner, proxy: None, funds: Vec::new() }
+    }
+
+    /// The operator of a node.
+    pub(crate) fn operator(storage: &dyn Storage, bond: &NymNodeBond) -> StdResult<Self> {
+        Ok(Party { proxy: BOND_PROXIES.may_load(storage, bond.node_id)?, ..Party::own(bond.owner.clone()) })
+    }
+
+    /// Adds the attributes from which an account's history can be read (`docs/protocol/mixnet-contract.md` §3.9).
+    #[inline(never)]
+    pub(crate) fn report(&self, event: Event, node_id: NodeId, principal: &Coin, reward: Uint128) -> Event {
+        let event = event
+            .add_attribute(attributes::ACCOUNT, &self.owner)
+            .add_attribute(attributes::NODE, node_id.to_string())
+            .add_attribute(attributes::PRINCIPAL, principal.to_string())
+            .add_attribute(attributes::REWARD, Coin::new(reward, &principal.denom).to_string());
+        match &self.proxy {
+            Some(proxy) => event.add_attribute(attributes::PROXY, proxy),
+            None => event,
+        }
+    }
+
     /// Where the party's delegation to a node is kept.
     pub(crate) fn delegation_key(&self, node_id: NodeId) -> DelegationKey {
         delegation_key(node_id, &self.owner, self.proxy.as_ref())
@@ -164,7 +192,10 @@ pub(crate) fn migrate_node(deps: DepsMut, owner: Addr) -> Result<Response, Contr
     bond.ensure_not_unbonding()?;
     ensure_no_pledge_change(deps.storage, bond.node_id)?;
     BOND_PROXIES.remove(deps.storage, bond.node_id);
-    tell(&proxy, &TrackingMsg::TrackMigratedMixnode { owner: owner.into_string() })
+    let response = tell(&proxy, &TrackingMsg::TrackMigratedMixnode { owner: owner.to_string() })?;
+    let (party, event) =
+        (Party { proxy: Some(proxy), ..Party::own(owner) }, Event::new(events::VESTED_STAKE_MIGRATION));
+    Ok(response.add_event(party.report(event, bond.node_id, &bond.original_pledge, Uint128::zero())))
 }
 
 /// Makes a delegation through the vesting contract the account's own, on the same terms.
@@ -177,7 +208,7 @@ pub(crate) fn migrate_delegation(
 ) -> Result<Response, ContractError> {
     ensure_epoch_in_progress(deps.storage)?;
     let proxy = STATE.load(deps.storage)?.vesting_contract_address;
-    let (from, to) = (delegation_key(node_id, &owner, Some(&proxy)), delegation_key(node_id, &owner, None));
+    let from = delegation_key(node_id, &owner, Some(&proxy));
     let Some(vested) = delegations().may_load(deps.storage, from.clone())? else {
         return Err(ContractError::NotAVestingDelegation { owner, node_id });
     };
@@ -189,13 +220,14 @@ pub(crate) fn migrate_delegation(
     }
     let mut node = REWARDING.load(deps.storage, node_id)?;
     let whole = Coin { amount: node.undelegate(&vested)?, denom: vested.amount.denom.clone() };
-    let own = delegations().may_load(deps.storage, to.clone())?;
-    let party = Party { owner: owner.clone(), proxy: None, funds: vec![] };
-    let (node, delegation) = merged(env, node, own, &party, node_id, &whole)?;
+    let party = Party::own(owner.clone());
+    let addition = Addition::new(deps.storage, env, node, &party, node_id, &whole)?;
     delegations().replace(deps.storage, from, None, Some(&vested))?;
-    delegations().save(deps.storage, to, &delegation)?;
-    stakes::save(deps.storage, node_id, &node)?;
-    tell(&proxy, &TrackingMsg::TrackMigratedDelegation { owner: owner.into_string(), mix_id: node_id })
+    addition.save(deps.storage, env.block.height, &party, &whole)?;
+    let response = tell(&proxy, &TrackingMsg::TrackMigratedDelegation { owner: owner.into_string(), mix_id: node_id })?;
+    let (event, reward) =
+        (Event::new(events::VESTED_STAKE_MIGRATION), whole.amount - vested.amount.amount + addition.reward);
+    Ok(response.add_event(Party { proxy: Some(proxy), ..party }.report(event, node_id, &vested.amount, reward)))
 }
 
 /// The admin does the same for others. The vesting contract refuses what is locked, whoever asks.
@@ -210,7 +242,9 @@ pub(crate) fn migrate_delegations(
     let mut response = Response::new();
     for entry in entries {
         let owner = deps.api.addr_validate(&entry.owner)?;
-        response.messages.append(&mut migrate_delegation(deps.branch(), env, owner, entry.mix_id)?.messages);
+        let migrated = migrate_delegation(deps.branch(), env, owner, entry.mix_id)?;
+        response.messages.extend(migrated.messages);
+        response.events.extend(migrated.events);
     }
     Ok(response)
 }

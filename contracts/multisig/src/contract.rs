@@ -63,13 +63,13 @@ pub fn execute_any(
             let delay = governance::delay_of_admin_action(deps.storage, &env, &msgs)?;
             let response = propose(deps.branch(), &env, &info, title, description, msgs, latest)?;
             if let Some(delay) = delay {
-                governance::schedule_latest(deps.storage, &env, delay)?;
+                governance::schedule_latest(deps, &env, delay)?;
             }
             Ok(response)
         }
         AnyExecuteMsg::Vote { proposal_id, vote } => {
             let response = execute(deps.branch(), env.clone(), info, ExecuteMsg::Vote { proposal_id, vote })?;
-            governance::note_if_passed(deps.storage, &env, proposal_id)?;
+            governance::note_if_passed(deps, &env, proposal_id)?;
             Ok(response)
         }
         AnyExecuteMsg::Execute { proposal_id } => {

@@ -79,6 +79,14 @@ pub enum GovernanceError {
         "stakers who asked to leave during the delay are still waiting: try again after an epoch has ended, or send 'complete_exit' for them"
     )]
     ExitsWaiting,
+    /// The chain was halted for most of the delay.
+    #[error(
+        "the chain has not run for long enough since this proposal passed, so stakers have had too little time to leave: try again after {blocks} more blocks, or once epochs have run for half of the delay"
+    )]
+    ChainHalted {
+        /// The blocks after which it can be executed without any epoch.
+        blocks: u64,
+    },
 }
 
 impl From<StdError> for GovernanceError {

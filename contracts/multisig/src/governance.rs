@@ -15,7 +15,8 @@ use crate::error::{GovernanceError, MultisigError};
 use crate::msg::AnyExecuteMsg;
 use crate::propose::open;
 use crate::state::{
-    BALLOTS, CONFIG, Config, LAST_SCHEDULED, MIXNET, PROPOSAL_COUNT, PROPOSALS, RULES, Rules, SCHEDULES, Schedule,
+    BALLOTS, CONFIG, Config, LAST_SCHEDULED, MIXNET, PASSED_AT, PROPOSAL_COUNT, PROPOSALS, RULES, Rules, SCHEDULES,
+    Schedule,
 };
 
 const MOST_MESSAGES: usize = 16;
@@ -23,6 +24,12 @@ const MOST_BYTES: usize = 8192;
 /// How long a proposal waits for exits after its delay. Anybody can complete them within a day, unless the mixnet contract has a
 /// fault, and the proposal may be its repair.
 const MAX_EXIT_WAIT_SECS: u64 = 3 * 86_400;
+/// A proposal needs one block for each of these periods in its delay: half of what a chain with blocks of five seconds makes.
+const SECS_PER_BLOCK: u64 = 10;
+/// Of a longer delay, only so much counts for that. The proposal must still be executable in the week after it.
+const MAX_COUNTED_DELAY_SECS: u64 = 3 * 86_400;
+/// What the first epoch after a halt adds to the mixnet contract's uptime.
+const UPTIME_ERROR_SECS: u64 = 3600;
 
 /// The messages of other contracts that are treated specially. All others wait out the delay.
 #[cw_serde]
@@ -46,6 +53,7 @@ enum AdminAction<Action> {
 #[cw_serde]
 enum MixnetQuery {
     GetOldestExit {},
+    GetUptime {},
 }
 
 #[cw_serde]
@@ -89,7 +97,7 @@ pub(crate) fn propose(
         deposit: None,
     };
     let response = open(deps.storage, &env.block, proposal)?;
-    schedule_latest(deps.storage, env, if waits { rules.delay_secs } else { 0 })?;
+    schedule_latest(deps, env, if waits { rules.delay_secs } else { 0 })?;
     Ok(response)
 }
 
@@ -136,19 +144,26 @@ pub(crate) fn delay_of_admin_action(storage: &dyn Storage, env: &Env, msgs: &[Co
 }
 
 /// Makes the proposal that was just opened a governance proposal.
-pub(crate) fn schedule_latest(storage: &mut dyn Storage, env: &Env, delay_secs: u64) -> StdResult<()> {
+pub(crate) fn schedule_latest(deps: DepsMut, env: &Env, delay_secs: u64) -> StdResult<()> {
+    let storage = &mut *deps.storage;
     let (id, previous) = (PROPOSAL_COUNT.load(storage)?, LAST_SCHEDULED.may_load(storage)?);
     SCHEDULES.save(storage, id, &Schedule { delay_secs, passed_at: None, previous })?;
     LAST_SCHEDULED.save(storage, &id)?;
-    note_if_passed(storage, env, id)
+    note_if_passed(deps, env, id)
 }
 
 /// Starts the delay of a governance proposal that has just passed.
 #[inline(never)]
-pub(crate) fn note_if_passed(storage: &mut dyn Storage, env: &Env, id: u64) -> StdResult<()> {
-    match SCHEDULES.may_load(storage, id)? {
-        Some(schedule @ Schedule { passed_at: None, .. }) if PROPOSALS.load(storage, id)?.status == Status::Passed => {
-            SCHEDULES.save(storage, id, &Schedule { passed_at: Some(env.block.time.seconds()), ..schedule })
+pub(crate) fn note_if_passed(deps: DepsMut, env: &Env, id: u64) -> StdResult<()> {
+    match SCHEDULES.may_load(deps.storage, id)? {
+        Some(schedule @ Schedule { passed_at: None, .. })
+            if PROPOSALS.load(deps.storage, id)?.status == Status::Passed =>
+        {
+            if schedule.delay_secs > 0 {
+                let passed_at = (env.block.height, uptime(deps.as_ref())?);
+                PASSED_AT.save(deps.storage, id, &passed_at)?;
+            }
+            SCHEDULES.save(deps.storage, id, &Schedule { passed_at: Some(env.block.time.seconds()), ..schedule })
         }
         _ => Ok(()),
     }
@@ -176,10 +191,40 @@ pub(crate) fn before_execution(deps: Deps, env: &Env, id: u64) -> Result<Option<
     if waits_for_exits && oldest_exit(deps)?.is_some_and(|exit| exit.requested_at <= from) {
         return Err(GovernanceError::ExitsWaiting);
     }
+    ensure_chain_ran(deps, env, id, &proposal, schedule.delay_secs)?;
     if !passes_today(deps, env, id, proposal)? {
         return Err(GovernanceError::VotesOutdated);
     }
     Ok(Some(to_itself(env, &AnyExecuteMsg::EnsureGovernable {})?))
+}
+
+/// Stakers cannot leave while the chain is halted, so it must have run for half of the delay. Either epochs or blocks show that:
+/// epochs alone would let a fault in the mixnet contract block its own repair, and blocks alone would end governance on a slow chain.
+#[inline(never)]
+fn ensure_chain_ran(
+    deps: Deps,
+    env: &Env,
+    id: u64,
+    proposal: &Proposal,
+    delay_secs: u64,
+) -> Result<(), GovernanceError> {
+    let (height, before) = PASSED_AT.may_load(deps.storage, id)?.unwrap_or((proposal.start_height, None));
+    let delay_secs = delay_secs.min(MAX_COUNTED_DELAY_SECS);
+    let blocks = (height + delay_secs / SECS_PER_BLOCK).saturating_sub(env.block.height);
+    if blocks == 0
+        || !MIXNET.exists(deps.storage)
+        || before
+            .zip(uptime(deps)?)
+            .is_some_and(|(before, now)| now.saturating_sub(before) >= delay_secs / 2 + UPTIME_ERROR_SECS)
+    {
+        return Ok(());
+    }
+    Err(GovernanceError::ChainHalted { blocks })
+}
+
+fn uptime(deps: Deps) -> StdResult<Option<u64>> {
+    let Some(mixnet) = MIXNET.may_load(deps.storage)? else { return Ok(None) };
+    Ok(deps.querier.query_wasm_smart(mixnet, &MixnetQuery::GetUptime {}).ok())
 }
 
 /// A mixnet contract that does not answer has older code or a fault, and the proposal may be its migration.

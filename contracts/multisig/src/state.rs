@@ -61,6 +61,8 @@ pub const MIXNET: Item<Addr> = Item::new("mixnet");
 pub const RULES: Item<Rules> = Item::new("governance_rules");
 /// The timing of each governance proposal.
 pub const SCHEDULES: Map<u64, Schedule> = Map::new("governance_schedules");
+/// When each delayed proposal passed: the height, and the mixnet contract's `get_uptime` if that answered.
+pub(crate) const PASSED_AT: Map<u64, (u64, Option<u64>)> = Map::new("governance_passed_at");
 /// The latest governance proposal. Each [`Schedule`] names the one before.
 pub const LAST_SCHEDULED: Item<u64> = Item::new("governance_last");
 

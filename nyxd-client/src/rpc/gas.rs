@@ -79,7 +79,7 @@ impl GasPolicy {
 /// What an approval costs beyond its dry run if others land before it, so that it reaches the threshold.
 fn gas_of_deciding(message: &Any) -> u64 {
     match contract_message(message).as_deref() {
-        // It notes the work of each rewarded node; this is enough for about 300.
+        // Contracts before 1.7.0 note the work of each rewarded node; this is enough for about 300.
         Some("approve_epoch") => 1_400_000,
         // It stores the roles and scores that it carries.
         Some("approve_roles") => 700_000 + 200 * message.value.len() as u64,

@@ -14,6 +14,7 @@ mod key_validity;
 mod legacy;
 mod lengths;
 mod limits;
+mod moves;
 mod nodes;
 mod payments;
 mod refusals;
@@ -59,6 +60,13 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         exits::longer_epochs_keep_nobody,
         exits::completed_out_of_turn_they_strand_no_coins,
         exits::a_delayed_proposal_waits_for_them,
+        exits::a_halt_does_not_use_up_the_delay,
+        moves::stake_moves_without_spare_coins_or_a_lost_epoch,
+        moves::impossible_moves_are_refused,
+        moves::stake_stays_if_its_target_leaves,
+        moves::a_later_undelegation_returns_everything,
+        moves::a_partial_undelegation_is_an_exit,
+        moves::pages_of_moves,
         rewarders::members_take_turns,
         rewarders::a_rewarder_that_crawls_is_relieved,
         rewarders::rewards_and_roles_are_checked,

@@ -161,6 +161,17 @@ impl MultiTest {
         self.chain.contract_storage_mut(contract).remove(key);
     }
 
+    /// Sets a key in a contract's storage, to reach a state that would take too many messages.
+    pub fn set_raw(&mut self, contract: &Addr, key: &[u8], value: &[u8]) {
+        self.chain.contract_storage_mut(contract).set(key, value);
+    }
+
+    /// Lets `seconds` pass with a block every five.
+    pub fn run_for(&mut self, seconds: u64) {
+        self.advance_time(seconds);
+        self.chain.update_block(|block| block.height += seconds / 5);
+    }
+
     /// The address that a name stands for, on every such chain.
     pub fn address(name: &str) -> Addr {
         MockApiBech32::new("n").addr_make(name)

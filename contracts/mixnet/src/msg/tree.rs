@@ -48,8 +48,24 @@ macro_rules! by_name {
 
 by_name! {
     AnyExecuteMsg: ExecuteMsg or
-        "require_epoch_approvals" | "propose_epoch" | "approve_epoch" | "approve_roles" | "advance_epoch", or "complete_exit",
-    AnyQueryMsg: QueryMsg or "get_epoch_approvals", or "get_oldest_exit"
+        "require_epoch_approvals" | "propose_epoch" | "approve_epoch" | "approve_roles" | "advance_epoch",
+        or "complete_exit" | "undelegate_part" | "redelegate" | "cancel_move",
+    AnyQueryMsg: QueryMsg or "get_epoch_approvals", or "get_oldest_exit" | "get_pending_moves" | "get_uptime"
+}
+
+/// A `T` that is read through a tree. That takes less code and more gas, so it suits what is seldom read.
+pub(crate) struct ViaTree<T>(pub(crate) T);
+
+impl<'de, T: de::DeserializeOwned> Deserialize<'de> for ViaTree<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        T::deserialize(&Tree::deserialize(deserializer)?).map(Self).map_err(de::Error::custom)
+    }
+}
+
+/// The same for one field. Other programs keep the derived code, which also reads formats other than JSON.
+#[cfg(target_arch = "wasm32")]
+pub(crate) fn via_tree<'de, T: de::DeserializeOwned, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
+    ViaTree::deserialize(deserializer).map(|read| read.0)
 }
 
 /// A JSON value. Members keep their order, and one that stands twice does so here, to be refused later.

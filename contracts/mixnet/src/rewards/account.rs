@@ -97,6 +97,18 @@ impl NodeRewarding {
         Ok(whole.to_uint_floor())
     }
 
+    /// Takes a part of a delegation's amount out, and returns its reward, which is taken out too.
+    pub(crate) fn undelegate_part(
+        &mut self,
+        delegation: &mut Delegation,
+        part: Uint128,
+    ) -> Result<Uint128, ArithmeticError> {
+        let reward = self.withdraw_delegator_reward(delegation)?;
+        self.delegates = self.delegates.checked_sub(decimal(part)?)?;
+        delegation.amount.amount = delegation.amount.amount.checked_sub(part)?;
+        Ok(reward)
+    }
+
     /// Adds to the pledge.
     ///
     /// # Errors

@@ -35,7 +35,9 @@ pub(crate) fn reward_node(
     ensure_advancing_epoch(deps.storage, env, &info.sender)?;
     let interval = INTERVAL.load(deps.storage)?;
     let previous = note_progress(deps.storage, &interval, node_id)?;
-    let is_due = due::settle(deps.storage, previous, (node_id, params.work_factor))?;
+    // The contract itself pays only what is due, and keeps no list for that.
+    let is_due =
+        due::settle(deps.storage, previous, (node_id, params.work_factor))? || info.sender == env.contract.address;
     let mut response = Response::new();
     // Only a transition that began before a migration has no funding yet. Verifiers must learn the new budget.
     if fix_funding(deps.branch(), env)?
@@ -180,8 +182,7 @@ pub(crate) fn withdraw_operator_reward(deps: DepsMut, party: &Party) -> Result<R
         .add_attribute(attributes::OWNER, &party.owner)
         .add_attribute(attributes::AMOUNT, amount.to_string())
         .add_attribute(attributes::MIX_ID, bond.node_id.to_string());
-    let payment = Payment::to(party, amount, Matter::Reward);
-    Ok(Response::new().add_messages(pay(deps.storage, &payment)?).add_event(event))
+    pay_reward(deps.storage, party, bond.node_id, amount, event)
 }
 
 /// Pays out a delegator's reward.
@@ -202,8 +203,19 @@ pub(crate) fn withdraw_delegator_reward(
         .add_attribute(attributes::DELEGATOR, &party.owner)
         .add_attribute(attributes::AMOUNT, amount.to_string())
         .add_attribute(attributes::DELEGATION_TARGET, node_id.to_string());
-    let payment = Payment::to(party, amount, Matter::Reward);
-    Ok(Response::new().add_messages(pay(deps.storage, &payment)?).add_event(event))
+    pay_reward(deps.storage, party, node_id, amount, event)
+}
+
+#[inline(never)]
+fn pay_reward(
+    storage: &mut dyn Storage,
+    party: &Party,
+    node_id: NodeId,
+    reward: Coin,
+    event: Event,
+) -> Result<Response, ContractError> {
+    let event = party.report(event, node_id, &Coin::new(0_u8, &reward.denom), reward.amount);
+    Ok(Response::new().add_messages(pay(storage, &Payment::to(party, reward, Matter::Reward))?).add_event(event))
 }
 
 /// The account of a node that has one for certain.

@@ -25,6 +25,7 @@ pub struct PendingEpochEventData {
     /// Block of the request.
     pub created_at: BlockHeight,
     /// What it asks for.
+    #[cfg_attr(target_arch = "wasm32", serde(deserialize_with = "crate::msg::tree::via_tree"))]
     pub kind: PendingEpochEventKind,
 }
 
@@ -122,6 +123,7 @@ pub struct PendingIntervalEventData {
     /// Block of the request.
     pub created_at: BlockHeight,
     /// What it asks for.
+    #[cfg_attr(target_arch = "wasm32", serde(deserialize_with = "crate::msg::tree::via_tree"))]
     pub kind: PendingIntervalEventKind,
 }
 

@@ -172,6 +172,7 @@ pub struct ContractState {
     /// Denomination of pledges, delegations and rewards.
     pub rewarding_denom: String,
     /// Settings.
+    #[cfg_attr(target_arch = "wasm32", serde(deserialize_with = "crate::msg::tree::via_tree"))]
     pub params: ContractStateParams,
 }
 

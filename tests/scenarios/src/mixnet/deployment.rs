@@ -69,7 +69,8 @@ pub fn instantiation(validator: &Addr, vesting: &Addr) -> InstantiateMsg {
     }
 }
 
-/// What an event says, without the contract's address. Panics unless there is exactly one.
+/// What an event says, without the contract's address and the attributes of an account's history, which the test of the
+/// ledger checks. Panics unless there is exactly one.
 #[must_use]
 pub fn attributes_of(executed: &Executed, name: &str) -> Vec<(String, String)> {
     let kind = format!("wasm-{name}");
@@ -79,6 +80,7 @@ pub fn attributes_of(executed: &Executed, name: &str) -> Vec<(String, String)> {
     event
         .attributes
         .iter()
+        .take_while(|attribute| attribute.key != "account")
         .filter(|attribute| attribute.key != "_contract_address" && attribute.key != "msg_index")
         .map(|attribute| (attribute.key.clone(), attribute.value.clone()))
         .collect()

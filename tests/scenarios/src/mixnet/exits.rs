@@ -11,6 +11,7 @@ use crate::{Contract, Engine, Executed, HOUR, Refusal};
 
 const PLEDGE: u128 = 100_000_000;
 const STAKE: u128 = 1_000_000;
+const CHANGE: &str = r#"{"update_key_validity":{"epochs":5}}"#;
 const NOT_YET: &str = "can be completed in";
 
 impl<E: Engine> Mixnet<'_, E> {
@@ -31,6 +32,24 @@ impl<E: Engine> Mixnet<'_, E> {
     pub fn complete_exit(&mut self, event_id: EpochEventId) -> Result<Executed, Refusal> {
         let stranger = self.account("stranger", 1);
         self.execute_json(&stranger, &format!(r#"{{"complete_exit":{{"event_id":{event_id}}}}}"#), &[])
+    }
+
+    /// Migrates the quorum's multisig so that it names this contract.
+    pub fn name_in_multisig(&mut self, quorum: &QuorumDeployment<()>) {
+        let wiring = format!(
+            r#"{{"coconut_bandwidth_address":"{}","coconut_dkg_address":"{}","mixnet_contract_address":"{}"}}"#,
+            quorum.ecash, quorum.dkg, self.contract
+        );
+        let code = self.engine.store(Contract::Multisig);
+        self.engine.migrate(&quorum.admin, &quorum.multisig, code, wiring.as_bytes()).expect("the message is right");
+    }
+
+    /// The quorum's first member proposes a message. Returns the ID of the proposal.
+    pub fn govern(&mut self, quorum: &QuorumDeployment<()>, message: WasmMsg) -> u64 {
+        let proposal =
+            to_json_vec(&AnyExecuteMsg::ProposeGovernance { description: String::new(), msgs: vec![message.into()] });
+        let sent = self.engine.execute(&quorum.signers[0], &quorum.multisig, &proposal.expect("it is JSON"), &[]);
+        proposal_in(&sent.expect("a member may"))
     }
 
     /// Lets `seconds` pass, and completes all exits. None can be completed a minute earlier.
@@ -133,45 +152,71 @@ pub(super) fn completed_out_of_turn_they_strand_no_coins<E: Engine>(engine: &mut
     assert_eq!(stakers.map(|staker| mixnet.balance(&staker)), [PLEDGE, STAKE + 17]);
 }
 
-/// The delay passes without an epoch, as in a halt of the chain.
-pub(super) fn a_delayed_proposal_waits_for_them<E: Engine>(engine: &mut E) {
-    let mut no_engine = ();
-    let quorum = QuorumDeployment::deploy(engine, 1).on(&mut no_engine);
+/// [`staked`], under a multisig of one member with a delay of almost four hours.
+fn governed<'e, E: Engine>(
+    engine: &'e mut E,
+    no_engine: &'e mut (),
+) -> (Mixnet<'e, E>, QuorumDeployment<'e, ()>, [Addr; 2]) {
+    let quorum = QuorumDeployment::deploy(engine, 1).on(no_engine);
     let (mut mixnet, stakers) = staked(engine);
-    let wiring = format!(
-        r#"{{"coconut_bandwidth_address":"{}","coconut_dkg_address":"{}","mixnet_contract_address":"{}"}}"#,
-        quorum.ecash, quorum.dkg, mixnet.contract
-    );
-    let code = mixnet.engine.store(Contract::Multisig);
-    mixnet.engine.migrate(&quorum.admin, &quorum.multisig, code, wiring.as_bytes()).expect("the message is right");
-    let propose = |mixnet: &mut Mixnet<E>, message: &str| {
-        let (contract_addr, msg) = (mixnet.contract.to_string(), message.as_bytes().into());
-        let msgs = vec![WasmMsg::Execute { contract_addr, msg, funds: vec![] }.into()];
-        let proposal = to_json_vec(&AnyExecuteMsg::ProposeGovernance { description: String::new(), msgs });
-        let sent = mixnet.engine.execute(&quorum.signers[0], &quorum.multisig, &proposal.expect("it is JSON"), &[]);
-        proposal_in(&sent.expect("a member may"))
-    };
-    let change = r#"{"update_key_validity":{"epochs":5}}"#;
-    let [urgent, delayed] = [r#"{"accept_admin":{}}"#, change].map(|message| propose(&mut mixnet, message));
+    mixnet.name_in_multisig(&quorum);
+    let rules = br#"{"update_rules":{"delay_secs":14000}}"#;
+    mixnet.engine.execute(&quorum.admin, &quorum.multisig, rules, &[]).expect("the wasm admin may");
     let offer = ExecuteMsg::OfferAdmin { admin: Some(quorum.multisig.to_string()) };
     mixnet.takes(&mixnet.admin.clone(), &offer, &[]);
+    (mixnet, quorum, stakers)
+}
 
+fn propose<E: Engine>(mixnet: &mut Mixnet<E>, quorum: &QuorumDeployment<()>, message: &str) -> u64 {
+    let (contract_addr, msg) = (mixnet.contract.to_string(), message.as_bytes().into());
+    mixnet.govern(quorum, WasmMsg::Execute { contract_addr, msg, funds: vec![] })
+}
+
+pub(super) fn a_delayed_proposal_waits_for_them<E: Engine>(engine: &mut E) {
+    let mut no_engine = ();
+    let (mut mixnet, quorum, stakers) = governed(engine, &mut no_engine);
+    let [urgent, delayed] = [r#"{"accept_admin":{}}"#, CHANGE].map(|message| propose(&mut mixnet, &quorum, message));
+    mixnet.engine.advance_time(HOUR - 60);
+    // Its delay ends an hour later.
+    let repair = propose(&mut mixnet, &quorum, CHANGE);
+    (0..3).for_each(|_| mixnet.turn(&[]));
     mixnet.takes(&stakers[1], &ExecuteMsg::Undelegate { node_id: 1 }, &[]);
     quorum.on(mixnet.engine).try_execute(urgent).expect("it has no delay");
-    mixnet.engine.advance_time(73 * HOUR);
+    mixnet.engine.advance_time(3 * HOUR / 2);
     // Requests after the delay hold nothing up, or stakers could end governance.
     mixnet.takes(&stakers[0], &ExecuteMsg::UnbondNymNode {}, &[]);
     let refusal = quorum.on(mixnet.engine).try_execute(delayed).expect_err("a staker is still waiting");
     assert!(refusal.contains("stakers who asked to leave"), "{refusal}");
+    mixnet.wait(1);
     let first = mixnet.exits()[0];
     mixnet.complete_exit(first).expect("its deadline has passed");
     quorum.on(mixnet.engine).try_execute(delayed).expect("nobody waits any more");
     assert_eq!(mixnet.balance(&stakers[1]), STAKE);
 
     // An exit that is never executed, perhaps through a fault, cannot block the migration that mends it.
-    let repair = propose(&mut mixnet, change);
-    mixnet.engine.advance_time(143 * HOUR);
+    mixnet.wait(70);
     quorum.on(mixnet.engine).try_execute(repair).expect_err("the operator is still waiting");
-    mixnet.engine.advance_time(2 * HOUR);
+    mixnet.wait(2);
     quorum.on(mixnet.engine).try_execute(repair).expect("it has waited three days beyond its delay");
+}
+
+pub(super) fn a_halt_does_not_use_up_the_delay<E: Engine>(engine: &mut E) {
+    let mut no_engine = ();
+    let (mut mixnet, quorum, _) = governed(engine, &mut no_engine);
+    mixnet.turn(&[]);
+    let [urgent, delayed] = [r#"{"accept_admin":{}}"#, CHANGE].map(|message| propose(&mut mixnet, &quorum, message));
+    mixnet.wait(100);
+    quorum.on(mixnet.engine).try_execute(urgent).expect("it has no delay");
+    // Epochs that catch up count for nothing.
+    for _ in 0..3 {
+        let refusal = quorum.on(mixnet.engine).try_execute(delayed).expect_err("nobody could leave");
+        assert!(refusal.contains("the chain has not run for long enough"), "{refusal}");
+        mixnet.turn(&[]);
+    }
+    for _ in 0..2 {
+        quorum.on(mixnet.engine).try_execute(delayed).expect_err("the halt does not count");
+        mixnet.wait(1);
+        mixnet.turn(&[]);
+    }
+    quorum.on(mixnet.engine).try_execute(delayed).expect("epochs have run for half of the delay");
 }

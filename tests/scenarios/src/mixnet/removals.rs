@@ -6,8 +6,8 @@ use nym_mixnet_contract::msg::{ExecuteMsg, NodeRewardingDetailsResponse, QueryMs
 use nym_mixnet_contract::types::QueuedRequest;
 
 use super::deployment::{Mixnet, attributes_of, nym, usual_costs};
+use crate::Engine;
 use crate::quorum::{QuorumDeployment, proposal_in};
-use crate::{Contract, Engine};
 
 fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())
@@ -71,12 +71,7 @@ pub(super) fn by_a_vote_of_the_quorum<E: Engine>(engine: &mut E) {
     mixnet.takes(admin, &appoint, &[]);
     assert_eq!(mixnet.ask::<String>(&QueryMsg::GetMultisig {}), quorum.multisig.as_str());
     mixnet.refuses(member, &propose(node_id, ""), &[], "Unauthorized");
-    let wiring = format!(
-        r#"{{"coconut_bandwidth_address":"{}","coconut_dkg_address":"{}","mixnet_contract_address":"{}"}}"#,
-        quorum.ecash, quorum.dkg, mixnet.contract
-    );
-    let code = mixnet.engine.store(Contract::Multisig);
-    mixnet.engine.migrate(admin, &quorum.multisig, code, wiring.as_bytes()).expect("the message is right");
+    mixnet.name_in_multisig(&quorum);
 
     quorum.on(mixnet.engine).update_members(&[(&alice, 0)], &[]);
     for stranger in [&operator, &alice] {

@@ -10,7 +10,7 @@ use nym_contract_scenarios::{Engine, Executed, MultiTest};
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::msg::{
     EpochAssignmentResponse, ExecuteMsg, NumberOfPendingEventsResponse, PagedNymNodeDetailsResponse,
-    PagedUnpaidResponse, PendingEpochEventsResponse, PendingIntervalEventsResponse, QueryMsg,
+    PagedUnpaidResponse, PendingEpochEventsResponse, PendingIntervalEventsResponse, QueryMsg, StakeMsg,
 };
 use nym_mixnet_contract::rewards::work_factors;
 use nym_mixnet_contract::types::{
@@ -42,6 +42,11 @@ pub enum Step {
     },
     Admin {
         message: ExecuteMsg,
+    },
+    /// A partial undelegation, a redelegation, or the cancellation of one.
+    Move {
+        actor: u8,
+        message: StakeMsg,
     },
     /// A node gets another identity, which may be taken.
     Identity {
@@ -106,7 +111,17 @@ fn of_users() -> impl Strategy<Value = (ExecuteMsg, u128)> {
     ]
 }
 
-fn queued(kind: u8, node_id: NodeId) -> QueuedRequest {
+pub fn moves() -> impl Strategy<Value = StakeMsg> {
+    let (node, amount) = (1..4u32, prop_oneof![1..100u128, 1..2_000_000u128, Just(1_000_000)].prop_map(nym));
+    prop_oneof![
+        2 => (node.clone(), amount.clone()).prop_map(|(node_id, amount)| StakeMsg::UndelegatePart { node_id, amount }),
+        3 => (node.clone(), node, prop::option::of(amount))
+            .prop_map(|(node_id, to_node_id, amount)| StakeMsg::Redelegate { node_id, to_node_id, amount }),
+        1 => (1..12u32).prop_map(|event_id| StakeMsg::CancelMove { event_id }),
+    ]
+}
+
+pub fn queued(kind: u8, node_id: NodeId) -> QueuedRequest {
     match kind {
         0 => QueuedRequest::PledgeChange,
         1 => QueuedRequest::CostParamsChange,
@@ -116,7 +131,7 @@ fn queued(kind: u8, node_id: NodeId) -> QueuedRequest {
     }
 }
 
-fn of_the_admin() -> impl Strategy<Value = ExecuteMsg> {
+pub fn of_the_admin() -> impl Strategy<Value = ExecuteMsg> {
     let percent = || (0..101u64).prop_map(|percent| Percent::from_percentage_value(percent).unwrap());
     let some_coin = || {
         (1..1_000_000_000u128, prop::bool::weighted(0.8))
@@ -183,6 +198,7 @@ pub fn step() -> impl Strategy<Value = Step> {
     let actor = 0..ACTORS;
     prop_oneof![
         4 => (actor.clone(), node_costs()).prop_map(|(actor, costs)| Step::Bond { actor, costs }),
+        4 => (actor.clone(), moves()).prop_map(|(actor, message)| Step::Move { actor, message }),
         12 => (actor, of_users()).prop_map(|(actor, (message, funds))| Step::Operator { actor, message, funds }),
         6 => of_the_admin().prop_map(|message| Step::Admin { message }),
         2 => (1..6u32, 1..9u8).prop_map(|(node_id, number)| Step::Identity { node_id, number }),
@@ -240,6 +256,9 @@ impl<'e> World<'e> {
                 let sender = self.actors[usize::from(*actor)].clone();
                 let funds: Vec<Coin> = Some(nym(*funds)).filter(|coin| !coin.amount.is_zero()).into_iter().collect();
                 let _ = self.mixnet.execute(&sender, message, &funds);
+            }
+            Step::Move { actor, message } => {
+                drop(self.mixnet.execute_stake(&self.actors[usize::from(*actor)], message));
             }
             Step::Admin { message } => {
                 let admin = self.mixnet.admin.clone();
@@ -480,7 +499,8 @@ proptest! {
         let length = world.mixnet.interval().interval.epoch_length().as_secs();
         let deadline = world.mixnet.engine.block_time() + (2 * length).min(24 * 3600);
         // The admin may have removed the node, and anybody may have returned its delegations.
-        if world.mixnet.details(node_id).is_some_and(|node| !node.bond_information.is_unbonding) {
+        let is_removed = world.mixnet.details(node_id).is_none_or(|node| node.bond_information.is_unbonding);
+        if !is_removed {
             world.mixnet.takes(&operator, &ExecuteMsg::UnbondNymNode {}, &[]);
         }
         if world.mixnet.balance(&delegator) == 0 {
@@ -493,8 +513,10 @@ proptest! {
         world.take(&Step::CompleteExits);
         prop_assert!(world.mixnet.balance(&delegator) >= 1_000_000);
         // The deadline of an earlier removal goes by the epochs of that time.
-        world.mixnet.engine.advance_time(24 * 3600);
-        world.take(&Step::CompleteExits);
+        if is_removed {
+            world.mixnet.engine.advance_time(24 * 3600);
+            world.take(&Step::CompleteExits);
+        }
         prop_assert!(world.mixnet.balance(&operator) >= 100_000_000);
         world.end_epoch(true);
     }

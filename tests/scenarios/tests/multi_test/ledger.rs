@@ -1,17 +1,21 @@
 //! Random sequences of messages against a small ledger of what everybody must have: no base unit
-//! is created or lost, limits hold, and no epoch ever stops, whatever the admin sets or leaves unfunded.
+//! is created or lost, limits hold, and no epoch ever stops, whatever the admin sets or leaves unfunded. Each account's events
+//! add up to the changes of its balance and its stake.
 
 use std::collections::BTreeMap;
 
-use cosmwasm_std::{Addr, Decimal, Decimal256};
+use cosmwasm_std::{Addr, Coin, Decimal, Decimal256};
 use nym_contract_scenarios::mixnet::{Mixnet, nym};
-use nym_contract_scenarios::{Engine, MultiTest};
+use nym_contract_scenarios::{Engine, Executed, MultiTest, Refusal};
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::constants::TOKEN_SUPPLY;
-use nym_mixnet_contract::msg::{ExecuteMsg, PagedAllDelegationsResponse, PagedNymNodeDetailsResponse, QueryMsg};
+use nym_mixnet_contract::msg::{
+    ExecuteMsg, PagedAllDelegationsResponse, PagedNymNodeDetailsResponse, PendingEpochEventsResponse, QueryMsg,
+    StakeMsg,
+};
 use nym_mixnet_contract::types::{
     Delegation, IntervalRewardingParamsUpdate, NodeCostParams, NodeId, NodeRewarding, NymNodeDetails,
-    RewardedSetParams, Role,
+    PendingEpochEventKind, QueuedRequest, RewardedSetParams, Role,
 };
 use proptest::prelude::*;
 
@@ -59,6 +63,14 @@ enum Step {
         actor: u8,
         node: NodeId,
     },
+    Move {
+        actor: u8,
+        message: StakeMsg,
+    },
+    Cancel {
+        actor: u8,
+        request: QueuedRequest,
+    },
     Admin(Box<ExecuteMsg>),
     Fund {
         amount: u128,
@@ -90,6 +102,9 @@ fn step() -> impl Strategy<Value = Step> {
         2 => (actor.clone(), node.clone())
             .prop_map(|(actor, node)| Step::Undelegate { actor, node }),
         1 => actor.clone().prop_map(|actor| Step::WithdrawOperator { actor }),
+        6 => (actor.clone(), crate::epochs::moves()).prop_map(|(actor, message)| Step::Move { actor, message }),
+        2 => (actor.clone(), 0..5u8, node.clone())
+            .prop_map(|(actor, kind, node)| Step::Cancel { actor, request: crate::epochs::queued(kind, node) }),
         1 => (actor, node).prop_map(|(actor, node)| Step::WithdrawDelegator { actor, node }),
         3 => admin_message().prop_map(|message| Step::Admin(Box::new(message))),
         1 => (1..10_000_000_000u128).prop_map(|amount| Step::Fund { amount }),
@@ -133,6 +148,8 @@ struct World<'e> {
     funded: u128,
     /// Rewards that the contract has booked, with fractions.
     rewarded: Decimal,
+    /// The change of balance and the stake of each account, by the events alone.
+    reported: BTreeMap<String, (i128, i128)>,
 }
 
 impl<'e> World<'e> {
@@ -140,7 +157,15 @@ impl<'e> World<'e> {
         let mixnet = Mixnet::deploy_unfunded(engine, |message| message.epochs_in_interval = 3);
         let actors: Vec<Addr> =
             (0..ACTORS).map(|actor| mixnet.engine.account(&format!("actor {actor}"), &[nym(WEALTH)])).collect();
-        World { mixnet, actors, funded: 0, rewarded: Decimal::zero() }
+        let mut world = World { mixnet, actors, funded: 0, rewarded: Decimal::zero(), reported: BTreeMap::new() };
+        // Random moves would seldom find a delegation otherwise.
+        for actor in 0..2 {
+            world.take(&Step::Bond { actor, pledge: 1_000_000_000, margin: 10, cost: 0 });
+            (1..ACTORS).for_each(|other| {
+                world.take(&Step::Delegate { actor: other, node: u32::from(actor) + 1, amount: 1_000_000 })
+            });
+        }
+        world
     }
 
     fn take(&mut self, step: &Step) {
@@ -149,7 +174,8 @@ impl<'e> World<'e> {
                 let owner = self.actor(*actor);
                 let costs = costs(*margin, *cost);
                 let (message, pledge) = self.mixnet.bond_message(&owner, *actor, *pledge, costs);
-                let _ = self.mixnet.execute(&owner, &message, &[pledge]);
+                let sent = self.mixnet.execute(&owner, &message, &[pledge]);
+                self.read_events(sent);
             }
             Step::Unbond { actor } => self.send(*actor, ExecuteMsg::UnbondNymNode {}, 0),
             Step::PledgeMore { actor, amount } => {
@@ -175,6 +201,11 @@ impl<'e> World<'e> {
             Step::WithdrawDelegator { actor, node } => {
                 self.send(*actor, ExecuteMsg::WithdrawDelegatorReward { node_id: *node }, 0);
             }
+            Step::Move { actor, message } => {
+                let sent = self.mixnet.execute_stake(&self.actor(*actor), message);
+                self.read_events(sent);
+            }
+            Step::Cancel { actor, request } => self.send(*actor, ExecuteMsg::CancelRequest { request: *request }, 0),
             Step::Admin(message) => {
                 let admin = self.mixnet.admin.clone();
                 self.mixnet.takes(&admin, message, &[]);
@@ -191,7 +222,51 @@ impl<'e> World<'e> {
     fn send(&mut self, actor: u8, message: ExecuteMsg, funds: u128) {
         let sender = self.actor(actor);
         let funds = if funds == 0 { vec![] } else { vec![nym(funds)] };
-        let _ = self.mixnet.execute(&sender, &message, &funds);
+        let sent = self.mixnet.execute(&sender, &message, &funds);
+        self.read_events(sent);
+    }
+
+    /// Follows the table of `docs/protocol/mixnet-contract.md` §3.9.
+    fn read_events(&mut self, sent: Result<Executed, Refusal>) {
+        for event in sent.into_iter().flat_map(|executed| executed.events) {
+            let text = |key: &str| event.attributes.iter().find(|one| one.key == key).map(|one| one.value.clone());
+            let [amount, principal, reward] = ["amount", "principal", "reward"]
+                .map(|key| text(key).map_or(0, |coin| coin.parse::<Coin>().unwrap().amount.u128().cast_signed()));
+            let (key, balance, stake) = match event.ty.trim_start_matches("wasm-v2_") {
+                "nymnode_bonding" => ("owner", -amount, amount),
+                "pending_delegation" => ("delegator", -amount, amount),
+                "pending_pledge_increase" => ("account", -amount, amount),
+                "delegation" | "pledge_increase" if amount > 0 => ("account", 0, reward),
+                "redelegation" => ("account", principal + reward - amount, amount - principal),
+                _ => ("account", principal + reward, -principal),
+            };
+            let Some(account) = text(key) else { continue };
+            assert!(key != "account" || text("node").is_some());
+            let sums = self.reported.entry(account).or_default();
+            *sums = (sums.0 + balance, sums.1 + stake);
+        }
+    }
+
+    /// Stake is what is pledged, delegated or queued, without the rewards that are not yet paid or added to it.
+    fn events_add_up(&mut self, nodes: &[NymNodeDetails], delegations: &[Delegation]) {
+        let bonds = || nodes.iter().map(|node| &node.bond_information);
+        let mut stakes = Vec::from_iter(bonds().map(|bond| (bond.owner.clone(), bond.original_pledge.amount)));
+        stakes.extend(delegations.iter().map(|delegation| (delegation.owner.clone(), delegation.amount.amount)));
+        let question = QueryMsg::GetPendingEpochEvents { limit: Some(100), start_after: None };
+        for queued in self.mixnet.ask::<PendingEpochEventsResponse>(&question).events {
+            match queued.event.kind {
+                PendingEpochEventKind::Delegate { owner, amount, .. } => stakes.push((owner, amount.amount)),
+                PendingEpochEventKind::NymNodePledgeMore { node_id, amount } => {
+                    stakes.push((bonds().find(|bond| bond.node_id == node_id).unwrap().owner.clone(), amount.amount));
+                }
+                _ => {}
+            }
+        }
+        for actor in self.actors.clone() {
+            let stake: u128 = stakes.iter().filter(|(owner, _)| *owner == actor).map(|(_, amount)| amount.u128()).sum();
+            let change = self.mixnet.balance(&actor).cast_signed() - WEALTH.cast_signed();
+            assert_eq!(self.reported.get(actor.as_str()).copied().unwrap_or_default(), (change, stake.cast_signed()));
+        }
     }
 
     fn actor(&self, actor: u8) -> Addr {
@@ -213,7 +288,8 @@ impl<'e> World<'e> {
             }
         }
         assert!(self.rewarded <= Decimal::from_ratio(self.funded, 1u32), "{} of {}", self.rewarded, self.funded);
-        self.mixnet.reconcile();
+        let executed = self.mixnet.reconcile();
+        self.read_events(Ok(executed));
         let sizes = self.mixnet.params().rewarded_set;
         for (role, node_id) in Role::IN_ORDER_OF_ASSIGNMENT.into_iter().zip((1..=6).rev()) {
             self.mixnet.assign(role, (sizes.maximum_role_count(role) > 0).then_some(node_id).as_slice());
@@ -225,6 +301,7 @@ impl<'e> World<'e> {
         let (nodes, delegations) = (self.nodes(), self.delegations());
         self.stakes_are_what_delegations_add_up_to(&nodes, &delegations);
         self.the_contract_can_pay(&nodes, &delegations);
+        self.events_add_up(&nodes, &delegations);
         self.mixnet.checked_totals();
         for node in &nodes {
             let pledge = node.bond_information.original_pledge.amount.u128();
@@ -306,7 +383,8 @@ impl<'e> World<'e> {
         for delegation in self.delegations() {
             // Refused where it waits already.
             let message = ExecuteMsg::Undelegate { node_id: delegation.node_id };
-            let _ = self.mixnet.execute(&delegation.owner, &message, &[]);
+            let sent = self.mixnet.execute(&delegation.owner, &message, &[]);
+            self.read_events(sent);
         }
         // A queued change of a pledge holds up unbonding for one epoch.
         self.epoch(&[]);
@@ -326,6 +404,7 @@ impl<'e> World<'e> {
 
     fn check_after_leaving(&mut self, payments: u128) {
         self.no_token_is_created_or_lost();
+        self.events_add_up(&[], &[]);
         let contract = self.mixnet.contract.clone();
         let balance = Decimal::from_ratio(self.mixnet.balance(&contract), 1u32);
         let unspent = Decimal::from_ratio(self.funded, 1u32) - self.rewarded;

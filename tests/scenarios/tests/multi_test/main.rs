@@ -6,6 +6,7 @@ mod audit;
 mod epochs;
 mod incentives;
 mod ledger;
+mod lock_in;
 mod machine;
 mod migration;
 mod owed;
@@ -26,6 +27,28 @@ fn the_mixnet_contract_does_what_its_scenarios_say() {
 #[test]
 fn an_insolvent_mixnet_contract_keeps_failed_payments() {
     mixnet::a_payment_that_fails_is_kept(&mut MultiTest::default(), |mixnet, amount| mixnet.lose(amount));
+}
+
+#[test]
+fn the_minimum_pledge_rises_until_the_list_of_nodes_is_full() {
+    let mut engine = MultiTest::default();
+    let mut mixnet = mixnet::Mixnet::deploy(&mut engine);
+    let with_nodes = |mixnet: &mut mixnet::Mixnet<MultiTest>, nodes: u32| {
+        let totals = format!(r#"{{"nodes":{nodes},"delegations":0,"operators":"0","delegates":"0"}}"#);
+        mixnet.engine.set_raw(&mixnet.contract, b"totals", totals.as_bytes());
+    };
+    for (number, (nodes, factor)) in (1..).zip([(4_999, 1), (5_000, 2), (5_399, 2), (5_400, 4), (9_999, 8192)]) {
+        with_nodes(&mut mixnet, nodes);
+        let (minimum, owner) = (factor * 100_000_000, mixnet.account("short", factor * 100_000_000));
+        let (bond, pledge) = mixnet.bond_message(&owner, number, minimum - 1, mixnet::usual_costs());
+        mixnet.refuses(&owner, &bond, &[pledge], &format!("at least {minimum}unym"));
+        let (operator, _) = mixnet.bond(number, minimum, mixnet::usual_costs());
+        let decrease = nym_mixnet_contract::msg::ExecuteMsg::DecreasePledge { decrease_by: mixnet::nym(1) };
+        mixnet.refuses(&operator, &decrease, &[], "has to stay");
+    }
+    let owner = mixnet.account("rich", 1 << 40);
+    let (bond, pledge) = mixnet.bond_message(&owner, 9, 1 << 40, mixnet::usual_costs());
+    mixnet.refuses(&owner, &bond, &[pledge], "10000 nodes are bonded");
 }
 
 #[test]

@@ -3,9 +3,9 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use cosmwasm_std::{Addr, Decimal};
-use nym_contract_scenarios::MultiTest;
+use cosmwasm_std::{Addr, Decimal, from_json};
 use nym_contract_scenarios::mixnet::{Mixnet, nym, percent};
+use nym_contract_scenarios::{Engine, MultiTest};
 use nym_mixnet_contract::msg::{
     ExecuteMsg, NodeRewardingDetailsResponse, PendingEpochEventsResponse, QueryMsg, SolvencyResponse, UnpaidResponse,
 };
@@ -99,7 +99,8 @@ impl World<'_> {
     fn check(&mut self, payments: u128) {
         let whole = |amount: cosmwasm_std::Uint128| Decimal::from_ratio(amount, 1u32);
         let mut owed = Decimal::zero();
-        for node_id in 1..200 {
+        let last = self.mixnet.engine.query_raw(&self.mixnet.contract, b"nic").map_or(0, |raw| from_json(raw).unwrap());
+        for node_id in 1..=last {
             let answer: NodeRewardingDetailsResponse = self.mixnet.ask(&QueryMsg::GetNodeRewardingDetails { node_id });
             if let Some(node) = answer.rewarding_details {
                 owed += node.operator + node.delegates;
