@@ -91,7 +91,8 @@ async fn nodes_follow(network: &Localnet) {
         let known = node.in_process().unwrap().topology();
         known.is_some_and(|known| known.status.epoch >= epoch && known.nodes.len() == network.nodes.len())
     };
-    test_support::until(|| network.nodes.iter().all(follows)).await;
+    let all_follow = async || network.nodes.iter().all(follows);
+    test_support::eventually_within(Duration::from_secs(120), "the nodes to follow the epoch", all_follow).await;
 }
 
 fn sources(network: &Localnet, nym_apis: &[&Url], endpoints: &[&Url]) -> Sources {

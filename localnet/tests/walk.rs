@@ -11,7 +11,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use terminal::Terminal;
-use test_support::process::KilledOnDrop;
+use test_support::process::{KilledOnDrop, Signal, signal};
+use test_support::wait_for_within;
 
 fn contracts() -> PathBuf {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/contracts");
@@ -157,7 +158,7 @@ fn a_killed_signer_stops_nobody_and_is_named() {
     terminal.until(|_| home.join("signers.json").exists());
     let pids = numbers(&read(&home.join("signers.json")).unwrap(), "pid");
     // Before the group exists: the whole ceremony has to do without the signer that everything else is asked of first.
-    send("KILL", pids[0]);
+    kill(pids[0]);
     // Who waits sees for what, and for how long, also in a window that changes.
     let waits = |window: &str| {
         window.lines().any(|line| line.starts_with(" …  ceremony") && line.ends_with(" s  registered 3/4"))
@@ -176,7 +177,7 @@ fn a_killed_signer_stops_nobody_and_is_named() {
 
     terminal.shows("4 signers (1 offline)");
     // After the ceremony as well.
-    send("KILL", pids[1]);
+    kill(pids[1]);
     terminal.shows("4 signers (2 offline)");
     terminal.interrupt();
     // Its status says that not every step held.
@@ -244,7 +245,8 @@ fn signers_end_with_a_localnet_that_is_killed() {
 
 /// Waits until the processes of a report have ended, and sees that they did so in order.
 fn have_stopped(services: &Value) {
-    test_support::wait_for(|| !numbers(services, "pid").into_iter().any(is_running));
+    let have_ended = || !numbers(services, "pid").into_iter().any(is_running);
+    wait_for_within(Duration::from_secs(60), "the processes to end with their localnet", have_ended);
     for service in services.as_array().unwrap() {
         let log = fs::read_to_string(service["log"].as_str().unwrap()).unwrap();
         assert!(log.contains("stopping"), "{log}");
@@ -281,7 +283,7 @@ fn a_person_sends_by_hand_kills_a_node_and_sees_the_drops() {
 
     // The loops of the others go on, and some of them lead through the one that is gone.
     let victim = report["nodes"].as_array_mut().unwrap().pop().unwrap();
-    send("KILL", victim["pid"].as_u64().unwrap());
+    kill(victim["pid"].as_u64().unwrap());
     let shows_it = |line: &str| {
         line.contains("packets/s (offline nodes: 1)") && !line.contains(" 0 packets/s") && line.contains(" unreachable")
     };
@@ -311,8 +313,8 @@ fn is_running(pid: u64) -> bool {
     state.rsplit(") ").next().is_some_and(|rest| !rest.is_empty() && !rest.starts_with('Z'))
 }
 
-fn send(signal: &str, pid: u64) {
-    assert!(Command::new("kill").args(["-s", signal, &pid.to_string()]).status().unwrap().success());
+fn kill(pid: u64) {
+    signal(pid.try_into().unwrap(), Signal::SIGKILL).unwrap();
 }
 
 /// Looks until there is something to see; a localnet that ends before that is a failure.
@@ -324,7 +326,7 @@ fn wait_for<T>(localnet: &mut Child, look: impl Fn() -> Option<T>) -> T {
         }
         assert_eq!(localnet.try_wait().unwrap(), None, "the localnet has ended");
         if started.elapsed() > Duration::from_secs(300) {
-            send("KILL", localnet.id().into());
+            kill(localnet.id().into());
             panic!("nothing to see for five minutes");
         }
         std::thread::sleep(Duration::from_millis(100));
@@ -344,7 +346,7 @@ fn addresses_are_the_same_every_time_and_a_localnet_ends_with_its_reader() {
     let said: Vec<_> = objects.take_while(|object| object["epoch"] != 3).collect();
     assert_eq!(said[0]["step"]["name"], "chain");
     assert_eq!(said.last().unwrap()["last_rewards"].as_object().unwrap().len(), 5);
-    test_support::wait_for(|| localnet.0.try_wait().unwrap().is_some());
+    wait_for_within(Duration::from_secs(120), "its end without a reader", || localnet.0.try_wait().unwrap().is_some());
     assert_eq!(fs::read_to_string(foreign).unwrap(), "mine");
     let second = read(&files.path().join("report.json"));
     let (first, second) = (first.unwrap(), second.unwrap());

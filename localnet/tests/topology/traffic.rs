@@ -45,7 +45,8 @@ async fn all_follow(network: &Localnet, client: &MixnetClient) {
         let known = node.in_process().unwrap().topology();
         known.is_some_and(|known| known.status.epoch >= epoch && known.nodes.len() == network.nodes.len())
     };
-    test_support::until(|| client.network_status().epoch >= epoch && network.nodes.iter().all(follows)).await;
+    let are_current = async || client.network_status().epoch >= epoch && network.nodes.iter().all(follows);
+    test_support::eventually_within(PATIENCE, "everybody to follow the epoch", are_current).await;
 }
 
 /// Messages are sent before, during and after an event, and each arrives once.

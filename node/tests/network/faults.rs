@@ -16,7 +16,7 @@ use nym_node::{DropReason, Mode};
 use nym_sdk::DebugConfig;
 use nym_sdk::mixnet::{IncludedSurbs, MixnetClient, MixnetClientBuilder, MixnetMessageSender};
 use tempfile::TempDir;
-use test_support::in_time;
+use test_support::{eventually, in_time};
 
 use crate::process::Process;
 
@@ -92,9 +92,4 @@ impl Traffic {
             assert!(self.arrived.insert(message), "a message has arrived twice");
         }
     }
-}
-
-#[track_caller]
-fn until(holds: impl AsyncFn() -> bool) -> impl Future<Output = ()> {
-    test_support::eventually("the condition", holds)
 }

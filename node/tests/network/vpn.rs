@@ -14,7 +14,6 @@ use nym_ecash::TicketType;
 use nym_node_requests::{LewesDetails, ServiceProvider, Signed, Wireguard, WireguardStats};
 use nym_vpn_requests::{Error, Refusal, metadata};
 use nym_wireguard::{Hop, Path, Settings, Side};
-use test_support::in_time;
 use test_support::process::Signal;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
@@ -114,6 +113,12 @@ fn refusal<T>(answer: Result<T, Error>) -> Refusal {
         Some(Error::Refused(refusal)) => refusal,
         other => panic!("no refusal: {other:?}"),
     }
+}
+
+/// Ends a test before WireGuard's next handshake could revive a tunnel that is stuck.
+#[track_caller]
+fn in_time(test: impl Future<Output = ()>) -> impl Future<Output = ()> {
+    test_support::within(PATIENCE, "the test's end", test)
 }
 
 /// Between two looks.

@@ -6,6 +6,7 @@ use nyxlet::wasm::keys::TX_COUNTER;
 use nyxlet::{Config, Handle, Nyxlet};
 use serde_json::{Value, json};
 use tempfile::tempdir;
+use test_support::process::Signal;
 
 use crate::support::process::{Process, typed};
 use crate::support::{account, broadcast, call, commit, get, post, puppet, send, signed, succeed, transfer};
@@ -137,7 +138,7 @@ fn a_closed_terminal_costs_no_state_and_nohup_holds() {
         let words = [hangups, env!("CARGO_BIN_EXE_nyxlet"), "--port", "0", "--dump-state", "state.json"];
         Process::of(std::process::Command::new("env").args(words).current_dir(&folder))
     };
-    start("--default-signal=HUP").stop_by("HUP");
+    start("--default-signal=HUP").stop_by(Signal::SIGHUP);
     assert!(folder.path().join("state.json").exists());
 
     let detached = start("--ignore-signal=HUP");

@@ -5,6 +5,8 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
+use test_support::process::Signal;
+
 /// `nyxlet` with these words, as typed in a folder.
 pub fn typed(folder: &Path, words: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_nyxlet"));
@@ -47,13 +49,12 @@ impl Process {
 
     /// Ctrl-C.
     pub fn interrupt(self) {
-        self.stop_by("INT");
+        self.stop_by(Signal::SIGINT);
     }
 
     /// Sends a signal, after which it has to end in good order.
-    pub fn stop_by(mut self, signal: &str) {
-        let kill = format!("kill -{signal} {}", self.child.id());
-        assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
+    pub fn stop_by(mut self, signal: Signal) {
+        test_support::process::signal(self.child.id(), signal).unwrap();
         assert!(self.child.wait().unwrap().success(), "{}", self.said());
     }
 }

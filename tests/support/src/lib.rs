@@ -8,4 +8,4 @@ mod wait;
 
 pub use network::{Fault, Network, simulate, simulate_with_sqlite};
 pub use relay::{Interference, Relay};
-pub use wait::{eventually, in_time, until, wait_for};
+pub use wait::{eventually, eventually_within, in_time, until, wait_for, wait_for_within, within};

@@ -15,7 +15,14 @@ const POLLING: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_m
 /// Awaits an event. The future is boxed, because some are too large for a test's stack.
 #[track_caller]
 pub fn in_time<T>(event: impl Future<Output = T>) -> impl Future<Output = T> {
-    limited("the event", event)
+    within(TIMEOUT, "the event", event)
+}
+
+/// The same with a limit of its own. `what` describes the event in the failure.
+#[track_caller]
+pub fn within<T>(limit: Duration, what: &str, event: impl Future<Output = T>) -> impl Future<Output = T> {
+    let (caller, event) = (Location::caller(), Box::pin(event));
+    async move { timeout(limit, event).await.unwrap_or_else(|_| panic!("timed out waiting for {what} at {caller}")) }
 }
 
 /// Polls a condition until it holds.
@@ -26,8 +33,18 @@ pub fn until(holds: impl Fn() -> bool) -> impl Future<Output = ()> {
 
 /// The same for a condition that sends requests. `what` describes it in the failure.
 #[track_caller]
-pub fn eventually(what: &str, mut holds: impl AsyncFnMut() -> bool) -> impl Future<Output = ()> {
-    limited(what, async move {
+pub fn eventually(what: &str, holds: impl AsyncFnMut() -> bool) -> impl Future<Output = ()> {
+    eventually_within(TIMEOUT, what, holds)
+}
+
+/// [`eventually`] with a limit of its own.
+#[track_caller]
+pub fn eventually_within(
+    limit: Duration,
+    what: &str,
+    mut holds: impl AsyncFnMut() -> bool,
+) -> impl Future<Output = ()> {
+    within(limit, what, async move {
         let mut polling = POLLING;
         while !holds().await {
             sleep(polling.fail()).await;
@@ -37,16 +54,16 @@ pub fn eventually(what: &str, mut holds: impl AsyncFnMut() -> bool) -> impl Futu
 
 /// [`until`] for a test without a runtime.
 #[track_caller]
-pub fn wait_for(mut holds: impl FnMut() -> bool) {
-    let (started, mut polling) = (clock::now(), POLLING);
-    while !holds() {
-        assert!(clock::elapsed(started) < TIMEOUT, "timed out waiting for the condition");
-        std::thread::sleep(polling.fail());
-    }
+pub fn wait_for(holds: impl FnMut() -> bool) {
+    wait_for_within(TIMEOUT, "the condition", holds);
 }
 
+/// [`wait_for`] with a limit of its own.
 #[track_caller]
-fn limited<T>(what: &str, event: impl Future<Output = T>) -> impl Future<Output = T> {
-    let (caller, event) = (Location::caller(), Box::pin(event));
-    async move { timeout(TIMEOUT, event).await.unwrap_or_else(|_| panic!("timed out waiting for {what} at {caller}")) }
+pub fn wait_for_within(limit: Duration, what: &str, mut holds: impl FnMut() -> bool) {
+    let (started, mut polling) = (clock::now(), POLLING);
+    while !holds() {
+        assert!(clock::elapsed(started) < limit, "timed out waiting for {what}");
+        std::thread::sleep(polling.fail());
+    }
 }

@@ -16,7 +16,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_tungstenite::client_async;
 
-use super::{GATEWAY, Mixnet, Traffic, in_time, until};
+use super::{GATEWAY, Mixnet, Traffic, eventually, in_time};
 use crate::client::Client;
 use crate::round_trip;
 
@@ -35,7 +35,7 @@ async fn a_slow_client_fills_its_own_mailbox_only() {
         let frame = Frame { rotation: KeyRotation::Unknown, packet: &packet.packet };
         link.write_all(&frame.to_bytes(FrameVersion::V8).unwrap()).await.unwrap();
     }
-    until(async || mixnet.dropped(GATEWAY, DropReason::MailboxFull).await > 0).await;
+    eventually("a full mailbox", async || mixnet.dropped(GATEWAY, DropReason::MailboxFull).await > 0).await;
     in_time(round_trip(Client::register(&mixnet.directory.nodes).await)).await;
 
     // It has read nothing, so all that found room is still there.
@@ -84,7 +84,7 @@ async fn a_flooding_client_stops_nobody() {
             flooder.settle().await;
         }
     });
-    until(async || mixnet.dropped(0, DropReason::Replayed).await > 4000).await;
+    eventually("dropped replays", async || mixnet.dropped(0, DropReason::Replayed).await > 4000).await;
     traffic.send(0..20).await;
     traffic.receive(20).await;
     assert!(!flood.is_finished());

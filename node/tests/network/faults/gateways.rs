@@ -7,7 +7,7 @@ use std::time::Duration;
 use nym_node::DropReason;
 use test_support::process::Signal;
 
-use super::{GATEWAY, Mixnet, Traffic, in_time, until};
+use super::{GATEWAY, Mixnet, Traffic, eventually, in_time};
 use crate::client::{Client, Connection, Delivery};
 
 /// Sends a message and waits for its ack, which has to be the next thing that comes.
@@ -58,7 +58,7 @@ async fn a_full_disk_withholds_acks_until_there_is_room() {
         node.set_disk_full(true).await;
     }
     sender.forward(sender.client.packet_for(&away, b"meanwhile").1).await;
-    until(async || mixnet.dropped(GATEWAY, DropReason::NotStored).await > 0).await;
+    eventually("a failed write", async || mixnet.dropped(GATEWAY, DropReason::NotStored).await > 0).await;
     in_time(mixnet.nodes[GATEWAY].logs("is the disk full?")).await;
     let refusal = Client::register_from(Ipv4Addr::LOCALHOST, &nodes).await.err().unwrap();
     assert!(refusal.contains("cannot store anything: try another"), "{refusal}");

@@ -9,7 +9,7 @@ use test_support::process::Signal;
 use test_support::{Interference, Relay};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::{Mixnet, Traffic, in_time, until};
+use super::{Mixnet, Traffic, eventually, in_time};
 use crate::client::Client;
 
 /// Each further wait is twice as long, and a message may need many attempts here.
@@ -25,7 +25,7 @@ async fn messages_find_their_way_around_a_killed_mix() {
     mixnet.nodes.remove(0).kill().await;
     traffic.send(20..60).await;
     traffic.receive(60).await;
-    until(async || mixnet.dropped(5, DropReason::Unreachable).await > 0).await;
+    eventually("a dropped packet", async || mixnet.dropped(5, DropReason::Unreachable).await > 0).await;
 }
 
 #[tokio::test]
@@ -35,7 +35,8 @@ async fn a_mix_that_is_restarted_in_good_order_loses_no_packet() {
     let mut connection = Client::register(&mixnet.directory.nodes).await.connect().await;
     connection.client.route[1].delay = Duration::from_millis(300);
     connection.send(b"delayed at the signal").await;
-    until(async || mixnet.nodes[1].metric("nym_node_mixnet_ingress_forward_packets_received").await > 0).await;
+    let received = "nym_node_mixnet_ingress_forward_packets_received";
+    eventually("the packet", async || mixnet.nodes[1].metric(received).await > 0).await;
     let port = connection.client.route[1].address.socket_addr();
     let restarted = std::cell::Cell::new(false);
     tokio::join!(
@@ -44,7 +45,7 @@ async fn a_mix_that_is_restarted_in_good_order_loses_no_packet() {
             restarted.set(true);
         },
         async {
-            until(async || restarted.get() || TcpStream::connect(port).await.is_err()).await;
+            eventually("the port to close", async || restarted.get() || TcpStream::connect(port).await.is_err()).await;
             connection.send(b"sent while the port is closed").await;
         }
     );

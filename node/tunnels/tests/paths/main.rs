@@ -14,7 +14,7 @@ use nym_exits::requester::Resolver;
 use nym_exits::{Counters, Policy};
 use nym_tunnels::{Kind, MetadataConnection, Peer, PublicKey, Settings, StaticSecret, Tunnels, Usage};
 use nym_wireguard::{Hop, Path};
-use test_support::{in_time, until};
+use test_support::until;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, UdpSocket};
 use tokio::sync::mpsc;
@@ -151,4 +151,10 @@ async fn next_datagram(socket: &UdpSocket) -> (Vec<u8>, SocketAddr) {
     let mut datagram = Vec::with_capacity(2048);
     let (_, from) = socket.recv_buf_from(&mut datagram).await.unwrap();
     (datagram, from)
+}
+
+/// Ends a test before WireGuard's next handshake could revive a tunnel that is stuck.
+#[track_caller]
+fn in_time(test: impl Future<Output = ()>) -> impl Future<Output = ()> {
+    test_support::within(PATIENCE, "the test's end", test)
 }

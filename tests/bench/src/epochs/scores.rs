@@ -7,6 +7,7 @@ use anyhow::{Context, Result, ensure};
 use localnet::{Localnet, Parameters, Setup};
 use nym_api_requests::scores::{Monitors, Report, ReportBody, Scores, WINDOW};
 use test_support::process::processor_seconds;
+use tokio::time::timeout;
 
 use crate::Options;
 use crate::row::{Goal, Row};
@@ -69,10 +70,13 @@ async fn recomputing(setup: Setup, report: &ReportBody, options: &Options) -> Re
 
     network.start_signers().await?;
     network.make_keys().await?;
-    for signer in &network.signers {
-        let agrees = async || signer.api().scores().await.is_ok_and(|said| said == scores.list());
-        test_support::eventually("agreement on the scores", agrees).await;
-    }
+    let exchanged = async {
+        for signer in &network.signers {
+            let agrees = async || signer.api().scores().await.is_ok_and(|said| said == scores.list());
+            test_support::eventually("agreement on the scores", agrees).await;
+        }
+    };
+    timeout(Duration::from_secs(180), exchanged).await.context("members do not agree on the scores")?;
     let mut explain = tokio::process::Command::new(options.programs.join("nym-api"));
     let started = Instant::now();
     let said = explain.arg("-c").arg(network.env_file()).args(["score", "--explain", "1"]).output().await?;

@@ -163,5 +163,5 @@ impl Drop for Processes {
 
 /// Waits for something, with a deadline.
 pub async fn eventually<F: Future<Output = bool>>(what: &str, mut condition: impl FnMut() -> F) {
-    test_support::eventually(what, async || condition().await).await;
+    test_support::eventually_within(PATIENCE, what, async || condition().await).await;
 }

@@ -49,7 +49,7 @@ async fn a_stranger_buys_tickets_runs_out_of_them_in_a_download_and_outlives_bot
     for node in HOPS.map(|hop| &network.nodes[hop]) {
         let (process, command) = (node.process().unwrap(), node.command().unwrap());
         signal(process.pid(), Signal::SIGKILL).unwrap();
-        until(async || process.ended().is_some()).await;
+        test_support::until(|| process.ended().is_some()).await;
         let arguments: Vec<_> = command[1..].iter().map(String::as_str).chain(["--until-stdin-ends"]).collect();
         restarted.push(Process::start(command[0].as_ref(), &arguments, process.log()).unwrap());
         person.gets_through(port).await;
@@ -178,8 +178,4 @@ async fn begin(vpn_ticket_bytes: Option<u64>) -> (Localnet, Person) {
     soon(person.command("account set").stdin(std::fs::File::open(words).unwrap()).status()).await.unwrap();
     assert_eq!(person.types("account get").await["address"], user.address.to_string());
     (network, person)
-}
-
-async fn until(is_so: impl AsyncFn() -> bool) {
-    test_support::eventually("the condition", is_so).await;
 }

@@ -11,8 +11,8 @@ use nym_ticketbooks::{Include, Store};
 use nym_vpnc::TICKETS;
 use serde_json::Value;
 
+use super::begin;
 use super::person::{Person, soon};
-use super::{begin, until};
 
 const PROVIDER: &str = "11111111111111111111111111111111";
 
@@ -101,7 +101,8 @@ fn using_up_tickets_is_announced(network: &Localnet) {
 /// Waits until the signer has recorded so many different tickets.
 async fn listed(network: &Localnet, tickets: u64) {
     let days = async || network.signers[0].api().spent_tickets().await.unwrap().days;
-    until(async || days().await.iter().map(|day| day.shard_entries).sum::<u64>() >= tickets).await;
+    let are_recorded = async || days().await.iter().map(|day| day.shard_entries).sum::<u64>() >= tickets;
+    test_support::eventually("the spent tickets", are_recorded).await;
 }
 
 fn left(network: &Localnet, store: &str) -> Value {
