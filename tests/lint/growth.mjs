@@ -12,7 +12,7 @@ const IGNORED = /^(program\/io|tests|client\/typescript)\/|\/(tests|benches|exam
  */
 const DIRECT = [
   ["monotonic-clock", /\bInstant::now\b|\.elapsed\(\)/g, /std::time::(\{[^}]*)?\bInstant\b/],
-  ["wall-clock", /\bSystemTime::now\b|\bnow_utc\(|\bUNIX_EPOCH\.elapsed\(/g],
+  ["wall-clock", /\b(SystemTime::now|UtcDateTime::now|OffsetDateTime::now_(utc|local))\b|\bUNIX_EPOCH\.elapsed\(/g],
   ["tcp", /\b(TcpListener::bind|TcpStream::connect|TcpSocket::new_v[46])\b/g, /(std|tokio)::net::(\{[^}]*)?\bTcp/],
   ["udp", /\bUdpSocket::bind\b|\bSocket::new\((socket2::)?Domain/g],
   ["reqwest", /\breqwest::(get|Client::(new|builder))\b|\.chunk\(\)\.await|\.send\(\)\s*\.await/g],

@@ -29,6 +29,11 @@ test("only the system's clocks and sockets count, and not in tests", () => {
   ]);
 });
 
+test("our own wall clock is no direct use", () => {
+  deepEqual(directUses("nym_io::clock::now_utc(); clock::now_utc(); now_utc();"), []);
+  deepEqual(directUses("time::OffsetDateTime::now_utc(); UtcDateTime::now(); SystemTime::now();"), [["wall-clock", 3]]);
+});
+
 test("items count if they are public", () => {
   const source = "pub const fn a() {}\npub(crate) fn b() {}\n    pub const C: u8 = 0;\n/// pub fn d()\npub use e::{\n    F, G};";
   deepEqual(publicItems(source), ["const C", "fn a", "use e::{ F, G}"]);
