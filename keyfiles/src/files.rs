@@ -1,6 +1,7 @@
 //! Files that survive a crash: written beside their place, synced, then renamed over it.
 
 use std::fs::{self, File, OpenOptions};
+use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind, Write};
 #[cfg(unix)]
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
@@ -95,25 +96,33 @@ fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
         Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
         _ => {}
     }
-    let mut file = with_mode(mode).write(true).create_new(true).open(&beside)?;
-    file.write_all(content)?;
-    file.sync_all()?;
+    write_new(&beside, content, mode)?;
     fs::rename(&beside, path)?;
     // The rename itself is durable once the folder is.
     File::open(folder)?.sync_all()
 }
 
-/// Writes a file that only its owner may read and that was not there before. When this returns, it is on disk.
+fn write_new(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
+    let mut file = with_mode(mode).write(true).create_new(true).open(path)?;
+    file.write_all(content)?;
+    file.sync_all()
+}
+
+/// Writes a file that only its owner may read and that was not there before. When this returns, it is on disk. After a crash it
+/// is whole or missing; on a file system without hard links it may also be empty.
 ///
 /// # Errors
 /// Also if there is a file already: nothing is overwritten.
 pub fn create_private(path: &Path, content: &[u8]) -> Result<(), FileError> {
-    let created = owner_only().write(true).create_new(true).open(path).and_then(|mut file| {
-        file.write_all(content)?;
-        file.sync_all()?;
-        File::open(folder_of(path))?.sync_all()
+    let folder = folder_of(path);
+    // A random name, because the folder may hold a user's files and have other writers.
+    let beside = folder.join(format!(".{:016x}.new", RandomState::new().hash_one(path)));
+    let created = write_new(&beside, content, 0o600).and_then(|()| {
+        // Unlike a rename, a link replaces nothing. Without links, an empty file claims the name first.
+        fs::hard_link(&beside, path).or_else(|_| write_new(path, b"", 0o600).and_then(|()| fs::rename(&beside, path)))
     });
-    created.map_err(failed("write", path))
+    let _may_be_gone = fs::remove_file(&beside);
+    created.and_then(|()| File::open(folder)?.sync_all()).map_err(failed("write", path))
 }
 
 /// The folder that holds a file: `.` for a bare name.
@@ -193,6 +202,7 @@ mod tests {
         let error = create_private(&path, b"two").unwrap_err().to_string();
         assert!(error.starts_with(&format!("cannot write {}: ", path.display())), "{error}");
         assert_eq!(fs::read(&path).unwrap(), b"one");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
         assert_eq!(mode(&path), 0o600);
     }
 

@@ -3,12 +3,12 @@
 mod passphrase;
 mod sealed;
 
-use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
+use std::fs;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use nym_input::Kind;
-use nym_keyfiles::failed;
+use nym_keyfiles::{create_private, failed};
 use nyxd_client::{AccountId, AccountKey, PublicKey};
 use zeroize::Zeroizing;
 
@@ -109,12 +109,7 @@ impl Keyring {
         #[cfg(unix)]
         std::os::unix::fs::DirBuilderExt::mode(&mut folder, 0o700);
         folder.recursive(true).create(&self.0)?;
-        // A temporary file has mode 0600.
-        let mut file = tempfile::NamedTempFile::new_in(&self.0)?;
-        file.write_all(&serde_json::to_vec_pretty(sealed)?)?;
-        file.as_file().sync_all()?;
-        file.persist_noclobber(path)?;
-        File::open(&self.0)?.sync_all()
+        create_private(path, &serde_json::to_vec_pretty(sealed)?).map_err(|error| error.source)
     }
 
     fn path(&self, name: &str) -> Result<PathBuf, CliError> {
