@@ -108,12 +108,13 @@ impl Account {
     /// What a ticketbook costs this account, in base units. Without an account it is the default price.
     ///
     /// # Errors
-    /// The chain does not answer.
+    /// The stored mnemonic cannot be used, or the chain does not answer.
     pub async fn price(&self) -> Result<u128> {
         let ecash = QuorumContracts::of(&self.network, queries(&self.network)?)?.ecash;
         let price = match self.address() {
             Ok(address) => ecash.price_for(&address).await?,
-            Err(_) => ecash.default_deposit().await?,
+            Err(Error::NoAccount) => ecash.default_deposit().await?,
+            Err(error) => return Err(error),
         };
         Ok(price.amount.u128())
     }
