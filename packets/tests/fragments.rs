@@ -77,6 +77,16 @@ fn another_message_with_the_id_of_a_finished_one_is_delivered() {
 }
 
 #[test]
+fn a_reused_id_is_remembered_from_its_last_use() {
+    let (first, second) = (cut(&message(10, 1), 1), cut(&message(10, 2), 1));
+    let mut reassembler = Reassembler::default();
+    assert_eq!(insert(&mut reassembler, &first, MINUTE).len(), 1);
+    assert_eq!(insert(&mut reassembler, &second, 20 * MINUTE).len(), 1);
+    assert_eq!(insert(&mut reassembler, &second, 40 * MINUTE).len(), 0);
+    assert_eq!(insert(&mut reassembler, &second, 60 * MINUTE).len(), 1);
+}
+
+#[test]
 fn unfinished_messages_are_dropped_half_an_hour_after_their_last_fragment() {
     let fragments = cut(&message(5000, 1), 1);
     let mut reassembler = Reassembler::default();

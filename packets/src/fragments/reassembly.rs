@@ -96,6 +96,7 @@ impl Reassembler {
                 return Ok(None);
             }
             self.finished.remove(&header.id.set);
+            self.finished_at.retain(|(_, id)| *id != header.id.set);
         }
         if !self.store(&header, data, now)? {
             return Ok(None);
