@@ -164,8 +164,8 @@ impl Setup {
         if self.no_quorum { 0 } else { u32::from(self.signers) }
     }
 
-    /// A multiple for the services' polling intervals. Polling is most of an idle localnet's work, but epochs that are skipped
-    /// should follow each other quickly.
+    /// A multiple for the services' polling intervals. They are shortest when epochs are skipped, so that those follow each
+    /// other quickly.
     pub(crate) fn polling_factor(&self) -> u32 {
         if self.warp { 1 } else { 3 }
     }

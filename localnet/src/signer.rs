@@ -264,8 +264,8 @@ fn config(account: &Account, address: SocketAddr, url: &Url, home: &Path, setup:
     let interval = SIGNERS_LOOK * setup.polling_factor();
     config.rewarding.debug.epoch_polling_rate = interval;
     let debug = &mut config.ecash_signer.debug;
-    // During a ceremony the contract is polled ten times as often.
-    debug.dkg_contract_polling_rate = SIGNERS_LOOK * 5;
+    // A ceremony waits for a look twice in each of its five phases.
+    debug.dkg_contract_polling_rate = SIGNERS_LOOK / 2;
     debug.quorum_polling_rate = interval * 2;
     debug.dkg_stagger = SIGNERS_LOOK;
     // Every signer asks every other one, and checks signatures on the answers.

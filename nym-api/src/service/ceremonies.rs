@@ -22,7 +22,7 @@ pub(super) fn start(
     chain_id: Option<String>,
 ) -> Result<JoinHandle<()>, ServiceError> {
     let rate = config.ecash_signer.debug.dkg_contract_polling_rate;
-    let pace = Pace { running: running_rate(rate), idle: rate };
+    let pace = Pace { running: rate.min(Duration::from_secs(1)), idle: rate };
     let (settings, generations) = (settings(config, network, handle)?, handle.generations().clone());
     let shutdown = handle.shutdown.clone();
     let chain = ledger.clone();
@@ -40,11 +40,6 @@ pub(super) fn start(
             Err(error) => tracing::error!(%error, "this signer cannot take part in key generations"),
         }
     }))
-}
-
-/// How often the contract is polled during a ceremony, given the interval between ceremonies.
-fn running_rate(idle: Duration) -> Duration {
-    (idle / 10).clamp(Duration::from_millis(150), Duration::from_secs(1)).min(idle)
 }
 
 /// Waits until the chain tells its id; `None` at the end of the service.
@@ -78,7 +73,7 @@ fn settings(config: &Config, network: &Network, handle: &Handle) -> Result<Setti
         format_1: debug.dkg_format_1,
         folder: config.dkg_folder(),
         stagger: debug.dkg_stagger,
-        first_rest: running_rate(debug.dkg_contract_polling_rate),
+        first_rest: debug.dkg_contract_polling_rate.min(Duration::from_secs(1)),
         threads: if debug.workers == 0 {
             std::thread::available_parallelism().map_or(1, std::num::NonZero::get)
         } else {
