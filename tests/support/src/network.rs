@@ -154,11 +154,16 @@ impl Network {
         connections.iter().filter_map(Weak::upgrade).for_each(|connection| connection.suffer(fault));
     }
 
-    /// How long the next segment travels.
-    fn delay(&self) -> Duration {
+    /// Whether the next packet is lost, and how long it travels otherwise.
+    fn next_packet(&self) -> (bool, Duration) {
         let rng = &mut self.state.lock().rng;
-        let lost = if rng.gen_bool(LOSS) { RETRANSMISSION } else { Duration::ZERO };
-        Duration::from_millis(rng.gen_range(DELAY)) + lost
+        (rng.gen_bool(LOSS), Duration::from_millis(rng.gen_range(DELAY)))
+    }
+
+    /// How long the next segment travels. One that is lost is sent again.
+    fn delay(&self) -> Duration {
+        let (is_lost, delay) = self.next_packet();
+        if is_lost { delay + RETRANSMISSION } else { delay }
     }
 
     fn partition_end(&self, port: u16) -> Option<Instant> {

@@ -10,7 +10,7 @@ use nym_io::runtime::SimulatedUdpSocket;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use super::{Network, RETRANSMISSION, bound_at};
+use super::{Network, bound_at};
 
 #[derive(Debug, Default)]
 pub(super) struct Inbox {
@@ -31,8 +31,8 @@ impl SimulatedUdpSocket for UdpSocket {
         if sender.ip().is_unspecified() {
             sender.set_ip(Ipv4Addr::LOCALHOST.into());
         }
-        let delay = network.delay();
-        if delay >= RETRANSMISSION || [sender, target].iter().any(|end| network.partition_end(end.port()).is_some()) {
+        let (is_lost, delay) = network.next_packet();
+        if is_lost || [sender, target].iter().any(|end| network.partition_end(end.port()).is_some()) {
             return;
         }
         tokio::spawn(async move {
