@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use localnet::{Localnet, Process, Setup, free_port};
-use nym_vpnc::{Account, Home, Kind, ProxySettings, Settings, State, Vpn, ticket_type};
 use test_support::process::{descriptors, heap_megabytes};
 use tokio::process::Command;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::Options;
 use crate::row::{Goal, Row, median};
+use crate::vpn::connecting::{connect, new_account};
 
 const EPOCH: Duration = Duration::from_secs(20);
 const KEY_VALIDITY: u32 = 6;
@@ -117,19 +117,9 @@ async fn message(options: &Options, network: &Localnet) -> Result<()> {
 
 /// A new user buys tickets, and pays two gateways.
 async fn tunnel(network: &Localnet, page: &str, number: u32) -> Result<()> {
-    let account =
-        Account::open(Home::open(&network.path(&format!("vpn-{number}")))?, network.details()?.into()).await?;
-    account.set(&network.accounts.users[0].mnemonic.to_string())?;
-    for kind in [Kind::Entry, Kind::Exit] {
-        account.buy(ticket_type(kind), &mut drop).await?;
-    }
-    let proxy = ProxySettings { enabled: true, listen: ([127, 0, 0, 1], free_port()?).into() };
-    let url = format!("socks5://{}", proxy.listen);
-    let vpn = Vpn::start(account, Settings { proxy, ..Settings::default() }).await?;
-    let mut news = vpn.status();
-    let connected = news.wait_for(|status| matches!(status.state, State::Connected { .. }));
-    timeout(PATIENCE, connected).await.context("no tunnel comes")??;
-    let fetched = fetch(&url, page).await;
+    let (account, port) = (new_account(network, number).await?, free_port()?);
+    let (vpn, _) = connect(account, port).await?;
+    let fetched = fetch(&format!("socks5://127.0.0.1:{port}"), page).await;
     vpn.disconnect().await;
     fetched
 }

@@ -1,7 +1,7 @@
 //! What the VPN promises. An exit is a `nym-node` of its own, and is judged by all the processor time of that process: clients,
 //! entry and server, which share the machine with it, do not enter.
 
-mod connecting;
+pub mod connecting;
 mod library;
 mod traffic;
 mod wireguard_go;

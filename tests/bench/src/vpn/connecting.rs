@@ -9,7 +9,7 @@ use nym_vpnc::{Account, Home, Kind, ProxySettings, Settings, State, Status, Vpn,
 use crate::Options;
 use crate::row::{Row, median};
 
-const PEOPLE: usize = 5;
+const PEOPLE: u32 = 5;
 
 /// The median of people who have tickets, and have never connected.
 pub async fn measure(options: &Options) -> Result<Row> {
@@ -22,20 +22,30 @@ pub async fn measure(options: &Options) -> Result<Row> {
     Ok(Row::figure("connecting on a localnet, with a ticket for each hop", median(seconds), "s"))
 }
 
-async fn first_tunnel(network: &Localnet, person: usize) -> Result<Duration> {
+/// A new user, who has bought tickets for both hops.
+pub async fn new_account(network: &Localnet, person: u32) -> Result<Account> {
     let home = Home::open(&network.path(&format!("vpn-{person}")))?;
     let account = Account::open(home, network.details()?.into()).await?;
     account.set(&network.accounts.users[0].mnemonic.to_string())?;
     for kind in [Kind::Entry, Kind::Exit] {
         account.buy(ticket_type(kind), &mut drop).await?;
     }
-    let proxy = ProxySettings { enabled: true, listen: ([127, 0, 0, 1], 0).into() };
+    Ok(account)
+}
 
-    let began = Instant::now();
+/// Opens a tunnel, with its SOCKS proxy at this port.
+pub async fn connect(account: Account, port: u16) -> Result<(Vpn, Status)> {
+    let proxy = ProxySettings { enabled: true, listen: ([127, 0, 0, 1], port).into() };
     let vpn = Vpn::start(account, Settings { proxy, ..Settings::default() }).await?;
     let mut news = vpn.status();
     let connected = news.wait_for(|status| matches!(status.state, State::Connected { .. }));
     let status = tokio::time::timeout(Duration::from_secs(60), connected).await.context("no tunnel comes")??.clone();
+    Ok((vpn, status))
+}
+
+async fn first_tunnel(network: &Localnet, person: u32) -> Result<Duration> {
+    let (account, began) = (new_account(network, person).await?, Instant::now());
+    let (vpn, status) = connect(account, 0).await?;
     let elapsed = began.elapsed();
     vpn.disconnect().await;
     let Status { entry, exit, .. } = &status;
