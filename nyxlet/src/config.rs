@@ -7,6 +7,7 @@ use crate::chain::Mining;
 use crate::clock::Nanos;
 use crate::fork::Fork;
 use crate::mnemonic::PUBLIC_MNEMONIC;
+use crate::wasm::keeper::MAX_WASM;
 
 /// The denominations that every account of the mnemonic gets.
 pub const DENOMS: [&str; 2] = ["unym", "unyx"];
@@ -62,6 +63,33 @@ impl Default for Config {
             controllers: Controllers::default(),
             limits: RpcLimits::default(),
         }
+    }
+}
+
+/// The largest wasm that can be uploaded, compressed or not. The default is wasmd's 819,200 bytes.
+///
+/// It is not stored in the home folder, and does not apply to code that is stored, loaded or forked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct WasmLimit(usize);
+
+impl WasmLimit {
+    /// The highest limit, in bytes: 3 MiB.
+    pub const HIGHEST: usize = 3 << 20;
+
+    /// A limit of so many bytes; `None` for 0 and above [`Self::HIGHEST`].
+    pub fn new(bytes: usize) -> Option<Self> {
+        (1..=Self::HIGHEST).contains(&bytes).then_some(Self(bytes))
+    }
+
+    /// The limit in bytes.
+    pub fn bytes(self) -> usize {
+        self.0
+    }
+}
+
+impl Default for WasmLimit {
+    fn default() -> Self {
+        Self(MAX_WASM)
     }
 }
 

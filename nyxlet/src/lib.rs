@@ -37,7 +37,7 @@ pub mod store;
 pub mod tx;
 pub mod wasm;
 
-pub use self::config::{Config, Controllers, RpcLimits};
+pub use self::config::{Config, Controllers, RpcLimits, WasmLimit};
 pub use self::fork::Fork;
 pub use self::nyxlet::{Handle, Nyxlet, NyxletError};
 pub use self::rpc::{RpcStartError, control_methods};

@@ -12,12 +12,14 @@ use crate::app::{App, AppOptions, GenesisAccount};
 use crate::app_state::NodeGenesis;
 use crate::chain::{Chain, ChainError, Limits, Production, Start, record};
 use crate::clock::Nanos;
-use crate::config::{Config, DENOMS};
+use crate::config::{Config, DENOMS, WasmLimit};
 use crate::genesis_doc::GenesisDoc;
 use crate::mnemonic::{DerivedAccount, MAX_ACCOUNTS, MnemonicError, derive_accounts};
 use crate::rpc::{self, Faucet, RpcStartError};
 use crate::store::{Db, StoreError};
 use crate::wasm::Wasm;
+use crate::wasm::keeper::MAX_WASM;
+use crate::wasm::vm::engine::Engine;
 
 /// Why a chain does not start. Each text is one sentence that says what to do.
 #[derive(Debug, thiserror::Error)]
@@ -82,6 +84,18 @@ impl Nyxlet {
     /// # Errors
     /// [`NyxletError`].
     pub fn start(config: Config) -> Result<Handle, NyxletError> {
+        Self::start_with_wasm_limit(config, WasmLimit::default())
+    }
+
+    /// As [`Nyxlet::start`], with another limit for uploads. Above the default, the limits for a transaction and for a
+    /// request body grow with it.
+    ///
+    /// # Errors
+    /// [`NyxletError`].
+    pub fn start_with_wasm_limit(mut config: Config, wasm_limit: WasmLimit) -> Result<Handle, NyxletError> {
+        let extra_bytes = wasm_limit.bytes().saturating_sub(MAX_WASM);
+        // A simulation carries its transaction in hex.
+        config.limits.body_bytes = config.limits.body_bytes.saturating_add(2 * extra_bytes);
         let mut loaded = config.load_state.as_deref().map(load_state).transpose()?;
         let chain_id = id_of_new_chain(&config, loaded.as_ref());
         if chain_id.is_empty() || chain_id.len() > 50 {
@@ -110,7 +124,7 @@ impl Nyxlet {
                 None => loaded = Some(fork.fetch(&accounts).map_err(NyxletError::Fork)?),
             }
         }
-        let app = App::open(db.clone(), app_options(&config)?)?;
+        let app = App::open(db.clone(), app_options(&config, wasm_limit)?)?;
         let (chain, production) = Chain::start(Start {
             db,
             app,
@@ -118,7 +132,7 @@ impl Nyxlet {
             id_is_given: config.chain_id.is_some(),
             home: config.home.clone(),
             mining: config.mining,
-            limits: Limits::default(),
+            limits: Limits { tx_bytes: Limits::default().tx_bytes + extra_bytes, ..Limits::default() },
         })?;
         if let Some(warning) = warning_of_live_id(&chain.genesis().chain_id) {
             tracing::warn!("{warning}");
@@ -141,13 +155,14 @@ impl Nyxlet {
     }
 }
 
-fn app_options(config: &Config) -> Result<AppOptions, NyxletError> {
-    let wasm = match &config.home {
-        Some(home) => Wasm::open(&home.join("wasm")),
-        None => Wasm::in_memory(),
+fn app_options(config: &Config, wasm_limit: WasmLimit) -> Result<AppOptions, NyxletError> {
+    let mut engine = match &config.home {
+        Some(home) => Engine::open(&home.join("wasm")),
+        None => Engine::in_memory(),
     }
     .map_err(|error| NyxletError::Engine(error.to_string()))?;
-    Ok(AppOptions { modules: vec![Box::new(wasm)], ..AppOptions::default() })
+    engine.max_wasm = wasm_limit.bytes();
+    Ok(AppOptions { modules: vec![Box::new(Wasm::with_engine(engine))], ..AppOptions::default() })
 }
 
 fn load_state(file: &Path) -> Result<NodeGenesis, NyxletError> {

@@ -71,7 +71,7 @@ impl Wasm {
         Engine::in_memory().map(Self::with_engine)
     }
 
-    fn with_engine(engine: Engine) -> Self {
+    pub(crate) fn with_engine(engine: Engine) -> Self {
         Self { keeper: Arc::new(Keeper { engine, query_gas_limit: DEFAULT_QUERY_GAS_LIMIT }) }
     }
 }
@@ -99,7 +99,7 @@ impl Module for Wasm {
     }
 
     fn validate_basic(&self, msg: &Any) -> Result<(), SdkError> {
-        Msg::decode(msg)?.validate_basic()
+        Msg::decode(msg)?.validate(self.keeper.engine.max_wasm)
     }
 
     fn handle_msg(&self, ctx: &Context, msg: &Any) -> ExecResult<Any> {

@@ -19,7 +19,7 @@ use crate::error::{ExecError, ExecResult, Root, SdkError};
 use crate::gas::{GasError, GasKv};
 use crate::store::StoreKey;
 
-/// Largest wasm, in bytes, packed or not.
+/// Largest wasm, in bytes, packed or not, unless the chain has another [`crate::WasmLimit`].
 pub const MAX_WASM: usize = 800 * 1024;
 /// The state of the module behind its messages and queries.
 pub struct Keeper {
@@ -54,7 +54,7 @@ impl Keeper {
         let unpacked;
         let wasm = if wasm.starts_with(&[0x1f, 0x8b, 0x08]) {
             ctx.gas.consume(gas_register::uncompress_cost(wasm.len()), "Uncompress gzip bytecode")?;
-            unpacked = uncompress(wasm)
+            unpacked = uncompress(wasm, self.engine.max_wasm)
                 .map_err(|text| WasmError::CreateFailed.wrap(format_args!("uncompress wasm archive: {text}")))?;
             &unpacked
         } else {
@@ -196,18 +196,18 @@ pub(super) fn next_id(kv: &GasKv, key: Vec<u8>) -> ExecResult<u64> {
 }
 
 /// Unpacks the first member of a gzip archive.
-fn uncompress(archive: &[u8]) -> Result<Vec<u8>, String> {
-    let too_big = || format!("max {MAX_WASM} bytes: exceeds limit");
-    if archive.len() > MAX_WASM {
+fn uncompress(archive: &[u8], max_wasm: usize) -> Result<Vec<u8>, String> {
+    let too_big = || format!("max {max_wasm} bytes: exceeds limit");
+    if archive.len() > max_wasm {
         return Err(too_big());
     }
     let mut wasm = Vec::new();
-    let limit = MAX_WASM as u64 + 1;
+    let limit = max_wasm as u64 + 1;
     flate2::read::GzDecoder::new(archive).take(limit).read_to_end(&mut wasm).map_err(|error| match error.kind() {
         ErrorKind::UnexpectedEof => "unexpected EOF".to_owned(),
         _ => format!("gzip: {error}"),
     })?;
-    if wasm.len() > MAX_WASM { Err(too_big()) } else { Ok(wasm) }
+    if wasm.len() > max_wasm { Err(too_big()) } else { Ok(wasm) }
 }
 
 /// An ordinary failure without a registered code.

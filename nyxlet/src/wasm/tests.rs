@@ -7,4 +7,5 @@ mod abuse;
 mod chain;
 mod contracts;
 mod queries;
+mod size;
 mod submessages;

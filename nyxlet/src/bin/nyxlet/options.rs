@@ -10,7 +10,7 @@ use nym_program::Common;
 use nyxlet::chain::Mining;
 use nyxlet::clock::Nanos;
 use nyxlet::mnemonic::PUBLIC_MNEMONIC;
-use nyxlet::{Config, Controllers, Fork, RpcLimits, control_methods};
+use nyxlet::{Config, Controllers, Fork, RpcLimits, WasmLimit, control_methods};
 use url::{Origin, Url};
 
 /// A development chain for Nym in one process. It runs CosmWasm contracts, serves CometBFT RPC, REST and gRPC, and lets you
@@ -90,6 +90,9 @@ pub struct Options {
     /// Maximum number of concurrent connections, websockets included. Keep it below `ulimit -n`.
     #[arg(long, value_name = "COUNT", default_value_t = RpcLimits::default().connections, value_parser = parse_connections)]
     max_connections: usize,
+    /// Maximum size of an uploaded contract, compressed or not. The default is wasmd's.
+    #[arg(long, value_name = "BYTES", default_value = "819200", value_parser = parse_wasm_limit)]
+    pub max_wasm_size: WasmLimit,
     /// Time of a new chain's first block, in RFC 3339 [default: now]. With --no-mining, later blocks follow it at the
     /// interval passed to nyxlet_mine.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
@@ -162,6 +165,10 @@ fn parse_seconds(text: &str) -> Result<Duration, String> {
 
 fn parse_connections(text: &str) -> Result<usize, String> {
     text.parse().ok().filter(|count| (10..=1_000_000).contains(count)).ok_or_else(|| "give 10 to 1000000".into())
+}
+
+fn parse_wasm_limit(text: &str) -> Result<WasmLimit, String> {
+    text.parse().ok().and_then(WasmLimit::new).ok_or_else(|| format!("give 1 to {} bytes", WasmLimit::HIGHEST))
 }
 
 fn parse_time(text: &str) -> Result<Nanos, String> {

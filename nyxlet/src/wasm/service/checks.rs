@@ -56,10 +56,15 @@ impl Msg {
     /// # Errors
     /// What is wrong with the message.
     pub fn validate_basic(&self) -> Check {
+        self.validate(MAX_WASM)
+    }
+
+    /// The same on a chain that takes code of up to `max_wasm` bytes.
+    pub(crate) fn validate(&self, max_wasm: usize) -> Check {
         match self {
             Msg::StoreCode(msg) => {
                 account(&msg.sender)?;
-                code_bytes(&msg.wasm_byte_code)?;
+                code_bytes(&msg.wasm_byte_code, max_wasm)?;
                 permission(msg.instantiate_permission.as_ref())
             }
             Msg::Instantiate(msg) => {
@@ -144,14 +149,14 @@ impl Msg {
                 let verification = verification(&msg.source, &msg.builder, &msg.code_hash);
                 named("code verification info", verification)?;
                 payload(&msg.msg)?;
-                code_bytes(&msg.wasm_byte_code)?;
+                code_bytes(&msg.wasm_byte_code, max_wasm)?;
                 permission(msg.instantiate_permission.as_ref())
             }
             Msg::StoreAndMigrate(msg) => {
                 named("authority", account(&msg.authority))?;
                 named("contract", account(&msg.contract))?;
                 payload(&msg.msg)?;
-                code_bytes(&msg.wasm_byte_code)?;
+                code_bytes(&msg.wasm_byte_code, max_wasm)?;
                 permission(msg.instantiate_permission.as_ref())
             }
             Msg::AddUploadAddresses(msg) | Msg::RemoveUploadAddresses(msg) => {
@@ -193,11 +198,11 @@ fn code_ids(code_ids: &[u64]) -> Check {
     Err(Root::InvalidRequest.wrap(context))
 }
 
-fn code_bytes(wasm: &[u8]) -> Check {
+fn code_bytes(wasm: &[u8], max_wasm: usize) -> Check {
     let inner = if wasm.is_empty() {
         WasmError::Empty.wrap("is required")
-    } else if wasm.len() > MAX_WASM {
-        WasmError::Limit.wrap(format_args!("cannot be longer than {MAX_WASM} bytes"))
+    } else if wasm.len() > max_wasm {
+        WasmError::Limit.wrap(format_args!("cannot be longer than {max_wasm} bytes"))
     } else {
         return Ok(());
     };

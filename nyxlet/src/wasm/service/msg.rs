@@ -116,7 +116,7 @@ impl Msg {
     /// # Errors
     /// What the keeper says, or that the message is governance's alone.
     pub fn execute(&self, keeper: &Arc<Keeper>, ctx: &Context) -> ExecResult<Any> {
-        self.validate_basic()?;
+        self.validate(keeper.engine.max_wasm)?;
         let sender = addresses::decode(self.signer())?;
         let funds = coins::validate(self.funds())?;
         match self {

@@ -16,7 +16,7 @@ use crate::wasm::service::proto::{
 };
 use crate::wasm::service::proto_query::{QueryBuildAddressRequest, QueryBuildAddressResponse};
 
-fn gzip(bytes: &[u8]) -> Vec<u8> {
+pub(super) fn gzip(bytes: &[u8]) -> Vec<u8> {
     let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
     encoder.write_all(bytes).unwrap();
     encoder.finish().unwrap()

@@ -22,6 +22,7 @@ use super::gas_register::{self, DESERIALIZE_COST_PER_BYTE};
 use super::querier::ChainQuerier;
 use super::storage::ContractStorage;
 use crate::wasm::contract::wire::{ContractResult, QueryResult, SubMsg};
+use crate::wasm::keeper::MAX_WASM;
 
 /// Memory of one running contract.
 const INSTANCE_MEMORY: Size = Size::mebi(32);
@@ -51,6 +52,8 @@ type ContractInstance = Instance<ChainApi, ContractStorage, ChainQuerier>;
 /// The machine with its caches. One per chain; calls may run on several threads at once.
 pub struct Engine {
     codes: Arc<Codes>,
+    /// Largest wasm that a message may upload, in bytes, packed or not.
+    pub(crate) max_wasm: usize,
 }
 
 /// Code by its checksum. Which code a chain has is in its state, so chains can share this.
@@ -115,7 +118,7 @@ impl Engine {
         static SHARED: Mutex<Weak<Codes>> = Mutex::new(Weak::new());
         let mut shared = SHARED.lock();
         if let Some(codes) = shared.upgrade() {
-            return Ok(Self { codes });
+            return Ok(Self { codes, max_wasm: MAX_WASM });
         }
         let folder = scratch_folder();
         let engine = Self::with_folder(&folder, Some(folder.clone()))?;
@@ -130,7 +133,8 @@ impl Engine {
             reason = "cosmwasm-vm trusts the modules in its folder; the folder is this process's own and holds only what it compiled"
         )]
         let cache = unsafe { Cache::new(options) }?;
-        Ok(Self { codes: Arc::new(Codes { compiled: Mutex::default(), cache, analyses: Mutex::default(), scratch }) })
+        let codes = Arc::new(Codes { compiled: Mutex::default(), cache, analyses: Mutex::default(), scratch });
+        Ok(Self { codes, max_wasm: MAX_WASM })
     }
 
     /// Checks and compiles code and, with `persist`, stores it. The price is due whether or not the code is good.
