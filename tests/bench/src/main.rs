@@ -3,6 +3,7 @@
 
 mod chain;
 mod epochs;
+mod gas;
 #[cfg(target_os = "linux")]
 mod lines;
 mod listing;
@@ -79,8 +80,10 @@ enum Group {
     Proxy,
     /// A gateway's tickets, and a long payout table.
     Payouts,
-    /// What clients read of the topology, and the gas of approvals.
+    /// What clients read of the topology.
     Topology,
+    /// The mixnet contract's gas, against upstream's.
+    Gas,
     /// Messages, SOCKS and the VPN over lines with delay and loss. Run it in a network namespace.
     #[cfg(target_os = "linux")]
     Lines,
@@ -114,6 +117,7 @@ async fn main() -> Result<ExitCode> {
         Group::Soak => soak::measure(&options).await?,
         Group::Payouts => payouts::measure(&options).await?,
         Group::Topology => topology::measure(&options).await?,
+        Group::Gas => gas::measure(&options).await?,
         Group::Proxy => proxy::measure(&options).await?,
         Group::Vpn => vpn::measure(&options).await?,
     };
