@@ -134,6 +134,11 @@ impl Checker<'_> {
                 .push(format!("members cannot propose in multisig {version}: migrate it before it becomes an admin"));
             return Ok(report);
         }
+        report.warn_if(
+            stored(&self.chain, multisig.address(), "mixnet").await?.is_null(),
+            "the multisig names no mixnet contract, so proposals wait neither for exits nor after a chain halt: migrate it \
+             with `mixnet_contract_address`",
+        );
         let rules = multisig.rules().await?;
         report.warn_if(
             rules.is_none(),

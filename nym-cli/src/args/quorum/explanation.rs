@@ -12,11 +12,12 @@ use nym_input::escape;
 use nyxd_client::multisig::Proposal;
 use nyxd_client::multisig::contract::state::Schedule;
 use nyxd_client::{
-    Code, QueryClient, QuorumContracts, dkg, ecash, group, leases, mixnet, multisig, network_monitors, vesting,
+    AccountId, Code, QueryClient, QuorumContracts, SigningClient, dkg, ecash, execute_contract, group, leases, mixnet,
+    multisig, network_monitors, vesting,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::output::{for_people, moment};
 use crate::{CliError, Session};
@@ -49,6 +50,8 @@ pub(super) struct Explanation {
     no: Vec<String>,
     schedule: Option<Schedule>,
     standing: String,
+    /// Why the multisig would not execute it now, although its time has come.
+    refusal: Option<String>,
 }
 
 impl Explanation {
@@ -59,7 +62,11 @@ impl Explanation {
             votes.iter().filter(|vote| vote.weight > 0 && votes_for(vote.vote)).map(|vote| vote.voter.clone()).collect()
         };
         let (schedule, now) = (multisig.schedule(proposal.id).await?, multisig.ledger().latest_block().await?.time);
+        let window = schedule.as_ref().and_then(Schedule::window);
+        let is_due =
+            proposal.status == Status::Passed && window.is_some_and(|(from, until)| (from..=until).contains(&now));
         Ok(Self {
+            refusal: if is_due { refusal(session, multisig.address(), &proposal).await? } else { None },
             standing: standing(&proposal, schedule.as_ref(), now),
             actions: actions(session, &proposal.msgs).await?,
             yes: voters(|vote| vote == Vote::Yes),
@@ -77,12 +84,28 @@ impl std::fmt::Display for Explanation {
         for action in actions {
             writeln!(f, "  {action}")?;
         }
+        let is_delayed = self.schedule.as_ref().is_some_and(|schedule| schedule.delay_secs > 0);
+        if let Some(refusal) = &self.refusal {
+            writeln!(f, "executing it now would fail: {}", escape(refusal))?;
+        } else if is_delayed && proposal.status == Status::Passed {
+            writeln!(f, "queued exits or a chain halt can postpone the execution")?;
+        }
         if !proposal.description.is_empty() {
             writeln!(f, "the proposer says: {}", escape(&proposal.description))?;
         }
         let list = |voters: &[String]| if voters.is_empty() { "nobody".to_owned() } else { voters.join(", ") };
         write!(f, "yes: {}\nno: {}", list(yes), list(no))
     }
+}
+
+/// Simulates the execution, which also depends on queued exits, on chain halts and on the current members.
+async fn refusal(session: &Session, multisig: &AccountId, proposal: &Proposal) -> Result<Option<String>, CliError> {
+    let chain = session.queries()?;
+    let sender = chain.address(proposal.proposer.as_str())?;
+    let message = execute_contract(&sender, multisig, &json!({"execute": {"proposal_id": proposal.id}}), &[])?;
+    let error = SigningClient::previewing(chain, sender, None, drop)?.simulate(vec![message], "").await.err();
+    let failure = error.as_ref().and_then(|error| error.chain_failure());
+    Ok(failure.and_then(|failure| failure.contract_words()).map(str::to_owned))
 }
 
 /// The status at the chain's time `now`, and when the proposal takes effect.
@@ -178,7 +201,11 @@ fn understood(contract: &str, message: &[u8]) -> Option<Value> {
     }
     type Reader = fn(&[u8]) -> Option<Value>;
     let readers: &[Reader] = match contract {
-        "mixnet" => &[read::<mixnet::contract::msg::ExecuteMsg>, read::<mixnet::contract::msg::ApprovalMsg>],
+        "mixnet" => &[
+            read::<mixnet::contract::msg::ExecuteMsg>,
+            read::<mixnet::contract::msg::ApprovalMsg>,
+            read::<mixnet::contract::msg::StakeMsg>,
+        ],
         "ecash" => &[
             read::<ecash::contract::msg::ExecuteMsg>,
             read::<ecash::contract::msg::PayeeMsg>,

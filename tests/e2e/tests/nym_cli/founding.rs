@@ -24,6 +24,10 @@ struct Founders(tempfile::TempDir);
 
 impl Founders {
     fn new() -> Self {
+        Self::with_delay("3days")
+    }
+
+    fn with_delay(delay: &str) -> Self {
         let founders = Self(tempfile::tempdir().unwrap());
         founders.write("words", PUBLIC_MNEMONIC);
         only_for_owner(&founders.path("words"));
@@ -31,7 +35,8 @@ impl Founders {
         fs::create_dir(founders.path("target")).unwrap();
         std::os::unix::fs::symlink(contracts, founders.path("target/contracts")).unwrap();
         let plan = "network plan --name test --validators 1 --signers 3 --nodes 5 --contracts target/contracts";
-        founders.write("plan.toml", &founders.types(DEPLOYER, plan, 0, "[funds]"));
+        let plan = founders.types(DEPLOYER, plan, 0, "[funds]");
+        founders.write("plan.toml", &plan.replace("delay = \"3days\"", &format!("delay = \"{delay}\"")));
         for index in 1..=9 {
             let role = match index {
                 1 => "--validator v.test --home home --rpc http://127.0.0.1:1/".to_owned(),
@@ -175,7 +180,7 @@ fn everybody_derives_one_genesis_and_bad_input_is_named() {
 
 #[tokio::test]
 async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
-    let founders = Founders::new();
+    let founders = Founders::with_delay("5h");
     let chain = founders.start_chain();
     assert_eq!(founders.failures("genesis.json"), ["contracts"]);
     founders.on_chain(5, "network deploy", 9, "the plan's deployer is");
@@ -238,6 +243,12 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     founders.on_chain(SIGNERS[2], "quorum propose ceremony", 6, "not a voting member");
 
     chain.chain().warp(Moment::By(Duration::from_secs(3 * 86_400))).await.unwrap();
+    // To the multisig that was a halt. It wants a block for every 10 s of the delay.
+    let halted = "the chain has not run for long enough since this proposal passed";
+    founders.on_chain(5, &delayed[0], 6, halted);
+    founders.on_chain(5, "quorum show 2", 0, halted);
+    chain.chain().mine(5 * 360, None).await.unwrap();
+    assert!(!founders.on_chain(5, "quorum show 2", 0, "can be executed").contains("would fail"));
     for execute in &delayed {
         founders.on_chain(5, execute, 0, "");
     }
