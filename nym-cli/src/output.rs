@@ -1,5 +1,7 @@
 //! Results as text for people or JSON for programs.
 
+pub(crate) mod fit;
+
 use std::fmt;
 use std::io::{BufRead, IsTerminal, Read, Write};
 
@@ -179,15 +181,24 @@ impl fmt::Display for Receipt {
     }
 }
 
-/// A table with these column heads.
+/// A table with these column heads, fitted into the terminal.
 pub(crate) fn table<Row: IntoIterator<Item = String>>(heads: &[&str], rows: impl IntoIterator<Item = Row>) -> String {
+    let rows: Vec<Vec<String>> =
+        rows.into_iter().map(|row| row.into_iter().map(|cell| escape(&cell).into_owned()).collect()).collect();
+    match fit::width() {
+        Some(width) => fit::fitted(heads.to_vec(), rows, width),
+        None => draw(heads, &rows).to_string(),
+    }
+}
+
+fn draw(heads: &[&str], rows: &[Vec<String>]) -> Table {
     let mut table = Table::new();
     table.load_preset(presets::UTF8_HORIZONTAL_ONLY).set_content_arrangement(ContentArrangement::Disabled);
     table.set_header(heads);
     for row in rows {
-        table.add_row(row.into_iter().map(|cell| escape(&cell).into_owned()));
+        table.add_row(row);
     }
-    table.to_string()
+    table
 }
 
 /// An amount in display units: `1500000unym` is `1.5 nym`. Coins that the network does not describe stay in base units.

@@ -1,0 +1,110 @@
+//! Fits a table into the terminal. Columns are hidden and sentences wrapped, but no word is ever cut.
+
+use std::io::IsTerminal;
+
+use comfy_table::Table;
+
+use super::draw;
+use crate::invocation::Invocation;
+
+/// Headers of the columns that may be hidden, the least important first.
+const OPTIONAL: [&str; 20] = [
+    "Identity Key",
+    "Host",
+    "History",
+    "Pledge",
+    "Country",
+    "If active",
+    "Stake",
+    "Cost",
+    "Role",
+    "Saturation",
+    "Score",
+    "Since block",
+    "Gas",
+    "Messages",
+    "Height",
+    "Chain",
+    "Signed",
+    "Title",
+    "address",
+    "owner",
+];
+/// Headers of last columns that hold sentences or lists.
+const WRAPPED: [&str; 6] = ["Pending", "Description", "Node Ids", "Command", "Runs", "Request"];
+/// Other columns are hidden rather than wrapping one more narrowly than this.
+const WRAP_WIDTH: usize = 20;
+const DEFAULT_WIDTH: usize = 80;
+
+/// The width that tables should have. Pipes and callers of the library get whole tables.
+pub(crate) fn width() -> Option<usize> {
+    Invocation::current()?;
+    let given = nym_io::environment::variables().get("COLUMNS").and_then(|columns| columns.parse::<usize>().ok());
+    given.filter(|columns| *columns > 0).or_else(|| {
+        let measured = || Table::new().width().filter(|columns| *columns > 0).map_or(DEFAULT_WIDTH, usize::from);
+        std::io::stdout().is_terminal().then(measured)
+    })
+}
+
+/// The table is still wider than `width` if its essential columns are.
+pub(super) fn fitted(mut heads: Vec<&str>, mut rows: Vec<Vec<String>>, width: usize) -> String {
+    let mut widths: Vec<_> = draw(&heads, &rows).column_max_content_widths().into_iter().map(usize::from).collect();
+    let wraps = heads.last().is_some_and(|head| WRAPPED.contains(head));
+    if wraps && let Some(last) = widths.last_mut() {
+        *last = WRAP_WIDTH.min(*last);
+    }
+    // Cells have a space on each side, and one between them.
+    let total = |widths: &[usize]| (widths.iter().sum::<usize>() + 3 * widths.len()).saturating_sub(1);
+    let all = heads.len();
+    for optional in OPTIONAL {
+        // The first column names the row.
+        let Some(index) = heads.iter().position(|head| *head == optional).filter(|index| *index > 0) else { continue };
+        if total(&widths) <= width {
+            break;
+        }
+        heads.remove(index);
+        widths.remove(index);
+        for row in rows.iter_mut().filter(|row| index < row.len()) {
+            row.remove(index);
+        }
+    }
+    if wraps && let Some(last) = widths.last() {
+        let room = width.saturating_add(*last).saturating_sub(total(&widths));
+        for cell in rows.iter_mut().filter_map(|row| row.last_mut()) {
+            *cell = wrapped(cell, room);
+        }
+    }
+    let table = draw(&heads, &rows);
+    match all - heads.len() {
+        0 => table.to_string(),
+        hidden => format!("{table}\n{hidden} of {all} columns hidden; `--output json` has all"),
+    }
+}
+
+fn wrapped(text: &str, width: usize) -> String {
+    let mut lines = Vec::<String>::new();
+    for word in text.split(' ') {
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + word.chars().count() < width => line.extend([" ", word]),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{draw, fitted};
+
+    #[test]
+    fn columns_are_hidden_and_sentences_wrapped_but_no_value_is_cut() {
+        let heads = vec!["Node Id", "Amount", "Since block", "Pending"];
+        let row = ["7", "1234567.123456 nym", "12", "undelegated at the end of the epoch"];
+        let rows = vec![row.map(str::to_owned).to_vec()];
+        assert_eq!(fitted(heads.clone(), rows.clone(), 200), draw(&heads, &rows).to_string());
+        let narrow = fitted(heads.clone(), rows.clone(), 56);
+        assert!(narrow.lines().all(|line| line.chars().count() <= 56), "{narrow}");
+        assert!(narrow.contains("1 of 4 columns hidden") && narrow.contains("epoch"), "{narrow}");
+        assert!(fitted(heads, rows, 5).contains(row[1]));
+    }
+}
