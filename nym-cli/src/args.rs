@@ -162,7 +162,10 @@ enum Mixnet {
     /// Administer the mixnet contract (contract admin only)
     #[command(subcommand)]
     Admin(admin::Command),
-    /// End an epoch that the signers have left overdue, so that undelegations and unbondings take effect. Any account may
+    /// End an epoch that the signers have left overdue, so that undelegations and unbondings take effect
+    ///
+    /// Any account may run this on a network with epoch approvals. With a sole rewarder it is refused: use `complete-exits`
+    /// there.
     AdvanceEpoch,
     /// Execute undelegations and unbondings that have waited for two epochs, or for a day. Any account may
     CompleteExits {

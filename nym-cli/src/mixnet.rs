@@ -1,11 +1,14 @@
 //! The mixnet contract: operators, delegators, and what anybody may ask.
 
+pub(crate) mod costs;
 pub mod delegators;
 pub(crate) mod exits;
 pub(crate) mod listing;
 pub(crate) mod moments;
+pub(crate) mod moves;
 pub mod operators;
 mod overview;
+pub(crate) mod portfolio;
 pub mod query;
 
 use nym_mixnet_contract::types::{NodeId, NymNodeDetails};

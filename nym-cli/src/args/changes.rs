@@ -10,7 +10,7 @@ use nym_mixnet_contract::types::{NymNode, QueuedRequest};
 
 use super::{NodeArgs, Ran};
 use crate::mixnet::moments::send;
-use crate::mixnet::operators;
+use crate::mixnet::{moves, operators};
 use crate::output::Output;
 use crate::vesting::signature_over;
 use crate::{CliError, Done, Receipt, Session, identity_key};
@@ -60,8 +60,10 @@ pub(super) enum Request {
 pub(super) enum DelegatorRequest {
     /// A pending delegation
     Delegate,
-    /// A pending undelegation
+    /// A pending undelegation: the whole one if there is one, otherwise all partial ones
     Undelegate,
+    /// All pending redelegations from the node
+    Redelegate,
 }
 
 /// A delegator's request that is taken back.
@@ -80,7 +82,13 @@ impl Delegating {
         let node_id = self.node.name()?.resolve(&transactions).await?;
         let request = match self.request {
             DelegatorRequest::Delegate => QueuedRequest::Delegation { node_id },
-            DelegatorRequest::Undelegate => QueuedRequest::Undelegation { node_id },
+            DelegatorRequest::Undelegate => match moves::cancel_parts(&transactions, node_id).await? {
+                Some(sent) => return Output::of(&Receipt::from(&sent)),
+                None => QueuedRequest::Undelegation { node_id },
+            },
+            DelegatorRequest::Redelegate => {
+                return Output::of(&Receipt::from(&moves::cancel_redelegations(&transactions, node_id).await?));
+            }
         };
         Output::of(&Receipt::from(&send(|| transactions.cancel_request(request)).await?))
     }

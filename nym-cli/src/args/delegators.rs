@@ -3,13 +3,14 @@ use std::path::PathBuf;
 use clap::Subcommand;
 
 use super::{NodeArgs, Ran, changes, vesting};
-use crate::mixnet::delegators;
+use crate::mixnet::portfolio::Portfolio;
+use crate::mixnet::{delegators, moves};
 use crate::output::Output;
 use crate::{Amount, Session, bulk};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// List delegations and pending delegation requests
+    /// List delegations, pending requests, and queued rises of the nodes' costs
     List {
         /// Delegator address [default: your account]
         address: Option<String>,
@@ -47,10 +48,27 @@ pub(super) enum Command {
         #[arg(long, alias = "node-id", value_name = "ID")]
         mix_id: u32,
     },
-    /// Withdraw a whole delegation at the end of the epoch
+    /// Withdraw a delegation, or a part of it, at the end of the epoch
     Undelegate {
         #[command(flatten)]
         node: NodeArgs,
+        /// Amount, for example 500nym; all rewards are paid out with it [default: the whole delegation]
+        #[arg(long)]
+        amount: Option<Amount>,
+    },
+    /// Move stake to another node at the end of the epoch
+    Redelegate {
+        #[command(flatten)]
+        node: NodeArgs,
+        /// ID of the node that gets the stake
+        #[arg(long, alias = "to-node-id", value_name = "ID", required_unless_present = "to_identity_key")]
+        to_mix_id: Option<u32>,
+        /// Identity key of the node that gets the stake
+        #[arg(long, value_name = "BASE58")]
+        to_identity_key: Option<String>,
+        /// Amount, for example 500nym; the rewards are then paid out [default: the whole delegation and its rewards]
+        #[arg(long)]
+        amount: Option<Amount>,
     },
 }
 
@@ -76,7 +94,7 @@ impl Command {
         match self {
             Self::List { address } => {
                 let delegator = session.address_or_own(address.as_deref())?;
-                Output::of(&delegators::list(&session.mixnet()?, &delegator).await?)
+                Output::of(&Portfolio::read(&session.mixnet()?, &delegator).await?)
             }
             Self::Rewards(Rewards::Claim { all: true, .. }) => {
                 Output::of(&delegators::claim_all_rewards(&session.mixnet_transactions()?).await?)
@@ -98,10 +116,21 @@ impl Command {
             Self::Vesting(command) => command.run(session).await,
             Self::Rewards(Rewards::VestingClaim { node }) => vesting::claim_delegator_reward(session, node).await,
             Self::ReturnAll { mix_id } => changes::return_delegations(session, mix_id).await,
-            Self::Undelegate { node } => {
+            Self::Undelegate { node, amount } => {
                 let transactions = session.mixnet_transactions()?;
                 let node_id = node.name()?.resolve(&transactions).await?;
-                Output::of(&delegators::undelegate(&transactions, node_id).await?)
+                Output::of(&match amount {
+                    Some(amount) => moves::undelegate_part(&transactions, node_id, session.stake(&amount)?).await?,
+                    None => delegators::undelegate(&transactions, node_id).await?,
+                })
+            }
+            Self::Redelegate { node, to_mix_id, to_identity_key, amount } => {
+                let transactions = session.mixnet_transactions()?;
+                let target = NodeArgs { mix_id: to_mix_id, identity_key: to_identity_key };
+                let from = node.name()?.resolve(&transactions).await?;
+                let to = target.name()?.resolve(&transactions).await?;
+                let amount = amount.map(|amount| session.stake(&amount)).transpose()?;
+                Output::of(&moves::redelegate(&transactions, from, to, amount).await?)
             }
         }
     }

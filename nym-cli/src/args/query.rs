@@ -5,7 +5,7 @@ use nym_epochs::Published;
 
 use super::{NodeArgs, Ran};
 use crate::mixnet::query::{self, NodeKind, Whose};
-use crate::mixnet::{NodeName, listing, overview};
+use crate::mixnet::{NodeName, listing, moves, overview};
 use crate::output::{Output, display_number};
 use crate::{CliError, Session};
 
@@ -15,7 +15,7 @@ pub(super) enum Command {
     ///
     /// Yield is what a new delegation of 1000 NYM earns in a year, without compounding, if the node keeps this epoch's role
     /// and score. "If active" assumes a role as a gateway or in a layer. History has one bar for each day's score. Names and
-    /// countries are the operators' own words.
+    /// countries are the operators' own words. If a rise of the margin or cost is queued, the yields use the new values.
     Nodes {
         /// The node's identity key
         identity_key: Option<String>,
@@ -151,7 +151,8 @@ impl Command {
             }
             Self::PendingEvents => {
                 let events = query::pending_events(&mixnet).await?;
-                Ok(Output::json(&events)?.with_text(query::pending_events_text(&mixnet, &events, exponent).await))
+                let queue = query::Queue { events, pending_moves: moves::pending(&mixnet, None).await? };
+                Ok(Output::json(&queue)?.with_text(query::pending_events_text(&mixnet, &queue, exponent).await))
             }
             Self::Delegations { node_id, identity_key, delegator } => {
                 let whose = match (node_id, identity_key, delegator) {

@@ -17,7 +17,7 @@ use serde::Serialize;
 
 use super::Ran;
 use super::operators::percent;
-use super::vesting::queued;
+use super::vesting::{Queued, queued};
 use crate::journal::once;
 use crate::mixnet::moments::send;
 use crate::mixnet::operators;
@@ -234,14 +234,16 @@ impl Mixnode {
                 let amount = coin(session.stake(&amount)?, vesting.ledger().mix_denom());
                 let what = format!("increase the vesting pledge by {amount}");
                 let sent = once(vesting.ledger(), what, send(|| vesting.pledge_more(amount.clone()))).await?;
-                queued(session, &format!("the pledge grows by {}", for_people(&amount)), &sent).await
+                let what = format!("the pledge grows by {}", for_people(&amount));
+                queued(session, Queued::PledgeChange, &what, &sent).await
             }
             Self::DecreasePledgeVesting { decrease_by } => {
                 let vesting = session.vesting_transactions()?;
                 let amount = coin(session.stake(&decrease_by)?, vesting.ledger().mix_denom());
                 let what = format!("decrease the vesting pledge by {amount}");
                 let sent = once(vesting.ledger(), what, send(|| vesting.decrease_pledge(amount.clone()))).await?;
-                queued(session, &format!("the pledge shrinks by {}", for_people(&amount)), &sent).await
+                let what = format!("the pledge shrinks by {}", for_people(&amount));
+                queued(session, Queued::PledgeChange, &what, &sent).await
             }
             Self::Settings(settings) => settings.run(session).await,
             Self::Rewards(Rewards::VestingClaim) => {
@@ -327,7 +329,7 @@ impl Settings {
 
 async fn unbond(session: &Session) -> Ran {
     let vesting = session.vesting_transactions()?;
-    queued(session, "the node unbonds", &send(|| vesting.unbond()).await?).await
+    queued(session, Queued::Exit, "the node unbonds", &send(|| vesting.unbond()).await?).await
 }
 
 impl Signed {

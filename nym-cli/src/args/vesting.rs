@@ -241,7 +241,7 @@ impl Delegating {
                 let (node_id, owner) = (node.name()?.resolve(&mixnet).await?, owner(on_behalf_of)?);
                 let vesting = session.vesting_transactions()?;
                 let sent = send(|| vesting.undelegate(node_id, owner.as_ref())).await?;
-                queued(session, &format!("the delegation to node {node_id} is returned"), &sent).await
+                queued(session, Queued::Exit, &format!("the delegation to node {node_id} is returned"), &sent).await
             }
             Self::MigrateVestedDelegation { node } => {
                 let (node_id, transactions) = (node.name()?.resolve(&mixnet).await?, session.mixnet_transactions()?);
@@ -255,10 +255,19 @@ fn lacks_account(failure: &ChainFailure) -> bool {
     failure.stage == Stage::Simulation && failure.log.contains("Account does not exist")
 }
 
+/// Kinds of requests for the end of the epoch. Only an exit is accepted during a transition.
+pub(super) enum Queued {
+    Exit,
+    PledgeChange,
+}
+
 /// Says what happens at the end of the epoch, and when that is.
-pub(super) async fn queued(session: &Session, what: &str, sent: &Transaction) -> Ran {
+pub(super) async fn queued(session: &Session, kind: Queued, what: &str, sent: &Transaction) -> Ran {
     let when = match session.mixnet() {
-        Ok(mixnet) => exit_time(&mixnet).await,
+        Ok(mixnet) => match kind {
+            Queued::Exit => exit_time(&mixnet).await,
+            Queued::PledgeChange => epoch_end(&mixnet).await,
+        },
         // It is sent, which needs no more than the vesting contract.
         Err(_) => "at the end of the epoch".to_owned(),
     };

@@ -1,23 +1,26 @@
 //! `mixnet delegators delegate-multi`. The table names targets, and the difference from the chain's state is sent. That
 //! difference is tied to the account's sequence, so it cannot take effect after another transaction of the account.
 
+mod stakes;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
 use cosmwasm_std::coin;
-use futures::TryStreamExt;
 use nym_input::Notation;
-use nym_mixnet_contract::msg::ExecuteMsg;
-use nym_mixnet_contract::types::{Delegation, NodeId, QueuedRequest};
+use nym_mixnet_contract::msg::{ExecuteMsg, StakeMsg};
+use nym_mixnet_contract::types::{NodeId, QueuedRequest};
 use nym_network::ChainDetails;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{ClientError, Outcome, SigningClient, execute_contract};
 
+use self::stakes::{Action, Actions, Stakes};
 use super::plan::{Plan, is_refused, name_refused_row};
 use super::{Log, Options, Run, Step};
 use crate::invocation::Mode;
-use crate::mixnet::delegators::{Change, MultiDelegation, pending_requests};
+use crate::mixnet::costs::warn_of_rises;
+use crate::mixnet::delegators::{Change, MultiDelegation};
 use crate::output::{Output, for_people, is_typed, progress};
 use crate::table::{self, DecimalMark, Layout};
 use crate::{CliError, Receipt};
@@ -98,6 +101,8 @@ async fn reach(
             Err(cause) => return Err(run.stopped(changes.len(), cause)),
         }
     }
+    // A node whose moves were only redirected keeps its amount.
+    changes.retain(|change| change.present != change.wanted);
     changes.sort_by_key(|change| change.node_id);
     let denom = &mixnet.ledger().queries().config().chain.mix_denom;
     let transactions = run.receipts.clone();
@@ -149,25 +154,34 @@ async fn difference(
     memo: &str,
 ) -> Result<(u64, Plan, Vec<Change>), CliError> {
     let client = mixnet.ledger();
-    let (sequence, stakes) = stakes(mixnet).await?;
-    let (cancelling, changes) = steps(mixnet, &stakes, targets, true)?;
-    let error = match Plan::new(client, cancelling, memo, MAX_ROWS).await {
-        Ok(plan) => return Ok((sequence, plan, changes)),
-        Err(error) => error,
-    };
-    // Upstream's contract cannot cancel requests.
-    if matches!(&error, CliError::Client(error) if is_refused(error)) {
-        let (queueing, changes) = steps(mixnet, &stakes, targets, false)?;
-        if let Ok(plan) = Plan::new(client, queueing, memo, MAX_ROWS).await {
-            return Ok((sequence, plan, changes));
+    let (sequence, stakes) = read_stakes(mixnet).await?;
+    let mut refusal = None;
+    for actions in stakes.plans(targets) {
+        let (steps, changes) = steps(mixnet, &stakes, targets, actions)?;
+        match Plan::new(client, steps, memo, MAX_ROWS).await {
+            Ok(plan) => {
+                let growing: Vec<NodeId> = changes
+                    .iter()
+                    .filter(|change| change.wanted > change.present)
+                    .map(|change| change.node_id)
+                    .collect();
+                warn_of_rises(mixnet, &growing).await;
+                return Ok((sequence, plan, changes));
+            }
+            Err(CliError::Client(error)) if is_refused(&error) => refusal = refusal.or(Some(CliError::Client(error))),
+            Err(error) => {
+                refusal = refusal.or(Some(error));
+                break;
+            }
         }
     }
+    let error = refusal.expect("there is at least one plan");
     name_refused_row(&error);
     Err(error)
 }
 
 /// Sequence and stakes as of one block, whichever nodes answer behind the endpoint.
-async fn stakes(mixnet: &Mixnet<SigningClient>) -> Result<(u64, BTreeMap<NodeId, Stake>), CliError> {
+async fn read_stakes(mixnet: &Mixnet<SigningClient>) -> Result<(u64, Stakes), CliError> {
     let (client, owner) = (mixnet.ledger(), mixnet.ledger().address());
     let settled = client.settled_sequence().await?;
     let block = client.queries().at(client.queries().application().await?.last_block_height.value())?;
@@ -176,16 +190,7 @@ async fn stakes(mixnet: &Mixnet<SigningClient>) -> Result<(u64, BTreeMap<NodeId,
         return Err(contended(client));
     }
     let contract = Mixnet::new(block, mixnet.address().clone());
-    let standing: Vec<Delegation> = contract.delegator_delegations(owner).try_collect().await?;
-    let queued = pending_requests(&contract, owner).await?;
-    let mut stakes = BTreeMap::<NodeId, Stake>::new();
-    // What the vesting contract has delegated is not this account's to change.
-    for delegation in standing.into_iter().filter(|delegation| delegation.proxy.is_none()) {
-        stakes.entry(delegation.node_id).or_default().standing = delegation.amount.amount.u128();
-    }
-    for request in queued.into_iter().filter(|request| request.proxy.is_none()) {
-        stakes.entry(request.node_id).or_default().queued.push(request.amount.map(|coin| coin.amount.u128()));
-    }
+    let stakes = Stakes::read(&contract, owner).await?;
     Ok((sequence, stakes))
 }
 
@@ -195,118 +200,55 @@ fn contended(client: &SigningClient) -> CliError {
 
 fn steps(
     mixnet: &Mixnet<SigningClient>,
-    stakes: &BTreeMap<NodeId, Stake>,
+    stakes: &Stakes,
     targets: &Targets,
-    may_cancel: bool,
+    mut actions: Actions,
 ) -> Result<(Vec<Step>, Vec<Change>), ClientError> {
     let (sender, denom) = (mixnet.ledger().address(), mixnet.ledger().queries().mix_denom());
+    let plain = |message: ExecuteMsg| execute_contract(sender, mixnet.address(), &message, &[]);
+    let moving = |message: StakeMsg| execute_contract(sender, mixnet.address(), &message, &[]);
+    let cancel = |request| plain(ExecuteMsg::CancelRequest { request });
     let mut steps = Vec::new();
     for (&node_id, &(wanted, line)) in targets {
-        let stake = stakes.get(&node_id).cloned().unwrap_or_default();
-        let present = stake.after_epoch();
-        if present == wanted {
+        let (present, own) = (stakes.after_epoch(node_id), actions.remove(&node_id).unwrap_or_default());
+        if present == wanted && own.is_empty() {
             continue;
         }
         let [from, to] = [present, wanted].map(|amount| for_people(&coin(amount, denom)));
         let mut description = format!("node {node_id}: {from} becomes {to}");
-        if (1..stake.standing).contains(&wanted) {
+        if wanted > 0 && own.contains(&Action::Undelegate) {
             description += ", paid from your balance now, as the old stake returns only at the end of the epoch";
         }
         let row = [node_id.to_string(), present.to_string(), wanted.to_string()];
         let mut step = Step { line, description, row, messages: Vec::new(), pays: coin(0, denom), refund: 0 };
-        for action in stake.actions(wanted, may_cancel) {
-            let cancel = |request| (ExecuteMsg::CancelRequest { request }, vec![]);
-            let (message, funds) = match action {
+        for action in own {
+            let message = match action {
                 Action::CancelDelegation(refund) => {
                     step.refund = step.refund.saturating_add(refund);
                     cancel(QueuedRequest::Delegation { node_id })
                 }
                 Action::CancelUndelegation => cancel(QueuedRequest::Undelegation { node_id }),
-                Action::Undelegate => (ExecuteMsg::Undelegate { node_id }, vec![]),
+                Action::CancelMove(event_id) => moving(StakeMsg::CancelMove { event_id }),
+                Action::Undelegate => plain(ExecuteMsg::Undelegate { node_id }),
+                Action::UndelegatePart(amount) => {
+                    moving(StakeMsg::UndelegatePart { node_id, amount: coin(amount, denom) })
+                }
+                Action::Redelegate(to_node_id, amount) => {
+                    let amount = coin(amount, denom);
+                    step.description += &format!(", {} move to node {to_node_id}", for_people(&amount));
+                    moving(StakeMsg::Redelegate { node_id, to_node_id, amount: Some(amount) })
+                }
                 Action::Delegate(amount) => {
                     step.pays = coin(amount, denom);
-                    (ExecuteMsg::Delegate { node_id }, vec![step.pays.clone()])
+                    let funds = std::slice::from_ref(&step.pays);
+                    execute_contract(sender, mixnet.address(), &ExecuteMsg::Delegate { node_id }, funds)
                 }
             };
-            step.messages.push(execute_contract(sender, mixnet.address(), &message, &funds)?);
+            step.messages.push(message?);
         }
         steps.push((step, Change { node_id, present: present.into(), wanted: wanted.into() }));
     }
-    // Refunds come first, to pay for the other rows.
-    steps.sort_by_key(|(step, _)| step.pays.amount.u128() >= step.refund);
+    // Refunds come first, to pay for the other rows. Rows that only the messages of others change come last.
+    steps.sort_by_key(|(step, _)| (step.messages.is_empty(), step.pays.amount.u128() >= step.refund));
     Ok(steps.into_iter().unzip())
-}
-
-/// The account's stake on one node, in base units.
-#[derive(Clone, Default)]
-struct Stake {
-    standing: u128,
-    /// Requests in order: an amount to add, or `None` to undelegate.
-    queued: Vec<Option<u128>>,
-}
-
-#[derive(Debug, PartialEq)]
-enum Action {
-    /// Refunds this amount at once.
-    CancelDelegation(u128),
-    CancelUndelegation,
-    Undelegate,
-    Delegate(u128),
-}
-
-impl Stake {
-    fn after_epoch(&self) -> u128 {
-        self.queued.iter().fold(self.standing, |stake, request| request.map_or(0, |added| stake.saturating_add(added)))
-    }
-
-    /// Cancels the requests that are in the way, newest first, and queues the rest. The contract returns a standing
-    /// delegation only as a whole.
-    fn actions(mut self, wanted: u128, may_cancel: bool) -> Vec<Action> {
-        // The contract keeps a delegation, an undelegation and one more request. Longer queues are from before a migration.
-        let after_first = self.queued.iter().skip(usize::from(matches!(self.queued.first(), Some(Some(_)))));
-        let may_cancel = may_cancel && matches!(after_first.collect::<Vec<_>>()[..], [] | [None] | [None, _]);
-        let mut actions = Vec::new();
-        while may_cancel
-            && (self.after_epoch() > wanted || (wanted >= self.standing && self.queued.contains(&None)))
-            && let Some(request) = self.queued.pop()
-        {
-            actions.push(match request {
-                None if !self.queued.contains(&None) => Action::CancelUndelegation,
-                // A second undelegation holds the place of a delegation, and is cancelled as one.
-                _ => Action::CancelDelegation(request.unwrap_or(0)),
-            });
-        }
-        if self.after_epoch() > wanted {
-            self.queued.push(None);
-            actions.push(Action::Undelegate);
-        }
-        if self.after_epoch() < wanted {
-            actions.push(Action::Delegate(wanted - self.after_epoch()));
-        }
-        actions
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::Action::{CancelDelegation, CancelUndelegation, Delegate, Undelegate};
-    use super::Stake;
-
-    #[test]
-    fn queued_requests_are_cancelled_before_new_ones_are_made() {
-        for (standing, queued, wanted, actions) in [
-            (100, vec![], 150, vec![Delegate(50)]),
-            (100, vec![], 40, vec![Undelegate, Delegate(40)]),
-            (100, vec![], 0, vec![Undelegate]),
-            (0, vec![Some(100)], 60, vec![CancelDelegation(100), Delegate(60)]),
-            (100, vec![Some(9)], 40, vec![CancelDelegation(9), Undelegate, Delegate(40)]),
-            (100, vec![None, Some(1)], 100, vec![CancelDelegation(1), CancelUndelegation]),
-            (100, vec![None, Some(1)], 40, vec![Delegate(39)]),
-            (100, vec![Some(9), None, None], 110, vec![CancelDelegation(0), CancelUndelegation, Delegate(1)]),
-            (100, vec![Some(9), Some(9)], 100, vec![Undelegate, Delegate(100)]),
-        ] {
-            assert_eq!(Stake { standing, queued }.actions(wanted, true), actions);
-        }
-        assert_eq!(Stake { standing: 100, queued: vec![None] }.actions(100, false), [Delegate(100)]);
-    }
 }

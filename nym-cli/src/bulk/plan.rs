@@ -59,9 +59,16 @@ impl Plan {
     ) -> Result<Self, CliError> {
         let mut fee = coin(0, client.queries().mix_denom());
         let balances = ensure_funds(client, &steps, &fee).await?;
-        let (mut unchecked, mut batches) = (by_size(&steps, max_rows), VecDeque::new());
+        let (mut unchecked, mut batches) = (by_size(&steps, max_rows), VecDeque::<Range<usize>>::new());
         while let Some(batch) = unchecked.pop_front() {
             let part = &steps[batch.clone()];
+            // Rows without messages of their own make no transaction.
+            if part.iter().all(|step| step.messages.is_empty())
+                && let Some(last) = batches.back_mut()
+            {
+                last.end = batch.end;
+                continue;
+            }
             // It lives on refunds from the transactions before it, so it cannot be simulated yet.
             if needed(part).iter().any(|(denom, (need, _))| balances.get(denom).is_some_and(|held| held < need)) {
                 fee.amount = fee.amount.multiply_ratio(batch.end as u128, batch.start.max(1) as u128);

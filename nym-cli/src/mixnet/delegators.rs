@@ -15,6 +15,7 @@ use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{AccountId, Execution, Ledger, SigningClient, Terms};
 use serde::Serialize;
 
+use super::costs::warn_of_rises;
 use super::moments::{epoch_end, exit_time, is_in_transition, send};
 use super::operators::{Claimed, in_display_units, nothing_to_claim};
 use crate::bulk::{delegations, log};
@@ -32,6 +33,7 @@ const VESTING_CLAIM: &str = "yours is of vesting tokens: use `nym-cli mixnet del
 /// # Errors
 /// What the contract refuses.
 pub async fn delegate(transactions: &Mixnet<SigningClient>, node_id: NodeId, amount: u128) -> Result<Done, CliError> {
+    warn_of_rises(transactions, &[node_id]).await;
     let coin = coin(amount, transactions.ledger().queries().mix_denom());
     let (client, what) = (transactions.ledger(), format!("delegate {coin} to node {node_id}"));
     let sent = once(client, what, send(|| transactions.delegate(node_id, coin.clone()))).await?;
@@ -45,10 +47,11 @@ pub async fn delegate(transactions: &Mixnet<SigningClient>, node_id: NodeId, amo
 /// # Errors
 /// What the contract refuses.
 pub async fn undelegate(transactions: &Mixnet<SigningClient>, node_id: NodeId) -> Result<Done, CliError> {
-    match ensure_standing(transactions, node_id, VESTING_UNDELEGATE).await {
-        // A queued delegation cannot be cancelled then, so the contract takes this request instead.
-        Err(CliError::Refused(_)) if is_in_transition(transactions).await => {}
-        checked => checked?,
+    // During a transition a queued delegation cannot be cancelled, so the contract takes this request instead.
+    if standing(transactions, node_id, VESTING_UNDELEGATE).await? == Standing::Queued
+        && !is_in_transition(transactions).await
+    {
+        return Err(not_begun(transactions, node_id).await);
     }
     let sent = send(|| transactions.undelegate(node_id)).await?;
     let when = exit_time(transactions).await;
@@ -60,7 +63,7 @@ pub async fn undelegate(transactions: &Mixnet<SigningClient>, node_id: NodeId) -
 /// # Errors
 /// [`CliError::Refused`] when there are none, and what the contract refuses.
 pub async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id: NodeId) -> Result<Claimed, CliError> {
-    ensure_standing(transactions, node_id, VESTING_CLAIM).await?;
+    ensure_executed(transactions, node_id, VESTING_CLAIM).await?;
     let delegator = transactions.ledger().address();
     let earned = transactions.pending_delegator_reward(delegator, node_id).await?;
     if !earned.node_still_fully_bonded {
@@ -78,8 +81,7 @@ pub async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id: NodeId
 
 /// Pays out the rewards of the account's own delegations in one transaction, the largest first.
 pub(crate) async fn claim_all_rewards(transactions: &Mixnet<SigningClient>) -> Result<Claimed, CliError> {
-    let standing: Vec<Delegation> =
-        transactions.delegator_delegations(transactions.ledger().address()).try_collect().await?;
+    let standing = with_rewards(transactions, transactions.ledger().address()).await?;
     if standing.is_empty() {
         let what = format!("a delegation of {}", transactions.ledger().address());
         return Err(CliError::NotFound {
@@ -88,14 +90,12 @@ pub(crate) async fn claim_all_rewards(transactions: &Mixnet<SigningClient>) -> R
         });
     }
     let mut claims = Vec::new();
-    for delegation in standing {
-        let (node_id, reward) = (delegation.node_id, transactions.pending_reward_of(&delegation).await?);
-        match reward.amount_earned.filter(|earned| !earned.amount.is_zero()) {
+    for StandingDelegation { delegation, pending_reward, node_left } in standing {
+        let node_id = delegation.node_id;
+        match pending_reward.filter(|earned| !earned.amount.is_zero()) {
             None => {}
             Some(_) if delegation.proxy.is_some() => say(&format!("node {node_id} is left out; {VESTING_CLAIM}")),
-            Some(_) if !reward.node_still_fully_bonded => {
-                say(&format!("node {node_id} has left or is leaving: undelegate from it"))
-            }
+            Some(_) if node_left => say(&format!("node {node_id} has left or is leaving: undelegate from it")),
             Some(earned) => claims.push((Reverse(earned.amount), node_id)),
         }
     }
@@ -115,16 +115,39 @@ pub(crate) async fn claim_all_rewards(transactions: &Mixnet<SigningClient>) -> R
     Ok(Claimed::of(transactions, &sent, events::WITHDRAW_DELEGATOR_REWARD))
 }
 
-/// A delegation begins with the epoch after it was made. Until then the contract knows of none, which is not how its owner
-/// sees it.
-async fn ensure_standing(
+/// How far the account's own delegation to a node has come.
+#[derive(PartialEq)]
+enum Standing {
+    Executed,
+    /// It begins with the next epoch. Until then the contract knows of none, which is not how its owner sees it.
+    Queued,
+}
+
+/// Fails unless the account's own delegation to the node has begun.
+pub(super) async fn ensure_executed(
     mixnet: &Mixnet<SigningClient>,
     node_id: NodeId,
     vesting_hint: &'static str,
 ) -> Result<(), CliError> {
+    match standing(mixnet, node_id, vesting_hint).await? {
+        Standing::Executed => Ok(()),
+        Standing::Queued => Err(not_begun(mixnet, node_id).await),
+    }
+}
+
+async fn not_begun(mixnet: &Mixnet<SigningClient>, node_id: NodeId) -> CliError {
+    let when = epoch_end(mixnet).await;
+    CliError::Refused(format!("your delegation to node {node_id} begins {when}: try again then"))
+}
+
+async fn standing(
+    mixnet: &Mixnet<SigningClient>,
+    node_id: NodeId,
+    vesting_hint: &'static str,
+) -> Result<Standing, CliError> {
     let delegator = mixnet.ledger().address();
     if mixnet.delegation(node_id, delegator).await?.delegation.is_some() {
-        return Ok(());
+        return Ok(Standing::Executed);
     }
     let (own, vesting): (Vec<_>, Vec<_>) = pending_requests(mixnet, delegator)
         .await?
@@ -132,8 +155,7 @@ async fn ensure_standing(
         .filter(|request| request.node_id == node_id)
         .partition(|request| request.proxy.is_none());
     if !own.is_empty() {
-        let when = epoch_end(mixnet).await;
-        return Err(CliError::Refused(format!("your delegation to node {node_id} begins {when}: try again then")));
+        return Ok(Standing::Queued);
     }
     let standing: Vec<Delegation> = mixnet.delegator_delegations(delegator).try_collect().await?;
     let is_vesting = !vesting.is_empty() || standing.iter().any(|delegation| delegation.node_id == node_id);
@@ -178,11 +200,26 @@ pub struct PendingRequest {
     pub proxy: Option<String>,
 }
 
+impl PendingRequest {
+    /// Whether it takes back all of the account's own delegation to this node.
+    pub(super) fn undelegates(&self, node_id: NodeId) -> bool {
+        self.node_id == node_id && self.amount.is_none() && self.proxy.is_none()
+    }
+}
+
 impl fmt::Display for Delegations {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.delegations.is_empty() && self.pending.is_empty() {
             return f.write_str("No delegations");
         }
+        f.write_str(&table(&Self::HEADS, self.rows()))
+    }
+}
+
+impl Delegations {
+    pub(super) const HEADS: [&'static str; 5] = ["Node Id", "Amount", "Reward", "Since block", "Pending"];
+
+    pub(super) fn rows(&self) -> Vec<[String; 5]> {
         let node =
             |node_id: NodeId, is_vesting: bool| format!("{node_id}{}", if is_vesting { " (vesting)" } else { "" });
         let standing = self.delegations.iter().map(|standing| {
@@ -203,7 +240,7 @@ impl fmt::Display for Delegations {
             };
             [node(request.node_id, request.proxy.is_some()), amount, "-".into(), String::new(), what.into()]
         });
-        f.write_str(&table(&["Node Id", "Amount", "Reward", "Since block", "Pending"], standing.chain(pending)))
+        standing.chain(pending).collect()
     }
 }
 
@@ -212,6 +249,18 @@ impl fmt::Display for Delegations {
 /// # Errors
 /// When the node does not answer.
 pub async fn list(queries: &Mixnet, delegator: &AccountId) -> Result<Delegations, CliError> {
+    Ok(Delegations {
+        delegator: delegator.to_string(),
+        delegations: with_rewards(queries, delegator).await?,
+        pending: pending_requests(queries, delegator).await?,
+        exponent: queries.ledger().config().chain.mix_denom.display_exponent,
+    })
+}
+
+async fn with_rewards(
+    queries: &Mixnet<impl Ledger>,
+    delegator: &AccountId,
+) -> Result<Vec<StandingDelegation>, CliError> {
     let standing: Vec<Delegation> = queries.delegator_delegations(delegator).try_collect().await?;
     let mut delegations = Vec::with_capacity(standing.len());
     for delegation in standing {
@@ -219,12 +268,7 @@ pub async fn list(queries: &Mixnet, delegator: &AccountId) -> Result<Delegations
         let node_left = !reward.node_still_fully_bonded;
         delegations.push(StandingDelegation { delegation, pending_reward: reward.amount_earned, node_left });
     }
-    Ok(Delegations {
-        delegator: delegator.to_string(),
-        delegations,
-        pending: pending_requests(queries, delegator).await?,
-        exponent: queries.ledger().config().chain.mix_denom.display_exponent,
-    })
+    Ok(delegations)
 }
 
 pub(crate) async fn pending_requests(
@@ -298,8 +342,9 @@ impl fmt::Display for MultiDelegation {
 }
 
 /// Brings the account's delegations to the wanted amounts, in base units: nodes that are not named stay, a node with
-/// amount 0 is left. Contracts only give back a delegation as a whole, so less means taking all back and delegating
-/// anew. Queued requests that are in the way are cancelled.
+/// amount 0 is left. Stake that one node loses is redelegated to those that gain. Contracts before 1.7.0 only give back a
+/// delegation as a whole, so there less means taking all back and delegating anew. Queued requests that are in the way
+/// are cancelled.
 ///
 /// # Errors
 /// What the contract refuses; [`CliError::Unfinished`] where transactions before the failing one have taken effect.

@@ -6,6 +6,7 @@ use nym_mixnet_contract::types::{EpochEventId, PendingEpochEventKind};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{AccountId, Execution, Ledger, SigningClient, Terms};
 
+use super::moves;
 use crate::output::say;
 use crate::{CliError, Done};
 
@@ -54,5 +55,8 @@ async fn queued(mixnet: &Mixnet<SigningClient>, staker: Option<&AccountId>) -> R
         };
         exits.extend(is_wanted.then_some(queued.id));
     }
+    let moves = moves::pending(mixnet, staker).await?;
+    exits.extend(moves.iter().filter(|queued| queued.to_node_id.is_none()).map(|queued| queued.event_id));
+    exits.sort_unstable();
     Ok(exits)
 }

@@ -14,9 +14,10 @@ use nyxd_client::{Ledger, innermost};
 use serde::{Deserialize, Serialize};
 use url::Url;
 
+use super::costs::{self, CostRise};
 use super::query::{self, Node, NodeKind};
 use crate::CliError;
-use crate::output::{display_amount, display_number, say, table};
+use crate::output::{display_amount, display_number, fit, say, table};
 
 /// Yields are those of a new delegation of so many display units.
 const REFERENCE_AMOUNT: u128 = 1000;
@@ -26,6 +27,8 @@ const PATIENCE: Duration = Duration::from_secs(5);
 const MOST_APIS: usize = 3;
 const LONGEST_ANSWER: usize = 8 << 20;
 const LONGEST_NAME: usize = 64;
+/// In a terminal, so that one name cannot push the other columns out.
+const SHORT_NAME: usize = 16;
 const MOST_DAYS: usize = 30;
 
 /// A row of the list. Scores, saturation and yields are shares of 1.
@@ -43,6 +46,8 @@ pub(crate) struct Listed {
     expected_yield: Option<Decimal>,
     /// The same as a gateway or in a layer.
     yield_if_active: Option<Decimal>,
+    /// Both yields use its costs.
+    cost_rise: Option<CostRise>,
 }
 
 /// Bonded nodes of a kind. If no nym-api answers, it warns, and the yields assume a score of 1.
@@ -54,6 +59,7 @@ pub(crate) async fn list(
 ) -> Result<Vec<Listed>, CliError> {
     let (nodes, profiles) = tokio::join!(query::nodes(mixnet, kind), profiles(apis));
     let (nodes, terms) = (nodes?, Terms::read(mixnet, exponent).await?);
+    let mut queued_costs = costs::queued(mixnet).await?;
     let mut profiles = profiles.unwrap_or_else(|reason| {
         say(&format!("warning: no names, countries or scores, and the yields assume a score of 1: {reason}"));
         BTreeMap::new()
@@ -63,7 +69,12 @@ pub(crate) async fn list(
         let (bond, stake) = (&node.details.bond_information, &node.details.rewarding_details);
         let profile = profiles.remove(&bond.node_id).unwrap_or_default();
         let performance = profile.performance.map_or(Decimal::one(), share);
-        let yearly = |role| terms.yearly(stake, role, performance).filter(|_| !bond.is_unbonding);
+        let cost_rise = queued_costs
+            .remove(&bond.node_id)
+            .and_then(|queued| CostRise::new(bond.node_id, &stake.cost_params, queued));
+        let cost_params = cost_rise.as_ref().map_or(&stake.cost_params, |rise| &rise.queued).clone();
+        let coming = NodeRewarding { cost_params, ..stake.clone() };
+        let yearly = |role| terms.yearly(&coming, role, performance).filter(|_| !bond.is_unbonding);
         Listed {
             name: profile.name.map(|name| name.chars().take(LONGEST_NAME).collect()),
             country: profile.country.filter(|code| code.len() == 2),
@@ -72,6 +83,7 @@ pub(crate) async fn list(
             score_history: profile.history.into_iter().take(MOST_DAYS).map(|day| day.map(share)).collect(),
             expected_yield: yearly(node.role),
             yield_if_active: yearly(Some(Role::Layer1)),
+            cost_rise,
             node,
         }
     });
@@ -79,7 +91,9 @@ pub(crate) async fn list(
 }
 
 pub(crate) fn nodes_table(rows: &[Listed], exponent: u32) -> String {
+    let is_fitted = fit::width().is_some();
     let rows = rows.iter().map(|row| {
+        let (name, rise) = (row.name.as_deref().unwrap_or_default(), row.cost_rise.as_ref());
         let (bond, rewarding) = (&row.node.details.bond_information, &row.node.details.rewarding_details);
         [
             bond.node_id.to_string(),
@@ -91,16 +105,20 @@ pub(crate) fn nodes_table(rows: &[Listed], exponent: u32) -> String {
             display_amount(&bond.original_pledge, exponent),
             display_number(rewarding.operator.saturating_add(rewarding.delegates).to_uint_floor().u128(), exponent),
             row.node.role.map(|role| role.to_string()).unwrap_or_default(),
-            if bond.is_unbonding { "leaving".into() } else { String::new() },
+            match (bond.is_unbonding, rise) {
+                (true, _) => "leaving".into(),
+                (false, Some(_)) => "costs rise".into(),
+                (false, None) => String::new(),
+            },
             percent(row.saturation),
-            percent(Some(rewarding.cost_params.profit_margin_percent.value())),
-            display_amount(&rewarding.cost_params.interval_operating_cost, exponent),
+            costs::margin(&rewarding.cost_params, rise),
+            costs::cost(&rewarding.cost_params, rise),
             percent(row.expected_yield),
             percent(row.yield_if_active),
             row.score.map(|score| score.to_string()).unwrap_or_default(),
             row.score_history.iter().copied().map(bar).collect(),
             row.country.clone().unwrap_or_default(),
-            row.name.clone().unwrap_or_default(),
+            if is_fitted { nym_input::shorten(name, SHORT_NAME).into_owned() } else { name.to_owned() },
         ]
     });
     let bond = ["Node Id", "Identity Key", "Host", "Pledge", "Stake", "Role", ""];
@@ -203,7 +221,7 @@ async fn ask(api: Url) -> Result<Profiles, String> {
 }
 
 /// Rounded to a tenth of a percent.
-fn percent(share: Option<Decimal>) -> String {
+pub(super) fn percent(share: Option<Decimal>) -> String {
     let tenths =
         share.map(|share| share.saturating_mul(Decimal::percent(100_000)).saturating_add(Decimal::percent(50)));
     tenths.map(|tenths| format!("{} %", display_number(tenths.to_uint_floor().u128(), 1))).unwrap_or_default()

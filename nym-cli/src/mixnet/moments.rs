@@ -7,12 +7,16 @@ use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{ClientError, Ledger};
 use tokio::time::{Instant, sleep};
 
-use crate::output::say;
+use super::moves;
+use crate::output::{progress, say};
 
 /// How long the turn of an epoch may take; most take seconds.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The contract's words while it does.
 const TURNING: &str = "the next epoch is being prepared";
+/// For stakers whose exit no epoch may execute.
+pub(super) const OVERDUE_EXITS: &str =
+    "note: if an exit still waits after two epochs or a day, `nym-cli mixnet complete-exits` executes it";
 
 /// "at the end of the epoch, in 7 s".
 pub(crate) async fn epoch_end(mixnet: &Mixnet<impl Ledger>) -> String {
@@ -26,8 +30,15 @@ pub(crate) async fn epoch_end(mixnet: &Mixnet<impl Ledger>) -> String {
     }
 }
 
-/// The same for an undelegation or unbonding that was just queued.
+/// The same for an undelegation or unbonding that was just queued. If the epoch is late, a note says what else can be done.
 pub(crate) async fn exit_time(mixnet: &Mixnet<impl Ledger>) -> String {
+    let is_due = mixnet
+        .current_interval()
+        .await
+        .is_ok_and(|now| now.interval.seconds_until_epoch_end(now.current_blocktime) <= 0);
+    if is_due && moves::are_supported(mixnet).await.unwrap_or(false) {
+        progress(OVERDUE_EXITS);
+    }
     if is_in_transition(mixnet).await {
         "at the end of the epoch, which is only now beginning".to_owned()
     } else {

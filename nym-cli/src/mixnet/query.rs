@@ -3,7 +3,7 @@
 use std::fmt;
 
 use futures::TryStreamExt;
-use nym_mixnet_contract::msg::CurrentIntervalResponse;
+use nym_mixnet_contract::msg::{CurrentIntervalResponse, PendingMove};
 use nym_mixnet_contract::types::{
     Delegation, EpochStatus, NodeId, NymNodeDetails, PendingEpochEvent, PendingEpochEventKind, PendingIntervalEvent,
     PendingIntervalEventKind, RewardingParams, Role,
@@ -154,14 +154,24 @@ pub struct PendingEvents {
     pub interval_events: Vec<PendingIntervalEvent>,
 }
 
+/// [`PendingEvents`] with the moves, which the contract lists separately.
+#[derive(Serialize)]
+pub(crate) struct Queue {
+    #[serde(flatten)]
+    pub(crate) events: PendingEvents,
+    pub(crate) pending_moves: Vec<PendingMove>,
+}
+
 /// A line for each request, under the moment at which it counts.
-pub(crate) async fn pending_events_text(mixnet: &Mixnet<impl Ledger>, events: &PendingEvents, exponent: u32) -> String {
-    let mut lines = Vec::new();
-    if !events.epoch_events.is_empty() {
+pub(crate) async fn pending_events_text(mixnet: &Mixnet<impl Ledger>, queue: &Queue, exponent: u32) -> String {
+    let (mut lines, events) = (Vec::new(), &queue.events);
+    let mut requests: Vec<_> =
+        events.epoch_events.iter().map(|event| (event.id, epoch_request(&event.event.kind, exponent))).collect();
+    requests.extend(queue.pending_moves.iter().map(|queued| (queued.event_id, move_request(queued, exponent))));
+    requests.sort_unstable();
+    if !requests.is_empty() {
         lines.push(format!("{}:", epoch_end(mixnet).await));
-        lines.extend(
-            events.epoch_events.iter().map(|event| format!("  {}", epoch_request(&event.event.kind, exponent))),
-        );
+        lines.extend(requests.iter().map(|(_, request)| format!("  {request}")));
     }
     if !events.interval_events.is_empty() {
         lines.push(format!("{}:", interval_end(mixnet).await));
@@ -189,6 +199,15 @@ fn epoch_request(kind: &PendingEpochEventKind, exponent: u32) -> String {
         }
         PendingEpochEventKind::UnbondNymNode { node_id } => format!("node {node_id} unbonds"),
         other => named(other),
+    }
+}
+
+fn move_request(queued: &PendingMove, exponent: u32) -> String {
+    let PendingMove { owner, node_id, to_node_id, amount, .. } = queued;
+    let amount = amount.as_ref().map_or_else(|| "all".to_owned(), |amount| display_amount(amount, exponent));
+    match to_node_id {
+        Some(to) => format!("{owner} moves {amount} from node {node_id} to node {to}"),
+        None => format!("{owner} undelegates {amount} from node {node_id}"),
     }
 }
 

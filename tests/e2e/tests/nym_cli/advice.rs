@@ -43,6 +43,7 @@ async fn a_delegator_is_told_what_happens_and_when() {
     let mut delegate = world.typed(3, "mixnet delegators delegate --mix-id 1 --amount 1nym");
     let mut delegate = delegate.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
     let mut notes = BufReader::new(delegate.stderr.take().unwrap()).lines();
+    assert!(notes.next().unwrap().unwrap().ends_with("margin 20 % -> 30 %"));
     assert_eq!(notes.next().unwrap().unwrap(), "the next epoch is being prepared: waiting until it has begun");
     world.finish_turn(&contract, &[], &[]);
     assert!(delegate.wait().unwrap().success(), "{:?}", notes.next());
@@ -101,6 +102,7 @@ async fn stakers_claim_at_once_and_leave_a_network_whose_rewarder_has_stopped() 
     world.types(0, "mixnet complete-exits", 10, "a queued undelegation or unbonding");
     world.types(2, "mixnet complete-exits", 6, "can be completed in 7");
     world.chain.chain().warp(Moment::By(Duration::from_secs(7200))).await.unwrap();
+    stake("list", 0, "`nym-cli mixnet complete-exits`");
     let before = world.balance(2);
     world.types(0, &format!("mixnet complete-exits {}", world.account(2)), 0, "completed 1 of 1");
     assert_eq!(world.balance(2) - before, 400_000_000_000);
@@ -149,7 +151,9 @@ fn a_node_of_vesting_tokens_gets_the_same_care() {
     let for_owner = format!("mixnet delegators delegate-vesting --mix-id 1 --amount 5nym --on-behalf-of {owner}");
     world.types(5, &for_owner, 0, &format!("from the vesting account of {owner}"));
     world.types(4, "mixnet delegators list", 0, "1 (vesting)");
-    world.types(4, "mixnet delegators undelegate --mix-id 1", 10, "undelegate-vesting");
+    for command in ["undelegate", "undelegate --amount 1nym", "redelegate --to-mix-id 2"] {
+        world.types(4, &format!("mixnet delegators {command} --mix-id 1"), 10, "undelegate-vesting");
+    }
     let costs = "mixnode settings vesting-update-cost-parameters";
     node(&format!("{costs} --profit-margin-percent 130"), 2, "from 0 to 100");
     node(&format!("{costs} --profit-margin-percent 30"), 0, "45 nym an interval first, then 30 %");

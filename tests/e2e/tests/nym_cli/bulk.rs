@@ -176,8 +176,9 @@ async fn stake_follows_the_latest_table() {
     assert_eq!(stake("1,70\n9,1", 6, "line 2 (node 9"), json!(["60000000"]));
     stake("1,900000000", 0, "");
     world.turn_epoch(&contract, &[], &[]).await;
-    assert_eq!(stake("1,800000000", 6, "the old stake returns only at the end of the epoch"), json!([]));
-    assert_eq!(stake("1,25", 0, ""), json!([null, "25000000"]));
+    // Lowering needs no spare coins, and queues neither a whole undelegation nor a delegation.
+    assert_eq!(stake("1,800000000", 0, "becomes 800000000 nym"), json!([]));
+    assert_eq!(stake("1,25", 0, "800000000 nym becomes 25 nym"), json!([]));
     for (table, warning) in [
         ("node_id,amount,note\n1,25,000", "the amount in line 2 is read as 25, and \"000\" as the next column"),
         ("amount,node_id,note\n25,1,7", "the amount in line 2 is read as 25, and \"1\" as the next column"),

@@ -9,6 +9,7 @@ mod founding;
 mod interrupted;
 mod keys;
 mod leases;
+mod moves;
 mod offline;
 mod typing;
 
