@@ -1,4 +1,6 @@
 export * from "./generated/index.js";
+export { claimDelegatorRewards, claimableRewards } from "./rewards.js";
+export type { ClaimOptions, ClaimResult, DelegatorReward } from "./rewards.js";
 export { Sender, connect, unym } from "./runtime.js";
 export type { Coin, ExecuteOptions, Querier, TransactionOptions } from "./runtime.js";
 export type { SenderOptions, SignedTransaction } from "./sending.js";

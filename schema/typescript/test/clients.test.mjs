@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 
 import * as nyx from "nyx-contracts";
 
@@ -28,10 +29,12 @@ for (const [signing, Wallet, role] of [["direct", nyx.DirectSecp256k1HdWallet, "
     assert.equal(await signingOf(chain, sent.transactionHash), signing);
     assert.deepEqual(await waitingDelegations(mixnet, addresses[role]), [[4, "7000000"]]);
 
+    const { host } = (await mixnet.query.getOwnedNymNode({ address: addresses[role] })).details.bond_information.node;
     // Amino JSON sorts the members of a message and escapes these characters.
     await mixnet.execute.updateNodeConfig({ update: { host: "<ü&>", custom_http_port: null } });
     const { details } = await mixnet.query.getOwnedNymNode({ address: addresses[role] });
     assert.equal(details.bond_information.node.host, "<ü&>");
+    await mixnet.execute.updateNodeConfig({ update: { host } });
 
     // A message that is a bare string.
     const monitors = new NetworkMonitors.SigningClient(await senderOf("monitors-admin", Wallet), contracts.monitors);
@@ -79,6 +82,41 @@ for (const folder of readdirSync(join(root, "..")).filter((name) => existsSync(s
     assert.ok(checks.length > queries.length / 2, `${checks.length} of ${queries.length} queries were answered`);
     assertCompiles(`import { ${name} } from "nyx-contracts"; type Queries = ${name}.QueryClient["query"];\n${checks.join("\n")}`);
   });
+}
+
+// Last, because it ends epochs.
+test("moves: rewards are claimed at once, and stake is reduced and moved", async () => {
+  const sender = await Sender.connect(endpoints.rpc, await nyx.DirectSecp256k1HdWallet.generate(12, { prefix: "n" }), { pollIntervalMs: 20 });
+  const [mixnet, owner] = [new Mixnet.SigningClient(sender, contracts.mixnet), sender.address];
+  await (await senderOf("user-1")).chain.sendTokens(addresses["user-1"], owner, unym(1000e6), "auto");
+  await sender.send([1, 2, 3, 4, 5, 6, 7, 8].map((node_id) => mixnet.instruction({ delegate: { node_id } }, unym(100e6))));
+  await nextEpoch(mixnet);
+  assert.deepEqual(await nyx.claimDelegatorRewards(mixnet), { claimed: [], remaining: [] });
+  await nextEpoch(mixnet);
+  const balance = async () => Number((await chain.getBalance(owner, "unym")).amount);
+  const before = await balance();
+  const { claimed } = await nyx.claimDelegatorRewards(mixnet, { fee: { amount: unym(100_000), gas: "4000000" } });
+  assert.ok(claimed.length > 1);
+  assert.equal((await balance()) - before + 100_000, claimed.reduce((sum, { amount }) => sum + Number(amount.amount), 0));
+  assert.deepEqual(await nyx.claimableRewards(mixnet, owner), []);
+
+  await mixnet.execute.undelegatePart({ node_id: 1, amount: unym(10e6)[0] });
+  await mixnet.execute.redelegate({ node_id: 1, to_node_id: 9, amount: unym(30e6)[0] });
+  await mixnet.execute.redelegate({ node_id: 2, to_node_id: 9 });
+  const moves = await collect(mixnet.list.getPendingMoves({ owner, limit: 2 }));
+  assert.deepEqual(moves.map(({ node_id, to_node_id }) => [node_id, to_node_id ?? null]), [[1, null], [1, 9], [2, 9]]);
+  await mixnet.execute.cancelMove({ event_id: moves[2].event_id });
+  await nextEpoch(mixnet);
+  const made = await collect(mixnet.list.getDelegatorDelegations({ delegator: owner }));
+  assert.deepEqual(made.map(({ amount }) => amount.amount / 1e6), [60, 100, 100, 100, 100, 100, 100, 100, 30]);
+});
+
+/** Moves the clock, and waits for the signers to end the epoch. */
+async function nextEpoch({ query }) {
+  const epoch = async () => (await query.getCurrentIntervalDetails()).interval.total_elapsed_epochs;
+  const [before, end] = [await epoch(), Date.now() + 120_000];
+  await fetch(endpoints.rpc, { method: "POST", body: JSON.stringify({ id: 1, method: "nyxlet_warp", params: [3600] }) });
+  for (; (await epoch()) === before; await setTimeout(300)) assert.ok(Date.now() < end, "the epoch did not end");
 }
 
 /** The least that a schema allows: numbers are 1, and text is an address. */

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Mixnet, unym } from "nyx-contracts";
+import { Mixnet, claimDelegatorRewards, unym } from "nyx-contracts";
 
 import { typeOf } from "../generator/types.mjs";
 import { assertCompiles, collect } from "./support.mjs";
@@ -12,6 +12,9 @@ test("the compiler finds mistakes", () => {
     import { Mixnet, Multisig, unym } from "nyx-contracts";
     declare const mixnet: Mixnet.SigningClient, reader: Mixnet.QueryClient, multisig: Multisig.SigningClient;
     await mixnet.execute.delegate({ node_id: 1 }, { funds: unym(5n) });
+    await mixnet.execute.undelegatePart({ node_id: 1, amount: unym(5)[0] });
+    await mixnet.execute.redelegate({ node_id: 1, to_node_id: 2 });
+    for await (const { event_id } of mixnet.list.getPendingMoves({ owner: "n1" })) await mixnet.execute.cancelMove({ event_id });
     await multisig.execute.vote({ proposal_id: 1, vote: "yes" });
     await multisig.query.vote({ proposal_id: 1, voter: "n1" });
     // @ts-expect-error: a missing field
@@ -36,6 +39,16 @@ test("the compiler finds mistakes", () => {
 test("an amount is exact or refused", () => {
   assert.deepEqual(unym(2n ** 64n + 1n), [{ amount: "18446744073709551617", denom: "unym" }]);
   for (const amount of [1.5, -1, -1n, 2 ** 53, "1e6", ""]) assert.throws(() => unym(amount), Error, `${amount}`);
+});
+
+test("a claim leaves out what the contract would refuse or pay nothing for, and keeps to its limit", async () => {
+  const delegations = [1, 2, 3, 4, 5, 6].map((node_id) => ({ node_id, proxy: node_id === 6 ? "n1vesting" : null }));
+  const reward = ({ node_id }) => ({ amount_earned: node_id === 4 ? null : unym(node_id - 1)[0], node_still_fully_bonded: node_id !== 5 });
+  const chain = { queryContractSmart: async (_, { get_pending_delegator_reward: asked }) => (asked ? reward(asked) : { delegations }) };
+  const mixnet = new Mixnet.SigningClient({ chain, address: "n1a", send: async (all) => all.map(({ msg }) => msg) }, "n1");
+  const { transaction, remaining } = await claimDelegatorRewards(mixnet, { limit: 1 });
+  assert.deepEqual([transaction, remaining], [[{ withdraw_delegator_reward: { node_id: 3 } }], [{ node_id: 2, amount: unym(1)[0] }]]);
+  for (const limit of [0, 1.5, 101]) await assert.rejects(claimDelegatorRewards(mixnet, { limit }), RangeError);
 });
 
 test("an endpoint that repeats a page is not asked for ever", async () => {
