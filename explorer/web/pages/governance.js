@@ -26,7 +26,8 @@ const START = new Uint8Array();
 /** @returns {Page} */
 export default () => ({
   title: "Governance",
-  lead: "The signers change the contracts by vote. A change that can affect stakes waits after it has passed, so that you can undelegate first.",
+  lead: "The signers change the contracts by vote. A change that can affect stakes waits after it has passed, so that you can undelegate first. "
+    + "It can wait longer than its delay while undelegations are queued, or after a halt of the chain.",
   parts: [pagedPanel("Proposals of the signers", 0, ofSigners, { every: 30 }), pagedPanel("Proposals of the chain", START, ofChain, { every: 120 })],
 });
 
@@ -75,14 +76,14 @@ async function proposal(ask, proposal_id, schedule) {
 
 /** @param {string} status @param {Schedule} schedule @param {number} [end] of the vote @returns {Content} */
 function standing(status, { delay_secs, passed_at }, end) {
-  if (status === "open") return [badge("Open", "info"), h("span", end && ["voting ends ", ago(end), "; "], `waits ${duration(delay_secs * 1000)} after it passes`)];
+  if (status === "open") return [badge("Open", "info"), h("span", end && ["voting ends ", ago(end), "; "], `waits at least ${duration(delay_secs * 1000)} after it passes`)];
   if (status === "rejected") return badge(passed_at == null ? "Rejected" : "Cancelled", "bad");
   // One that passes by expiring has no deciding vote.
   const passed = passed_at == null ? end : passed_at * 1000;
   if (status !== "passed" || passed === undefined) return badge(words(status), status === "executed" ? "good" : "info");
   const from = passed + delay_secs * 1000;
   if (from + EXECUTABLE_MS < chainNow()) return badge("Passed, but not executed in time", "quiet");
-  return [badge("Passed", "warn"), h("span", `can be executed from ${date(from)} to ${date(from + EXECUTABLE_MS)}`)];
+  return [badge("Passed", "warn"), h("span", `can be executed on ${date(from)} at the earliest, and expires on ${date(from + EXECUTABLE_MS)}`)];
 }
 
 /** @param {Reading} ask @param {Uint8Array} key */
