@@ -23,6 +23,7 @@ declare global {
   };
 
   type Reading = import("./web/read/reading.js").Reading;
+  type Queued = import("./web/read/mixnet.js").Queued;
   type Message = import("./web/read/protobuf.js").Message;
   type Transaction = ReturnType<typeof import("./web/read/transactions.js").transaction>;
   type ChainEvent = { type: string; attributes: { key: string; value: string }[] };
@@ -32,8 +33,8 @@ declare global {
   /** What may stand in an element. All but nodes become text. */
   type Content = Node | string | number | false | null | undefined | Content[];
   type Page = { title: string; lead?: Content; parts: Content[] };
-  /** A `wide` column is left out on a phone. */
-  type Column<Row> = { head: string; cell: (row: Row) => Content; by?: (row: Row) => number | string; figure?: boolean; wide?: boolean };
+  /** A `wide` column is left out on a phone, and a `spare` one on all but the widest screens. */
+  type Column<Row> = { head: string; cell: (row: Row) => Content; by?: (row: Row) => number | string; figure?: boolean; wide?: boolean; spare?: boolean };
   /** What a reader has done to a table; it outlasts the table's rows. */
   type TableState = { head?: string; descending?: boolean; shown?: number };
 

@@ -114,15 +114,17 @@ test("1,000 nodes are listed, sorted, filtered and exported without a request fo
   await isAccessible(page);
 });
 
-test("a phone shows stake, margin and yield without scrolling sideways", async (t) => {
+test("a phone shows stake, margin, yield, role and score, and a laptop its whole table, without scrolling sideways", async (t) => {
   const page = await visit(t, "#/nodes", { settings, viewport: { width: 360, height: 800 } });
   const list = part(page, "Bonded nodes");
   await fitsWindow(page);
   const frame = await list.locator(".scrolls").boundingBox();
-  for (const name of ["Stake", "Margin", "Yield"]) {
+  for (const name of ["Stake", "Margin", "Yield", "Role", "Score"]) {
     const { x, width } = await list.getByRole("columnheader", { name }).boundingBox();
     assert.ok(x + width <= frame.x + frame.width, `${name} ends at ${x + width}`);
   }
+  await page.setViewportSize({ width: 1366, height: 768 });
+  assert.equal(await list.locator(".scrolls").evaluate((frame) => frame.scrollWidth - frame.clientWidth), 0);
 });
 
 test("nym-cli lists the same names, countries, saturations and yields", async (t) => {

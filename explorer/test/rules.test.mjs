@@ -9,7 +9,7 @@ import { gzipSync } from "node:zlib";
 
 import { base64, fromHex, hex, sha256 } from "../web/read/bytes.js";
 import { csv, inNym } from "../web/read/csv.js";
-import { inWords } from "../web/read/proposals.js";
+import { inWords, meaning } from "../web/read/proposals.js";
 import { Message, encode } from "../web/read/protobuf.js";
 import { playKey } from "../web/wallet/play-key.js";
 
@@ -75,4 +75,26 @@ test("a proposal's text has every field, and no text passes for one", () => {
   for (const source of ['{"a":{"b":1,"b":2}}', '{"a":{"b":18446744073709551615}}', '{"a":{},"b":{}}', "{"]) assert.equal(execute(source), `ecash: execute ${JSON.stringify(source)}`);
   assert.equal(words({ bank: { send: { to_address: "n1a", amount: [coin("0"), coin("5", "NYM")] } } }), "send 0 NYM and (denom: NYM, amount: 5) to n1a");
   assert.equal(words({ custom: 1 }), 'UNKNOWN MESSAGE {"custom":1}');
+});
+
+test("a move is described only for the mixnet contract, and only if it has one reading", () => {
+  const source = '{"redelegate":{"node_id":1,"to_node_id":2,"amount":{"denom":"unym","amount":"1500000"}}}';
+  assert.match(meaning("mixnet", btoa(source)), /^move stake .*\(node id: 1, to node id: 2, amount: 1\.5 NYM\)$/);
+  assert.equal(meaning(undefined, btoa(source)), undefined);
+  for (const other of [source.replace(":2,", ':2,"to_node_id":3,'), "null", '"redelegate"', "{"]) assert.equal(meaning("mixnet", btoa(other)), undefined);
+});
+
+test("only a rise of costs counts, within the contract's limits; moves are asked for from version 1.7.0", async () => {
+  globalThis.location = new URL("file:///");
+  const [{ costRise }, { known }, { waiting }] = await Promise.all(["rewards", "reading", "mixnet"].map((name) => import(`../web/read/${name}.js`)));
+  const costs = (margin, amount) => ({ profit_margin_percent: margin, interval_operating_cost: { amount } });
+  const limits = { profit_margin: { minimum: "0", maximum: "0.5" }, interval_operating_cost: { minimum: "0", maximum: "100" } };
+  const rise = (...queued) => costRise({ limits, coming: new Map([[1, costs(...queued)]]) }, { bond_information: { node_id: 1 }, rewarding_details: { cost_params: costs("0.2", "40") } });
+  assert.deepEqual([rise("0.95", "0"), rise("0.1", "41"), rise("0.2", "39")], [{ margin: 0.5 }, { cost: 41 }, undefined]);
+
+  known.mixnet = "n1m";
+  const list = () => ({ getPendingEpochEvents: async () => [], getPendingMoves: async () => [{ event_id: 0, to_node_id: null }] });
+  for (const [version, kinds] of [[undefined, []], ["1.5.1", []], ["1.7.0", ["undelegate_part"]], ["1.10.0", ["undelegate_part"]]]) {
+    assert.deepEqual((await waiting({ list, selfDescription: async () => ["", version] })).map(({ kind }) => kind), kinds);
+  }
 });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { base64, hex, utf8 } from "../../web/read/bytes.js";
 import { encode } from "../../web/read/protobuf.js";
-import { Secp256k1HdWallet, chain, chainId, contracts, endpoints, isAccessible, mixnet, mnemonics, nextEpoch, part, press, shows, tamper, visit, written } from "./world.mjs";
+import { Mixnet, Secp256k1HdWallet, chain, chainId, contracts, endpoints, go, isAccessible, mixnet, mnemonics, nextEpoch, part, press, sender, shows, tamper, visit, written } from "./world.mjs";
 
 async function delegate(page, amount, outcome) {
   await page.getByLabel("Amount in NYM").fill(amount);
@@ -45,6 +45,83 @@ test("a play key delegates, sees its reward after an epoch, claims it and undele
   await nextEpoch();
   await shows(delegations, "No active delegations");
   await shows(part(page, "Holdings"), written((await chain.getBalance(address, "unym")).amount));
+});
+
+test("moves: a play key claims all, undelegates a part, redelegates and cancels, and is warned of a rising margin", async (t) => {
+  const page = await visit(t, "#/sources");
+  const [dialog, delegations, NODES] = [page.locator("dialog"), part(page, "Delegations"), [1, 2, 4]];
+  for (const node of NODES) {
+    await go(page, `#/node/${node}`);
+    await press(page, "Delegate");
+    if (node === 1) await press(page, "Use a test key");
+    await delegate(page, "1000", "Done.");
+  }
+  await page.getByRole("link", { name: "Your delegations" }).click();
+  await shows(page.locator("h1"), "Account");
+  const address = page.url().split("/").at(-1);
+  await nextEpoch();
+  await nextEpoch();
+  async function sign() {
+    await press(page, "Sign and send");
+    await shows(dialog, "Done.");
+    const transaction = await dialog.locator('a[href^="#/tx/"]').getAttribute("href");
+    await page.keyboard.press("Escape");
+    return transaction;
+  }
+  const earned = () => Promise.all(NODES.map(async (node_id) => Number((await mixnet.query.getPendingDelegatorReward({ address, node_id })).amount_earned.amount)));
+  await shows(delegations, `Unclaimed rewards${written((await earned()).reduce((a, b) => a + b))}`);
+  await press(page, "Claim all");
+  await sign();
+  assert.deepEqual(await earned(), [0, 0, 0]);
+
+  const { cost_params } = (await mixnet.query.getNymNodeDetails({ node_id: 6 })).details.rewarding_details;
+  await new Mixnet.SigningClient(await sender("node-6"), contracts.mixnet).execute.updateCostParams({ new_costs: { ...cost_params, profit_margin_percent: "0.95" } });
+  const WARNING = /the margin rises to 95\s%/;
+  async function review(target, amount, outcome) {
+    await page.getByLabel("ID of the new node").fill(target);
+    await page.getByLabel("Amount in NYM").fill(amount);
+    await press(page, "Review");
+    await shows(dialog, outcome);
+  }
+  await press(page, "Undelegate from node 1");
+  await page.getByLabel("Amount in NYM").fill("100");
+  await sign();
+  await press(page, "Redelegate from node 1");
+  await review("1", "", "another node");
+  await review("9999", "", "not bonded");
+  await review("6", "250.5", WARNING);
+  await isAccessible(page);
+  const redelegation = await sign();
+  await press(page, "Redelegate from node 2");
+  await review("6", "", "The whole delegation");
+  await sign();
+  await shows(delegations, "Undelegate part", "Node 1 to Node 6", "everything");
+  const { moves } = await mixnet.query.getPendingMoves({ owner: address });
+  await press(page, `Cancel move ${moves.find(({ node_id }) => node_id === 2).event_id}`);
+  await sign();
+  await nextEpoch();
+  const made = (await mixnet.query.getDelegatorDelegations({ delegator: address })).delegations;
+  assert.deepEqual(made.map(({ node_id, amount }) => [node_id, amount.amount / 1e6]), [[1, 649.5], [2, 1000], [4, 1000], [6, 250.5]]);
+  await shows(delegations, WARNING);
+
+  // An older contract, on which the delegation to node 4 is a vesting one.
+  await tamper(page, "abci_query", async (ask, { data }) => {
+    const result = await ask();
+    const answer = (key, value) => data.includes(hex(utf8(key))) && (result.response.value = base64(encode({ 1: JSON.stringify(value) })));
+    answer("contract_info", { contract: "crate:nym-mixnet-contract", version: "1.5.1" });
+    answer("get_delegator_delegations", { delegations: [made[0], { ...made[2], proxy: contracts.vesting }] });
+    return result;
+  });
+  await go(page, redelegation);
+  await shows(page.locator("main"), "(node id: 1, to node id: 6, amount: 250.5 NYM)");
+  await go(page, `#/account/${address}`);
+  await shows(delegations, "Vesting");
+  assert.deepEqual(await delegations.locator("td button").evaluateAll((all) => all.map((one) => one.ariaLabel)), ["Undelegate from node 1"]);
+
+  await page.setViewportSize({ width: 1366, height: 768 });
+  await go(page, "#/nodes");
+  await shows(part(page, "Bonded nodes"), /↑ 95\s%/);
+  assert.equal(await part(page, "Bonded nodes").locator(".scrolls").evaluate((frame) => frame.scrollWidth - frame.clientWidth), 0);
 });
 
 test("CosmJS behind Keplr's interface signs with a fee of its own, and a lost answer sends nothing twice", async (t) => {

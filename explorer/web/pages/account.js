@@ -1,7 +1,9 @@
-// `#/account/ADDRESS`: what it holds, what its stake has earned, and what it did. Its owner claims here.
+// `#/account/ADDRESS`: what it holds, what its stake has earned, and what it did. Its owner claims and moves stake here.
 import { text } from "../read/bytes.js";
 import { absent } from "../read/http.js";
-import { sum, waiting } from "../read/mixnet.js";
+import { sum, supportsMoves, waiting } from "../read/mixnet.js";
+import { profiles } from "../read/profiles.js";
+import { costRise, costTerms } from "../read/rewards.js";
 import { events } from "../read/transactions.js";
 import { copyable } from "../view/copy.js";
 import { button, h, set } from "../view/elements.js";
@@ -9,9 +11,9 @@ import { coins, nym } from "../view/format.js";
 import { ADDRESS, addressLink, blockLink, expect, link, nodeLink, txLink } from "../view/links.js";
 import { transactionPanel } from "../view/messages.js";
 import { pagedPanel, panel } from "../view/panel.js";
-import { badge, facts, figures, waitingTable } from "../view/parts.js";
+import { badge, facts, figures, riseWarning, waitingTable } from "../view/parts.js";
 import { table } from "../view/table.js";
-import { claim, claimAsOperator, isOwn, undelegate } from "../wallet/dialogs.js";
+import { cancelMove, claim, claimAll, claimAsOperator, isOwn, redelegate, undelegate } from "../wallet/dialogs.js";
 
 /** Each takes a query of its own. */
 const MOST_DELEGATIONS = 300;
@@ -60,31 +62,60 @@ async function holdings(ask, address) {
 
 /** @param {Reading} ask @param {string} address @param {TableState} order */
 async function delegations(ask, address, order) {
-  const [made, requests] = await Promise.all([ask.list("mixnet").getDelegatorDelegations({ delegator: address }), waiting(ask)]);
+  const mixnet = ask.query("mixnet");
+  const [made, requests, terms, canMove] = await Promise.all([
+    ask.list("mixnet").getDelegatorDelegations({ delegator: address }), waiting(ask, address), costTerms(ask), supportsMoves(ask),
+  ]);
   if (made.length > MOST_DELEGATIONS) ask.caveats.add(`Incomplete: the first ${MOST_DELEGATIONS} of ${made.length} delegations.`);
+  const named = made.length ? profiles(ask, "No names of nodes.") : undefined;
   const rows = await Promise.all(made.slice(0, MOST_DELEGATIONS).map(async ({ node_id, proxy, amount: { amount }, height }) => {
-    const reward = await ask.query("mixnet").getPendingDelegatorReward({ address, node_id, proxy });
-    return { node_id, proxy, amount, height, earned: reward.amount_earned?.amount ?? "0", bonded: reward.node_still_fully_bonded };
+    const reward = await mixnet.getPendingDelegatorReward({ address, node_id, proxy });
+    const changing = terms.coming.has(node_id) ? (await mixnet.getNymNodeDetails({ node_id })).details : undefined;
+    const [earned, bonded] = [reward.amount_earned?.amount ?? "0", reward.node_still_fully_bonded];
+    const exits = requests.filter((request) => request.node_id === node_id && !request.proxy && (request.kind === "undelegate" || request.move_id !== undefined));
+    // A request without an amount takes everything.
+    const free = BigInt(amount) - sum(exits.map((exit) => exit.amount?.amount ?? amount));
+    return {
+      node_id, proxy, amount, height, earned, bonded, free,
+      name: (await named)?.get(node_id)?.name,
+      rise: changing ? costRise(terms, changing) : undefined,
+      claimable: !proxy && bonded && earned !== "0",
+      movable: canMove && free > 0n,
+    };
   }));
-  /** @param {string} verb @param {(node: number) => void} action @param {number} node */
-  const offer = (verb, action, node) => set(button(verb, () => action(node)), { "aria-label": `${verb} from node ${node}` });
+  const claimable = rows.filter((row) => row.claimable);
+  /** @param {string} verb @param {string} object @param {() => void} action */
+  const offer = (verb, object, action) => [" ", set(button(verb, action), { "aria-label": `${verb} ${object}` })];
   /** @type {Column<(typeof rows)[number]>} */
   const actions = {
     head: "Actions",
-    cell: ({ node_id, proxy, earned, bonded }) =>
-      proxy ? "with nym-cli" : [bonded && earned !== "0" && offer("Claim", claim, node_id), " ", offer("Undelegate", undelegate, node_id)],
+    cell: (row) => (row.proxy ? "with nym-cli's vesting commands" : [
+      row.claimable && offer("Claim", `from node ${row.node_id}`, () => claim(row.node_id)),
+      row.movable && offer("Redelegate", `from node ${row.node_id}`, () => redelegate(row)),
+      offer("Undelegate", `from node ${row.node_id}`, () => undelegate(row, row.movable)),
+    ]),
     figure: true,
   };
+  /** @type {Column<Queued>} */
+  const cancel = { head: "Actions", cell: ({ move_id }) => (move_id === undefined ? null : offer("Cancel", `move ${move_id}`, () => cancelMove(move_id))), figure: true };
   return [
     rows.length > 0 && figures(["Delegated", nym(sum(rows.map((row) => row.amount)))], ["Unclaimed rewards", nym(sum(rows.map((row) => row.earned)))]),
+    isOwn(address) && claimable.length > 0 && h("div.row", button("Claim all", () => claimAll(claimable))),
     table(rows, "No active delegations. To delegate, open a node's page.", [
-      { head: "Node", cell: ({ node_id, bonded, proxy }) => [nodeLink(node_id), " ", !bonded && badge("Unbonded", "bad"), proxy && badge("Locked tokens", "quiet")], by: (row) => row.node_id },
+      {
+        head: "Node",
+        cell: ({ node_id, name, bonded, proxy, rise }) => [
+          nodeLink(node_id), " ", !bonded && badge("Unbonded", "bad"), proxy && badge("Vesting", "quiet"),
+          name && set(h("span.name.quiet", name), { title: name }), riseWarning(rise),
+        ],
+        by: (row) => row.node_id,
+      },
       { head: "Amount", cell: ({ amount }) => nym(amount), by: ({ amount }) => Number(amount), figure: true },
       { head: "Earned", cell: ({ earned }) => nym(earned), by: ({ earned }) => Number(earned), figure: true },
-      { head: "Since block", cell: ({ height }) => blockLink(height), figure: true },
+      { head: "Since block", cell: ({ height }) => blockLink(height), figure: true, wide: true },
       ...(isOwn(address) ? [actions] : []),
     ], order),
-    waitingTable(requests.filter(({ owner }) => owner === address)),
+    waitingTable(requests, isOwn(address) && canMove ? [cancel] : []),
   ];
 }
 

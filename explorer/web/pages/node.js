@@ -1,7 +1,7 @@
 // `#/node/ID`: what an operator checks, and what somebody looks at before delegating.
 import { roles, stakeOf, sum, waiting } from "../read/mixnet.js";
 import { profiles } from "../read/profiles.js";
-import { REFERENCE_AMOUNT, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
+import { REFERENCE_AMOUNT, costRise, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
 import { events, eventsIn } from "../read/transactions.js";
 import { copyable } from "../view/copy.js";
 import { button, h } from "../view/elements.js";
@@ -72,8 +72,9 @@ async function profile(ask, node_id) {
   if (!details) return h("p.quiet", "None: no node with this ID is bonded.");
   const [terms, known] = await Promise.all([rewardTerms(ask), profiles(ask)]);
   const { name, country = "", performance = 100 } = known.get(node_id) ?? {};
+  const stake = { ...stakeNow(terms, details), ...costRise(terms, details) };
   const yearly = (/** @type {number} */ work) =>
-    details.bond_information.is_unbonding ? "–" : percent(yearlyYield(terms, stakeNow(terms, details), { work, performance: performance / 100 }, REFERENCE_AMOUNT));
+    details.bond_information.is_unbonding ? "–" : percent(yearlyYield(terms, stake, { work, performance: performance / 100 }, REFERENCE_AMOUNT));
   return figures(
     ["Name", name || "–", "as its operator gives it"],
     ["Country", countryName(country) || "–", "as its operator gives it"],
@@ -136,6 +137,6 @@ async function delegations(ask, node_id, order) {
       { head: "Amount", cell: ({ amount }) => coins([amount]), by: ({ amount }) => Number(amount.amount), figure: true },
       { head: "Since block", cell: ({ height }) => blockLink(height), by: ({ height }) => height, figure: true },
     ], order),
-    waitingTable(requests.filter((request) => request.node_id === node_id)),
+    waitingTable(requests.filter((request) => request.node_id === node_id || request.to_node_id === node_id)),
   ];
 }

@@ -4,7 +4,7 @@ import { absent, reason } from "../read/http.js";
 import { ROLES, stakeOf, sum, units } from "../read/mixnet.js";
 import { asScore, inTime, profiles } from "../read/profiles.js";
 import { signers } from "../read/reading.js";
-import { REFERENCE_AMOUNT, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
+import { REFERENCE_AMOUNT, costRise, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
 import { button, clip, fill, h, input, set } from "../view/elements.js";
 import { favouriteButton, favourites } from "../view/favourites.js";
 import { count, countryName, nym, parseNym, percent } from "../view/format.js";
@@ -15,6 +15,7 @@ import { sorted, table } from "../view/table.js";
 
 const LEGEND = "Yield is what a new delegation earns in a year, without compounding, if the node keeps this epoch's role and score. "
   + "Roles are drawn every epoch; “If active” assumes one as a gateway or in a layer. Score = delivery × configuration. "
+  + "An arrow marks a rise of margin or cost that is queued for the next interval; yields and the margin filter include it. "
   + "Stake above 100\u00a0% saturation earns no additional rewards. Names and countries are the operators' own words.";
 
 /** @typedef {Awaited<ReturnType<typeof nodes>>[number]} Bonded */
@@ -37,7 +38,7 @@ export default function (wanted) {
     const [text, size, own] = [words.value.trim().toLowerCase(), typed(amount), favourites()];
     const fits = (/** @type {Bonded} */ node) => node.words.includes(text)
       && (!leastScore.value || (node.score ?? 0) / 100 >= Number(leastScore.value))
-      && (!mostMargin.value || node.margin * 100 <= Number(mostMargin.value) + 1e-9)
+      && (!mostMargin.value || (node.rise?.margin ?? node.margin) * 100 <= Number(mostMargin.value) + 1e-9)
       && (!withRole.checked || node.role) && (!unsaturated.checked || node.saturated < 1) && (!marked.checked || own.has(node.id));
     return all.filter(fits).map((node) => ({ ...node, ...(size && !node.leaving && node.yields(size)) }));
   }
@@ -45,7 +46,7 @@ export default function (wanted) {
     const rows = chosen();
     return fill(place,
       !typed(amount) && h("p.warn", "Enter an amount such as 1000 or 12.5 to see yields."),
-      table(rows, "No such node is bonded.", COLUMNS, state),
+      h("div.nodes", table(rows, "No such node is bonded.", COLUMNS, state)),
       h("p.quiet", `${count(rows.length)} of ${count(all.length)} nodes`),
       h("p.quiet", LEGEND));
   }
@@ -91,9 +92,10 @@ async function nodes(ask) {
     const { name = "", country = "", history = [] } = profile ?? {};
     const score = profile?.score ?? asScore(scored?.score);
     const performance = (profile?.performance ?? score ?? 100) / 100;
-    const yearly = (/** @type {number} */ work, /** @type {number} */ amount) => yearlyYield(terms, stakeNow(terms, node), { work, performance }, amount);
+    const rise = costRise(terms, node);
+    const yearly = (/** @type {number} */ work, /** @type {number} */ amount) => yearlyYield(terms, { ...stakeNow(terms, node), ...rise }, { work, performance }, amount);
     return {
-      id, host, identity, owner, role, stake, leaving, name, country, history, score, scored,
+      id, host, identity, owner, role, stake, leaving, name, country, history, score, scored, rise,
       margin: Number(costs.profit_margin_percent),
       cost: units(costs.interval_operating_cost.amount),
       saturated: Number(stake) / terms.saturationPoint,
@@ -120,34 +122,38 @@ function meanScore({ history }) {
   return scores.length ? scores.reduce((a, b) => a + b) / scores.length : -1;
 }
 
-/** What decides a choice comes first, so that a phone shows it. There the name stands below the node. @type {Column<Row>[]} */
+/** @param {Content} label */
+const rising = (label) => set(h("span.below.warn", "↑ ", label), { title: "Rises with the next interval" });
+
+/** On a phone the name stands below the node, and style.css gives role and score a second line. @type {Column<Row>[]} */
 const COLUMNS = [
   { head: "Node", cell: ({ id, name }) => [nodeLink(id), name && h("span.name.narrow.quiet", name)], by: ({ id }) => id },
   { head: "Name", cell: ({ id, name }) => h("div.named", favouriteButton(id), set(h("span.name", name), { title: name })), by: ({ name }) => name.toLowerCase(), wide: true },
   { head: "Stake", cell: ({ stake }) => nym(stake, 0), by: ({ stake }) => Number(stake), figure: true },
-  { head: "Margin", cell: ({ margin }) => percent(margin), by: ({ margin }) => margin, figure: true },
+  { head: "Margin", cell: ({ margin, rise }) => [percent(margin), rise && rising(rise.margin === undefined ? "cost" : percent(rise.margin))], by: ({ margin, rise }) => rise?.margin ?? margin, figure: true },
   { head: "Yield", cell: ({ expected }) => (expected === undefined ? null : percent(expected)), by: ({ expected }) => expected ?? -1, figure: true },
-  { head: "If active", cell: ({ ifActive }) => (ifActive === undefined ? null : percent(ifActive)), by: ({ ifActive }) => ifActive ?? -1, figure: true },
-  { head: "Role", cell: ({ role, leaving }) => [roleBadge(role), leaving && badge("Unbonding", "bad")], by: ({ role }) => role ?? "" },
+  { head: "If active", cell: ({ ifActive }) => (ifActive === undefined ? null : percent(ifActive)), by: ({ ifActive }) => ifActive ?? -1, figure: true, wide: true },
+  { head: "Role", cell: ({ role, leaving }) => [roleBadge(role), leaving && h("span.below", badge("Unbonding", "bad"))], by: ({ role }) => role ?? "" },
   { head: "Score", cell: (row) => score(row.score), by: ({ score }) => score ?? -1 },
-  { head: "History", cell: (row) => (meanScore(row) < 0 ? null : scoreHistory(row.history)), by: meanScore },
-  { head: "Saturation", cell: ({ saturated }) => saturation(saturated), by: ({ saturated }) => saturated },
-  { head: "Country", cell: ({ country }) => countryName(country) || null, by: ({ country }) => countryName(country) },
-  { head: "Cost", cell: ({ cost }) => nym(cost, 0), by: ({ cost }) => Number(cost), figure: true },
-  { head: "Delivery × config", cell: ({ scored }) => (scored?.score == null ? null : h("span.quiet", `${hundredths(scored.delivery)} × ${hundredths(scored.configuration?.score ?? 0)}`)) },
-  { head: "Last reward", cell: ({ paid }) => (paid === undefined ? null : nym(paid, 2)), by: ({ paid }) => Number(paid ?? -1), figure: true },
-  { head: "Host", cell: ({ host }) => clip(host, 28), by: ({ host }) => host },
+  { head: "History", cell: (row) => (meanScore(row) < 0 ? null : scoreHistory(row.history)), by: meanScore, wide: true },
+  { head: "Saturation", cell: ({ saturated }) => saturation(saturated), by: ({ saturated }) => saturated, wide: true },
+  { head: "Country", cell: ({ country }) => (country ? set(h("span.name", countryName(country)), { title: countryName(country) }) : null), by: ({ country }) => countryName(country), wide: true },
+  { head: "Cost", cell: ({ cost, rise }) => [nym(cost, 0), rise?.cost !== undefined && rising(nym(BigInt(rise.cost), 0))], by: ({ cost, rise }) => rise?.cost ?? Number(cost), figure: true, wide: true },
+  { head: "Delivery × config", cell: ({ scored }) => (scored?.score == null ? null : h("span.quiet", `${hundredths(scored.delivery)} × ${hundredths(scored.configuration?.score ?? 0)}`)), spare: true },
+  { head: "Last reward", cell: ({ paid }) => (paid === undefined ? null : nym(paid, 2)), by: ({ paid }) => Number(paid ?? -1), figure: true, spare: true },
+  { head: "Host", cell: ({ host }) => clip(host, 28), by: ({ host }) => host, spare: true },
 ];
 
 /** All rows that pass the filters, not only those on the screen. @param {Row[]} rows */
 function exported(rows) {
   const share = (/** @type {number | undefined} */ value) => (value === undefined ? undefined : Number(value.toFixed(6)));
-  const heads = "node_id name country role unbonding stake_nym saturation margin cost_nym score score_history expected_yield yield_if_active last_reward_nym host identity_key owner";
+  const heads = "node_id name country role unbonding stake_nym saturation margin cost_nym score score_history expected_yield yield_if_active last_reward_nym host identity_key owner raised_margin raised_cost_nym";
   return csv([heads.split(" "), ...rows.map((row) => [
     row.id, row.name, row.country, row.role && ROLES.get(row.role), String(row.leaving), inNym(row.stake), share(row.saturated), row.margin, inNym(row.cost),
     row.score === undefined ? undefined : row.score / 100,
     row.history.flatMap(({ day, score }) => (score === undefined ? [] : `${day}:${hundredths(score)}`)).join(" "),
     share(row.expected), share(row.ifActive), row.paid === undefined ? undefined : inNym(row.paid), row.host, row.identity, row.owner,
+    row.rise?.margin, row.rise?.cost === undefined ? undefined : inNym(BigInt(row.rise.cost)),
   ])]);
 }
 

@@ -5,7 +5,7 @@
 /** With a byte order mark, without which spreadsheets do not read UTF-8. @param {Cell[][]} rows */
 export const csv = (rows) => `\ufeff${rows.map((row) => `${row.map(field).join(",")}\r\n`).join("")}`;
 
-/** Base units as NYM, with every digit. @param {bigint} amount @returns {Cell} */
+/** Base units as NYM, with every digit. @param {bigint} amount */
 export const inNym = (amount) => ({ decimal: `${amount / 1_000_000n}.${String(amount % 1_000_000n).padStart(6, "0")}` });
 
 /** @param {Cell} cell */

@@ -8,13 +8,13 @@ const MOST_DAYS = 30;
 /** Scores are in hundredths; `performance` is what the node is paid by. @typedef {ReturnType<typeof profile>} Profile */
 
 /** By node. It is empty, with a caveat, if the nym-api has no answer. @param {Reading} ask @returns {Promise<Map<number, Profile>>} */
-export async function profiles(ask) {
+export async function profiles(ask, caveat = "No names, countries or score history. Where no score is shown, estimates assume 1.00.") {
   try {
     /** @type {{ days: string[], nodes: any[] }} */
     const { days, nodes } = await inTime(ask.api("v1/nym-nodes/profiles"));
     return new Map(nodes.map((node) => [node.node_id, profile(node, days)]));
   } catch (error) {
-    ask.caveats.add(`No names, countries or score history. Where no score is shown, estimates assume 1.00. ${reason(error)}`);
+    ask.caveats.add(`${caveat} ${reason(error)}`);
     return new Map();
   }
 }

@@ -18,6 +18,10 @@ const MEANINGS = new Map(Object.entries({
   "mixnet update_contract_state_params": "change the limits for operators and delegators",
   "mixnet update_current_nym_node_semver": "set the release that nodes are scored against",
   "mixnet carry_out_node_removal": "unbond a node",
+  "mixnet undelegate_part": "return a part of a delegation, and its rewards, at the end of the epoch",
+  "mixnet redelegate": "move stake to another node at the end of the epoch; without an amount, all of it with its rewards",
+  "mixnet cancel_move": "cancel a queued redelegation or partial undelegation",
+  "mixnet complete_exit": "execute an overdue undelegation or unbonding",
 }));
 const DEEPEST = 12;
 
@@ -41,6 +45,12 @@ export function inWords(message, nameOf, codeOf) {
   if (update_admin) return `${contract(update_admin.contract_addr)}: give ${shown(update_admin.admin)} the right to replace its code, and with it all its funds`;
   const send = message?.bank?.send;
   return send ? `send ${send.amount.map(nested).join(" and ")} to ${shown(send.to_address)}` : `UNKNOWN MESSAGE ${JSON.stringify(message)}`;
+}
+
+/** A contract message in words, if its meaning is known. @param {string | undefined} contract @param {string} encoded in base64 */
+export function meaning(contract, encoded) {
+  const [name] = Object.keys(parsed(encoded).value ?? {});
+  return MEANINGS.has(`${contract} ${name}`) ? execution(contract, encoded) : undefined;
 }
 
 /** @param {string | undefined} contract @param {string} encoded */

@@ -6,18 +6,19 @@ import { funding, roles, waiting } from "./mixnet.js";
 /** Yields are those of a new delegation of this size, unless the reader chooses another. */
 export const REFERENCE_AMOUNT = 1000e6;
 const SECONDS_IN_A_YEAR = 365 * 86_400;
-/** Each takes a query of its own. */
-const MOST_UNDELEGATIONS = 30;
+/** Each can take a query of its own. */
+const MOST_MOVES = 30;
 
 /** @typedef {Awaited<ReturnType<typeof rewardTerms>>} Terms */
+/** @typedef {Awaited<ReturnType<typeof costTerms>>} CostTerms */
 /** @typedef {{ operator: number, delegates: number, margin: number, cost: number }} Stake */
 /** The node's share of the epoch's work, and the score that it is paid by, from 0 to 1. @typedef {{ work: number, performance: number }} Duty */
 
 /** All that rewards depend on besides the node. @param {Reading} ask */
 export async function rewardTerms(ask) {
   const mixnet = ask.query("mixnet");
-  const [{ interval: params, rewarded_set: places }, { interval }, { operators_params: limits }, funds, assigned] = await Promise.all([
-    mixnet.getRewardingParams(), mixnet.getCurrentIntervalDetails(), mixnet.getStateParams(), funding(ask), roles(ask),
+  const [{ interval: params, rewarded_set: places }, { interval }, costing, funds, assigned] = await Promise.all([
+    mixnet.getRewardingParams(), mixnet.getCurrentIntervalDetails(), costTerms(ask), funding(ask), roles(ask),
   ]);
   const filled = (/** @type {Role[]} */ ...wanted) => [...assigned.values()].filter((role) => wanted.includes(role)).length;
   // A set that was drawn before its places were reduced shares the same work.
@@ -25,7 +26,7 @@ export async function rewardTerms(ask) {
   const factor = Number(params.active_set_work_factor);
   const standbyWork = 1 / (factor * active + Math.max(places.standby, filled("stb")));
   return {
-    assigned, limits, standbyWork,
+    ...costing, assigned, standbyWork,
     activeWork: factor * standbyWork,
     budget: Math.min(Number(params.epoch_reward_budget), Number(funds?.available ?? Infinity)),
     saturationPoint: Number(params.stake_saturation_point),
@@ -36,6 +37,24 @@ export async function rewardTerms(ask) {
     /** Of this interval, after the current one. */
     epochsLeft: interval.epochs_in_interval - interval.current_epoch_id - 1,
   };
+}
+
+/** The limits of operators' costs and, by node, the costs that are queued for the next interval. @param {Reading} ask */
+export async function costTerms(ask) {
+  const [{ operators_params: limits }, events] = await Promise.all([ask.query("mixnet").getStateParams(), ask.list("mixnet").getPendingIntervalEvents()]);
+  const changes = events.flatMap(({ event: { kind } }) => ("change_nym_node_cost_params" in kind && kind.change_nym_node_cost_params) || []);
+  return { limits, coming: new Map(changes.map(({ node_id, new_costs }) => [node_id, new_costs])) };
+}
+
+/**
+ * The queued margin and cost, each only if it rises; nothing if neither does. Spread over a `Stake`, it gives the costs for a yearly yield.
+ * @param {CostTerms} terms @param {NodeDetails} node @returns {{ margin?: number, cost?: number } | undefined}
+ */
+export function costRise(terms, { bond_information: { node_id }, rewarding_details: { cost_params } }) {
+  const queued = terms.coming.get(node_id);
+  if (!queued) return undefined;
+  const [now, { margin, cost }] = [costs(terms, cost_params), costs(terms, queued)];
+  return margin > now.margin || cost > now.cost ? { ...(margin > now.margin && { margin }), ...(cost > now.cost && { cost }) } : undefined;
 }
 
 /** @param {Terms} terms @param {Role | undefined} role */
@@ -68,26 +87,26 @@ export function yearlyYield(terms, stake, duty, amount) {
  */
 export async function outlook(ask, terms, node, duty) {
   const [mixnet, { node_id }] = [ask.query("mixnet"), node.bond_information];
-  const event_id = node.pending_changes.cost_params_change;
-  const [all, change] = await Promise.all([waiting(ask), event_id == null ? undefined : mixnet.getPendingIntervalEvent({ event_id })]);
-  const requests = all.filter((request) => request.node_id === node_id);
+  const requests = (await waiting(ask)).filter((request) => request.node_id === node_id || request.to_node_id === node_id);
   const total = (/** @type {string} */ kind) => requests.reduce((sum, request) => sum + (request.kind === kind ? Number(request.amount?.amount) : 0), 0);
-  const leaving = requests.filter(({ kind }) => kind === "undelegate");
-  if (leaving.length > MOST_UNDELEGATIONS) ask.caveats.add(`Only ${MOST_UNDELEGATIONS} of ${leaving.length} waiting undelegations are counted.`);
-  const withdrawn = await Promise.all(leaving.slice(0, MOST_UNDELEGATIONS).map(async ({ owner = "", proxy }) => {
-    const held = await mixnet.getPendingDelegatorReward({ address: owner, node_id, proxy }).catch(absent);
-    return Number(held?.amount_staked?.amount ?? 0) + Number(held?.amount_earned_detailed ?? 0);
+  const moves = requests.filter(({ kind, move_id }) => kind === "undelegate" || move_id !== undefined);
+  if (moves.length > MOST_MOVES) ask.caveats.add(`Only ${MOST_MOVES} of ${moves.length} waiting undelegations and redelegations are counted.`);
+  let [withdrawn, arriving] = [0, 0];
+  await Promise.all(moves.slice(0, MOST_MOVES).map(async ({ owner = "", node_id: from = node_id, proxy, amount }) => {
+    const held = amount ? undefined : await mixnet.getPendingDelegatorReward({ address: owner, node_id: from, proxy }).catch(absent);
+    const moved = Number((amount ?? held?.amount_staked)?.amount ?? 0) + Number(held?.amount_earned_detailed ?? 0);
+    if (from === node_id) withdrawn += moved;
+    else arriving += moved;
   }));
   const stake = stakeNow(terms, node);
   const earned = epochReward(terms, stake, duty);
-  const staying = stake.delegates && Math.max(0, 1 - withdrawn.reduce((a, b) => a + b, 0) / stake.delegates);
-  const kind = change?.event?.kind;
-  const coming = kind && "change_nym_node_cost_params" in kind ? kind.change_nym_node_cost_params?.new_costs : undefined;
+  const staying = stake.delegates && Math.max(0, 1 - withdrawn / stake.delegates);
+  const coming = terms.coming.get(node_id);
   return {
     stake: {
       ...stake,
       operator: stake.operator + earned.operator + total("nym_node_pledge_more") - total("nym_node_decrease_pledge"),
-      delegates: (stake.delegates + earned.delegates) * staying + total("delegate"),
+      delegates: (stake.delegates + earned.delegates) * staying + total("delegate") + arriving,
     },
     later: coming && costs(terms, coming),
   };
@@ -111,7 +130,7 @@ export function earnings(terms, { stake: before, later }, duty, amount, epochs) 
   return share * shared;
 }
 
-/** The contract pays by the nearest costs that it allows. @param {Terms} terms @param {NodeDetails["rewarding_details"]["cost_params"]} asked */
+/** The contract pays by the nearest costs that it allows. @param {CostTerms} terms @param {NodeDetails["rewarding_details"]["cost_params"]} asked */
 function costs({ limits }, asked) {
   /** @param {string} value @param {{ minimum: string, maximum: string }} range */
   const nearest = (value, { minimum, maximum }) => Math.min(Number(maximum), Math.max(Number(minimum), Number(value)));

@@ -2,28 +2,29 @@
 import { reason } from "../read/http.js";
 import { profiles } from "../read/profiles.js";
 import { Reading } from "../read/reading.js";
-import { earnings, outlook, rewardTerms, workOf, yearlyYield } from "../read/rewards.js";
+import { costRise, earnings, outlook, rewardTerms, workOf, yearlyYield } from "../read/rewards.js";
 import { fill, h, input, set } from "./elements.js";
 import { count, duration, nym, parseNym, percent } from "./format.js";
-import { facts, hundredths, roleBadge } from "./parts.js";
+import { facts, hundredths, riseWarning, roleBadge } from "./parts.js";
 
 const MOST_EPOCHS = 100_000;
 
 /** It follows `amount` as it is typed, and never stands in the way of signing. @param {number} node_id @param {HTMLInputElement} amount */
 export function estimate(node_id, amount) {
   const place = set(h("div.stack", h("p.quiet", "Reading the node for an estimate…")), { role: "group", "aria-label": "Estimate" });
-  load(node_id, amount).then((content) => fill(place, content), (error) => fill(place, h("p.warn", `No estimate. ${reason(error)}`)));
+  loadEstimate(node_id, amount).then((content) => fill(place, content), (error) => fill(place, h("p.warn", `No estimate. ${reason(error)}`)));
   return place;
 }
 
-/** @param {number} node_id @param {HTMLInputElement} amount */
-async function load(node_id, amount) {
+/** The same once it has been read, with the node's name; it throws if there is none. @param {number} node_id @param {HTMLInputElement} amount */
+export async function loadEstimate(node_id, amount) {
   const ask = new Reading();
   const [terms, { details }, known] = await Promise.all([rewardTerms(ask), ask.query("mixnet").getNymNodeDetails({ node_id }), profiles(ask)]);
-  if (!details) throw new Error("The node is no longer bonded.");
+  if (!details || details.bond_information.is_unbonding) throw new Error(`Node ${node_id} is not bonded, or is unbonding: choose another.`);
   const [role, performance] = [terms.assigned.get(node_id), known.get(node_id)?.performance ?? 100];
   const duty = { work: workOf(terms, role), performance: performance / 100 };
   const next = await outlook(ask, terms, details, duty);
+  const rise = costRise(terms, details);
   const epochs = input({ inputmode: "numeric", value: String(Math.min(terms.epochsInInterval, MOST_EPOCHS)) });
   const result = set(h("div.stack"), { "aria-live": "polite" });
 
@@ -31,7 +32,7 @@ async function load(node_id, amount) {
     const [units, number] = [Number(parseNym(amount.value)), Number(epochs.value)];
     if (!Number.isInteger(number) || number < 1 || number > MOST_EPOCHS) throw new Error(`Enter 1 to ${count(MOST_EPOCHS)} epochs.`);
     const after = (/** @type {number} */ number) => nym(BigInt(Math.floor(earnings(terms, next, duty, units, number))));
-    const yearly = (/** @type {number} */ work) => percent(yearlyYield(terms, next.stake, { ...duty, work }, units));
+    const yearly = (/** @type {number} */ work) => percent(yearlyYield(terms, { ...next.stake, ...rise }, { ...duty, work }, units));
     const saturation = (next.stake.operator + next.stake.delegates + units) / terms.saturationPoint;
     return facts([
       ["First epoch", after(1)],
@@ -50,11 +51,13 @@ async function load(node_id, amount) {
   for (const field of [amount, epochs]) field.addEventListener("input", draw);
   draw();
   return [
+    known.get(node_id)?.name && h("p", `Node ${node_id} calls itself `, h("bdi", known.get(node_id)?.name), "."),
     h("label.field", "Epochs to estimate", epochs),
     result,
     [...ask.caveats].map((caveat) => h("p.warn", caveat)),
     !known.has(node_id) && h("p.warn", "The node's score is unknown. These amounts assume the best one, and the node may earn far less."),
-    next.later && h("p.warn", `The operator's costs change with the next interval, to a margin of ${percent(next.later.margin)}. The amounts allow for it; the yield does not.`),
+    riseWarning(rise),
+    next.later && h("p.quiet", "The amounts include the operator's queued change of costs. The yield includes only a rise."),
     h("p.quiet", "This assumes that the node keeps its role ", roleBadge(role), ` and its score of ${hundredths(performance)}, `,
       "and that the reward budget and the other stakes stay. Roles are drawn anew every epoch."),
   ];

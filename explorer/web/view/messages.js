@@ -1,8 +1,10 @@
 // Transactions and their messages in words.
+import { base64 } from "../read/bytes.js";
+import { meaning } from "../read/proposals.js";
 import { search } from "../read/transactions.js";
 import { clip, h } from "./elements.js";
 import { coins, count, words } from "./format.js";
-import { addressLink, blockLink, txLink } from "./links.js";
+import { addressLink, blockLink, nameOf, txLink } from "./links.js";
 import { pagedPanel } from "./panel.js";
 import { badge, facts, json, readable } from "./parts.js";
 import { table } from "./table.js";
@@ -52,6 +54,7 @@ export function messageFacts({ type, value }) {
   const others = value.fields.filter(([field]) => !named[field - 1]?.[1]).slice(0, 100);
   return facts([
     ["Type", h("code", type)],
+    ["Request", type === EXECUTE && orDamaged(() => meaning(nameOf(value.text(2)), base64(value.bytes(3))))],
     ...named.map(([name, show], at) => [name, orDamaged(() => show?.(value, at + 1))]),
     ...others.map(([field, content]) => [`Field ${field}`, h("code", typeof content === "bigint" ? String(content) : readable(content))]),
   ]);

@@ -2,7 +2,7 @@
 import { hex, text } from "../read/bytes.js";
 import { ROLES } from "../read/mixnet.js";
 import { clip, h, set } from "./elements.js";
-import { coins, count, percent, words } from "./format.js";
+import { coins, count, nym, percent, words } from "./format.js";
 import { ADDRESS, addressLink, blockLink, link, nodeLink, pageOf } from "./links.js";
 import { table } from "./table.js";
 
@@ -90,14 +90,20 @@ export function json(source) {
 /** As text if they are text. @param {Uint8Array} bytes */
 export const readable = (bytes) => (/(?![\n\t])[\p{Cc}\ufffd]/u.test(text(bytes)) ? `0x${clip(hex(bytes.subarray(0, 1001)), 2000)}` : text(bytes));
 
-/** @param {Awaited<ReturnType<typeof import("../read/mixnet.js").waiting>>} requests */
-export const waitingTable = (requests) => requests.length > 0 && [
+/** @param {{ margin?: number, cost?: number } | undefined} rise */
+export const riseWarning = (rise) => rise && h("p.warn", "With the next interval, ",
+  rise.margin !== undefined && ["the margin rises to ", percent(rise.margin), rise.cost !== undefined && " and "],
+  rise.cost !== undefined && ["the operating cost rises to ", nym(BigInt(rise.cost))], ".");
+
+/** @param {Queued[]} requests @param {Column<Queued>[]} more */
+export const waitingTable = (requests, more = []) => requests.length > 0 && [
   h("h3", "Waiting for the end of the epoch"),
   table(requests, "", [
-    { head: "Request", cell: ({ kind }) => badge(words(kind), "warn") },
-    { head: "Node", cell: ({ node_id }) => node_id && nodeLink(node_id) },
+    { head: "Request", cell: ({ kind, proxy }) => [badge(words(kind), "warn"), proxy && [" ", badge("Vesting", "quiet")]] },
+    { head: "Node", cell: ({ node_id, to_node_id }) => node_id && [nodeLink(node_id), to_node_id != null && [" to ", nodeLink(to_node_id)]] },
     { head: "By", cell: ({ owner }) => (owner ? addressLink(owner) : "its operator") },
-    { head: "Amount", cell: ({ amount }) => amount && coins([amount]), figure: true },
+    { head: "Amount", cell: ({ kind, amount }) => (amount ? coins([amount]) : kind === "redelegate" ? "everything" : null), figure: true },
     { head: "Block", cell: ({ height }) => blockLink(height), figure: true },
+    ...more,
   ]),
 ];

@@ -44,5 +44,5 @@ export function sorted(rows, columns, { head, descending }) {
   return keyed.sort((a, b) => (Number(a.key > b.key) - Number(a.key < b.key)) * (descending ? -1 : 1)).map(({ row }) => row);
 }
 
-/** @param {{ figure?: boolean, wide?: boolean }} column */
-const classes = ({ figure, wide }) => `${figure ? ".figure" : ""}${wide ? ".wide" : ""}`;
+/** @param {{ figure?: boolean, wide?: boolean, spare?: boolean }} column */
+const classes = ({ figure, wide, spare }) => `${figure ? ".figure" : ""}${wide ? ".wide" : ""}${spare ? ".spare" : ""}`;

@@ -1,4 +1,4 @@
-// A transfer, or a message to the mixnet contract: tried out, signed, sent, and followed into its block.
+// A transfer, or messages to the mixnet contract: tried out, signed, sent, and followed into its block.
 import { isLocal } from "../read/blocks.js";
 import { base64 } from "../read/bytes.js";
 import { absent } from "../read/http.js";
@@ -11,6 +11,7 @@ const AMINO_JSON = 127;
 const GAS_MARGIN = 1.5;
 /** The node's estimate sets the fee. None of our messages comes near this. */
 const MOST_GAS = 5_000_000;
+const MOST_GAS_PER_FURTHER_MESSAGE = 500_000;
 const UNYM_PER_GAS = 0.025;
 /** Blocks for which a transaction is valid. They include the time that the user takes in the wallet. */
 const LIFETIME = 200;
@@ -26,12 +27,12 @@ export async function payee(chainId) {
   throw new Error("Signing is disabled: this site's explorer.json does not set the mixnet contract, and the chain ID is not a localnet's (nyx-local-… or nyxlet-…).");
 }
 
-/** @param {Signer & { chainId: string }} signer @param {MixnetMessage} msg @param {Coin[]} funds */
-export async function send(signer, msg, funds) {
-  const [sender, contract] = [signer.address, await payee(signer.chainId)];
+/** One transaction. @param {Signer & { chainId: string }} signer @param {MixnetMessage | MixnetMessage[]} messages @param {Coin[]} funds sent with each message */
+export async function send(signer, messages, funds) {
+  const [sender, contract, all] = [signer.address, await payee(signer.chainId), [messages].flat()];
   return submit(signer,
-    { type: "wasm/MsgExecuteContract", value: { sender, contract, msg, funds } },
-    { 1: "/cosmwasm.wasm.v1.MsgExecuteContract", 2: { 1: sender, 2: contract, 3: JSON.stringify(msg), 5: coins(funds) } });
+    all.map((msg) => ({ type: "wasm/MsgExecuteContract", value: { sender, contract, msg, funds } })),
+    all.map((msg) => ({ 1: "/cosmwasm.wasm.v1.MsgExecuteContract", 2: { 1: sender, 2: contract, 3: JSON.stringify(msg), 5: coins(funds) } })));
 }
 
 /** @param {Signer & { chainId: string }} signer @param {string} to_address @param {Coin[]} amount */
@@ -39,11 +40,11 @@ export async function transfer(signer, to_address, amount) {
   // For its refusal of chains that the site has not named.
   await payee(signer.chainId);
   return submit(signer,
-    { type: "cosmos-sdk/MsgSend", value: { from_address: signer.address, to_address, amount } },
-    { 1: "/cosmos.bank.v1beta1.MsgSend", 2: { 1: signer.address, 2: to_address, 3: coins(amount) } });
+    [{ type: "cosmos-sdk/MsgSend", value: { from_address: signer.address, to_address, amount } }],
+    [{ 1: "/cosmos.bank.v1beta1.MsgSend", 2: { 1: signer.address, 2: to_address, 3: coins(amount) } }]);
 }
 
-/** One message, as it is signed and as it is sent. @param {Signer & { chainId: string }} signer @param {unknown} amino @param {Fields} protobuf @returns {Promise<Transaction>} */
+/** The messages, as they are signed and as they are sent. @param {Signer & { chainId: string }} signer @param {unknown[]} amino @param {Fields[]} protobuf @returns {Promise<Transaction>} */
 async function submit({ address: sender, publicKey, chainId, sign }, amino, protobuf) {
   const ask = new Reading();
   await resolveEarlier(ask, { chainId, address: sender });
@@ -54,7 +55,7 @@ async function submit({ address: sender, publicKey, chainId, sign }, amino, prot
   /** @type {SignDoc} */
   const draft = {
     account_number: account.number(3), sequence: account.number(4), chain_id: chainId, memo: "", fee: feeFor(1), timeout_height: String(last),
-    msgs: [amino],
+    msgs: amino,
   };
   /** A wallet may change fee and memo. @param {Awaited<ReturnType<Signer["sign"]>>} answer */
   const assemble = ({ signed: { memo, fee, sequence }, signature }) => encode({
@@ -67,7 +68,7 @@ async function submit({ address: sender, publicKey, chainId, sign }, amino, prot
   });
   const trial = await ask.module("/cosmos.tx.v1beta1.Service/Simulate", { 2: assemble({ signed: draft, signature: new Uint8Array(64) }) }, "trial");
   const gas = Math.ceil(Number(trial.one(1).number(2)) * GAS_MARGIN);
-  if (gas > MOST_GAS) throw new Error(`The node asks for ${gas} gas, far more than this transaction needs: choose another under Sources.`);
+  if (gas > MOST_GAS + (amino.length - 1) * MOST_GAS_PER_FURTHER_MESSAGE) throw new Error(`The node asks for ${gas} gas, far more than this transaction needs: choose another under Sources.`);
   const answer = await sign({ ...draft, fee: feeFor(gas) });
   if (String(answer.signed.timeout_height) !== String(last)) throw new Error("Nothing was sent: the wallet did not sign the timeout height. Update it.");
   // Checked here because, after a broadcast, a lack of funds can also mean that the transaction has spent them.
