@@ -1,4 +1,4 @@
-// nyxd is wasmd's own command with this file added; scripts/nyxd compiles them together.
+// nyxd is wasmd's own command with the files of this folder added; scripts/nyxd compiles them together.
 package main
 
 import (
