@@ -104,7 +104,7 @@ const coinIn = (field) => ({ amount: String(parseNym(field.value)), denom: "unym
 /** @param {HTMLInputElement} amount @param {bigint} free */
 const partField = (amount, free) => [
   h("label.field", "Amount in NYM, or empty for everything", amount),
-  h("p.quiet", "At most ", nym(free), ". What remains must be nothing, or at least the network's minimum delegation."),
+  h("p.quiet", "At most ", nym(free), ". The amount must reach the network's minimum delegation, and so must what remains, if anything does."),
 ];
 
 /** @param {string} title @param {() => MixnetMessage | MixnetMessage[]} messages @param {Content} explanation */

@@ -153,7 +153,7 @@ impl Stakes {
             let rest = self.stake(node).standing.checked_sub(self.outgoing(node).saturating_add(surplus));
             let is_blocked =
                 self.is_leaving(node) || self.moves.iter().any(|other| other.from == node && other.is_whole);
-            if !is_blocked && rest.is_some_and(|rest| rest == 0 || rest >= minimum) {
+            if !is_blocked && surplus >= minimum && rest.is_some_and(|rest| rest == 0 || rest >= minimum) {
                 freed.insert(node, (surplus, Vec::new()));
             } else {
                 self.nodes.entry(node).or_default().queued.push(None);
@@ -166,6 +166,9 @@ impl Stakes {
             for (free, redelegations) in freed.values_mut().filter(|_| !self.is_leaving(node)) {
                 // What is still needed afterwards must make a delegation too.
                 let amount = if *free >= need { need } else { (*free).min(need.saturating_sub(minimum)) };
+                // And what is left must be enough to undelegate.
+                let amount =
+                    if (1..minimum).contains(&(*free - amount)) { amount.saturating_sub(minimum) } else { amount };
                 if amount >= minimum {
                     redelegations.push(Action::Redelegate(node, amount));
                     *free -= amount;
@@ -298,9 +301,10 @@ mod tests {
         for (moved, wanted, actions) in [
             (None, [40, 0], vec![(1, vec![UndelegatePart(60)])]),
             (None, [0, 0], vec![(1, vec![Undelegate])]),
-            (None, [0, 95], vec![(1, vec![UndelegatePart(5), Redelegate(2, 95)])]),
+            (None, [0, 95], vec![(1, vec![UndelegatePart(15), Redelegate(2, 85)]), (2, vec![Delegate(10)])]),
             (None, [40, 90], vec![(1, vec![Redelegate(2, 60)]), (2, vec![Delegate(30)])]),
-            (None, [40, 65], vec![(1, vec![UndelegatePart(5), Redelegate(2, 55)]), (2, vec![Delegate(10)])]),
+            (None, [40, 65], vec![(1, vec![UndelegatePart(15), Redelegate(2, 45)]), (2, vec![Delegate(20)])]),
+            (None, [95, 0], vec![(1, vec![Undelegate, Delegate(95)])]),
             (Some(60), [40, 60], vec![]),
             (Some(60), [40, 90], vec![(2, vec![Delegate(30)])]),
             (Some(60), [100, 0], vec![(1, vec![CancelMove(7)])]),
