@@ -20,7 +20,7 @@ impl World {
     }
 
     pub fn wait_for_mempool(&self, child: &mut Child, transactions: usize) {
-        test_support::wait_for(|| {
+        test_support::wait_for_within(std::time::Duration::from_secs(120), "the mempool", || {
             assert_eq!(child.try_wait().unwrap(), None);
             self.chain.chain().waiting().0 >= transactions
         });
