@@ -9,7 +9,7 @@ use std::path::Path;
 use cosmwasm_schema::schemars::r#gen::SchemaGenerator;
 use cosmwasm_schema::schemars::schema::{RootSchema, SchemaObject};
 use cosmwasm_schema::schemars::visit::{Visitor, visit_schema_object};
-use cosmwasm_schema::{Api, generate_api, schema_for};
+use cosmwasm_schema::{Api, QueryResponses, generate_api, schema_for};
 use nym_dkg_contract::types::{ChunkSubmissionStatus, DealingStatus, SubmittedChunk};
 
 /// Name of a folder under `schema/`, and the contract's interface as one JSON document.
@@ -49,13 +49,13 @@ fn render(version: &str, mut api: Api) -> String {
         answers.insert("get_payout_restriction".to_owned(), schema_for!(PayoutRestrictionResponse));
     }
     if api.contract_name == "nym-mixnet-contract" {
-        use nym_mixnet_contract::msg::{ApprovalMsg, ApprovalQuery, EpochApprovals, QueuedExit, StakeMsg, StakeQuery};
+        use nym_mixnet_contract::msg::{ApprovalMsg, ApprovalQuery, EpochApprovals, StakeMsg, StakeQuery};
         extend(&mut api.execute, schema_for!(ApprovalMsg));
         extend(&mut api.query, schema_for!(ApprovalQuery));
         answers.insert("get_epoch_approvals".to_owned(), schema_for!(EpochApprovals));
         extend(&mut api.execute, schema_for!(StakeMsg));
         extend(&mut api.query, schema_for!(StakeQuery));
-        answers.insert("get_oldest_exit".to_owned(), schema_for!(Option<QueuedExit>));
+        answers.extend(StakeQuery::response_schemas().unwrap());
     }
     if api.contract_name == "nym-multisig-contract" {
         // The queries are the stock contract's, but this answer has two members more.
