@@ -84,7 +84,10 @@ impl Delegating {
             DelegatorRequest::Delegate => QueuedRequest::Delegation { node_id },
             DelegatorRequest::Undelegate => match moves::cancel_parts(&transactions, node_id).await? {
                 Some(sent) => return Output::of(&Receipt::from(&sent)),
-                None => QueuedRequest::Undelegation { node_id },
+                None => {
+                    moves::warn_of_redelegations(&transactions, node_id, |_| true).await;
+                    QueuedRequest::Undelegation { node_id }
+                }
             },
             DelegatorRequest::Redelegate => {
                 return Output::of(&Receipt::from(&moves::cancel_redelegations(&transactions, node_id).await?));

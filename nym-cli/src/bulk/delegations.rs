@@ -156,7 +156,7 @@ async fn difference(
     let client = mixnet.ledger();
     let (sequence, stakes) = read_stakes(mixnet).await?;
     let mut refusal = None;
-    for actions in stakes.plans(targets) {
+    for actions in stakes.plans(targets)? {
         let (steps, changes) = steps(mixnet, &stakes, targets, actions)?;
         match Plan::new(client, steps, memo, MAX_ROWS).await {
             Ok(plan) => {

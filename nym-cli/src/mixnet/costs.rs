@@ -18,7 +18,7 @@ use crate::output::{for_people, say};
 pub(crate) struct CostRise {
     pub(super) node_id: NodeId,
     current: NodeCostParams,
-    pub(super) queued: NodeCostParams,
+    queued: NodeCostParams,
 }
 
 impl CostRise {
@@ -26,6 +26,17 @@ impl CostRise {
         let rises = queued.profit_margin_percent > current.profit_margin_percent
             || queued.interval_operating_cost.amount > current.interval_operating_cost.amount;
         rises.then(|| Self { node_id, current: current.clone(), queued })
+    }
+
+    /// The higher of each value. A queued fall must not hide what is charged until then.
+    pub(super) fn highest(&self) -> NodeCostParams {
+        let (mut costs, queued) = (self.current.clone(), &self.queued);
+        if queued.profit_margin_percent > costs.profit_margin_percent {
+            costs.profit_margin_percent = queued.profit_margin_percent;
+        }
+        let cost = &mut costs.interval_operating_cost.amount;
+        *cost = queued.interval_operating_cost.amount.max(*cost);
+        costs
     }
 
     /// "margin 20 % -> 95 %, cost 40 nym -> 50 nym", without the part that stays.

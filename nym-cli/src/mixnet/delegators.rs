@@ -34,6 +34,7 @@ const VESTING_CLAIM: &str = "yours is of vesting tokens: use `nym-cli mixnet del
 /// What the contract refuses.
 pub async fn delegate(transactions: &Mixnet<SigningClient>, node_id: NodeId, amount: u128) -> Result<Done, CliError> {
     warn_of_rises(transactions, &[node_id]).await;
+    super::moves::warn_of_redelegations(transactions, node_id, |queued| queued.amount.is_none()).await;
     let coin = coin(amount, transactions.ledger().queries().mix_denom());
     let (client, what) = (transactions.ledger(), format!("delegate {coin} to node {node_id}"));
     let sent = once(client, what, send(|| transactions.delegate(node_id, coin.clone()))).await?;

@@ -72,7 +72,7 @@ pub(crate) async fn list(
         let cost_rise = queued_costs
             .remove(&bond.node_id)
             .and_then(|queued| CostRise::new(bond.node_id, &stake.cost_params, queued));
-        let cost_params = cost_rise.as_ref().map_or(&stake.cost_params, |rise| &rise.queued).clone();
+        let cost_params = cost_rise.as_ref().map_or_else(|| stake.cost_params.clone(), CostRise::highest);
         let coming = NodeRewarding { cost_params, ..stake.clone() };
         let yearly = |role| terms.yearly(&coming, role, performance).filter(|_| !bond.is_unbonding);
         Listed {

@@ -11,7 +11,7 @@ use super::costs::warn_of_rises;
 use super::delegators::{ensure_executed, pending_requests};
 use super::moments::{epoch_end, exit_time, send};
 use crate::journal::once;
-use crate::output::for_people;
+use crate::output::{for_people, say};
 use crate::{CliError, Done};
 
 /// The first version of the contract with [`StakeMsg`] and [`StakeQuery`].
@@ -88,6 +88,23 @@ pub(crate) async fn cancel_parts(
         return Ok(None);
     }
     cancel(mixnet, &moves).await.map(Some)
+}
+
+/// Warns of the account's queued redelegations from a node that `matters` selects. A failed query does not stop the command.
+pub(crate) async fn warn_of_redelegations(
+    mixnet: &Mixnet<SigningClient>,
+    node_id: NodeId,
+    matters: fn(&PendingMove) -> bool,
+) {
+    let moves = pending(mixnet, Some(mixnet.ledger().address())).await.unwrap_or_default();
+    for queued in moves.iter().filter(|queued| queued.node_id == node_id && matters(queued)) {
+        let Some(target) = queued.to_node_id else { continue };
+        let amount = queued.amount.as_ref().map_or_else(|| "all your stake".to_owned(), for_people);
+        say(&format!(
+            "warning: a queued redelegation moves {amount} from node {node_id} to node {target}; to cancel it: nym-cli mixnet \
+             delegators cancel redelegate --mix-id {node_id}"
+        ));
+    }
 }
 
 /// Whether the contract has moves and `complete_exit`.

@@ -101,8 +101,14 @@ impl Stakes {
     }
 
     /// The plans to try, the best first. Only the first one knows of moves, and upstream's contract cannot cancel.
-    pub(super) fn plans(&self, targets: &Targets) -> Vec<Actions> {
-        let mut plans = Vec::from_iter(self.minimum.map(|minimum| self.clone().with_moves(targets, minimum)));
+    pub(super) fn plans(&self, targets: &Targets) -> Result<Vec<Actions>, CliError> {
+        let best = self.minimum.map(|minimum| self.clone().with_moves(targets, minimum)).transpose();
+        let mut plans = Vec::from_iter(best.map_err(|node| {
+            CliError::Refused(format!(
+                "the table conflicts with your queued redelegation from node {node}: wait for the end of the epoch, or run \
+                 `nym-cli mixnet delegators cancel redelegate --mix-id {node}`"
+            ))
+        })?);
         if self.moves.is_empty() {
             for may_cancel in [true, false] {
                 let changing = targets.iter().filter(|(node, (wanted, _))| self.after_epoch(**node) != *wanted);
@@ -111,7 +117,7 @@ impl Stakes {
                 plans.push(actions.collect());
             }
         }
-        plans
+        Ok(plans)
     }
 
     pub(super) fn after_epoch(&self, node: NodeId) -> u128 {
@@ -139,7 +145,8 @@ impl Stakes {
     }
 
     /// Frees what nodes have too much, gives it to those that have too little, and pays only the rest from the balance.
-    fn with_moves(mut self, targets: &Targets, minimum: u128) -> Actions {
+    /// The error is the source of a queued redelegation that makes this impossible.
+    fn with_moves(mut self, targets: &Targets, minimum: u128) -> Result<Actions, NodeId> {
         let mut actions = Actions::new();
         self.cancel_obstacles(targets, &mut actions);
         // For each node, what is free and not yet given away, and its redelegations.
@@ -155,6 +162,8 @@ impl Stakes {
                 self.is_leaving(node) || self.moves.iter().any(|other| other.from == node && other.is_whole);
             if !is_blocked && surplus >= minimum && rest.is_some_and(|rest| rest == 0 || rest >= minimum) {
                 freed.insert(node, (surplus, Vec::new()));
+            } else if let Some(queued) = self.moves.iter().find(|queued| self.prevents_leaving(queued, node, targets)) {
+                return Err(queued.from);
             } else {
                 self.nodes.entry(node).or_default().queued.push(None);
                 actions.entry(node).or_default().push(Action::Undelegate);
@@ -188,7 +197,19 @@ impl Stakes {
             }
             own.extend(redelegations);
         }
-        actions
+        // A whole redelegation takes what the node has at its place in the queue, and other requests change that amount.
+        let is_changed = |node| !self.is_leaving(node) && actions.get(&node).is_some_and(|own| !own.is_empty());
+        match self.moves.iter().find(|queued| queued.is_whole && is_changed(queued.from)) {
+            Some(queued) => Err(queued.from),
+            None => Ok(actions),
+        }
+    }
+
+    /// An undelegation would end a move to a node that the table does not list, or finds nothing before a move arrives.
+    fn prevents_leaving(&self, queued: &Move, node: NodeId, targets: &Targets) -> bool {
+        let is_to_unlisted = queued.from == node && queued.to.is_some_and(|to| !targets.contains_key(&to));
+        let is_first_stake = queued.to == Some(node) && self.stake(node).standing == 0;
+        !self.is_leaving(queued.from) && (is_to_unlisted || is_first_stake)
     }
 
     /// Cancels undelegations and moves that go further than the table. A move to or from a node that it does not list stays.
@@ -315,7 +336,22 @@ mod tests {
             let nodes = [(1, Stake { standing: 100, queued: Vec::new() })].into();
             let stakes = Stakes { nodes, moves: Vec::from_iter(moved), minimum: Some(10) };
             let targets = Targets::from([(1, (wanted[0], None)), (2, (wanted[1], None))]);
-            assert_eq!(stakes.with_moves(&targets, 10), Actions::from_iter(actions), "{wanted:?}");
+            assert_eq!(stakes.with_moves(&targets, 10), Ok(Actions::from_iter(actions)), "{wanted:?}");
+        }
+    }
+
+    #[test]
+    fn a_table_that_conflicts_with_a_redelegation_is_refused() {
+        let queued = |id, to, amount, is_whole| Move { id, from: 1, to, amount, is_whole, behind: 0 };
+        for (added, moves, row) in [
+            (vec![Some(50)], vec![queued(7, Some(2), 150, true)], (1, 20)),
+            (vec![], vec![queued(7, None, 30, false), queued(8, Some(2), 70, true)], (1, 30)),
+            (vec![], vec![queued(7, Some(2), 60, false)], (1, 35)),
+            (vec![], vec![queued(7, Some(2), 60, false)], (2, 20)),
+        ] {
+            let nodes = [(1, Stake { standing: 100, queued: added })].into();
+            let stakes = Stakes { nodes, moves, minimum: Some(10) };
+            assert_eq!(stakes.with_moves(&Targets::from([(row.0, (row.1, None))]), 10), Err(1), "{row:?}");
         }
     }
 }

@@ -40,6 +40,8 @@ async fn stake_is_moved_and_withdrawn_in_parts() {
     let (world, contract) = staked().await;
     let stake = |line: &str, code, words: &str| world.types(4, &format!("mixnet delegators {line}"), code, words);
     stake("redelegate --mix-id 1 --to-mix-id 3", 0, "your delegation moves from node 1 to node 3");
+    stake("undelegate --mix-id 1", 0, "");
+    stake("cancel undelegate --mix-id 1", 0, "a queued redelegation moves all your stake from node 1 to node 3");
     stake("cancel redelegate --mix-id 1", 0, "in block");
     stake("cancel redelegate --mix-id 1", 10, "a queued redelegation");
     stake("undelegate --mix-id 1 --amount 1001nym", 6, "nothing was paid");
@@ -83,7 +85,10 @@ async fn a_queued_rise_is_shown_and_tables_fit_the_terminal() {
     let nodes = format!("mixnet query nodes --nym-api-url {}", world.chain.rpc_url());
     let yearly = || world.asks(&nodes)[0]["expected_yield"].as_str().unwrap().parse::<f64>().unwrap();
     let before = yearly();
-    world.types(1, "mixnet operators nymnode settings update-cost-parameters --profit-margin-percent 95", 0, "");
+    let change = "mixnet operators nymnode settings update-cost-parameters";
+    world.types(1, &format!("{change} --profit-margin-percent 0 --interval-operating-cost 41nym"), 0, "");
+    assert!(yearly() <= before, "a fall that comes with a rise does not count");
+    world.types(1, &format!("{change} --profit-margin-percent 95"), 0, "");
     assert!(yearly() < before);
     let rise = "20 % -> 95 %";
     assert!(world.types(0, &nodes, 0, rise).contains("Identity Key"));
