@@ -6,6 +6,7 @@ mod audit;
 mod epochs;
 mod incentives;
 mod ledger;
+mod limits;
 mod lock_in;
 mod machine;
 mod migration;
