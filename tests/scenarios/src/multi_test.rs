@@ -166,11 +166,6 @@ impl MultiTest {
         self.chain.contract_storage_mut(contract).set(key, value);
     }
 
-    /// Deletes a key of a contract's storage, as if earlier code had never written it.
-    pub fn remove_raw(&mut self, contract: &Addr, key: &[u8]) {
-        self.chain.contract_storage_mut(contract).remove(key);
-    }
-
     /// Lets `seconds` pass with a block every five.
     pub fn run_for(&mut self, seconds: u64) {
         self.advance_time(seconds);
