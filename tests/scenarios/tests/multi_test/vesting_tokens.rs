@@ -271,6 +271,26 @@ impl<'e> World<'e> {
     }
 }
 
+#[test]
+fn no_return_overtakes_one_that_the_vesting_contract_has_not_heard_of() {
+    let (delegate, undelegate, withdraw_unpaid) = (0, 4, 21);
+    let mut engine = MultiTest::default();
+    let mut world = World::new(&mut engine);
+    let owner = world.actors[0].clone();
+    world.send(0, delegate, 1, 1000);
+    world.send(0, delegate, 2, 500);
+    world.epoch(false, 100, &[]);
+    for (node, deaf) in [(1, true), (2, false)] {
+        world.send(0, undelegate, node, 0);
+        world.deaf(deaf);
+        world.epoch(false, 100, &[]);
+        world.deaf(false);
+    }
+    assert_eq!(world.vesting.standing(&owner)[2], 1500);
+    world.send(0, withdraw_unpaid, 0, 0);
+    assert_eq!(world.vesting.standing(&owner)[2], 0);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: CASES, max_shrink_iters: 400, failure_persistence: None, ..ProptestConfig::default() })]
 
