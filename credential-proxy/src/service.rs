@@ -1,5 +1,6 @@
 //! Starting and stopping, and what all parts share.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -51,6 +52,8 @@ pub(crate) struct Proxy {
     pub(crate) database: Database,
     pub(crate) buyer: Buyer<SigningClient, HttpApis>,
     pub(crate) chain: QueryClient,
+    /// Each RPC endpoint alone, so that their answers can be compared.
+    pub(crate) endpoints: Vec<QueryClient>,
     pub(crate) address: AccountId,
     pub(crate) denom: String,
     /// Base units of one NYM.
@@ -123,6 +126,9 @@ impl Service {
 impl Proxy {
     pub(crate) async fn open(folder: &Path, network: &Network, mut config: Config) -> Result<Self> {
         let chain = QueryClient::from_network(network).map_err(|error| Error::setup(Exit::Network, error))?;
+        let urls: BTreeSet<_> = network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone()).collect();
+        let alone = |rpc_url| QueryClient::connect(nyxd_client::Config { rpc_url, ..chain.config().clone() });
+        let endpoints = urls.into_iter().filter_map(|url| alone(url).ok()).collect();
         let missing =
             || Error::setup(Exit::Secret, "there is no wallet to pay with: set NYM_CREDENTIAL_PROXY_MNEMONIC");
         let words = config.mnemonic.take().or(Secret::credential("mnemonic")?).ok_or_else(missing)?;
@@ -149,6 +155,7 @@ impl Proxy {
             database,
             buyer: Buyer::new(store, ecash, dkg, HttpApis::new(PATIENCE).map_err(no_http)?),
             chain,
+            endpoints,
             address,
             denom: denom.base.clone(),
             unit: 10_u64.saturating_pow(denom.display_exponent),
