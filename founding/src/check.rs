@@ -2,6 +2,7 @@
 
 mod chain;
 mod contracts;
+pub(crate) mod votes;
 
 use nym_network::Network;
 use nyxd_client::{ClientError, QueryClient};
@@ -66,6 +67,7 @@ pub async fn check(network: &Network, founding: Option<&Founding>) -> Result<Vec
         finding("roles", checker.roles().await),
         finding("signers", checker.signers().await),
     ]);
+    findings.extend(checker.votes().await.map(|checked| finding("chain votes", checked)));
     Ok(findings)
 }
 

@@ -19,6 +19,7 @@ use crate::plan::{DEPLOYER_FEES, Plan, base_units, canonical, field};
 
 /// Seconds for which a validator can be down before it is jailed.
 const TOLERATED_DOWNTIME: u64 = 12 * 3600;
+const TWO_THIRDS: &str = "0.666666666000000000";
 
 /// A plan and its verified join files. The genesis carries them, under `app_state.nym_founding`, which the chain ignores.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -299,7 +300,7 @@ impl Founding {
         let deposit = |parts: u128| json!([coin(base_units(self.plan.funds.validator_stake) / parts, STAKE_DENOM)]);
         let uploaders = self.operators().filter(|operator| operator.validator.is_some() || operator.signer.is_some());
         let uploaders: Vec<_> = uploaders.map(|operator| &operator.address).collect();
-        vec![
+        let mut rules = vec![
             ("/mint/minter/inflation", zero.clone()),
             ("/mint/params/inflation_rate_change", zero.clone()),
             ("/mint/params/inflation_max", zero.clone()),
@@ -314,7 +315,17 @@ impl Founding {
             ("/protocolpool/params/enabled_distribution_denoms", json!([DENOM, STAKE_DENOM])),
             ("/interchainaccounts/host_genesis_state/params/host_enabled", json!(false)),
             ("/wasm/params/code_upload_access", json!({"permission": "AnyOfAddresses", "addresses": uploaders})),
-        ]
+        ];
+        // A vote can replace any contract, so it needs what the quorum needs: two thirds, and the delay.
+        if self.plan.format > 1 {
+            rules.extend([
+                ("/gov/params/quorum", json!(TWO_THIRDS)),
+                ("/gov/params/threshold", json!(TWO_THIRDS)),
+                ("/gov/params/expedited_threshold", json!("0.750000000000000000")),
+                ("/gov/params/expedited_voting_period", json!(self.plan.quorum.delay)),
+            ]);
+        }
+        rules
     }
 
     /// With the code in the genesis, its hash covers the contracts and the deployer needs no right to upload.
@@ -356,9 +367,8 @@ mod tests {
     use super::*;
     use crate::{Draft, Home, Roles};
 
-    /// Operators may run different builds, and later releases check earlier foundings.
-    #[test]
-    fn format_1_always_gives_the_same_genesis_and_deployment() {
+    /// The genesis and the deployment of a small network, whose plan is edited.
+    fn founded(edit: fn(String) -> String) -> [Vec<u8>; 2] {
         let folder = tempfile::tempdir().unwrap();
         let path = |name: &str| folder.path().join(name);
         let key = |index| AccountKey::from_mnemonic(&format!("{}about", "abandon ".repeat(11)), index, "n").unwrap();
@@ -371,7 +381,7 @@ mod tests {
         }
         let mut draft = Draft::new("test", key(0).address().clone());
         (draft.validators, draft.signers, draft.nodes) = (1, 1, 5);
-        fs::write(path("plan.toml"), draft.write(folder.path(), SystemTime::UNIX_EPOCH).unwrap()).unwrap();
+        fs::write(path("plan.toml"), edit(draft.write(folder.path(), SystemTime::UNIX_EPOCH).unwrap())).unwrap();
         let plan = Plan::read(&path("plan.toml")).unwrap();
         let joins = (1..=5).map(|index| {
             let url = (index == 1).then(|| "https://one.example/".parse().unwrap());
@@ -388,10 +398,33 @@ mod tests {
         let code_ids = CONTRACTS.iter().map(|contract| contract.name).zip(1..).collect();
         let messages = founding.deployment().unwrap().at_once(key(0).address(), &code_ids).unwrap();
         let deployment = messages.into_iter().flat_map(|message| message.value).collect();
+        [founding.genesis(folder.path()).unwrap(), deployment]
+    }
+
+    /// Operators may run different builds, and later releases check earlier foundings.
+    #[test]
+    fn format_1_always_gives_the_same_genesis_and_deployment() {
+        let founded = founded(|plan| plan.replace("format = 2", "format = 1").replace("\"4days\"", "\"2days\""));
         assert_eq!(
-            [founding.genesis(folder.path()).unwrap(), deployment]
-                .map(|bytes| hex::encode(&Sha256::digest(bytes)[..16])),
+            founded.map(|bytes| hex::encode(&Sha256::digest(bytes)[..16])),
             ["743d48c2a2c86d36b4791a9077632f5c", "858edb5bc2dc5cb3d6d5f7ba33101adf"]
         );
+    }
+
+    #[test]
+    fn the_validators_need_two_thirds_and_the_delay() {
+        let genesis: Value = serde_json::from_slice(&founded(|plan| plan)[0]).unwrap();
+        let rules = ["quorum", "threshold", "voting_period", "expedited_voting_period"]
+            .map(|name| genesis["app_state"]["gov"]["params"][name].clone());
+        assert_eq!(rules, [TWO_THIRDS, TWO_THIRDS, "345600s", "259200s"]);
+    }
+
+    #[test]
+    fn other_spellings_of_a_plan_give_the_same_genesis() {
+        let respelt = founded(|plan| {
+            let plan = plan.replace("\"0.666666666\"", "\"2/3\"").replace("\"3days\"", "\"3 Days\"");
+            plan.replace("\"1970-01-01T00:00:00Z\"", "1970-01-01T01:00:00+01:00")
+        });
+        assert!(respelt == founded(|plan| plan));
     }
 }

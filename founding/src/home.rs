@@ -12,7 +12,7 @@ use rand::RngCore;
 use rand::rngs::OsRng;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
-use toml_edit::{DocumentMut, Item, Table, value};
+use toml_edit::{Array, DocumentMut, Item, Table, value};
 use zeroize::Zeroizing;
 
 use crate::error::{Result, invalid};
@@ -23,6 +23,7 @@ const CONSENSUS_KEY: &str = "config/priv_validator_key.json";
 const NODE_KEY: &str = "config/node_key.json";
 const SIGNING_STATE: &str = "data/priv_validator_state.json";
 const GENESIS: &str = "config/genesis.json";
+const PUBLIC_QUERY_GAS: &str = "10000000";
 
 /// A `nyxd` home. Files that are written into it belong to its owner, so root can prepare it for a service's user.
 #[derive(Clone, Debug)]
@@ -62,10 +63,14 @@ impl Home {
         let mut config = self.settings("config/config.toml", include_str!("../../deploy/config/nyxd-config.toml"))?;
         config["p2p"]["persistent_peers"] = value(peers.join(","));
         config["consensus"]["timeout_commit"] = value(String::from(founding.plan.chain.block_time));
+        let mut app = self.settings("config/app.toml", include_str!("../../deploy/config/nyxd-app.toml"))?;
         if let Some(name) = self.validator(founding)? {
             config["moniker"] = value(name);
+        } else {
+            // It may serve the public: browsers need CORS, and no query may run without end.
+            config["rpc"]["cors_allowed_origins"] = value(Array::from_iter(["*"]));
+            app["query-gas-limit"] = value(PUBLIC_QUERY_GAS);
         }
-        let app = self.settings("config/app.toml", include_str!("../../deploy/config/nyxd-app.toml"))?;
         self.write("config/config.toml", config.to_string().as_bytes(), write_public)?;
         self.write("config/app.toml", app.to_string().as_bytes(), write_public)?;
         // Last, so that an interrupted run is repeated.

@@ -15,6 +15,7 @@ use crate::home::Home;
 use crate::parameters::PREFIX;
 use crate::plan::{NAME_RULE, Plan, canonical, is_name};
 use crate::validator::{Gentx, Validator};
+use crate::values::Reach;
 
 const P2P_PORT: u16 = 26656;
 
@@ -71,13 +72,20 @@ impl Join {
             signer,
             node,
         };
+        if let Some((url, _)) = operator.addresses().find(|(_, reach)| *reach == Reach::Nobody) {
+            return Err(invalid(
+                "the address",
+                url,
+                "nobody can reach it: write one URL with the server's public name",
+            ));
+        }
         if let Some((host, home)) = validator {
             let endpoint = if is_endpoint(&host) { host.clone() } else { format!("{host}:{P2P_PORT}") };
-            if !is_endpoint(&endpoint) {
+            if !is_endpoint(&endpoint) || reach_of_endpoint(&endpoint) == Reach::Nobody {
                 return Err(invalid(
                     "the validator's host",
                     host,
-                    "write HOST or HOST:PORT, an IPv6 address in brackets",
+                    "write HOST or HOST:PORT with the server's public name or address, an IPv6 address in brackets",
                 ));
             }
             let (node_id, consensus_key) = home.keys()?;
@@ -101,7 +109,15 @@ impl Join {
             return Err(invalid("the join file", path.display(), "it is empty: its operator has to join again"));
         }
         serde_json::from_str(&text).map_err(|error| {
-            invalid("the join file", path.display(), format!("{error}; `nym-cli network join` makes one"))
+            let advice = if text.contains("mnemonic") {
+                "it holds a mnemonic, so whoever has seen the file can use that account: join again with a new key, and \
+                 save only standard output"
+            } else if text.contains(['`', '“', '”', '\u{a0}']) {
+                "a chat program has changed it: send it as a file"
+            } else {
+                "`nym-cli network join` makes one"
+            };
+            invalid("the join file", path.display(), format!("{error}; {advice}"))
         })
     }
 
@@ -149,6 +165,21 @@ impl Operator {
         Ok(Gentx { plan, moniker: &self.name, account: &self.address, key: self.key()?, validator })
     }
 
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let warnings = self.addresses().filter_map(|(address, reach)| match reach {
+            Reach::Everybody => None,
+            Reach::Local => Some(format!("{address} of {} is a local address, which others cannot reach", self.name)),
+            Reach::Nobody => Some(format!("nobody can reach {address}, so {} has to join again", self.name)),
+        });
+        warnings.collect()
+    }
+
+    fn addresses(&self) -> impl Iterator<Item = (String, Reach)> {
+        let urls = self.rpc.iter().chain(&self.signer).map(|url| (nyxd_client::redacted(url), Reach::of_url(url)));
+        let peer = self.validator.iter().filter_map(|validator| validator.peer.split_once('@'));
+        urls.chain(peer.map(|(_, endpoint)| (endpoint.to_owned(), reach_of_endpoint(endpoint))))
+    }
+
     pub(crate) fn refused(&self, reason: impl ToString) -> FoundingError {
         invalid("the operator", &self.name, reason)
     }
@@ -175,6 +206,10 @@ fn is_public(url: &Url) -> bool {
         && url.password().is_none()
         && url.query().is_none()
         && url.fragment().is_none()
+}
+
+fn reach_of_endpoint(endpoint: &str) -> Reach {
+    endpoint.rsplit_once(':').map_or(Reach::Nobody, |(host, _)| Reach::of_host(host))
 }
 
 /// `HOST:PORT`. It goes into every validator's list of peers, so nothing else may hide in it.

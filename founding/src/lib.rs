@@ -14,6 +14,7 @@ mod join;
 mod parameters;
 mod plan;
 mod validator;
+mod values;
 
 pub use check::{Finding, Verdict, check};
 pub use contracts::{
@@ -26,3 +27,32 @@ pub use home::Home;
 pub use join::{Join, Roles};
 pub use parameters::{LEAST_NODES, PREFIX, Parameters, SCALARS_OF_A_KEY, objection_to_threshold, places};
 pub use plan::{Draft, Plan};
+
+/// For this project's programs alone. These items may change in any release.
+#[cfg(feature = "internals")]
+pub mod internals {
+    pub use crate::check::votes::ChainProposal;
+    pub use crate::values::{EPOCH_SECS, MAX_PLACES, duration, share, weakness_of_threshold};
+
+    /// What `nym-cli network` tells founders besides its results.
+    pub mod advice {
+        use std::time::SystemTime;
+
+        use crate::{Founding, Join, Plan};
+
+        /// Doubtful values of a plan.
+        pub fn on_plan(plan: &Plan) -> Vec<String> {
+            plan.warnings()
+        }
+
+        /// Addresses of an operator that not everybody can reach.
+        pub fn on_join(join: &Join) -> Vec<String> {
+            join.operator.warnings()
+        }
+
+        /// When the chain makes its first block at the earliest.
+        pub fn genesis_time(founding: &Founding) -> Option<SystemTime> {
+            humantime::parse_rfc3339(&founding.plan.chain.genesis_time).ok()
+        }
+    }
+}

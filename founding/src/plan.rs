@@ -1,6 +1,7 @@
 //! The plan: what the founders agree on before anybody joins.
 
 use std::collections::BTreeMap;
+use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
@@ -9,16 +10,33 @@ use cosmwasm_std::Decimal;
 use nyxd_client::mixnet::contract::types::RewardedSetParams;
 use nyxd_client::multisig::contract::state::Rules;
 use nyxd_client::{AccountId, parse_address};
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
 use sha2::{Digest, Sha256};
 use url::Url;
 
 use crate::contracts::{CONTRACTS, Wasm};
 use crate::error::{FoundingError, Result, invalid};
 use crate::parameters::{LEAST_NODES, PREFIX, Parameters, TOKEN, objection_to_threshold, places, whole};
+use crate::values::{self, EPOCH_SECS, MAX_PLACES, Reach, weakness_of_threshold};
 
 /// Of plans, join files and the genesis that follows from them. Whatever changes a byte of that genesis needs a new one.
-pub(crate) const FORMAT: u32 = 1;
+pub(crate) const FORMAT: u32 = 2;
+/// Accounts of `nyxd`'s modules. A genesis that funds one cannot start.
+const MODULES: [&str; 12] = [
+    "bonded_tokens_pool",
+    "distribution",
+    "fee_collector",
+    "gov",
+    "interchainaccounts",
+    "mint",
+    "nft",
+    "not_bonded_tokens_pool",
+    "protocolpool",
+    "protocolpool_escrow",
+    "transfer",
+    "wasm",
+];
 const DAY: u64 = 86_400;
 /// Keeps every sum of amounts within the contracts' decimals.
 const MOST_TOKENS: u64 = 10_000_000_000;
@@ -29,7 +47,7 @@ pub(crate) const DEPLOYER_FEES: u64 = 10;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Plan {
-    format: u32,
+    pub(crate) format: u32,
     pub(crate) name: String,
     pub(crate) deployer: String,
     pub(crate) operators: Operators,
@@ -52,6 +70,7 @@ pub(crate) struct Operators {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Chain {
     pub(crate) id: String,
+    #[serde(deserialize_with = "genesis_time")]
     pub(crate) genesis_time: String,
     pub(crate) block_time: Period,
     pub(crate) voting_period: Period,
@@ -87,6 +106,7 @@ pub(crate) struct Mixnet {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Quorum {
+    #[serde(deserialize_with = "share")]
     threshold: Decimal,
     pub(crate) voting_period: Period,
     pub(crate) delay: Period,
@@ -104,7 +124,7 @@ impl TryFrom<String> for Period {
     type Error = &'static str;
 
     fn try_from(text: String) -> std::result::Result<Self, Self::Error> {
-        let period = humantime::parse_duration(&text).ok().filter(|period| period.subsec_nanos() == 0);
+        let period = values::duration(&text).ok().filter(|period| period.subsec_nanos() == 0);
         period.map(|period| Self(period.as_secs())).ok_or("write whole seconds with a unit, such as 90s, 1h or 3days")
     }
 }
@@ -113,6 +133,33 @@ impl From<Period> for String {
     fn from(Period(seconds): Period) -> Self {
         format!("{seconds}s")
     }
+}
+
+fn share<'de, D: Deserializer<'de>>(deserializer: D) -> std::result::Result<Decimal, D::Error> {
+    values::share(&String::deserialize(deserializer)?).map_err(D::Error::custom)
+}
+
+/// RFC 3339 in UTC stays as it is written, because the plan's hash covers it. Other forms are converted to that.
+fn genesis_time<'de, D: Deserializer<'de>>(deserializer: D) -> std::result::Result<String, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged, expecting = "write a time, such as \"2030-01-31T12:00:00Z\"")]
+    enum Written {
+        Text(String),
+        /// TOML passes a time without quotes as a map with one entry.
+        Time(BTreeMap<String, String>),
+    }
+    let text = match Written::deserialize(deserializer)? {
+        Written::Text(text) => text,
+        Written::Time(entry) => entry.into_values().collect(),
+    };
+    if humantime::parse_rfc3339(&text).is_ok() {
+        return Ok(text);
+    }
+    let seconds = nym_input::unix_seconds(&text).map_err(|error| D::Error::custom(format!("genesis_time: {error}")))?;
+    let mut converted = String::new();
+    let time = humantime::format_rfc3339_seconds(SystemTime::UNIX_EPOCH + Duration::from_secs(seconds));
+    write!(converted, "{time}").map_err(|_| D::Error::custom("genesis_time is after the year 9999"))?;
+    Ok(converted)
 }
 
 /// What a new plan is made from.
@@ -143,6 +190,8 @@ impl Draft {
         let Self { name, deployer, validators, signers, nodes } = self;
         require_name("name", name)?;
         let RewardedSetParams { entry_gateways, exit_gateways, mixnodes, standby } = places((*nodes).min(1000));
+        let gateways = entry_gateways + exit_gateways;
+        let (entry_gateways, exit_gateways) = (gateways.div_ceil(2), gateways / 2);
         let Parameters { node_version, threshold, .. } = Parameters::default();
         let mut checksums = String::new();
         for contract in &CONTRACTS {
@@ -189,7 +238,35 @@ impl Plan {
         require_format(nym_keyfiles::settings::read::<Versioned>(path).map_err(syntax)?.format)?;
         let plan: Self = nym_keyfiles::settings::read(path).map_err(syntax)?;
         plan.validate()?;
+        plan.refuse_mistakes()?;
         Ok(plan)
+    }
+
+    /// Mistakes that an earlier release let through. A genesis that has one must still be readable, so they are no part of
+    /// [`Self::validate`].
+    fn refuse_mistakes(&self) -> Result<()> {
+        for module in MODULES {
+            let account = AccountId::new(PREFIX, &Sha256::digest(module)[..20]).expect("20 bytes are an address");
+            if self.funds.accounts.contains_key(account.as_ref()) {
+                let reason = format!("it is the account of the chain's {module} module, which a genesis cannot fund");
+                return Err(field(&format!("funds.accounts.{account}"), reason));
+            }
+        }
+        let is_usable = |url: &Url| matches!(url.scheme(), "http" | "https") && Reach::of_url(url) != Reach::Nobody;
+        if self.mixnet.exit_policy.as_ref().is_some_and(|url| !is_usable(url)) {
+            return Err(field("mixnet.exit_policy", "write a URL that begins with https:// or http://"));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let threshold = weakness_of_threshold(self.quorum.threshold, self.operators.signers.into());
+        let format = (self.format < FORMAT).then(|| {
+            format!(
+                "with format 1, a third of the validators can replace the contracts in a day: write format = {FORMAT}"
+            )
+        });
+        threshold.into_iter().chain(format).collect()
     }
 
     /// SHA-256 of its values, in hex. Comments, order and spelling do not count.
@@ -255,12 +332,17 @@ impl Plan {
             tokens("funds.validator", funds.validator, 10, ": a validator pays fees for its votes"),
             tokens("funds.signer", funds.signer, 1000, ": a signer pays fees in every epoch and ceremony"),
             tokens("funds.node", funds.node, 120, ": a pledge is at least 100 NYM, and there are fees"),
-            seconds("mixnet.epoch", mixnet.epoch, 20 * block..=DAY, ": at least twenty blocks"),
+            seconds(
+                "mixnet.epoch",
+                mixnet.epoch,
+                EPOCH_SECS.start() * block..=*EPOCH_SECS.end(),
+                ": at least twenty blocks",
+            ),
             number("mixnet.key_validity_epochs", mixnet.key_validity_epochs, 3..=720, ""),
-            number("mixnet.entry_gateways", mixnet.entry_gateways, 1..=1000, ""),
-            number("mixnet.exit_gateways", mixnet.exit_gateways, 1..=1000, ""),
-            number("mixnet.mixnodes", mixnet.mixnodes, 3..=999, ""),
-            number("mixnet.standby", mixnet.standby, 0..=1000, ""),
+            number("mixnet.entry_gateways", mixnet.entry_gateways, 1..=MAX_PLACES.into(), ""),
+            number("mixnet.exit_gateways", mixnet.exit_gateways, 1..=MAX_PLACES.into(), ""),
+            number("mixnet.mixnodes", mixnet.mixnodes, 3..=MAX_PLACES.into(), ""),
+            number("mixnet.standby", mixnet.standby, 0..=MAX_PLACES.into(), ""),
             tokens("mixnet.staking_supply", mixnet.staking_supply, 1000, ""),
             seconds("quorum.voting_period", quorum.voting_period, Rules::SHORTEST_VOTE_SECS..=Rules::LONGEST_SECS, ""),
             seconds(
@@ -277,6 +359,11 @@ impl Plan {
                 name,
                 format!("it is {value}{unit}, and must be {} to {}{why}", range.start(), range.end()),
             ));
+        }
+        // An expedited vote lasts as long as the delay, and the chain wants an ordinary one to be longer.
+        if self.format > 1 && chain.voting_period.0 <= quorum.delay.0 {
+            let reason = "it must be longer than quorum.delay, because the validators can replace the contracts too";
+            return Err(field("chain.voting_period", reason));
         }
         if !mixnet.mixnodes.is_multiple_of(3) {
             return Err(field("mixnet.mixnodes", "it must be a multiple of 3, for three equal layers"));
@@ -331,10 +418,13 @@ fn require_name(name: &str, value: &str) -> Result<()> {
 }
 
 fn require_format(format: u32) -> Result<()> {
-    if format == FORMAT {
+    if (1..=FORMAT).contains(&format) {
         return Ok(());
     }
-    Err(field("format", format!("this release reads format {FORMAT}, not {format}: install the coordinator's release")))
+    Err(field(
+        "format",
+        format!("this release reads formats 1 to {FORMAT}, not {format}: install the coordinator's release"),
+    ))
 }
 
 pub(crate) fn field(name: &str, reason: impl ToString) -> FoundingError {

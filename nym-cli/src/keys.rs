@@ -97,7 +97,7 @@ impl Keyring {
             let Some(name) = file.to_str().and_then(|file| file.strip_suffix(EXTENSION)) else { continue };
             match self.path(name).and_then(|_| self.get(name)) {
                 Ok(key) => keys.push(key),
-                Err(error) => say(&format!("warning: {error}")),
+                Err(error) => say(&format!("warning: {} is left out: {error}", self.0.join(&file).display())),
             }
         }
         keys.sort_by(|one, other| one.name.cmp(&other.name));

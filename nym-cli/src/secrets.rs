@@ -80,6 +80,9 @@ impl SecretSource {
 
     /// The mnemonic, which may also be piped in, as for `nyxd keys add --recover`.
     pub(crate) fn words_or_stdin(&self) -> Result<Zeroizing<String>, CliError> {
+        if self.has_words() && self.words.is_none() && self.file.is_none() {
+            crate::output::progress(&format!("note: the mnemonic is that of ${VARIABLE}, not of standard input"));
+        }
         if self.has_words() || std::io::stdin().is_terminal() { self.words() } else { read_file(Path::new("-")) }
     }
 

@@ -192,7 +192,7 @@ impl Session {
     pub fn address_or_own(&self, given: Option<&str>) -> Result<AccountId, CliError> {
         let prefix = self.network()?.details.chain_details.bech32_account_prefix;
         match given {
-            Some(address) => Ok(nyxd_client::parse_address(address, &prefix)?),
+            Some(address) => Ok(nyxd_client::parse_address(address.trim(), &prefix)?),
             None => Ok(self.secret.account(&prefix)?.0),
         }
     }

@@ -15,6 +15,7 @@ use crate::output::{Output, moment, table};
 /// # Errors
 /// [`CliError::Value`] for what is no hash, [`CliError::NotFound`] while it is in no block.
 pub async fn get(queries: &QueryClient, hash: &str) -> Result<Transaction, CliError> {
+    let hash = hash.trim().trim_start_matches("0x");
     let digits = hash.chars().filter(char::is_ascii_hexdigit).count();
     // The library fills a shorter one up with zeros.
     let parsed: Hash = (if hash.len() == 64 { hash } else { "" })

@@ -99,7 +99,7 @@ plan_and_join() {
     type_on "coordinator: plan" coordinator
     on user nym-cli keys add user >"$lab/user/typed.log" 2>&1
     sed -i -e 's/^block_time = .*/block_time = "2s"/; s/^epoch = .*/epoch = "1m"/; s/^delay = .*/delay = "2m"/' \
-        -e "s/^voting_period = \"2days\"/voting_period = \"3m\"/; /^\[funds.accounts\]/a $(account_of user) = 1000000" "$plan"
+        -e "s/^voting_period = \"4days\"/voting_period = \"3m\"/; /^\[funds.accounts\]/a $(account_of user) = 1000000" "$plan"
     for host in "${founders[@]}"; do cp "$plan" "$(home "$host")"; done
     type_on "validator: join" "${validators[@]}"
     type_on "RPC operator: join" "${rpcs[@]}"

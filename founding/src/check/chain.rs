@@ -44,26 +44,43 @@ impl Checker<'_> {
 
     pub(super) async fn chain_rules(&self) -> Checked {
         let mut report = Report::default();
-        if self.chain.application().await?.data == "nyxlet" {
+        if is_nyxlet(&self.chain).await? {
             report.warnings.push("this is nyxlet, a development chain with one owner".to_owned());
             return Ok(report);
         }
         let consensus =
             self.chain.rpc().latest_consensus_params().await.map_err(|error| unreadable("consensus_params", error))?;
-        let wasm: wasm::QueryParamsResponse = self.params("/cosmwasm.wasm.v1.Query/Params").await?;
-        let slashing: slashing::QueryParamsResponse = self.params("/cosmos.slashing.v1beta1.Query/Params").await?;
+        let wasm: wasm::QueryParamsResponse = query(&self.chain, "/cosmwasm.wasm.v1.Query/Params", &()).await?;
+        let slashing: slashing::QueryParamsResponse =
+            query(&self.chain, "/cosmos.slashing.v1beta1.Query/Params", &()).await?;
         let upload = wasm.params.and_then(|params| params.code_upload_access).unwrap_or_default().permission();
         judge(consensus.consensus_params.block.max_gas, upload, &slashing.params.unwrap_or_default())
     }
+}
 
-    async fn params<Answer: Message + Default>(&self, path: &'static str) -> Result<Answer, ClientError> {
-        let answer = self.chain.rpc().abci_query(Some(path.into()), Vec::new(), None, false).await;
-        let answer = answer.map_err(|error| unreadable(path, error))?;
-        if answer.code.is_err() {
-            return Err(unreadable(path, answer.log));
-        }
-        Answer::decode(answer.value.as_slice()).map_err(|error| unreadable(path, error))
+pub(super) async fn is_nyxlet(chain: &QueryClient) -> Result<bool, ClientError> {
+    Ok(chain.application().await?.data == "nyxlet")
+}
+
+pub(super) async fn query<Answer: Message + Default>(
+    chain: &QueryClient,
+    path: &'static str,
+    request: &impl Message,
+) -> Result<Answer, ClientError> {
+    query_bytes(chain, path, request.encode_to_vec()).await
+}
+
+pub(super) async fn query_bytes<Answer: Message + Default>(
+    chain: &QueryClient,
+    path: &'static str,
+    request: Vec<u8>,
+) -> Result<Answer, ClientError> {
+    let answer = chain.rpc().abci_query(Some(path.into()), request, None, false).await;
+    let answer = answer.map_err(|error| unreadable(path, error))?;
+    if answer.code.is_err() {
+        return Err(unreadable(path, answer.log));
     }
+    Answer::decode(answer.value.as_slice()).map_err(|error| unreadable(path, error))
 }
 
 fn judge(max_gas: i64, upload: AccessType, slashing: &slashing::Params) -> Checked {

@@ -11,7 +11,7 @@ use futures::{StreamExt, TryStreamExt};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::group::Group;
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::mixnet::contract::types::Role;
+use nyxd_client::mixnet::contract::types::{PendingIntervalEventKind, Role};
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{AccountId, ClientError, Code, Contract, Hash, http_builder, innermost, redacted};
 use serde_json::json;
@@ -22,12 +22,13 @@ use super::{Checked, Checker, Report};
 use crate::contracts::{CONTRACTS, can_govern, deployed, stored, version};
 use crate::deployment::{Deployment, broken_links};
 use crate::parameters::{DENOM, TOKEN, shares_needed, votes_needed};
+use crate::values::weakness_of_votes;
 
 const OPTIONAL: [&str; 3] = ["monitors", "names", "services"];
 const LEAST_SIGNER_BALANCE: u128 = 10 * TOKEN;
 
 impl Checker<'_> {
-    fn contract<M>(&self, name: &str) -> Contract<M> {
+    pub(super) fn contract<M>(&self, name: &str) -> Contract<M> {
         Contract::new(self.chain.clone(), self.addresses[name].clone())
     }
 
@@ -145,10 +146,15 @@ impl Checker<'_> {
             "no delay is set for `propose_admin_action`: run `nym-cli quorum propose periods`",
         );
         let delay = Duration::from_secs(rules.unwrap_or_default().delay_secs);
-        let (epoch, shown) =
+        let (mut epoch, shown) =
             (mixnet.current_interval().await?.interval.epoch_length(), humantime::format_duration(delay));
+        for queued in mixnet.pending_interval_events().try_collect::<Vec<_>>().await? {
+            if let PendingIntervalEventKind::UpdateIntervalConfig { epoch_duration_secs, .. } = queued.event.kind {
+                epoch = epoch.max(Duration::from_secs(epoch_duration_secs));
+            }
+        }
         report.fail_if(
-            delay < 2 * epoch,
+            delay < epoch.saturating_mul(2),
             format!("the delay of {shown} is shorter than the two epochs that stakers need to leave"),
         );
         report.or(format!("migrations and changes to money wait {shown}"))
@@ -165,7 +171,10 @@ impl Checker<'_> {
         };
         let (mut report, shares) = (Report::default(), shares_needed(members));
         report.fail_if(votes > shares, format!("a vote needs {votes} of {members} members, but tickets only {shares}"));
-        report.fail_if(2 * votes <= members, format!("{votes} of {members} members decide, which is no majority"));
+        let weakness = weakness_of_votes(votes, members);
+        report
+            .failures
+            .extend(weakness.map(|weakness| format!("{weakness} with `nym-cli quorum propose threshold 2/3`")));
         report.warn_if(members < 3, "with fewer than three members, the quorum stops when one does");
         report.or(format!("{votes} of {members} members decide"))
     }

@@ -99,7 +99,7 @@ impl Command {
             }
             Self::Send { recipient, amount, denom, memo } => {
                 let client = session.signing()?;
-                let recipient = client.queries().address(&recipient)?;
+                let recipient = client.queries().address(recipient.trim())?;
                 let coin = session.coin_in(amount, denom)?;
                 Output::of(&account::send(&client, &recipient, coin, &memo).await?)
             }

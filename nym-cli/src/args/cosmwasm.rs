@@ -136,12 +136,12 @@ impl Command {
             Self::Migrate { contract_address, code_id, init_message, memo } => {
                 let message = message::read(&init_message)?;
                 let client = session.signing()?;
-                let contract = client.queries().address(&contract_address)?;
+                let contract = client.queries().address(contract_address.trim())?;
                 Output::of(&Receipt::from(&client.migrate(&contract, code_id, &message, &memo).await?))
             }
             Self::SetAdmin { contract_address, new_admin, force, memo } => {
                 let queries = session.queries()?;
-                let (contract, admin) = (queries.address(&contract_address)?, queries.address(&new_admin)?);
+                let (contract, admin) = (queries.address(contract_address.trim())?, queries.address(new_admin.trim())?);
                 if !force {
                     let multisig = session.network()?.details.contracts.multisig_contract_address;
                     cosmwasm::admin::ensure_can_act(&queries, &admin, multisig.as_deref()).await?;
@@ -150,7 +150,7 @@ impl Command {
                 Output::of(&Done::new(format!("only {admin} can migrate {contract} from now on"), &sent))
             }
             Self::ClearAdmin { contract_address, yes, memo } => {
-                let contract = session.queries()?.address(&contract_address)?;
+                let contract = session.queries()?.address(contract_address.trim())?;
                 if !yes && Mode::sends() {
                     confirm(&format!("Nobody will ever be able to migrate {contract}, even to fix a bug. Continue?"))?;
                 }
@@ -160,7 +160,7 @@ impl Command {
             Self::Execute { contract_address, json_args, funds, funds_denom, memo } => {
                 let message = message::read(&json_args)?;
                 let client = session.signing()?;
-                let contract = client.queries().address(&contract_address)?;
+                let contract = client.queries().address(contract_address.trim())?;
                 let funds = funds.map(|amount| session.coin_in(amount, funds_denom)).transpose()?;
                 let what = describe(&format!("execute {contract}"), message.get(), funds.as_ref(), &memo);
                 let execution = client.execute(&contract, &message, funds.into_iter().collect(), &memo);
@@ -168,12 +168,12 @@ impl Command {
             }
             Self::Query { contract_address, json_args } => {
                 let (question, queries) = (message::read(&json_args)?, session.queries()?);
-                let contract = queries.address(&contract_address)?;
+                let contract = queries.address(contract_address.trim())?;
                 Output::json(&cosmwasm::query_text(&queries, &contract, question.get()).await?)
             }
             Self::RawContractState { contract, output_file } => {
                 let queries = session.queries()?;
-                let entries = cosmwasm::raw_state(&queries, &queries.address(&contract)?).await?;
+                let entries = cosmwasm::raw_state(&queries, &queries.address(contract.trim())?).await?;
                 let Some(path) = output_file else { return Output::json(&entries) };
                 let text = serde_json::to_vec(&entries).map_err(|reason| CliError::value("the state", "", reason))?;
                 std::fs::write(&path, text).map_err(failed("write", &path))?;

@@ -3,24 +3,26 @@
 mod code;
 mod registry;
 
+use std::fs::File;
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use clap::{Args, Subcommand};
+use nym_founding::internals::{advice, duration};
 use nym_founding::{Draft, Finding, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm};
-use nym_input::Kind;
 use nym_io::health;
 use nym_io::http::{BodyError, read_body, send};
 use nym_keyfiles::{failed, write_public};
 use nym_network::Network;
-use nyxd_client::{AccountKey, ClientError, QueryClient, http_builder, innermost, redacted};
+use nyxd_client::{AccountKey, ClientError, QueryClient, http_builder, innermost, machine_time, redacted};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use url::Url;
 
 use super::Ran;
 use crate::keys::Keyring;
-use crate::output::{Output, progress, say, table};
+use crate::output::{Output, moment, progress, say, table};
 use crate::{CliError, Receipt, Session, account};
 
 const LARGEST_DOWNLOAD: usize = 64 << 20;
@@ -70,7 +72,7 @@ pub(super) enum Command {
         /// The network's genesis, to check the deployment against its plan too
         genesis: Option<PathBuf>,
         /// Repeat until all checks pass, for at most this long, like 90m
-        #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+        #[arg(long, value_name = "DURATION", value_parser = duration)]
         wait: Option<Duration>,
     },
     /// Compare the contracts on the chain, or in a proposal, with wasm files. Needs no account
@@ -164,8 +166,10 @@ impl Command {
             Self::Genesis { plan, joins, contracts, files } => {
                 session.refuse_preview(NO_TRANSACTION)?;
                 let plan = Plan::read(&plan)?;
-                let joins = joins.iter().map(|file| Join::read(file)).collect::<Result<_, _>>()?;
-                let founding = Founding::new(plan, joins)?;
+                let joins: Vec<_> = joins.iter().map(|file| Join::read(file)).collect::<Result<_, _>>()?;
+                let founding = Founding::new(plan.clone(), joins.clone())?;
+                warn(&plan, &joins);
+                note_start(&founding);
                 files.write(&founding, &founding.genesis(&contracts.folder())?)
             }
             Self::Deploy { genesis } => deploy(session, &read_genesis(&genesis)?).await,
@@ -205,7 +209,9 @@ impl Joining {
         roles.validator = self.validator.zip(self.home.map(Home::new));
         (roles.rpc, roles.signer, roles.node) = (self.rpc, self.signer, self.node);
         if !self.new_key {
-            return Output::json(&Join::new(&plan, &self.name, roles, &session.secret.signer(PREFIX)?)?);
+            let join = Join::new(&plan, &self.name, roles, &session.secret.signer(PREFIX)?)?;
+            warn(&plan, std::slice::from_ref(&join));
+            return Output::json(&join);
         }
         if session.secret.is_given() {
             return Err(CliError::Usage("--new-key creates the account: leave out --from and the mnemonic"));
@@ -219,6 +225,7 @@ impl Joining {
         // The key is stored last, so that the same command can be repeated after a mistake.
         let join = Join::new(&plan, &self.name, roles, &AccountKey::from_mnemonic(&words, 0, PREFIX)?)?;
         keyring.add(&self.name, &words, 0)?;
+        warn(&plan, std::slice::from_ref(&join));
         say(&format!("Write down the mnemonic of the key {}. It is not shown again:", self.name));
         say(&words);
         Output::json(&join)
@@ -289,15 +296,39 @@ fn is_same(one: &Network, other: &Network) -> bool {
 }
 
 fn read_genesis(path: &Path) -> Result<Founding, CliError> {
-    let genesis = Kind::ChainState.read_bytes(path).map_err(failed("read", path))?;
-    Ok(Founding::from_genesis(&genesis, &path.display().to_string())?)
+    let founding = Founding::from_genesis(&read_file(path)?, &path.display().to_string())?;
+    note_start(&founding);
+    Ok(founding)
+}
+
+fn read_file(path: &Path) -> Result<Vec<u8>, CliError> {
+    let mut genesis = Vec::new();
+    let file = File::open(path).map_err(failed("read", path))?;
+    file.take(LARGEST_DOWNLOAD as u64 + 1).read_to_end(&mut genesis).map_err(failed("read", path))?;
+    if genesis.len() > LARGEST_DOWNLOAD {
+        return Err(CliError::value("the genesis", path.display(), "it is larger than 64 MiB"));
+    }
+    Ok(genesis)
+}
+
+fn warn(plan: &Plan, joins: &[Join]) {
+    for warning in advice::on_plan(plan).into_iter().chain(joins.iter().flat_map(advice::on_join)) {
+        say(&format!("warning: {warning}"));
+    }
+}
+
+/// Until then `nyxd` does not answer, which looks like a wrong address.
+fn note_start(founding: &Founding) {
+    let start = advice::genesis_time(founding).and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
+    if let Some(start) = start.map(|start| start.as_secs().cast_signed()).filter(|start| *start > machine_time()) {
+        progress(&format!("note: the chain starts at {}, and its nodes do not answer before then", moment(start)));
+    }
 }
 
 /// The bytes, and a name for them that holds no password.
 async fn fetch(source: &str) -> Result<(Vec<u8>, String), CliError> {
     let Some(url) = Url::parse(source).ok().filter(|url| matches!(url.scheme(), "http" | "https")) else {
-        let path = Path::new(source);
-        return Ok((Kind::ChainState.read_bytes(path).map_err(failed("read", path))?.to_vec(), source.to_owned()));
+        return Ok((read_file(Path::new(source))?, source.to_owned()));
     };
     let unreachable = |error| ClientError::Rpc { what: "the download", url: redacted(&url), reason: innermost(&error) };
     let client = http_builder().read_timeout(Duration::from_secs(30)).timeout(Duration::from_secs(900)).build();

@@ -1,12 +1,14 @@
 //! What the members of the quorum decide by hand. Their programs vote only on what they can verify.
 
 mod changes;
+mod effects;
 mod explanation;
 mod governance;
 
 use clap::{Subcommand, ValueEnum};
 use cw3::{Status, Vote};
 use futures::{StreamExt, TryStreamExt};
+use nym_founding::internals::ChainProposal;
 use nyxd_client::ecash::contract::msg::Pardon;
 use nyxd_client::multisig::{Multisig, Proposal};
 use nyxd_client::{ClientError, Ledger, QuorumContracts, SigningClient};
@@ -14,7 +16,7 @@ use serde::Serialize;
 
 use self::explanation::{Explanation, standing};
 use super::{NodeArgs, Ran};
-use crate::output::{Output, once_sent, progress, table};
+use crate::output::{Output, once_sent, progress, say, table};
 use crate::{CliError, Done, Receipt, Session};
 
 #[derive(Debug, Subcommand)]
@@ -102,6 +104,9 @@ pub(super) enum Ballot {
 impl Command {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let (reading, signing) = (|| contracts(session, session.queries()?), || contracts(session, session.signing()?));
+        if matches!(self, Self::Proposals { .. }) {
+            warn_of_chain_proposals(session).await?;
+        }
         let sent = match self {
             Self::Proposals { limit, governance: true } => return governance::list(session, limit).await,
             Self::Show { proposal } => {
@@ -132,6 +137,15 @@ impl Command {
     }
 }
 
+/// They can replace the contracts too, so whoever watches the quorum's proposals must see them.
+async fn warn_of_chain_proposals(session: &Session) -> Result<(), CliError> {
+    match ChainProposal::open(&session.queries()?).await {
+        Ok(open) => open.iter().for_each(|proposal| say(&format!("warning: {proposal}"))),
+        Err(error) => say(&format!("warning: the validators' proposals cannot be read: {error}")),
+    }
+    Ok(())
+}
+
 async fn vote(session: &Session, multisig: &Multisig<SigningClient>, id: u64, ballot: Ballot) -> Ran {
     let messages = known(multisig, id).await?.msgs;
     if matches!(ballot, Ballot::Yes) {
@@ -140,6 +154,7 @@ async fn vote(session: &Session, multisig: &Multisig<SigningClient>, id: u64, ba
     for action in explanation::actions(session, &messages).await? {
         progress(&format!("voting on: {action}"));
     }
+    effects::Effects::of(session, &messages).await?.lines().iter().for_each(|line| progress(line));
     let sent = multisig.vote(id, if matches!(ballot, Ballot::Yes) { Vote::Yes } else { Vote::No }).await?;
     let read = async { Ok::<_, ClientError>((multisig.proposal(id).await?, multisig.schedule(id).await?)) };
     let outcome = match once_sent("the proposal cannot be read back", read.await) {

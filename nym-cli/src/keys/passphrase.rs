@@ -27,6 +27,11 @@ pub(super) fn for_new_key() -> Result<Zeroizing<String>, String> {
     if passphrase.chars().count() < MIN_CHARACTERS {
         return Err(format!("a passphrase needs at least {MIN_CHARACTERS} characters; nothing was stored"));
     }
+    if passphrase.contains('\n') {
+        return Err(
+            "the passphrase has several lines, so no prompt could take it: write it once; nothing was stored".into()
+        );
+    }
     if is_typed && ask("repeat it: ")? != passphrase {
         return Err("the two passphrases differ; nothing was stored".into());
     }

@@ -4,11 +4,13 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use cosmwasm_std::Coin;
-use nym_input::Kind;
+use nym_input::{Kind, quote};
 use nym_keyfiles::failed;
-use nyxd_client::{AccountId, ClientError, OfflineTransaction, Preview};
+use nym_network::fee_for_gas;
+use nyxd_client::{AccountId, ClientError, MAX_TRANSACTION_GAS, OfflineTransaction, Preview, parse_address};
 use serde::Serialize;
-use serde_json::value::RawValue;
+use serde::de::IgnoredAny;
+use serde_json::value::{RawValue, Value};
 
 use crate::invocation::{Invocation, Mode};
 use crate::output::{Output, for_people, progress, say};
@@ -31,7 +33,13 @@ pub(crate) struct Sign {
     /// Chain to sign for [default: the network's]
     #[arg(long, value_name = "ID")]
     chain_id: Option<String>,
+    /// Sign even if the fee is far above the usual price of its gas
+    #[arg(long)]
+    allow_high_fee: bool,
 }
+
+/// In base units. A higher fee is refused if it is also above one for each unit of gas, which is 40 times the usual price.
+const HARMLESS_FEE: u64 = 1_000_000;
 
 /// The result of a command that ran with `--dry-run` or `--generate-only`. Its client has put the transaction into the
 /// invocation and then failed, which ended the command before anything that depends on the transaction.
@@ -60,6 +68,8 @@ impl Sign {
         if transaction.is_signed() {
             return Err(CliError::value("the transaction", self.file.display(), "it is signed already"));
         }
+        check_values(&transaction).map_err(|reason| CliError::value("the transaction", self.file.display(), reason))?;
+        check_fee(&transaction, self.allow_high_fee)?;
         let (known_chain, account_number, sequence) = match self.account_number.zip(self.sequence) {
             Some((number, sequence)) => {
                 let queries = session.network_if_named()?.map(|_| session.queries()).transpose()?;
@@ -82,6 +92,7 @@ impl Sign {
         say("signing this transaction:");
         review(&transaction, &chain_id, account_number, sequence).iter().for_each(|line| say(line));
         transaction.messages().iter().flat_map(|message| proposed(message)).for_each(|line| say(&line));
+        transaction.messages().iter().flat_map(|message| payments(message)).for_each(|line| say(&line));
         let key = session.secret.signer(sender.prefix())?;
         Ok(Output::verbatim(&transaction.sign(&key, &chain_id, account_number, sequence)?.to_json()))
     }
@@ -89,7 +100,7 @@ impl Sign {
 
 /// The messages inside a governance proposal, which its JSON has in base64.
 fn proposed(message: &str) -> Vec<String> {
-    let message: serde_json::Value = serde_json::from_str(message).unwrap_or_default();
+    let message: Value = serde_json::from_str(message).unwrap_or_default();
     let inner = message["msg"]["propose_governance"]["msgs"].as_array().into_iter().flatten();
     let calls = inner.filter_map(|inner| inner["wasm"].as_object()?.iter().next());
     let decoded = calls.filter_map(|(kind, call)| {
@@ -100,7 +111,7 @@ fn proposed(message: &str) -> Vec<String> {
 }
 
 /// Needs no journal: the file itself takes effect at most once.
-pub(crate) async fn broadcast(session: &Session, file: &Path) -> Result<Output, CliError> {
+pub(crate) async fn broadcast(session: &Session, file: &Path, allow_high_fee: bool) -> Result<Output, CliError> {
     #[derive(Serialize)]
     struct Broadcast {
         already_sent: bool,
@@ -111,6 +122,7 @@ pub(crate) async fn broadcast(session: &Session, file: &Path) -> Result<Output, 
     if !transaction.is_signed() {
         return Err(CliError::value("the transaction", file.display(), "it is not signed: use `tx sign` first"));
     }
+    check_fee(&transaction, allow_high_fee)?;
     let sent = queries.broadcast_offline(&transaction).await?;
     let receipt = Receipt::from(&sent.transaction);
     let note = if sent.was_known { "this transaction was already sent; it took effect once\n" } else { "" };
@@ -118,9 +130,71 @@ pub(crate) async fn broadcast(session: &Session, file: &Path) -> Result<Output, 
     Output::large(&Broadcast { already_sent: sent.was_known, receipt }, text)
 }
 
+/// Such a fee usually comes from typing the whole fee as the gas price.
+fn check_fee(transaction: &OfflineTransaction, allow_high_fee: bool) -> Result<(), CliError> {
+    let gas = transaction.gas_limit();
+    let limit = u128::from(gas.clamp(HARMLESS_FEE, MAX_TRANSACTION_GAS));
+    match transaction.fee().iter().find(|fee| !allow_high_fee && fee.amount.u128() > limit) {
+        Some(fee) => {
+            let reason =
+                format!("{gas} gas usually cost {} base units; pass --allow-high-fee to pay it", fee_for_gas(gas));
+            Err(CliError::value("the fee", for_people(fee), reason))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Refuses amounts that the chain would read differently, such as `0500` as octal, and addresses that it would refuse.
+fn check_values(transaction: &OfflineTransaction) -> Result<(), String> {
+    fn check(key: &str, value: &Value, prefix: &str) -> Result<(), String> {
+        let wrong = |text: &str, reason: &str| Err(format!("its {key} {} {reason}", quote(text)));
+        let is_denom = |letter: char| letter.is_ascii_alphanumeric() || "/:._-".contains(letter);
+        match (key, value) {
+            // A contract reads its own message.
+            ("msg", _) => Ok(()),
+            (_, Value::Array(items)) => items.iter().try_for_each(|item| check(key, item, prefix)),
+            (_, Value::Object(fields)) => fields.iter().try_for_each(|(key, field)| check(key, field, prefix)),
+            ("amount", Value::String(text))
+                if !text.parse::<u128>().is_ok_and(|number| number.to_string() == *text) =>
+            {
+                wrong(text, "must be a whole number of base units, without leading zeros")
+            }
+            ("denom", Value::String(text)) if text.is_empty() || !text.chars().all(is_denom) => {
+                wrong(text, "is no denom")
+            }
+            ("admin", Value::String(text)) if text.is_empty() => Ok(()),
+            ("address" | "admin" | "contract" | "new_admin" | "to_address", Value::String(text)) => {
+                parse_address(text, prefix).map(drop).map_err(|error| error.to_string())
+            }
+            _ => Ok(()),
+        }
+    }
+    let json = serde_json::from_str(&transaction.to_json()).map_err(|error| error.to_string())?;
+    check("", &json, transaction.sender().prefix())
+}
+
+/// What a message transfers, in display units.
+fn payments(message: &str) -> Vec<String> {
+    let message: Value = serde_json::from_str(message).unwrap_or_default();
+    let outputs = message["outputs"].as_array().into_iter().flatten().map(|one| (&one["address"], &one["coins"]));
+    let all = outputs.chain([(&message["to_address"], &message["amount"]), (&message["contract"], &message["funds"])]);
+    let lines = all.flat_map(|(to, coins)| {
+        let coins = serde_json::from_value::<Vec<Coin>>(coins.clone()).unwrap_or_default();
+        let to = to.as_str().unwrap_or("the new contract");
+        coins.into_iter().map(move |coin| format!("it pays {} to {to}", for_people(&coin)))
+    });
+    lines.collect()
+}
+
 fn read(path: &Path) -> Result<OfflineTransaction, CliError> {
     let text = Kind::Message.read_text_or_stdin(path).map_err(failed("read", path))?;
     let unusable = |reason| CliError::value("the transaction", path.display(), reason);
+    if text.trim().is_empty() {
+        return Err(unusable("it is empty".to_owned()));
+    }
+    if serde_json::Deserializer::from_str(&text).into_iter::<IgnoredAny>().map_while(Result::ok).count() > 1 {
+        return Err(unusable("it holds several transactions: put each in a file of its own".to_owned()));
+    }
     // A repeated key would let a reader see another message than the one that is signed.
     let json = crate::message::parse(&text).map_err(unusable)?;
     OfflineTransaction::from_json(json.get()).map_err(|error| match error {

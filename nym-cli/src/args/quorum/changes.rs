@@ -6,14 +6,18 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand, ValueEnum};
 use cosmwasm_std::{BankMsg, Binary, CosmosMsg, Decimal, WasmMsg};
 use futures::TryStreamExt;
+use nym_founding::internals::{duration, share};
 use nym_founding::{Addresses, CONTRACTS, addresses_of, migrate_message, objection_to_threshold};
 use nyxd_client::dkg::contract::types::EpochState;
 use nyxd_client::{AccountId, Code, QueryClient, QuorumContracts};
 use serde_json::{Value, json};
 
+use super::effects::Scheduled;
 use crate::args::network::Contracts;
 use crate::output::progress;
 use crate::{Amount, CliError, Session, message};
+
+const ACCOUNT_BYTES: usize = 20;
 
 #[derive(Debug, Subcommand)]
 pub(in crate::args) enum Change {
@@ -36,17 +40,18 @@ pub(in crate::args) enum Change {
     },
     /// Propose the share of the members that passes a proposal
     Threshold {
-        /// More than 0.5, and no more members than sign a ticketbook; 0.666666666 is two thirds
+        /// More than 0.5, and no more members than sign a ticketbook; 2/3 is the safe value
+        #[arg(value_parser = share)]
         share: Decimal,
     },
     /// Propose how long votes last, and how long migrations and changes to money wait
     #[group(required = true, multiple = true)]
     Periods {
         /// Like 7days
-        #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+        #[arg(long, value_name = "DURATION", value_parser = duration)]
         voting_period: Option<Duration>,
         /// Like 3days
-        #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+        #[arg(long, value_name = "DURATION", value_parser = duration)]
         delay: Option<Duration>,
     },
     /// Propose a key ceremony
@@ -164,7 +169,7 @@ pub(in crate::args) struct Places {
 #[group(required = true, multiple = true)]
 pub(in crate::args) struct Parameters {
     /// Length of an epoch from the next interval on, like 1h
-    #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
     epoch: Option<Duration>,
     /// Epochs for which a Sphinx key is valid
     #[arg(long, value_name = "EPOCHS")]
@@ -178,8 +183,8 @@ pub(in crate::args) struct Parameters {
     /// The stake that saturates all places, from the next interval on
     #[arg(long, value_name = "AMOUNT")]
     staking_supply: Option<Amount>,
-    /// Share of the pool that an interval pays, like 0.02, from the next interval on
-    #[arg(long, value_name = "SHARE")]
+    /// Share of the pool that an interval pays, like 2% or 0.02, from the next interval on
+    #[arg(long, value_name = "SHARE", value_parser = share)]
     emission: Option<Decimal>,
 }
 
@@ -214,7 +219,7 @@ impl Change {
                 one("multisig", json!({"update_rules": {"threshold": {"absolute_percentage": {"percentage": share}}}}))
             }
             Self::Periods { voting_period, delay } => {
-                let least = 2 * session.mixnet()?.current_interval().await?.interval.epoch_length();
+                let least = Scheduled::read(&session.mixnet()?).await?.longest_epoch().saturating_mul(2);
                 if let Some(delay) = delay.filter(|delay| *delay < least) {
                     let reason =
                         format!("stakers need two epochs to leave, which is {}", humantime::format_duration(least));
@@ -242,7 +247,12 @@ impl Change {
                 one("ecash", json!({"restrict_payouts": {"mixnet_contract": mixnet}}))
             }
             Self::Places(Places { entry_gateways, exit_gateways, mixnodes, standby, immediately }) => {
-                let now = session.mixnet()?.rewarding_params().await?.rewarded_set;
+                let mixnet = session.mixnet()?;
+                let now = if immediately {
+                    mixnet.rewarding_params().await?.rewarded_set
+                } else {
+                    Scheduled::read(&mixnet).await?.places()
+                };
                 let places = json!({"rewarded_set_params": {
                     "entry_gateways": entry_gateways.unwrap_or(now.entry_gateways),
                     "exit_gateways": exit_gateways.unwrap_or(now.exit_gateways),
@@ -297,6 +307,9 @@ impl Builder<'_> {
         if let Some(joining) = &joining {
             if group.member(joining).await?.is_some() {
                 return Err(CliError::value("the account", joining, "it is a member already"));
+            }
+            if joining.to_bytes().len() != ACCOUNT_BYTES {
+                return Err(CliError::value("the account", joining, "it is a contract, which cannot run a signer"));
             }
             if self.chain.balance(joining, self.chain.mix_denom()).await?.amount.is_zero() {
                 return Err(CliError::value(
@@ -358,7 +371,7 @@ impl Builder<'_> {
     async fn parameters(&self, given: Parameters) -> Messages {
         let (session, mut messages) = (self.session, Vec::new());
         if let Some(epoch) = given.epoch {
-            let epochs = session.mixnet()?.current_interval().await?.interval.epochs_in_interval();
+            let epochs = Scheduled::read(&session.mixnet()?).await?.epochs_in_interval();
             let config = json!({"epochs_in_interval": epochs, "epoch_duration_secs": epoch.as_secs(), "force_immediately": false});
             messages.push(json!({"update_interval_config": config}));
         }

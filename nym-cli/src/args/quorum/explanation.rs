@@ -7,6 +7,7 @@ use cosmwasm_std::{BankMsg, Coin, CosmosMsg, WasmMsg};
 use cw_utils::Expiration;
 use cw3::{Status, Vote};
 use futures::TryStreamExt;
+use nym_contracts_common::quorum::is_alive;
 use nym_founding::{Addresses, addresses_of};
 use nym_input::escape;
 use nyxd_client::multisig::Proposal;
@@ -19,6 +20,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
+use super::effects::Effects;
 use crate::output::{for_people, moment};
 use crate::{CliError, Session};
 
@@ -46,6 +48,8 @@ pub(super) struct Explanation {
     #[serde(flatten)]
     proposal: Proposal,
     actions: Vec<String>,
+    /// Old and new values and warnings, while the proposal can take effect.
+    effects: Vec<String>,
     yes: Vec<String>,
     no: Vec<String>,
     schedule: Option<Schedule>,
@@ -65,7 +69,9 @@ impl Explanation {
         let window = schedule.as_ref().and_then(Schedule::window);
         let is_due =
             proposal.status == Status::Passed && window.is_some_and(|(from, until)| (from..=until).contains(&now));
+        let messages = if is_alive(proposal.status) { proposal.msgs.as_slice() } else { &[] };
         Ok(Self {
+            effects: Effects::of(session, messages).await?.lines(),
             refusal: if is_due { refusal(session, multisig.address(), &proposal).await? } else { None },
             standing: standing(&proposal, schedule.as_ref(), now),
             actions: actions(session, &proposal.msgs).await?,
@@ -81,7 +87,7 @@ impl std::fmt::Display for Explanation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { proposal, actions, yes, no, standing, .. } = self;
         writeln!(f, "proposal {} by {}: {standing}", proposal.id, proposal.proposer)?;
-        for action in actions {
+        for action in actions.iter().chain(&self.effects) {
             writeln!(f, "  {action}")?;
         }
         let is_delayed = self.schedule.as_ref().is_some_and(|schedule| schedule.delay_secs > 0);
@@ -236,7 +242,7 @@ fn has_only_fields_of(sent: &Value, understood: &Value) -> bool {
 }
 
 /// `None` also if a key is repeated: a voter might be shown another value than the contract takes.
-fn parsed(message: &[u8]) -> Option<Value> {
+pub(super) fn parsed(message: &[u8]) -> Option<Value> {
     nym_program::plain_value(crate::message::parse(str::from_utf8(message).ok()?).ok()?.get().as_bytes())
 }
 
@@ -285,7 +291,7 @@ fn words(name: &str) -> String {
     if is_word(name) { name.replace('_', " ") } else { format!("{name:?}") }
 }
 
-fn period(seconds: u64) -> String {
+pub(super) fn period(seconds: u64) -> String {
     humantime::format_duration(Duration::from_secs(seconds)).to_string()
 }
 

@@ -12,9 +12,10 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
 use super::changes::Change;
+use super::effects::Effects;
 use super::explanation::{actions, standing, stored_code};
 use crate::args::Ran;
-use crate::output::{Output, once_sent, say};
+use crate::output::{Output, once_sent, progress, say};
 use crate::{CliError, Receipt, Session};
 
 pub(super) async fn propose(session: &Session, change: Change, reason: String) -> Ran {
@@ -23,8 +24,15 @@ pub(super) async fn propose(session: &Session, change: Change, reason: String) -
     if multisig.voter(client.address()).await?.unwrap_or(0) == 0 {
         return Err(CliError::Refused(format!("{} is not a voting member of the quorum", client.address())));
     }
+    let is_raw = matches!(change, Change::Message { .. });
     let messages = change.messages(session).await?;
     simulate(session, multisig.address(), &messages).await?;
+    let effects = Effects::of(session, &messages).await?;
+    if let Some(harm) = effects.harms.first().filter(|_| !is_raw) {
+        return Err(CliError::Refused(format!("{harm}; if that is intended, use `quorum propose message`")));
+    }
+    // Before it is sent, so that a dry run shows them too.
+    effects.lines().iter().for_each(|line| progress(line));
     warn_of_rivals(session, &messages).await?;
     let actions = actions(session, &messages).await?;
     let (id, sent) = multisig.propose_governance(reason, messages).await?;
@@ -39,7 +47,7 @@ pub(super) async fn propose(session: &Session, change: Change, reason: String) -
         actions.join("\n  ")
     );
     let mut result = json!(receipt);
-    (result["proposal_id"], result["actions"]) = (id.into(), actions.into());
+    (result["proposal_id"], result["actions"], result["effects"]) = (id.into(), actions.into(), effects.lines().into());
     Ok(Output::json(&result)?.with_text(text))
 }
 

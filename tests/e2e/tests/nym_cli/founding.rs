@@ -142,6 +142,13 @@ fn everybody_derives_one_genesis_and_bad_input_is_named() {
         ("delay = \"3days\"", "delay = \"1h\"", "\"quorum.delay\""),
         ("nodes = 5", "nodes = 4", "\"operators.nodes\""),
         ("id = \"test-1\"", "id = \"nyx\"", "\"chain.id\""),
+        ("\"4days\"", "\"3days\"", "it must be longer than quorum.delay"),
+        (
+            "[funds.accounts]",
+            "[funds.accounts]\nn10d07y265gmmuvt4z0w9aw880jnsr700jgxy8fk = 5",
+            "the chain's gov module",
+        ),
+        ("# exit_policy = \"https://example.org", "exit_policy = \"example.org:443", "\"mixnet.exit_policy\""),
         ("standby", "stand_by", "unknown field `stand_by`"),
         ("ticketbook_price = 75", "ticketbook_price = 76", "\"o1\" cannot be used: it has joined another plan"),
     ] {
@@ -176,6 +183,86 @@ fn everybody_derives_one_genesis_and_bad_input_is_named() {
     fs::create_dir(founders.path("home/data/blockstore.db")).unwrap();
     founders.write("home/config/genesis.json", "{}");
     founders.genesis(&format!("plan.toml {JOINS} --home home"), 9, "it has run with another genesis");
+}
+
+#[test]
+fn slips_in_a_founding_are_refused_or_warned_of() {
+    let founders = Founders::new();
+    let join = |role: &str, code, words: &str| {
+        founders.types(5, &format!("network join plan.toml --name o5 {role}"), code, words)
+    };
+    for host in ["203.0.113.256", "26656", "0.0.0.0"] {
+        join(&format!("--validator {host} --home x"), 9, "write HOST");
+    }
+    for role in ["--rpc https://$HOST/", "--signer http://0.0.0.0:8000/", "--rpc https://a.test/,https://b.test/"] {
+        join(role, 9, "nobody can reach it");
+    }
+    join("--signer http://192.168.1.20/", 0, "is a local address");
+    founders.genesis(&format!("plan.toml {JOINS} --home rpc"), 0, "of o2 is a local address");
+    assert!(founders.read("rpc/config/config.toml").contains(r#"cors_allowed_origins = ["*"]"#));
+    assert!(founders.read("rpc/config/app.toml").contains(r#"query-gas-limit = "10000000""#));
+
+    let (plan, signed) = (founders.read("plan.toml"), founders.read("9.join"));
+    for (before, advice) in [("```\n", "send it as a file"), ("Write down the mnemonic\n", "it holds a mnemonic")] {
+        founders.write("9.join", &format!("{before}{signed}"));
+        founders.genesis(&format!("plan.toml {JOINS}"), 9, advice);
+    }
+    fs::File::create(founders.path("huge.json")).unwrap().set_len(2 << 30).unwrap();
+    founders.types(0, "network check huge.json", 9, "larger than 64 MiB");
+    let large = founders.types(0, "network plan --name a --nodes 300 --contracts target/contracts", 0, "");
+    assert!(large.contains("entry_gateways = 67\nexit_gateways = 67"), "{large}");
+    founders.write("plan.toml", &plan.replace("signers = 3", "signers = 7").replace("0.666666666", "51%"));
+    join("--node", 0, "4 of 7 members can take all funds");
+    founders.write("plan.toml", &plan.replace("format = 2", "format = 1"));
+    join("--node", 0, "write format = 2");
+}
+
+#[tokio::test]
+async fn a_proposal_shows_what_it_replaces_and_slips_are_refused() {
+    let founders = Founders::with_delay("2h");
+    let chain = founders.start_chain();
+    founders.on_chain(DEPLOYER, "network deploy", 0, "in block");
+    let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
+    let member = format!("add-member {}", contracts.mixnet_contract_address.unwrap());
+    for (change, code, words) in [
+        ("parameters --epoch 1M", 6, ""),
+        ("parameters --epoch 2days", 6, "an epoch would last 2days"),
+        ("parameters --epoch 1s", 6, "must last 20s to 1day"),
+        ("parameters --epoch 2H", 6, "but the delay is 2h"),
+        ("parameters --reward-pool 250000000", 6, "from 250000000 nym to 250 nym"),
+        ("parameters --staking-supply 1nym", 6, "check the amount's unit"),
+        ("parameters --emission 1", 0, "WARNING: each interval would pay out 100%"),
+        ("parameters --emission 3%", 0, "the emission becomes 3% (now 2%)"),
+        ("price 60000000nym", 6, "check the amount's unit"),
+        ("price 750nym", 0, "WARNING: the price of a ticketbook would go from 75 nym to 750 nym"),
+        ("places --mixnodes 3000000", 6, ""),
+        ("places --mixnodes 3000", 6, "more than the 1000"),
+        ("node-version 2026.4.0", 0, "this cannot be undone"),
+        ("threshold 51%", 0, "the threshold becomes 51% (now 66.6666666%)"),
+        (&member, 9, "it is a contract"),
+    ] {
+        founders.on_chain(SIGNERS[0], &format!("quorum propose {change} --dry-run"), code, words);
+    }
+    // Voters see the warning, also if the proposer has avoided the refusal.
+    let slip = r#"{"update_default_deposit_value":{"new_deposit":{"denom":"unym","amount":"60000000000000"}}}"#;
+    let execute = founders.pass(&format!("message ecash {slip}"), "check the amount's unit");
+    founders.on_chain(5, &execute.replace("execute", "show"), 0, "becomes 60000000 nym (now 75 nym)");
+
+    let execute = founders.pass("places --exit-gateways 20", "exit gateways becomes 20 (now 1)");
+    chain.chain().warp(Moment::By(Duration::from_secs(7200))).await.unwrap();
+    chain.chain().mine(720, None).await.unwrap();
+    founders.on_chain(5, &execute, 0, "");
+    founders.pass("places --mixnodes 30", "exit gateways: 20");
+    for words in ["exit gateways becomes 1 (now 1, queued 20)", "a queued change replaces these places"] {
+        founders.on_chain(SIGNERS[0], "quorum propose places --mixnodes 30 --immediately --dry-run", 0, words);
+    }
+    let hidden = r#"{"update_rules":{"delay_secs":60,"x":{"$serde_json::private::RawValue":"!"}}}"#;
+    founders.on_chain(
+        SIGNERS[0],
+        &format!("quorum propose message multisig {hidden} --dry-run"),
+        0,
+        "its effect is not shown",
+    );
 }
 
 #[tokio::test]

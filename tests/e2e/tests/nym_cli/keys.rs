@@ -88,6 +88,11 @@ fn from_signs_with_the_stored_key() {
     let mut pay = world.bare(&format!("{send} --from two --passphrase-file passphrase -o json"));
     assert_eq!(printed(pay.env("MNEMONIC", nyxlet::mnemonic::PUBLIC_MNEMONIC))["sender"], world.account(2));
     assert_eq!(world.balance(1), before + 1_000_000);
+
+    fs::write(world.path("passphrase"), "passphrase1\npassphrase1\n").unwrap();
+    answers(&mut world.bare("keys add twice --passphrase-file passphrase"), 4, "several lines");
+    let mut recover = world.unlocked("keys add three --recover");
+    answers(recover.env("MNEMONIC", nyxlet::mnemonic::PUBLIC_MNEMONIC), 0, "that of $MNEMONIC");
 }
 
 #[test]

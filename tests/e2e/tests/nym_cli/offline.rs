@@ -62,10 +62,29 @@ async fn a_transfer_is_generated_signed_offline_and_takes_effect_once() {
         (r#""memo":"#, r#""note":"#, "is unknown"),
         (r#""memo":"#, r#""memo":"","memo":"#, "appears twice"),
         (r#""memo":"#, r#""unordered":true,"memo":"#, "body: unordered:"),
+        (r#""2000000""#, r#""02000000""#, "without leading zeros"),
+        (r#""2000000""#, r#""5.5""#, "must be a whole number"),
+        (r#""unym""#, r#"" unym ""#, "is no denom"),
+        (r#""to_address":"n1"#, r#""to_address":"n1q"#, "check for typos"),
     ] {
         fs::write(world.path("changed"), unsigned.replace(from, to)).unwrap();
         world.types(2, "tx sign changed", 9, complaint);
     }
+    for (content, complaint) in [(String::new(), "it is empty"), (unsigned.repeat(2), "several transactions")] {
+        fs::write(world.path("changed"), content).unwrap();
+        world.types(2, "tx sign changed", 9, complaint);
+    }
+
+    // The whole fee was typed as the gas price.
+    fs::write(world.path("dear"), unsigned.replace(&plan["fee"]["amount"].to_string(), r#""1000000000""#)).unwrap();
+    world.types(2, "tx sign dear", 9, r#"the fee "1000 nym""#);
+    world.types(2, "tx sign dear --allow-high-fee", 0, "it pays 2 nym to n1");
+    world.saves("-c network.env tx sign dear --allow-high-fee --mnemonic-file words --account-index 2", "signed");
+    world.types(0, "tx broadcast signed", 9, "--allow-high-fee");
+    let sent = printed(&mut world.typed(0, "tx broadcast signed --allow-high-fee -o json"));
+    let pasted = format!("0x{} ", sent["transaction_hash"].as_str().unwrap());
+    assert_eq!(world.ok_as(0, &["tx", "get", &pasted])["hash"], sent["transaction_hash"]);
+    world.ok_as(2, &["account", "send", &format!("{} ", world.account(1)), "1nym"]);
 }
 
 #[test]
