@@ -80,20 +80,21 @@ impl Delegating {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let transactions = session.mixnet_transactions()?;
         let node_id = self.node.name()?.resolve(&transactions).await?;
-        let request = match self.request {
-            DelegatorRequest::Delegate => QueuedRequest::Delegation { node_id },
+        let cancel = async |request: QueuedRequest| send(|| transactions.cancel_request(request)).await;
+        let (what, sent) = match self.request {
+            DelegatorRequest::Delegate => ("delegation to", cancel(QueuedRequest::Delegation { node_id }).await?),
             DelegatorRequest::Undelegate => match moves::cancel_parts(&transactions, node_id).await? {
-                Some(sent) => return Output::of(&Receipt::from(&sent)),
+                Some(sent) => ("partial undelegations from", sent),
                 None => {
                     moves::warn_of_redelegations(&transactions, node_id, |_| true).await;
-                    QueuedRequest::Undelegation { node_id }
+                    ("whole undelegation from", cancel(QueuedRequest::Undelegation { node_id }).await?)
                 }
             },
             DelegatorRequest::Redelegate => {
-                return Output::of(&Receipt::from(&moves::cancel_redelegations(&transactions, node_id).await?));
+                ("redelegations from", moves::cancel_redelegations(&transactions, node_id).await?)
             }
         };
-        Output::of(&Receipt::from(&send(|| transactions.cancel_request(request)).await?))
+        Output::of(&Done::new(format!("cancelled the queued {what} node {node_id}"), &sent))
     }
 }
 

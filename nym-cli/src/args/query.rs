@@ -126,6 +126,7 @@ impl Command {
             }
             Self::EstimatedReward { node, performance } => {
                 let node_id = name_of(session, node)?.resolve(&mixnet).await?;
+                crate::mixnet::costs::warn_of_rises(&mixnet, &[node_id]).await;
                 let reward = mixnet.estimated_node_reward(node_id, performance, None).await?;
                 let (operator, delegates) = (shown(reward.operator), shown(reward.delegates));
                 let text = match mixnet.node_role(node_id).await?.role {

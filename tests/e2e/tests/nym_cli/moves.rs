@@ -46,7 +46,7 @@ async fn stake_is_moved_and_withdrawn_in_parts() {
     stake("cancel redelegate --mix-id 1", 10, "a queued redelegation");
     stake("undelegate --mix-id 1 --amount 1001nym", 6, "nothing was paid");
     stake("undelegate --mix-id 1 --amount 900nym", 0, "900 nym are returned");
-    stake("cancel undelegate --mix-id 1", 0, "in block");
+    stake("cancel undelegate --mix-id 1", 0, "cancelled the queued partial undelegations from node 1");
     stake("redelegate --mix-id 1 --to-mix-id 2 --amount 300nym", 0, "300 nym move from node 1 to node 2");
     stake("list", 0, "moved to node 2 at the end of the epoch");
     world.types(0, "mixnet query pending-events", 0, "moves 300 nym from node 1 to node 2");
@@ -94,6 +94,7 @@ async fn a_queued_rise_is_shown_and_tables_fit_the_terminal() {
     assert!(world.types(0, &nodes, 0, rise).contains("Identity Key"));
     world.types(5, "mixnet delegators delegate --mix-id 1 --amount 1nym", 0, rise);
     world.types(4, "mixnet delegators list", 0, rise);
+    world.types(4, "mixnet query estimated-reward 1", 0, rise);
     assert_eq!(world.ok_as(4, &["mixnet", "delegators", "list"])["cost_rises"][0]["node_id"], json!(1));
     for (line, words) in [(nodes.as_str(), "columns hidden"), ("mixnet delegators list", "1000 nym")] {
         let shown = answers(world.typed(4, line).env("COLUMNS", "80"), 0, words);
