@@ -1,11 +1,10 @@
 //! How durations, shares and addresses are read and judged, in plans, join files and proposals alike.
 
-use std::net::IpAddr;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use cosmwasm_std::Decimal;
-use url::Url;
+pub(crate) use nym_input::Reach;
 
 use crate::parameters::{shares_needed, votes_needed};
 
@@ -57,37 +56,6 @@ pub(crate) fn weakness_of_votes(votes: u64, members: u64) -> Option<String> {
     })
 }
 
-/// Who can reach an address that an operator publishes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reach {
-    Everybody,
-    /// Loopback, or a private network.
-    Local,
-    /// It is malformed, or names no machine.
-    Nobody,
-}
-
-impl Reach {
-    pub(crate) fn of_url(url: &Url) -> Self {
-        let is_list = [",http", ";http", "%20http"].iter().any(|second| url.path().contains(second));
-        url.host_str().filter(|_| !is_list && url.port() != Some(0)).map_or(Self::Nobody, Self::of_host)
-    }
-
-    pub(crate) fn of_host(host: &str) -> Self {
-        let host = host.trim_matches(['[', ']']).trim_end_matches('.').to_lowercase();
-        let is_local = match host.parse().map(|address: IpAddr| address.to_canonical()) {
-            Ok(address) if address.is_unspecified() || address.is_multicast() => return Self::Nobody,
-            Ok(IpAddr::V4(address)) => address.is_loopback() || address.is_private() || address.is_link_local(),
-            Ok(IpAddr::V6(address)) => {
-                address.is_loopback() || address.is_unique_local() || address.is_unicast_link_local()
-            }
-            Err(_) if nym_input::check_host(&host).is_err() => return Self::Nobody,
-            Err(_) => !host.contains('.') || host.ends_with(".localhost"),
-        };
-        if is_local { Self::Local } else { Self::Everybody }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
@@ -116,7 +84,7 @@ mod tests {
         for host in ["localhost", "192.168.1.20", "[::1]", "[fd00::7]", "127.0.0.1"] {
             assert_eq!(Reach::of_host(host), Reach::Local, "{host}");
         }
-        let of = |url: &str| Reach::of_url(&url.parse().unwrap());
+        let of = |url: &str| Reach::of_url(&url.parse::<url::Url>().unwrap());
         assert_eq!([of("https://a.example/rpc/"), of("http://203.0.113.5:8000")], [Reach::Everybody; 2]);
         assert_eq!([of("https://$HOST/"), of("https://a.example/,https://b.example/")], [Reach::Nobody; 2]);
     }

@@ -40,6 +40,59 @@ pub fn check_host(text: &str) -> Result<(), HostError> {
     Err(if is_host(host) { HostError::NotAlone { host: host.to_owned(), port } } else { HostError::Malformed })
 }
 
+/// Who can reach an address that an operator publishes.
+///
+/// For this project's programs alone. It may change in any release.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reach {
+    /// It is on the public internet.
+    Everybody,
+    /// Loopback, or a private network.
+    Local,
+    /// It is malformed, or names no machine.
+    Nobody,
+}
+
+impl Reach {
+    /// Judges a URL in the normal form that `url::Url` gives it.
+    pub fn of_url(url: &impl AsRef<str>) -> Self {
+        let without_query = url.as_ref().split(['?', '#']).next().unwrap_or_default();
+        let Some((_, rest)) = without_query.split_once("://") else { return Self::Nobody };
+        let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
+        let place = authority.rsplit('@').next().unwrap_or_default();
+        let (host, port) = place.rsplit_once(':').filter(|(_, port)| is_digits(port)).unwrap_or((place, ""));
+        let is_list = [",http", ";http", "%20http"].iter().any(|second| path.contains(second));
+        if is_list || port == "0" { Self::Nobody } else { Self::of_host(host) }
+    }
+
+    /// Judges a DNS name or an IP address, which may stand in brackets.
+    pub fn of_host(host: &str) -> Self {
+        let host = host.trim_matches(['[', ']']).trim_end_matches('.').to_lowercase();
+        let is_local = match host.parse().map(|address: IpAddr| address.to_canonical()) {
+            Ok(address) if address.is_unspecified() || address.is_multicast() => return Self::Nobody,
+            Ok(address) => is_private(address),
+            Err(_) if !is_host(&host) => return Self::Nobody,
+            Err(_) => !host.contains('.') || host.ends_with(".localhost"),
+        };
+        if is_local { Self::Local } else { Self::Everybody }
+    }
+}
+
+/// Loopback, private networks, and those that VPNs and providers use inside.
+///
+/// For this project's programs alone. It may change in any release.
+#[doc(hidden)]
+pub fn is_private(address: IpAddr) -> bool {
+    match address {
+        IpAddr::V4(address) => {
+            let is_shared = matches!(address.octets(), [100, 64..=127, ..]);
+            address.is_loopback() || address.is_private() || address.is_link_local() || is_shared
+        }
+        IpAddr::V6(address) => address.is_loopback() || address.is_unique_local() || address.is_unicast_link_local(),
+    }
+}
+
 fn is_host(text: &str) -> bool {
     let is_label = |label: &str| {
         (1..=LONGEST_LABEL).contains(&label.len())

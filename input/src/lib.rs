@@ -16,7 +16,7 @@ pub use country::{CountryError, country};
 pub use date::{DateError, moment, unix_seconds};
 pub use escape::{escape, escape_json, escape_lines, quote, shell_word, shorten};
 pub use file::{Kind, line_at, lines};
-pub use host::{HostError, check_host};
+pub use host::{HostError, Reach, check_host, is_private};
 pub use mnemonic::{MnemonicError, mnemonic};
 
 fn is_digits(text: &str) -> bool {

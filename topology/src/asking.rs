@@ -259,14 +259,7 @@ pub fn is_allowed(address: IpAddr, is_local: bool) -> bool {
 
 /// Loopback, private networks, and those that VPNs and providers use inside.
 pub fn is_private(address: IpAddr) -> bool {
-    match address {
-        IpAddr::V4(address) => {
-            let [first, second, ..] = address.octets();
-            let shared = first == 100 && (64..128).contains(&second);
-            address.is_loopback() || address.is_private() || address.is_link_local() || shared
-        }
-        IpAddr::V6(address) => address.is_loopback() || address.is_unique_local() || address.is_unicast_link_local(),
-    }
+    nym_input::is_private(address)
 }
 
 /// The process's, without addresses that nobody may have this service connect to.

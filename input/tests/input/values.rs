@@ -109,6 +109,26 @@ fn hosts_stand_alone() {
 }
 
 #[test]
+fn urls_are_judged_by_their_host_and_port() {
+    use nym_input::Reach::{self, Everybody, Local, Nobody};
+    for (url, reach) in [
+        ("https://user:1@a.example/rpc/?next=a,http://b", Everybody),
+        ("http://[2001:db8::]/", Everybody),
+        ("http://100.128.0.1:8000/", Everybody),
+        ("http://100.64.0.1:8000/", Local),
+        ("http://100.127.255.255/", Local),
+        ("http://[::1]/", Local),
+        ("http://[::ffff:a00:1]:8000/", Local),
+        ("http://[::]:8000/", Nobody),
+        ("http://a.example:0/", Nobody),
+        ("https://a.example/,https://b.example/", Nobody),
+        ("localhost:26657", Nobody),
+    ] {
+        assert_eq!(Reach::of_url(&url), reach, "{url}");
+    }
+}
+
+#[test]
 fn pasted_mnemonics_give_the_same_words() {
     let words: Vec<_> = WORDS.split(' ').collect();
     for text in [
