@@ -34,6 +34,8 @@ pub enum Kind {
     Topology,
     /// A genesis file or exported chain state.
     ChainState,
+    /// The genesis file that a network is founded with.
+    Genesis,
 }
 
 impl Kind {
@@ -47,7 +49,7 @@ impl Kind {
             Self::Message => 4 * MIB,
             Self::Wasm => 16 * MIB,
             Self::Table => 32 * MIB,
-            Self::Topology => 64 * MIB,
+            Self::Topology | Self::Genesis => 64 * MIB,
             Self::ChainState => 4000 * MIB,
         }
     }

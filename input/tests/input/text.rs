@@ -42,6 +42,7 @@ fn large_files_and_endless_streams_are_refused() {
     file.as_file().set_len(1 << 30).unwrap();
     let error = Kind::Table.read_text(file.path()).unwrap_err();
     assert_eq!(error.to_string(), "it is too large, the limit is 32 MiB; split the table");
+    assert!(Kind::Genesis.read_bytes(file.path()).unwrap_err().to_string().contains("the limit is 64 MiB"));
     assert_eq!(Kind::Mnemonic.text_from(io::repeat(b'a')).unwrap_err().kind(), ErrorKind::FileTooLarge);
 }
 
