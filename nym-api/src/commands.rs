@@ -177,9 +177,9 @@ struct Init {
     /// File with the account's mnemonic, or - for standard input; the mnemonic is stored in config.toml
     #[arg(long, value_name = "FILE", conflicts_with = "mnemonic")]
     mnemonic_file: Option<PathBuf>,
-    /// Most that the monitor may spend on ticketbooks in a day, in base units; 0 buys none
-    #[arg(long, value_name = "UNYM", default_value_t = MonitorPurchases::USUAL_DAILY_LIMIT)]
-    monitor_daily_limit: u64,
+    /// Most that the monitor may spend on ticketbooks in a day; a bare number is in unym, and 0 buys none [default: 150nym]
+    #[arg(long, value_name = "AMOUNT")]
+    monitor_daily_limit: Option<settings::Amount>,
     #[command(flatten)]
     settings: Settings,
 }
@@ -262,7 +262,8 @@ impl Init {
         }
         instance::check_formats(&config).await?;
         let identity = identity::load_or_create(&config.base.storage_paths)?;
-        MonitorPurchases::with_daily_limit(self.monitor_daily_limit).store(&config)?;
+        let limit = self.monitor_daily_limit.map_or(MonitorPurchases::USUAL_DAILY_LIMIT, settings::Amount::units);
+        MonitorPurchases::with_daily_limit(limit).store(&config)?;
         config.store(&path)?;
         nym_program::internals::give_to_folder_owner(&self.instance.folder(), started)?;
         let (path, identity) = (path.to_string_lossy(), upkeep::words(&identity));

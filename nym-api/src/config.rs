@@ -13,11 +13,13 @@ mod validators;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 pub use directory::{DescribeCache, DescribeCacheDebug};
 pub use ecash::{EcashDebug, EcashPaths, EcashSigner};
 pub use monitor::{MonitorDebug, NetworkMonitor};
 pub use nym_admission::AddressRange;
+use nym_input::Reach;
 pub use nym_keyfiles::Secret;
 use nym_keyfiles::settings::{self, SettingsError, wipe};
 use nym_keyfiles::{FileError, empty_is_none, folder_of, write_private};
@@ -35,6 +37,8 @@ const EARLIER: [(&str, &str); 3] =
     [("coconut_signer", "ecash_signer"), ("coconut_key_path", "ecash_key_path"), ("topology_cacher", "describe_cache")];
 /// What earlier releases wrote as `local_validator` where none was named.
 const PRESUMED_NODE: &str = "http://localhost:26657/";
+/// A longer pause is a slip, such as `1M`, which is a month.
+const SLOWEST_POLLING: Duration = Duration::from_secs(86_400);
 
 /// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -314,7 +318,48 @@ impl Config {
         if signer.debug.verification_batch == 0 {
             return invalid("ecash_signer.debug.verification_batch must be at least 1");
         }
+        self.check_urls()?;
+        self.check_polling_rates()?;
         self.validator_rewarder.fault().map_or(Ok(()), invalid)
+    }
+
+    /// No error repeats a URL, which may hold a password.
+    fn check_urls(&self) -> Result<(), ConfigError> {
+        const ANNOUNCED: &str = "ecash_signer.announce_address";
+        let invalid = |key: &str, advice: &str| ConfigError::Invalid(format!("{key} cannot be used: {advice}"));
+        let (seconds, announced) = (self.base.second_validators(), self.ecash_signer.announce_address.as_ref());
+        let own = self.base.local_validator.iter().map(|url| ("base.local_validator", url));
+        let nodes = own.chain(seconds.iter().map(|url| ("base.second_validator", url)));
+        for (key, url) in nodes.chain(announced.map(|url| (ANNOUNCED, url))) {
+            http_url(url.as_str()).map_err(|advice| invalid(key, advice))?;
+        }
+        match announced {
+            Some(url) if !url.username().is_empty() || url.password().is_some() => {
+                Err(invalid(ANNOUNCED, "it is published on the chain, so leave out the user name and password"))
+            }
+            Some(url) if Reach::of_url(url) == Reach::Nobody => {
+                Err(invalid(ANNOUNCED, "nobody can reach it; give one public URL, such as https://signer.example/"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_polling_rates(&self) -> Result<(), ConfigError> {
+        let signer = &self.ecash_signer.debug;
+        for (key, rate) in [
+            ("ecash_signer.debug.dkg_contract_polling_rate", signer.dkg_contract_polling_rate),
+            ("ecash_signer.debug.quorum_polling_rate", signer.quorum_polling_rate),
+            ("ecash_signer.debug.spent_tickets_polling_rate", signer.spent_tickets_polling_rate),
+            ("network_monitor.debug.exchange_rate", self.network_monitor.debug.exchange_rate),
+            ("rewarding.debug.epoch_polling_rate", self.rewarding.debug.epoch_polling_rate),
+            ("validator_rewarder.polling_rate", self.validator_rewarder.polling_rate),
+        ] {
+            if rate.is_zero() || rate > SLOWEST_POLLING {
+                let advice = "write it like \"30s\" or \"1m\"; \"1M\" is a month";
+                return Err(ConfigError::Invalid(format!("{key} must be above zero and at most a day: {advice}")));
+            }
+        }
+        Ok(())
     }
 
     /// The validator rewarder's journal, beside the database. It is in no backup: an old one would pay again what was paid since.
@@ -348,11 +393,19 @@ pub fn default_folder(id: &str) -> PathBuf {
     std::env::var_os("HOME").map_or_else(|| PathBuf::from("."), PathBuf::from).join(".nym/nym-api").join(id)
 }
 
+/// Reads the URL of a server. `localhost:26657` is a URL, too: of the scheme `localhost`.
+///
+/// For this project's programs alone. It may change in any release.
+#[doc(hidden)]
+pub fn http_url(text: &str) -> Result<Url, &'static str> {
+    // A URL of these schemes does not parse without a host.
+    let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+    url.ok_or("give a URL that begins with http:// or https://")
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
-
-    use std::time::Duration;
 
     use super::*;
 
@@ -395,6 +448,36 @@ mod tests {
             std::fs::write(&path, text).unwrap();
             let words = Config::load(&path).unwrap_err().to_string();
             assert!(words.contains(&format!("write {meant},")), "{text}: {words}");
+        }
+    }
+
+    #[test]
+    fn urls_and_polling_rates_that_cannot_work_are_refused_by_name() {
+        let check = |key: &str, value: &str| {
+            let config: Config = toml::from_str(&format!("{key} = {value}")).unwrap();
+            config.check_settings().map_err(|error| error.to_string())
+        };
+        let (announced, rate) = ("ecash_signer.announce_address", "ecash_signer.debug.quorum_polling_rate");
+        for (key, value, advice) in [
+            ("base.local_validator", "'localhost:26657'", "begins with http://"),
+            ("base.second_validator", "['https://a.example', 'b.example:443']", "begins with http://"),
+            (announced, "'ftp://signer.example/'", "begins with http://"),
+            (announced, "'https://user:zebra@signer.example/'", "password"),
+            (announced, "'http://0.0.0.0:8000'", "nobody can reach"),
+            (announced, "'http://[::]:8000'", "nobody can reach"),
+            (rate, "'0s'", "above zero"),
+            ("rewarding.debug.epoch_polling_rate", "'1M'", "is a month"),
+        ] {
+            let error = check(key, value).unwrap_err();
+            assert!(error.starts_with(key) && error.contains(advice) && !error.contains("zebra"), "{error}");
+        }
+        for (key, value) in [
+            ("base.local_validator", "'https://user:zebra@rpc.example/'"),
+            (announced, "'http://127.0.0.1:8000'"),
+            (announced, "'http://10.0.0.7:8000'"),
+            (rate, "'1h'"),
+        ] {
+            assert_eq!(check(key, value), Ok(()), "{value}");
         }
     }
 

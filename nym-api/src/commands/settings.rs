@@ -1,10 +1,14 @@
 //! What may be set by arguments and variables.
 
 use std::net::SocketAddr;
+use std::str::FromStr;
 
 use clap::Args;
+use cosmwasm_std::Decimal;
 use nym_api::Config;
-use nym_api::config::Secret;
+use nym_api::config::{Secret, http_url};
+use nym_input::{AmountError, Notation, base_units, split_amount};
+use nym_network::ChainDetails;
 use url::Url;
 
 /// What may be set at `init` and overridden at `run`.
@@ -91,8 +95,53 @@ impl Settings {
     }
 }
 
-/// `localhost:26657` is a URL, too: of the scheme `localhost`.
-fn http_url(text: &str) -> Result<Url, &'static str> {
-    let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-    url.ok_or("give a URL that begins with http:// or https://")
+/// An amount such as `150nym` or `150000000unym`. A bare number counts base units.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Amount {
+    units: u64,
+    has_unit: bool,
+}
+
+impl Amount {
+    /// In base units. People are told what a bare number is, since they often mean whole tokens.
+    pub(super) fn units(self) -> u64 {
+        let Self { units, has_unit } = self;
+        if !has_unit && units > 0 {
+            let whole = Decimal::from_ratio(units, 1_000_000_u64);
+            tracing::warn!("{units}unym is {whole} nym; for whole tokens write {units}nym");
+        }
+        units
+    }
+}
+
+impl FromStr for Amount {
+    type Err = AmountError;
+
+    fn from_str(text: &str) -> Result<Self, AmountError> {
+        // `init` need not know the network.
+        let chain = ChainDetails::nyx();
+        let (number, unit) = split_amount(text)?;
+        let (denom, exponent) = chain.unit(unit.unwrap_or(&chain.mix_denom.base));
+        if denom != chain.mix_denom.base {
+            return Err(AmountError::Unit);
+        }
+        let units = u64::try_from(base_units(number, exponent, Notation::Plain)?).map_err(|_| AmountError::TooLarge)?;
+        Ok(Self { units, has_unit: unit.is_some() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Amount, AmountError};
+
+    #[test]
+    fn an_amount_without_a_unit_counts_base_units() {
+        let read = |text: &str| text.parse::<Amount>().map(Amount::units);
+        for (text, units) in [("150nym", 150_000_000), ("1.5 NYM", 1_500_000), ("150unym", 150), ("150", 150), ("0", 0)]
+        {
+            assert_eq!(read(text), Ok(units), "{text}");
+        }
+        assert_eq!(read("150nyx"), Err(AmountError::Unit));
+        assert_eq!(read("20000000000000nym"), Err(AmountError::TooLarge));
+    }
 }
