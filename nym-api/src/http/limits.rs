@@ -16,7 +16,7 @@ use nym_api_requests::error::{CONSUMED_HEADER, ERROR_CODE_HEADER};
 use nym_api_requests::{Consumed, ErrorCode};
 
 use super::answer::Answers;
-use super::refusals::refuse;
+use super::refusals::{refuse, shortened};
 use super::{MAX_BODY, longest_body};
 use crate::error::ApiError;
 use crate::metrics::Metrics;
@@ -162,7 +162,7 @@ async fn handle(limits: &Limits, route: &str, peer: Peer, request: Request, next
     match tokio::time::timeout(DEADLINE, next.run(request)).await {
         // Files of the program itself take no memory.
         Ok(response) if route.starts_with("/swagger") => response,
-        Ok(response) => match limits.answers(route).bound(response, peer).await {
+        Ok(response) => match limits.answers(route).bound(shortened(response).await, peer).await {
             Ok(response) => response,
             Err(busy) => ApiError::from(busy).into_response(),
         },
