@@ -3,7 +3,9 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use clap::Args;
+use nym_input::{AmountError, Notation, base_units, split_amount};
 use nym_keyfiles::Secret;
+use nym_network::ChainDetails;
 use url::Url;
 
 const BUFFER: u16 = 10;
@@ -31,11 +33,11 @@ pub struct Config {
     /// Deposits to keep in stock; with 0 each is made when it is needed
     #[arg(long, env = "NYM_CREDENTIAL_PROXY_DEPOSITS_BUFFER", value_name = "COUNT", default_value_t = BUFFER)]
     pub deposits_buffer_size: u16,
-    /// Whole NYM that deposits may cost in any 24 hours, without fees
-    #[arg(long, env = "NYM_CREDENTIAL_PROXY_DAILY_LIMIT", value_name = "NYM", default_value_t = DAILY_LIMIT)]
+    /// Whole NYM that deposits may cost in any 24 hours, without fees, such as 7500nym; a bare number is in NYM
+    #[arg(long, env = "NYM_CREDENTIAL_PROXY_DAILY_LIMIT", value_name = "NYM", default_value_t = DAILY_LIMIT, value_parser = whole_nym)]
     pub daily_limit: u32,
-    /// Sell credit for transfers to the wallet, at so many whole NYM for a ticketbook
-    #[arg(long, env = "NYM_CREDENTIAL_PROXY_BOOK_PRICE", value_name = "NYM", value_parser = clap::value_parser!(u32).range(1..))]
+    /// Sell credit for transfers to the wallet, at so many whole NYM for a ticketbook, such as 100nym
+    #[arg(long, env = "NYM_CREDENTIAL_PROXY_BOOK_PRICE", value_name = "NYM", value_parser = price)]
     pub book_price: Option<u32>,
     /// Also serve upstream's VPN clients. Whoever sees one of their requests can spend that account's credit for 30 s
     #[arg(long, env = "NYM_CREDENTIAL_PROXY_ACCEPT_UNBOUND_TOKENS")]
@@ -68,5 +70,46 @@ impl Config {
             webhook_client_id: None,
             webhook_client_secret: None,
         }
+    }
+}
+
+/// Reads `150`, `150nym` or `150000000unym` as 150.
+fn whole_nym(text: &str) -> Result<u32, String> {
+    let (chain, words) = (ChainDetails::nyx(), |error: AmountError| error.to_string());
+    let (number, unit) = split_amount(text).map_err(words)?;
+    let (exponent, one_nym) = match unit.map(|unit| chain.unit(unit)) {
+        None => (0, 1),
+        Some((denom, exponent)) if denom == chain.mix_denom.base => {
+            (exponent, 10_u128.pow(chain.mix_denom.display_exponent))
+        }
+        Some(_) => return Err("write it in nym or unym".to_owned()),
+    };
+    let units = base_units(number, exponent, Notation::Plain).map_err(words)?;
+    if !units.is_multiple_of(one_nym) {
+        return Err("it must be a whole number of NYM, such as 150nym".to_owned());
+    }
+    u32::try_from(units / one_nym).map_err(|_| words(AmountError::TooLarge))
+}
+
+fn price(text: &str) -> Result<u32, String> {
+    match whole_nym(text)? {
+        0 => Err("it must be at least 1nym".to_owned()),
+        whole => Ok(whole),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{price, whole_nym};
+
+    #[test]
+    fn amounts_are_whole_nym_in_any_unit() {
+        for text in ["150", "150nym", "150 NYM", "150000000unym"] {
+            assert_eq!(price(text), Ok(150), "{text}");
+        }
+        for text in ["0", "150unym", "1.5nym", "25.000", "150nyx", "5000000000"] {
+            assert!(price(text).is_err(), "{text}");
+        }
+        assert_eq!(whole_nym("0"), Ok(0));
     }
 }

@@ -33,6 +33,12 @@ impl Proxy {
             0 => ": send NYM to it",
             _ if is_a_loss => ": --book-price is below the price of a deposit",
             _ if self.units(self.config.daily_limit) < price => ": --daily-limit is below the price of a deposit",
+            _ if is_meant_as_base_units(self.config.daily_limit, price) => {
+                ": --daily-limit is millions of NYM; if you meant base units, add `unym` to the number"
+            }
+            _ if self.config.book_price.is_some_and(|asked| is_meant_as_base_units(asked, price)) => {
+                ": --book-price is millions of NYM; if you meant base units, add `unym` to the number"
+            }
             _ => "",
         };
         Ok((
@@ -70,5 +76,22 @@ impl Proxy {
                 "only buyers on this machine are served: set --public-url for others".to_owned(),
             ),
         }
+    }
+}
+
+/// Whether a number of NYM is so large that as base units it would still pay for a deposit at this price.
+fn is_meant_as_base_units(whole: u32, price: u64) -> bool {
+    u64::from(whole) >= price.max(1_000_000)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_meant_as_base_units;
+
+    #[test]
+    fn only_a_limit_that_makes_sense_in_base_units_is_doubted() {
+        assert!(is_meant_as_base_units(150_000_000, 75_000_000));
+        assert!(!is_meant_as_base_units(2_000_000, 75_000_000));
+        assert!(!is_meant_as_base_units(7500, 75));
     }
 }

@@ -155,7 +155,7 @@ async fn no_deposit_or_credit_is_lost_or_used_twice_when_the_proxy_is_killed_and
 
 #[tokio::test(flavor = "multi_thread")]
 async fn credit_counts_once_and_spending_has_a_limit_also_after_a_restore() {
-    const OPTIONS: &str = "--deposits-buffer-size 2 --book-price 100 --daily-limit 300";
+    const OPTIONS: &str = "--deposits-buffer-size 2 --book-price 100nym --daily-limit 300000000unym";
     let network = Processes::with_keys(1).await;
     let ((account, user), mut proxy) = (stranger(&network, "stranger").await, Proxy::start(&network, OPTIONS).await);
     let (payer, code) = (&network.accounts.users[0], proxy.voucher(2).await);
