@@ -55,7 +55,7 @@ pub struct Unknown {
     pub line: Option<usize>,
     /// Its name, with those of its sections.
     pub name: String,
-    /// The setting that is likely meant.
+    /// The setting that is likely meant: one with a similar name, or with the same name in another section.
     pub meant: Option<String>,
 }
 
@@ -66,6 +66,13 @@ impl fmt::Display for Unknown {
         }
         let name = shorten(&self.name, LONGEST_SHOWN);
         match &self.meant {
+            Some(meant) if split(meant).1 == split(&self.name).1 => {
+                let place = match split(meant).0 {
+                    "" => "above the first section".to_owned(),
+                    section => format!("under [{section}]"),
+                };
+                write!(f, "there is no key {name}: it belongs {place}, so set it there and remove this line")
+            }
             Some(meant) => write!(f, "there is no key {name}: write {meant}, or remove it"),
             None => write!(f, "{name} has no effect: this release has no such key"),
         }
@@ -83,10 +90,17 @@ where
     let text = Kind::Settings.read_text(path).map_err(failed("read", path))?;
     let values = parse(&text, path)?;
     let mut written: Table = parse(&text, path)?;
-    written.iter_mut().for_each(|(_, value)| wipe(value));
     let known = Table::try_from(T::default()).unwrap_or_default();
     let mut unknown = Vec::new();
     look(&written, &known, earlier, "", &mut unknown);
+    // A line that is added to either end of a file lands in these sections.
+    let ends = ["", text.lines().rev().find_map(header).unwrap_or_default()];
+    for setting in unknown.iter_mut().filter(|setting| setting.meant.is_none()) {
+        if ends.contains(&split(&setting.name).0) {
+            setting.meant = right_place(&setting.name, &written, &known, earlier);
+        }
+    }
+    written.iter_mut().for_each(|(_, value)| wipe(value));
     for setting in unknown.iter_mut().take(MOST_LOCATED) {
         setting.line = line(&text, &setting.name);
     }
@@ -121,6 +135,10 @@ fn parse<T: DeserializeOwned>(text: &str, path: &Path) -> Result<T, SettingsErro
             if let Some(character) = found.filter(|character| !character.is_ascii()) {
                 reason += &format!("; replace U+{:04X} with a plain quote, space or letter", u32::from(character));
             }
+            let around = text.as_bytes().get(span.start.saturating_sub(1)..);
+            if matches!(around, Some([b'0'..=b'9', b',', b'0'..=b'9', ..])) {
+                reason += "; write the number without thousands separators, and with a point before any decimals";
+            }
             reason += &format!(" (line {})", line_at(text.trim_ascii_end(), span.start));
         }
         SettingsError::Syntax { path: path.to_owned(), reason }
@@ -147,13 +165,52 @@ fn look(written: &Table, known: &Table, earlier: &[(&str, &str)], path: &str, un
     }
 }
 
+/// The only setting that has this key in another section, unless the file gives it the same value there.
+fn right_place(name: &str, written: &Table, known: &Table, earlier: &[(&str, &str)]) -> Option<String> {
+    let value = lookup(written, name).filter(|value| !value.is_table())?;
+    let [place] = <[String; 1]>::try_from(places(known, split(name).1)).ok()?;
+    // The file may still have a section under its earlier name.
+    let former =
+        earlier.iter().find(|(former, now)| written.contains_key(*former) && place.split('.').next() == Some(*now));
+    let place = former.map_or_else(|| place.clone(), |(former, now)| place.replacen(*now, former, 1));
+    (lookup(written, &place) != Some(value)).then_some(place)
+}
+
+/// The full names of the settings that have this key.
+fn places(known: &Table, key: &str) -> Vec<String> {
+    let mut found = Vec::new();
+    for (name, value) in known {
+        match value {
+            Value::Table(section) => found.extend(places(section, key).iter().map(|rest| format!("{name}.{rest}"))),
+            _ if name == key => found.push(name.clone()),
+            _ => {}
+        }
+    }
+    found
+}
+
+fn lookup<'t>(table: &'t Table, name: &str) -> Option<&'t Value> {
+    let mut parts = name.split('.');
+    let first = table.get(parts.next()?)?;
+    parts.try_fold(first, |value, part| value.get(part))
+}
+
+/// The section and the key of a full name.
+fn split(name: &str) -> (&str, &str) {
+    name.rsplit_once('.').unwrap_or(("", name))
+}
+
+/// The section that a line opens.
+fn header(line: &str) -> Option<&str> {
+    line.trim().strip_prefix('[')?.split(']').next().map(str::trim)
+}
+
 /// Where a key stands, or the section of this name.
 fn line(text: &str, name: &str) -> Option<usize> {
     let mut section = "";
     let number = text.lines().position(|line| {
-        let line = line.trim();
-        if let Some(header) = line.strip_prefix('[').and_then(|line| line.split(']').next()) {
-            section = header.trim();
+        if let Some(opened) = header(line) {
+            section = opened;
             return section == name;
         }
         let key = line.split('=').next().unwrap_or_default().trim();
@@ -188,7 +245,22 @@ mod tests {
     #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
     #[serde(default)]
     struct Service {
+        id: String,
         http: Http,
+        debug: Debugging,
+        metrics: Metrics,
+    }
+
+    #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+    #[serde(default)]
+    struct Debugging {
+        budget: u64,
+    }
+
+    #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+    #[serde(default)]
+    struct Metrics {
+        bind_address: String,
     }
 
     #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -219,6 +291,35 @@ mod tests {
         );
         assert!(words("[web]\nbind_address = \"::1\"\naccess_token = \"\"\n").is_empty());
         assert_eq!(words("[htp]\n"), ["line 1: there is no key htp: write http, or remove it"]);
+    }
+
+    #[test]
+    fn a_key_that_is_added_to_the_wrong_section_is_sent_to_its_own() {
+        let meant = |text: &str| read(text).unwrap().unknown.remove(0).meant;
+        for (text, place) in [
+            ("[debug]\naccess_token = 'a'", Some("http.access_token")),
+            ("[http]\naccess_token = ''\n[debug]\naccess_token = 'a'", Some("http.access_token")),
+            ("[web]\n[debug]\naccess_token = 'a'", Some("web.access_token")),
+            ("budget = 1\n[http]", Some("debug.budget")),
+            // It has its effect already, has two places, or stands where another release may have put it.
+            ("[http]\naccess_token = 'a'\n[debug]\naccess_token = 'a'", None),
+            ("[debug]\nbind_address = '::1'", None),
+            ("[debug]\naccess_token = 'a'\n[http]", None),
+        ] {
+            assert_eq!(meant(text).as_deref(), place, "{text}");
+        }
+        let words = |text: &str| read(text).unwrap().unknown[0].to_string();
+        assert_eq!(
+            words("[http]\nbudget = 1"),
+            "line 2: there is no key http.budget: it belongs under [debug], so set it there and remove this line"
+        );
+        assert!(words("[http]\nid = 'a'").contains("it belongs above the first section"));
+    }
+
+    #[test]
+    fn a_number_with_commas_gets_advice() {
+        let error = read("[debug]\nbudget = 250,000,000\n").unwrap_err().to_string();
+        assert!(error.contains("without thousands separators") && error.contains("line 2"), "{error}");
     }
 
     #[test]
