@@ -16,6 +16,7 @@ use crate::app_state::{AppStateError, LoadedState};
 use crate::chain::block::{MAX_BLOCK_BYTES, MAX_BLOCK_GAS};
 use crate::chain::validator::{VOTING_POWER, Validator};
 use crate::clock::Nanos;
+use crate::modules::coins::parse_amount;
 
 /// CometBFT's defaults for the age and size of evidence.
 const EVIDENCE_BLOCKS: i64 = 100_000;
@@ -149,7 +150,7 @@ impl GenesisDoc {
             .balances
             .into_iter()
             .map(|balance| {
-                let coins = balance.coins.into_iter().map(|coin| Some((coin.denom, coin.amount.parse().ok()?)));
+                let coins = balance.coins.into_iter().map(|coin| Some((coin.denom, parse_amount(&coin.amount)?)));
                 let coins: Option<BTreeMap<String, u128>> = coins.collect();
                 Ok(GenesisAccount {
                     address: balance.address,

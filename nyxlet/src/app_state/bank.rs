@@ -6,6 +6,7 @@ use cosmos_sdk_proto::cosmos::bank::v1beta1::{DenomUnit, Metadata};
 use serde::Deserialize;
 
 use super::AppStateError;
+use crate::modules::coins::parse_amount;
 
 /// Balances and denominations.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -106,10 +107,13 @@ impl Document {
 
 impl BalanceDocument {
     fn read(self) -> Result<LoadedBalance, AppStateError> {
-        let amount = |coin: CoinDocument| match coin.amount.parse() {
-            Ok(amount) => Ok((coin.denom, amount)),
-            Err(error) => {
-                let reason = format!("{} has {:?} of {}: {error}", self.address, coin.amount, coin.denom);
+        let amount = |coin: CoinDocument| match parse_amount(&coin.amount) {
+            Some(amount) => Ok((coin.denom, amount)),
+            None => {
+                let reason = format!(
+                    "{} has {:?} of {}: it is no whole number of 128 bits",
+                    self.address, coin.amount, coin.denom
+                );
                 Err(AppStateError::member("app_state.bank.balances", reason))
             }
         };

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::AppStateError;
 use super::auth::public_key;
 use crate::address;
+use crate::modules::coins::parse_amount;
 
 /// The transaction that creates a validator.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,6 +46,6 @@ fn read_bond(tx: &Value) -> Option<Bond> {
         account,
         public_key: public_key(tx.pointer("/auth_info/signer_infos/0/public_key")?)?,
         denom: message.pointer("/value/denom")?.as_str()?.to_owned(),
-        amount: message.pointer("/value/amount")?.as_str()?.parse().ok()?,
+        amount: parse_amount(message.pointer("/value/amount")?.as_str()?)?,
     })
 }

@@ -42,7 +42,8 @@ pub fn text(coins: &[Coin]) -> String {
 /// The text of a list of coins as a message carries it, whether valid or not.
 pub fn raw_text(coins: &[ProtoCoin]) -> String {
     join(coins.iter().map(|coin| {
-        let amount = if coin.amount.is_empty() { "<nil>" } else { &coin.amount };
+        let written = if coin.amount.is_empty() { "<nil>" } else { &coin.amount };
+        let amount = parse_amount(written).map_or_else(|| written.to_owned(), |amount| amount.to_string());
         format!("{amount}{}", coin.denom)
     }))
 }
@@ -87,11 +88,21 @@ pub fn check_denom(text: &str) -> Result<(), String> {
     if is_denom(text) { Ok(()) } else { Err(format!("invalid denom: {text}")) }
 }
 
-fn parse_amount(text: &str) -> Option<u128> {
-    if text.is_empty() || !text.bytes().all(|byte| byte.is_ascii_digit()) {
+/// Reads an amount as the SDK does, with Go's `big.Int.SetString` in base 0: a leading zero means octal, `0x`, `0o` and
+/// `0b` select a base, and single underscores may separate digits. `None` also for a minus sign or more than 128 bits.
+pub(crate) fn parse_amount(text: &str) -> Option<u128> {
+    let text = text.strip_prefix('+').unwrap_or(text);
+    if text.contains('+') || text.starts_with('_') || text.ends_with('_') || text.contains("__") {
         return None;
     }
-    text.parse().ok()
+    let (radix, digits) = match text.as_bytes() {
+        [b'0', b'x' | b'X', ..] => (16, &text[2..]),
+        [b'0', b'o' | b'O', ..] => (8, &text[2..]),
+        [b'0', b'b' | b'B', ..] => (2, &text[2..]),
+        [b'0', ..] => (8, text),
+        _ => (10, text),
+    };
+    u128::from_str_radix(&digits.replace('_', ""), radix).ok()
 }
 
 fn join(parts: impl Iterator<Item = String>) -> String {
@@ -124,5 +135,18 @@ mod tests {
             assert_eq!((error.code, error.codespace.as_ref()), (10, "sdk"), "{bad:?}");
         }
         assert_eq!(parse(&proto(&[("-5", "unym")])).unwrap_err().log, "-5unym: invalid coins");
+    }
+
+    #[test]
+    fn amounts_are_read_as_go_reads_them() {
+        for (text, amount) in [("05000000", 1_310_720), ("0x1F", 31), ("0B101", 5), ("0o17", 15), ("0_7", 7), ("0", 0)]
+        {
+            assert_eq!(parse_amount(text), Some(amount), "{text}");
+        }
+        assert_eq!(["+1_000", "0x_3e8"].map(parse_amount), [Some(1000); 2]);
+        for text in ["", "08", "0x", "0x+1", "++1", "_1", "1_", "1__0", "0_x1", "5.5", " 1", "1e3"] {
+            assert_eq!(parse_amount(text), None, "{text}");
+        }
+        assert_eq!(raw_text(&proto(&[("010", "unym")])), "8unym");
     }
 }

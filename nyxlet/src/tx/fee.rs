@@ -62,7 +62,7 @@ fn require_enough(fee: &Fee, prices: &[(String, u128)]) -> Result<(), SdkError> 
         required.iter().any(|least| {
             least.denom == paid.denom
                 && least.amount > 0
-                && paid.amount.parse::<u128>().is_ok_and(|amount| amount >= least.amount)
+                && coins::parse_amount(&paid.amount).is_some_and(|amount| amount >= least.amount)
         })
     });
     if enough {
@@ -99,7 +99,7 @@ fn lossy(bytes: &[u8]) -> String {
 }
 
 fn is_zero(fee: &Fee) -> bool {
-    fee.amount.iter().all(|coin| !coin.amount.is_empty() && coin.amount.bytes().all(|digit| digit == b'0'))
+    fee.amount.iter().all(|coin| coins::parse_amount(&coin.amount) == Some(0))
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use cosmos_sdk_proto::cosmos::base::v1beta1::Coin as ProtoCoin;
 
 use super::contract::wire;
 use crate::error::{Root, SdkError};
-use crate::modules::coins::{Coin, check_denom};
+use crate::modules::coins::{Coin, check_denom, parse_amount};
 
 /// Checks that the coins of a message are sorted by denomination, without repetition, valid and positive.
 ///
@@ -23,8 +23,8 @@ pub fn validate(coins: &[ProtoCoin]) -> Result<Vec<Coin>, SdkError> {
                 return Err(SdkError::unregistered(format!("duplicate denomination {}", coin.denom)));
             }
         }
-        match coin.amount.parse::<u128>() {
-            Ok(amount) if amount > 0 => checked.push(Coin { denom: coin.denom.clone(), amount }),
+        match parse_amount(&coin.amount) {
+            Some(amount) if amount > 0 => checked.push(Coin { denom: coin.denom.clone(), amount }),
             _ => {
                 // The SDK names the whole coin when it is the first of the list, otherwise its denomination.
                 let named =
@@ -45,7 +45,7 @@ pub fn from_contract(coins: &[wire::Coin]) -> Result<Vec<Coin>, SdkError> {
     let mut sums = std::collections::BTreeMap::<String, u128>::new();
     for coin in coins {
         let invalid = || Root::InvalidCoins.wrap(format_args!("{}{}", coin.amount, coin.denom));
-        let amount = coin.amount.parse::<u128>().map_err(|_| invalid())?;
+        let amount = parse_amount(&coin.amount).ok_or_else(invalid)?;
         validate_denom(&coin.denom)?;
         let sum = sums.entry(coin.denom.clone()).or_default();
         *sum = sum.checked_add(amount).ok_or_else(invalid)?;
