@@ -31,7 +31,7 @@ use crate::steps::{Outcome, Step, Steps};
 use crate::user::User;
 use crate::{custodian, deploy, funds, home, nodes, resume, words};
 
-/// Where the first signer usually answers. Without one, the env file still has to name something, and nothing of another network.
+/// Where the first signer usually answers.
 pub(crate) const USUAL_NYM_API: &str = "http://127.0.0.1:8000/";
 /// How long a ceremony may take in real time before it is given up.
 const CEREMONY_PATIENCE: Duration = Duration::from_secs(600);
@@ -339,9 +339,11 @@ impl Localnet {
         self.steps.list()
     }
 
-    /// URL of the first signer's API, or where one would answer.
-    pub(crate) fn nym_api(&self) -> &str {
-        self.signers.first().map_or(USUAL_NYM_API, |signer| signer.url().as_str())
+    /// URL of the first signer's API. Without one the env file still has to name something, and nothing of another network:
+    /// the port that a signer would have, or in place of a free one port 1, where nothing listens.
+    pub(crate) fn nym_api(&self) -> String {
+        let unused = || format!("http://127.0.0.1:{}/", self.setup.signer_port.max(1));
+        self.signers.first().map_or_else(unused, |signer| signer.url().to_string())
     }
 
     /// Where the explorer is: at the own chain, or else at the first signer.
@@ -382,18 +384,19 @@ impl Localnet {
         let address = |contract: &str| Some(self.contracts[contract].to_string());
         let of_nodes = |contract| if self.accounts.operators.is_empty() { None } else { address(contract) };
         let of_quorum = |contract| if self.setup.no_quorum { None } else { address(contract) };
-        let network = nym_network::Network::local(self.chain.rpc_url(), self.nym_api())?.with_contracts(NymContracts {
-            mixnet_contract_address: of_nodes("mixnet"),
-            vesting_contract_address: of_nodes("vesting"),
-            network_monitors_contract_address: of_nodes("monitors"),
-            name_service_contract_address: of_nodes("names"),
-            service_provider_directory_contract_address: of_nodes("services"),
-            group_contract_address: address("group"),
-            multisig_contract_address: address("multisig"),
-            ecash_contract_address: of_quorum("ecash"),
-            coconut_dkg_contract_address: of_quorum("dkg"),
-            ..NymContracts::default()
-        });
+        let network =
+            nym_network::Network::local(self.chain.rpc_url(), &self.nym_api())?.with_contracts(NymContracts {
+                mixnet_contract_address: of_nodes("mixnet"),
+                vesting_contract_address: of_nodes("vesting"),
+                network_monitors_contract_address: of_nodes("monitors"),
+                name_service_contract_address: of_nodes("names"),
+                service_provider_directory_contract_address: of_nodes("services"),
+                group_contract_address: address("group"),
+                multisig_contract_address: address("multisig"),
+                ecash_contract_address: of_quorum("ecash"),
+                coconut_dkg_contract_address: of_quorum("dkg"),
+                ..NymContracts::default()
+            });
         Ok(nym_network::Network {
             chain_id: Some(self.chain.id().to_owned()),
             rewarding_validator_address: Some(self.accounts.rewarder.address.to_string()),

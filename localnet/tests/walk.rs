@@ -336,6 +336,7 @@ fn wait_for<T>(localnet: &mut Child, look: impl Fn() -> Option<T>) -> T {
 #[test]
 fn addresses_are_the_same_every_time_and_a_localnet_ends_with_its_reader() {
     let (_, first) = localnet(&["--nodes", "5", "--no-quorum"]);
+    assert_eq!(first.as_ref().unwrap()["endpoints"]["nym_api"], "http://127.0.0.1:1/", "8000 may be another network's");
     let files = tempfile::tempdir().unwrap();
     let foreign = files.path().join("localnet.env.sh");
     fs::write(&foreign, "mine").unwrap();

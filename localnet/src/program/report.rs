@@ -65,7 +65,7 @@ struct Endpoints<'a> {
     /// gRPC without TLS; `null` with `--node`.
     grpc: Option<&'a str>,
     /// The first signer's API; nothing listens there with `--no-quorum`.
-    nym_api: &'a str,
+    nym_api: String,
     /// The explorer's page, where something serves it.
     explorer: Option<String>,
 }
