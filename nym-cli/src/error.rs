@@ -2,13 +2,15 @@
 
 use std::path::PathBuf;
 
+use cosmwasm_std::{Coin, coin};
 use nym_epochs::EpochError;
 use nym_keyfiles::FileError;
-use nym_network::NetworkError;
+use nym_network::{ChainDetails, NetworkError};
 use nym_ticketbooks::TicketbookError;
 use nyxd_client::{ChainFailure, ClientError, Stage};
 use serde_json::json;
 
+use crate::output::for_people;
 use crate::{Exit, Format};
 
 /// Why a command failed. Messages say what to do; none holds a secret.
@@ -199,16 +201,43 @@ fn refusal(failure: &ChainFailure) -> String {
         let is_paid = failure.stage == Stage::Delivery;
         return if is_paid {
             failure.to_string()
+        } else if failure.log.starts_with("signature verification failed: ") {
+            // The client has found the cause, so the general advice would mislead.
+            format!("{}; nothing was paid", failure.log)
         } else {
             format!("{}; {}", unwrapped(&failure.log), failure.advice())
         };
     };
+    let words = words.strip_prefix("Generic error: ").unwrap_or(words);
+    let words = stake_refusal(words).unwrap_or_else(|| words.to_owned());
     match (failure.stage, failure.hash) {
-        (Stage::Query, _) => words.to_owned(),
+        (Stage::Query, _) => words,
         (Stage::Delivery, Some(hash)) => format!("{words}; the fee of transaction {hash} was still charged"),
         (Stage::Delivery, None) => format!("{words}; the fee was still charged"),
         (Stage::Simulation | Stage::Check, _) => format!("{words}; nothing was paid"),
     }
+}
+
+/// The mixnet contract's refusal of an amount of stake, in display units.
+fn stake_refusal(words: &str) -> Option<String> {
+    if let Some(amounts) = words.strip_prefix("the minimum delegation is ") {
+        let shown = |amount: &str| amount.parse::<Coin>().ok().as_ref().map(for_people);
+        let (minimum, part) = amounts.split_once(", not ")?;
+        let (minimum, part) = (shown(minimum)?, shown(part)?);
+        return Some(format!(
+            "the minimum delegation is {minimum}, and this would delegate, move or leave only {part}"
+        ));
+    }
+    let available = words.strip_prefix("from 1 to ")?.strip_suffix(" base units of this delegation can be moved")?;
+    Some(match available.parse::<u128>().ok()? {
+        0 => {
+            "all of this delegation is already queued to move: `nym-cli mixnet delegators list` shows where".to_owned()
+        }
+        units => {
+            let available = for_people(&coin(units, ChainDetails::nyx().mix_denom.base));
+            format!("give an amount above 0 and up to {available}, which is the delegation less its queued moves")
+        }
+    })
 }
 
 /// The words of a module of the chain, without those that the RPC and the dry run put around them.
@@ -268,5 +297,25 @@ fn ticketbook_exit_code_of(error: &TicketbookError) -> Exit {
         | TicketbookError::Expired { .. }
         | TicketbookError::AlreadyHeld
         | TicketbookError::Import { .. } => Exit::Input,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::stake_refusal;
+
+    #[test]
+    fn refused_stake_is_given_in_display_units() {
+        for (words, said) in [
+            (
+                "the minimum delegation is 10000000unym, not 500000unym",
+                "is 10 nym, and this would delegate, move or leave only 0.5 nym",
+            ),
+            ("from 1 to 1500000 base units of this delegation can be moved", "up to 1.5 nym"),
+            ("from 1 to 0 base units of this delegation can be moved", "already queued to move"),
+        ] {
+            assert!(stake_refusal(words).is_some_and(|refusal| refusal.contains(said)), "{words}");
+        }
+        assert_eq!(stake_refusal("nothing is delegated to node 1"), None);
     }
 }

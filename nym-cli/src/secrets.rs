@@ -108,7 +108,7 @@ impl SecretSource {
 }
 
 fn named_key() -> Option<String> {
-    Invocation::current()?.from.clone()
+    Invocation::current()?.from.as_deref().map(|name| name.trim().to_owned())
 }
 
 fn read_file(path: &Path) -> Result<Zeroizing<String>, CliError> {

@@ -70,7 +70,7 @@ pub async fn resolve_key(
             .map_err(|reason| CliError::value("the public key", key_or_address, reason));
     }
     let queries = queries()?;
-    let address = parse_address(key_or_address, queries.prefix())?;
+    let address = parse_address(key_or_address.trim(), queries.prefix())?;
     account::public_key(&queries, &address).await
 }
 

@@ -177,10 +177,11 @@ async fn published(session: &Session) -> Result<Published, CliError> {
 
 fn name_of(session: &Session, given: Option<String>) -> Result<NodeName, CliError> {
     let Some(given) = given else { return Ok(NodeName::Owner(session.address_or_own(None)?)) };
-    Ok(match (given.parse(), session.queries()?.address(&given)) {
+    let given = given.trim();
+    Ok(match (given.parse(), session.queries()?.address(given)) {
         (Ok(number), _) => NodeName::Id(number),
         (_, Ok(owner)) => NodeName::Owner(owner),
-        _ => NodeName::Identity(given),
+        _ => NodeName::Identity(given.to_owned()),
     })
 }
 

@@ -222,6 +222,7 @@ fn steps(
         let row = [node_id.to_string(), present.to_string(), wanted.to_string()];
         let mut step = Step { line, description, row, messages: Vec::new(), pays: coin(0, denom), refund: 0 };
         for action in own {
+            step.description.extend(effect(&action, denom).map(|effect| format!(", {effect}")));
             let message = match action {
                 Action::CancelDelegation(refund) => {
                     step.refund = step.refund.saturating_add(refund);
@@ -234,9 +235,7 @@ fn steps(
                     moving(StakeMsg::UndelegatePart { node_id, amount: coin(amount, denom) })
                 }
                 Action::Redelegate(to_node_id, amount) => {
-                    let amount = coin(amount, denom);
-                    step.description += &format!(", {} move to node {to_node_id}", for_people(&amount));
-                    moving(StakeMsg::Redelegate { node_id, to_node_id, amount: Some(amount) })
+                    moving(StakeMsg::Redelegate { node_id, to_node_id, amount: Some(coin(amount, denom)) })
                 }
                 Action::Delegate(amount) => {
                     step.pays = coin(amount, denom);
@@ -251,4 +250,17 @@ fn steps(
     // Refunds come first, to pay for the other rows. Rows that only the messages of others change come last.
     steps.sort_by_key(|(step, _)| (step.messages.is_empty(), step.pays.amount.u128() >= step.refund));
     Ok(steps.into_iter().unzip())
+}
+
+/// Where an action sends stake that leaves a node, or what it cancels.
+fn effect(action: &Action, denom: &str) -> Option<String> {
+    let shown = |amount: u128| for_people(&coin(amount, denom));
+    Some(match *action {
+        Action::CancelDelegation(0) | Action::CancelUndelegation => "a queued undelegation is cancelled".to_owned(),
+        Action::CancelDelegation(refund) => format!("{} of a queued delegation are refunded now", shown(refund)),
+        Action::CancelMove(_) => "a queued move is cancelled".to_owned(),
+        Action::UndelegatePart(amount) => format!("{} return at the end of the epoch", shown(amount)),
+        Action::Redelegate(node_id, amount) => format!("{} move to node {node_id}", shown(amount)),
+        Action::Undelegate | Action::Delegate(_) => return None,
+    })
 }

@@ -7,6 +7,7 @@ use cosmwasm_std::Coin;
 use nym_input::{Kind, quote};
 use nym_keyfiles::failed;
 use nym_network::fee_for_gas;
+use nym_program::plain_value;
 use nyxd_client::{AccountId, ClientError, MAX_TRANSACTION_GAS, OfflineTransaction, Preview, parse_address};
 use serde::Serialize;
 use serde::de::IgnoredAny;
@@ -100,7 +101,7 @@ impl Sign {
 
 /// The messages inside a governance proposal, which its JSON has in base64.
 fn proposed(message: &str) -> Vec<String> {
-    let message: Value = serde_json::from_str(message).unwrap_or_default();
+    let message = plain_value(message.as_bytes()).unwrap_or_default();
     let inner = message["msg"]["propose_governance"]["msgs"].as_array().into_iter().flatten();
     let calls = inner.filter_map(|inner| inner["wasm"].as_object()?.iter().next());
     let decoded = calls.filter_map(|(kind, call)| {
@@ -169,13 +170,16 @@ fn check_values(transaction: &OfflineTransaction) -> Result<(), String> {
             _ => Ok(()),
         }
     }
-    let json = serde_json::from_str(&transaction.to_json()).map_err(|error| error.to_string())?;
+    // Its payments and proposals would be missing from the review.
+    let unreadable =
+        "it cannot be reviewed, because its JSON has a name that the parser reserves or a number out of range";
+    let json = plain_value(transaction.to_json().as_bytes()).ok_or(unreadable)?;
     check("", &json, transaction.sender().prefix())
 }
 
 /// What a message transfers, in display units.
 fn payments(message: &str) -> Vec<String> {
-    let message: Value = serde_json::from_str(message).unwrap_or_default();
+    let message = plain_value(message.as_bytes()).unwrap_or_default();
     let outputs = message["outputs"].as_array().into_iter().flatten().map(|one| (&one["address"], &one["coins"]));
     let all = outputs.chain([(&message["to_address"], &message["amount"]), (&message["contract"], &message["funds"])]);
     let lines = all.flat_map(|(to, coins)| {

@@ -3,6 +3,9 @@
 use std::io::Read;
 
 use cosmrs::proto::cosmos::bank::v1beta1::MsgMultiSend;
+use cosmrs::proto::cosmos::crypto::multisig::LegacyAminoPubKey;
+use cosmrs::proto::cosmos::tx::signing::v1beta1::SignMode;
+use cosmrs::proto::cosmos::tx::v1beta1::mode_info::Sum;
 use cosmrs::proto::cosmos::tx::v1beta1::{AuthInfo, Fee, TxBody, TxRaw};
 use cosmrs::proto::cosmwasm::wasm::v1::MsgStoreCode;
 use cosmrs::proto::traits::{Message, Name};
@@ -20,12 +23,14 @@ use super::signed::{Position, hash_of, sign_doc};
 use super::simulation::kinds;
 use super::tracker::{Tracker, Until};
 use crate::{
-    AccountId, AccountKey, Any, ChainFailure, ClientError, MAX_TRANSACTION_BYTES, PendingTransaction, QueryClient,
-    SignedTransaction, Transaction,
+    AccountId, AccountKey, Any, ChainFailure, ClientError, MAX_TRANSACTION_BYTES, PendingTransaction, PublicKey,
+    QueryClient, SignedTransaction, Transaction, verify_signature,
 };
 
 /// Looks into the index for a transaction whose sequence is used. The index is written shortly after the block.
 const INDEX_LOOKS: u32 = 4;
+/// How far from the right account number a wrong one is looked for.
+const NEARBY_NUMBERS: u64 = 20;
 
 /// A transaction of one account, signed or not, that can be exchanged with `nyxd tx sign`, `multisign` and `broadcast`.
 /// It may hold bank transfers and the messages that upload, instantiate, execute, migrate and hand over contracts.
@@ -147,6 +152,41 @@ impl OfflineTransaction {
         let raw = TxRaw { body_bytes, auth_info_bytes: auth_info.encode_to_vec(), signatures: Vec::new() };
         Self::from_json(&nym_input::escape_json(&sdk_json::to_json(&raw.encode_to_vec()).map_err(invalid)?))
     }
+
+    /// What is wrong with the signature, where that can be told. The chain has the same words for every cause.
+    fn signature_fault(&self, chain_id: &str, account_number: u64) -> Option<String> {
+        let signer = AuthInfo::decode(&*self.raw.auth_info_bytes).ok()?.signer_infos.pop()?;
+        let key = signer.public_key?;
+        match signer.mode_info?.sum? {
+            Sum::Multi(multi) => {
+                let (given, needed) = (multi.mode_infos.len(), LegacyAminoPubKey::decode(&*key.value).ok()?.threshold);
+                (given < needed as usize).then(|| {
+                    format!("it has {given} of {needed} signatures: give `nyxd tx multisign` the files of more members")
+                })
+            }
+            Sum::Single(single) if single.mode == SignMode::Direct as i32 => {
+                let (key, signature) = (PublicKey::try_from(&key).ok()?, self.raw.signatures.first()?);
+                let holds = |number: &u64| {
+                    verify_signature(&key, &sign_doc(&self.raw, chain_id, *number), signature).unwrap_or(false)
+                };
+                let nearby =
+                    account_number.saturating_sub(NEARBY_NUMBERS)..=account_number.saturating_add(NEARBY_NUMBERS);
+                // The sequence is easily typed in its place.
+                match [account_number, signer.sequence, 0].into_iter().chain(nearby).find(holds) {
+                    Some(number) if number == account_number => None,
+                    Some(number) => Some(format!(
+                        "it is signed with account number {number}: sign it again with --account-number {account_number}"
+                    )),
+                    None => Some(format!(
+                        "it is signed for another chain, or with an account number far from the right one, or was edited \
+                         since: sign it again with --chain-id {} --account-number {account_number}",
+                        nym_input::shell_word(chain_id)
+                    )),
+                }
+            }
+            Sum::Single(_) => None,
+        }
+    }
 }
 
 impl QueryClient {
@@ -199,6 +239,12 @@ impl QueryClient {
             let end = tracker.follow(Until::Ended).await;
             match PendingTransaction::new(tracker, end, Until::Ended, what) {
                 Err(ClientError::SequenceContended { .. }) => Err(taken()),
+                Err(ClientError::Chain(mut failure)) if failure.log.contains("signature verification failed") => {
+                    if let Some(fault) = offline.signature_fault(chain_id, position.account_number) {
+                        failure.log = format!("signature verification failed: {fault}");
+                    }
+                    Err(failure.into())
+                }
                 pending => Ok(Broadcasted { transaction: pending?.included().await?, was_known }),
             }
         })
@@ -252,4 +298,33 @@ fn upload_summary(message: &Any) -> Option<String> {
     }
     let checksum = format!("{:x}", Sha256::digest(wasm));
     Some(json!({"@type": message.type_url, "sender": sender, "checksum": checksum}).to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use serde_json::json;
+
+    use super::OfflineTransaction;
+
+    #[test]
+    fn missing_signatures_of_a_multisig_account_are_counted() {
+        let fault = |signatures: usize| {
+            let sender = "n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6";
+            let modes = vec![json!({"single": {"mode": "SIGN_MODE_LEGACY_AMINO_JSON"}}); signatures];
+            let signer = json!({
+                "public_key": {"@type": "/cosmos.crypto.multisig.LegacyAminoPubKey", "threshold": 2},
+                "mode_info": {"multi": {"mode_infos": modes}},
+            });
+            let transaction = json!({
+                "body": {"messages": [{"@type": "/cosmos.bank.v1beta1.MsgSend", "from_address": sender}]},
+                "auth_info": {"signer_infos": [signer], "fee": {"gas_limit": "1"}},
+                "signatures": ["AA=="],
+            });
+            OfflineTransaction::from_json(&transaction.to_string()).unwrap().signature_fault("nyx", 7)
+        };
+        assert!(fault(1).unwrap().starts_with("it has 1 of 2 signatures"));
+        assert_eq!(fault(2), None);
+    }
 }

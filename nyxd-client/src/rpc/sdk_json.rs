@@ -20,7 +20,12 @@ const MAX_DEPTH: u32 = 12;
 
 /// The protobuf of a transaction.
 pub(super) fn to_protobuf(json: &str) -> Result<Vec<u8>, String> {
-    encode("Tx", parse(json)?, 0)
+    let object: Object<'_> = parse(json)?;
+    if object.contains_key("signatures") && !object.contains_key("body") {
+        let advice = "combine the members' files with `nyxd tx multisign`";
+        return Err(format!("it holds only a signature, as `nyxd tx sign --multisig` prints it: {advice}"));
+    }
+    encode("Tx", object, 0)
 }
 
 /// The JSON of a transaction, on one line.

@@ -44,7 +44,12 @@ async fn stake_is_moved_and_withdrawn_in_parts() {
     stake("cancel undelegate --mix-id 1", 0, "a queued redelegation moves all your stake from node 1 to node 3");
     stake("cancel redelegate --mix-id 1", 0, "in block");
     stake("cancel redelegate --mix-id 1", 10, "a queued redelegation");
-    stake("undelegate --mix-id 1 --amount 1001nym", 6, "nothing was paid");
+    stake("undelegate --mix-id 1 --amount 1001nym", 6, "error: give an amount above 0 and up to 1000 nym");
+    stake(
+        "redelegate --mix-id 1 --to-mix-id 1",
+        6,
+        "error: the stake is already on that node: name another; nothing was paid",
+    );
     stake("undelegate --mix-id 1 --amount 900nym", 0, "900 nym are returned");
     stake("cancel undelegate --mix-id 1", 0, "cancelled the queued partial undelegations from node 1");
     stake("redelegate --mix-id 1 --to-mix-id 2 --amount 300nym", 0, "300 nym move from node 1 to node 2");
@@ -67,6 +72,9 @@ async fn a_table_moves_freed_stake_before_it_uses_the_balance() {
         fs::write(world.path("stake.csv"), rows).unwrap();
         world.types(4, "mixnet delegators delegate-multi --input stake.csv", 0, words)
     };
+    fs::write(world.path("stake.csv"), "1,200\n2,300").unwrap();
+    let plan = "1000 nym becomes 200 nym, 500 nym return at the end of the epoch, 300 nym move to node 2";
+    world.types(4, "mixnet delegators delegate-multi --input stake.csv --dry-run", 0, plan);
     let before = world.balance(4);
     for rows in ["1,0\n2,900\n3,100", "1,200\n2,300\n3,400"] {
         table(rows, "in block");

@@ -37,7 +37,12 @@ async fn a_transfer_is_generated_signed_offline_and_takes_effect_once() {
         world.saves(&format!("tx sign unsigned --offline {position} --mnemonic-file words --account-index 2"), file)
     };
     sign("another-chain", 0, "foreign");
-    world.types(0, "tx broadcast foreign", 6, "signature verification failed");
+    world.types(0, "tx broadcast foreign", 6, "signature verification failed: it is signed for another chain");
+    let other = number.as_u64().unwrap() + 3;
+    let position = format!("--chain-id {chain} --account-number {other} --sequence 0");
+    world.saves(&format!("tx sign unsigned --offline {position} --mnemonic-file words --account-index 2"), "foreign");
+    let advice = format!("account number {other}: sign it again with --account-number {number}; nothing was paid");
+    world.types(0, "tx broadcast foreign", 6, &advice);
     sign(chain, 1, "early");
     world.types(0, "tx broadcast early", 9, "broadcast the earlier ones first");
     let signed = sign(chain, 0, "signed");
@@ -70,7 +75,18 @@ async fn a_transfer_is_generated_signed_offline_and_takes_effect_once() {
         fs::write(world.path("changed"), unsigned.replace(from, to)).unwrap();
         world.types(2, "tx sign changed", 9, complaint);
     }
-    for (content, complaint) in [(String::new(), "it is empty"), (unsigned.repeat(2), "several transactions")] {
+    let execute = json!({
+        "@type": "/cosmwasm.wasm.v1.MsgExecuteContract",
+        "sender": world.account(2),
+        "contract": world.account(1),
+        "msg": {"$serde_json::private::RawValue": "{}"},
+    });
+    for (content, complaint) in [
+        (String::new(), "it is empty"),
+        (unsigned.repeat(2), "several transactions"),
+        (json!({"signatures": [{"data": {"single": {}}, "sequence": "0"}]}).to_string(), "nyxd tx multisign"),
+        (json!({"body": {"messages": [execute]}, "auth_info": {"fee": {}}}).to_string(), "cannot be reviewed"),
+    ] {
         fs::write(world.path("changed"), content).unwrap();
         world.types(2, "tx sign changed", 9, complaint);
     }
@@ -85,6 +101,9 @@ async fn a_transfer_is_generated_signed_offline_and_takes_effect_once() {
     let pasted = format!("0x{} ", sent["transaction_hash"].as_str().unwrap());
     assert_eq!(world.ok_as(0, &["tx", "get", &pasted])["hash"], sent["transaction_hash"]);
     world.ok_as(2, &["account", "send", &format!("{} ", world.account(1)), "1nym"]);
+    let pasted = format!(" {} ", world.account(2));
+    let signed = world.ok_as(2, &["signature", "sign", "hello"]);
+    world.ok_as(0, &["signature", "verify", &pasted, signed["signature_as_hex"].as_str().unwrap(), "hello"]);
 }
 
 #[test]
