@@ -86,11 +86,14 @@ test("a move is described only for the mixnet contract, and only if it has one r
 
 test("only a rise of costs counts, within the contract's limits; moves are asked for from version 1.7.0", async () => {
   globalThis.location = new URL("file:///");
-  const [{ costRise }, { known }, { waiting }] = await Promise.all(["rewards", "reading", "mixnet"].map((name) => import(`../web/read/${name}.js`)));
+  const [{ costRise, costTerms }, { known }, { waiting }] = await Promise.all(["rewards", "reading", "mixnet"].map((name) => import(`../web/read/${name}.js`)));
   const costs = (margin, amount) => ({ profit_margin_percent: margin, interval_operating_cost: { amount } });
   const limits = { profit_margin: { minimum: "0", maximum: "0.5" }, interval_operating_cost: { minimum: "0", maximum: "100" } };
   const rise = (...queued) => costRise({ limits, coming: new Map([[1, costs(...queued)]]) }, { bond_information: { node_id: 1 }, rewarding_details: { cost_params: costs("0.2", "40") } });
   assert.deepEqual([rise("0.95", "0"), rise("0.1", "41"), rise("0.2", "39")], [{ margin: 0.5 }, { cost: 41 }, undefined]);
+  const queued = [{ change_nym_node_cost_params: { node_id: 1, new_costs: "a" } }, { change_mix_cost_params: { mix_id: 2, new_costs: "b" } }, { update_rewarding_params: {} }];
+  const mixnet = () => ({ getStateParams: async () => ({}), getPendingIntervalEvents: async () => queued.map((kind) => ({ event: { kind } })) });
+  assert.deepEqual([...(await costTerms({ query: mixnet, list: mixnet })).coming], [[1, "a"], [2, "b"]]);
 
   known.mixnet = "n1m";
   const list = () => ({ getPendingEpochEvents: async () => [], getPendingMoves: async () => [{ event_id: 0, to_node_id: null }] });

@@ -41,6 +41,13 @@ test("details: proposals are shown by what they do, and their descriptions as te
   assert.equal(await page.locator("main img").count(), 0);
   await fitsWindow(page);
   await isAccessible(page);
+
+  const notice = (shown) => part(shown, "Open proposals of the chain");
+  for (const shown of [page, await visit(t, "#/", { before })]) {
+    await shows(notice(shown), "can replace any contract", "Proposal 4: /cosmos.upgrade.v1beta1.MsgSoftwareUpgrade");
+    assert.ok(await notice(shown).isVisible());
+  }
+  assert.ok(await notice(await visit(t, "#/")).isHidden());
 });
 
 test("details: a node has axes, copy buttons and its VPN; a number that is no node has no score", async (t) => {

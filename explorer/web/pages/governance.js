@@ -10,6 +10,7 @@ import { addressLink, nameOf } from "../view/links.js";
 import { pagedPanel } from "../view/panel.js";
 import { badge, facts } from "../view/parts.js";
 import { table } from "../view/table.js";
+import { openProposals } from "../view/votes.js";
 
 const PER_PAGE = 10;
 const MOST_MESSAGES = 16;
@@ -28,7 +29,11 @@ export default () => ({
   title: "Governance",
   lead: "The signers change the contracts by vote. A change that can affect stakes waits after it has passed, so that you can undelegate first. "
     + "It can wait longer than its delay while undelegations are queued, or after a halt of the chain.",
-  parts: [pagedPanel("Proposals of the signers", 0, ofSigners, { every: 30 }), pagedPanel("Proposals of the chain", START, ofChain, { every: 120 })],
+  parts: [
+    openProposals(),
+    pagedPanel("Proposals of the signers", 0, ofSigners, { every: 30 }),
+    pagedPanel("Proposals of the chain", START, ofChain, { every: 120 }),
+  ],
 });
 
 /** They are linked in the contract's storage, so the many proposals about tickets need not be read. @param {Reading} ask @param {number} first */

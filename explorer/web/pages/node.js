@@ -1,7 +1,7 @@
 // `#/node/ID`: what an operator checks, and what somebody looks at before delegating.
 import { roles, stakeOf, sum, waiting } from "../read/mixnet.js";
 import { profiles } from "../read/profiles.js";
-import { REFERENCE_AMOUNT, costRise, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
+import { REFERENCE_AMOUNT, costChange, costRise, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
 import { events, eventsIn } from "../read/transactions.js";
 import { copyable } from "../view/copy.js";
 import { button, h } from "../view/elements.js";
@@ -50,7 +50,7 @@ async function bond(ask, node_id) {
   const { bond_information: { node, owner, bonding_height, is_unbonding }, rewarding_details: stake, pending_changes } = details;
   const event_id = pending_changes.cost_params_change;
   const change = event_id == null ? undefined : (await mixnet.getPendingIntervalEvent({ event_id })).event?.kind;
-  const coming = change && "change_nym_node_cost_params" in change && change.change_nym_node_cost_params?.new_costs;
+  const coming = costChange(change)?.new_costs;
   const share = Number(saturated.uncapped_saturation);
   return [
     figures(

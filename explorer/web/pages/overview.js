@@ -11,6 +11,7 @@ import { blockLink, link } from "../view/links.js";
 import { transactionTable } from "../view/messages.js";
 import { panel } from "../view/panel.js";
 import { figures, roleBadge } from "../view/parts.js";
+import { openProposals } from "../view/votes.js";
 
 const TRANSACTIONS = 8;
 const BLOCKS_BACK = 100;
@@ -20,6 +21,7 @@ const NODES_OF_A_ROLE = 11;
 export default () => ({
   title: "Overview",
   parts: [
+    openProposals(),
     panel("Chain", chain, { half: true, every: 2 }),
     panel("Epoch", epoch, { half: true, every: 2 }),
     panel("Node roles in this epoch", route, { every: 10 }),

@@ -42,8 +42,17 @@ export async function rewardTerms(ask) {
 /** The limits of operators' costs and, by node, the costs that are queued for the next interval. @param {Reading} ask */
 export async function costTerms(ask) {
   const [{ operators_params: limits }, events] = await Promise.all([ask.query("mixnet").getStateParams(), ask.list("mixnet").getPendingIntervalEvents()]);
-  const changes = events.flatMap(({ event: { kind } }) => ("change_nym_node_cost_params" in kind && kind.change_nym_node_cost_params) || []);
+  const changes = events.flatMap(({ event: { kind } }) => costChange(kind) ?? []);
   return { limits, coming: new Map(changes.map(({ node_id, new_costs }) => [node_id, new_costs])) };
+}
+
+/**
+ * The costs that a pending interval event sets, if any. Upstream's contract has another name for those of legacy mixnodes.
+ * @param {any} kind @returns {{ node_id: number, new_costs: NodeDetails["rewarding_details"]["cost_params"] } | undefined}
+ */
+export function costChange(kind) {
+  const change = kind?.change_nym_node_cost_params ?? kind?.change_mix_cost_params;
+  return change && { node_id: change.node_id ?? change.mix_id, new_costs: change.new_costs };
 }
 
 /**
