@@ -103,6 +103,7 @@ fn execute_payout(deps: DepsMut, env: &Env, info: &MessageInfo, msg: PayoutMsg) 
             payouts::pay_for_tickets(deps, env, info, n, &gw, &commitment_bs58, &terms(payee, served_by))
         }
         PayoutMsg::RestrictPayouts { mixnet_contract } => restriction::restrict(deps, info, mixnet_contract.as_deref()),
+        PayoutMsg::PausePayouts { duration_secs } => restriction::pause(deps, env, info, duration_secs),
     }
 }
 

@@ -9,7 +9,7 @@ use crate::deposits::sum;
 use crate::error::ContractError;
 use crate::msg::{ExecuteMsg, PayeeMsg, PayoutMsg};
 use crate::proposals::{made_before, send, status};
-use crate::restriction::ensure_may_be_paid;
+use crate::restriction::{ensure_may_be_paid, ensure_not_paused};
 use crate::state::{
     LAST_PAYOUT_OF, LAST_REDEMPTION_OF, MULTISIG, PAID_COMMITMENTS, PAYOUTS, POOL_COUNTERS, PendingProposal,
     RedemptionRequest, TICKETS_PAID,
@@ -90,6 +90,7 @@ pub(crate) fn request_payout(
     let commitment = decode_commitment(&commitment_bs58)?;
     ensure_unpaid(deps.storage, &commitment, &commitment_bs58)?;
     // What cannot be paid now need not be voted on.
+    ensure_not_paused(deps.storage, env)?;
     ensure_payable(deps.storage, number_of_tickets, env.block.time, terms.served_by)?;
     // The same tickets are asked for once, as long as that request can have an effect.
     if let Some(earlier) = PAYOUTS.may_load(deps.storage, (&gateway, &commitment))?
@@ -155,6 +156,7 @@ pub(crate) fn pay_for_tickets(
     terms: &Terms,
 ) -> Result<Response, ContractError> {
     MULTISIG.assert_admin(deps.as_ref(), &info.sender)?;
+    ensure_not_paused(deps.storage, env)?;
     let gateway = deps.api.addr_validate(gw)?;
     let commitment = decode_commitment(commitment_bs58)?;
     ensure_unpaid(deps.storage, &commitment, commitment_bs58)?;

@@ -1,10 +1,15 @@
-//! Restricting payouts to the owners of bonded nodes (`docs/protocol/quorum-contracts.md` §15.1).
+//! Restricting payouts to the owners of bonded nodes, and pausing them (`docs/protocol/quorum-contracts.md` §15.1).
 
-use cosmwasm_std::{Addr, Deps, DepsMut, Empty, MessageInfo, Response, StdError, StdResult};
+use cosmwasm_std::{Addr, Deps, DepsMut, Empty, Env, MessageInfo, Response, StdError, StdResult, Storage};
 use serde::{Deserialize, Serialize};
 
 use crate::error::ContractError;
-use crate::state::{ADMIN, PAYOUT_RESTRICTION};
+use crate::state::{ADMIN, PAYOUT_PAUSE, PAYOUT_RESTRICTION, PayoutPause};
+
+/// With its extensions. Tickets of a replaced key can be presented for eight days, so none expires because of one pause.
+const MAX_PAUSE_SECS: u64 = 5 * 86_400;
+/// A pause that begins sooner after the last one extends that. So gateways get a day to be paid between two pauses.
+const MIN_GAP_SECS: u64 = 86_400;
 
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -32,6 +37,42 @@ pub(crate) fn restrict(deps: DepsMut, info: &MessageInfo, mixnet: Option<&str>) 
     }
     let mixnet = mixnet.unwrap_or("none");
     Ok(Response::new().add_attribute("action", "restrict_payouts").add_attribute("mixnet_contract", mixnet))
+}
+
+/// Pauses payouts for this long from now on; zero ends the pause.
+#[inline(never)]
+pub(crate) fn pause(
+    deps: DepsMut,
+    env: &Env,
+    info: &MessageInfo,
+    duration_secs: u64,
+) -> Result<Response, ContractError> {
+    ADMIN.assert_admin(deps.as_ref(), &info.sender)?;
+    let now = env.block.time.seconds();
+    let last = PAYOUT_PAUSE.may_load(deps.storage)?.filter(|last| now < last.until + MIN_GAP_SECS);
+    let (since, until) = (last.map_or(now, |last| last.since), now.saturating_add(duration_secs));
+    if duration_secs == 0 && last.is_none_or(|last| last.until <= now) {
+        return Err(StdError::generic_err("payouts are not paused").into());
+    }
+    if until > since + MAX_PAUSE_SECS {
+        let left = (since + MAX_PAUSE_SECS).saturating_sub(now);
+        return Err(StdError::generic_err(format!(
+            "a pause lasts at most five days, of which {left} seconds are left; the next can begin a day after its end"
+        ))
+        .into());
+    }
+    PAYOUT_PAUSE.save(deps.storage, &PayoutPause { since, until })?;
+    Ok(Response::new().add_attribute("action", "pause_payouts").add_attribute("until", until.to_string()))
+}
+
+#[inline(never)]
+pub(crate) fn ensure_not_paused(storage: &dyn Storage, env: &Env) -> StdResult<()> {
+    match PAYOUT_PAUSE.may_load(storage)? {
+        Some(PayoutPause { until, .. }) if env.block.time.seconds() < until => Err(StdError::generic_err(format!(
+            "the quorum has paused payouts until {until} (Unix time): request the payout again then"
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// Refuses an account that the restriction excludes.

@@ -125,6 +125,8 @@ pub const LAST_PAYOUT_OF: Map<&Addr, Vec<u8>> = Map::new("last_payout_of");
 pub const PAID_COMMITMENTS: Map<&[u8], Addr> = Map::new("paid_commitments");
 /// The mixnet contract in which a payee must own a node; absent if any account may be paid.
 pub const PAYOUT_RESTRICTION: Item<Addr> = Item::new("payout_restriction");
+/// The latest pause of payouts.
+pub const PAYOUT_PAUSE: Item<PayoutPause> = Item::new("payout_pause");
 /// Tickets that were paid for.
 pub const TICKETS_PAID: Item<u64> = Item::new("tickets_paid");
 
@@ -135,6 +137,17 @@ pub const LAST_REDEMPTION_OF: Map<&Addr, RedemptionRequest> = Map::new("last_red
 pub const OPEN_PROPOSALS: Map<ProposalId, RecordedProposal> = Map::new("open_proposals");
 /// The last of them that was looked at.
 pub const SWEPT_TO: Item<ProposalId> = Item::new("open_proposals_swept_to");
+
+/// A time in which no tickets are paid for.
+#[cw_serde]
+#[derive(Copy, Eq)]
+#[non_exhaustive]
+pub struct PayoutPause {
+    /// Its start, in Unix seconds.
+    pub since: u64,
+    /// Its end.
+    pub until: u64,
+}
 
 /// What is remembered of a proposal that is not over.
 #[cw_serde]

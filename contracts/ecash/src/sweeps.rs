@@ -76,11 +76,11 @@ pub(crate) fn begin_sweep(
     Ok(Response::new().add_event(Event::new(events::SWEEP_BEGUN).add_attribute(events::ADDRESS, sweep.recipient)))
 }
 
-/// The multisig looks like a treasury, but carries out only what contracts propose, and none proposes to send its coins.
+/// A multisig can send its coins only if its members can propose, which its rules of governance show.
 fn able_to_spend(deps: Deps, env: &Env, recipient: &str) -> Result<Addr, ContractError> {
     let recipient = deps.api.addr_validate(recipient)?;
-    if [multisig(deps)?, CONFIG.load(deps.storage)?.group_addr.addr(), env.contract.address.clone()]
-        .contains(&recipient)
+    if [CONFIG.load(deps.storage)?.group_addr.addr(), env.contract.address.clone()].contains(&recipient)
+        || recipient == multisig(deps)? && deps.querier.query_wasm_raw(&recipient, b"governance_rules")?.is_none()
     {
         return Err(ContractError::SweepWouldStrand { recipient });
     }

@@ -11,10 +11,10 @@ use nym_contracts_common::{check_and_bump_contract_version, store_build_informat
 
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION};
 use crate::error::{GovernanceError, MultisigError};
-use crate::governance;
-use crate::msg::{AnyExecuteMsg, ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
+use crate::msg::{AnyExecuteMsg, ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg, SudoMsg};
 use crate::propose::propose;
 use crate::state::{CONFIG, Config, MIXNET};
+use crate::{governance, keys};
 
 /// Sets the group, the contracts that may propose, and the voting rules.
 ///
@@ -68,6 +68,7 @@ pub fn execute_any(
             Ok(response)
         }
         AnyExecuteMsg::Vote { proposal_id, vote } => {
+            let info = MessageInfo { sender: keys::voter(deps.as_ref(), info.sender, proposal_id)?, ..info };
             let response = execute(deps.branch(), env.clone(), info, ExecuteMsg::Vote { proposal_id, vote })?;
             governance::note_if_passed(deps, &env, proposal_id)?;
             Ok(response)
@@ -79,14 +80,27 @@ pub fn execute_any(
         AnyExecuteMsg::Close { proposal_id } => Ok(execute(deps, env, info, ExecuteMsg::Close { proposal_id })?),
         AnyExecuteMsg::MemberChangedHook(hook) => Ok(execute(deps, env, info, ExecuteMsg::MemberChangedHook(hook))?),
         AnyExecuteMsg::ProposeGovernance { description, msgs } => {
-            governance::propose(deps, &env, &info, description, msgs)
+            let member = keys::governor(deps.as_ref(), info.sender)?;
+            governance::propose(deps, &env, member, description, msgs)
         }
         AnyExecuteMsg::UpdateRules { voting_period_secs, delay_secs, threshold } => {
             governance::update_rules(deps, &env, &info.sender, (voting_period_secs, delay_secs), threshold)
         }
         AnyExecuteMsg::Cancel { proposal_id } => governance::cancel(deps, &env, &info.sender, proposal_id),
         AnyExecuteMsg::EnsureGovernable {} => governance::ensure_governable(deps.as_ref()),
+        AnyExecuteMsg::SetGovernanceKey { member, key } => keys::set(deps, &env, info.sender, &member, key.as_deref()),
+        AnyExecuteMsg::SetRpcEndpoints { urls } => governance::set_rpc_endpoints(deps, &env, &info.sender, &urls),
     }
+}
+
+/// Executes a message of the chain's governance.
+///
+/// # Errors
+/// When an address is malformed, or a governance key is in use.
+#[cfg_attr(feature = "entry-points", entry_point)]
+pub fn sudo(deps: DepsMut, env: Env, msg: SudoMsg) -> Result<Response, GovernanceError> {
+    let SudoMsg::ReplaceMembers { remove, add } = msg;
+    keys::replace_members(deps, &env, remove, add)
 }
 
 /// Exports [`execute_any`] under the name that chains call.

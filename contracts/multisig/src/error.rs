@@ -1,6 +1,6 @@
 //! Why a message was refused.
 
-use cosmwasm_std::StdError;
+use cosmwasm_std::{Addr, StdError};
 use nym_contracts_common::MigrationError;
 use thiserror::Error;
 
@@ -87,6 +87,21 @@ pub enum GovernanceError {
         /// The blocks after which it can be executed without any epoch.
         blocks: u64,
     },
+    /// The account on a member's server has sent what only its governance key may.
+    #[error("this account casts only automatic votes: send this from its governance key {key}")]
+    NeedsGovernanceKey {
+        /// That key.
+        key: Addr,
+    },
+    /// One account would cast the votes of two members.
+    #[error("{key} is the account or the governance key of a member already: name another")]
+    KeyInUse {
+        /// The account.
+        key: Addr,
+    },
+    /// The list of RPC endpoints is unusable.
+    #[error("name 1 to 8 different endpoints, each an http or https URL of at most 200 bytes")]
+    Endpoints,
 }
 
 impl From<StdError> for GovernanceError {

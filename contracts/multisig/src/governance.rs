@@ -2,8 +2,7 @@
 
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{
-    Addr, BankMsg, CosmosMsg, Deps, DepsMut, Env, MessageInfo, Order, Response, StdResult, Storage, WasmMsg, from_json,
-    to_json_vec,
+    Addr, BankMsg, CosmosMsg, Deps, DepsMut, Env, Order, Response, StdResult, Storage, WasmMsg, from_json, to_json_vec,
 };
 use cw_utils::{Expiration, Threshold};
 use cw3::{Proposal, Status, Votes};
@@ -15,12 +14,15 @@ use crate::error::{GovernanceError, MultisigError};
 use crate::msg::AnyExecuteMsg;
 use crate::propose::open;
 use crate::state::{
-    BALLOTS, CONFIG, Config, LAST_SCHEDULED, MIXNET, PASSED_AT, PROPOSAL_COUNT, PROPOSALS, RULES, Rules, SCHEDULES,
-    Schedule,
+    BALLOTS, CONFIG, Config, LAST_SCHEDULED, MIXNET, PASSED_AT, PROPOSAL_COUNT, PROPOSALS, RPC_ENDPOINTS, RULES, Rules,
+    SCHEDULES, Schedule,
 };
 
 const MOST_MESSAGES: usize = 16;
 const MOST_BYTES: usize = 8192;
+/// Clients use no more.
+const MAX_ENDPOINTS: usize = 8;
+const MAX_URL_BYTES: usize = 200;
 /// How long a proposal waits for exits after its delay. Anybody can complete them within a day, unless the mixnet contract has a
 /// fault, and the proposal may be its repair.
 const MAX_EXIT_WAIT_SECS: u64 = 3 * 86_400;
@@ -39,6 +41,9 @@ enum Known {
     TriggerReset {},
     TriggerResharing {},
     CancelCeremony {},
+    EndKeyGeneration {},
+    PausePayouts {},
+    SetGovernanceKey {},
     AcceptAdmin {},
     Cancel {},
     UpdateAdmin {},
@@ -65,12 +70,12 @@ struct QueuedExit {
 pub(crate) fn propose(
     deps: DepsMut,
     env: &Env,
-    info: &MessageInfo,
+    member: Addr,
     description: String,
     msgs: Vec<CosmosMsg>,
 ) -> Result<Response, GovernanceError> {
     let config = CONFIG.load(deps.storage)?;
-    let weight = config.group_addr.is_voting_member(&deps.querier, &info.sender, None)?;
+    let weight = config.group_addr.is_voting_member(&deps.querier, &member, None)?;
     let weight = weight.ok_or(GovernanceError::NotAMember)?;
     if !(1..=MOST_MESSAGES).contains(&msgs.len())
         || to_json_vec(&msgs)?.len() > MOST_BYTES
@@ -93,7 +98,7 @@ pub(crate) fn propose(
         total_weight: config.group_addr.total_weight(&deps.querier)?,
         threshold: config.threshold,
         votes: Votes::yes(weight),
-        proposer: info.sender.clone(),
+        proposer: member,
         deposit: None,
     };
     let response = open(deps.storage, &env.block, proposal)?;
@@ -115,14 +120,17 @@ fn must_wait(config: &Config, env: &Env, message: &CosmosMsg) -> Result<bool, Go
     }
 }
 
-/// A signer whose key was stolen has to be replaced at once, and none of these can touch a stake.
+/// A stolen key has to be replaced or revoked at once, and none of these can touch a stake.
 fn is_urgent(config: &Config, env: &Env, contract: &str, message: &Known) -> bool {
     match message {
         Known::UpdateMembers {} => contract == config.group_addr.0.as_str(),
-        Known::InitiateDkg {} | Known::TriggerReset {} | Known::TriggerResharing {} | Known::CancelCeremony {} => {
-            contract == config.coconut_dkg_addr.as_str()
-        }
-        Known::Cancel {} => contract == env.contract.address.as_str(),
+        Known::InitiateDkg {}
+        | Known::TriggerReset {}
+        | Known::TriggerResharing {}
+        | Known::CancelCeremony {}
+        | Known::EndKeyGeneration {} => contract == config.coconut_dkg_addr.as_str(),
+        Known::PausePayouts {} => contract == config.coconut_bandwidth_addr.as_str(),
+        Known::Cancel {} | Known::SetGovernanceKey {} => contract == env.contract.address.as_str(),
         Known::AcceptAdmin {} => true,
         Known::UpdateAdmin {} => false,
     }
@@ -255,9 +263,7 @@ pub(crate) fn update_rules(
     (voting_period_secs, delay_secs): (Option<u64>, Option<u64>),
     threshold: Option<Threshold>,
 ) -> Result<Response, GovernanceError> {
-    let own = &env.contract.address;
-    // The wasm admin could do the same by a migration.
-    if sender != own && deps.querier.query_wasm_contract_info(own)?.admin.as_ref() != Some(sender) {
+    if !is_own_or_admin(deps.as_ref(), env, sender)? {
         return Err(GovernanceError::NeedsVote);
     }
     let old = RULES.may_load(deps.storage)?.unwrap_or_default();
@@ -278,6 +284,35 @@ pub(crate) fn update_rules(
         CONFIG.save(deps.storage, &Config { threshold, ..config })?;
     }
     Ok(Response::new().add_attribute("action", "update_rules"))
+}
+
+/// The wasm admin could do anything by a migration.
+#[inline(never)]
+pub(crate) fn is_own_or_admin(deps: Deps, env: &Env, sender: &Addr) -> StdResult<bool> {
+    let own = &env.contract.address;
+    Ok(sender == own || deps.querier.query_wasm_contract_info(own)?.admin.as_ref() == Some(sender))
+}
+
+#[inline(never)]
+pub(crate) fn set_rpc_endpoints(
+    deps: DepsMut,
+    env: &Env,
+    sender: &Addr,
+    urls: &[String],
+) -> Result<Response, GovernanceError> {
+    if !is_own_or_admin(deps.as_ref(), env, sender)? {
+        return Err(GovernanceError::NeedsVote);
+    }
+    let is_usable = |(index, url): (usize, &String)| {
+        url.len() <= MAX_URL_BYTES
+            && (url.starts_with("https://") || url.starts_with("http://"))
+            && !urls[..index].contains(url)
+    };
+    if !(1..=MAX_ENDPOINTS).contains(&urls.len()) || !urls.iter().enumerate().all(is_usable) {
+        return Err(GovernanceError::Endpoints);
+    }
+    RPC_ENDPOINTS.save(deps.storage, &urls.to_vec())?;
+    Ok(Response::new().add_attribute("action", "set_rpc_endpoints"))
 }
 
 #[inline(never)]

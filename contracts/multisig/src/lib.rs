@@ -26,6 +26,7 @@ pub mod constants;
 pub mod contract;
 pub mod error;
 mod governance;
+mod keys;
 pub mod msg;
 mod propose;
 pub mod state;

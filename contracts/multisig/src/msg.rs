@@ -67,4 +67,33 @@ pub enum AnyExecuteMsg {
     Cancel { proposal_id: u64 },
     /// Fail unless the group can reach the threshold. It follows the messages of every governance proposal.
     EnsureGovernable {},
+    /// Name the account that casts a member's manual votes; null gives them back to the member's own account. Only whoever
+    /// casts them now, the multisig itself or its wasm admin.
+    SetGovernanceKey { member: String, key: Option<String> },
+    /// Publish the chain's RPC endpoints, which `nym-cli network env` gives to newcomers. Only the multisig itself or its
+    /// wasm admin.
+    SetRpcEndpoints { urls: Vec<String> },
+}
+
+/// What the validators can do through the chain's governance (`docs/protocol/governance.md` §5).
+#[cw_serde]
+#[non_exhaustive]
+pub enum SudoMsg {
+    /// Change the members of the group, which the multisig must administer.
+    ReplaceMembers {
+        /// Accounts that leave.
+        remove: Vec<String>,
+        /// Members that join, or get another governance key.
+        add: Vec<NewMember>,
+    },
+}
+
+/// A member with the weight 1.
+#[cw_serde]
+#[non_exhaustive]
+pub struct NewMember {
+    /// The account on its server.
+    pub addr: String,
+    /// The account that casts its manual votes.
+    pub governance_key: Option<String>,
 }

@@ -65,6 +65,12 @@ pub const SCHEDULES: Map<u64, Schedule> = Map::new("governance_schedules");
 pub(crate) const PASSED_AT: Map<u64, (u64, Option<u64>)> = Map::new("governance_passed_at");
 /// The latest governance proposal. Each [`Schedule`] names the one before.
 pub const LAST_SCHEDULED: Item<u64> = Item::new("governance_last");
+/// By member, the account that casts its manual votes. An entry outlasts the membership.
+pub const GOVERNANCE_KEYS: Map<&Addr, Addr> = Map::new("governance_keys");
+/// By governance key, its member.
+pub const KEY_OWNERS: Map<&Addr, Addr> = Map::new("governance_key_owners");
+/// The chain's RPC endpoints; absent until the quorum replaces those of the genesis.
+pub const RPC_ENDPOINTS: Item<Vec<String>> = Item::new("rpc_endpoints");
 
 /// The periods of governance proposals.
 #[cw_serde]

@@ -53,7 +53,9 @@ impl Dispatch for AnyExecuteMsg {
     fn dispatch<'de, V: VariantAccess<'de>>(message: Named<'_, V>) -> Result<Self, V::Error> {
         match message.name {
             "request_payout_to" | "pay_for_tickets_to" => read(message).map(Self::Payee),
-            "request_dated_payout" | "pay_for_dated_tickets" | "restrict_payouts" => read(message).map(Self::Payout),
+            "request_dated_payout" | "pay_for_dated_tickets" | "restrict_payouts" | "pause_payouts" => {
+                read(message).map(Self::Payout)
+            }
             _ => read(message).map(Self::Base),
         }
     }

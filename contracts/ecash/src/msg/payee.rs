@@ -62,6 +62,11 @@ pub enum PayoutMsg {
         /// The contract that holds the bonds; null lifts the restriction.
         mixnet_contract: Option<String>,
     },
+    /// Accept and execute no payout request for a time. With its extensions a pause lasts at most five days. Admin only.
+    PausePayouts {
+        /// From now on; 0 ends the pause.
+        duration_secs: u64,
+    },
 }
 
 /// Queries about who may be paid.

@@ -14,7 +14,8 @@ impl VotingGroup {
         let mut quorum = Self::new(3, "0.666666666");
         let (admin, multisig) = (quorum.admin.clone(), quorum.multisig.to_string());
         let code = ContractWrapper::new(contract::execute_any, contract::instantiate, contract::query);
-        quorum.code_id = quorum.app.store_code(Box::new(code.with_migrate(contract::migrate)));
+        quorum.code_id =
+            quorum.app.store_code(Box::new(code.with_migrate(contract::migrate).with_sudo(contract::sudo)));
         quorum
             .app
             .migrate_contract(admin.clone(), quorum.multisig.clone(), &quorum.same_links(), quorum.code_id)
@@ -169,4 +170,92 @@ fn an_urgent_name_or_a_contracts_proposal_is_no_way_around_the_delay() {
     quorum.second(0, one_day + 1);
     quorum.second(1, one_day + 1);
     assert_eq!(quorum.run(one_day + 1), Err(GovernanceError::TooEarly { from: now + DAY }));
+}
+
+impl VotingGroup {
+    fn name_key(&mut self, sender: &Addr, signer: usize, key: &Addr) -> Result<(), GovernanceError> {
+        let (member, key) = (self.signers[signer].to_string(), Some(key.to_string()));
+        self.send(sender, &AnyExecuteMsg::SetGovernanceKey { member, key })
+    }
+
+    fn vote_as(&mut self, sender: &Addr, proposal_id: u64) -> Result<(), GovernanceError> {
+        self.send(sender, &AnyExecuteMsg::Vote { proposal_id, vote: Vote::Yes })
+    }
+
+    /// A proposal of the ecash contract with this message.
+    fn proposed_by_contract(&mut self, name: &str) -> u64 {
+        let (ecash, msg) = (self.ecash.clone(), format!(r#"{{"{name}":{{"n":1}}}}"#).into_bytes().into());
+        let msgs = vec![WasmMsg::Execute { contract_addr: ecash.to_string(), msg, funds: vec![] }.into()];
+        let (title, description) = (String::new(), String::new());
+        self.send(&ecash, &AnyExecuteMsg::Propose { title, description, msgs, latest: None }).unwrap();
+        self.raw("proposal_count")
+    }
+}
+
+#[test]
+fn with_a_governance_key_the_servers_key_casts_only_automatic_votes() {
+    let mut quorum = VotingGroup::governing();
+    let (server, [cold, thief]) =
+        (quorum.signers[0].clone(), ["cold", "thief"].map(|name| quorum.app.api().addr_make(name)));
+    assert_eq!(quorum.name_key(&thief, 0, &thief), Err(GovernanceError::NeedsVote));
+    quorum.name_key(&server, 0, &cold).unwrap();
+    let refused = Err(GovernanceError::NeedsGovernanceKey { key: cold.clone() });
+    assert_eq!(quorum.name_key(&server, 0, &thief), refused);
+    assert_eq!(quorum.submit(0, vec![quorum.migration()]).map(drop), refused);
+
+    let disguised = WasmMsg::Execute {
+        contract_addr: quorum.ecash.to_string(),
+        msg: br#"{"pay_for_tickets":{}}"#.into(),
+        funds: vec![],
+    };
+    let manual = [
+        quorum.submit(1, vec![quorum.migration()]).unwrap(),
+        quorum.submit(1, vec![disguised.into()]).unwrap(),
+        quorum.proposed_by_contract("begin_sweep"),
+    ];
+    for id in manual {
+        assert_eq!(quorum.vote_as(&server, id), refused);
+        quorum.vote_as(&cold, id).unwrap();
+    }
+    assert_eq!(quorum.proposal().status, Status::Passed);
+    let payout = quorum.proposed_by_contract("pay_for_tickets");
+    quorum.vote_as(&server, payout).unwrap();
+    assert_eq!(quorum.vote_as(&cold, payout), Err(MultisigError::Stock(StockError::AlreadyVoted {}).into()));
+
+    for key in [cold, quorum.signers[2].clone()] {
+        let sender = quorum.signers[1].clone();
+        assert_eq!(quorum.name_key(&sender, 1, &key), Err(GovernanceError::KeyInUse { key }));
+    }
+}
+
+#[test]
+fn the_others_replace_a_lost_governance_key_at_once() {
+    let mut quorum = VotingGroup::governing();
+    let (server, [lost, new]) =
+        (quorum.signers[2].clone(), ["lost", "new"].map(|name| quorum.app.api().addr_make(name)));
+    quorum.name_key(&server, 2, &lost).unwrap();
+    let change = AnyExecuteMsg::SetGovernanceKey { member: server.to_string(), key: Some(new.to_string()) };
+    let id = quorum.pass(call(&quorum.multisig, &change));
+    quorum.run(id).unwrap();
+    let id = quorum.submit(0, vec![quorum.migration()]).unwrap();
+    assert_eq!(quorum.vote_as(&lost, id), Err(MultisigError::Stock(StockError::Unauthorized {}).into()));
+    quorum.vote_as(&new, id).unwrap();
+}
+
+#[test]
+fn the_validators_restore_a_quorum_that_cannot_vote() {
+    let mut quorum = VotingGroup::governing();
+    let [server, cold] = ["server", "cold"].map(|name| quorum.app.api().addr_make(name));
+    let mut replace = |remove: &[Addr], add: &str| {
+        let remove = cosmwasm_std::to_json_string(remove).unwrap();
+        let text = format!(r#"{{"replace_members":{{"remove":{remove},"add":[{add}]}}}}"#);
+        quorum.app.wasm_sudo(quorum.multisig.clone(), &from_json::<nym_multisig_contract::msg::SudoMsg>(text).unwrap())
+    };
+    let error = replace(&quorum.signers, "").unwrap_err();
+    assert_eq!(error.downcast_ref(), Some(&GovernanceError::Ungovernable));
+    replace(&quorum.signers[1..], &format!(r#"{{"addr":"{server}","governance_key":"{cold}"}}"#)).unwrap();
+    quorum.app.update_block(next_block);
+    let id = quorum.submit(0, vec![quorum.removal(&[])]).unwrap();
+    quorum.vote_as(&cold, id).unwrap();
+    quorum.run(id).unwrap();
 }
