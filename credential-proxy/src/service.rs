@@ -1,6 +1,5 @@
 //! Starting and stopping, and what all parts share.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -126,9 +125,7 @@ impl Service {
 impl Proxy {
     pub(crate) async fn open(folder: &Path, network: &Network, mut config: Config) -> Result<Self> {
         let chain = QueryClient::from_network(network).map_err(|error| Error::setup(Exit::Network, error))?;
-        let urls: BTreeSet<_> = network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone()).collect();
-        let alone = |rpc_url| QueryClient::connect(nyxd_client::Config { rpc_url, ..chain.config().clone() });
-        let endpoints = urls.into_iter().filter_map(|url| alone(url).ok()).collect();
+        let endpoints = nyxd_client::internals::single_clients(&chain);
         let missing =
             || Error::setup(Exit::Secret, "there is no wallet to pay with: set NYM_CREDENTIAL_PROXY_MNEMONIC");
         let words = config.mnemonic.take().or(Secret::credential("mnemonic")?).ok_or_else(missing)?;

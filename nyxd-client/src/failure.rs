@@ -71,6 +71,7 @@ impl ChainFailure {
     pub(crate) const OUT_OF_GAS: u32 = 11;
     pub(crate) const INSUFFICIENT_FEE: u32 = 13;
     pub(crate) const TOO_MANY_BYTES: u32 = 21;
+    pub(crate) const INVALID_HEIGHT: u32 = 26;
     pub(crate) const EXPIRED: u32 = 30;
     pub(crate) const TOO_MUCH_GAS: u32 = 41;
 
@@ -91,7 +92,7 @@ impl ChainFailure {
             ("sdk", 10) => "check amounts and denoms",
             ("sdk", 11) => "raise the gas margin, or set an explicit gas limit",
             ("sdk", 12) => "shorten the memo",
-            ("sdk", 13) => "raise the gas price to the node's minimum",
+            ("sdk", 13) => "raise the gas price to the node's minimum, with NYXD_MAX_GAS_PRICE or --gas-prices",
             ("sdk", 19) => "the same transaction is already in the mempool: wait for it",
             ("sdk", 20) => "the node's mempool is full: wait a few blocks and send again",
             ("sdk", 21 | 41) => "the transaction is too large: split it",
@@ -141,6 +142,19 @@ impl ChainFailure {
         matches!((self.codespace.as_str(), self.code), ("sdk", 22 | 38) | ("wasm", 8 | 22 | 28))
             // A gRPC query that the node passes on has one code for every failure of a module: only the words tell.
             || (self.stage == Stage::Query && self.log.contains("no such contract"))
+    }
+
+    /// Whether a query failed for the state or the settings of the node: it has restarted, pruned that height, or lacks the service.
+    pub(crate) fn concerns_node(&self) -> bool {
+        self.codespace == "sdk"
+            && self.contract_words().is_none()
+            && (self.code == Self::INVALID_HEIGHT
+                || ["failed to load state", "unknown query path"].iter().any(|words| self.log.contains(words)))
+    }
+
+    /// Whether every node refuses this query alike.
+    pub(crate) fn is_refusal_of_query(&self) -> bool {
+        self.is_not_found() || self.contract_words().is_some() || self.unknown_message().is_some()
     }
 
     /// The name of the query or message that a contract does not know. There is no code for that, only serde's words.
@@ -226,7 +240,7 @@ mod tests {
         let text = failure(Stage::Check, "sdk", 13, "insufficient fees; got: 1unym").to_string();
         assert_eq!(
             text,
-            "check of MsgSend failed with code 13 (sdk): insufficient fees; got: 1unym; raise the gas price to the node's minimum"
+            "check of MsgSend failed with code 13 (sdk): insufficient fees; got: 1unym; raise the gas price to the node's minimum, with NYXD_MAX_GAS_PRICE or --gas-prices"
         );
         let paid = failure(Stage::Delivery, "wasm", 5, "x").to_string();
         assert!(paid.contains("the fee is paid"), "{paid}");

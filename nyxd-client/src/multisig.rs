@@ -2,7 +2,7 @@
 //!
 //! [`Multisig`] asks and tells it. Messages and answers are those of cw3.
 
-use cosmwasm_std::{CosmosMsg, Empty};
+use cosmwasm_std::{Addr, CosmosMsg, Empty};
 use cw_utils::ThresholdResponse;
 use cw3::{
     ProposalListResponse, ProposalResponse, Vote, VoteInfo, VoteListResponse, VoteResponse, VoterDetail,
@@ -11,7 +11,9 @@ use cw3::{
 use futures::stream::BoxStream;
 pub use nym_multisig_contract as contract;
 use nym_multisig_contract::msg::{AnyExecuteMsg, ExecuteMsg, QueryMsg};
-use nym_multisig_contract::state::{Config, LAST_SCHEDULED, RULES, Rules, SCHEDULES, Schedule};
+use nym_multisig_contract::state::{
+    Config, GOVERNANCE_KEYS, KEY_OWNERS, LAST_SCHEDULED, RULES, Rules, SCHEDULES, Schedule,
+};
 
 use crate::contract::{Sent, number};
 #[allow(deprecated, reason = "kept for programs written against earlier releases")]
@@ -104,6 +106,16 @@ impl<L: Ledger> Multisig<L> {
     /// The latest governance proposal. Its schedule names the one before.
     pub async fn last_governance_proposal(&self) -> Result<Option<u64>, ClientError> {
         self.stored_value(LAST_SCHEDULED.as_slice(), "the last scheduled proposal").await
+    }
+
+    /// The account that casts a member's manual votes, if it has named one.
+    pub async fn governance_key(&self, member: &AccountId) -> Result<Option<AccountId>, ClientError> {
+        self.stored_value(&GOVERNANCE_KEYS.key(&Addr::unchecked(member.as_ref())), "a governance key").await
+    }
+
+    /// The member, present or former, whose governance key this is.
+    pub async fn owner_of_governance_key(&self, key: &AccountId) -> Result<Option<AccountId>, ClientError> {
+        self.stored_value(&KEY_OWNERS.key(&Addr::unchecked(key.as_ref())), "a governance key's member").await
     }
 
     /// Proposes that the multisig sends messages, and votes yes. Returns the proposal's id.

@@ -1,7 +1,7 @@
 //! Contract state that is verified instead of trusted (`docs/protocol/topology.md` §4).
 
 mod ledger;
-mod light;
+pub(crate) mod light;
 mod state;
 
 use std::time::Duration;
@@ -21,8 +21,8 @@ pub enum ProofError {
     Node(#[from] ClientError),
     /// The newest verified block is older than the trusting period, so its validators may have unbonded.
     #[error(
-        "the trust anchor has expired: block {height} is older than the trusting period of {}. Get the network's current \
-         env file, or run `nym-cli block trust-anchor` against a node that you trust and set NYXD_TRUST_ANCHOR to its output",
+        "the trust anchor has expired: block {height} is older than the trusting period of {}. A second endpoint would \
+         renew it. Run `nym-cli network env` again, or run `nym-cli block trust-anchor` against a node that you trust and set NYXD_TRUST_ANCHOR to its output",
         humantime::format_duration(*period)
     )]
     Expired {
@@ -51,6 +51,30 @@ pub enum ProofError {
     /// A header, a validator set or a proof does not verify.
     #[error("its answer does not verify against the trust anchor ({0}): the node is faulty or dishonest")]
     Invalid(String),
+    /// Two endpoints have different blocks that the trusted validators have signed.
+    #[error(
+        "its block {height} conflicts with the chain at {witness}, and validators have signed both: the chain has forked. \
+         Find out which is right before you go on"
+    )]
+    Fork {
+        /// The height of the first endpoint's block.
+        height: u64,
+        /// The other endpoint.
+        witness: String,
+    },
+    /// The contract runs other code than this program, and their answers differ.
+    #[error(
+        "its answer cannot be proved, because contract {contract} has version {found} and this program has {own}: use your \
+         own node or three endpoints until both are upgraded"
+    )]
+    OtherVersion {
+        /// Its address.
+        contract: String,
+        /// The version on the chain.
+        found: String,
+        /// The version of this program's query code.
+        own: &'static str,
+    },
 }
 
 impl ProofError {
@@ -58,7 +82,7 @@ impl ProofError {
     pub fn at(self, node: &QueryClient) -> ClientError {
         match self {
             Self::Node(error) => error,
-            other => ClientError::Endpoint { url: redacted(&node.config().rpc_url), reason: other.to_string() },
+            other => ClientError::Endpoint { url: redacted(node.rpc().url()), reason: other.to_string() },
         }
     }
 }

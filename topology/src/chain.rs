@@ -8,6 +8,7 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, TryStreamExt};
 use nym_network::TrustAnchor;
+use nyxd_client::internals::{ensure_recent, last_state, with_witnesses};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::directory::{COMMITMENT_KEY, Commitment, Hash, SCORES_KEY};
 use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState, NodeId, NymNode, Role, RoleAssignment};
@@ -116,7 +117,8 @@ impl Chain {
         // So that clients spread over the endpoints.
         let mut order: Vec<_> = (0..endpoints.len()).collect();
         order.shuffle(&mut rand::thread_rng());
-        let light = anchor.map(|anchor| LightClient::new(anchor, trust_file));
+        let witnesses = order.iter().map(|index| endpoints[*index].clone()).collect();
+        let light = anchor.map(|anchor| with_witnesses(LightClient::new(anchor, trust_file), witnesses));
         Ok(Self { endpoints, order: Mutex::new(order), contract: source.contract, light })
     }
 
@@ -231,14 +233,23 @@ impl Chain {
     async fn proved_head(&self, light: &LightClient) -> Result<Option<Agreed<Head>>, TopologyError> {
         let read = async |endpoint: &QueryClient| {
             let prove = async {
-                let state = light.latest_state(endpoint).await?;
+                let (state, _) = last_state(light, endpoint).await?;
                 Ok((state.block(), state.stored(&self.contract, COMMITMENT_KEY).await?))
             };
             prove.await.map_err(|error: nyxd_client::ProofError| error.at(endpoint))
         };
         let is_settled = |answers: &Answers<Vec<u8>>| answers.iter().any(|(block, _)| is_recent(*block));
         let (answers, error) = self.ask(1, &|endpoint| Box::pin(read(endpoint)), &is_settled).await;
+        let is_unconfirmed = answers.len() < self.endpoints.len().min(2);
         let (block, stored) = answers.into_iter().max_by_key(|(block, _)| block.height).ok_or(error)?;
+        // The mixnet goes on while the chain is halted. But one endpoint of several could replay an old block.
+        match ensure_recent(block) {
+            Err(error) if is_unconfirmed => {
+                return Err(TopologyError::Disagreement(format!("only one answers, and {error}")));
+            }
+            Err(error) => tracing::warn!(%error, "the node list is proved, but may be out of date"),
+            Ok(()) => {}
+        }
         let (confirmation, height) = (Confirmation::TwoEndpoints, block.height.saturating_sub(1));
         let head = (!stored.is_empty()).then(|| parse_head(&stored)).transpose()?;
         Ok(head.map(|value| Agreed { value, confirmation, height }))

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::TryStreamExt as _;
-use localnet::Setup;
+use localnet::{Localnet, Setup};
 use nym_network::{Network, TrustAnchor};
 use nyxd_client::{Config, LightClient, Proven, QueryClient, QuorumContracts};
 use serde_json::{Value, json};
@@ -69,7 +69,45 @@ async fn a_sole_endpoint_or_a_server_that_forges_is_detected_on_nyxd() {
     assert_ne!(trusting.group.members().try_collect::<Vec<_>>().await.unwrap(), truth);
     assert_eq!(proved.group.members().try_collect::<Vec<_>>().await.unwrap(), truth);
 
+    endpoint.says(|_, answer| Some(answer));
+    renewal(&network, &chain, anchor).await;
+
     let honest = with(anchor, &chain);
     caches::no_server_steers_a_client(&mut network, honest).await;
     network.discard().await.unwrap();
+}
+
+/// How a client keeps its trust as its anchor ages.
+async fn renewal(network: &Localnet, chain: &Url, anchor: TrustAnchor) {
+    let (first, second) = (Between::honest(chain).await, Between::honest(chain).await);
+    let with = |anchor: TrustAnchor, endpoints: &[&Between]| {
+        let mut urls: Vec<_> = endpoints.iter().map(|endpoint| endpoint.url.clone()).collect();
+        urls.iter_mut().for_each(|url| anchor.attach(url));
+        sources(network, &[network.signers[0].url()], &Vec::from_iter(&urls))
+    };
+    let mut expired = anchor;
+    expired.period = Duration::from_secs(5);
+    assert_eq!(read(with(expired, &[&first, &second])).await.unwrap().nodes.len(), 5);
+    // A witness whose headers no validator has signed confirms nothing, and stops nobody.
+    second.says(|_, mut answer| {
+        answer
+            .pointer_mut("/result/signed_header/header/app_hash")
+            .into_iter()
+            .for_each(|hash| *hash = json!("AB".repeat(32)));
+        Some(answer)
+    });
+    assert!(read(with(expired, &[&first, &second])).await.is_err());
+    let folder = tempfile::tempdir().unwrap();
+    let (file, trust_file) = (folder.path().join("list.json"), folder.path().join("list.trust.json"));
+    assert_eq!(follower(with(anchor, &[&first, &second]), Some(&file)).read().await.unwrap().nodes.len(), 5);
+
+    // The header that it has saved is later than a new file's anchor, which has expired.
+    let saved: Value = serde_json::from_slice(&std::fs::read(&trust_file).unwrap()).unwrap();
+    let time = |header: &Value| humantime::parse_rfc3339(header["time"].as_str().unwrap()).unwrap();
+    let old: Value = reqwest::get(chain.join("commit?height=2").unwrap()).await.unwrap().json().await.unwrap();
+    expired.period =
+        time(&saved["trusted"]["header"]).duration_since(time(&old["result"]["signed_header"]["header"])).unwrap();
+    let node = QueryClient::connect(Config::new(chain.clone())).unwrap();
+    assert!(LightClient::new(expired, None).latest_state(&node).await.is_err());
+    LightClient::new(expired, Some(trust_file)).latest_state(&node).await.unwrap();
 }

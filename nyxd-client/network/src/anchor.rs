@@ -9,18 +9,21 @@ use std::time::Duration;
 
 use url::Url;
 
-use crate::NymNetworkDetails;
+use crate::{NymNetworkDetails, is_loopback};
 
 const FRAGMENT: &str = "trust=";
+const GENESIS: &str = "genesis";
 const DAY: u64 = 86_400;
 /// Two thirds of the usual unbonding period.
 const USUAL_DAYS: u64 = 14;
 
 /// A block that the user trusts, written as `HEIGHT:HASH` or `HEIGHT:HASH:PERIOD`, such as `1200:9F…3A:14d`.
+///
+/// A founded network begins with `genesis:HASH`, whose hash is that of its chain id and first validators.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TrustAnchor {
-    /// The block's height.
+    /// The block's height; 0 for the genesis.
     pub height: u64,
     /// The block's hash.
     pub hash: [u8; 32],
@@ -43,6 +46,11 @@ impl TrustAnchor {
         Self { height, hash, period: Duration::from_secs(USUAL_DAYS * DAY) }
     }
 
+    /// Whether it names the first validators instead of a block.
+    pub fn is_genesis(&self) -> bool {
+        self.height == 0
+    }
+
     /// The anchor that an endpoint's URL carries.
     ///
     /// # Errors
@@ -51,9 +59,12 @@ impl TrustAnchor {
         endpoint.fragment().and_then(|fragment| fragment.strip_prefix(FRAGMENT)).map(str::parse).transpose()
     }
 
-    /// Makes an endpoint's URL carry this anchor.
+    /// Makes an endpoint's URL carry this anchor. That of a genesis is left off an endpoint on this machine, which is the user's own
+    /// node, or `nyxlet` in a rehearsal.
     pub fn attach(&self, endpoint: &mut Url) {
-        endpoint.set_fragment(Some(&format!("{FRAGMENT}{self}")));
+        if !self.is_genesis() || !is_loopback(endpoint) {
+            endpoint.set_fragment(Some(&format!("{FRAGMENT}{self}")));
+        }
     }
 }
 
@@ -63,7 +74,11 @@ impl FromStr for TrustAnchor {
     fn from_str(text: &str) -> Result<Self, InvalidTrustAnchor> {
         let read = || {
             let mut parts = text.split(':').map(str::trim);
-            let (height, mut hash) = (parts.next()?.parse().ok().filter(|height| *height > 0)?, [0; 32]);
+            let height = match parts.next()? {
+                GENESIS => 0,
+                height => height.parse().ok().filter(|height| *height > 0)?,
+            };
+            let mut hash = [0; 32];
             hex::decode_to_slice(parts.next()?, &mut hash).ok()?;
             let usual = Self::new(height, hash);
             let period = parts.next().map_or(Ok(usual.period), humantime::parse_duration).ok()?;
@@ -76,7 +91,8 @@ impl FromStr for TrustAnchor {
 
 impl fmt::Display for TrustAnchor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", self.height, hex::encode_upper(self.hash))?;
+        let height = if self.is_genesis() { GENESIS.to_owned() } else { self.height.to_string() };
+        write!(f, "{height}:{}", hex::encode_upper(self.hash))?;
         match self.period.as_secs() {
             seconds if seconds == USUAL_DAYS * DAY => Ok(()),
             seconds if seconds % DAY == 0 => write!(f, ":{}d", seconds / DAY),
@@ -116,6 +132,17 @@ mod tests {
 
     use super::*;
     use crate::Network;
+
+    #[test]
+    fn the_anchor_of_a_genesis_applies_to_other_machines() {
+        let read = |endpoint: &str| {
+            let plain = Network::local(endpoint, "https://api.example/").unwrap().to_env_text();
+            let network = Network::from_env_text(&format!("NYXD_TRUST_ANCHOR=genesis:{}\n{plain}", "AB".repeat(32)));
+            Network::from_env_text(&network.unwrap().to_env_text()).unwrap().details.trust_anchor()
+        };
+        assert_eq!(read("https://rpc.example/"), Some(TrustAnchor::new(0, [0xab; 32])));
+        assert_eq!(read("http://localhost:26657/"), None);
+    }
 
     #[test]
     fn an_anchor_passes_from_the_env_file_to_every_endpoint_and_back() {

@@ -10,7 +10,7 @@ use nym_ecash_contract::msg::{
     PagedOpenProposalsResponse, PayoutResponse, PoolResponse, QueryMsg, SubsidyResponse, SweepResponse,
     WhitelistedAccountsResponse,
 };
-use nym_ecash_contract::state::{LAST_PAYOUT_OF, PAYOUT_RESTRICTION, PRICE_FALLS};
+use nym_ecash_contract::state::{LAST_PAYOUT_OF, PAYOUT_PAUSE, PAYOUT_RESTRICTION, PRICE_FALLS, PayoutPause};
 use nym_ecash_contract::types::{
     BlacklistProposal, Blacklisting, Deposit, DepositId, ForfeitProposal, ForfeitedDeposit, OpenProposal, PastPrice,
     Payout, ProposalId, ProposalKind, WhitelistedAccount,
@@ -173,6 +173,11 @@ impl<L: Ledger> Ecash<L> {
     /// The mixnet contract in which a payee must own a node; `None` if any account may be paid.
     pub async fn payout_restriction(&self) -> Result<Option<AccountId>, ClientError> {
         self.stored_value(PAYOUT_RESTRICTION.as_slice(), "the payout restriction").await
+    }
+
+    /// The latest pause of payouts, which may be over.
+    pub async fn payout_pause(&self) -> Result<Option<PayoutPause>, ClientError> {
+        self.stored_value(PAYOUT_PAUSE.as_slice(), "the pause of payouts").await
     }
 
     /// Whether the contract has [`Ecash::request_payout_to`], which version 0.1.0 lacks.

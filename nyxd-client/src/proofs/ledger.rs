@@ -14,6 +14,7 @@ use cosmwasm_std::{
 };
 use nym_network::Network;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use tokio::runtime::Handle;
 use tokio::time::Instant;
@@ -46,7 +47,8 @@ pub struct Proven {
 
 #[derive(Debug)]
 struct Contracts {
-    code: HashMap<String, QueryCode>,
+    /// By address: the query code, and its version.
+    code: HashMap<String, (QueryCode, &'static str)>,
     prefix: &'static str,
 }
 
@@ -58,7 +60,7 @@ impl Proven {
     pub fn new(
         inner: Arc<dyn Ledger>,
         node: QueryClient,
-        light: LightClient,
+        mut light: LightClient,
         network: &Network,
     ) -> Result<Self, ClientError> {
         let QuorumContracts { ecash, dkg, group, multisig } = QuorumContracts::of(network, node.clone())?;
@@ -68,7 +70,18 @@ impl Proven {
             (group.address(), |deps, env, query| run(nym_group_contract::contract::query, deps, env, query)),
             (multisig.address(), |deps, env, query| run(nym_multisig_contract::contract::query, deps, env, query)),
         ];
-        let code = code.map(|(address, code)| (address.to_string(), code)).into();
+        let versions = [
+            nym_ecash_contract::constants::CONTRACT_VERSION,
+            nym_dkg_contract::constants::CONTRACT_VERSION,
+            nym_group_contract::constants::CONTRACT_VERSION,
+            nym_multisig_contract::constants::CONTRACT_VERSION,
+        ];
+        let code = code
+            .into_iter()
+            .zip(versions)
+            .map(|((address, code), version)| (address.to_string(), (code, version)))
+            .collect();
+        light.witnesses = node.single_clients();
         // The library's address checks want a static prefix.
         let contracts = Arc::new(Contracts { code, prefix: node.prefix().to_owned().leak() });
         Ok(Self { inner, node, light, contracts, state: Mutex::default(), answers: Mutex::default() })
@@ -86,9 +99,33 @@ impl Proven {
         Ok(state)
     }
 
+    /// Repeats a read at the next endpoint for as long as proofs fail.
+    async fn with_failover<T, Read>(&self, read: impl Fn() -> Read) -> Result<T, ClientError>
+    where
+        Read: Future<Output = Result<T, ProofError>>,
+    {
+        let (rpc, mut endpoints) = (self.node.rpc(), self.node.rpc().node_count());
+        loop {
+            endpoints -= 1;
+            match read().await {
+                Err(error @ (ProofError::Invalid(_) | ProofError::OtherChain { .. } | ProofError::Unavailable(_)))
+                    if endpoints > 0 =>
+                {
+                    rpc.pass_over(rpc.url(), error);
+                }
+                result => return result.map_err(|error| error.at(&self.node)),
+            }
+        }
+    }
+
     /// The node's answer only says whether anything has changed, and which block to wait for.
     async fn prove(&self, contract: &AccountId, query: Vec<u8>) -> Result<Vec<u8>, ProofError> {
-        let (claimed, height) = self.node.query_and_height(contract, query.clone()).await?;
+        let ((claimed, height), is_confirmed) = match self.node.query_and_height(contract, query.clone()).await {
+            Err(ClientError::Rpc { .. }) if self.node.rpc().confirms() => {
+                (self.node.unconfirmed().query_and_height(contract, query.clone()).await?, false)
+            }
+            answer => (answer?, self.node.rpc().needs_two()),
+        };
         let hash = |bytes: &[u8]| -> Hash { Sha256::digest(bytes).into() };
         let name = hash(&[contract.as_ref().as_bytes(), &query].concat());
         let is_known = |(answer, at): &(Hash, Instant)| *answer == hash(&claimed) && at.elapsed() < ANSWER_VALIDITY;
@@ -97,7 +134,15 @@ impl Proven {
         }
         let (end, mut state) = (Instant::now() + NEXT_BLOCK_PATIENCE, self.state().await?);
         let mut proved = self.evaluate(&state, contract, &query).await?;
-        if proved.as_ref() != Ok(&claimed) && state.block().height <= height {
+        let differs = |proved: &Result<Vec<u8>, String>| proved.as_ref() != Ok(&claimed);
+        // Between a signer's upgrade and the migration, this release's code may misread the storage, or answer in other JSON.
+        let mismatch = if differs(&proved) { self.version_mismatch(&state, contract).await? } else { None };
+        let is_compatible =
+            |proved: &Result<Vec<u8>, String>| proved.as_ref().is_ok_and(|own| has_same_values(own, &claimed));
+        if mismatch.is_some() && is_confirmed {
+            return Ok(claimed);
+        }
+        if differs(&proved) && !(mismatch.is_some() && is_compatible(&proved)) && state.block().height <= height {
             while state.block().height <= height {
                 if Instant::now() > end {
                     return Err(ProofError::Invalid(format!("no signed header follows its block {height}")));
@@ -107,6 +152,9 @@ impl Proven {
             }
             proved = self.evaluate(&state, contract, &query).await?;
         }
+        if let Some(mismatch) = mismatch.filter(|_| !is_compatible(&proved)) {
+            return Err(mismatch);
+        }
         let proved =
             proved.map_err(|reason| ProofError::Invalid(format!("on the proved state the query fails: {reason}")))?;
         let mut answers = lock(&self.answers);
@@ -115,6 +163,18 @@ impl Proven {
         }
         answers.insert(name, (hash(&proved), Instant::now()));
         Ok(proved)
+    }
+
+    /// The error to give if the proved version of a contract is not that of the code here.
+    async fn version_mismatch(
+        &self,
+        state: &ProvedState,
+        contract: &AccountId,
+    ) -> Result<Option<ProofError>, ProofError> {
+        let Some(&(_, own)) = self.contracts.code.get(contract.as_ref()) else { return Ok(None) };
+        let info: Value = serde_json::from_slice(&state.stored(contract, b"contract_info").await?).unwrap_or_default();
+        let found = info["version"].as_str().unwrap_or("unknown").to_owned();
+        Ok((found != own).then(|| ProofError::OtherVersion { contract: contract.to_string(), found, own }))
     }
 
     /// The inner error is the contract's refusal.
@@ -155,11 +215,11 @@ impl Ledger for Proven {
     }
 
     async fn chain_id(&self) -> Result<String, ClientError> {
-        Ok(self.state().await.map_err(|error| error.at(&self.node))?.chain_id().to_owned())
+        Ok(self.with_failover(|| self.state()).await?.chain_id().to_owned())
     }
 
     async fn latest_block(&self) -> Result<Block, ClientError> {
-        Ok(self.state().await.map_err(|error| error.at(&self.node))?.block())
+        Ok(self.with_failover(|| self.state()).await?.block())
     }
 
     async fn balance(&self, address: &AccountId, denom: &str) -> Result<Coin, ClientError> {
@@ -170,14 +230,14 @@ impl Ledger for Proven {
         if !self.contracts.code.contains_key(contract.as_ref()) {
             return self.inner.query(contract, question).await;
         }
-        self.prove(contract, question).await.map_err(|error| error.at(&self.node))
+        self.with_failover(|| self.prove(contract, question.clone())).await
     }
 
     async fn stored(&self, contract: &AccountId, key: &[u8]) -> Result<Vec<u8>, ClientError> {
         if !self.contracts.code.contains_key(contract.as_ref()) {
             return self.inner.stored(contract, key).await;
         }
-        async { self.state().await?.stored(contract, key).await }.await.map_err(|error| error.at(&self.node))
+        self.with_failover(|| async { self.state().await?.stored(contract, key).await }).await
     }
 
     async fn execute(&self, messages: Vec<Execution>, memo: &str, terms: Terms) -> Result<Transaction, ClientError> {
@@ -201,7 +261,7 @@ struct ContractStorage<'a> {
 
 impl Chain {
     fn query(&self, contract: &str, query: &[u8]) -> Result<Binary, String> {
-        let code = self.contracts.code.get(contract).ok_or("it is not a contract of the quorum")?;
+        let (code, _) = self.contracts.code.get(contract).ok_or("it is not a contract of the quorum")?;
         let (Block { height, time }, chain_id) = (self.state.block(), self.state.chain_id().to_owned());
         let block = BlockInfo { height, time: Timestamp::from_seconds(time), chain_id };
         let env = Env { block, transaction: None, contract: ContractInfo { address: Addr::unchecked(contract) } };
@@ -271,6 +331,23 @@ fn run<Query: DeserializeOwned, Error: ToString>(
 ) -> Result<Binary, String> {
     code(deps, env, serde_json::from_slice(query).map_err(|error| error.to_string())?)
         .map_err(|error| error.to_string())
+}
+
+/// Whether two answers differ only by fields that one of them lacks.
+fn has_same_values(one: &[u8], other: &[u8]) -> bool {
+    fn compare(one: &Value, other: &Value) -> bool {
+        match (one, other) {
+            (Value::Object(one), Value::Object(other)) => {
+                let (few, many) = if one.len() < other.len() { (one, other) } else { (other, one) };
+                few.iter().all(|(key, value)| many.get(key).is_some_and(|other| compare(value, other)))
+            }
+            (Value::Array(one), Value::Array(other)) => {
+                one.len() == other.len() && one.iter().zip(other).all(|(one, other)| compare(one, other))
+            }
+            _ => one == other,
+        }
+    }
+    matches!([one, other].map(serde_json::from_slice), [Ok(one), Ok(other)] if compare(&one, &other))
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

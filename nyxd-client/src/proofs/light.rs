@@ -1,5 +1,7 @@
 //! A light client: from a trusted block to the latest one, by the validators' signatures.
 
+mod witnesses;
+
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
@@ -7,6 +9,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use nym_network::TrustAnchor;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 use tendermint::Time;
 use tendermint::block::signed_header::SignedHeader;
 use tendermint::block::{Header, Height};
@@ -25,6 +28,8 @@ use crate::{ClientError, QueryClient, machine_time};
 const TOLERANCE: u32 = 3600;
 /// Headers that one update fetches at most while it bisects.
 const MOST_STEPS: usize = 64;
+/// For the verifier. This module checks the age of a trusted block itself, because a second endpoint can renew one.
+const NO_EXPIRY: Duration = Duration::from_secs(100 * 365 * 86_400);
 const VALIDATORS_PER_PAGE: u8 = 100;
 const MOST_PAGES: usize = 10;
 /// Format version of the file.
@@ -36,6 +41,10 @@ pub struct LightClient {
     anchor: TrustAnchor,
     file: Option<PathBuf>,
     trusted: Mutex<Option<Trusted>>,
+    /// What the file holds from another anchor. It is used if it is later than this anchor, and on the same chain.
+    earlier: Option<Trusted>,
+    /// Single endpoints with which headers are compared.
+    pub(crate) witnesses: Vec<QueryClient>,
 }
 
 /// A verified header, and the validators of the next block.
@@ -48,7 +57,6 @@ struct Trusted {
 #[derive(Serialize, Deserialize)]
 struct Stored {
     version: u32,
-    /// Another anchor starts anew.
     anchor: String,
     trusted: Trusted,
 }
@@ -59,8 +67,11 @@ impl LightClient {
     pub fn new(anchor: TrustAnchor, file: Option<PathBuf>) -> Self {
         let text = file.as_ref().and_then(|file| nym_keyfiles::read(file).ok().flatten());
         let stored = text.and_then(|text| serde_json::from_slice::<Stored>(&text).ok());
-        let stored = stored.filter(|stored| stored.version == VERSION && stored.anchor == anchor.to_string());
-        Self { anchor, file, trusted: Mutex::new(stored.map(|stored| stored.trusted)) }
+        let (trusted, earlier) = match stored.filter(|stored| stored.version == VERSION) {
+            Some(stored) if stored.anchor == anchor.to_string() => (Some(stored.trusted), None),
+            other => (None, other.map(|stored| stored.trusted)),
+        };
+        Self { anchor, file, trusted: Mutex::new(trusted), earlier, witnesses: Vec::new() }
     }
 
     /// The latest state that a node can prove. It is never earlier than the one before.
@@ -69,20 +80,23 @@ impl LightClient {
     /// [`ProofError`].
     pub fn latest_state<'a>(&'a self, node: &'a QueryClient) -> BoxFuture<'a, Result<ProvedState, ProofError>> {
         Box::pin(async move {
-            let known = self.trusted().clone();
-            let trusted = match known.clone() {
-                Some(trusted) => trusted,
-                None => self.anchored(node).await?,
-            };
-            self.ensure_unexpired(&trusted.header)?;
+            let header = self.latest_header(node).await?;
+            ensure_recent(header.time.unix_timestamp())?;
+            Ok(ProvedState::new(node.clone(), &header))
+        })
+    }
+
+    /// The latest verified header, however old it is.
+    pub(crate) fn latest_header<'a>(&'a self, node: &'a QueryClient) -> BoxFuture<'a, Result<Header, ProofError>> {
+        Box::pin(async move {
+            let (node, known) = (&node.unconfirmed(), self.trusted().clone());
             let latest = node.within("commit", node.rpc().latest_commit()).await?.signed_header;
-            let trusted = self.follow(node, trusted, latest).await?;
+            let trusted = match known.clone() {
+                Some(trusted) => self.advance(node, trusted, latest, false).await?,
+                None => self.start(node, latest).await?,
+            };
             self.keep(known.as_ref(), &trusted).await;
-            let seconds = machine_time() - trusted.header.time.unix_timestamp();
-            if seconds > TOLERANCE.into() {
-                return Err(ProofError::Stale { seconds });
-            }
-            Ok(ProvedState::new(node.clone(), &trusted.header))
+            Ok(trusted.header)
         })
     }
 
@@ -100,10 +114,9 @@ impl LightClient {
                 self.trusted().clone().ok_or_else(|| ProofError::Invalid("no block is verified yet".into()))?;
             self.ensure_unexpired(&trusted.header)?;
             let signed = signed_header(node, height.saturating_add(1)).await?;
-            let (header, set) = (&signed.header, set_of(&trusted.next_validators)?);
+            let header = &signed.header;
             let is_earlier = header.chain_id == trusted.header.chain_id && header.height <= trusted.header.height;
-            let tally = ProdVotingPowerCalculator::default().check_signers_overlap(&signed, &set);
-            if !is_earlier || header.hash() != signed.commit.block_id.hash || tally.is_err() {
+            if !is_earlier || !is_signed_by(&signed, &trusted.next_validators)? {
                 return Err(ProofError::Invalid(format!(
                     "the trusted validators have not signed block {}",
                     header.height
@@ -113,22 +126,73 @@ impl LightClient {
         })
     }
 
-    async fn anchored(&self, node: &QueryClient) -> Result<Trusted, ProofError> {
-        let height = self.anchor.height;
-        let header = match signed_header(node, height).await {
+    /// Begins with the later of the anchor and the header that was stored under another anchor.
+    async fn start(&self, node: &QueryClient, latest: SignedHeader) -> Result<Trusted, ProofError> {
+        let anchored = self.anchored_header(node).await;
+        let is_better = |earlier: &Trusted| {
+            let is_later = match &anchored {
+                Ok(anchored) => earlier.header.height > anchored.height,
+                Err(error) => matches!(error, ProofError::Node(ClientError::Refused { .. })),
+            };
+            is_later && (earlier.header.height < latest.header.height || earlier.header == latest.header)
+        };
+        if let Some(earlier) = self.earlier.clone().filter(is_better)
+            // Without the anchor's block, only a second endpoint shows that the stored header is of this network.
+            && let Ok(trusted) = self.advance(node, earlier, latest.clone(), anchored.is_err()).await
+        {
+            return Ok(trusted);
+        }
+        let header = anchored?;
+        let next_validators = validators(node, header.height.increment(), header.next_validators_hash, &[]).await?;
+        self.advance(node, Trusted { header, next_validators }, latest, false).await
+    }
+
+    /// The anchor's block. For a genesis it is the first one, which the genesis validators must have signed.
+    async fn anchored_header(&self, node: &QueryClient) -> Result<Header, ProofError> {
+        let height = self.anchor.height.max(1);
+        let signed = match signed_header(node, height).await {
             Err(ProofError::Node(ClientError::Refused { reason, .. })) => {
                 let advice = "use another node, or renew NYXD_TRUST_ANCHOR with `nym-cli block trust-anchor`";
                 let reason = format!("{reason}; it lacks the trust anchor's block {height}: {advice}");
                 return Err(ClientError::Refused { what: "commit", reason }.into());
             }
-            fetched => fetched?.header,
+            fetched => fetched?,
         };
-        if header.hash().as_bytes() != self.anchor.hash {
-            return Err(ProofError::OtherChain { height });
+        let header = &signed.header;
+        let is_anchor = if self.anchor.is_genesis() {
+            genesis_hash(header.chain_id.as_str(), header.validators_hash) == self.anchor.hash
+                && is_signed_by(&signed, &validators(node, header.height, header.validators_hash, &[]).await?)?
+        } else {
+            header.hash().as_bytes() == self.anchor.hash
+        };
+        if is_anchor { Ok(signed.header) } else { Err(ProofError::OtherChain { height }) }
+    }
+
+    /// Verifies `latest` and compares it with another endpoint. The validators of an expired block may have unbonded, so what they
+    /// sign counts only if that endpoint confirms it.
+    async fn advance(
+        &self,
+        node: &QueryClient,
+        from: Trusted,
+        latest: SignedHeader,
+        needs_witness: bool,
+    ) -> Result<Trusted, ProofError> {
+        let (has_witnesses, unexpired) = (self.witnesses.len() > 1, self.ensure_unexpired(&from.header));
+        // The anchor of a genesis was nobody's choice, and without it the sole endpoint would be trusted entirely.
+        if !has_witnesses && !self.anchor.is_genesis() {
+            self.ensure_unexpired(&from.header)?;
         }
-        self.ensure_unexpired(&header)?;
-        let next_validators = validators(node, header.height.increment(), header.next_validators_hash, &[]).await?;
-        Ok(Trusted { header, next_validators })
+        let source = node.rpc().url();
+        let trusted = self.follow(node, from.clone(), latest).await?;
+        let needs_witness = needs_witness || unexpired.is_err();
+        if has_witnesses && (needs_witness || trusted.header.height > from.header.height) {
+            let is_confirmed = self.compare(&from, &trusted.header, source, needs_witness).await?;
+            if needs_witness && !is_confirmed {
+                unexpired?;
+                return Err(ProofError::Invalid("no second endpoint confirms its latest block".into()));
+            }
+        }
+        Ok(trusted)
     }
 
     /// Skips to `latest` if a third of the trusted validators signed it, and otherwise goes by a block in between.
@@ -139,8 +203,7 @@ impl LightClient {
         latest: SignedHeader,
     ) -> Result<Trusted, ProofError> {
         let clock_drift = Duration::from_secs(TOLERANCE.into());
-        let options =
-            Options { trust_threshold: TrustThreshold::ONE_THIRD, trusting_period: self.anchor.period, clock_drift };
+        let options = Options { trust_threshold: TrustThreshold::ONE_THIRD, trusting_period: NO_EXPIRY, clock_drift };
         let now =
             Time::from_unix_timestamp(machine_time(), 0).map_err(|error| ProofError::Invalid(error.to_string()))?;
         let mut pending = vec![latest];
@@ -212,6 +275,23 @@ impl LightClient {
     fn trusted(&self) -> MutexGuard<'_, Option<Trusted>> {
         self.trusted.lock().expect("no holder of this lock panics")
     }
+}
+
+/// What the anchor of a genesis names. Validators may use their keys on a test chain too, so it includes the chain id.
+pub(crate) fn genesis_hash(chain_id: &str, validators_hash: tendermint::Hash) -> [u8; 32] {
+    Sha256::digest([validators_hash.as_bytes(), chain_id.as_bytes()].concat()).into()
+}
+
+/// Refuses a block time that is more than an hour ago.
+pub(crate) fn ensure_recent(time: i64) -> Result<(), ProofError> {
+    let seconds = machine_time() - time;
+    if seconds > TOLERANCE.into() { Err(ProofError::Stale { seconds }) } else { Ok(()) }
+}
+
+/// Whether over two thirds of these validators have signed the header.
+fn is_signed_by(signed: &SignedHeader, validators: &[Info]) -> Result<bool, ProofError> {
+    let tally = ProdVotingPowerCalculator::default().check_signers_overlap(signed, &set_of(validators)?);
+    Ok(signed.header.hash() == signed.commit.block_id.hash && tally.is_ok())
 }
 
 async fn signed_header(node: &QueryClient, height: u64) -> Result<SignedHeader, ProofError> {

@@ -45,7 +45,7 @@ enum Lookup {
 }
 
 impl ProvedState {
-    pub(super) fn new(node: QueryClient, header: &Header) -> Self {
+    pub(crate) fn new(node: QueryClient, header: &Header) -> Self {
         let block = Block { height: header.height.value(), time: header.time.unix_timestamp().try_into().unwrap_or(0) };
         let (chain_id, app_hash) = (header.chain_id.to_string(), header.app_hash.as_bytes().to_vec());
         Self { node, block, chain_id, app_hash, lookups: Mutex::default() }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use cosmrs::AccountId;
 use cosmrs::proto::traits::Message;
+use cosmwasm_std::Decimal;
 use futures::future::BoxFuture;
 use nym_network::Network;
 use tendermint::block::Height;
@@ -15,6 +16,7 @@ use tokio::sync::OnceCell;
 use url::Url;
 
 use super::blocks::read_height;
+use super::gas::configured_max_price;
 use super::http::HttpClient;
 use super::inclusion::Inclusions;
 use crate::{ChainFailure, ClientError, Config, Stage, parse_address, redacted};
@@ -26,6 +28,8 @@ pub struct QueryClient {
     /// Of the state that is asked about; `None` is the latest.
     height: Option<Height>,
     rpc: HttpClient,
+    /// The operator's limit on the gas price.
+    pub(crate) max_gas_price: Option<Decimal>,
 }
 
 struct Shared {
@@ -60,7 +64,8 @@ impl QueryClient {
     }
 
     /// As [`QueryClient::connect`], but when a node is silent, lags, catches up or limits us, the next is used from then on. Do not compare the
-    /// answers of such clients: they may come from the same node.
+    /// answers of such clients: they may come from the same node. If an address carries a trust anchor, the client itself takes only
+    /// answers that two of the nodes give.
     ///
     /// # Errors
     /// As [`QueryClient::connect`], for the configured address. A fallback that cannot be used is logged and skipped.
@@ -74,7 +79,9 @@ impl QueryClient {
         let rpc = HttpClient::with_fallbacks(config.rpc_url.clone(), fallbacks, timeout, config.chain_id.as_deref())
             .map_err(|reason| ClientError::Endpoint { url: redacted(&config.rpc_url), reason: first_words(&reason) })?;
         let inclusions = Arc::new(Inclusions::new(config.websocket_url.clone(), config.request_timeout));
-        Ok(Self { shared: Arc::new(Shared { chain_id: OnceCell::new(), inclusions, config }), height: None, rpc })
+        let max_gas_price = configured_max_price(&config.chain.mix_denom.base)?;
+        let shared = Arc::new(Shared { chain_id: OnceCell::new(), inclusions, config });
+        Ok(Self { shared, height: None, rpc, max_gas_price })
     }
 
     /// The same, asking for the state after the block of this height: so many answers belong together, and those of two
@@ -90,6 +97,17 @@ impl QueryClient {
     #[must_use]
     pub fn cacheable(&self) -> Self {
         Self { rpc: self.rpc.cacheable(), ..self.clone() }
+    }
+
+    /// The same for a caller that verifies the answers: one endpoint is enough.
+    pub(crate) fn unconfirmed(&self) -> Self {
+        Self { rpc: self.rpc.unconfirmed(), ..self.clone() }
+    }
+
+    /// A client of each endpoint, without failover.
+    pub(crate) fn single_clients(&self) -> Vec<Self> {
+        let single = |url: &Url| Self::connect(Config { rpc_url: url.clone(), ..self.config().clone() }).ok();
+        self.rpc.urls().filter_map(single).collect()
     }
 
     /// What this client was connected with.
@@ -112,12 +130,12 @@ impl QueryClient {
         &self.shared.config.chain.mix_denom.base
     }
 
-    /// Reads an address of this chain.
+    /// Reads an address of this chain. White space around it is ignored.
     ///
     /// # Errors
     /// As [`parse_address`].
     pub fn address(&self, value: &str) -> Result<AccountId, ClientError> {
-        parse_address(value, self.prefix())
+        parse_address(value.trim(), self.prefix())
     }
 
     /// The chain's id, asked for once.
@@ -172,7 +190,7 @@ impl QueryClient {
     }
 
     /// One query of the application: a protobuf service method through `abci_query`.
-    pub(super) async fn service<Answer: Message + Default>(
+    pub(crate) async fn service<Answer: Message + Default>(
         &self,
         path: &'static str,
         request: &impl Message,
@@ -191,10 +209,21 @@ impl QueryClient {
     }
 
     /// Boxed so that it is compiled once, not for each type of request.
-    fn abci_query(&self, path: &'static str, request: Vec<u8>) -> BoxFuture<'_, Result<(Vec<u8>, u64), ClientError>> {
+    pub(crate) fn abci_query(
+        &self,
+        path: &'static str,
+        request: Vec<u8>,
+    ) -> BoxFuture<'_, Result<(Vec<u8>, u64), ClientError>> {
         Box::pin(async move {
-            let sent = self.rpc().abci_query(Some(path.into()), request, self.height, false);
-            let answer = self.within("abci_query", sent).await?;
+            let send = |height| {
+                self.within("abci_query", self.rpc().abci_query(Some(path.into()), request.clone(), height, false))
+            };
+            let mut answer = send(self.height).await?;
+            // From a restart until the next block, the Cosmos SDK answers only for a named height.
+            if self.height.is_none() && answer.codespace == "sdk" && answer.code.value() == ChainFailure::INVALID_HEIGHT
+            {
+                answer = send(Some(read_height(self.height().await?)?)).await?;
+            }
             if answer.code.is_err() {
                 return Err(ClientError::Chain(ChainFailure {
                     stage: Stage::Query,

@@ -24,6 +24,7 @@ const LONGEST_IDLE: Duration = Duration::from_secs(5);
 /// How long a node's status counts.
 const STATUS_VALIDITY: Duration = Duration::from_secs(10);
 const LONGEST_BACKOFF: Duration = Duration::from_secs(60);
+const CONTRADICTION_REST: Duration = Duration::from_secs(600);
 const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(600);
 /// Bytes of an answer. Contract code is the largest state, at up to 3 MiB before base64.
 const LONGEST_ANSWER: usize = 8 << 20;
@@ -157,6 +158,11 @@ impl Endpoint {
     pub(super) fn note_success(&self) {
         let mut health = self.health();
         (health.failures, health.rests_until) = (0, None);
+    }
+
+    /// It goes last for long, because its honest answers say nothing about its next one.
+    pub(super) fn note_contradiction(&self) {
+        self.health().rests_until = Some(Instant::now() + CONTRADICTION_REST);
     }
 
     pub(super) fn note_silence(&self, silence: &Silence) {

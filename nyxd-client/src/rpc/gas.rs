@@ -2,9 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use cosmrs::proto::cosmos::base::node::v1beta1::{ConfigRequest, ConfigResponse};
 use cosmwasm_std::{Decimal, Uint128};
 
-use crate::{Any, ClientError};
+use crate::{Any, ChainFailure, ClientError, QueryClient, redacted};
+
+pub(super) const NODE_CONFIG: &str = "/cosmos.base.node.v1beta1.Service/Config";
+/// The operator's limit on the gas price, in the environment of any program.
+const MAX_PRICE_VARIABLE: &str = "NYXD_MAX_GAS_PRICE";
+/// The limit without that variable: 40 times the usual price.
+pub(crate) const DEFAULT_MAX_PRICE: Decimal = Decimal::one();
 
 /// Gas asked for, in percent of what the dry run used. A dry run cannot know what other transactions change before
 /// the block is made, so some room is left.
@@ -25,7 +32,8 @@ impl Margin {
 /// Gas price and the margins per kind of message.
 #[derive(Clone, Debug)]
 pub struct GasPolicy {
-    /// Price of a unit of gas, in base units of the mix denom.
+    /// Price of a unit of gas, in base units of the mix denom. If the node demands more, the default price rises with it, up to a limit
+    /// (`docs/protocol/transactions.md` §1).
     pub price: Decimal,
     /// Margin of every message that has none of its own.
     pub margin: Margin,
@@ -63,17 +71,73 @@ impl GasPolicy {
         (LEAST_MARGIN.of(gas) <= MAX_TRANSACTION_GAS).then_some(limit)
     }
 
-    /// The fee for this much gas, rounded up.
-    pub(super) fn fee(&self, gas: u64) -> Result<u128, ClientError> {
-        let fee = Uint128::from(gas).checked_mul_ceil(self.price);
-        Ok(fee.map_err(|reason| ClientError::message("a fee", reason))?.u128())
-    }
-
     fn margin_of(&self, message: &Any) -> Margin {
         let kind = kind_of(message);
         let own = contract_message(message).and_then(|name| self.margins.get(&format!("{kind}/{name}")));
         own.or_else(|| self.margins.get(kind)).copied().unwrap_or(self.margin)
     }
+}
+
+impl QueryClient {
+    /// The fee for this much gas: at the configured price, or at the node's minimum if that is higher and within the limit. It is
+    /// checked before signing, because after one node's "insufficient fee" another may still have taken the transaction.
+    pub(super) async fn fee_for(
+        &self,
+        gas: u64,
+        mut minimum: Option<Decimal>,
+        what: &str,
+    ) -> Result<u128, ClientError> {
+        let (price, denom) = (self.config().gas.price, self.mix_denom());
+        let limit = self.max_gas_price.unwrap_or_else(|| default_max_price(price, gas)).max(price);
+        let mut endpoints = self.rpc().node_count();
+        while let Some(demanded) = minimum.filter(|minimum| *minimum > limit) {
+            let url = self.rpc().url();
+            let log = format!(
+                "insufficient fee: {} demands a gas price of {demanded}{denom}, and the limit is {limit}{denom}",
+                redacted(url)
+            );
+            endpoints -= 1;
+            if endpoints == 0 {
+                return Err(ChainFailure::check(what, ChainFailure::INSUFFICIENT_FEE, log).into());
+            }
+            self.rpc().pass_over(url, log);
+            minimum = self.minimum_gas_price().await;
+        }
+        fee(gas, minimum.unwrap_or(price).max(price))
+    }
+
+    /// The node's minimum in the mix denom. Older nodes do not tell.
+    pub(super) async fn minimum_gas_price(&self) -> Option<Decimal> {
+        let node = self.service::<ConfigResponse>(NODE_CONFIG, &ConfigRequest {}).await.ok()?;
+        node.minimum_gas_price.split(',').find_map(|coin| coin.strip_suffix(self.mix_denom())?.parse().ok())
+    }
+}
+
+/// Reads a gas price such as `0.05unym`, or `0.05` in the same unit.
+pub(crate) fn parse_price(text: &str, denom: &str) -> Result<Decimal, String> {
+    let number = text.trim().strip_suffix(denom).unwrap_or(text).trim();
+    number.parse().map_err(|_| format!("write the price of one unit of gas, such as 0.05{denom}"))
+}
+
+pub(super) fn configured_max_price(denom: &str) -> Result<Option<Decimal>, ClientError> {
+    let text = nym_io::environment::variables().remove(MAX_PRICE_VARIABLE).filter(|text| !text.trim().is_empty());
+    let wrong =
+        |reason: String| ClientError::message("a fee", format!("{MAX_PRICE_VARIABLE} cannot be used: {reason}"));
+    text.map(|text| parse_price(&text, denom).map_err(wrong)).transpose()
+}
+
+/// A price that a program has chosen stays. The usual one rises, but only to the fee that a false dry run can cause anyway.
+fn default_max_price(price: Decimal, gas: u64) -> Decimal {
+    if price != GasPolicy::default().price {
+        return price;
+    }
+    Decimal::from_ratio(nym_network::fee_for_gas(MAX_TRANSACTION_GAS), gas.max(1)).min(DEFAULT_MAX_PRICE)
+}
+
+/// Rounded up.
+fn fee(gas: u64, price: Decimal) -> Result<u128, ClientError> {
+    let fee = Uint128::from(gas).checked_mul_ceil(price);
+    Ok(fee.map_err(|reason| ClientError::message("a fee", reason))?.u128())
 }
 
 /// What an approval costs beyond its dry run if others land before it, so that it reaches the threshold.
@@ -107,7 +171,7 @@ fn contract_message(message: &Any) -> Option<String> {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-    use super::{GasPolicy, Margin};
+    use super::{GasPolicy, Margin, fee};
     use crate::{bank_send, execute_contract, parse_address};
 
     #[test]
@@ -134,7 +198,7 @@ mod tests {
         policy.margins.insert("MsgExecuteContract".into(), Margin::percent(300));
         assert_eq!(policy.limit(&[execute], 1000), Some(2000));
         assert_eq!(Margin::percent(3), Margin::percent(100));
-        assert_eq!(policy.fee(200_001).unwrap(), 5001);
-        assert_eq!(policy.fee(u64::MAX).unwrap(), nym_network::fee_for_gas(u64::MAX));
+        assert_eq!(fee(200_001, policy.price).unwrap(), 5001);
+        assert_eq!(fee(u64::MAX, policy.price).unwrap(), nym_network::fee_for_gas(u64::MAX));
     }
 }

@@ -1,19 +1,23 @@
 //! The pool of RPC endpoints (`docs/protocol/topology.md` §1). Requests, answers and the names of all methods are `tendermint-rpc`'s.
 
+mod confirmation;
+
 use std::fmt;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::{BoxFuture, join_all};
+use nym_network::TrustAnchor;
 use tendermint_rpc::client::Client;
 use tendermint_rpc::endpoint::status;
 use tendermint_rpc::request::RequestMessage;
 use tendermint_rpc::{Error, Method, Response, SimpleRequest};
 use tokio::time::{Instant, timeout};
-use url::Url;
+use url::{Position, Url};
 
+use super::claim::{Claim, is_node_refusal};
 use super::endpoint::{Answer, Endpoint, Silence, Status};
 use crate::{machine_time, redacted};
 
@@ -33,6 +37,8 @@ pub struct HttpClient {
     pool: Arc<Pool>,
     /// Requests are GETs, which caches may answer, and the caller judges how old an answer may be.
     cacheable: bool,
+    /// One endpoint's answer is enough, because the caller verifies it.
+    is_verified: bool,
 }
 
 struct Pool {
@@ -44,6 +50,9 @@ struct Pool {
     highest: Mutex<(u64, Instant)>,
     /// How long a request waits for a rate limit to pass.
     patience: Duration,
+    /// Whether answers are compared: there are several endpoints, and a trust anchor.
+    compares: bool,
+    has_warned: AtomicBool,
 }
 
 impl fmt::Debug for HttpClient {
@@ -69,6 +78,10 @@ impl HttpClient {
     ) -> Result<Self, Error> {
         let mut endpoints = vec![Endpoint::new(url, timeout).map_err(Error::client_internal)?];
         for url in fallbacks {
+            // A node must not confirm itself.
+            if endpoints.iter().any(|known| known.url[..Position::AfterQuery] == url[..Position::AfterQuery]) {
+                continue;
+            }
             match Endpoint::new(url, timeout) {
                 Ok(mut endpoint) => {
                     endpoint.chain_id = chain_id.map(str::to_owned);
@@ -78,37 +91,82 @@ impl HttpClient {
             }
         }
         let (current, highest) = (AtomicUsize::default(), Mutex::new((0, Instant::now())));
-        Ok(Self { pool: Arc::new(Pool { endpoints, current, highest, patience: timeout / 2 }), cacheable: false })
+        let has_anchor = |endpoint: &Endpoint| matches!(TrustAnchor::of(&endpoint.url), Ok(Some(_)));
+        let (compares, has_warned) = (endpoints.len() > 1 && endpoints.iter().any(has_anchor), AtomicBool::default());
+        let pool = Arc::new(Pool { endpoints, current, highest, patience: timeout / 2, compares, has_warned });
+        Ok(Self { pool, cacheable: false, is_verified: false })
     }
 
     pub(super) fn cacheable(&self) -> Self {
         Self { cacheable: true, ..self.clone() }
     }
 
-    pub(super) fn url(&self) -> &Url {
+    pub(super) fn unconfirmed(&self) -> Self {
+        Self { is_verified: true, ..self.clone() }
+    }
+
+    pub(crate) fn confirms(&self) -> bool {
+        self.pool.compares && !self.is_verified
+    }
+
+    /// Uses another endpoint from now on, because the caller cannot use the answers of this one.
+    pub(crate) fn pass_over(&self, url: &Url, reason: impl ToString) {
+        if let Some(index) = self.pool.endpoints.iter().position(|endpoint| endpoint.url == *url) {
+            self.pool.pass_over(index, &Silence::Failed(reason.to_string()));
+        }
+    }
+
+    /// Makes the next endpoint the current one. Nothing is held against this one.
+    pub(super) fn rotate(&self) {
+        let Pool { current, endpoints, .. } = &*self.pool;
+        current.store((current.load(Ordering::Relaxed) + 1) % endpoints.len(), Ordering::Relaxed);
+    }
+
+    /// Whether every endpoint has failed a moment ago.
+    pub(crate) fn is_resting(&self) -> bool {
+        self.pool.endpoints.iter().all(Endpoint::is_resting)
+    }
+
+    pub(super) fn urls(&self) -> impl Iterator<Item = &Url> {
+        self.pool.endpoints.iter().map(|endpoint| &endpoint.url)
+    }
+
+    pub(crate) fn url(&self) -> &Url {
         &self.pool.endpoints[self.pool.current.load(Ordering::Relaxed)].url
     }
 
-    pub(super) fn node_count(&self) -> u32 {
+    pub(crate) fn node_count(&self) -> u32 {
         u32::try_from(self.pool.endpoints.len()).unwrap_or(u32::MAX)
     }
 
     /// The first answer of any endpoint, or the silence of the first that was asked. Boxed so that it is compiled once.
     fn ask(&self, method: Method, request: String) -> BoxFuture<'_, Result<Vec<u8>, Silence>> {
         Box::pin(async move {
+            if self.confirms() && Claim::is_expected(method, &request) {
+                return self.confirmed(method, &request).await;
+            }
             let (pool, end) = (&*self.pool, Instant::now() + self.pool.patience);
             let is_broadcast =
                 matches!(method, Method::BroadcastTxSync | Method::BroadcastTxAsync | Method::BroadcastTxCommit);
             let mut round = 0;
             loop {
-                let mut silences = Vec::new();
+                let (mut silences, mut refusal) = (Vec::new(), None);
                 for index in pool.order() {
                     let endpoint = &pool.endpoints[index];
+                    if refusal.is_some() && endpoint.is_resting() {
+                        break;
+                    }
                     let (is_sent, answer) = match self.ensure_fit(endpoint, method).await {
                         Ok(()) => (true, self.ask_endpoint(endpoint, method, &request).await),
                         Err(silence) => (false, Err(silence)),
                     };
                     let silence = match answer {
+                        Ok(answer)
+                            if !is_broadcast && pool.endpoints.len() > 1 && is_node_refusal(method, &answer.bytes) =>
+                        {
+                            refusal.get_or_insert(answer.bytes);
+                            continue;
+                        }
                         Ok(answer) => {
                             endpoint.note_success();
                             pool.current.store(index, Ordering::Relaxed);
@@ -122,6 +180,9 @@ impl HttpClient {
                         return Err(silence);
                     }
                     silences.push(silence);
+                }
+                if let Some(refusal) = refusal {
+                    return Ok(refusal);
                 }
                 let pause = silences.iter().filter_map(|silence| match silence {
                     Silence::Limited(pause) => Some(*pause),
@@ -190,8 +251,7 @@ impl HttpClient {
     }
 
     async fn ask_endpoint(&self, endpoint: &Endpoint, method: Method, request: &str) -> Result<Answer, Silence> {
-        let known =
-            Some(*self.pool.highest()).filter(|(_, at)| at.elapsed() < HEIGHT_MEMORY).map_or(0, |(known, _)| known);
+        let known = self.pool.known_height();
         let answer = match method {
             Method::Status => self.ask_status(endpoint, request).await?,
             _ => endpoint.ask(method, request, self.cacheable).await?,
@@ -206,10 +266,12 @@ impl HttpClient {
         if height < known && !self.has_reverted(endpoint, known).await {
             return Err(Silence::Behind { height, known });
         }
-        // A status names a block before its state can be read.
-        let mut highest = self.pool.highest();
-        if answer.height.is_some() && (height >= highest.0 || height < known || known == 0) {
-            *highest = (height, Instant::now());
+        // A status names a block before its state can be read. One endpoint's height must not shut out those that confirm it.
+        if answer.height.is_some() && !self.pool.compares {
+            if height < known {
+                *self.pool.highest() = (height, Instant::now());
+            }
+            self.pool.note_height(height);
         }
         Ok(answer)
     }
@@ -239,6 +301,17 @@ impl Pool {
         endpoint.note_silence(silence);
         if next != index && self.current.compare_exchange(index, next, Ordering::Relaxed, Ordering::Relaxed).is_ok() {
             tracing::warn!(node = redacted(&endpoint.url), reason = %silence, "an RPC node failed; using the next");
+        }
+    }
+
+    fn known_height(&self) -> u64 {
+        Some(*self.highest()).filter(|(_, at)| at.elapsed() < HEIGHT_MEMORY).map_or(0, |(known, _)| known)
+    }
+
+    fn note_height(&self, height: u64) {
+        let mut highest = self.highest();
+        if height >= highest.0 || highest.1.elapsed() >= HEIGHT_MEMORY {
+            *highest = (height, Instant::now());
         }
     }
 

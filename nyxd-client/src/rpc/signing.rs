@@ -38,8 +38,6 @@ pub struct SigningClient {
     signer: Arc<AccountKey>,
     /// The sequence after the last accepted transaction. Only a first guess: the dry run corrects it.
     pub(super) next_sequence: Arc<Mutex<u64>>,
-    /// Set once the node had no objection to the gas price.
-    pub(super) gas_price_checked: Arc<tokio::sync::OnceCell<()>>,
     pub(super) only_sequence: Option<u64>,
     pub(super) recorder: Option<Arc<Recorder>>,
     /// Set if the client only previews. `signer` is then a placeholder.
@@ -62,7 +60,6 @@ impl SigningClient {
             queries,
             signer: signer.into(),
             next_sequence: Arc::default(),
-            gas_price_checked: Arc::default(),
             only_sequence: None,
             recorder: None,
             keyless: None,

@@ -17,7 +17,7 @@ pub const MAX_TRANSACTION_BYTES: usize = 1_048_576;
 const ENVELOPE_BYTES: usize = 400;
 /// What fits, as hex, into the 1 MB that a node takes in one request by default.
 const DEFAULT_DRY_RUN_BYTES: usize = 499_000;
-const SIMULATE: &str = "/cosmos.tx.v1beta1.Service/Simulate";
+pub(super) const SIMULATE: &str = "/cosmos.tx.v1beta1.Service/Simulate";
 
 /// What a transaction would need.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,7 +50,11 @@ impl SigningClient {
         let draft = Draft::new(messages, memo)?;
         let gas_used = self.gas_used(&draft).await?;
         let gas_limit = self.gas_limit(&draft, gas_used)?;
-        let fee = coin(self.queries().config().gas.fee(gas_limit)?, self.queries().mix_denom());
+        let queries = self.queries();
+        let fee = coin(
+            queries.fee_for(gas_limit, queries.minimum_gas_price().await, &draft.what).await?,
+            queries.mix_denom(),
+        );
         Ok(Estimate { gas_used, gas_limit, fee, bytes: draft.bytes })
     }
 

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use cosmrs::proto::cosmos::base::node::v1beta1::{ConfigRequest, ConfigResponse};
 use cosmrs::proto::cosmos::tx::v1beta1::AuthInfo;
 use cosmrs::tx::{Body, Fee};
-use cosmwasm_std::{Coin, Decimal};
-use futures::future::{BoxFuture, join};
+use cosmwasm_std::Coin;
+use futures::future::{BoxFuture, join3};
 use tokio::time::Instant;
 
 use super::blocks::read_height;
@@ -23,7 +22,6 @@ use crate::{
 const VALIDITY: u64 = 100;
 /// An older height is read again before signing: a development chain can make many blocks during one dry run.
 const HEIGHT_MAX_AGE: Duration = Duration::from_secs(1);
-const NODE_CONFIG: &str = "/cosmos.base.node.v1beta1.Service/Config";
 
 impl SigningClient {
     /// Boxed so that signing and broadcasting are compiled here, not again in each dependent crate.
@@ -87,10 +85,10 @@ impl SigningClient {
     async fn prepare(&self, draft: &Draft, terms: &mut Terms, guess: u64) -> Result<(Fee, Position<'_>), ClientError> {
         let (queries, address) = (self.queries(), self.address());
         let chain_id = queries.checked_chain_id().await?;
-        self.gas_price_checked.get_or_try_init(|| self.check_gas_price(draft)).await?;
         let start = Instant::now();
-        let (account, balance) =
-            join(queries.account_and_height(address), queries.balance(address, queries.mix_denom())).await;
+        let balance = queries.balance(address, queries.mix_denom());
+        let (account, balance, minimum) =
+            join3(queries.account_and_height(address), balance, queries.minimum_gas_price()).await;
         let ((mut account, mut height), balance) = (account?, balance?);
         self.require_sequence(account.sequence)?;
         let guess = guess.max(account.sequence);
@@ -103,6 +101,7 @@ impl SigningClient {
             }
         };
         terms.gas = Gas::Limit(gas);
+        let fee = queries.fee_for(gas, minimum, &draft.what).await?;
         if start.elapsed() > HEIGHT_MAX_AGE {
             (account, height) = queries.account_and_height(address).await?;
         }
@@ -110,20 +109,7 @@ impl SigningClient {
         self.require_sequence(sequence)?;
         let sequence = self.only_sequence.unwrap_or(sequence);
         let position = Position { chain_id, account_number: account.number, sequence, height };
-        Ok((self.fee(draft, gas, &balance)?, position))
-    }
-
-    /// Checked before signing, because after one node's "insufficient fee" another may still have taken the transaction.
-    async fn check_gas_price(&self, draft: &Draft) -> Result<(), ClientError> {
-        let queries = self.queries();
-        let (price, denom) = (queries.config().gas.price, queries.mix_denom());
-        match queries.minimum_gas_price().await {
-            Some(minimum) if price < minimum => {
-                let log = format!("insufficient fee: the gas price is {price}{denom}, the minimum {minimum}{denom}");
-                Err(ChainFailure::check(&draft.what, ChainFailure::INSUFFICIENT_FEE, log).into())
-            }
-            _ => Ok(()),
-        }
+        Ok((self.fee(draft, gas, fee, &balance)?, position))
     }
 
     /// Fails if the account is past the only sequence that this client may use.
@@ -133,8 +119,8 @@ impl SigningClient {
 
     /// The balance is checked before signing, because a node's "insufficient funds" may answer the second copy of a
     /// transaction that has emptied the account.
-    fn fee(&self, draft: &Draft, gas: u64, balance: &Coin) -> Result<Fee, ClientError> {
-        let (amount, denom) = (self.queries().config().gas.fee(gas)?, self.queries().mix_denom());
+    fn fee(&self, draft: &Draft, gas: u64, amount: u128, balance: &Coin) -> Result<Fee, ClientError> {
+        let denom = self.queries().mix_denom();
         if balance.amount.u128() < amount {
             let log = format!("spendable balance {balance} is smaller than {amount}{denom}: insufficient funds");
             return Err(ChainFailure::check(&draft.what, ChainFailure::INSUFFICIENT_FUNDS, log).into());
@@ -165,12 +151,6 @@ impl QueryClient {
             self.require_chain(expected).await?;
         }
         Ok(self.chain_id().await?.as_str())
-    }
-
-    /// The node's minimum in the mix denom. Older nodes do not tell.
-    pub(super) async fn minimum_gas_price(&self) -> Option<Decimal> {
-        let node = self.service::<ConfigResponse>(NODE_CONFIG, &ConfigRequest {}).await.ok()?;
-        node.minimum_gas_price.split(',').find_map(|coin| coin.strip_suffix(self.mix_denom())?.parse().ok())
     }
 }
 

@@ -114,7 +114,12 @@ impl Tracker {
     }
 
     async fn broadcast(&mut self) {
-        let answer = self.search.queries.broadcast(self.signed()).await;
+        let queries = &self.search.queries;
+        // The node may drop what it has accepted, or refuse it for reasons of its own.
+        if !matches!(self.state, State::Unsent) {
+            queries.rpc().rotate();
+        }
+        let answer = queries.broadcast(self.signed()).await;
         self.last_error = match &answer {
             Broadcast::Accepted => None,
             Broadcast::Invalid(failure) => Some(failure.log.clone()),

@@ -11,8 +11,11 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use axum::{Json, Router, routing};
-use nyxd_client::{Config, QueryClient};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use nym_network::TrustAnchor;
+use nyxd_client::{AccountKey, Config, QueryClient, SigningClient};
 use nyxlet::chain::Mining;
+use nyxlet::mnemonic::PUBLIC_MNEMONIC;
 use serde_json::{Value, json};
 use url::Url;
 
@@ -33,6 +36,8 @@ enum Mode {
     Lagging,
     /// Repeats its previous answer to a query.
     Stale,
+    /// Changes each answer with this function, which also gets the request.
+    Edit(fn(&Value, &mut Value)),
 }
 
 struct Front {
@@ -82,6 +87,7 @@ async fn answer(State(front): State<Arc<Front>>, Json(request): Json<Value>) -> 
             return Body::from_stream(futures::stream::repeat(spaces)).into_response();
         }
         (Mode::ErrorPage, _) => return "<html>".into_response(),
+        (Mode::Edit(edit), _) => edit(&request, &mut answer),
         (Mode::CatchingUp, true) => answer["result"]["sync_info"]["catching_up"] = json!(true),
         (Mode::Lagging, true) => answer["result"]["sync_info"]["latest_block_time"] = json!("2001-01-01T00:00:00Z"),
         (Mode::Pass, false) => *front.previous.lock().unwrap() = answer.clone(),
@@ -148,4 +154,122 @@ async fn state_never_goes_backwards() {
     *front.previous.lock().unwrap() = earlier;
     front.set(Mode::Stale);
     assert!(balance(&pool).await.unwrap_err().contains("was seen before"));
+}
+
+/// A client of account 0. With an anchor it compares the answers of these endpoints.
+fn sender(fronts: &[&Front], has_anchor: bool) -> SigningClient {
+    let mut urls: Vec<_> = fronts.iter().map(|front| front.url.clone()).collect();
+    urls.iter_mut().filter(|_| has_anchor).for_each(|url| TrustAnchor::new(1, [0; 32]).attach(url));
+    let config =
+        Config { websocket_url: None, poll_interval: Duration::from_millis(25), ..Config::new(urls[0].clone()) };
+    let key = AccountKey::from_mnemonic(PUBLIC_MNEMONIC, 0, "n").unwrap();
+    SigningClient::new(QueryClient::connect_with_fallbacks(config, urls).unwrap(), key)
+}
+
+/// Triples a balance of 3, reports every transaction as failed, and claims to be far ahead.
+fn lie(request: &Value, answer: &mut Value) {
+    match request["method"].as_str().unwrap() {
+        "abci_query" if request["params"]["path"] == "/cosmos.bank.v1beta1.Query/Balance" => {
+            let mut value = BASE64_STANDARD.decode(answer["result"]["response"]["value"].as_str().unwrap()).unwrap();
+            *value.last_mut().unwrap() = b'9';
+            answer["result"]["response"]["value"] = json!(BASE64_STANDARD.encode(value));
+        }
+        "abci_query" => answer["result"]["response"]["height"] = json!("1000000"),
+        "tx" if answer["result"].is_object() => answer["result"]["tx_result"]["code"] = json!(5),
+        _ => {}
+    }
+}
+
+#[tokio::test]
+async fn with_an_anchor_one_endpoint_falsifies_no_read_and_no_payment() {
+    let chain = chain(Mining::OnDemand);
+    let node = chain.rpc_url();
+    let (liar, second, third) = (
+        Front::start(&node, Mode::Edit(lie)).await,
+        Front::start(&node, Mode::Pass).await,
+        Front::start(&node, Mode::Pass).await,
+    );
+    let all = [&*liar, &*second, &*third];
+    let sent = sender(&all, true).send(&recipient(1), unym(3), "").await.unwrap();
+    assert_eq!(balance(sender(&all, false).queries()).await, Ok(9));
+    assert_eq!(balance(sender(&all, true).queries()).await, Ok(3));
+    assert_eq!(sender(&all, true).queries().transaction(sent.hash).await.unwrap().unwrap().code, 0);
+
+    // Without a majority the program stops, and names the endpoints.
+    let names = |error: &str, front: &Front| error.contains(&format!(":{}/", front.url.port().unwrap()));
+    third.set(Mode::Status(502));
+    let error = balance(sender(&all, true).queries()).await.unwrap_err();
+    assert!(error.contains("give different answers") && names(&error, &liar) && names(&error, &second), "{error}");
+    second.set(Mode::Status(502));
+    let error = balance(sender(&all, true).queries()).await.unwrap_err();
+    assert!(
+        error.contains("no second endpoint confirms") && names(&error, &third) && !error.contains("secret"),
+        "{error}"
+    );
+
+    // A network with two endpoints goes on while one is down.
+    liar.set(Mode::Pass);
+    assert_eq!(balance(sender(&all[..2], true).queries()).await, Ok(3));
+}
+
+/// What the Cosmos SDK answers from a restart until the next block.
+fn restarted(request: &Value, answer: &mut Value) {
+    if request["method"] == "abci_query" && request["params"]["height"].is_null() {
+        let response = &mut answer["result"]["response"];
+        (response["code"], response["codespace"], response["value"]) = (json!(26), json!("sdk"), json!(""));
+    }
+}
+
+#[tokio::test]
+async fn a_node_that_has_restarted_or_pruned_hides_nothing() {
+    let chain = chain(Mining::OnDemand);
+    let node = chain.rpc_url();
+    let sent = client(&chain, 0).send(&recipient(1), unym(3), "").await.unwrap();
+    let (front, other) =
+        (Front::start(&node, Mode::Edit(restarted)).await, Front::start(&node, Mode::Edit(restarted)).await);
+    assert_eq!(balance(&front.client(None)).await, Ok(3));
+    assert_eq!(balance(sender(&[&front, &other], true).queries()).await, Ok(3));
+
+    front.set(Mode::Edit(|request, answer| {
+        if request["method"] == "block" {
+            let error = json!({"code": -32603, "message": "Internal error", "data": "lowest height is 1000"});
+            *answer = json!({"jsonrpc": "2.0", "id": request["id"], "error": error});
+        }
+    }));
+    assert!(front.client(None).block(Some(sent.height)).await.unwrap_err().to_string().contains("lowest height"));
+    assert_eq!(front.client(Some(&node)).block(Some(sent.height)).await.unwrap().block.data, [sent.tx]);
+}
+
+fn demand(price: &str, request: &Value, answer: &mut Value) {
+    if request["params"]["path"] == "/cosmos.base.node.v1beta1.Service/Config" {
+        let value = [&[10, u8::try_from(price.len()).unwrap()], price.as_bytes()].concat();
+        answer["result"]["response"]["value"] = json!(BASE64_STANDARD.encode(value));
+    }
+}
+
+#[tokio::test]
+async fn the_gas_price_follows_the_node_up_to_the_limit() {
+    let chain = chain(Mining::OnDemand);
+    let node = chain.rpc_url();
+    let front =
+        Front::start(&node, Mode::Edit(|request, answer| demand("0.500000000000000000unym", request, answer))).await;
+    let fee_and_gas = async |sender: SigningClient| {
+        let sent = sender.send(&recipient(1), unym(1), "").await.map_err(|error| error.to_string())?;
+        let fee = cosmrs::Tx::from_bytes(&sent.tx).unwrap().auth_info.fee;
+        Ok::<_, String>((fee.amount[0].amount, u128::from(fee.gas_limit)))
+    };
+    let (fee, gas) = fee_and_gas(sender(&[&front], false)).await.unwrap();
+    assert_eq!(fee, gas.div_ceil(2));
+    // At this price a whole block would cost 100 NYM.
+    let (large, message) =
+        (sender(&[&front], false), nyxd_client::bank_send(client(&chain, 0).address(), &recipient(1), &unym(1)));
+    let error = large.submit(vec![message], "", nyxd_client::Gas::Limit(200_000_000)).await.unwrap_err();
+    assert!(error.to_string().contains("the limit is 0.025unym"), "{error}");
+
+    front.set(Mode::Edit(|request, answer| demand("25unym", request, answer)));
+    let error = fee_and_gas(sender(&[&front], false)).await.unwrap_err();
+    assert!(error.contains("demands a gas price of 25unym") && error.contains("NYXD_MAX_GAS_PRICE"), "{error}");
+    let cheap = Front::start(&node, Mode::Pass).await;
+    let (fee, gas) = fee_and_gas(sender(&[&front, &cheap], false)).await.unwrap();
+    assert_eq!(fee, gas.div_ceil(40));
 }
