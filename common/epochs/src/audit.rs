@@ -197,8 +197,8 @@ impl Check<'_> {
     /// The roles are those that sheet and seed give.
     async fn roles(&mut self, sheet: &Sheet, mixnet: &Mixnet, history: &dyn History) -> Result<(), EpochError> {
         let Some((height, sizes)) = &self.term.assigned else { return Ok(()) };
-        let [drawn, earlier] = sheet.draws(mixnet, history, &self.term.holder, sizes, *height).await?;
-        let drawn = if earlier.starts_with(&self.term.roles) { earlier } else { drawn };
+        let [drawn, earlier @ ..] = sheet.draws(mixnet, history, &self.term.holder, sizes, *height).await?;
+        let drawn = earlier.into_iter().find(|earlier| earlier.starts_with(&self.term.roles)).unwrap_or(drawn);
         let wrong = self.term.roles.iter().zip(&drawn).filter(|(given, drawn)| given != drawn);
         self.find(
             Verdict::Wrong,

@@ -168,7 +168,7 @@ impl Driver {
     async fn roles(&self, sheet: &Sheet, holder: &Holder) -> Result<Vec<ExecuteMsg>, EpochError> {
         // Sizes that waited for the end of the epoch are in force now.
         let sizes = self.mixnet.rewarding_params().await?.rewarded_set;
-        let [roles, _] = sheet.draws(&self.mixnet, self.history.as_ref(), holder, &sizes, u64::MAX).await?;
+        let [roles, ..] = sheet.draws(&self.mixnet, self.history.as_ref(), holder, &sizes, u64::MAX).await?;
         Ok(roles.into_iter().map(|assignment| ExecuteMsg::AssignRoles { assignment }).collect())
     }
 

@@ -7,7 +7,7 @@ use cosmwasm_std::Decimal;
 use futures::TryStreamExt as _;
 use nym_mixnet_contract::types::{EpochId, NodeId};
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::{AccountId, ClientError, Ledger, QueryClient, Transaction};
+use nyxd_client::{AccountId, ClientError, Ledger, QueryClient, Transaction, redacted};
 
 use crate::EpochError;
 
@@ -52,7 +52,13 @@ impl Stakes {
 #[async_trait]
 impl History for QueryClient {
     async fn block_hash(&self, height: u64) -> Result<Vec<u8>, ClientError> {
-        Ok(self.block(Some(height)).await?.block_id.hash.as_bytes().to_vec())
+        let answer = self.block(Some(height)).await?;
+        if answer.block.header.hash() != answer.block_id.hash || answer.block.header.height.value() != height {
+            let reason =
+                format!("its block {height} does not have the hash that it reports: it is faulty or dishonest");
+            return Err(ClientError::Endpoint { url: redacted(&self.config().rpc_url), reason });
+        }
+        Ok(answer.block_id.hash.as_bytes().to_vec())
     }
 
     async fn transactions(&self, contract: &AccountId, kind: &str) -> Result<Vec<Transaction>, ClientError> {

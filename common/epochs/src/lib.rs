@@ -15,6 +15,7 @@
 mod archive;
 mod audit;
 mod driver;
+mod gateway_roles;
 mod history;
 mod plan;
 mod published;

@@ -15,6 +15,7 @@ use rand_chacha::rand_core::SeedableRng as _;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use crate::gateway_roles::fill_gateway_roles;
 use crate::{EpochError, History, Mixnet, Stakes};
 
 /// Keeps seeds apart from every other use of the same hash.
@@ -108,7 +109,7 @@ impl Sheet {
         holder: &Holder,
         sizes: &RewardedSetParams,
         height: u64,
-    ) -> Result<[Vec<RoleAssignment>; 2], EpochError> {
+    ) -> Result<[Vec<RoleAssignment>; 3], EpochError> {
         let seed = seed(&mixnet.ledger().chain_id().await?, self.epoch, &history.block_hash(holder.height).await?);
         let mut bonded: BTreeSet<NodeId> = mixnet.nodes().map_ok(|bond| bond.node_id).try_collect().await?;
         // Who has left since was there all the same. The contract remembers that for ever.
@@ -123,14 +124,15 @@ impl Sheet {
         Ok(self.draw(seed, sizes, &bonded))
     }
 
-    fn draw(&self, seed: [u8; 32], sizes: &RewardedSetParams, bonded: &BTreeSet<NodeId>) -> [Vec<RoleAssignment>; 2] {
+    fn draw(&self, seed: [u8; 32], sizes: &RewardedSetParams, bonded: &BTreeSet<NodeId>) -> [Vec<RoleAssignment>; 3] {
         let candidate = |&node_id: &NodeId| {
             let row = self.nodes.get(&node_id)?;
             Some(row.candidate(node_id, row.offers?))
         };
         let candidates: Vec<_> = bonded.iter().filter_map(candidate).collect();
-        [select_rewarded_set, select_gateways_first]
-            .map(|select| select(&candidates, sizes, &mut ChaCha20Rng::from_seed(seed)))
+        let [shared, oldest] = [select_rewarded_set, select_gateways_first]
+            .map(|select| select(&candidates, sizes, &mut ChaCha20Rng::from_seed(seed)));
+        [fill_gateway_roles(shared.clone(), &candidates, sizes), shared, oldest]
     }
 }
 
@@ -165,8 +167,8 @@ mod tests {
         let offers = (1..=12).map(|node_id| (node_id, any)).collect();
         let sheet = Sheet::new(9, &Stakes { epoch: 7, saturation }, &Scores::compute(7, &[]), &offers);
         let sizes = RewardedSetParams { entry_gateways: 2, exit_gateways: 2, mixnodes: 3, standby: 1 };
-        let [drawn, earlier] = sheet.draw(seed("nyx", 7, &[1; 32]), &sizes, &(1..=12).collect());
-        assert_eq!(drawn, earlier);
+        let [drawn, earlier, oldest] = sheet.draw(seed("nyx", 7, &[1; 32]), &sizes, &(1..=12).collect());
+        assert_eq!([&drawn; 2], [&earlier, &oldest]);
         let drawn: Vec<_> = drawn.into_iter().map(|assignment| assignment.nodes).collect();
         assert_eq!(format!("{drawn:?}"), "[[10, 11], [8, 12], [7], [5], [3], [6]]");
     }

@@ -184,7 +184,7 @@ impl Driver {
         };
         let Some(sheet) = sheet else { return Ok(None) };
         let sizes = self.mixnet.rewarding_params().await?.rewarded_set;
-        let [roles, _] = sheet.draws(&self.mixnet, self.history.as_ref(), holder, &sizes, u64::MAX).await?;
+        let [roles, ..] = sheet.draws(&self.mixnet, self.history.as_ref(), holder, &sizes, u64::MAX).await?;
         let message = ApprovalMsg::ApproveRoles { epoch, roles, scores: sheet.score_table().into() };
         Ok(Some(message).filter(|message| self.progress.roles.as_ref() != Some(message)))
     }
