@@ -51,6 +51,19 @@ groups:
         annotations:
           summary: "{{ $value }} users were found to have spent a ticket twice within an hour"
           what_to_do: "nothing: the quorum votes by itself; many at once point to a client's defect"
+      - alert: DepositsWithTwoRequests
+        # A buyer who has lost a request causes one. Somebody who doubles deposits causes many.
+        expr: increase(nym_api_conflicting_deposits_total[6h]) > 2
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} and other signers have signed different requests for several deposits"
+          what_to_do: "dishonest signers may be doubling deposits: compare the signers' logs, and consider nym-cli quorum propose pause-payouts"
+      - alert: ChainProposalOpen
+        expr: max(nym_api_chain_proposals_open) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "the validators are voting on a proposal, which can replace any contract"
+          what_to_do: "nym-cli quorum proposals lists it; if it is unexpected, warn the validators and the stakers"
       - alert: WrongPartsFromSigners
         expr: increase(nym_api_bad_signature_parts_total[15m]) > 0 or increase(nym_api_bad_shard_segments_total[15m]) > 0
         labels: { severity: notice }

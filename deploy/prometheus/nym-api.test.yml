@@ -5,6 +5,29 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - series: 'nym_api_conflicting_deposits_total{instance="one"}'
+        values: "0x5 1x14 4x10"
+      - series: 'nym_api_chain_proposals_open{instance="one"}'
+        values: "0x20 1x10"
+    alert_rule_test:
+      - { eval_time: 15m, alertname: DepositsWithTwoRequests, exp_alerts: [] }
+      - { eval_time: 15m, alertname: ChainProposalOpen, exp_alerts: [] }
+      - eval_time: 25m
+        alertname: DepositsWithTwoRequests
+        exp_alerts:
+          - exp_labels: { severity: page, instance: one }
+            exp_annotations:
+              summary: "one and other signers have signed different requests for several deposits"
+              what_to_do: "dishonest signers may be doubling deposits: compare the signers' logs, and consider nym-cli quorum propose pause-payouts"
+      - eval_time: 25m
+        alertname: ChainProposalOpen
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: "the validators are voting on a proposal, which can replace any contract"
+              what_to_do: "nym-cli quorum proposals lists it; if it is unexpected, warn the validators and the stakers"
+  - interval: 1m
+    input_series:
       - series: 'nym_api_epoch_overdue_seconds{instance="one"}'
         values: "0+60x40"
       - series: 'nym_api_epoch_findings{instance="one", rewarder="n1cheat", verdict="wrong"}'

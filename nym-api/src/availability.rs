@@ -7,6 +7,7 @@ use std::time::Duration;
 use ed25519_dalek::VerifyingKey;
 use futures::future::join_all;
 use nym_api_requests::quorum::Signer;
+use nyxd_client::internals::ChainProposal;
 use nyxd_client::{QueryClient, redacted};
 use prometheus::{IntGauge, Registry};
 use tokio::time::timeout;
@@ -30,6 +31,7 @@ pub(crate) struct Gauges {
     rpc_nodes_answering: IntGauge,
     validators: IntGauge,
     validators_absent: IntGauge,
+    chain_proposals: IntGauge,
 }
 
 /// Looks until the end, and logs who is missing whenever that changes.
@@ -69,6 +71,7 @@ impl Gauges {
             rpc_nodes_answering: gauge("rpc_nodes_answering", "RPC nodes that answer and keep up with the others"),
             validators: gauge("validators", "validators of the latest block's commit"),
             validators_absent: gauge("validators_absent", "validators without a vote in that commit"),
+            chain_proposals: gauge("chain_proposals_open", "proposals that the validators are voting on"),
         }
     }
 
@@ -104,6 +107,11 @@ impl Gauges {
         {
             set(&self.validators, commit.signatures.len());
             set(&self.validators_absent, commit.signatures.iter().filter(|vote| vote.is_absent()).count());
+        }
+        // The highest count, so that no node can hide a proposal.
+        let open = join_all(working.iter().map(|node| timeout(PEER_TIMEOUT, ChainProposal::open(node)))).await;
+        if let Some(count) = open.into_iter().flatten().flatten().map(|open| open.len()).max() {
+            set(&self.chain_proposals, count);
         }
         missing
     }

@@ -3,6 +3,7 @@
 //! The rules are those of [`nym_epochs`]. Here they get this member's scores and directory, its peers, a pace and metrics.
 
 mod doctor;
+mod history;
 mod watch;
 
 use std::collections::BTreeSet;
@@ -12,9 +13,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 pub use doctor::check;
 use futures::StreamExt as _;
+pub(crate) use history::ConfirmedHistory;
 use nym_api_requests::scores::Scores;
 use nym_epochs::{Driver, Evidence, Mixnet, Observer, Offers, Sheet, Step, fetch_sheet, monitors_of};
-use nyxd_client::QueryClient;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::mixnet::contract::types::{EpochId, Holder};
 use prometheus::IntGauge;
@@ -35,8 +36,7 @@ const REPORTS_PATIENCE: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub(crate) struct Rewarder {
     pub(crate) mixnet: Mixnet,
-    /// The past is asked of the first node alone. If that lies, this member chooses wrongly, and the others name it.
-    pub(crate) history: QueryClient,
+    pub(crate) history: ConfirmedHistory,
     pub(crate) dkg: Dkg,
     pub(crate) nym_apis: Vec<Url>,
     pub(crate) roles: Roles,

@@ -99,7 +99,7 @@ impl Issuance {
                 ApiError::refused(ErrorCode::InvalidProof, format!("the request cannot be signed: {error}"))
                     .with_consumed(Consumed::No)
             })?;
-        let expiration = identity.expiration;
+        let (expiration, digest) = (identity.expiration, identity.digest());
         let record = IssuedRecord { deposit_id, request: identity, user, epoch_id, answer, today };
         let generations = self.context.generations.clone();
         let is_in_service = move |epoch_id| generations.in_service().is_some_and(|now| now.epoch_id() == epoch_id);
@@ -108,6 +108,7 @@ impl Issuance {
                 if let Some((position, leaf)) = leaf {
                     self.commitments.insert(expiration, position, deposit_id, leaf);
                 }
+                self.memory.note_signed(deposit_id, digest);
                 self.metrics.issued.with_label_values(&[ticket_type.name()]).inc();
                 tracing::debug!(deposit_id, epoch_id, %ticket_type, "signed a ticketbook");
                 Ok(answer)

@@ -3,6 +3,7 @@
 //! A deposit buys one ticketbook for ever, and only signers know which ones did. Signers come and go, and disks are lost
 //! or restored from old copies, so a signer answers for a deposit only once it knows what the signers before it knew.
 
+mod comparison;
 mod handover;
 mod inheritance;
 mod inquiry;
@@ -320,6 +321,7 @@ pub(crate) struct State {
     last_earlier_proposal: tokio::sync::Mutex<Option<u64>>,
     attempts: Mutex<HashMap<(u64, u32), Turn>>,
     inquiries: Inquiries,
+    signed: comparison::Signed,
     waiting: Arc<Semaphore>,
     questions: Mutex<HashMap<[u8; 32], Arc<Semaphore>>>,
 }
@@ -348,6 +350,7 @@ impl State {
             last_earlier_proposal: tokio::sync::Mutex::default(),
             attempts: Mutex::default(),
             inquiries: Inquiries::default(),
+            signed: comparison::Signed::default(),
             waiting: Arc::new(Semaphore::new(WAITING)),
             questions: Mutex::default(),
         })

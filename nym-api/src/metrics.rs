@@ -57,6 +57,8 @@ pub struct Metrics {
     pub refused_connections: IntCounter,
     /// Answers in which the two nodes of the chain differ.
     pub node_disagreements: IntCounter,
+    /// Deposits for which this signer and another have signed different requests.
+    pub(crate) conflicting_deposits: IntCounter,
     pub(crate) solvency: crate::solvency::Gauges,
     pub(crate) availability: crate::availability::Gauges,
     /// Ticketbooks that the monitor has bought, and attempts that gave none.
@@ -270,6 +272,10 @@ impl Metrics {
             connections: register(&registry, IntGauge::new("nym_api_connections", "open connections")),
             refused_connections: counter("connections_refused_total", "refusals due to per-address limits"),
             node_disagreements: counter("node_disagreements_total", "responses in which the two RPC nodes differ"),
+            conflicting_deposits: counter(
+                "conflicting_deposits_total",
+                "deposits for which another signer has signed another request",
+            ),
             solvency: crate::solvency::Gauges::new(&registry),
             availability: crate::availability::Gauges::new(&registry),
             monitor_purchases: counter("monitor_purchases_total", "ticketbooks that the monitor has bought"),

@@ -7,8 +7,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_network::Network;
+use nym_network::{Network, TrustAnchor};
 use nym_topology::is_private;
+use nyxd_client::internals::{single_clients, with_witnesses};
 use nyxd_client::{
     AccountId, AccountKey, ClientError, Confirmed, Ledger, LightClient, Proven, QueryClient, SigningClient,
     parse_address, redacted,
@@ -36,7 +37,11 @@ pub fn connect(config: &Config, network: &Network) -> Result<QueryClient, Client
     if config.base.local_validator.is_none() && config.base.second_validator.is_none() {
         return QueryClient::from_network(network);
     }
-    let (first, _) = endpoints(config, network);
+    let (mut first, second) = endpoints(config, network);
+    // Proofs do not cover stakes and the seed of the draw, so the network's endpoints confirm a node that somebody else runs.
+    if second.is_empty() && anchor(config, network).is_some() {
+        first.extend(network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone()));
+    }
     client(first, network).unwrap_or_else(|| QueryClient::from_network(network))
 }
 
@@ -85,14 +90,16 @@ pub fn ledger(config: &Config, network: &Network, metrics: &Metrics) -> Result<A
     })))
 }
 
-/// A light client for a network with a trust anchor, unless the signer has a node of its own.
-fn light_client(config: &Config, network: &Network) -> Option<LightClient> {
+/// The network's trust anchor, unless the signer has a node of its own.
+fn anchor(config: &Config, network: &Network) -> Option<TrustAnchor> {
     let is_own =
         |url: &Url| place(url).is_some_and(|(host, _)| host == "localhost" || host.parse().is_ok_and(is_private));
-    let anchor =
-        network.details.trust_anchor().filter(|_| !config.base.local_validator.as_ref().is_some_and(is_own))?;
+    network.details.trust_anchor().filter(|_| !config.base.local_validator.as_ref().is_some_and(is_own))
+}
+
+fn light_client(config: &Config, network: &Network) -> Option<LightClient> {
     network.details.contracts.ecash_contract_address.as_ref()?;
-    Some(LightClient::new(anchor, Some(config.epochs_folder().with_file_name("trust.json"))))
+    Some(LightClient::new(anchor(config, network)?, Some(config.epochs_folder().with_file_name("trust.json"))))
 }
 
 /// As [`check`], but where the signer verifies proofs, whether its node gives them.
@@ -106,11 +113,19 @@ pub async fn check_trust(
         let Check { name, result, detail } = check(queries, second).await;
         return Check { name, result, detail: format!("answers are not proved; {detail}") };
     };
+    let nodes = single_clients(queries);
+    let (is_alone, light) = (nodes.len() == 1 && second.is_none(), with_witnesses(light, nodes));
     let proved = async {
         let (state, contract) = (light.latest_state(queries).await?, dkg_contract(network)?);
         state.stored(&contract, b"state").await.map(|_| state.block().height)
     };
     let (result, detail) = match proved.await {
+        Ok(_) if is_alone && config.rewarding.enabled => (
+            CheckResult::Doubtful,
+            "its answers about tickets and keys are proved, but its operator could choose the nodes' roles: set \
+             base.local_validator to a node of your own, or base.second_validator to another operator's"
+                .to_owned(),
+        ),
         Ok(height) => {
             (CheckResult::Good, format!("its answers are proved from the trust anchor, up to block {height}"))
         }

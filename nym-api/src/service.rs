@@ -25,7 +25,7 @@ use crate::context::Context;
 pub use crate::deprecated::connect;
 use crate::directory::Directory;
 use crate::dkg::CeremonyError;
-use crate::epochs::Rewarder;
+use crate::epochs::{ConfirmedHistory, Rewarder};
 use crate::http::{self, Access};
 use crate::identity::{self, IdentityError};
 use crate::keys::{Generations, KeyError, KeyFollower};
@@ -152,11 +152,11 @@ impl Service {
                 handle.tasks.push(tasks::spawn(rewarder.run(handle.shutdown.clone())));
             }
             if config.rewarding.enabled {
-                let history = node::connect(&config, network)?;
+                let (first, second) = (node::connect(&config, network)?, node::connect_second(&config, network)?);
                 let rewarder = Arc::new(Rewarder {
                     mixnet: mixnet_of(network, ledger.clone())?,
-                    dkg: QuorumContracts::of(network, history.clone())?.dkg,
-                    history,
+                    dkg: QuorumContracts::of(network, first.clone())?.dkg,
+                    history: ConfirmedHistory { first, second },
                     nym_apis: network.details.nym_apis().cloned().collect(),
                     roles: handle.roles.clone(),
                     metrics: handle.metrics.epochs.clone(),

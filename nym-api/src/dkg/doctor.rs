@@ -111,12 +111,15 @@ pub async fn check_chain(ledger: Arc<dyn Ledger>, checkup: &Checkup) -> Vec<Chec
     let mut checks = vec![check_clock(ledger.as_ref(), checkup.chain_time).await];
     let mut reader = Reader::new(ledger, checkup.dkg_contract.clone(), false);
     match (reader.group().await, reader.multisig().await) {
-        (Ok(group), Ok(multisig)) => checks.extend([
-            versions::check(reader.dkg().ledger().as_ref(), &[(versions::DKG, Some(checkup.dkg_contract.as_ref()))])
-                .await,
-            check_membership(&group, multisig.address(), &checkup.account).await,
-            check_voting(&multisig, &group, reader.dkg()).await,
-        ]),
+        (Ok(group), Ok(multisig)) => {
+            let contracts = [(versions::DKG, Some(checkup.dkg_contract.as_ref()))];
+            checks.extend([
+                versions::check(reader.dkg().ledger().as_ref(), &contracts).await,
+                check_membership(&group, multisig.address(), &checkup.account).await,
+                check_voting(&multisig, &group, reader.dkg()).await,
+            ]);
+            checks.extend(check_governance_key(&multisig, &checkup.account).await);
+        }
         (Err(error), _) | (_, Err(error)) => {
             checks.push(bad("contracts", format!("{error}; check the address of the DKG contract")));
         }
@@ -177,6 +180,19 @@ async fn check_membership(group: &Group<Arc<dyn Ledger>>, multisig: &AccountId, 
         }
         Err(error) => bad(name, error.to_string()),
     }
+}
+
+/// `None` where the quorum does not govern.
+async fn check_governance_key(multisig: &Multisig<Arc<dyn Ledger>>, account: &AccountId) -> Option<Check> {
+    let name = "governance";
+    multisig.rules().await.ok()??;
+    Some(match multisig.governance_key(account).await.ok()? {
+        Some(key) => good(name, format!("{key} casts this member's manual votes")),
+        None => doubtful(
+            name,
+            "the key on this server also casts governance votes: name another with `nym-cli quorum governance-key ADDRESS`",
+        ),
+    })
 }
 
 async fn check_voting(
@@ -251,6 +267,13 @@ fn check_votes(threshold: &ThresholdResponse, mut weights: Vec<u64>) -> Check {
                 "{shares} of {members} members can sign, but a proposal needs {votes} of {total} votes: give all members \
                  the same weight, and the multisig a threshold of 0.666666666 (docs/governance.md)"
             ),
+        );
+    }
+    if 3 * votes < 2 * u128::from(total) {
+        let remedy = "`nym-cli quorum propose threshold 2/3`";
+        return doubtful(
+            name,
+            format!("{votes} of {total} votes can take all funds, which is less than two thirds: {remedy}"),
         );
     }
     good(name, format!("{votes} of {total} votes decide"))
@@ -342,6 +365,7 @@ mod tests {
             ("0.67", &[1; 6], CheckResult::Bad),
             ("0.67", &[1; 4], CheckResult::Good),
             ("0.666666666", &[1, 1, 1, 0], CheckResult::Good),
+            ("0.51", &[1; 7], CheckResult::Doubtful),
             ("0.666666666", &[1], CheckResult::Good),
             ("0.666666666", &[5, 1, 1], CheckResult::Bad),
         ] {

@@ -1,10 +1,12 @@
 //! Follows on the chain which key generations serve.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::TryStreamExt as _;
 use nym_api_requests::KeyGenerationError;
+use nyxd_client::ClientError;
 use tokio::sync::Mutex;
 
 use super::KeyError;
@@ -97,8 +99,8 @@ impl KeyFollower {
     }
 
     /// Notes which keys the quorum has ended before their time, as it does when they have leaked: nobody is paid for their
-    /// tickets. Keys that the chain lists again have not ended; another chain was asked by mistake.
-    async fn note_ended(&self, listed: &BTreeSet<u64>, now: i64) -> Result<(), StorageError> {
+    /// later tickets. Keys that the chain lists again have not ended; another chain was asked by mistake.
+    async fn note_ended(&self, listed: &BTreeSet<u64>, now: i64) -> Result<(), FollowError> {
         let noted = self.storage.ended_generations().await?;
         let mut ended = noted.clone();
         let known = self.context.generations.all();
@@ -108,8 +110,27 @@ impl KeyFollower {
         if ended == noted {
             return Ok(());
         }
-        tracing::warn!(epochs = ?ended, "keys were revoked early: their tickets cannot be redeemed");
-        self.storage.end_generations(ended).await
+        let ended = self.payable_until(ended, now).await.map_err(KeyGenerationError::from)?;
+        tracing::warn!(
+            ?ended,
+            "keys were revoked: their tickets are paid only if they were recorded by these Unix times"
+        );
+        Ok(self.storage.revoke(ended).await?)
+    }
+
+    /// For each revoked generation, the last moment at which its tickets could be paid anyway: the revocation, or the start of a
+    /// pause of payouts that lasted until then. A thief gains nothing by having tickets recorded during that pause.
+    async fn payable_until(&self, ended: BTreeSet<u64>, now: i64) -> Result<BTreeMap<u64, u64>, ClientError> {
+        let contracts = &self.chain.contracts;
+        let (pause, mut times) = (contracts.ecash.payout_pause().await?, BTreeMap::new());
+        let history: Vec<_> = contracts.dkg.key_generations_history().try_collect().await?;
+        for epoch_id in ended {
+            let end = history.iter().find(|listed| listed.epoch_id == epoch_id).and_then(|listed| listed.usable_until);
+            let revoked_at = end.map_or(now.unsigned_abs(), |end| end.seconds());
+            let pause = pause.filter(|pause| (pause.since..=pause.until).contains(&revoked_at));
+            times.insert(epoch_id, pause.map_or(revoked_at, |pause| pause.since));
+        }
+        Ok(times)
     }
 
     /// Asks the chain who signs, at most once a second, whoever gives the reason.

@@ -198,6 +198,19 @@ impl Memory {
         Ok(outcome)
     }
 
+    /// What another signer of the keys in service holds now; `None` if it does not tell.
+    pub(super) async fn current_list(
+        &self,
+        signer: &Signer,
+        keys: &KeyGeneration,
+        page: u32,
+    ) -> Option<Vec<DepositMemory>> {
+        let source = Source { generation: keys.clone(), witnesses: self.witnesses(keys), is_own: true };
+        let (identity, epoch_id, time) = (self.context.identity_text(), keys.epoch_id, self.context.now().await);
+        let question = DepositsQuestion { identity, asked: String::new(), epoch_id, in_service: epoch_id, page, time };
+        self.list_of(signer, &source, &question).await.ok()
+    }
+
     /// One signer's word on a page, to a question that is signed for it alone.
     async fn list_of(
         &self,

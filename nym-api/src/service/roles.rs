@@ -176,6 +176,7 @@ impl Roles {
             tasks::spawn(self.keys.clone().run(chain_rate, shutdown.clone())),
             tasks::spawn(self.signatures.clone().run(chain_rate, shutdown.clone())),
             tasks::spawn(self.memory.clone().run(signers_rate, shutdown.clone())),
+            tasks::spawn(self.memory.clone().keep_comparing(signers_rate, shutdown.clone())),
             tasks::spawn(self.spent_tickets.clone().run(shutdown.clone())),
             tasks::spawn(self.directory.clone().run(chain_rate, shutdown.clone())),
             tasks::spawn(cleaner.run(shutdown.clone())),

@@ -13,13 +13,14 @@ use super::{Result, deposits};
 
 /// Changes of the schema, in the order in which they are made.
 /// Databases hold a checksum of each, so a released file must not change, not even in its comments.
-pub(super) const SCHEMA: [(i64, &str, &str); 6] = [
+pub(super) const SCHEMA: [(i64, &str, &str); 7] = [
     (1, "first", include_str!("schema.sql")),
     (2, "evidence", include_str!("evidence.sql")),
     (3, "tickets", include_str!("tickets.sql")),
     (4, "deposits", include_str!("deposits.sql")),
     (5, "payments", include_str!("payments.sql")),
     (6, "payouts", include_str!("payouts.sql")),
+    (7, "revocations", include_str!("revocations.sql")),
 ];
 
 const VERSION: i64 = SCHEMA[SCHEMA.len() - 1].0;

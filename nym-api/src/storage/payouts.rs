@@ -14,6 +14,9 @@ use super::{Result, Storage, damaged};
 
 /// Seconds by which this signer's clock may be behind the chain's without dating a ticket too early.
 const CLOCK_MARGIN: u64 = 60;
+/// Whether the ticket `t` has a revoked key, and was recorded too late to be paid.
+pub(super) const IS_REVOKED: &str = "EXISTS (SELECT 1 FROM ended_generation e
+    WHERE e.epoch = substr(t.ticket_data, -8) AND (e.payable_until = 0 OR t.verified_at > e.payable_until))";
 
 /// A ticket on record, without its proof.
 #[derive(Clone, Debug)]
@@ -130,7 +133,7 @@ pub(super) async fn recorded(
     // ticket_data ends with the payment info (72 bytes), the day (4) and the epoch (8).
     let rows = sqlx::query(&format!(
         "{SERIALS} SELECT serial, substr(t.ticket_data, -84, 72), t.spending_date, t.redemption, r.state IS ?2,
-            t.coin_index_proof, substr(t.ticket_data, -8) IN (SELECT epoch FROM ended_generation),
+            t.coin_index_proof, {IS_REVOKED},
             COALESCE(t.spending_date <= (SELECT votes_after FROM own_memory), 0), p.account, t.verified_at
          FROM asked CROSS JOIN verified_tickets t ON t.serial_number = serial
          LEFT JOIN provider p ON p.id = t.provider_id LEFT JOIN redemption r ON r.proposal_id = t.redemption"

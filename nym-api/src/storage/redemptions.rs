@@ -1,12 +1,13 @@
 //! Batches of tickets that a vote was promised for. A ticket is claimed by one proposal at a time, for as long as that
 //! proposal can still pay.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use nym_ecash::{EcashDay, SerialNumber};
 use sqlx::SqliteConnection;
 
 use super::obstacles::{Obstacle, obstacle};
+use super::payouts::IS_REVOKED;
 use super::{PAGE, Result, Storage, Terms, deposits};
 
 /// What a provider wants to be paid for.
@@ -204,22 +205,32 @@ impl Storage {
     /// # Errors
     /// Of the database.
     pub async fn end_generations(&self, ended: BTreeSet<u64>) -> Result<()> {
+        self.revoke(ended.into_iter().map(|epoch_id| (epoch_id, 0)).collect()).await
+    }
+
+    /// The same, except for tickets that were recorded by the Unix time given with each generation. The first time noted stays.
+    pub(crate) async fn revoke(&self, ended: BTreeMap<u64, u64>) -> Result<()> {
+        let restored: Vec<u64> =
+            self.ended_generations().await?.into_iter().filter(|id| !ended.contains_key(id)).collect();
         self.writer
             .write(move |connection| {
                 Box::pin(async move {
-                    sqlx::query("DELETE FROM ended_generation").execute(&mut *connection).await?;
-                    for epoch_id in ended {
-                        sqlx::query("INSERT INTO ended_generation (epoch) VALUES (?)")
+                    for epoch_id in restored {
+                        let restore = sqlx::query("DELETE FROM ended_generation WHERE epoch = ?");
+                        restore.bind(epoch_id.to_be_bytes().to_vec()).execute(&mut *connection).await?;
+                    }
+                    for (epoch_id, payable_until) in ended {
+                        sqlx::query("INSERT OR IGNORE INTO ended_generation (epoch, payable_until) VALUES (?, ?)")
                             .bind(epoch_id.to_be_bytes().to_vec())
+                            .bind(deposits::signed(payable_until))
                             .execute(&mut *connection)
                             .await?;
                     }
                     // The other tickets of such a batch are free again when its proposal is rejected.
-                    sqlx::query(
+                    sqlx::query(&format!(
                         "DELETE FROM redemption WHERE state = ? AND EXISTS (SELECT 1 FROM verified_tickets t
-                         WHERE t.redemption = redemption.proposal_id
-                         AND substr(t.ticket_data, -8) IN (SELECT epoch FROM ended_generation))",
-                    )
+                         WHERE t.redemption = redemption.proposal_id AND {IS_REVOKED})"
+                    ))
                     .bind(Promise::Given as i64)
                     .execute(connection)
                     .await?;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use cosmwasm_std::Addr;
 use futures::TryStreamExt;
 use nym_api::keys::FollowError;
 use nym_api_requests::{ErrorCode, KeyGenerationError};
@@ -12,6 +13,8 @@ use nym_ecash::{
     EcashDay, PreparedKey, SecretKeyAuth, SecretKeyUser, SetShare, Share, TicketType, WithdrawalRequest,
     aggregate_coin_indices, aggregate_expiration_dates, issue, sign_coin_indices, sign_expiration_dates,
 };
+use nyxd_client::ecash::contract::msg::PayoutMsg;
+use nyxd_client::{Execution, Ledger as _, Terms};
 use rand::rngs::OsRng;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
@@ -120,24 +123,84 @@ async fn keys_that_nobody_can_read_put_no_others_out_of_service() {
     assert_eq!(network.api(1).verify_ecash_ticket(&spent).await.unwrap().verified, Ok(()));
 }
 
-/// Tickets that a thief had recorded before are worth nothing either, nor is a vote that was promised for them.
+async fn pause_payouts(network: &DealtQuorum, duration_secs: u64) -> Result<(), String> {
+    let ecash = network.chain.of(&network.chain.contracts.admin).ecash;
+    let message = Execution::new(ecash.address(), &PayoutMsg::PausePayouts { duration_secs }, vec![]).unwrap();
+    ecash.ledger().execute(vec![message], "", Terms::default()).await.map(drop).map_err(|error| error.to_string())
+}
+
+/// Moves the chain and the signers' clock to this time.
+async fn move_to(network: &DealtQuorum, time: i64) {
+    let now = network.chain.ecash().ledger().latest_block().await.unwrap().time.cast_signed();
+    network.chain.pass(time - now).await;
+    network.clock.set(time);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_is_paid_for_tickets_of_keys_that_the_chain_has_ended() {
+async fn a_pause_of_payouts_ends_by_itself_and_cannot_be_made_permanent() {
+    let network = DealtQuorum::start(3).await;
+    let spent = [network.buy(&SecretKeyUser::random(&mut OsRng), TYPE).await.spend(network.today())];
+    present(&network, &spent).await;
+    let (owed, day) = (payout(&network, &serials(&spent), GATEWAY).await, DAY.cast_unsigned());
+    assert!(pause_payouts(&network, 0).await.unwrap_err().contains("not paused"));
+    assert!(pause_payouts(&network, 6 * day).await.unwrap_err().contains("at most five days"));
+    pause_payouts(&network, 3 * day).await.unwrap();
+    for index in network.running() {
+        assert_eq!(asked(&network, index, &owed).await, Ok(true), "signer {index}");
+    }
+    eventually("the votes", async || network.chain.status(owed.proposal_id).await == cw3::Status::Passed).await;
+    let gateway = network.chain.of(&Addr::unchecked(GATEWAY));
+    let request = gateway.ecash.request_payout(&"1".repeat(32), 1).await.map(drop);
+    for refusal in [request, gateway.multisig.execute_proposal(owed.proposal_id).await.map(drop)] {
+        assert!(refusal.unwrap_err().to_string().contains("paused payouts"));
+    }
+
+    move_to(&network, NOON + 3 * DAY + 3600).await;
+    eventually("the payment", async || network.chain.paid(GATEWAY).await == 1).await;
+    assert!(pause_payouts(&network, 2 * day).await.unwrap_err().contains("at most five days"));
+    move_to(&network, NOON + 4 * DAY + 3600).await;
+    pause_payouts(&network, 5 * day).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tickets_that_were_recorded_before_a_revocation_stay_payable() {
+    let mut network = DealtQuorum::start(3).await;
+    let served = [network.buy(&SecretKeyUser::random(&mut OsRng), TYPE).await.spend(network.today())];
+    present(&network, &served).await;
+    replace_leaked_keys(&mut network).await;
+    move_to(&network, NOON + 3600).await;
+    end_leaked_keys(&network).await;
+    network.stop_signer(1).await;
+    network.start_signer(1).await;
+    network.announce().await;
+    let owed = payout(&network, &serials(&served), GATEWAY).await;
+    for index in network.running() {
+        assert_eq!(asked(&network, index, &owed).await, Ok(true), "signer {index}");
+    }
+    eventually("the payment", async || network.chain.paid(GATEWAY).await == 1).await;
+}
+
+/// Tickets that a thief has recorded during the pause are worth nothing, nor is a vote that was promised for them.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nobody_is_paid_for_tickets_of_a_revoked_key_that_were_spent_during_the_pause() {
     let mut network = DealtQuorum::start(3).await;
     let user = SecretKeyUser::random(&mut OsRng);
     network.buy(&user, TYPE).await;
     let leaked = replace_leaked_keys(&mut network).await;
     let mut book = network.buy(&user, TYPE).await;
+    pause_payouts(&network, 7200).await.unwrap();
+    move_to(&network, NOON + 3600).await;
     let forged = [forge(&leaked, network.today()).spend(network.today())];
     present(&network, &forged).await;
     // Promised, and not cast yet.
     network.hold_votes().await;
-    let promised = payout(&network, &serials(&forged), GATEWAY).await;
+    let promised = redemption(&network, &serials(&forged), GATEWAY).await;
     assert_eq!(asked(&network, 1, &promised).await, Ok(true));
 
     end_leaked_keys(&network).await;
     network.resume_votes();
-    let stolen = redemption(&network, &serials(&forged), GATEWAY).await;
+    pause_payouts(&network, 0).await.unwrap();
+    let stolen = payout(&network, &serials(&forged), GATEWAY).await;
     for index in network.running() {
         assert_eq!(asked(&network, index, &stolen).await, Err(ErrorCode::Redemption), "signer {index}");
     }

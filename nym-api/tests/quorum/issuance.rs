@@ -12,7 +12,7 @@ use nyxd_client::ecash::contract::constants::EXCHANGE_SECS;
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use rand::rngs::OsRng;
 
-use crate::network::{DealtQuorum, NOON, ticket};
+use crate::network::{DealtQuorum, NOON, eventually, ticket};
 
 fn refusal(result: Result<BlindedSignature, ClientError>) -> (Option<ErrorCode>, Option<Consumed>) {
     let error = result.unwrap_err();
@@ -248,4 +248,25 @@ async fn a_book_is_recovered_across_a_rotation_and_old_tickets_stay_good() {
     let committed = network.api(1).issued_ticketbooks_for(purchase.body.expiration_date).await.unwrap();
     assert_eq!(committed.body.deposits.len(), 2);
     assert!(network.clock.now().await == NOON);
+}
+
+/// With the third signer's help, each of the two requests would become a ticketbook.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_requests_for_one_deposit_at_different_signers_are_reported() {
+    let mut network = DealtQuorum::start(3).await;
+    network.stop_signer(2).await;
+    let often = std::time::Duration::from_millis(20);
+    network.start_signer_with(2, |config| config.ecash_signer.debug.spent_tickets_polling_rate = often).await;
+    network.announce().await;
+    let (user, kind) = (SecretKeyUser::random(&mut OsRng), TicketType::V1MixnetEntry);
+    network.buy(&user, kind).await;
+    let first = network.request(&user, kind).await;
+    let (deposit, expiration) = (first.body.deposit_id, first.body.expiration_date);
+    let (second, _) = WithdrawalRequest::create(&user, expiration, kind, &mut OsRng);
+    let second = BlindSignRequestBody::new(second, deposit, &first.key, user.public_key(), expiration, kind);
+    network.api(1).blind_sign(&first.body).await.unwrap();
+    network.api(2).blind_sign(&second).await.unwrap();
+    // The honest purchase was compared no later, and is not counted.
+    let is_reported = async || network.signer(2).metrics().render().contains("nym_api_conflicting_deposits_total 1\n");
+    eventually("the conflict to be counted", is_reported).await;
 }
